@@ -24,7 +24,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ops/backups"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
@@ -104,7 +104,8 @@ func Recover(to io.Writer, before raft.Index, directories ...string) (report str
 // FromMachine writes a backup of a machine that no server runs. That is how data from elsewhere, such as a snapshot of
 // hashicorp/raft, becomes the first state of a cluster.
 func FromMachine(to io.Writer, m statemachine.Machine) error {
-	state := machines.Freeze(m)
+	program := hosting.ProgramOf(m)
+	state := program.Freeze()
 	defer state.Release()
-	return backupfile.Write(to, backupfile.Header{MachineVersion: machines.Version(m)}, state.WriteChecked)
+	return backupfile.Write(to, backupfile.Header{MachineVersion: program.Version()}, state.WriteChecked)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
@@ -16,7 +17,7 @@ import (
 //  5. the file of initial members
 type addressBook struct {
 	config         *Config
-	state          *replicatedState
+	state          *applier.Metadata
 	initialMembers *initialMembers
 
 	latest     map[raft.ID]peers.Addresses
@@ -31,7 +32,7 @@ type loggedAddresses struct {
 	index raft.Index
 }
 
-func newAddressBook(c *Config, state *replicatedState, f *initialMembers) addressBook {
+func newAddressBook(c *Config, state *applier.Metadata, f *initialMembers) addressBook {
 	return addressBook{
 		config: c, state: state, initialMembers: f,
 		latest: map[raft.ID]peers.Addresses{}, logged: map[raft.ID]loggedAddresses{},
@@ -53,10 +54,10 @@ func (b *addressBook) of(id raft.ID) peers.Addresses {
 
 // stored returns the addresses that are on this server's disk.
 func (b *addressBook) stored(id raft.ID) peers.Addresses {
-	if logged := b.logged[id]; logged.index > b.state.applied {
+	if logged := b.logged[id]; logged.index > b.state.Applied {
 		return logged.Addresses
 	}
-	if replicated, known := b.state.addresses[id]; known {
+	if replicated, known := b.state.Addresses[id]; known {
 		return replicated
 	}
 	return b.initialMembers.addressesOf(id)

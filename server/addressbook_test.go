@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
 func TestTheMostRecentSourceOfAnAddressCounts(t *testing.T) {
-	config, state, file := &Config{}, newReplicatedState(nil), &initialMembers{}
-	state.applied = 5
+	config, state, file := &Config{}, &applier.NewState(nil).Metadata, &initialMembers{}
+	state.Applied = 5
 	b := newAddressBook(config, state, file)
 	for _, step := range []struct {
 		add  func()
@@ -19,7 +20,7 @@ func TestTheMostRecentSourceOfAnAddressCounts(t *testing.T) {
 	}{
 		{func() {}, peers.Addresses{}},
 		{func() { file.addresses = map[raft.ID]initialMemberAddresses{2: {"file", "f"}} }, peers.Addresses{Peer: "file", Client: "f"}},
-		{func() { state.addresses[2] = peers.Addresses{Peer: "state", Client: "s"} }, peers.Addresses{Peer: "state", Client: "s"}},
+		{func() { state.Addresses[2] = peers.Addresses{Peer: "state", Client: "s"} }, peers.Addresses{Peer: "state", Client: "s"}},
 		{func() { b.logged[2] = loggedAddresses{peers.Addresses{Peer: "applied", Client: "a"}, 5} }, peers.Addresses{Peer: "state", Client: "s"}},
 		{func() { b.logged[2] = loggedAddresses{peers.Addresses{Peer: "logged", Client: "l"}, 6} }, peers.Addresses{Peer: "logged", Client: "l"}},
 		{func() { config.Peers = map[raft.ID]string{2: "settings"} }, peers.Addresses{Peer: "settings", Client: "l"}},
@@ -33,8 +34,8 @@ func TestTheMostRecentSourceOfAnAddressCounts(t *testing.T) {
 
 func TestARestartedServerReadsMetadataFromUncommittedEntries(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.replicate(0, encodeClusterVersionCommand(2), encodeAddressCommand(2, peers.Addresses{Peer: "b", Client: "B"}), []byte{programCommand}, []byte("\x01damaged"))
-		s.replicate(0, encodeAddressCommand(3, peers.Addresses{Peer: "c", Client: "C"}))
+		s.replicate(0, applier.EncodeClusterVersion(2), applier.EncodeAddress(2, peers.Addresses{Peer: "b", Client: "B"}), []byte{applier.ProgramCommand}, []byte("\x01damaged"))
+		s.replicate(0, applier.EncodeAddress(3, peers.Addresses{Peer: "c", Client: "C"}))
 		s.log.WriteEndMarker()
 		s.completeWrites()
 		file, offset, _, _ := s.log.Body(4)
@@ -76,7 +77,7 @@ func TestOnlyThePeersLatestConnectionCorrectsAnAddressFromTheLog(t *testing.T) {
 		earlier, latest := s.sender(2), peerHandshake(firstIncarnation(2))
 		latest.Addresses.Peer = "moved"
 		s.greet(latest)
-		s.replicate(1, encodeAddressCommand(2, peers.Addresses{Peer: "logged", Client: ""}))
+		s.replicate(1, applier.EncodeAddress(2, peers.Addresses{Peer: "logged", Client: ""}))
 		s.deliver(earlier, raft.Message{Kind: raft.Heartbeat}, raft.Payload{})
 		s.Equal("after a late message", s.transport.addresses.of(2).Peer, "logged")
 		s.deliver(latest, raft.Message{Kind: raft.Heartbeat}, raft.Payload{})

@@ -6,8 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 )
 
 // A Call is one of many requests that a client has in flight at a time. Once it is answered, it may be started again.
@@ -42,12 +43,18 @@ type Calls struct {
 	server *Server
 	notify func([]*Call)
 	ended  []*Call // answered since the last notification
+	owned  bool    // they are those of the server's service
 }
 
 // Calls returns an empty set of calls. The function receives answered calls, many at a time. It is
 // called by the server's own goroutine, or by Start. It must not keep the slice or call the server.
 // Calls that are in flight when the server ends are never answered, and may take effect all the same.
 func (s *Server) Calls(tell func([]*Call)) *Calls { return &Calls{server: s, notify: tell} }
+
+// Calls implements [hosting.Server].
+func (s ownedServer) Calls(tell func([]*Call)) *Calls {
+	return &Calls{server: s.Server, notify: tell, owned: true}
+}
 
 // Start begins calls, in their order. Each has its own outcome: a command may take effect though an earlier one has failed,
 // and a read may miss a command that was not answered yet. Don't start a call again before its answer, at any server:
@@ -73,7 +80,7 @@ func (c *Calls) Start(calls []*Call) {
 			} else if r.staleness < 0 { // as in ReadWithin
 				r.mode = raft.Linearizable
 			}
-		} else if r.command, call.Err = c.server.encodeCall(call); call.Err != nil {
+		} else if r.command, call.Err = c.encode(call); call.Err != nil {
 			refused = append(refused, call)
 			continue
 		}
@@ -92,19 +99,18 @@ func (c *Calls) Start(calls []*Call) {
 	}
 }
 
-// encodeCall returns a call's command as the log holds it.
-func (s *Server) encodeCall(c *Call) ([]byte, error) {
-	if s.loop.state.framed && len(c.Command) > 0 && !protocol.IsFramed(c.Of) {
+// encode returns a call's command as the log holds it.
+func (c *Calls) encode(call *Call) ([]byte, error) {
+	switch s := c.server; {
+	case !c.owned && len(call.Command) > 0 && s.loop.applier.Kind() != hosting.Direct:
 		return nil, &Error{Err: errNotFramed}
-	}
-	if !c.FirstByteReserved || len(c.Command) == 0 {
-		return s.encodeCommand(c.Command)
-	}
-	if len(c.Command)-commandHeaderBytes > s.config.CommandBytes {
+	case !call.FirstByteReserved || len(call.Command) == 0:
+		return s.encodeCommand(call.Command)
+	case len(call.Command)-applier.CommandHeaderBytes > s.config.CommandBytes:
 		return nil, &Error{Code: raft.TooLarge, Err: ErrTooLarge}
 	}
-	c.Command[0] = programCommand
-	return c.Command, nil
+	call.Command[0] = applier.ProgramCommand
+	return call.Command, nil
 }
 
 // answered takes the answer of a call. Its caller learns of it with the next notification.
@@ -126,7 +132,7 @@ func (m *mainLoop) notifyCallers() {
 	}
 	now := time.Now()
 	m.answeredCalls = slices.DeleteFunc(m.answeredCalls, func(c *Calls) bool {
-		if m.machineBusy && !protocol.IsFramed(c.ended[0].Of) { // unlike a service's, a program's function may use the machine
+		if !m.applier.IsFree() && !c.owned { // unlike a service's, a program's function may use the machine
 			return false
 		}
 		for _, call := range c.ended {

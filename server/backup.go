@@ -12,9 +12,10 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -24,19 +25,19 @@ func (s *Server) Backup(ctx context.Context, to io.Writer) error {
 	return ownedServer{s}.Backup(ctx, raft.Linearizable, func(raft.Index) io.Writer { return to })
 }
 
-// Backup implements [protocol.OwnedServer].
+// Backup implements [hosting.Server].
 func (s ownedServer) Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error {
-	var frozen machines.Frozen
+	var frozen hosting.Frozen
 	var header backupfile.Header
 	state := s.loop.state
 	err := s.Read(ctx, mode, func() {
-		frozen = machines.Freeze(state.host.Inner())
-		header = backupfile.Header{MachineVersion: state.machineVersion, Index: uint64(state.applied)}
+		frozen = s.loop.applier.FreezeProgram()
+		header = backupfile.Header{MachineVersion: state.MachineVersion, Index: uint64(state.Applied)}
 	})
 	if err != nil {
 		return err
 	}
-	if header.Cluster = s.loop.acceptor.Identity.Load().Cluster; state.owner() != storeOwner {
+	if header.Cluster = s.loop.acceptor.Identity.Load().Cluster; s.loop.applier.Kind() != hosting.Store {
 		write := frozen.WriteChecked
 		frozen.Write = func(to io.Writer) error { return backupfile.Write(to, header, write) }
 	}
@@ -46,7 +47,7 @@ func (s ownedServer) Backup(ctx context.Context, mode raft.ReadMode, to func(raf
 const backupStallMax = 5 * time.Minute
 
 // copyFrozen writes a state. It releases that even if the writer hangs, since the machine may wait for the release.
-func (s *Server) copyFrozen(ctx context.Context, frozen machines.Frozen, to io.Writer) error {
+func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, to io.Writer) error {
 	from, pipe := io.Pipe()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
@@ -85,16 +86,16 @@ func (w watchedWriter) Write(b []byte) (int, error) {
 // commands, which a restored cluster applies. Unless before is 0, that entry and all later ones are left out. With a
 // nil writer it only describes the directory. For the key-value store, see service.ReadForRecovery.
 func Recover(directory string, before raft.Index, to io.Writer) (*RecoveredData, error) {
-	return recovery{}.export(directory, before, to)
+	return (&Config{Directory: directory}).Recover(before, to)
 }
 
-func (r recovery) export(path string, before raft.Index, to io.Writer) (*RecoveredData, error) {
-	r.before, r.backup, r.contents = before, to, backupfile.LogOfServer
-	var machine statemachine.Machine = &ignoringMachine{}
-	if storedOwner(datadir.At(r.env, path)) == customOwner {
-		r.contents, machine = backupfile.LogOfService, &ignoringCustomMachine{}
+// Recover is the function [Recover] for this configuration's directory.
+func (c *Config) Recover(before raft.Index, to io.Writer) (*RecoveredData, error) {
+	r, kind := recovery{env: environment.Of(c), before: before, backup: to, contents: backupfile.LogOfServer}, hosting.Direct
+	if storedKind(datadir.At(r.env, c.Directory)) == hosting.Custom {
+		r.contents, kind = backupfile.LogOfService, hosting.Custom
 	}
-	return r.read(path, machine, nil)
+	return r.read(c.Directory, new(ignoringMachine).describe(kind), nil)
 }
 
 // writeBackup writes a snapshot and the commands after it that a recovery has found readable.
@@ -118,7 +119,7 @@ func (r recovery) writeBackup(s *RecoveredData, version uint32, snapshot io.Read
 				return fmt.Errorf("server: entry %d can no longer be read", next)
 			}
 			for _, e := range entries[:count] {
-				if isForProgram(&e) {
+				if applier.IsForProgram(&e) {
 					head := binary.LittleEndian.AppendUint64(nil, uint64(e.Index))
 					_, _ = out.Write(binary.LittleEndian.AppendUint32(head, uint32(len(e.Data))))
 					_, _ = out.Write(e.Data)

@@ -2,15 +2,14 @@ package server
 
 import (
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
-	"github.com/driftless-raft/driftless/statemachine"
 )
 
 // clusterMetadata keeps the members' addresses and the cluster version in the replicated state.
 type clusterMetadata struct {
 	*replica
 	addresses *addressBook
-	versioned statemachine.Versioned // or nil
 
 	proposed             proposedMetadata
 	loggedClusterVersion loggedClusterVersion
@@ -29,11 +28,11 @@ type proposedMetadata struct {
 // first cluster version.
 func (c *clusterMetadata) propose() {
 	n, p := c.driver.Node(), &c.proposed
-	if n.Role() != raft.Leader || c.state.applied < n.Commit() || n.Fate(c.state.applied, n.Term()) != raft.Committed {
+	if n.Role() != raft.Leader || c.state.Applied < n.Commit() || n.Fate(c.state.Applied, n.Term()) != raft.Committed {
 		return // the proposals of earlier leaders may not be applied yet
 	}
 	if p.term != n.Term() {
-		isFirst := len(c.state.addresses) == 0
+		isFirst := len(c.state.Addresses) == 0
 		*p = proposedMetadata{
 			term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, isFirstLeader: isFirst, choosingClusterVersion: isFirst,
 		}
@@ -47,8 +46,8 @@ func (c *clusterMetadata) propose() {
 			continue
 		}
 		latest, known := c.addresses.latest[member.ID]
-		isNew := known && c.state.addresses[member.ID] != latest && p.addresses[member.ID] != latest
-		if isNew && c.proposeInternal(encodeAddressCommand(member.ID, latest)) {
+		isNew := known && c.state.Addresses[member.ID] != latest && p.addresses[member.ID] != latest
+		if isNew && c.proposeInternal(applier.EncodeAddress(member.ID, latest)) {
 			p.addresses[member.ID] = latest
 		}
 	}
@@ -68,10 +67,10 @@ func (c *clusterMetadata) readLogged() {
 	for index := c.driver.Node().Commit() + 1; index <= c.stored.Last; {
 		count := c.log.Entries(index, c.stored.Last, chunkBytes, c.entries[:])
 		for i := range c.entries[:count] {
-			if id, a, valid := decodeAddressCommand(c.entries[i].Data); valid && c.entries[i].Kind == raft.Command {
+			if id, a, valid := applier.DecodeAddress(c.entries[i].Data); valid && c.entries[i].Kind == raft.Command {
 				c.addresses.logged[id] = loggedAddresses{a, c.entries[i].Index}
 			}
-			if version, valid := decodeClusterVersionCommand(c.entries[i].Data); valid && c.entries[i].Kind == raft.Command {
+			if version, valid := applier.DecodeClusterVersion(c.entries[i].Data); valid && c.entries[i].Kind == raft.Command {
 				c.loggedClusterVersion = loggedClusterVersion{version, c.entries[i].Index}
 			}
 		}

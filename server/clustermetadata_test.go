@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
@@ -17,10 +18,10 @@ func (s *steppedServer) expectMetadata(when string, want ...string) {
 	for index := before + 1; index <= s.driver.Node().Last(); index++ {
 		var entry [1]raft.Entry
 		s.log.Entries(index, index, chunkBytes, entry[:])
-		if id, a, valid := decodeAddressCommand(entry[0].Data); valid {
+		if id, a, valid := applier.DecodeAddress(entry[0].Data); valid {
 			got = append(got, fmt.Sprint(id, " at ", a.Peer))
 		} else {
-			version, _ := decodeClusterVersionCommand(entry[0].Data)
+			version, _ := applier.DecodeClusterVersion(entry[0].Data)
 			got = append(got, fmt.Sprint("release ", version))
 		}
 	}
@@ -34,13 +35,13 @@ func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *tes
 		s.electByTransfer()
 		s.expectMetadata("before its first entry is committed")
 		s.commitAll()
-		s.expectMetadata("afterwards", fmt.Sprint("release ", newestClusterVersion), "1 at peer-1", "2 at peer-2", "3 at peer-3")
+		s.expectMetadata("afterwards", fmt.Sprint("release ", applier.NewestClusterVersion), "1 at peer-1", "2 at peer-2", "3 at peer-3")
 		s.Equal("the first leader", s.status().FirstLeader, true)
 		s.hear(2, raft.Message{Kind: raft.AppendReply, Index: 1}, raft.Payload{})
 		s.expectMetadata("while they are not committed")
 		s.commitAll()
 
-		s.metadata.proposeInternal(encodeAddressCommand(3, peers.Addresses{Peer: "outdated"}))
+		s.metadata.proposeInternal(applier.EncodeAddress(3, peers.Addresses{Peer: "outdated"}))
 		s.completeWrites()
 		s.deliver(s.sender(2), raft.Message{Kind: raft.AppendReply, Index: s.driver.Node().Last()}, raft.Payload{})
 		s.transport.setAddresses(2, peers.Addresses{Peer: "moved"})
@@ -53,7 +54,7 @@ func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *tes
 
 func TestALaterLeaderProposesOnlyAddressesThatItKnowsBetter(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.replicate(2, encodeAddressCommand(2, s.sender(2).Addresses), encodeAddressCommand(3, peers.Addresses{Peer: "logged"}))
+		s.replicate(2, applier.EncodeAddress(2, s.sender(2).Addresses), applier.EncodeAddress(3, peers.Addresses{Peer: "logged"}))
 		delete(s.transport.addresses.latest, 3) // as after a restart
 		s.expectMetadata("as a follower")
 		s.Equal("the term in which it has proposed", s.metadata.proposed.term, 0)

@@ -38,8 +38,8 @@ func (c *comparison) start() {
 
 // recordDigest takes in the entry or the snapshot that was applied last.
 func (c *comparison) recordDigest() {
-	own := divergence.IndexDigest{Index: c.state.applied, Digest: c.state.digest}
-	if c.state.hasDigest {
+	own := divergence.IndexDigest{Index: c.state.Applied, Digest: c.state.Digest}
+	if c.state.HasDigest {
 		c.check.Record(own)
 	}
 	if c.check.Verify(own) {

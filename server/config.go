@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/wire"
@@ -163,7 +164,7 @@ func requiresClientCertificate(c *tls.Config) bool {
 }
 
 // messageBytes returns how much data one message may have.
-func (c *Config) messageBytes() int { return max(c.CommandBytes+commandHeaderBytes, 1<<20) }
+func (c *Config) messageBytes() int { return max(c.CommandBytes+applier.CommandHeaderBytes, 1<<20) }
 
 // settings returns those of the core.
 func (c *Config) settings() raft.Settings {

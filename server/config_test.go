@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/wire"
 )
 
@@ -74,7 +75,7 @@ func TestTLSIsAcceptedOnlyIfClientCertificatesAreVerified(t *testing.T) {
 }
 
 func TestAFrameHoldsTheLongestCommandAndAtLeastAMebibyte(t *testing.T) {
-	for command, want := range map[int]uint32{1: 1 << 20, 8 << 20: 8<<20 + commandHeaderBytes} {
+	for command, want := range map[int]uint32{1: 1 << 20, 8 << 20: 8<<20 + applier.CommandHeaderBytes} {
 		c := Config{CommandBytes: command}
 		if fits, _ := wire.Fit(c.frameBytes()); c.settings().MaxMessageBytes != want || fits < want {
 			t.Errorf("commands of %d bytes: messages have %d, and %d fit into a frame", command, c.settings().MaxMessageBytes, fits)

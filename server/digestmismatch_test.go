@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
@@ -33,7 +34,7 @@ func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		differs, skips := storeWithDigests(t), storeWithDigests(t).snapshot(6)
 		differs.file(datadir.Mismatch, differs.digestFrom(2, 5, divergence.Digest{State: 1}).Encode(nil))
-		skips.file(datadir.Mismatch, (&divergence.IndexDigest{Index: 5, Digest: skips.stateAt(6).digest}).Encode(nil))
+		skips.file(datadir.Mismatch, (&divergence.IndexDigest{Index: 5, Digest: skips.stateAt(6).Digest}).Encode(nil))
 		for _, b := range []*storeBuilder{differs.hardState(1, 10), skips} {
 			s := b.startStepped()
 			s.stop()
@@ -88,7 +89,7 @@ func TestAMismatchStaysStoredUntilTheLeadersSnapshotIsDurable(t *testing.T) {
 		withSteppedServer(t, Config{}, func(s *steppedServer) {
 			s.comparison.storeMismatch(divergence.IndexDigest{Index: 5, Digest: divergence.Digest{Commands: 1}})
 			s.comparison.start()
-			image, whole := leadersSnapshot(newReplicatedState(&letterMachine{text: "the leader's"}), 20, 1)
+			image, whole := leadersSnapshot(applier.NewState(&fixtures.Letters{Text: "the leader's"}), 20, 1)
 			s.deliver(s.sender(2), raft.Message{Kind: raft.SnapshotChunk, Index: 20, LogTerm: 1, Bytes: uint32(len(image))}, raft.Payload{Snapshot: whole, Chunk: image})
 			if !works {
 				for range len(s.device.done) {
@@ -101,7 +102,7 @@ func TestAMismatchStaysStoredUntilTheLeadersSnapshotIsDurable(t *testing.T) {
 			_, missing := os.Stat(filepath.Join(s.config.Directory, datadir.Mismatch))
 			s.log.Stored(&s.stored)
 			durable, _ := s.log.Durable()
-			s.Equal("applied, durable, the file is gone", []any{s.state.applied, durable == s.stored.Written, missing != nil}, []any{20, works, works})
+			s.Equal("applied, durable, the file is gone", []any{s.state.Applied, durable == s.stored.Written, missing != nil}, []any{20, works, works})
 		})
 	}
 }
@@ -134,7 +135,7 @@ func TestRecoveryWarnsOfADifferenceUntilAMajorityConfirmsTheData(t *testing.T) {
 			s.commitUpTo(10)
 			s.comparison.receiveDigest(step.digest)
 			s.stop()
-			if found, err := ReadForRecovery(b.path, new(letterMachine), nil); err != nil || (found.Warning != nil) != step.warns {
+			if found, err := ReadForRecovery(b.path, new(fixtures.Letters), nil); err != nil || (found.Warning != nil) != step.warns {
 				t.Errorf("after %+v: %+v, %v", step.digest, found, err)
 			}
 			s.restart()

@@ -7,18 +7,15 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-type framedMachine struct {
-	protocol.Framed
-	letterMachine
-}
-
-type customMachine struct {
-	protocol.Custom
-	letterMachine
+func machineOfKind(kind hosting.Kind) statemachine.Machine {
+	d := hosting.Describe(new(fixtures.Letters))
+	d.Kind = kind
+	return d
 }
 
 func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T) {
@@ -26,24 +23,24 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 		s.stop()
 		config, file := s.settings, filepath.Join(s.settings.Directory, datadir.Owner)
 		config.Listener = &pipeListener{closed: make(chan struct{})}
-		opened, err := New(&config, new(framedMachine))
+		opened, err := New(&config, machineOfKind(hosting.Store))
 		if err == nil {
 			_ = opened.Close(s.T.Context())
 			s.T.Error("the store has opened a directory of package server")
 		}
-		machines := map[string]statemachine.Machine{"server": new(letterMachine), "service": new(framedMachine), "service-machine": new(customMachine)}
-		for writer := range machines {
+		kinds := []hosting.Kind{"server", "service", "service-machine"}
+		for _, writer := range kinds {
 			mustSucceed(s.T, os.WriteFile(file, []byte(writer), 0o600))
-			for reader, machine := range machines {
-				_, err := ReadForRecovery(config.Directory, machine, func() {})
-				if (err == nil) != (reader == writer) || err != nil && !strings.Contains(err.Error(), "holds the data of "+ownerNames[writer]) {
+			for _, reader := range kinds {
+				_, err := ReadForRecovery(config.Directory, machineOfKind(reader), func() {})
+				if (err == nil) != (reader == writer) || err != nil && !strings.Contains(err.Error(), "holds the data of "+writer.InWords()) {
 					s.T.Errorf("%s in a directory of %s: %v", reader, writer, err)
 				}
 			}
 		}
 		mustSucceed(s.T, os.Remove(file))
-		for reader, machine := range machines {
-			if _, err := ReadForRecovery(config.Directory, machine, func() {}); (err != nil) != (reader == customOwner) {
+		for _, reader := range kinds {
+			if _, err := ReadForRecovery(config.Directory, machineOfKind(reader), func() {}); (err != nil) != (reader == hosting.Custom) {
 				s.T.Errorf("%s in a directory of 0.6.0: %v", reader, err)
 			}
 		}
@@ -51,10 +48,10 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 }
 
 func TestACustomMachineThatHasLostItsFileIsNotifiedHowToKeepItsData(t *testing.T) {
-	directory, state := t.TempDir(), newReplicatedState(new(customMachine))
-	if err := state.checkOwner(directoryAt(directory)); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
+	directory := t.TempDir()
+	if err := checkKind(hosting.Custom, directoryAt(directory)); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
 		t.Errorf("without the file: %v", err)
 	}
 	mustSucceed(t, os.WriteFile(filepath.Join(directory, datadir.Owner), []byte("service-machine\n"), 0o600))
-	mustSucceed(t, state.checkOwner(directoryAt(directory)))
+	mustSucceed(t, checkKind(hosting.Custom, directoryAt(directory)))
 }

@@ -12,7 +12,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -52,7 +54,12 @@ var ErrNoStore = errors.New("the directory has no log of a cluster member")
 //
 // It refuses a directory of package service, which wraps the commands of its machine: see [Recover].
 func ReadForRecovery(directory string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
-	return recovery{}.read(directory, machine, committed)
+	return (&Config{Directory: directory}).ReadForRecovery(machine, committed)
+}
+
+// ReadForRecovery is the function [ReadForRecovery] for this configuration's directory.
+func (c *Config) ReadForRecovery(machine statemachine.Machine, committed func()) (*RecoveredData, error) {
+	return recovery{env: environment.Of(c)}.read(c.Directory, hosting.Describe(machine), committed)
 }
 
 // A recovery reads directories in an environment.
@@ -63,16 +70,9 @@ type recovery struct {
 	contents backupfile.Contents
 }
 
-func init() {
-	type function = func(string, statemachine.Machine, func()) (*RecoveredData, error)
-	environment.Register(ReadForRecovery, func(env environment.Environment) function { return recovery{env: env}.read })
-	type exporter = func(string, raft.Index, io.Writer) (*RecoveredData, error)
-	environment.Register(Recover, func(env environment.Environment) exporter { return recovery{env: env}.export })
-}
-
-func (r recovery) read(path string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
+func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()) (*RecoveredData, error) {
 	directory := datadir.At(r.env, path)
-	files, err := environment.In(r.env, osfile.Read)(path)
+	files, err := datadir.ReadLog(r.env, path)
 	if err != nil {
 		return nil, fmt.Errorf("server: %s can't be read: %w", directory, err)
 	}
@@ -82,8 +82,8 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 	}
 	committed = sync.OnceFunc(committed)
 	recorded := history.Read(directory) // without it there is less to warn of
-	s, to := &RecoveredData{Warning: recordedWarning(directory, recorded)}, newReplicatedState(machine)
-	if err := to.checkOwner(directory); err != nil {
+	s, to := &RecoveredData{Warning: recordedWarning(directory, recorded)}, applier.NewState(hosted)
+	if err := checkKind(hosted.Kind, directory); err != nil {
 		return nil, err
 	}
 	log, err := s.open(files)
@@ -99,7 +99,7 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 		committed()
 		size, _ := files.Size(newest) // It has just been read.
 		snapshot := io.NewSectionReader(snapshotFile{files, newest}, 0, int64(size))
-		if err := r.writeBackup(s, to.machineVersion, snapshot, size, nil); err != nil {
+		if err := r.writeBackup(s, to.MachineVersion, snapshot, size, nil); err != nil {
 			return nil, err
 		}
 	case err != nil:
@@ -107,7 +107,7 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 	default:
 		var stored raft.Stored
 		log.Stored(&stored)
-		if _, err := to.checkUnmarkedLog(directory, log, &stored); err != nil {
+		if _, err := checkUnmarkedLog(hosted, directory, log, &stored); err != nil {
 			return nil, err
 		}
 		if recorded.Identity == stored.Identity && s.Damage == nil && recorded.Committed <= stored.Last {
@@ -116,8 +116,8 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 		if err := s.readLog(log, to, r.before, committed); err != nil {
 			return nil, fmt.Errorf("server: %s: %w", directory, err)
 		}
-		snapshot := &snapshotReader{log: log, bytesLeft: stored.Snapshot.Size}
-		if err := r.writeBackup(s, to.machineVersion, snapshot, stored.Snapshot.Size, log); err != nil {
+		snapshot := applier.ReadSnapshot(log, &stored.Snapshot)
+		if err := r.writeBackup(s, to.MachineVersion, snapshot, stored.Snapshot.Size, log); err != nil {
 			return nil, err
 		}
 		if s.Warning == nil && recorded.Identity.Cluster == s.Identity.Cluster {
@@ -130,8 +130,8 @@ func (r recovery) read(path string, machine statemachine.Machine, committed func
 	if marked, _ := directory.Read(datadir.Removed); s.Warning == nil && string(marked) == fmt.Sprint(s.Identity) {
 		s.Warning = errors.New("its server was removed from the cluster, or replaced")
 	}
-	if to.clusterVersion > newestClusterVersion {
-		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.clusterVersion, directory, newestClusterVersion)
+	if to.ClusterVersion > applier.NewestClusterVersion {
+		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.ClusterVersion, directory, applier.NewestClusterVersion)
 	}
 	return s, nil
 }
@@ -191,7 +191,7 @@ func newestSnapshot(files *osfile.Reader) (newest wal.File) {
 }
 
 // loadNewest loads the newest undamaged snapshot, and returns its file or the zero File. All finished snapshots are of committed entries.
-func loadNewest(files *osfile.Reader, to *replicatedState) wal.File {
+func loadNewest(files *osfile.Reader, to *applier.State) wal.File {
 	found, _ := files.List() // listing has succeeded before
 	slices.SortFunc(found, func(a, b wal.File) int { return cmp.Compare(b.Number, a.Number) })
 	for _, file := range found {
@@ -199,7 +199,7 @@ func loadNewest(files *osfile.Reader, to *replicatedState) wal.File {
 		if file.Kind != wal.SnapshotFile || err != nil {
 			continue
 		}
-		if to.load(io.NewSectionReader(snapshotFile{files, file}, 0, int64(size))) == statemachine.Intact {
+		if to.Load(io.NewSectionReader(snapshotFile{files, file}, 0, int64(size))) == statemachine.Intact {
 			return file
 		}
 	}
@@ -218,7 +218,7 @@ func (f snapshotFile) ReadAt(into []byte, offset int64) (int, error) {
 }
 
 // readLog applies the log up to its end, or to the first damaged entry, or to the given one unless that is 0.
-func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, before raft.Index, committed func()) error {
+func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Index, committed func()) error {
 	var stored raft.Stored
 	log.Stored(&stored)
 	if stored.Identity == (raft.Identity{}) {
@@ -228,7 +228,7 @@ func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, before raft.I
 	committedUpTo, newest := certainlyCommitted(log, &stored)
 	s.Snapshot, s.Last, s.Committed = stored.Snapshot.Index, stored.Last, max(s.Committed, committedUpTo)
 	last := min(s.Last, before-1) // 0 becomes the highest index.
-	if to.applied = s.Snapshot; last < s.Snapshot {
+	if to.Applied = s.Snapshot; last < s.Snapshot {
 		return fmt.Errorf("entry %d can't be left out, because the snapshot has all up to %d", before, s.Snapshot)
 	}
 	if s.Warning == nil && newest.Find(stored.Identity.Self)&(newest.Voters|newest.Learners) == 0 {
@@ -239,12 +239,8 @@ func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, before raft.I
 		s.LastTerm = term
 	}
 	if stored.Snapshot.Size > 0 {
-		image := &snapshotReader{log: log, bytesLeft: stored.Snapshot.Size}
-		switch damage := to.load(image); {
-		case image.failed:
-			return fmt.Errorf("the snapshot at index %d can't be read: %w", stored.Snapshot.Index, log.Cause())
-		case damage != statemachine.Intact:
-			return fmt.Errorf("the snapshot at index %d: %v", stored.Snapshot.Index, damage)
+		if err := to.LoadSnapshot(log, &stored.Snapshot); err != nil {
+			return err
 		}
 	}
 	var entries [raft.MaxBatch]raft.Entry
@@ -260,7 +256,7 @@ func (s *RecoveredData) readLog(log *wal.Log, to *replicatedState, before raft.I
 			break
 		}
 		for i := range entries[:count] {
-			to.apply(&entries[i])
+			to.Apply(&entries[i])
 		}
 		s.Applied, s.AppliedTerm = entries[count-1].Index, entries[count-1].Term
 	}

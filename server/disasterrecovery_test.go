@@ -12,7 +12,9 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -27,12 +29,12 @@ const (
 func (b *storeBuilder) readForRecovery() (*RecoveredData, string, error) {
 	b.t.Helper()
 	b.close()
-	machine := new(letterMachine)
-	found, err := ReadForRecovery(b.path, machine, func() { machine.text += "|" })
+	machine := new(fixtures.Letters)
+	found, err := ReadForRecovery(b.path, machine, func() { machine.Text += "|" })
 	directory, locked := osfile.Open(b.path)
 	mustSucceed(b.t, locked)
 	mustSucceed(b.t, directory.Close())
-	return found, machine.text, err
+	return found, machine.Text, err
 }
 
 // overwrite closes the log, and replaces bytes of its first segment.
@@ -64,9 +66,9 @@ func (b *storeBuilder) removeSegments() *storeBuilder {
 	return b
 }
 
-// letterSnapshot returns the snapshot of a letterMachine.
+// letterSnapshot returns the snapshot of a fixtures.Letters.
 func letterSnapshot(text string) []byte {
-	return snapshotOf(newReplicatedState(&letterMachine{text: text}))
+	return fixtures.SnapshotOf(applier.NewState(&fixtures.Letters{Text: text}))
 }
 
 func TestRecoveryAppliesAllEntriesAndSaysWhichAreCommitted(t *testing.T) {
@@ -177,10 +179,10 @@ func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 		store *storeBuilder
 		want  string
 	}{
-		{three().clusterVersion(newestClusterVersion), "<nil>"},
-		{three().clusterVersion(newestClusterVersion + 1), tooNew},
-		{three().clusterVersion(newestClusterVersion + 1).snapshot(1).removeSegments(), tooNew},
-		{three().letters("?").snapshot(1), "the snapshot at index 1: " + statemachine.WrongFormat.String()},
+		{three().clusterVersion(applier.NewestClusterVersion), "<nil>"},
+		{three().clusterVersion(applier.NewestClusterVersion + 1), tooNew},
+		{three().clusterVersion(applier.NewestClusterVersion + 1).snapshot(1).removeSegments(), tooNew},
+		{three().letters("?").snapshot(1), "the snapshot at index 1, 29 bytes: " + statemachine.WrongFormat.String()},
 		{three().removeSegments(), "found no segment at all, and there is no undamaged snapshot"},
 		{&storeBuilder{t: t, path: t.TempDir()}, ErrNoStore.Error()},
 	} {
@@ -188,7 +190,7 @@ func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 			t.Errorf("case %d: %+v, %v; want %s", i, found, err, c.want)
 		}
 	}
-	if _, err := ReadForRecovery(filepath.Join(t.TempDir(), "missing"), new(letterMachine), func() {}); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := ReadForRecovery(filepath.Join(t.TempDir(), "missing"), new(fixtures.Letters), func() {}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("without a directory: %v", err)
 	}
 }
@@ -205,13 +207,13 @@ func TestRecoveryDoesNotTakeAFileThatCanNotBeOpenedForDamage(t *testing.T) {
 
 // A truncatingMachine empties the file of a snapshot while it loads it.
 type truncatingMachine struct {
-	letterMachine
+	fixtures.Letters
 	path string
 }
 
 func (m *truncatingMachine) LoadFrom(from io.Reader) statemachine.Damage {
 	_ = os.Truncate(m.path, 0)
-	return statemachine.LoadState(&m.letterMachine, from)
+	return statemachine.LoadState(&m.Letters, from)
 }
 
 func TestRecoveryReportsASnapshotThatBecomesUnreadable(t *testing.T) {

@@ -3,11 +3,9 @@ package server
 import (
 	"fmt"
 
-	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/server/internal/peers"
-	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
@@ -15,11 +13,7 @@ import (
 func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	log, disk := s.facts(), compaction.Disk{FreeBytes: done.Free, Full: done.Err != nil}
 	disk.Segments, disk.SegmentBytes = s.log.Segments()
-	stateBytes := s.state.programBytes
-	if _, streams := machines.As[statemachine.Streaming](s.state.host.Inner()); streams { // It can't tell its size.
-		stateBytes = func() int { return int(log.SnapshotBytes) }
-	}
-	s.space = log.SpaceOn(disk, stateBytes)
+	s.space = log.SpaceOn(disk, func() int { return s.applier.StateBytes(int(log.SnapshotBytes)) })
 	s.diskFull, s.diskTight = disk.Full, disk.IsTight(s.space)
 	s.log.KeepFree(s.space.NeededBytes)
 	if s.space.NoneForSnapshot {
@@ -34,7 +28,7 @@ func (s *snapshotTask) hasSpaceFor(in *peers.Inbound) bool {
 	if in.Frame.Message.Kind != raft.SnapshotChunk || snapshot == nil {
 		return true
 	}
-	if s.loading != 0 && snapshot.Index > s.loading { // it would replace the file that is being read
+	if loading := s.applier.Loading(); loading != 0 && snapshot.Index > loading { // it would replace the file that is being read
 		return false
 	}
 	free, known := s.disk.Free()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -372,7 +373,7 @@ func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
 		},
 	} {
 		log, in := fixtures.NewTimeline(t), new(peers.Inbound)
-		r := &replica{config: &Config{Logger: log.Logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
+		r := &replica{applier: new(applier.Applier), config: &Config{Logger: log.Logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
 		in.Frame.Message, in.Frame.Payload.Snapshot = raft.Message{Kind: c.kind, Offset: c.offset}, c.snapshot
 		if fits := (&snapshotTask{replica: r}).hasSpaceFor(in); fits != (c.logged == nil) {
 			t.Errorf("%+v: it fits: %t", c, fits)

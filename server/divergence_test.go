@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -156,7 +157,7 @@ func TestNothingIsComparedBeforeTheClusterVersionIsInForce(t *testing.T) {
 		time.Sleep(time.Second)
 		for _, s := range c.servers { // as if they had been created by 0.6.0
 			err := s.server.inLoop(ctx, func(m *mainLoop) {
-				m.state.clusterVersion, m.state.hasDigest, m.comparison.check = 1, false, divergence.Check{Self: m.driver.Node().Self()}
+				m.state.ClusterVersion, m.state.HasDigest, m.comparison.check = 1, false, divergence.Check{Self: m.driver.Node().Self()}
 			})
 			if err != nil {
 				return err
@@ -185,8 +186,9 @@ func tamper(folder string, change func(*mainLoop) error) error {
 	if err := config.setDefaultsAndCheck(); err != nil {
 		return errors.Join(err, directory.Close())
 	}
-	m := newMainLoop(config, directory, nil, new(ratelog.Logger))
-	err = m.open()
+	hosted := hosting.Describe(nil)
+	m := newMainLoop(config, directory, hosted, new(ratelog.Logger))
+	err = m.open(hosted)
 	if err == nil {
 		err = change(m)
 	}

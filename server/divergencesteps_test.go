@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -13,12 +14,12 @@ import (
 // storeWithDigests has ten entries, and digests from the second on.
 func storeWithDigests(t *testing.T) *storeBuilder {
 	t.Helper()
-	return buildStore(t, membersOf("vvv")).letters("a").clusterVersion(digestClusterVersion).letters("cdefghij")
+	return buildStore(t, membersOf("vvv")).letters("a").clusterVersion(applier.DigestClusterVersion).letters("cdefghij")
 }
 
 // digestFrom returns a peer's digest of an entry. It differs from the right one by an offset.
 func (b *storeBuilder) digestFrom(from raft.ID, index raft.Index, offset divergence.Digest) *divergence.PeerDigest {
-	d := b.stateAt(index).digest
+	d := b.stateAt(index).Digest
 	d = divergence.Digest{Commands: d.Commands + offset.Commands, Responses: d.Responses, State: d.State + offset.State}
 	return &divergence.PeerDigest{From: firstIncarnation(from), IndexDigest: divergence.IndexDigest{Index: index, Digest: d}}
 }
@@ -40,7 +41,7 @@ func (b *storeBuilder) expectDigestSent(when string, link *peers.Link, index raf
 			sent = *d
 		}
 	}
-	if want := (divergence.IndexDigest{Index: index, Digest: b.stateAt(index).digest}); sent != want {
+	if want := (divergence.IndexDigest{Index: index, Digest: b.stateAt(index).Digest}); sent != want {
 		b.t.Errorf("%s: sent %+v, want %+v", when, sent, want)
 	}
 }

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
 // A keepingMachine changes its command, and keeps it.
 type keepingMachine struct {
-	letterMachine
+	fixtures.Letters
 	kept []byte
 }
 
@@ -22,8 +24,8 @@ func (m *keepingMachine) Apply(_ raft.Index, command []byte) []byte {
 
 func TestAMachineThatChangesOrKeepsItsCommandSharesNothingWithTheLog(t *testing.T) {
 	m, e := new(keepingMachine), commandEntry("abc")
-	newReplicatedState(m).apply(&e)
-	logged := string(e.Data[commandHeaderBytes:])
+	applier.NewState(m).Apply(&e)
+	logged := string(e.Data[applier.CommandHeaderBytes:])
 	clear(e.Data)
 	if logged != "abc" || string(m.kept) != "Xbc" {
 		t.Errorf("the log has %q, and the machine %q", logged, m.kept)
@@ -32,21 +34,21 @@ func TestAMachineThatChangesOrKeepsItsCommandSharesNothingWithTheLog(t *testing.
 
 // A miscountingMachine writes more or less than its text, in two parts, and ignores errors.
 type miscountingMachine struct {
-	letterMachine
+	fixtures.Letters
 	surplus int
 }
 
 func (m *miscountingMachine) Freeze() statemachine.State { return m }
 
 func (m *miscountingMachine) WriteTo(to io.Writer) (int64, error) {
-	_, _ = to.Write(make([]byte, len(m.text)+min(m.surplus, 0)))
+	_, _ = to.Write(make([]byte, len(m.Text)+min(m.surplus, 0)))
 	_, _ = to.Write(make([]byte, max(m.surplus, 0)))
 	return 0, nil
 }
 
 func TestAStateOfAnotherLengthThanItSaidNeverFillsItsSnapshot(t *testing.T) {
 	for _, surplus := range []int{-1, 0, 1, 4, 5} {
-		frozen := newReplicatedState(&miscountingMachine{letterMachine{text: "abc"}, surplus}).freeze()
+		frozen := applier.NewState(&miscountingMachine{fixtures.Letters{Text: "abc"}, surplus}).Freeze()
 		length, write := frozen.Bytes, frozen.Write
 		var written bytes.Buffer
 		err := write(&written)
@@ -58,7 +60,7 @@ func TestAStateOfAnotherLengthThanItSaidNeverFillsItsSnapshot(t *testing.T) {
 
 func TestNoReadSeesAMachineThatHasRefusedASnapshot(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		image, whole := leadersSnapshot(newReplicatedState(&letterMachine{text: "?"}), 5, 1)
+		image, whole := leadersSnapshot(applier.NewState(&fixtures.Letters{Text: "?"}), 5, 1)
 		chunk := raft.Message{Kind: raft.SnapshotChunk, Index: 5, LogTerm: 1, Bytes: uint32(len(image)), Term: 1}
 		s.deliver(s.sender(2), chunk, raft.Payload{Snapshot: whole, Chunk: image})
 		s.completeWrites()
@@ -66,6 +68,6 @@ func TestNoReadSeesAMachineThatHasRefusedASnapshot(t *testing.T) {
 		r.mode, r.read = raft.Stale, func() { served = true }
 		s.enqueue(r)
 		s.processPending()
-		s.Equal("refused, served", []any{s.snapshot.unreadable != nil, served}, []any{true, false})
+		s.Equal("refused, served", []any{!s.applier.IsWhole(), served}, []any{true, false})
 	})
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
@@ -49,28 +51,28 @@ func membersOf(roles string) *raft.Configuration {
 // peerHandshake returns the handshake of a member whose addresses are peer-N and client-N.
 func peerHandshake(member raft.Member) *peers.Handshake {
 	return &peers.Handshake{
-		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: raft.Identity{Cluster: clusterNumber, Self: member}, NewestClusterVersion: newestClusterVersion,
+		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: raft.Identity{Cluster: clusterNumber, Self: member}, NewestClusterVersion: applier.NewestClusterVersion,
 		Addresses: peers.Addresses{Peer: fmt.Sprint("peer-", member.ID), Client: fmt.Sprint("client-", member.ID)},
 	}
 }
 
 // encodedCommand returns a program's command as the log holds it.
-func encodedCommand(text string) []byte { return append([]byte{programCommand}, text...) }
+func encodedCommand(text string) []byte { return append([]byte{applier.ProgramCommand}, text...) }
 
 func commandEntry(text string) raft.Entry { return raft.Entry{Data: encodedCommand(text)} }
 
 // commandsOf returns commands of a length.
 func commandsOf(count, bytes int) [][]byte {
-	return slices.Repeat([][]byte{slices.Repeat([]byte{programCommand}, bytes)}, count)
+	return slices.Repeat([][]byte{slices.Repeat([]byte{applier.ProgramCommand}, bytes)}, count)
 }
 
 func addressEntry(id raft.ID, address string) raft.Entry {
-	return raft.Entry{Data: encodeAddressCommand(id, peers.Addresses{Peer: address})}
+	return raft.Entry{Data: applier.EncodeAddress(id, peers.Addresses{Peer: address})}
 }
 
 // leadersSnapshot returns the bytes of a state, and their description as a snapshot of three voters.
-func leadersSnapshot(state *replicatedState, index raft.Index, term raft.Term) ([]byte, *raft.Snapshot) {
-	image, hash := snapshotOf(state), fnv.New64a()
+func leadersSnapshot(state *applier.State, index raft.Index, term raft.Term) ([]byte, *raft.Snapshot) {
+	image, hash := fixtures.SnapshotOf(state), fnv.New64a()
 	hash.Write(image)
 	return image, &raft.Snapshot{Index: index, Term: term, Digest: hash.Sum64(), Size: uint64(len(image)), Configuration: *membersOf("vvv")}
 }

@@ -34,7 +34,6 @@ type health struct {
 	fullLog   *fullLog
 	throttle  *throttle
 
-	machine    pace.Meter
 	logged     []loggedImpairment
 	checkedAt  time.Time
 	transferAt time.Time // no transfer before
@@ -45,19 +44,13 @@ type loggedImpairment struct {
 	seenAt time.Time
 }
 
-func newHealth(r *replica, t *transport, s *snapshotTask, f *fullLog, load *throttle) health {
-	return health{
-		replica: r, transport: t, snapshot: s, fullLog: f, throttle: load, machine: pace.Meter{Memory: impairmentMemory},
-	}
-}
-
 func (h *health) diskHangs() bool {
 	return h.diskWatch.Waited(h.now) >= max(h.config.stallTimeout()/2, 5*time.Second)
 }
 
 // machineHangs reports whether one call of the state machine has lasted so long that another server should lead.
 func (h *health) machineHangs() bool {
-	return h.machine.Waited(h.now) >= max(h.config.stallTimeout(), 10*time.Second)
+	return h.applier.SlowTurns().Waited(h.now) >= max(h.config.stallTimeout(), 10*time.Second)
 }
 
 // transferIfMachineHangs has another server lead. One whose machine hangs, too, declines.
@@ -85,7 +78,7 @@ func (h *health) impairments() (found []Impairment) {
 			found = append(found, Impairment{kind, peer, takes.Round(time.Millisecond)})
 		}
 	}
-	disk, machine := h.diskWatch.Slowness(h.now), h.machine.Slowness(h.now)
+	disk, machine := h.diskWatch.Slowness(h.now), h.applier.SlowTurns().Slowness(h.now)
 	add(h.diskHangs(), protocol.HungDisk, 0, disk)
 	add(h.diskIsFull(), protocol.FullDisk, 0, 0)
 	add(disk > 0 && !h.diskHangs(), protocol.SlowDisk, 0, disk)

@@ -33,11 +33,11 @@ func (c *testCluster) checkRunning() error {
 			if queued := s.server.events.counted(); queued > 0 {
 				failed = errors.Join(failed, fmt.Errorf("after the test, the queue of server %d still counts %d requests", s.number, queued))
 			}
-			state := fmt.Sprintf("release %d, addresses %v, commands %x, machine %x", m.state.clusterVersion, m.state.addresses, m.state.digest.Commands, s.machine.state())
-			if other, is := states[m.state.applied]; is && other != state {
-				failed = errors.Join(failed, fmt.Errorf("after %d entries, server %d holds\n%s\nand another one\n%s", m.state.applied, s.number, state, other))
+			state := fmt.Sprintf("release %d, addresses %v, commands %x, machine %x", m.state.ClusterVersion, m.state.Addresses, m.state.Digest.Commands, s.machine.state())
+			if other, is := states[m.state.Applied]; is && other != state {
+				failed = errors.Join(failed, fmt.Errorf("after %d entries, server %d holds\n%s\nand another one\n%s", m.state.Applied, s.number, state, other))
 			}
-			states[m.state.applied] = state
+			states[m.state.Applied] = state
 		})
 	}
 	return failed

@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -70,10 +71,10 @@ func TestWhatAServerAcknowledgesAfterADowngradeIsNotExpectedOfAnEarlierStart(t *
 func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		path := filepath.Join(s.config.Directory, firstSegmentName)
-		s.replicate(1, []byte{programCommand, 'a'})
+		s.replicate(1, []byte{applier.ProgramCommand, 'a'})
 		shorter, err := os.ReadFile(path)
 		mustSucceed(t, err)
-		s.replicate(2, []byte{programCommand, 'b'})
+		s.replicate(2, []byte{applier.ProgramCommand, 'b'})
 		s.updateHistory()
 		s.restart()
 		s.stop()
@@ -82,7 +83,7 @@ func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 			for range 2 {
 				config := s.settings
 				config.Listener = &pipeListener{closed: make(chan struct{})}
-				again, err := New(&config, new(letterMachine))
+				again, err := New(&config, new(fixtures.Letters))
 				if err == nil {
 					again.Close(s.T.Context())
 				}

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/server/internal/peers"
-	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
@@ -32,12 +32,8 @@ type mainLoop struct {
 	recorder   *flightRecorder // or nil
 	events     []event
 	failed     error
-	applying   entryBatch
-	batcher    machines.Batcher // or nil
-	staged     *stagedBackup    // or nil
+	staged     *stagedBackup // or nil
 	progress   progress
-	// machineWork is what events have asked of the state machine, other than commands and reads.
-	machineWork []func()
 
 	// Peers.
 	history    *history.Keeper
@@ -63,23 +59,21 @@ type mainLoop struct {
 
 // newMainLoop connects the parts.
 func newMainLoop(
-	c *Config, directory *datadir.Directory, machine statemachine.Machine, warnings *ratelog.Logger,
+	c *Config, directory *datadir.Directory, hosted *hosting.Descriptor, warnings *ratelog.Logger,
 ) *mainLoop {
 	m := &mainLoop{
-		replica: replica{
-			config: c, directory: directory, disk: c.host.disk(directory.Log()), state: newReplicatedState(machine),
-			standIn: newStandIn(min(c.Heartbeat/10, 10*time.Millisecond)),
-		},
+		replica: replica{config: c, directory: directory, disk: c.host.disk(directory.Log())},
 		traced:  tracedCommands{tracer: c.Tracer},
 		history: history.NewKeeper(directory, c.ElectionTimeout, c.Logger),
 	}
 	r, founders := &m.replica, new(initialMembers)
 	founders.open(directory, c)
-	m.state.standIn, m.diskWatch = m.standIn, newDiskWatch(m.disk)
-	inner := m.state.host.Inner()
-	m.database.state, m.state.versionMax = m.state, machines.Version(inner)
-	m.database.machine, _ = machines.As[statemachine.Durable](inner)
-	m.batcher, _ = machines.As[machines.Batcher](inner)
+	m.applier = applier.New(hosted, &m.driver, &applier.Settings{
+		Heartbeat: c.Heartbeat, SlownessMemory: impairmentMemory, NewestClusterVersion: c.host.newestClusterVersion,
+		Applied: m.applied, Loaded: m.loaded, Diverged: m.comparison.check.Err,
+		Flush: func() { m.flushAll(nil) }, Wake: func() { m.background.events.signal() },
+	})
+	m.state, m.diskWatch = m.applier.Metadata(), newDiskWatch(m.disk)
 	m.acceptor = peers.Acceptor{
 		Config: c.forPeers(), History: m.history, Warnings: warnings,
 		CloneDetector: peers.CloneDetector{Process: rand.Uint64() | 1},
@@ -92,7 +86,6 @@ func newMainLoop(
 	}
 	m.leaders = leaders{replica: r, counters: &m.counters, lastContact: map[raft.ID]time.Time{}}
 	m.metadata = clusterMetadata{replica: r, addresses: &m.transport.addresses}
-	m.metadata.versioned, _ = machines.As[statemachine.Versioned](inner)
 	m.comparison = comparison{
 		replica: r, history: m.history, transport: &m.transport, leaders: &m.leaders, warnings: warnings,
 	}
@@ -111,7 +104,9 @@ func newMainLoop(
 		counters: &m.counters, warnings: warnings,
 	}
 	m.proposals.throttle = throttle{replica: r, transport: &m.transport, leaders: &m.leaders}
-	m.health = newHealth(r, &m.transport, &m.snapshot, &m.fullLog, &m.proposals.throttle)
+	m.health = health{
+		replica: r, transport: &m.transport, snapshot: &m.snapshot, fullLog: &m.fullLog, throttle: &m.proposals.throttle,
+	}
 	m.summaries = summaries{
 		replica: r, transport: &m.transport, leaders: &m.leaders, proposals: &m.proposals, health: &m.health,
 		background: &m.background,
@@ -127,7 +122,7 @@ type backgroundTasks struct {
 }
 
 // open reads the log.
-func (m *mainLoop) open() error {
+func (m *mainLoop) open(hosted *hosting.Descriptor) error {
 	options := m.config.Storage
 	options.SnapshotLater = true // start loads it
 	options.Salt = rand.Uint64()
@@ -145,7 +140,7 @@ func (m *mainLoop) open() error {
 	if report.TornBytes > 0 {
 		m.config.Logger.Warn("the end of the log was dropped", "bytes", report.TornBytes)
 	}
-	if err := m.checkDirectory(); err != nil || len(report.Damaged) == 0 {
+	if err := m.checkDirectory(hosted); err != nil || len(report.Damaged) == 0 {
 		return err
 	}
 	return m.confirmLastBatch()
@@ -157,7 +152,7 @@ func (m *mainLoop) start(isNew bool) error {
 	refusal := m.driver.Start(&settings, m.config.host.clock, m.log, m)
 	if refusal.Code == raft.EmptyStore {
 		m.comparison.start()
-		return m.database.resume(&raft.Stored{}, false)
+		return m.applier.Resume(m.log, &raft.Stored{}, false)
 	}
 	if refusal.Code != raft.OK {
 		return fmt.Errorf("server: the core does not start: %w", &Error{Code: refusal.Code})
@@ -170,9 +165,7 @@ func (m *mainLoop) start(isNew bool) error {
 	if err := m.history.Start(m.config.host.clock.Now(), m.stored.Identity, m.driver.Node(), isNew); err != nil {
 		return err
 	}
-	if machine, is := m.state.program.(importer); is {
-		m.snapshot.imported = isNew && machine.StartsFromImport()
-	}
+	m.snapshot.imported = isNew && m.applier.Imports()
 	identity := m.stored.Identity
 	m.transport.present(&identity)
 	m.acceptor.Identity.Store(&identity)
@@ -184,17 +177,15 @@ func (m *mainLoop) start(isNew bool) error {
 		m.driver.Observe(m.recorder)
 		m.summaries.start(m.recorder)
 	}
-	if err := m.database.resume(&m.stored, m.comparison.check.Unverified.Index != 0); err != nil {
+	if err := m.applier.Resume(m.log, &m.stored, m.comparison.check.Unverified.Index != 0); err != nil {
 		return err
 	}
-	if m.state.applied > 0 {
-		m.probeLoaded()
-		m.driver.Applied(m.state.applied)
+	if m.state.Applied > 0 {
 		m.comparison.recordDigest()
 	}
 	// The log may not be cut yet. Replaying it could give another state than an earlier version of the program had.
-	if stored := m.stored.Snapshot; stored.Index > m.state.applied && m.stored.Base == 0 {
-		m.snapshot.unreadable = m.loadSnapshot(&stored)
+	if stored := m.stored.Snapshot; stored.Index > m.state.Applied && m.stored.Base == 0 {
+		m.applier.Load(&stored)
 	}
 	if isRestored := isNew && m.stored.Base > 0; !isRestored { // The caller of a restore does not wait for the load.
 		m.processPending()
@@ -203,80 +194,62 @@ func (m *mainLoop) start(isNew bool) error {
 		m.transport.warnOfUnknownAddresses()
 	}
 	last, self := m.stored.Last, m.stored.Identity.Self.ID
-	m.state.onAddress = func(index raft.Index, id raft.ID, to peers.Addresses) {
+	m.applier.OnAddress(func(index raft.Index, id raft.ID, to peers.Addresses) {
 		if index > last && id != self { // earlier entries may be older than the settings
 			m.transport.setAddresses(id, to)
 		}
-	}
+	})
 	return nil
 }
 
 // run handles events until the context ends, or the server can't continue: then it returns the reason.
-func (m *mainLoop) run(ctx context.Context, queue *eventQueue) error {
-	ended := make(chan struct{})
-	defer close(ended)
-	m.background.tasks.Go(func() { m.standIn.run(ended, func() { m.runWithoutMachine(ctx, queue) }) })
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-queue.wake:
-		case done := <-m.disk.Done():
-			m.completeOperation(&done)
-		case <-timer.C:
-		}
-		m.takeEvents(queue)
-		m.standIn.allowed = m.running
-		m.processPending()
-		m.dismissStandIn()
-		m.standIn.allowed = false
-		if m.hasFailed() {
-			return m.failed
-		}
-		m.summaries.sleep = m.sleepTime()
-		timer.Reset(m.summaries.sleep)
-	}
+func (m *mainLoop) run(ctx context.Context) error {
+	m.applier.Run(ctx.Done(), m.takeTurns)
+	return m.failed
 }
 
-// runWithoutMachine is run for the stand-in. It falls silent if the server must end.
-func (m *mainLoop) runWithoutMachine(ctx context.Context, queue *eventQueue) {
+// takeTurns is [applier.Turns]. Two goroutines may be in it, so it uses the parts only within take.
+func (m *mainLoop) takeTurns(end <-chan struct{}, take func(turn func())) bool {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for failed := false; !failed && ctx.Err() == nil; {
-		var completed *osfile.Completion
+	var completed osfile.Completion
+	hasCompleted, failed := false, false
+	turn := func() {
+		if hasCompleted {
+			m.completeOperation(&completed)
+		}
+		m.turn()
+		hasCompleted, failed = false, m.failed != nil
+		timer.Reset(m.summaries.sleep)
+	}
+	for !failed && m.background.context.Err() == nil {
 		select {
-		case <-m.standIn.dismissed:
-			return
-		case <-queue.wake:
-		case done := <-m.disk.Done():
-			completed = &done
+		case <-end:
+			return true
+		case <-m.background.events.wake:
+		case completed = <-m.disk.Done():
+			hasCompleted = true
 		case <-timer.C:
 		}
-		<-m.standIn.token
-		if m.machineBusy = true; completed != nil {
-			m.completeOperation(completed)
-		}
-		m.takeEvents(queue)
-		m.health.machine.Begin(m.now)
-		m.processPending()
-		if failed = m.hasFailed(); failed && m.snapshot.stream != nil {
-			m.snapshot.stream.stop() // The machine may be waiting for the release of that snapshot.
-		}
-		m.summaries.sleep = m.sleepTime()
-		timer.Reset(m.summaries.sleep)
-		m.machineBusy = false
-		m.standIn.token <- struct{}{}
+		take(turn)
 	}
-	<-m.standIn.dismissed
+	return false
 }
 
-// dismissStandIn has another turn follow, for the work that the stand-in has left.
-func (m *mainLoop) dismissStandIn() {
-	if m.standIn.dismiss() {
-		m.health.machine.End(time.Now())
-		m.background.events.signal()
+// turn does all that follows from what has happened, and plans the next sleep.
+func (m *mainLoop) turn() {
+	if m.takeEvents(m.background.events); m.running {
+		m.applier.Interruptibly(m.processPending)
+	} else {
+		m.processPending()
+	}
+	if m.failed == nil {
+		m.failed = m.failure()
+	}
+	if m.failed == nil {
+		m.summaries.sleep = m.sleepTime()
+	} else if m.snapshot.stream != nil {
+		m.snapshot.stream.stop() // The machine may be waiting for the release of that snapshot.
 	}
 }
 
@@ -292,14 +265,6 @@ func (m *mainLoop) takeEvents(queue *eventQueue) {
 	}
 	clear(m.events)
 	m.completeOperations()
-}
-
-// hasFailed sets failed once the server can't continue.
-func (m *mainLoop) hasFailed() bool {
-	if m.failed == nil {
-		m.failed = m.failure()
-	}
-	return m.failed != nil
 }
 
 // handle takes in an event. Messages go to the core at once; commands and reads are only queued, and processPending handles all
@@ -321,7 +286,7 @@ func (m *mainLoop) handle(e *event) {
 		m.comparison.receiveDigest(e.digest)
 	case e.action != nil && e.action.usesMachine:
 		action := e.action
-		m.machineWork = append(m.machineWork, func() { m.call(action) })
+		m.applier.WhenFree(func() { m.call(action) })
 	case e.action != nil:
 		m.call(e.action)
 	case e.request != nil:
@@ -366,7 +331,7 @@ func (m *mainLoop) enqueue(r *request) {
 //  4. maintain does what no caller waits for.
 //  5. finish notifies callers last: it is the only phase that runs code of theirs.
 func (m *mainLoop) processPending() {
-	m.doMachineWork()
+	m.applier.DoWaitingWork()
 	if m.running && !m.history.Admitted() {
 		if m.awaitOldCopyCheck(); !m.history.Admitted() {
 			return // requests wait until it is known that this directory is no old copy
@@ -375,7 +340,7 @@ func (m *mainLoop) processPending() {
 	m.submit()
 	if m.running {
 		m.apply()
-		if m.comparison.compareDigests(); m.comparison.check.Err() != nil || m.snapshot.unreadable != nil {
+		if m.comparison.compareDigests(); m.comparison.check.Err() != nil || !m.applier.IsWhole() {
 			return
 		}
 		m.answer()
@@ -391,13 +356,13 @@ func (m *mainLoop) submit() {
 		m.driver.Wake()
 		m.proposals.submit()
 		m.log.Flush()
-		m.traced.update(m.driver.Node(), m.log, m.state.applied)
+		m.traced.update(m.driver.Node(), m.log, m.state.Applied)
 	}
 }
 
 // answer answers reads, and the commands that will not be applied soon. apply has answered the others.
 func (m *mainLoop) answer() {
-	m.traced.update(m.driver.Node(), m.log, m.state.applied)
+	m.traced.update(m.driver.Node(), m.log, m.state.Applied)
 	m.proposals.expire()
 	m.reads.answer()
 }
@@ -430,9 +395,7 @@ func (m *mainLoop) finish() {
 	m.notifyCallers()
 	m.upkeep.markLogEnd()
 	m.log.Flush()
-	if !m.machineBusy {
-		m.database.commitIfDue()
-	}
+	m.applier.CommitIfDue()
 	m.publishProgress()
 	m.probeTurned()
 }
@@ -448,10 +411,8 @@ func (m *mainLoop) sleepTime() time.Duration {
 	}
 	next := earliest(
 		m.proposals.deadline(), m.reads.deadline(), m.comparison.deadline(), m.snapshot.deadline(), m.upkeep.deadline(),
+		m.applier.Deadline(),
 	)
-	if !m.machineBusy {
-		next = earliest(next, m.database.deadline())
-	}
 	if next.IsZero() {
 		return sleep
 	}
@@ -486,19 +447,12 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("this server can store nothing any more, and stops", "error", removed)
 		return removed
 	}
-	if err := m.state.checkVersion(m.state.machineVersion); err != nil {
-		return fmt.Errorf("server: %w", err)
-	}
-	if m.needsNewerProgram() {
-		return fmt.Errorf("server: the cluster requires release %d, and this program supports releases up to %d: install a newer one",
-			m.state.clusterVersion, m.config.host.newestClusterVersion)
-	}
 	if m.running && m.driver.Node().Role() == raft.Stopped {
-		err := &Error{Code: m.driver.Node().Stopped(), Err: m.snapshot.unreadable}
+		err := &Error{Code: m.driver.Node().Stopped(), Err: m.applier.Err()}
 		m.config.Logger.Error("this server refuses to go on", "error", err)
 		return err
 	}
-	return cmp.Or(m.snapshot.unreadable, m.database.failure)
+	return m.applier.Err()
 }
 
 // completeOperation takes in the result of a disk operation.
@@ -509,7 +463,7 @@ func (m *mainLoop) completeOperation(done *osfile.Completion) {
 	}
 	if done.Measured {
 		measured := *done // the machine may be asked for its size
-		m.machineWork = append(m.machineWork, func() { m.updateDiskSpace(&measured) })
+		m.applier.WhenFree(func() { m.updateDiskSpace(&measured) })
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/history"
@@ -78,7 +79,7 @@ func TestALogThatIsIdleFor100MillisecondsGetsAnEndMarker(t *testing.T) {
 
 func TestDamageToTheLastEntryOfAClosedServerIsLoggedOnceAndNotTakenForATornWrite(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.replicate(1, []byte{programCommand, 'a'})
+		s.replicate(1, []byte{applier.ProgramCommand, 'a'})
 		file, offset, _, _ := s.log.Body(1)
 		s.stop()
 		path := filepath.Join(s.config.Directory, file.String())
@@ -131,12 +132,12 @@ func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
 		s.resume()
 		time.Sleep(10 * steppedTimeout)
 		s.holdLoop()
-		s.Equal("applied while reads fail", s.machine.text, "")
+		s.Equal("applied while reads fail", s.machine.Text, "")
 		mustSucceed(t, os.WriteFile(path, segment, 0o600))
 		s.resume()
 		time.Sleep(10 * steppedTimeout)
 		s.holdLoop()
-		s.Equal("applied then", s.machine.text, "ab")
+		s.Equal("applied then", s.machine.Text, "ab")
 		s.ExpectCount(1, "an entry can't be read")
 	})
 }
@@ -165,7 +166,7 @@ func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lv")
 		s.disk.hold() // so that there is nothing else to report
-		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)})
+		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)})
 		s.commitEntries(commandEntry("a"))
 		s.Equal("at first", len(s.digests), 1)
 		s.Sleep(divergence.SendInterval)
@@ -206,7 +207,7 @@ func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.must(os.MkdirAll(filepath.Join(s.settings.Directory, datadir.Mismatch, "can't be written"), 0o700))
-		same := s.sendSnapshot(5, raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, commandEntry("a"))
+		same := s.sendSnapshot(5, raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)}, commandEntry("a"))
 		s.write(2, same.Encode(nil))
 		f := s.currentMetrics()
 		s.Equal("applied, installed, equal", []any{f.Applied, f.SnapshotsInstalled, f.Members[1].Equal}, []any{5, 1, 5})

@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
@@ -65,7 +66,7 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 			refusal = &Error{Err: err}
 			return
 		}
-		if refusal = m.directory.Write(datadir.Owner, []byte(m.state.owner())); refusal != nil {
+		if refusal = m.directory.Write(datadir.Owner, []byte(m.applier.Kind())); refusal != nil {
 			return
 		}
 		if refused := begin(m); refused != nil {
@@ -126,7 +127,7 @@ func (s *Server) Change(ctx context.Context, c *raft.Configuration) error {
 	return ownedServer{s}.Change(ctx, c, math.MaxUint64)
 }
 
-// Change implements [protocol.OwnedServer].
+// Change implements [hosting.Server].
 func (s ownedServer) Change(ctx context.Context, c *raft.Configuration, seen raft.Index) error {
 	var tooOld error
 	err := s.askCore(ctx, func(m *mainLoop) raft.Code {
@@ -195,6 +196,6 @@ func (s *Server) Introduce(ctx context.Context, id raft.ID, address, clientAddre
 		return &Error{Code: raft.TooLarge, Err: errAddressTooLong}
 	}
 	r := newRequest()
-	r.command = encodeAddressCommand(id, peers.Addresses{Peer: address, Client: clientAddress})
+	r.command = applier.EncodeAddress(id, peers.Addresses{Peer: address, Client: clientAddress})
 	return s.submit(ctx, r)
 }

@@ -21,8 +21,8 @@ func TestARestartedServerAppliesItsLogAndDialsWhileItWaitsForPeers(t *testing.T)
 		s := buildStore(t, membersOf("vvv")).letters("abc").hardState(1, 2).startStepped(func(s *steppedServer) {
 			s.settings.Peers = map[raft.ID]string{2: "two"}
 		})
-		if s.state.applied != 2 || s.transport.byPeer[2] == nil || s.sleepTime() != steppedTimeout {
-			t.Errorf("it has applied %d entries, has the links %v, and waits for %v", s.state.applied, s.transport.byPeer, s.sleepTime())
+		if s.state.Applied != 2 || s.transport.byPeer[2] == nil || s.sleepTime() != steppedTimeout {
+			t.Errorf("it has applied %d entries, has the links %v, and waits for %v", s.state.Applied, s.transport.byPeer, s.sleepTime())
 		}
 		s.appendToCore()
 		s.sleep(steppedTimeout - 1)
@@ -75,7 +75,7 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 			s.checkNotOldCopy(oldcopy.Answer{From: 3, Remembered: remembered}) // the first reason stays
 			config := *s.config
 			config.Listener = &pipeListener{closed: make(chan struct{})}
-			again, restarted := New(&config, new(letterMachine))
+			again, restarted := New(&config, new(fixtures.Letters))
 			if restarted == nil {
 				again.Close(t.Context())
 			}

@@ -58,8 +58,8 @@ func (m *mainLoop) publishProgress() {
 	if !m.running {
 		return
 	}
-	applied := m.state.applied
-	if !m.database.isCommitted() {
+	applied := m.state.Applied
+	if !m.applier.IsCommitted() {
 		applied = m.progress.applied.value // A program may read the database directly.
 	}
 	m.progress.applied.set(applied)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine/register"
 )
@@ -111,7 +110,7 @@ func TestCommandsAreAnsweredWhileAMajorityHasNoSpace(t *testing.T) {
 func TestAFullLogIsRefusedWithTheReasonWhyTheStateIsNotSaved(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.Storage.Entries = reservedEntries + 5 }, func(s *scriptedServer) {
 		s.lead("vvv") // with five entries
-		s.must(s.inLoop(s.T.Context(), func(m *mainLoop) { m.state.host = machines.HostOf(unsavedMachine{new(register.Machine)}) }))
+		s.must(s.inLoop(s.T.Context(), func(*mainLoop) { s.hosted.Program.Machine = unsavedMachine{new(register.Machine)} }))
 		s.propose("a").is("refused: the log is full")
 		s.propose("b").is(fmt.Sprintf("refused: the log is full: the state machine has not saved its state: statemachine: SnapshotBytes says %d, and Save wrote 0", new(register.Machine).SnapshotBytes()))
 	})

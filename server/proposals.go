@@ -195,7 +195,7 @@ func (p *proposals) expire() {
 	}
 	if len(p.staleTerm) > 0 && time.Since(p.staleSince) >= p.config.ElectionTimeout {
 		p.staleTerm, p.staleSince = removeAnswered(p.staleTerm, func(r *request) bool {
-			if p.standIn.hasWorked() && r.index <= p.driver.Node().Commit() { // it only waits for the machine
+			if p.applier.IsSlow() && r.index <= p.driver.Node().Commit() { // it only waits for the machine
 				return false
 			}
 			p.answer(r, nil, &Error{Unknown: true, Err: errLeaderChanged})

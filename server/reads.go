@@ -82,17 +82,17 @@ func (q *reads) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
 func (q *reads) isFresh(staleness time.Duration) bool {
 	since, index := q.driver.Node().Fresh()
 	isRecent := since != 0 && q.config.host.clock.Now()-since <= raft.Instant(staleness)
-	return since >= q.lastClockStop() && isRecent && q.state.applied >= index
+	return since >= q.lastClockStop() && isRecent && q.state.Applied >= index
 }
 
 // answer serves the reads whose points are reached. Slow ones take turns with the commands.
 func (q *reads) answer() {
 	q.resolve()
-	if q.machineBusy || len(q.ready) == 0 || !q.database.commit() {
+	if !q.applier.IsFree() || len(q.ready) == 0 || q.applier.Commit() != nil {
 		return
 	}
 	begun, served := time.Now(), 0
-	for ; served < len(q.ready) && !q.hasHadItsTurn(begun) && q.comparison.check.Err() == nil; served++ {
+	for ; served < len(q.ready) && !q.applier.HasHadItsTurn(begun) && q.comparison.check.Err() == nil; served++ {
 		q.serve(q.ready[served], begun)
 	}
 	q.ready = removeFirst(q.ready, served)
@@ -100,7 +100,10 @@ func (q *reads) answer() {
 
 func (q *reads) serve(r *request, now time.Time) {
 	q.counters.ReadTimes[r.mode].add(now.Sub(r.since))
-	r.serve(q.standIn)
+	if r.claim() && r.read != nil {
+		q.applier.Query(r.read)
+	}
+	r.answer(nil, nil)
 }
 
 // resolve finds the reads whose points are reached, and refuses those that can't be served here. Reads that share a
@@ -122,7 +125,7 @@ func (q *reads) resolve() {
 		}
 		switch outcome {
 		case raft.ReadReady:
-			if r.read == nil && (r.mode == raft.Stale || q.database.isCommitted()) {
+			if r.read == nil && (r.mode == raft.Stale || q.applier.IsCommitted()) {
 				q.serve(r, now)
 			} else {
 				q.ready = append(q.ready, r)

@@ -4,9 +4,9 @@ import (
 	"io"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/machines"
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -16,19 +16,24 @@ import (
 // while a snapshot is written, and only a later batch names the snapshot's index. Without that batch, the digest tells.
 func logHasMore(log *wal.Log, files *osfile.Reader, unused []wal.File) (more bool) {
 	machine := &ignoringMachine{}
-	newest, replayed := newReplicatedState(machine), newReplicatedState(machine)
+	hosted := machine.describe(hosting.Custom)
+	newest, replayed := applier.NewState(hosted), applier.NewState(hosted)
 	if !slices.Contains(unused, loadNewest(files, newest)) { // there is none, or the log continues it
 		return true
 	}
-	machine.applying = func() { more = more || newest.hasDigest && replayed.digest.Commands == newest.digest.Commands }
+	machine.applying = func() { more = more || newest.HasDigest && replayed.Digest.Commands == newest.Digest.Commands }
 	return new(RecoveredData).readLog(log, replayed, 0, func() {}) == nil && more
 }
 
 // An ignoringMachine accepts any command and any snapshot. It is never queried or saved.
 type ignoringMachine struct {
 	statemachine.Machine
-	machines.Host
+	hosting.NoSessions
 	applying func() // is called before a command enters the digest
+}
+
+func (m *ignoringMachine) describe(kind hosting.Kind) *hosting.Descriptor {
+	return &hosting.Descriptor{Machine: m, Kind: kind, Program: &hosting.Program{Machine: m}, Sessions: m}
 }
 
 // Apply implements [statemachine.Machine].
@@ -47,19 +52,5 @@ func (*ignoringMachine) LoadFrom(from io.Reader) statemachine.Damage {
 	return statemachine.Intact
 }
 
-// Inner implements [machines.Host].
-func (m *ignoringMachine) Inner() statemachine.Machine { return m }
-
-// LoadInner implements [machines.Host].
-func (m *ignoringMachine) LoadInner(from io.Reader, _ raft.Index) (statemachine.Damage, error) {
-	return m.LoadFrom(from), nil
-}
-
-// LoadSessions implements [machines.Host].
+// LoadSessions implements [hosting.Sessions].
 func (*ignoringMachine) LoadSessions([]byte) statemachine.Damage { return statemachine.Intact }
-
-// An ignoringCustomMachine may read the directory of a program's own machine in a service.
-type ignoringCustomMachine struct {
-	protocol.Custom
-	ignoringMachine
-}

@@ -5,33 +5,27 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// A replica is the core with its log and its state machine. The main loop and its parts work on it, in one goroutine
-// at a time. It knows none of them.
+// A replica is the core with its log and the owner of its state machine. The main loop and its parts work on it, in
+// one goroutine at a time. It knows none of them.
 type replica struct {
 	config    *Config
 	directory *datadir.Directory
 	disk      disk
 	log       *wal.Log
 	driver    raft.Driver
-	state     *replicatedState
-	database  database
-	standIn   *standIn
+	applier   *applier.Applier
+	state     *applier.Metadata // the applier's
 	diskWatch diskWatch
 
-	machineBusy bool                      // the stand-in runs the loop, and must not call the state machine
-	running     bool                      // it belongs to a cluster and takes part
-	now         time.Time                 // when the loop last woke up
-	stored      raft.Stored               // as of the last call of log.Stored
-	entries     [raft.MaxBatch]raft.Entry // memory for reading and proposing
-}
-
-// hasHadItsTurn reports whether commands or reads have kept the state machine for so long that the others are next.
-func (r *replica) hasHadItsTurn(since time.Time) bool {
-	return r.standIn.hasWorked() && time.Since(since) >= max(r.config.Heartbeat, r.database.took)
+	running bool                      // it belongs to a cluster and takes part
+	now     time.Time                 // when the loop last woke up
+	stored  raft.Stored               // as of the last call of log.Stored
+	entries [raft.MaxBatch]raft.Entry // memory for reading and proposing
 }
 
 // complete gives the log the result of an operation.
@@ -44,12 +38,6 @@ func (r *replica) complete(done *osfile.Completion) {
 func (r *replica) isLogFull() bool {
 	room := r.log.Room()
 	return room.Entries == 0 || room.Bytes == 0
-}
-
-// needsNewerProgram reports whether the cluster version or the machine's is newer than this program supports.
-func (r *replica) needsNewerProgram() bool {
-	return r.state.clusterVersion > r.config.host.newestClusterVersion ||
-		r.state.machineVersion > r.state.versionMax
 }
 
 // flushAll returns when the whole log is durable, the disk has failed, or the timeout has expired. nil: no timeout.

@@ -5,8 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 )
 
 // A waitingCaller is a goroutine that waits for the main loop. Either the loop claims what it has asked for, or the caller
@@ -78,16 +80,6 @@ func (r *request) answer(response []byte, err *Error) {
 	close(r.done)
 }
 
-// serve calls the function of a read, unless the caller has cancelled.
-func (r *request) serve(s *standIn) {
-	if r.claim() && r.read != nil {
-		s.release()
-		r.read()
-		s.acquire()
-	}
-	r.answer(nil, nil)
-}
-
 // wait queues an event and waits until the main loop has answered its caller. If it returns an error there may be no
 // answer.
 func (s *Server) wait(ctx context.Context, e event, c *waitingCaller, isCommand bool) error {
@@ -144,7 +136,7 @@ func (s *Server) Propose(ctx context.Context, command []byte) ([]byte, error) {
 }
 
 func (s *Server) proposeIn(ctx context.Context, command []byte, term raft.Term) ([]byte, error) {
-	if s.loop.state.framed && len(command) > 0 {
+	if s.loop.applier.Kind() != hosting.Direct && len(command) > 0 {
 		return nil, &Error{Err: errNotFramed}
 	}
 	return ownedServer{s}.Propose(ctx, command, term)
@@ -153,7 +145,10 @@ func (s *Server) proposeIn(ctx context.Context, command []byte, term raft.Term) 
 // An ownedServer is a server as its service sees it.
 type ownedServer struct{ *Server }
 
-// Propose implements [protocol.OwnedServer].
+// serviceHandle lets a service find that without an exported name.
+type serviceHandle = hosting.Handle[Call, Calls]
+
+// Propose implements [hosting.Server].
 func (s ownedServer) Propose(ctx context.Context, command []byte, term raft.Term) ([]byte, error) {
 	encoded, err := s.encodeCommand(command)
 	if err != nil {
@@ -177,7 +172,7 @@ func (s *Server) encodeCommand(command []byte) ([]byte, error) {
 	if len(command) > s.config.CommandBytes {
 		return nil, &Error{Code: raft.TooLarge, Err: ErrTooLarge}
 	}
-	return append(append(make([]byte, 0, commandHeaderBytes+len(command)), programCommand), command...), nil
+	return append(append(make([]byte, 0, applier.CommandHeaderBytes+len(command)), applier.ProgramCommand), command...), nil
 }
 
 // reportReply ends the trace of a command when its caller continues, and logs a slow command, at most one a second. If

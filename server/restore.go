@@ -1,10 +1,8 @@
 package server
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +10,8 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -44,7 +42,7 @@ type stagedBackup struct {
 
 var errNotStaged = errors.New("this server no longer has the backup: it has restarted, or was sent another")
 
-// Stage implements [protocol.OwnedServer].
+// Stage implements [hosting.Server].
 func (s ownedServer) Stage(ctx context.Context, backup io.Reader) (id string, err error) {
 	b := &stagedBackup{server: s.Server, context: ctx}
 	err = s.inLoop(ctx, func(m *mainLoop) {
@@ -134,24 +132,24 @@ func (m *mainLoop) dropStaged() {
 
 // checkBackup returns an error if a backup is known not to fit the machine. Any goroutine may call it.
 func (r *replica) checkBackup(s *backupfile.Summary) error {
-	own, wanted := r.state.owner(), customOwner
+	own, wanted := r.applier.Kind(), hosting.Custom
 	switch {
 	case s.OfStore:
-		wanted = storeOwner
-	case s.Contents == backupfile.LogOfServer, s.Contents == backupfile.State && own == serverOwner:
-		wanted = serverOwner
+		wanted = hosting.Store
+	case s.Contents == backupfile.LogOfServer, s.Contents == backupfile.State && own == hosting.Direct:
+		wanted = hosting.Direct
 	}
 	switch {
 	case own != wanted:
-		return fmt.Errorf("the backup is of %s, and this server runs %s", ownerNames[wanted], ownerNames[own])
-	case s.MachineVersion > r.state.versionMax:
+		return fmt.Errorf("the backup is of %s, and this server runs %s", wanted.InWords(), own.InWords())
+	case s.MachineVersion > r.applier.NewestVersion():
 		return fmt.Errorf("the backup needs version %d of the state machine, and this program has version %d",
-			s.MachineVersion, r.state.versionMax)
+			s.MachineVersion, r.applier.NewestVersion())
 	}
 	return nil
 }
 
-// BootstrapStaged implements [protocol.OwnedServer].
+// BootstrapStaged implements [hosting.Server].
 func (s ownedServer) BootstrapStaged(
 	ctx context.Context, id string, first raft.Index, identity *raft.Identity, initial *raft.Configuration,
 ) error {
@@ -183,51 +181,3 @@ func (discardingStorage) Stored(*raft.Stored) {}
 
 // Write implements [raft.Storage].
 func (discardingStorage) Write(*raft.Write) {}
-
-// readBackup is [replicatedState.read] for the first snapshot of a restored cluster.
-func (r *replicatedState) readBackup(from io.Reader, ofStore bool, metadata *replicatedState) (damage statemachine.Damage) {
-	metadata.addresses, metadata.machineVersion = map[raft.ID]peers.Addresses{}, 1
-	metadata.clusterVersion, metadata.hasDigest = streamClusterVersion, true
-	defer r.host.LoadSessions(nil)
-	if ofStore {
-		damage, metadata.refusal = r.host.LoadInner(from, metadata.applied)
-		return damage
-	}
-	return backupfile.Read(from, func(h backupfile.Header, contents io.Reader) statemachine.Damage {
-		metadata.machineVersion = max(1, h.MachineVersion)
-		if metadata.refusal = r.checkVersion(metadata.machineVersion); metadata.refusal != nil {
-			return statemachine.UnknownVersion
-		}
-		if metadata.replayed = h.Contents != backupfile.State; metadata.replayed {
-			return r.replayBackup(bufio.NewReader(contents))
-		}
-		damage, metadata.refusal = r.host.LoadInner(contents, metadata.applied)
-		return damage
-	})
-}
-
-// replayBackup loads the snapshot of a recovered directory, and applies its commands. Without a snapshot it relies on
-// the machine's first state, which holds because no entry precedes the backup.
-func (r *replicatedState) replayBackup(from io.Reader) statemachine.Damage {
-	var bytes int64
-	if binary.Read(from, binary.LittleEndian, &bytes) != nil {
-		return statemachine.Truncated
-	}
-	if bytes != 0 {
-		if damage := r.read(io.LimitReader(from, bytes), &replicatedState{}); damage != statemachine.Intact {
-			return damage
-		}
-	}
-	for {
-		var index uint64
-		err := binary.Read(from, binary.LittleEndian, &index)
-		if errors.Is(err, io.EOF) {
-			return statemachine.Intact
-		}
-		command, unread := readCounted(from)
-		if err != nil || unread != nil {
-			return statemachine.Truncated
-		}
-		r.execute(raft.Index(index), command)
-	}
-}

@@ -15,7 +15,9 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/harness/leaks"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -26,6 +28,7 @@ const clusterNumber = 7
 
 // A runningServer is a server that runs the contract's machine, on a disk that tests control.
 type runningServer struct {
+	hosted  *hosting.Descriptor
 	server  auditedServer
 	disk    *testDisk
 	machine *recordingMachine
@@ -54,10 +57,11 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 	config.Version = "earlier"
 	if !earlier {
 		config.Version = "newest"
-		config.host.newestClusterVersion = newestClusterVersion + 1 // a cluster version without changes
+		config.host.newestClusterVersion = applier.NewestClusterVersion + 1 // a cluster version without changes
 	}
 	var err error
-	s.server.Server, err = New(config, s.machine)
+	s.hosted = hosting.Describe(s.machine)
+	s.server.Server, err = New(config, s.hosted)
 	return s, err
 }
 
@@ -210,7 +214,7 @@ func (s *runningServer) status() (contract.Status, error) {
 // appliedAfter returns what the machine has applied after an index.
 func (s *runningServer) appliedAfter(after uint64) ([]contract.Applied, error) {
 	var list []contract.Applied
-	err := s.server.inLoop(context.Background(), func(m *mainLoop) { list = s.machine.appliedAfter(after, uint64(m.state.applied)) })
+	err := s.server.inLoop(context.Background(), func(m *mainLoop) { list = s.machine.appliedAfter(after, uint64(m.state.Applied)) })
 	return list, err
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -180,15 +181,15 @@ func (s *scriptedServer) commitEntries(entries ...raft.Entry) {
 // sendSnapshot has server 2 send the snapshot of three voters after the entries, and returns its digest.
 func (s *scriptedServer) sendSnapshot(index raft.Index, entries ...raft.Entry) divergence.IndexDigest {
 	s.T.Helper()
-	state := newReplicatedState(new(listMachine))
+	state := applier.NewState(new(listMachine))
 	for i := range entries {
-		state.apply(&entries[i])
+		state.Apply(&entries[i])
 	}
 	image, snapshot := leadersSnapshot(state, index, s.term)
 	s.last = raft.Entry{Index: index, Term: s.term}
 	s.sendWith(2, raft.Message{Kind: raft.SnapshotChunk, Index: index, LogTerm: s.term, Bytes: uint32(len(image))},
 		&raft.Payload{Snapshot: snapshot, Chunk: image})
-	return divergence.IndexDigest{Index: index, Digest: state.digest}
+	return divergence.IndexDigest{Index: index, Digest: state.Digest}
 }
 
 // elect lets an election timeout pass, and has server 2 vote for the server.

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -38,6 +39,7 @@ const (
 // A scriptedServer is server 1 in virtual time. The test plays its peers (scriptedpeers_test.go), and so decides the order
 // and the time of all that happens. Its methods return once the server has nothing left to do.
 type scriptedServer struct {
+	hosted *hosting.Descriptor
 	*Server
 	*fixtures.Timeline
 	scriptedPeers
@@ -80,7 +82,8 @@ func (s *scriptedServer) launch(machine *listMachine) error {
 		config.Listener = &pipeListener{address: "peer-1", ends: make(chan net.Conn), closed: make(chan struct{})}
 	}
 	s.machine = machine
-	server, err := New(&config, machine)
+	s.hosted = hosting.Describe(machine)
+	server, err := New(&config, s.hosted)
 	if err == nil {
 		s.Server = server
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/logqueue"
-	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -22,6 +22,8 @@ import (
 // A Server is one member of a cluster, or about to become one. Its methods may be called
 // by any goroutine.
 type Server struct {
+	serviceHandle
+
 	config   Config
 	listener net.Listener
 	events   *eventQueue
@@ -44,10 +46,8 @@ type Server struct {
 // Every later version of the program must apply the log's commands in the same way: see [statemachine.Versioned].
 func New(config *Config, machine statemachine.Machine) (*Server, error) {
 	s := &Server{config: *config, listener: config.Listener, events: newEventQueue(), ended: make(chan struct{})}
-	if owner, is := machine.(protocol.Owner); is {
-		owner.Own(ownedServer{s})
-	}
-	if err := s.open(machine); err != nil {
+	s.serviceHandle = hosting.HandleOf(ownedServer{s})
+	if err := s.open(hosting.Describe(machine)); err != nil {
 		if s.listener != nil {
 			err = errors.Join(err, s.listener.Close())
 		}
@@ -57,7 +57,7 @@ func New(config *Config, machine statemachine.Machine) (*Server, error) {
 }
 
 // open opens the directory, and starts the server.
-func (s *Server) open(machine statemachine.Machine) error {
+func (s *Server) open(hosted *hosting.Descriptor) error {
 	if err := s.config.setDefaultsAndCheck(); err != nil {
 		return err
 	}
@@ -67,10 +67,10 @@ func (s *Server) open(machine statemachine.Machine) error {
 		return err
 	}
 	s.config.warnOfPlatform()
-	s.loop = newMainLoop(&s.config, directory, machine, &s.warnings)
+	s.loop = newMainLoop(&s.config, directory, hosted, &s.warnings)
 	s.loop.acceptor.Tasks, s.loop.acceptor.Deliver, s.loop.acceptor.Dialled = &s.tasks, s.events.pushArrival, s.doubtLink
 	s.loop.transport.comparePeerRecord, s.loop.transport.checkPeerRecord = s.comparePeerRecord, s.checkPeerRecord
-	if err := s.start(); err != nil {
+	if err := s.start(hosted); err != nil {
 		s.loop.failed = err
 		return errors.Join(err, s.loop.close())
 	}
@@ -78,11 +78,11 @@ func (s *Server) open(machine statemachine.Machine) error {
 }
 
 // start opens the log and the listener, and starts the goroutines.
-func (s *Server) start() error {
-	if err := s.loop.open(); err != nil {
+func (s *Server) start(hosted *hosting.Descriptor) error {
+	if err := s.loop.open(hosted); err != nil {
 		return err
 	}
-	if err := s.loop.checkFirstState(); err != nil {
+	if err := s.loop.applier.CheckFirstState(s.loop.directory, &s.loop.stored); err != nil {
 		return err
 	}
 	if err := s.listen(); err != nil {
@@ -124,7 +124,7 @@ func (s *Server) Address() string { return s.listener.Addr().String() }
 
 // run runs the main loop, and ends all other goroutines after it.
 func (s *Server) run(ctx context.Context) {
-	cause := s.loop.run(ctx, s.events)
+	cause := s.loop.run(ctx)
 	s.events.close()
 	s.loop.progress.term.set(0)
 	if s.loop.running && s.loop.log.Cause() != nil { // Its own recorder may be unable to write down why it ends.
@@ -137,10 +137,10 @@ func (s *Server) run(ctx context.Context) {
 	s.cancel()
 	err := s.listener.Close()
 	s.tasks.Wait()
-	if cause == nil && !s.loop.database.commit() {
-		cause = s.loop.database.failure
+	if cause == nil {
+		cause = s.loop.applier.Commit()
 	}
-	s.loop.rememberLastState()
+	s.loop.applier.RememberLastState(s.loop.directory)
 	s.cause = errors.Join(cause, err, s.loop.close())
 	logqueue.Flush(s.config.Logger)
 	close(s.ended)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -98,7 +99,7 @@ func TestWhatPeersHaveAcknowledgedIsStoredAtTheEnd(t *testing.T) {
 func TestAServerWhoseDataDiffersServesNothingAndTellsItsPeers(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(digestClusterVersion)}, commandEntry("a"))
+		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)}, commandEntry("a"))
 		var read *startedCall
 		s.together(func() {
 			s.write(2, (&divergence.IndexDigest{Index: 2}).Encode(nil))
@@ -140,7 +141,7 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 func TestNothingIsAppliedAfterAClusterVersionThatIsTooNew(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.host.newestClusterVersion = 2 }, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.commitEntries(raft.Entry{Data: encodeClusterVersionCommand(2)}, commandEntry("before"), raft.Entry{Data: encodeClusterVersionCommand(3)}, commandEntry("after"))
+		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(2)}, commandEntry("before"), raft.Entry{Data: applier.EncodeClusterVersion(3)}, commandEntry("after"))
 		s.ending().is("server: the cluster requires release 3, and this program supports releases up to 2: install a newer one")
 		s.Equal("applied", s.machine.commands, []string{"before"})
 	})

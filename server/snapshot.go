@@ -31,7 +31,7 @@ type snapshotTask struct {
 	cutAt     raft.Index // up to where the core may cut the log
 	since     time.Time
 
-	// imported: the directory was empty when this server started, and its machine is an [importer]. After a restart the
+	// imported: the directory was empty when this server started, and its machine had imported data. After a restart the
 	// import may be missing already, and a snapshot would make that final.
 	imported bool
 
@@ -40,13 +40,8 @@ type snapshotTask struct {
 	noSpace        error     // why there was no space for the last one, or nil
 	unsaved        error     // why the state machine has not saved the last one, or nil
 
-	loading       raft.Index // of the snapshot that is being loaded, or 0
-	unreadable    error      // the snapshot that had to be loaded is damaged
-	arrivingSince time.Time  // zero: the leader sends none
+	arrivingSince time.Time // zero: the leader sends none
 }
-
-// An importer is a machine that may start with the data of an earlier cluster, as that of adapters/hashicorp.
-type importer interface{ StartsFromImport() bool }
 
 // advance does the next step of the snapshot that is being taken, or starts one if the log is filling up.
 func (s *snapshotTask) advance() {
@@ -55,7 +50,7 @@ func (s *snapshotTask) advance() {
 		s.storeState()
 	case s.active:
 		s.complete()
-	case !s.machineBusy && !time.Now().Before(s.retryAt):
+	case s.applier.IsFree() && !time.Now().Before(s.retryAt):
 		log := s.facts()
 		if cutAt, due := log.Due(); due {
 			_ = s.start(cutAt) // it fails if nothing was applied since the last one
@@ -80,11 +75,11 @@ func (s *snapshotTask) facts() compaction.Log {
 	s.log.Stored(&s.stored)
 	bytes, maxBytes := s.log.Bytes()
 	return compaction.Log{
-		Base: s.stored.Base, Last: s.stored.Last, Applied: s.state.applied,
+		Base: s.stored.Base, Last: s.stored.Last, Applied: s.state.Applied,
 		Snapshot: s.stored.Snapshot.Index, SnapshotBytes: s.stored.Snapshot.Size,
 		FreeEntries: uint64(s.log.Room().Entries), Bytes: bytes, MaxBytes: maxBytes,
 		CoreAsks: s.running && s.driver.WantsSnapshot(), Imported: s.imported, Space: s.space,
-		Every: raft.Index(s.config.SnapshotEvery), Replayed: s.state.replayed,
+		Every: raft.Index(s.config.SnapshotEvery), Replayed: s.state.Replayed != 0 && s.state.Replayed == s.stored.Snapshot.Index,
 	}
 }
 
@@ -114,18 +109,18 @@ func (s *snapshotTask) start(cutAt raft.Index) error {
 		return &Error{Code: raft.SnapshotPending}
 	}
 	s.log.Stored(&s.stored)
-	if s.stored.Snapshot.Index >= s.state.applied {
+	if s.stored.Snapshot.Index >= s.state.Applied {
 		return &Error{Err: ErrNothingToCompact}
 	}
-	if s.state.applied > s.driver.Node().Commit() { // A database has more than this server knows to be committed.
+	if s.state.Applied > s.driver.Node().Commit() { // A database has more than this server knows to be committed.
 		return &Error{Code: raft.SnapshotPending}
 	}
-	if !s.database.commit() {
-		return &Error{Err: s.database.failure}
+	state, err := s.applier.Freeze()
+	if err != nil {
+		return &Error{Err: err}
 	}
-	state := s.state.freeze()
-	s.log.BeginSnapshot(s.state.applied, state.Bytes)
-	s.active, s.index, s.cutAt, s.since = true, s.state.applied, cutAt, time.Now()
+	s.log.BeginSnapshot(s.state.Applied, state.Bytes)
+	s.active, s.index, s.cutAt, s.since = true, s.state.Applied, cutAt, time.Now()
 	s.requested = false
 	s.stream = s.background.streamState(state)
 	s.retryAt = s.since.Add(s.config.ElectionTimeout)
@@ -178,7 +173,6 @@ func (s *snapshotTask) complete() {
 		s.active, s.noSpace = false, nil
 		if refusal.Code == raft.OK {
 			s.counters.SnapshotsTaken++
-			s.state.replayed = false
 			s.config.Logger.Info("took a snapshot",
 				"index", uint64(s.result.Index), "bytes", s.result.Size, "took", time.Since(s.since))
 		} else {
@@ -223,7 +217,7 @@ func (s *snapshotTask) compact() error {
 	if s.unsaved != nil && !s.active && time.Now().Before(s.retryAt) {
 		return &Error{Err: s.unsaved}
 	}
-	err := s.start(s.state.applied)
+	err := s.start(s.state.Applied)
 	s.requested = true // also one that was under way
 	return err
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
-	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
@@ -167,7 +166,7 @@ func (s slowState) Save(into []byte) int {
 func TestCommandsAreRefusedAsTooManyWhileASnapshotIsAboutToFreeTheLog(t *testing.T) {
 	withCluster(t, 1, func(ctx context.Context, c *testCluster) error {
 		p := c.leader(ctx)
-		if err := p.server.inLoop(ctx, func(m *mainLoop) { m.state.host = machines.HostOf(slowMachine{m.state.program}) }); err != nil {
+		if err := p.server.inLoop(ctx, func(*mainLoop) { p.hosted.Program.Machine = slowMachine{p.machine} }); err != nil {
 			return err
 		}
 		err := proposeMany(p, 3*4096) // thrice what fits into the log
@@ -203,7 +202,7 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, 1, func(ctx context.Context, c *testCluster) error {
 				s := c.leader(ctx)
-				err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.host = machines.HostOf(pacedMachine{m.state.program}) })
+				err := s.server.inLoop(ctx, func(*mainLoop) { s.hosted.Program.Machine = pacedMachine{s.machine} })
 				if err := errors.Join(err, proposeMany(s, 4096/2)); err != nil {
 					return err
 				}
@@ -227,7 +226,7 @@ func TestASnapshotPausesUnlessItIsUrgent(t *testing.T) {
 func TestASnapshotUnderLoadRestoresTheStateAtItsIndex(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader, s := c.leader(ctx), c.follower(ctx)
-		err := s.server.inLoop(ctx, func(m *mainLoop) { m.state.host = machines.HostOf(slowMachine{m.state.program}) })
+		err := s.server.inLoop(ctx, func(*mainLoop) { s.hosted.Program.Machine = slowMachine{s.machine} })
 		if err := errors.Join(err, c.proposeFor(ctx, time.Second), s.server.Compact(ctx), c.proposeFor(ctx, 11*time.Second)); err != nil {
 			return err
 		}
@@ -244,14 +243,13 @@ func TestASnapshotUnderLoadRestoresTheStateAtItsIndex(t *testing.T) {
 func TestAStartLoadsTheSnapshotThoughTheLogWasNotCutYet(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := buildStore(t, membersOf("vvv")).letters("ab").hardState(1, 2)
-		rejected := b.stateAt(2)
-		rejected.program.(*letterMachine).text = "a" // the earlier program has rejected b
+		rejected := b.stateAt(1) // the earlier program has rejected b
 		var taken raft.Snapshot
-		b.log.TakeSnapshot(2, snapshotOf(rejected), &taken)
+		b.log.TakeSnapshot(2, fixtures.SnapshotOf(rejected), &taken)
 		taken.Term, taken.Configuration = 1, *b.initial
 		s := b.write(raft.Write{Kind: raft.WriteSnapshot, Snapshot: &taken}).startStepped()
-		if got := s.state.program.(*letterMachine).text; got != "a" || s.state.applied != 2 {
-			t.Errorf("the state is %q at index %d", got, s.state.applied)
+		if got := s.machine.Text; got != "a" || s.state.Applied != 2 {
+			t.Errorf("the state is %q at index %d", got, s.state.Applied)
 		}
 	})
 }

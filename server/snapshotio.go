@@ -3,12 +3,10 @@ package server
 import (
 	"bufio"
 	"context"
-	"errors"
-	"io"
 	"sync/atomic"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -31,7 +29,7 @@ type snapshotStream struct {
 const streamChunkBytes = 256 << 10
 
 // streamState starts to encode a state, and releases it in the end.
-func (b *backgroundTasks) streamState(state machines.Frozen) *snapshotStream {
+func (b *backgroundTasks) streamState(state hosting.Frozen) *snapshotStream {
 	chunks, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
 	s := &snapshotStream{length: state.Bytes, bytesLeft: state.Bytes, chunks: chunks, taken: taken, stop: stop}
@@ -106,76 +104,4 @@ func (w snapshotStreamWriter) Write(b []byte) (int, error) {
 		}
 	}
 	return len(b), nil
-}
-
-// A snapshotReader reads the present snapshot of a log.
-type snapshotReader struct {
-	log       *wal.Log
-	standIn   *standIn // with which the log is shared, or nil
-	buffer    []byte
-	offset    uint64
-	bytesLeft uint64
-	chunk     []byte // that was read from the log, and not from this reader
-	failed    bool   // the log could not read it
-}
-
-// load calls a function that loads the snapshot, while another goroutine reads ahead.
-func (s *snapshotReader) load(load func(io.Reader) statemachine.Damage) statemachine.Damage {
-	from, to := io.Pipe()
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_, err := s.WriteTo(to)
-		_ = to.CloseWithError(err)
-	}()
-	damage := load(bufio.NewReaderSize(from, chunkBytes))
-	_ = from.Close()
-	<-ended
-	return damage
-}
-
-// next reads the next chunk from the log, once the last one is used up.
-func (s *snapshotReader) next() error {
-	switch {
-	case len(s.chunk) > 0:
-		return nil
-	case s.bytesLeft == 0:
-		return io.EOF
-	}
-	s.standIn.acquire()
-	s.buffer = append(s.buffer[:0], s.log.Chunk(s.offset, uint32(min(s.bytesLeft, chunkBytes)))...)
-	s.standIn.release()
-	if s.chunk = s.buffer; len(s.chunk) == 0 {
-		s.failed = true
-		return io.ErrUnexpectedEOF
-	}
-	s.offset += uint64(len(s.chunk))
-	s.bytesLeft -= uint64(len(s.chunk))
-	return nil
-}
-
-// Read implements [io.Reader].
-func (s *snapshotReader) Read(into []byte) (int, error) {
-	if err := s.next(); err != nil {
-		return 0, err
-	}
-	n := copy(into, s.chunk)
-	s.chunk = s.chunk[n:]
-	return n, nil
-}
-
-// WriteTo implements [io.WriterTo].
-func (s *snapshotReader) WriteTo(to io.Writer) (written int64, err error) {
-	for err = s.next(); err == nil; err = s.next() {
-		n, err := to.Write(s.chunk)
-		written += int64(n)
-		if err != nil {
-			return written, err
-		}
-		s.chunk = nil
-	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return written, err
 }

@@ -3,20 +3,14 @@ package server
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"hash/fnv"
 	"io"
 	"sync"
 	"testing"
-	"testing/iotest"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/fixtures"
-	simdisk "github.com/driftless-raft/driftless/sim/disk"
-	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 func TestAStreamKeepsWhyItsStateWasNotWritten(t *testing.T) {
@@ -69,95 +63,6 @@ func TestAStateReachesTheLogInChunksAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 	})
 }
 
-// A chunkWriter takes a number of writes, none longer than a chunk.
-type chunkWriter struct {
-	taken  []byte
-	writes int
-}
-
-func (w *chunkWriter) Write(b []byte) (int, error) {
-	if w.writes--; w.writes < 0 || len(b) > chunkBytes {
-		return 0, fixtures.ErrInjected
-	}
-	w.taken = append(w.taken, b...)
-	return len(b), nil
-}
-
-// A slowDisk is a simulated disk whose reads take time.
-type slowDisk struct {
-	*simdisk.Disk
-	readTime time.Duration
-}
-
-func (*slowDisk) Draw(uint64) uint64 { return 0 }
-
-func (d *slowDisk) ReadAt(file wal.File, into []byte, offset uint64) (int, error) {
-	time.Sleep(d.readTime)
-	return d.Disk.ReadAt(file, into, offset)
-}
-
-// storeTwoChunks returns a disk whose log has twoChunks as its snapshot, and a function that opens the snapshot.
-func storeTwoChunks(t *testing.T) (*slowDisk, func() *snapshotReader) {
-	t.Helper()
-	d := new(slowDisk)
-	d.Disk = simdisk.New(simdisk.Options{}, d)
-	log, _, err := wal.Open(wal.Options{SegmentBytes: builtSegmentBytes}, d, d)
-	mustSucceed(t, err)
-	write := func(w raft.Write) {
-		log.Write(&w)
-		for log.Flush(); len(d.Waiting()) > 0; log.Flush() {
-			log.Complete(d.Perform(d.Waiting()[0].Number))
-		}
-	}
-	taken := &raft.Snapshot{Configuration: *membersOf("v")}
-	write(raft.Write{Number: 1, Kind: raft.WriteIdentity, Identity: identityOfServer1, Snapshot: taken})
-	write(raft.Write{Number: 2, Kind: raft.WriteEntries, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.NoOp}}})
-	log.TakeSnapshot(1, twoChunks(), taken)
-	taken.Term, taken.Configuration = 1, *membersOf("v")
-	write(raft.Write{Number: 3, Kind: raft.WriteSnapshot, Snapshot: taken})
-	mustSucceed(t, log.Cause())
-	return d, func() *snapshotReader { return &snapshotReader{log: log, bytesLeft: taken.Size} }
-}
-
-func TestASnapshotIsReadInChunksUntilItOrItsWriterEnds(t *testing.T) {
-	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
-		want := twoChunks()
-		_, open := storeTwoChunks(l.T)
-		to := &chunkWriter{writes: 2}
-		written, err := open().WriteTo(to)
-		l.Equal("written", []any{written, err, bytes.Equal(to.taken, want)}, []any{len(want), nil, true})
-		l.Equal("to a writer that fails", fmt.Sprint(open().WriteTo(&chunkWriter{writes: 1})), fmt.Sprint(chunkBytes, fixtures.ErrInjected))
-
-		from, got := open(), make([]byte, len(want))
-		_, err = io.ReadFull(iotest.HalfReader(from), got)
-		l.Equal("read", []any{err, bytes.Equal(got, want)}, "[<nil> true]")
-		l.Equal("at the end", fmt.Sprint(from.Read(got)), "0 EOF")
-	})
-}
-
-func TestLoadingASnapshotEndsWithItsReaderAndReportsDamage(t *testing.T) {
-	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
-		device, open := storeTwoChunks(l.T)
-		device.readTime = time.Second
-		damage := open().load(func(io.Reader) statemachine.Damage { return statemachine.WrongFormat })
-		l.Equal("a refused one, after the read that was under way", []any{damage, time.Since(l.Begun)}, []any{statemachine.WrongFormat, time.Second})
-
-		files, _ := device.List()
-		for _, file := range files {
-			if file.Kind == wal.SnapshotFile {
-				device.FlipBits(file, chunkBytes+1, 1)
-			}
-		}
-		var err error
-		from := open()
-		from.load(func(from io.Reader) statemachine.Damage {
-			_, err = io.CopyN(io.Discard, from, 2*chunkBytes)
-			return statemachine.Truncated
-		})
-		l.Equal("a damaged one", []any{err, from.failed}, []any{io.ErrUnexpectedEOF, true})
-	})
-}
-
 func (b *backgroundTasks) streamOf(length uint64, write func(io.Writer) error) *snapshotStream {
-	return b.streamState(machines.Frozen{Bytes: length, Write: write, Release: func() {}})
+	return b.streamState(hosting.Frozen{Bytes: length, Write: write, Release: func() {}})
 }

@@ -68,7 +68,7 @@ func TestASnapshotCutsTheLogOnlyOnceItIsDurable(t *testing.T) {
 		s.Equal("before it is durable", []any{s.cuts(), s.snapshot.willFreeSpace()}, "[[0 0] true]")
 		s.finishSnapshot()
 		s.Equal("afterwards", []any{s.cuts(), s.snapshot.willFreeSpace(), s.counters.SnapshotsTaken}, "[[10 10] false 1]")
-		s.Expect("snapshot", fmt.Sprintf(`30ms INFO msg="took a snapshot" index=10 bytes=%d took=30ms`, len(snapshotOf(s.state))))
+		s.Expect("snapshot", fmt.Sprintf(`30ms INFO msg="took a snapshot" index=10 bytes=%d took=30ms`, len(fixtures.SnapshotOf(s.wholeState()))))
 		s.Equal("nothing more is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
 	})
 }
@@ -198,16 +198,16 @@ func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) 
 		s.sleep(time.Millisecond)
 		send(0, 10)
 		s.sleep(time.Millisecond)
-		s.machine.loadTime = time.Millisecond
+		s.machine.LoadTime = time.Millisecond
 		send(10, length)
 		const rest = ", trace 0, server 1, term 1, index 20"
 		s.Expect("span", "3ms span install snapshot from 1ms to 3ms"+rest, "3ms span receive from 1ms to 2ms"+rest, "3ms span load from 2ms to 3ms"+rest)
-		s.Equal("the state", []any{s.machine.text, s.snapshot.noSpace, s.snapshot.arrivingSince.IsZero()}, "[the leader's <nil> true]")
+		s.Equal("the state", []any{s.machine.Text, s.snapshot.noSpace, s.snapshot.arrivingSince.IsZero()}, "[the leader's <nil> true]")
 		s.finishSnapshot()
 		s.Expect("snapshot", fmt.Sprintf(`3ms DEBUG msg="a snapshot was refused" index=10 reason=%q`, raft.SnapshotOutOfRange))
 		s.Equal("installed and taken", []uint64{s.counters.SnapshotsInstalled, s.counters.SnapshotsTaken}, "[1 0]")
 		s.restart()
-		s.Equal("applied and installed after a restart", []any{s.state.applied, s.counters.SnapshotsInstalled}, "[20 0]")
+		s.Equal("applied and installed after a restart", []any{s.state.Applied, s.counters.SnapshotsInstalled}, "[20 0]")
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -48,7 +49,7 @@ func writeLog(b *testing.B, path string, entries int) {
 	write(raft.Write{Kind: raft.WriteIdentity, Identity: raft.Identity{Cluster: 7, Self: initial.Members[0]}, Snapshot: &raft.Snapshot{Configuration: initial}})
 	batch := make([]raft.Entry, 100)
 	data := make([]byte, 128)
-	data[0] = programCommand
+	data[0] = applier.ProgramCommand
 	for index := 1; index <= entries; index += len(batch) {
 		for i := range batch {
 			batch[i] = raft.Entry{Index: raft.Index(index + i), Term: 1, Data: data}

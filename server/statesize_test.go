@@ -22,8 +22,8 @@ func (m *measuredMachine) SnapshotBytes() int {
 func TestAStateIsMeasuredOnlyWhenSpaceIsShort(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		s := storeWithDigests(t).startStepped()
-		machine := &measuredMachine{Machine: s.state.program}
-		s.state.program = machine
+		machine := &measuredMachine{Machine: s.hosted.Machine}
+		s.hosted.Machine = machine
 		_, log := s.log.Segments()
 		s.updateDiskSpace(&osfile.Completion{Free: 1 << 40})
 		s.Equal("questions with ample space", machine.asked, 0)

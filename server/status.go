@@ -77,7 +77,7 @@ func (s *Server) Status(ctx context.Context) (Status, error) {
 
 func (m *mainLoop) status() Status {
 	m.log.Stored(&m.stored)
-	status := Status{Identity: m.stored.Identity, Release: m.state.clusterVersion, NewestRelease: m.config.host.newestClusterVersion}
+	status := Status{Identity: m.stored.Identity, Release: m.state.ClusterVersion, NewestRelease: m.config.host.newestClusterVersion}
 	if status.Identity.Cluster == 0 {
 		dialledBy, listened := m.acceptor.Refused.DialledBy()
 		status.DialledBy, status.JustStarted = dialledBy, listened < m.transport.settings.LongestDialGap()
@@ -93,10 +93,10 @@ func (m *mainLoop) status() Status {
 	}
 	cut := m.snapshot.updateCompaction()
 	status.First, status.Last, status.Durable = cut.Base+1, n.Last(), n.Durable()
-	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.applied, cut.Snapshot
+	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.Applied, cut.Snapshot
 	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader &&
 		m.metadata.proposed.term == n.Term()
-	status.MachineVersion = m.state.machineVersion
+	status.MachineVersion = m.state.MachineVersion
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {
 		bit := raft.MemberSet(1) << slot

@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -17,7 +18,7 @@ func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.Sleep(protocol.DialledByWindow / 2)
 		s.connectAs(firstIncarnation(2), "peer-2")
-		want := Status{Release: 1, NewestRelease: newestClusterVersion, DialledBy: []string{"client-2"}, JustStarted: true}
+		want := Status{Release: 1, NewestRelease: applier.NewestClusterVersion, DialledBy: []string{"client-2"}, JustStarted: true}
 		s.Sleep(2*scriptedTimeout - 1)
 		s.Equal("the status", s.currentMetrics().Status, want)
 		s.Sleep(1)
@@ -34,7 +35,7 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		s.must(s.Compact(s.T.Context()))
 		s.propose("a")
 		s.acknowledge(2)
-		s.write(3, (&divergence.IndexDigest{Index: 6, Digest: s.loop.state.digest}).Encode(nil))
+		s.write(3, (&divergence.IndexDigest{Index: 6, Digest: s.loop.state.Digest}).Encode(nil))
 		s.write(2, (&divergence.IndexDigest{Index: 5}).Encode(nil))
 		s.propose("b")
 		s.disk.hold()
@@ -42,7 +43,7 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		status, err := s.Status(s.T.Context())
 		s.must(err)
 		member := func(id raft.ID, m MemberStatus) MemberStatus {
-			m.Member, m.Heard, m.NewestRelease = firstIncarnation(id), true, newestClusterVersion
+			m.Member, m.Heard, m.NewestRelease = firstIncarnation(id), true, applier.NewestClusterVersion
 			m.NewestMachineVersion = 1
 			m.Address, m.ClientAddress, m.Version = fmt.Sprint("peer-", id), fmt.Sprint("client-", id), fmt.Sprint("version-", id)
 			return m
@@ -50,7 +51,7 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		s.Equal("the status", status, Status{
 			MachineVersion: 1,
 			Identity:       identityOfServer1, Role: raft.Leader, Term: 1, Leader: firstIncarnation(1), FirstLeader: true, Settled: true,
-			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: newestClusterVersion, NewestRelease: newestClusterVersion,
+			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: applier.NewestClusterVersion, NewestRelease: applier.NewestClusterVersion,
 			Members: []MemberStatus{
 				member(1, MemberStatus{Voter: true, Match: 7, Differs: 5}), member(2, MemberStatus{Voter: true, Match: 6, Differs: 5}),
 				member(3, MemberStatus{Learner: true, Match: 5, Equal: 6}),
@@ -203,7 +204,7 @@ func TestTheStatusShowsASnapshotAndACutOnlyOnceTheyAreDurable(t *testing.T) {
 		}
 		s.replicate(2, commandEntry("a").Data, commandEntry("b").Data)
 		var taken raft.Snapshot
-		s.log.TakeSnapshot(2, snapshotOf(s.state), &taken)
+		s.log.TakeSnapshot(2, fixtures.SnapshotOf(s.wholeState()), &taken)
 		s.Equal("the snapshot", s.driver.Compact(&taken, 2).Code, raft.OK)
 		expect("before the snapshot is durable", 0, 1)
 		s.device.drain(s.log)

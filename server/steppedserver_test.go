@@ -11,8 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -30,7 +32,8 @@ type steppedServer struct {
 	server   *Server
 	settings Config // for the next start
 	device   instantDisk
-	machine  *letterMachine
+	machine  *fixtures.Letters
+	hosted   *hosting.Descriptor
 	imports  bool                         // the machine of the next start
 	senders  map[raft.ID]*peers.Handshake // the latest of each peer
 	resume   func()                       // lets the main loop continue
@@ -89,8 +92,9 @@ func (s *steppedServer) launch() {
 			return nil, net.ErrClosed
 		}
 	}
-	s.machine, s.senders = &letterMachine{imports: s.imports}, map[raft.ID]*peers.Handshake{}
-	server, err := New(&config, s.machine)
+	s.machine, s.senders = &fixtures.Letters{Imports: s.imports}, map[raft.ID]*peers.Handshake{}
+	s.hosted = hosting.Describe(s.machine)
+	server, err := New(&config, s.hosted)
 	mustSucceed(s.T, err)
 	s.server, s.mainLoop = server, server.loop
 	s.stop = sync.OnceFunc(func() {
@@ -254,14 +258,14 @@ func (s *steppedServer) finishSnapshot() {
 func (s *steppedServer) cutLog() {
 	s.T.Helper()
 	var taken raft.Snapshot
-	s.log.TakeSnapshot(s.state.applied, snapshotOf(s.state), &taken)
+	s.log.TakeSnapshot(s.state.Applied, fixtures.SnapshotOf(s.wholeState()), &taken)
 	s.Equal("the snapshot", s.driver.Compact(&taken, taken.Index).Code, raft.OK)
 	s.completeWrites()
 }
 
 // snapshotSender returns a function by which server 2 sends a part of its snapshot, and the snapshot's length.
 func (s *steppedServer) snapshotSender(index raft.Index) (send func(from, to int), length int) {
-	image, whole := leadersSnapshot(newReplicatedState(&letterMachine{text: "the leader's"}), index, 1)
+	image, whole := leadersSnapshot(applier.NewState(&fixtures.Letters{Text: "the leader's"}), index, 1)
 	return func(from, to int) {
 		m := raft.Message{Kind: raft.SnapshotChunk, Index: index, LogTerm: 1, Offset: uint64(from), Bytes: uint32(to - from)}
 		s.hear(2, m, raft.Payload{Snapshot: whole, Chunk: image[from:to]})
@@ -291,4 +295,11 @@ func (s *steppedServer) confirm(ids ...raft.ID) {
 
 func generationOf(s *Server) oldcopy.Generation {
 	return s.loop.history.Report(new(raft.Node)).Generation
+}
+
+// wholeState returns the machine with its metadata.
+func (s *steppedServer) wholeState() *applier.State {
+	state := applier.NewState(s.machine)
+	state.Metadata = *s.state
+	return state
 }

@@ -1,14 +1,13 @@
 package server
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/server/internal/applier"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
@@ -60,34 +59,6 @@ func (d *instantDisk) drain(log *wal.Log) {
 		done := <-d.done
 		log.Complete(done.Number, done.Err)
 	}
-}
-
-// A letterMachine concatenates its commands. It refuses a snapshot with a question mark.
-type letterMachine struct {
-	text     string
-	loadTime time.Duration
-	imports  bool
-}
-
-func (m *letterMachine) StartsFromImport() bool { return m.imports }
-
-func (m *letterMachine) Apply(_ raft.Index, command []byte) []byte {
-	m.text += string(command)
-	return []byte(m.text)
-}
-
-func (*letterMachine) Query([]byte) []byte    { return nil }
-func (m *letterMachine) SnapshotBytes() int   { return len(m.text) }
-func (m *letterMachine) Save(into []byte) int { return copy(into, m.text) }
-func (m *letterMachine) Digest() uint64       { return uint64(len(m.text)) }
-
-func (m *letterMachine) Load(from []byte) statemachine.Damage {
-	time.Sleep(m.loadTime)
-	if bytes.ContainsRune(from, '?') {
-		return statemachine.WrongFormat
-	}
-	m.text = string(from)
-	return statemachine.Intact
 }
 
 const builtSegmentBytes = 256 << 10
@@ -148,7 +119,7 @@ func (b *storeBuilder) letters(text string) *storeBuilder {
 }
 
 func (b *storeBuilder) clusterVersion(version uint32) *storeBuilder {
-	return b.add(raft.Entry{Data: encodeClusterVersionCommand(version)})
+	return b.add(raft.Entry{Data: applier.EncodeClusterVersion(version)})
 }
 
 func (b *storeBuilder) configure(c *raft.Configuration) *storeBuilder {
@@ -156,10 +127,10 @@ func (b *storeBuilder) configure(c *raft.Configuration) *storeBuilder {
 }
 
 // stateAt returns the state after an entry.
-func (b *storeBuilder) stateAt(index raft.Index) *replicatedState {
-	state := newReplicatedState(new(letterMachine))
+func (b *storeBuilder) stateAt(index raft.Index) *applier.State {
+	state := applier.NewState(new(fixtures.Letters))
 	for i := range b.entries[:index] {
-		state.apply(&b.entries[i])
+		state.Apply(&b.entries[i])
 	}
 	return state
 }
@@ -167,7 +138,7 @@ func (b *storeBuilder) stateAt(index raft.Index) *replicatedState {
 // snapshot replaces the entries up to an index, which must not change the configuration, by a snapshot.
 func (b *storeBuilder) snapshot(index raft.Index) *storeBuilder {
 	var taken raft.Snapshot
-	b.log.TakeSnapshot(index, snapshotOf(b.stateAt(index)), &taken)
+	b.log.TakeSnapshot(index, fixtures.SnapshotOf(b.stateAt(index)), &taken)
 	taken.Term, taken.Configuration = b.entries[index-1].Term, *b.initial
 	return b.write(raft.Write{Kind: raft.WriteSnapshot, Snapshot: &taken}).write(raft.Write{Kind: raft.WriteCompact, Index: index, Term: taken.Term})
 }

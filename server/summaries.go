@@ -221,12 +221,12 @@ func (s *summaries) lookAtDisk() {
 
 // lookAtMachine tells slow calls from many fast ones, which are a matter of load.
 func (s *summaries) lookAtMachine() {
-	from, to := s.health.machine.TakeSlow(s.lookedAt)
-	if each := to.Sub(from).Nanoseconds() / int64(s.standIn.calls-s.callsBefore+1); time.Duration(each) >= slowCallFrom {
+	from, to := s.applier.SlowTurns().TakeSlow(s.lookedAt)
+	if each := to.Sub(from).Nanoseconds() / int64(s.applier.Steps()-s.callsBefore+1); time.Duration(each) >= slowCallFrom {
 		s.add(recording.SlowMachine, 0, from, to, time.Duration(each).Milliseconds())
 	}
-	if s.health.machine.Waited(s.lookedAt) < lookInterval {
-		s.callsBefore = s.standIn.calls
+	if s.applier.SlowTurns().Waited(s.lookedAt) < lookInterval {
+		s.callsBefore = s.applier.Steps()
 	}
 }
 
@@ -293,7 +293,7 @@ func (s *summaries) observe(m *raft.Message) {
 	}
 }
 
-// Recording implements [protocol.OwnedServer].
+// Recording implements [hosting.Server].
 func (s ownedServer) Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error {
 	writer := s.loop.summaries.writer.Load()
 	if writer == nil {
@@ -317,5 +317,5 @@ func (s ownedServer) Recording(age time.Duration, journals []uint64, send func(n
 	return nil
 }
 
-// TurnedAway implements [protocol.OwnedServer].
+// TurnedAway implements [hosting.Server].
 func (s ownedServer) TurnedAway() { s.loop.summaries.turnedAway.Add(1) }

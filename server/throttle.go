@@ -41,7 +41,7 @@ func (t *throttle) limit() batchLimit {
 	if !t.running || n.Role() != raft.Leader {
 		return limit
 	}
-	backlog, allowed := int(n.Last()-t.state.applied), 2*t.config.Heartbeat
+	backlog, allowed := int(n.Last()-t.state.Applied), 2*t.config.Heartbeat
 	if t.machine.TimeFor(backlog+limit.entries) > allowed {
 		allowed += 2 * t.commitTime() // or the machine would idle while the next entries are replicated
 		limit.entries = max(minBacklog, t.machine.ItemsIn(allowed, backlog+limit.entries)) - backlog

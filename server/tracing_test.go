@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
@@ -31,7 +32,7 @@ func (s *steppedServer) updateTraces(after func()) {
 	s.sleep(time.Millisecond)
 	after()
 	for range 2 { // the second time has nothing to report
-		s.traced.update(s.driver.Node(), s.log, s.state.applied)
+		s.traced.update(s.driver.Node(), s.log, s.state.Applied)
 	}
 }
 
@@ -42,7 +43,7 @@ func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 		s.commitAll()
 		takeFrames(s.transport.linkTo(2))
 		plain, sampled := newRequest(), newRequest()
-		plain.command, sampled.command, sampled.trace, sampled.since = []byte{programCommand}, []byte{programCommand}, sampledTrace, time.Now()
+		plain.command, sampled.command, sampled.trace, sampled.since = []byte{applier.ProgramCommand}, []byte{applier.ProgramCommand}, sampledTrace, time.Now()
 		s.proposals.queue = []*request{plain, sampled}
 		s.updateTraces(s.submit)
 		s.updateTraces(s.completeWrites)
@@ -69,7 +70,7 @@ func TestAFollowerReportsTheStepsOfEntriesThatTheLeaderHasNamed(t *testing.T) {
 		}
 		s.updateTraces(func() {})
 		s.updateTraces(func() {
-			m, payload := s.appendOf(2, 1, raft.Entry{Data: []byte{programCommand}})
+			m, payload := s.appendOf(2, 1, raft.Entry{Data: []byte{applier.ProgramCommand}})
 			s.deliver(s.sender(2), m, payload)
 			s.apply()
 		})

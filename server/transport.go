@@ -5,8 +5,8 @@ import (
 	"errors"
 	"syscall"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
-	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
@@ -41,7 +41,7 @@ func (t *transport) present(identity *raft.Identity) {
 	t.handshake = &peers.Handshake{
 		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: own,
 		NewestClusterVersion: t.config.host.newestClusterVersion, Addresses: at,
-		Info: peers.Info{Version: t.config.Version, MachineVersion: t.state.versionMax},
+		Info: peers.Info{Version: t.config.Version, MachineVersion: t.applier.NewestVersion()},
 	}
 	t.addresses.handshakes[own.Self.ID], t.addresses.latest[own.Self.ID] = t.handshake, at
 }
@@ -61,9 +61,9 @@ func (t *transport) linkTo(id raft.ID) *peers.Link {
 	return peer
 }
 
-// PathTo implements [protocol.OwnedServer].
-func (s ownedServer) PathTo(ctx context.Context, address string) protocol.Path {
-	var path protocol.Path
+// PathTo implements [hosting.Server].
+func (s ownedServer) PathTo(ctx context.Context, address string) hosting.Path {
+	var path hosting.Path
 	err := s.inLoop(ctx, func(m *mainLoop) {
 		for id, link := range m.transport.byPeer {
 			if link.IsMember() && m.transport.addresses.of(id).Client == address {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
@@ -17,7 +18,7 @@ func TestAServerPresentsItselfWithItsSettings(t *testing.T) {
 		s.Equal("the handshake", s.transport.handshake.Encode(nil), want.Encode(nil))
 		s.Equal("the identity", s.acceptor.Identity.Load(), &want.Identity)
 		own := s.status().Members[0]
-		s.Equal("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer-1", "client-1", "v1", newestClusterVersion})
+		s.Equal("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer-1", "client-1", "v1", applier.NewestClusterVersion})
 
 		s.replicate(2, commandsOf(3, 1)...)
 		takeFrames(s.transport.linkTo(2))
@@ -54,7 +55,7 @@ func TestExactlyTheOtherMembersWithAddressesAreKeptConnected(t *testing.T) {
 
 func TestALinkFallsBackToTheStoredAddressOfAPeerThatWasNotHeard(t *testing.T) {
 	withSteppedServer(t, Config{Peers: map[raft.ID]string{4: "configured", 5: "configured"}}, func(s *steppedServer) {
-		s.state.addresses[4], s.state.addresses[5] = peers.Addresses{Peer: "stored"}, peers.Addresses{Peer: "stored"}
+		s.state.Addresses[4], s.state.Addresses[5] = peers.Addresses{Peer: "stored"}, peers.Addresses{Peer: "stored"}
 		s.sender(5)
 		for id, want := range map[raft.ID]string{4: "[configured stored]", 5: "[peer-5 ]"} {
 			link := s.transport.linkTo(id)

@@ -7,25 +7,8 @@ import (
 	"fmt"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
-)
-
-// The cluster version numbers the set of rules that all members of a cluster share. Exported names, messages and the
-// manual call it the release in force. It is part of the replicatedState, and only rises. Whatever earlier programs
-// could not read, or would do differently, needs a new version: add a constant here, raise newestClusterVersion, and
-// compare the constant with replicatedState.clusterVersion where the rule applies. Until the new version is in force,
-// every member can go back to its earlier program.
-//
-//	1  the rules of 0.6.0
-//	2  clients' session numbers name their cluster (service/sessionnumbers.go), and servers compare what they
-//	   have applied (package divergence)
-//	3  snapshots may have an unknown length or be backups, and keep the digests of sessions' commands; machines have
-//	   versions; the store has transactions and keys that expire
-const (
-	digestClusterVersion = 2
-	streamClusterVersion = 3
-	// newestClusterVersion is the newest that this program supports.
-	newestClusterVersion = 3
 )
 
 // ErrNotUpgraded says that a member's program does not support the newest cluster version that another one supports, or that the
@@ -56,10 +39,10 @@ func (s *Server) FinalizeUpgrade(ctx context.Context) (version uint32, err error
 	}
 	var commands [][]byte
 	if version > status.Release {
-		commands = append(commands, encodeClusterVersionCommand(version))
+		commands = append(commands, applier.EncodeClusterVersion(version))
 	}
 	if machineVersion > status.MachineVersion {
-		commands = append(commands, encodeMachineVersionCommand(machineVersion))
+		commands = append(commands, applier.EncodeMachineVersion(machineVersion))
 	}
 	for _, command := range commands {
 		r := newRequest()
@@ -91,28 +74,22 @@ func (s *Status) finalMachineVersion() (uint32, error) {
 
 // checkVersions refuses a command that a member might not be able to apply.
 func (c *clusterMetadata) checkVersions(command []byte) *Error {
-	if command[0] != programCommand {
-		return nil
-	}
-	inner, release := c.state.host.Unwrap(command[commandHeaderBytes:])
-	version, n, p := uint32(0), c.driver.Node(), &c.proposed
-	if c.versioned != nil && inner != nil {
-		version = c.versioned.Needs(inner)
-	}
+	release, version := c.applier.Needs(command)
+	n, p := c.driver.Node(), &c.proposed
 	switch {
-	case release <= c.state.clusterVersion && version <= c.state.machineVersion:
+	case release <= c.state.ClusterVersion && version <= c.state.MachineVersion:
 		return nil
 	case n.Role() != raft.Leader:
 		leader := n.Leader().ID
 		return &Error{Code: raft.NotLeader, Leader: leader, LeaderAddress: c.addresses.of(leader).Client}
-	case version > c.state.versionMax:
+	case version > c.applier.NewestVersion():
 		return &Error{Err: fmt.Errorf("%w, or the command is invalid: version %d of the state machine does not know it",
-			ErrNotUpgraded, c.state.versionMax)}
+			ErrNotUpgraded, c.applier.NewestVersion())}
 	case p.term != n.Term() || p.choosingClusterVersion:
 		return &Error{Err: fmt.Errorf("%w: the leader does not know the versions of all members yet", ErrBusy)}
-	case release > max(c.state.clusterVersion, p.clusterVersion):
+	case release > max(c.state.ClusterVersion, p.clusterVersion):
 		return notInForce(fmt.Sprint("release ", release))
-	case version > max(c.state.machineVersion, p.machineVersion):
+	case version > max(c.state.MachineVersion, p.machineVersion):
 		return notInForce(fmt.Sprintf("version %d of the state machine", version))
 	}
 	return nil
@@ -148,7 +125,7 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 // chooseFirstClusterVersion has the first leader of a new cluster set the newest version that all initial members
 // support. None of them has run an older program there that it could go back to.
 func (c *clusterMetadata) chooseFirstClusterVersion() {
-	version, machineVersion, complete := c.config.host.newestClusterVersion, c.state.versionMax, true
+	version, machineVersion, complete := c.config.host.newestClusterVersion, c.applier.NewestVersion(), true
 	configuration, _ := c.driver.Node().Configuration()
 	for slot, member := range configuration.Members {
 		if configuration.AllMembers()>>slot&1 == 0 {
@@ -161,12 +138,12 @@ func (c *clusterMetadata) chooseFirstClusterVersion() {
 		}
 	}
 	p := &c.proposed
-	lacksVersion := func() bool { return version > max(c.state.clusterVersion, p.clusterVersion) }
-	lacksMachineVersion := func() bool { return machineVersion > max(c.state.machineVersion, p.machineVersion) }
-	if complete && lacksVersion() && c.proposeInternal(encodeClusterVersionCommand(version)) {
+	lacksVersion := func() bool { return version > max(c.state.ClusterVersion, p.clusterVersion) }
+	lacksMachineVersion := func() bool { return machineVersion > max(c.state.MachineVersion, p.machineVersion) }
+	if complete && lacksVersion() && c.proposeInternal(applier.EncodeClusterVersion(version)) {
 		p.clusterVersion = version
 	}
-	if complete && !lacksVersion() && lacksMachineVersion() && c.proposeInternal(encodeMachineVersionCommand(machineVersion)) {
+	if complete && !lacksVersion() && lacksMachineVersion() && c.proposeInternal(applier.EncodeMachineVersion(machineVersion)) {
 		p.machineVersion = machineVersion
 	}
 	p.choosingClusterVersion = lacksVersion() || lacksMachineVersion() // If an older program takes part, the operator decides.
@@ -182,8 +159,8 @@ type loggedClusterVersion struct {
 // cluster version. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
 // A program of 0.6.0 does not notice that itself.
 func (c *clusterMetadata) isOutdatedVoter(in *peers.Inbound) bool {
-	inForce := c.state.clusterVersion
-	if c.loggedClusterVersion.index > c.state.applied {
+	inForce := c.state.ClusterVersion
+	if c.loggedClusterVersion.index > c.state.Applied {
 		inForce = max(inForce, c.loggedClusterVersion.clusterVersion)
 	}
 	kind := in.Frame.Message.Kind
@@ -203,13 +180,13 @@ func (c *clusterMetadata) checkNewVoters(next *raft.Configuration) error {
 			continue
 		}
 		h := c.addresses.handshakeOf(member)
-		if h != nil && max(1, h.Info.MachineVersion) < c.state.machineVersion {
+		if h != nil && max(1, h.Info.MachineVersion) < c.state.MachineVersion {
 			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since it lacks version %d of the state machine: upgrade it",
-				ErrNotUpgraded, member.ID, c.state.machineVersion)}
+				ErrNotUpgraded, member.ID, c.state.MachineVersion)}
 		}
-		if h != nil && h.NewestClusterVersion < c.state.clusterVersion {
+		if h != nil && h.NewestClusterVersion < c.state.ClusterVersion {
 			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since its program supports releases up to %d, and release %d is in force: upgrade it",
-				ErrNotUpgraded, member.ID, h.NewestClusterVersion, c.state.clusterVersion)}
+				ErrNotUpgraded, member.ID, h.NewestClusterVersion, c.state.ClusterVersion)}
 		}
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -38,10 +39,10 @@ func (c *testCluster) expectClusterVersion(ctx context.Context, version uint32) 
 
 // finalize has the leader finalize the upgrade to the newest cluster version.
 func (c *testCluster) finalize(ctx context.Context, leader *testServer) error {
-	if version, err := leader.server.FinalizeUpgrade(ctx); err != nil || version != newestClusterVersion+1 {
+	if version, err := leader.server.FinalizeUpgrade(ctx); err != nil || version != applier.NewestClusterVersion+1 {
 		return fmt.Errorf("release %d is final (%w)", version, err)
 	}
-	return c.expectClusterVersion(ctx, newestClusterVersion+1)
+	return c.expectClusterVersion(ctx, applier.NewestClusterVersion+1)
 }
 
 // expectUpgradeRefused expects a leader to refuse to finalize an upgrade, and to name the reason.
@@ -67,7 +68,7 @@ func TestEveryServerCanGoBackUntilTheUpgradeIsFinalized(t *testing.T) {
 				if err := leader.server.Compact(ctx); err != nil { // which the other program has to read
 					return err
 				}
-				if err := c.expectClusterVersion(ctx, newestClusterVersion); err != nil {
+				if err := c.expectClusterVersion(ctx, applier.NewestClusterVersion); err != nil {
 					return err
 				}
 			}
@@ -85,13 +86,13 @@ func TestEveryServerCanGoBackUntilTheUpgradeIsFinalized(t *testing.T) {
 				return err
 			}
 		}
-		return c.expectClusterVersion(ctx, newestClusterVersion+1)
+		return c.expectClusterVersion(ctx, applier.NewestClusterVersion+1)
 	})
 }
 
 func TestAnUpgradeIsFinalizedOnlyWhenAllMembersSupportIt(t *testing.T) {
 	withSetup(t, contract.Setup{Servers: 3, Founders: 3, Earlier: true}, func(ctx context.Context, c *testCluster) error {
-		if version, err := c.leader(ctx).server.FinalizeUpgrade(ctx); version != newestClusterVersion || err != nil {
+		if version, err := c.leader(ctx).server.FinalizeUpgrade(ctx); version != applier.NewestClusterVersion || err != nil {
 			return fmt.Errorf("without an upgrade release %d is final (%w)", version, err)
 		}
 		if err := c.upgrade(ctx, 1, 2); err != nil {
@@ -112,7 +113,7 @@ func TestAnUpgradeIsFinalizedOnlyWhenAllMembersSupportIt(t *testing.T) {
 		if err := expectUpgradeRefused(ctx, c.at(1), "server 2 does not answer"); err != nil {
 			return err
 		}
-		if err := c.expectClusterVersion(ctx, newestClusterVersion); err != nil {
+		if err := c.expectClusterVersion(ctx, applier.NewestClusterVersion); err != nil {
 			return err
 		}
 		if err := c.at(2).start(nil); err != nil {
@@ -162,9 +163,9 @@ func TestEveryServerKnowsWhichProgramsTheMembersRun(t *testing.T) {
 				return err
 			}
 			for i := range status.Members {
-				expected := MemberStatus{NewestRelease: newestClusterVersion, Version: "earlier"}
+				expected := MemberStatus{NewestRelease: applier.NewestClusterVersion, Version: "earlier"}
 				if status.Members[i].ID == 2 {
-					expected = MemberStatus{NewestRelease: newestClusterVersion + 1, Version: "newest"}
+					expected = MemberStatus{NewestRelease: applier.NewestClusterVersion + 1, Version: "newest"}
 				}
 				if m := status.Members[i]; m.NewestRelease != expected.NewestRelease || m.Version != expected.Version {
 					return fmt.Errorf("server %d knows of server %d: program %q, release %d", s.number, m.ID, m.Version, m.NewestRelease)
@@ -178,7 +179,7 @@ func TestEveryServerKnowsWhichProgramsTheMembersRun(t *testing.T) {
 func TestANewClusterBeginsWithTheNewestClusterVersionThatItsInitialMembersSupport(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		c.leader(ctx)
-		return c.expectClusterVersion(ctx, newestClusterVersion+1)
+		return c.expectClusterVersion(ctx, applier.NewestClusterVersion+1)
 	})
 }
 
@@ -191,10 +192,10 @@ func TestAnInitialMemberWithAnOlderProgramLeavesTheFirstClusterVersionToTheOpera
 			}
 			c.at(3).earlier = earlier
 			if err := c.at(3).start(nil); err != nil || !earlier {
-				return errors.Join(err, c.expectClusterVersion(ctx, newestClusterVersion+1))
+				return errors.Join(err, c.expectClusterVersion(ctx, applier.NewestClusterVersion+1))
 			}
 			c.leader(ctx)
-			return errors.Join(c.at(3).restart(false), c.expectClusterVersion(ctx, newestClusterVersion))
+			return errors.Join(c.at(3).restart(false), c.expectClusterVersion(ctx, applier.NewestClusterVersion))
 		})
 	}
 }
@@ -203,10 +204,10 @@ func TestMetadataIsSavedAsBy060(t *testing.T) {
 	const saved = "726f7374010000004200000000000000" + "01000000" + "02000000" + // by 0.6.0
 		"01000000" + "0d001000" + "31302e302e302e313a37303030" + "6578616d706c652e6f72673a37303031" +
 		"03000000" + "0d000000" + "31302e302e302e333a37303030" + "ae5fce80"
-	r := newReplicatedState(new(idleMachine))
-	r.apply(&raft.Entry{Index: 1, Data: encodeAddressCommand(1, peers.Addresses{Peer: "10.0.0.1:7000", Client: "example.org:7001"})})
-	r.apply(&raft.Entry{Index: 2, Data: encodeAddressCommand(3, peers.Addresses{Peer: "10.0.0.3:7000", Client: ""})})
-	if now := hex.EncodeToString(snapshotOf(r)); now != saved {
+	r := applier.NewState(new(idleMachine))
+	r.Apply(&raft.Entry{Index: 1, Data: applier.EncodeAddress(1, peers.Addresses{Peer: "10.0.0.1:7000", Client: "example.org:7001"})})
+	r.Apply(&raft.Entry{Index: 2, Data: applier.EncodeAddress(3, peers.Addresses{Peer: "10.0.0.3:7000", Client: ""})})
+	if now := hex.EncodeToString(fixtures.SnapshotOf(r)); now != saved {
 		t.Errorf("it is saved as %s, and was as %s", now, saved)
 	}
 }
@@ -214,16 +215,16 @@ func TestMetadataIsSavedAsBy060(t *testing.T) {
 func TestMetadataWithADigestIsSavedAsInClusterVersion2(t *testing.T) {
 	const saved = "726f7374020000003d00000000000000" + "cac2c65db74e0ce8" + "ae91b43ddea66198" + "02000000" + "01000000" +
 		"01000000" + "0d001000" + "31302e302e302e313a37303030" + "6578616d706c652e6f72673a37303031" + "582c28ff"
-	r := newReplicatedState(new(idleMachine))
-	r.apply(&raft.Entry{Index: 1, Data: encodeAddressCommand(1, peers.Addresses{Peer: "10.0.0.1:7000", Client: "example.org:7001"})})
-	r.apply(&raft.Entry{Index: 2, Data: encodeClusterVersionCommand(2)})
-	r.apply(&raft.Entry{Index: 3, Data: []byte{programCommand, 'x'}})
-	if now := hex.EncodeToString(snapshotOf(r)); now != saved {
+	r := applier.NewState(new(idleMachine))
+	r.Apply(&raft.Entry{Index: 1, Data: applier.EncodeAddress(1, peers.Addresses{Peer: "10.0.0.1:7000", Client: "example.org:7001"})})
+	r.Apply(&raft.Entry{Index: 2, Data: applier.EncodeClusterVersion(2)})
+	r.Apply(&raft.Entry{Index: 3, Data: []byte{applier.ProgramCommand, 'x'}})
+	if now := hex.EncodeToString(fixtures.SnapshotOf(r)); now != saved {
 		t.Errorf("it is saved as %s, and was as %s", now, saved)
 	}
 	before, _ := hex.DecodeString(saved)
-	if loaded := newReplicatedState(new(idleMachine)); loaded.load(bytes.NewReader(before)) != statemachine.Intact || loaded.digest != r.digest || loaded.clusterVersion != 2 {
-		t.Errorf("it is loaded with the digest %+v instead of %+v", loaded.digest, r.digest)
+	if loaded := applier.NewState(new(idleMachine)); loaded.Load(bytes.NewReader(before)) != statemachine.Intact || loaded.Digest != r.Digest || loaded.ClusterVersion != 2 {
+		t.Errorf("it is loaded with the digest %+v instead of %+v", loaded.Digest, r.Digest)
 	}
 }
 
@@ -323,14 +324,14 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 		"a full log":       {members: membersOf("v"), room: reservedEntries, want: "the log is full"},
 	} {
 		fixtures.RunInVirtualTime(t, func(t *testing.T) {
-			b := buildStore(t, c.members).add(raft.Entry{Data: encodeAddressCommand(1, peers.Addresses{})}) // the cluster is not new
+			b := buildStore(t, c.members).add(raft.Entry{Data: applier.EncodeAddress(1, peers.Addresses{})}) // the cluster is not new
 			s := b.startStepped(func(s *steppedServer) { s.settings.Storage.Entries = c.room })
 			s.resume()
 			time.Sleep(3 * steppedTimeout)
 			before, _ := s.server.Status(t.Context())
 			for range 2 {
 				version, err := s.server.FinalizeUpgrade(t.Context())
-				if !strings.Contains(fmt.Sprint(err), cmp.Or(c.want, "<nil>")) || (version == newestClusterVersion) != (c.want == "") {
+				if !strings.Contains(fmt.Sprint(err), cmp.Or(c.want, "<nil>")) || (version == applier.NewestClusterVersion) != (c.want == "") {
 					t.Errorf("%s: release %d, %v; want %v", name, version, err, c.want)
 				}
 			}
@@ -370,7 +371,7 @@ func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *tes
 			s.metadata.proposed = proposedMetadata{choosingClusterVersion: true}
 			s.metadata.chooseFirstClusterVersion()
 			s.log.Entries(next, next, chunkBytes, entries)
-			if proposed, _ := decodeClusterVersionCommand(entries[0].Data); proposed != c.proposed || s.metadata.proposed.choosingClusterVersion != c.choosing {
+			if proposed, _ := applier.DecodeClusterVersion(entries[0].Data); proposed != c.proposed || s.metadata.proposed.choosingClusterVersion != c.choosing {
 				t.Errorf("%+v: proposed %d; still choosing: %t", c, proposed, s.metadata.proposed.choosingClusterVersion)
 			}
 		}
@@ -389,7 +390,7 @@ func TestOnlyElectionMessagesOfProgramsOlderThanTheClusterVersionAreIgnored(t *t
 		{loggedClusterVersion{3, 5}, 2, false}, // another entry was applied in its place
 		{loggedClusterVersion{1, 6}, 1, true},
 	} {
-		m := &clusterMetadata{replica: &replica{state: &replicatedState{clusterVersion: 2, applied: 5}}, loggedClusterVersion: c.logged}
+		m := &clusterMetadata{replica: &replica{state: &applier.Metadata{ClusterVersion: 2, Applied: 5}}, loggedClusterVersion: c.logged}
 		in := &peers.Inbound{Sender: &peers.Handshake{NewestClusterVersion: c.sender}}
 		for kind := raft.PreVote; kind <= raft.FetchEntryReply; kind++ {
 			if in.Frame.Message.Kind = kind; m.isOutdatedVoter(in) != (c.outdated && kind <= raft.VoteReply) {
@@ -403,7 +404,7 @@ func TestALearnerGetsNoVoteWhileItsProgramIsTooOld(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader, learner := c.leader(ctx), c.follower(ctx).member()
 		var all raft.Configuration
-		err := errors.Join(c.expectClusterVersion(ctx, newestClusterVersion+1), leader.server.inLoop(ctx, func(m *mainLoop) {
+		err := errors.Join(c.expectClusterVersion(ctx, applier.NewestClusterVersion+1), leader.server.inLoop(ctx, func(m *mainLoop) {
 			now, _ := m.driver.Node().Configuration()
 			all = *now
 		}))
@@ -419,9 +420,9 @@ func TestALearnerGetsNoVoteWhileItsProgramIsTooOld(t *testing.T) {
 				h.NewestClusterVersion, m.transport.addresses.handshakes[learner.ID] = supports, &h
 			}), leader.server.Change(ctx, &all))
 		}
-		if err := promote(newestClusterVersion); !errors.Is(err, ErrNotUpgraded) {
+		if err := promote(applier.NewestClusterVersion); !errors.Is(err, ErrNotUpgraded) {
 			return fmt.Errorf("the older program's vote was not refused: %w", err)
 		}
-		return promote(newestClusterVersion + 1)
+		return promote(applier.NewestClusterVersion + 1)
 	})
 }

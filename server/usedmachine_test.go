@@ -14,7 +14,7 @@ import (
 
 func TestAMachineThatHasServedIsRefusedWhereItWouldApplyTheLogAgain(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		directory, used := t.TempDir(), new(letterMachine)
+		directory, used := t.TempDir(), new(fixtures.Letters)
 		open := func(machine statemachine.Machine) (*Server, error) {
 			return New(&Config{Directory: directory, Listener: &pipeListener{closed: make(chan struct{})}}, machine)
 		}
@@ -38,7 +38,7 @@ func TestAMachineThatHasServedIsRefusedWhereItWouldApplyTheLogAgain(t *testing.T
 				t.Errorf("with the same machine in %s: %v", directory, err)
 			}
 		}
-		s, err = open(new(letterMachine))
+		s, err = open(new(fixtures.Letters))
 		mustSucceed(t, err)
 		time.Sleep(time.Minute)
 		mustSucceed(t, s.Compact(t.Context()))

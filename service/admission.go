@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -16,31 +17,22 @@ import (
 // This file is the one place where a request is admitted or refused. A request states its [demand], the host gathers
 // the [conditions], and [refusalOf] decides. A new reason to refuse is a field and a case here.
 
-// A machineKind says which state machine a request is for, or a server runs.
-type machineKind int
-
-const (
-	anyKind machineKind = iota
-	storeKind
-	customKind
-)
-
 // A demand is what a request needs of the host.
 type demand struct {
-	machine machineKind
-	invalid error // why the request can't be served in any state
+	machine hosting.Kind // empty: any
+	invalid error        // why the request can't be served in any state
 
-	command []byte // that it proposes; nil: none
-	write   write  // that the command encodes; nil: it opens a session, or there is none
-	bytes   int    // by about how much the write can make the store grow
+	command  []byte // that it proposes; nil: none
+	write    write  // that the command encodes; nil: it opens a session, or there is none
+	bytes    int    // by about how much the write can make the store grow
+	restores bool   // it is a put of a restore key by key
 }
 
 // conditions are the state of a host at the moment of a request.
 type conditions struct {
-	machine      machineKind
+	machine      hosting.Kind
 	awaitsVoters bool  // the cluster has begun with one voter, and too few have joined it
-	restoring    error // says how far the restore is that the cluster waits for
-	isRestored   bool  // the cluster was created for a backup
+	keyRestore   error // why a restore key by key keeps the request out
 	closing      bool  // the last snapshot of a custom machine would lack another command
 
 	pending       int64 // bytes of other commands whose outcome is not known yet
@@ -58,18 +50,15 @@ func refusalOf(d *demand, c *conditions) error {
 	if err := checkMachine(d.machine, c.machine); err != nil {
 		return err
 	}
-	switch _, restores := d.write.(restoreOperation); {
+	switch {
 	case d.invalid != nil:
 		return d.invalid
 	case c.awaitsVoters && d.write != nil:
 		return awaitingVoters()
-	case c.restoring != nil && !restores:
-		return c.restoring
+	case c.keyRestore != nil:
+		return c.keyRestore
 	case d.command == nil:
 		return nil
-	case c.isRestored && d.hasUnencodedSession():
-		// A restored cluster assigns no such numbers. This one is of the original, whose commands may be in the backup.
-		return noSuchSession(d.write.GetSession())
 	case d.mayExceedQuota(c) && c.grows && !c.reserved:
 		// Only the leader's quota counts, and only before it proposes. So members with different ones apply the same log.
 		return cmp.Or(c.notLeader, quotaRefusal(d, c))
@@ -79,10 +68,6 @@ func refusalOf(d *demand, c *conditions) error {
 		return refuse(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending", pendingBytesMax))
 	}
 	return nil
-}
-
-func (d *demand) hasUnencodedSession() bool {
-	return d.write != nil && d.write.GetSession() != nil && !isEncoded(d.write.GetSession().GetId())
 }
 
 func (d *demand) mayExceedQuota(c *conditions) bool {
@@ -99,11 +84,11 @@ func quotaRefusal(d *demand, c *conditions) error {
 }
 
 // checkMachine returns an error if a server does not run the kind of machine that is wanted.
-func checkMachine(wanted, own machineKind) error {
+func checkMachine(wanted, own hosting.Kind) error {
 	switch {
-	case wanted == anyKind || wanted == own:
+	case wanted == "" || wanted == own:
 		return nil
-	case own == storeKind:
+	case own == hosting.Store:
 		return refuse(protocol.WrongMachine, "this server runs the key-value store, not a program's own state machine")
 	}
 	return refuse(protocol.WrongMachine, "this server runs a program's own state machine, not the key-value store")
@@ -122,9 +107,8 @@ func (h *host) admit(d *demand) error {
 	own := int64(len(d.command))
 	pending := h.pendingBytes.Add(own) - own
 	c := conditions{
-		machine: h.machine.kind(), awaitsVoters: h.awaitsVoters.Load(), closing: h.closing.Load(),
-		restoring: h.checkRestored(), isRestored: h.restoreRecord() != nil,
-		pending: pending, stored: h.machine.storedBytes(), quota: h.quotaBytes(),
+		machine: h.kind(), awaitsVoters: h.awaitsVoters.Load(), closing: h.closing.Load(),
+		pending: pending, keyRestore: h.checkKeyRestore(d), stored: h.machine.storedBytes(), quota: h.quotaBytes(),
 	}
 	c.grows = d.write != nil && d.mayExceedQuota(&c) && growsStore(d.write, h.machine.view())
 	if c.grows || c.closing && d.command != nil {
@@ -140,7 +124,7 @@ func (h *host) admit(d *demand) error {
 	if err != nil {
 		h.removePending(d.command)
 		if pending+own > pendingBytesMax && h.server != nil {
-			h.machine.shared().server.TurnedAway()
+			h.owned.TurnedAway()
 		}
 	} else {
 		h.noteRelease(d.write)

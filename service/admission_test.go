@@ -6,16 +6,16 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 func TestARequestIsAdmittedOrRefusedWithTheMostLastingReason(t *testing.T) {
 	codec := sessionCodecOf(7)
-	put, read := demandOf(putOperation{&api.PutRequest{Key: "key"}}, codec), demand{machine: storeKind}
+	put, read := demandOf(putOperation{&api.PutRequest{Key: "key"}}, codec), demand{machine: hosting.Store}
 	badKey, openSession := demandOf(putOperation{&api.PutRequest{Key: "\xff"}}, codec), demand{command: []byte{0}}
-	restore := demandOf(restoreOperation{swapOperation: swapOperation{&api.CompareAndSwapRequest{Key: "key"}}}, codec)
 	inSession := func(id, sequence uint64) demand { return demandOf(putInSession(id, sequence), codec) }
-	restoring, restored := conditions{restoring: refuse(protocol.Restoring, "")}, conditions{isRestored: true}
+	restoring := conditions{keyRestore: refuse(protocol.Restoring, "")}
 	follower, room := refuse(protocol.NotLeader, ""), int64(pendingBytesMax-len(put.command))
 	for name, row := range map[string]struct {
 		of   demand
@@ -25,20 +25,16 @@ func TestARequestIsAdmittedOrRefusedWithTheMostLastingReason(t *testing.T) {
 		"a put":                     {of: put},
 		"sequence number 0":         {of: inSession(5, 0), want: protocol.BadRequest},
 		"a command for the store":   {of: demandOf(applyOperation{&api.ApplyRequest{}}, codec), want: protocol.WrongMachine},
-		"a read of another machine": {of: read, in: conditions{machine: customKind}, want: protocol.WrongMachine},
-		"a session of any machine":  {of: openSession, in: conditions{machine: customKind}},
+		"a read of another machine": {of: read, in: conditions{machine: hosting.Custom}, want: protocol.WrongMachine},
+		"a session of any machine":  {of: openSession, in: conditions{machine: hosting.Custom}},
 
 		"a put with too few voters": {of: put, in: conditions{awaitsVoters: true}, want: protocol.NoLeader},
 		"a session with as few":     {of: openSession, in: conditions{awaitsVoters: true}},
 
-		"a put during a restore":  {of: put, in: restoring, want: protocol.Restoring},
-		"a read during it":        {of: read, in: restoring, want: protocol.Restoring},
-		"a bad key during it":     {of: badKey, in: restoring, want: protocol.BadKey},
-		"its own put":             {of: restore, in: restoring},
-		"a put after it":          {of: put, in: restored},
-		"a new session after it":  {of: inSession(codec.encode(5), 1), in: restored},
-		"an old session after it": {of: inSession(5, 1), in: restored, want: protocol.SessionEnded},
-		"an old session without":  {of: inSession(5, 1)},
+		"a put during a restore": {of: put, in: restoring, want: protocol.Restoring},
+		"a read during it":       {of: read, in: restoring, want: protocol.Restoring},
+		"a bad key during it":    {of: badKey, in: restoring, want: protocol.BadKey},
+		"an old session":         {of: inSession(5, 1)},
 
 		"up to the quota": {of: put, in: conditions{quota: 10, stored: 7, grows: true}},
 		"beyond it":       {of: put, in: conditions{quota: 10, stored: 8, grows: true}, want: protocol.QuotaExceeded},
@@ -54,7 +50,7 @@ func TestARequestIsAdmittedOrRefusedWithTheMostLastingReason(t *testing.T) {
 		"the last pending byte":  {of: put, in: conditions{pending: room}},
 		"one more":               {of: put, in: conditions{pending: room + 1}, want: protocol.Busy},
 	} {
-		row.in.machine = cmp.Or(row.in.machine, storeKind)
+		row.in.machine = cmp.Or(row.in.machine, hosting.Store)
 		if got, _ := errorinfo.Reason(refusalOf(&row.of, &row.in)); got != row.want {
 			t.Errorf("%s: got %q, want %q", name, got, row.want)
 		}

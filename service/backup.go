@@ -48,7 +48,7 @@ func (h *host) writeBackup(ctx context.Context, freshness api.Freshness, to func
 		if err := h.checkCaughtUp(ctx, freshness); err != nil {
 			return err
 		}
-		err := h.machine.shared().server.Backup(ctx, mode, func(index raft.Index) io.Writer { return to(uint64(index)) })
+		err := h.owned.Backup(ctx, mode, func(index raft.Index) io.Writer { return to(uint64(index)) })
 		return clientError(err)
 	}
 	view, err := h.view(ctx, freshness, 0)

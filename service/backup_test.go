@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service/internal/keyrestore"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -153,7 +154,7 @@ func TestALeaderThatHasNotAppliedTheEndOfARestoreAgainPutsNoMoreKeys(t *testing.
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		summary := &api.BackupSummary{Items: 1}
 		s := bootstrapForBackup(c, summary)
-		s.cluster.host.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 1, Complete: true}) // as after a restart
+		mustSucceed(c, s.cluster.host.gate.Expect(&keyrestore.Record{Cluster: memcluster.ID, Items: 1, Complete: true})) // as after a restart
 		expectRestored(c.Ctx, c.T, s, backupWithKeys("a"), summary, "0 restored, 1 present")
 	})
 }

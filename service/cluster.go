@@ -20,6 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -73,7 +74,7 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 		}
 		view := c.host.machine.view()
 		response.Revision, response.Items, response.Expiring = view.Revision(), uint64(view.Items()), uint64(view.Expiring())
-		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.host.checkRestored() != nil
+		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.host.gate.Check() != nil
 	}
 	return response, nil
 }
@@ -98,7 +99,7 @@ func (c *clusterServer) sharedSettings() map[string]string {
 // standingOf returns the part of a status that says where the server belongs.
 func (c *clusterServer) standingOf(status *server.Status) *api.StatusResponse {
 	response := apistatus.Of(status)
-	response.Address, response.Program, response.Process = c.address(), c.host.machine.kind() == customKind, c.process
+	response.Address, response.Program, response.Process = c.address(), c.host.kind() == hosting.Custom, c.process
 	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
 	response.Restoring = status.Identity.Cluster == 0 && c.config.Restore != ""
 	response.JustStarted = status.JustStarted
@@ -148,7 +149,7 @@ func (c *clusterServer) Bootstrap(ctx context.Context, r *api.BootstrapRequest) 
 		return &api.BootstrapResponse{}, nil
 	}
 	if first := raft.Index(r.GetFirstIndex()); r.GetStaged() != "" {
-		err = c.host.machine.shared().server.BootstrapStaged(ctx, r.GetStaged(), first, &identity, &initial)
+		err = c.host.owned.BootstrapStaged(ctx, r.GetStaged(), first, &identity, &initial)
 	} else {
 		err = c.server.Bootstrap(ctx, &identity, &initial)
 	}
@@ -169,22 +170,6 @@ func (c *clusterServer) locateFounders(ctx context.Context, r *api.BootstrapRequ
 		}
 	}
 	return nil
-}
-
-// expectRestore has an empty server refuse clients until the restore has ended, if the cluster is created for a backup.
-func (c *clusterServer) expectRestore(ctx context.Context, r *api.BootstrapRequest) error {
-	const digestBytesMax = 64
-	if r.GetRestore() == nil {
-		return nil
-	}
-	if len(r.GetRestore().GetDigest()) > digestBytesMax {
-		return refuse(protocol.BadRequest, fmt.Sprintf("the digest of a backup has at most %d bytes", digestBytesMax))
-	}
-	status, err := c.server.Status(ctx)
-	if err := cmp.Or(clientError(err), checkMachine(storeKind, c.host.machine.kind())); err != nil || status.Identity.Cluster != 0 {
-		return err
-	}
-	return c.host.gate.expectBackup(r.GetCluster(), r.GetRestore())
 }
 
 // address returns the address at which peers reach this server.
@@ -258,11 +243,11 @@ func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) 
 	if r.GetCluster() != 0 && r.GetCluster() != known.GetCluster() {
 		return own, refuse(protocol.WrongCluster, fmt.Sprintf("the server at %s now belongs to cluster %016x, not to %016x", r.GetThrough(), known.GetCluster(), r.GetCluster()))
 	}
-	ofCluster := storeKind
+	ofCluster := hosting.Store
 	if known.GetProgram() {
-		ofCluster = customKind
+		ofCluster = hosting.Custom
 	}
-	if err := checkMachine(ofCluster, c.host.machine.kind()); err != nil {
+	if err := checkMachine(ofCluster, c.host.kind()); err != nil {
 		return own, err
 	}
 	if known.GetRestoring() {
@@ -323,7 +308,7 @@ func voter(status *server.Status, id raft.ID) raft.Member {
 // Snapshot implements [api.ClusterServer].
 func (c *clusterServer) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.SnapshotResponse, error) {
 	// The next version of a custom machine may apply commands differently, so all that are acknowledged must be covered.
-	if c.host.machine.kind() == customKind {
+	if c.host.kind() == hosting.Custom {
 		if err := c.server.Read(ctx, raft.Linearizable, func() {}); err != nil {
 			return nil, clientError(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/statemachine/session"
@@ -12,9 +13,9 @@ import (
 
 // demandOf checks a write, and encodes its command. The first byte of that is left free for the server's header.
 func demandOf(w write, codec sessionCodec) demand {
-	d := demand{machine: storeKind, write: w}
+	d := demand{machine: hosting.Store, write: w}
 	if _, is := w.(applyOperation); is {
-		d.machine = customKind
+		d.machine = hosting.Custom
 	}
 	if d.bytes, d.invalid = w.check(); d.invalid != nil {
 		return d

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -26,7 +26,6 @@ const customSessionsMax = 1 << 13
 
 // A customMachine is the hosted [Config.Machine]. In a status, the field "program" reports it.
 type customMachine struct {
-	protocol.Custom
 	sessionMachine
 
 	lastCommand atomic.Uint64 // the index of the last one that was applied
@@ -38,10 +37,10 @@ func newCustomMachine(inner statemachine.Machine) *customMachine {
 		Slots:     make([]session.TableEntry, customSessionsMax),
 		Responses: make([]byte, customSessionsMax*session.CellBytes(protocol.ResponseBytesMax)),
 	}, inner)
+	m.descriptor = hosting.Descriptor{Machine: m, Kind: hosting.Custom, Program: hosting.ProgramOf(inner), Sessions: m}
 	return m
 }
 
-func (*customMachine) kind() machineKind  { return customKind }
 func (*customMachine) view() kv.View      { return kv.View{} }
 func (*customMachine) storedBytes() int64 { return 0 }
 
@@ -71,17 +70,6 @@ func (f frozenCustomMachine) Source() statemachine.Machine { return f.machine }
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *customMachine) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
-
-// LoadInner implements [machines.Host].
-func (m *customMachine) LoadInner(from io.Reader, _ raft.Index) (statemachine.Damage, error) {
-	return machines.Load(m.inner, from)
-}
-
-// StartsFromImport tells the server whether the inner machine starts with the data of an earlier cluster.
-func (m *customMachine) StartsFromImport() bool {
-	importer, is := m.inner.(interface{ StartsFromImport() bool })
-	return is && importer.StartsFromImport()
-}
 
 // Apply implements [api.MachineServer].
 func (h *host) Apply(ctx context.Context, r *api.ApplyRequest) (*api.ApplyResponse, error) {
@@ -127,7 +115,7 @@ func (queryOperation) method() string { return api.Machine_Query_FullMethodName 
 
 // Query implements [api.MachineServer].
 func (h *host) Query(ctx context.Context, r *api.QueryRequest) (*api.QueryResponse, error) {
-	if err := h.awaitAdmission(ctx, demand{machine: customKind, invalid: checkLength("question", r.GetQuestion())}); err != nil {
+	if err := h.awaitAdmission(ctx, demand{machine: hosting.Custom, invalid: checkLength("question", r.GetQuestion())}); err != nil {
 		return nil, err
 	}
 	if err := h.checkCaughtUp(ctx, r.GetFreshness()); err != nil {
@@ -175,7 +163,7 @@ func (s *Service) Lead(ctx context.Context, work func(context.Context, server.Le
 				return nil, &server.Error{Err: errors.New(status.Convert(err).Message())}
 			}
 			defer h.removePending(d.command)
-			return h.machine.shared().server.Propose(ctx, d.command[1:], l.Term)
+			return h.owned.Propose(ctx, d.command[1:], l.Term)
 		}
 		work(ctx, l)
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -92,7 +93,7 @@ func TestAServerNamesItsKindOfMachineWhenItRefusesARequest(t *testing.T) {
 func TestTheDigestOfACustomMachineIsItsOwnOrZero(t *testing.T) {
 	program := kv.New(1)
 	program.Apply(1, directPut("key")[1:])
-	with, without := &sessionMachine{inner: program}, &sessionMachine{inner: paddingMachine{program}}
+	with, without := hosting.ProgramOf(program), hosting.ProgramOf(paddingMachine{program})
 	if with.Digest() != program.Digest() || with.Digest() == 0 || without.Digest() != 0 {
 		t.Errorf("got %x and %x, and the program has %x", with.Digest(), without.Digest(), program.Digest())
 	}

@@ -52,14 +52,15 @@ func (m *storeMachine) expiryFacts() (expiry.Facts, raft.Instant) {
 }
 
 // keepClock proposes ticks during one term. They pass no admission, since they only make the store smaller.
-func (m *storeMachine) keepClock(ctx context.Context, term raft.Term, clockErrorPPM uint32) {
+func (h *host) keepClock(ctx context.Context, term raft.Term, clockErrorPPM uint32) {
 	const defaultErrorPPM = 500 // as in package server
+	m := h.store()
 	facts, now := m.expiryFacts()
 	keeper := expiry.NewKeeper(facts, now, cmp.Or(clockErrorPPM, defaultErrorPPM))
 	for ticked := func() {}; ctx.Err() == nil; facts, now = m.expiryFacts() {
 		tick, wait := keeper.Next(facts, now)
 		if wait == 0 {
-			applied := m.proposeTicks(ctx, tick, term)
+			applied := h.proposeTicks(ctx, tick, term)
 			ticked()
 			if keeper.Proposed(tick, now, applied); applied == 0 {
 				_ = pause(ctx, shortRetryDelay)
@@ -77,13 +78,13 @@ func (m *storeMachine) keepClock(ctx context.Context, term raft.Term, clockError
 }
 
 // proposeTicks proposes one round, and returns how many of its ticks were applied.
-func (m *storeMachine) proposeTicks(ctx context.Context, tick expiry.Tick, term raft.Term) int {
+func (h *host) proposeTicks(ctx context.Context, tick expiry.Tick, term raft.Term) int {
 	command := kv.AppendTick([]byte{directCommand}, tick.Clock, tick.Seen)
 	var round sync.WaitGroup
 	var applied atomic.Int32
 	for range tick.Count {
 		round.Go(func() {
-			if _, err := m.server.Propose(ctx, command, term); err == nil {
+			if _, err := h.owned.Propose(ctx, command, term); err == nil {
 				applied.Add(1)
 			}
 		})

@@ -18,7 +18,7 @@ const recentSeconds = 24 * 60 * 60
 // Read implements [api.FlightRecorderServer].
 func (r recorderServer) Read(request *api.RecordingRequest, stream api.FlightRecorder_ReadServer) error {
 	age := time.Duration(request.GetSeconds()) * time.Second
-	return r.host.machine.shared().server.Recording(age, request.GetJournals(), func(name string, content []byte) error {
+	return r.host.owned.Recording(age, request.GetJournals(), func(name string, content []byte) error {
 		for piece := range slices.Chunk(content, backupPieceBytes) {
 			if err := stream.Send(&api.RecordingResponse{Name: name, Piece: piece}); err != nil {
 				return err

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/keyrestore"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -22,6 +24,7 @@ type host struct {
 	api.UnimplementedCoordinationServer
 	api.UnimplementedLocksServer
 	server         *server.Server
+	owned          hosting.Server[server.Call, server.Calls] // the same server
 	machine        hostedMachine
 	ended          <-chan struct{} // closed when the server has ended
 	pendingBytes   atomic.Int64    // bytes of commands whose outcome is not known yet
@@ -30,7 +33,7 @@ type host struct {
 	clusterID      atomic.Uint64   // 0: not known yet
 	leader         knownLeader
 	bootstrappedAt atomic.Pointer[time.Time] // when; nil: not since the server was started
-	gate           restoreGate
+	gate           keyrestore.Gate
 	savedHistory   atomic.Pointer[savedWatchHistory] // nil: none
 	progress       watchProgress
 	leaderSilences atomic.Uint64 // how often sleeping watchers were woken because no leader was heard
@@ -88,9 +91,8 @@ func (h *host) write(ctx context.Context, w write) (*api.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	restore, _ := w.(restoreOperation) // The term is 0 for all others.
 	d := demandOf(w, sessionCodecOf(cluster))
-	response, err := h.propose(ctx, d, restore.term)
+	response, err := h.propose(ctx, d, 0)
 	if err == nil {
 		err = h.checkNotDropped(w.GetSession(), d.command[1:])
 	}
@@ -110,7 +112,7 @@ func (h *host) propose(ctx context.Context, d demand, term raft.Term) ([]byte, e
 		return nil, err
 	}
 	defer h.release()
-	response, err := h.machine.shared().server.Propose(ctx, d.command[1:], term) // It adds the server's header itself.
+	response, err := h.owned.Propose(ctx, d.command[1:], term) // It adds the server's header itself.
 	return response, clientError(err)
 }
 
@@ -152,7 +154,7 @@ func (h *host) answerRead(r read, view kv.View, cluster uint64) *api.Answer {
 
 // viewFor checks a read, and waits for a state of the store that is fresh enough for it.
 func (h *host) viewFor(ctx context.Context, r read) (kv.View, error) {
-	if err := h.awaitAdmission(ctx, demand{machine: storeKind, invalid: r.check()}); err != nil {
+	if err := h.awaitAdmission(ctx, demand{machine: hosting.Store, invalid: r.check()}); err != nil {
 		return kv.View{}, err
 	}
 	return h.view(ctx, r.GetFreshness(), r.GetStalenessMaxMs())

@@ -13,6 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/keyrestore"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -61,8 +63,8 @@ func TestOnlyALeaderCanTellThatARestoreHasNotEnded(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		id := c.Leader()
 		k := c.Services[id].cluster.host
-		k.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
-		if _, err := k.write(c.Ctx, restoreOperation{swapOperation: swapOperation{&api.CompareAndSwapRequest{Key: "a"}}}); err != nil {
+		mustSucceed(c, k.gate.Expect(&keyrestore.Record{Cluster: memcluster.ID, Items: 9}))
+		if _, err := k.createItem(c.Ctx, &kv.Item{Key: "a"}, 0); err != nil {
 			c.Error(err)
 		}
 		expectExchanges(c, id, []httpExchange{{"GET /v1/keys/a", "", 503, "RESTORING|has 1 of 9 keys"}})

@@ -4,8 +4,7 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/internal/digest"
-	"github.com/driftless-raft/driftless/internal/machines"
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -15,9 +14,10 @@ import (
 // A hostedMachine is a state machine with a table of sessions around it: the key-value store, or a program's own.
 type hostedMachine interface {
 	statemachine.Machine
-	machines.Host
-	kind() machineKind
-	shared() *sessionMachine
+	// described returns what the server is told about the machine.
+	described() *hosting.Descriptor
+	// isDropped reports whether a command of a session got the response of another one.
+	isDropped(command []byte) bool
 
 	// view returns the machine's keys, and storedBytes what counts towards the quota. A program's own machine has
 	// neither. Any goroutine may call them.
@@ -35,15 +35,16 @@ const (
 // A snapshot holds both.
 type sessionMachine struct {
 	session.Machine
-	inner  statemachine.Machine
-	reused reusedNumbers
-	server protocol.OwnedServer
+	inner      statemachine.Machine
+	reused     reusedNumbers
+	descriptor hosting.Descriptor
 }
 
-func (m *sessionMachine) shared() *sessionMachine { return m }
+func (m *sessionMachine) described() *hosting.Descriptor { return &m.descriptor }
 
-// Own implements [protocol.Owner].
-func (m *sessionMachine) Own(server protocol.OwnedServer) { m.server = server }
+func (m *sessionMachine) isDropped(command []byte) bool { return m.reused.isDropped(command) }
+
+func (h *host) kind() hosting.Kind { return h.machine.described().Kind }
 
 // apply applies a command. The inner machine gets the given bytes of it, which may be a copy.
 func (m *sessionMachine) apply(index raft.Index, command, given []byte) (response []byte) {
@@ -57,13 +58,7 @@ func (m *sessionMachine) apply(index raft.Index, command, given []byte) (respons
 	return response
 }
 
-// Digest implements [statemachine.Digester]. It is 0 if the inner machine keeps none.
-func (m *sessionMachine) Digest() uint64 { return machines.Digest(m.inner) }
-
-// Inner implements [machines.Host].
-func (m *sessionMachine) Inner() statemachine.Machine { return m.inner }
-
-// Unwrap implements [machines.Host].
+// Unwrap implements [hosting.Sessions].
 func (*sessionMachine) Unwrap(command []byte) (inner []byte, release uint32) {
 	switch {
 	case len(command) > 0 && command[0] == directCommand:
@@ -74,7 +69,7 @@ func (*sessionMachine) Unwrap(command []byte) (inner []byte, release uint32) {
 	return inner, 0
 }
 
-// Fresh implements [machines.Host].
+// Fresh implements [hosting.Sessions].
 func (m *sessionMachine) Fresh(commands [][]byte) int {
 	var used []uint64
 	for i, command := range commands {

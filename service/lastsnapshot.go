@@ -6,10 +6,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/machines"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/statemachine"
 )
 
 const (
@@ -24,8 +22,7 @@ const (
 // log still has them.
 func (s *Service) saveCustomMachine(ctx context.Context) {
 	custom, is := s.cluster.host.machine.(*customMachine)
-	_, isDurable := machines.As[statemachine.Durable](s.cluster.host.machine.Inner())
-	if is && !isDurable && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
+	if is && custom.descriptor.Program.Database == nil && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
 		s.logger.WarnContext(ctx, "the last snapshot may lack commands")
 	}
 }

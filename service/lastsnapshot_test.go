@@ -69,7 +69,7 @@ func TestServersThatAreClosedTogetherHaveAPendingCommandInTheirSnapshots(t *test
 
 func TestClosingWithAnEndedContextWarnsThatItTakesNoSnapshot(t *testing.T) {
 	var log strings.Builder
-	s := &Service{cluster: &clusterServer{host: &host{machine: &customMachine{}}}, logger: slog.New(slog.NewTextHandler(&log, nil))}
+	s := &Service{cluster: &clusterServer{host: &host{machine: newCustomMachine(kv.New(1))}}, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if s.saveCustomMachine(ctx); !strings.Contains(log.String(), "may lack commands") {

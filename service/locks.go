@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -38,7 +39,7 @@ func (m *storeMachine) openQueues(termEnded <-chan struct{}) (closeQueues func()
 
 // joinQueue returns a waiter, which the caller must take out of its queue again.
 func (h *host) joinQueue(ctx context.Context, key string) (w *lockWaiter, _ error) {
-	if err := h.awaitAdmission(ctx, demand{machine: storeKind, invalid: checkWrittenKey(key)}); err != nil {
+	if err := h.awaitAdmission(ctx, demand{machine: hosting.Store, invalid: checkWrittenKey(key)}); err != nil {
 		return nil, err
 	}
 	m := h.store()

@@ -142,7 +142,7 @@ func (c *clusterServer) startChange(ctx context.Context, now *server.Status, mem
 	case removesVoter(now.Members, members) && time.Since(requested) < c.electionTimeout():
 		return refuse(protocol.ChangePending, "the leader has not heard yet from the servers that would remain")
 	}
-	return clientError(c.host.machine.shared().server.Change(ctx, configurationOf(members), now.Commit))
+	return clientError(c.host.owned.Change(ctx, configurationOf(members), now.Commit))
 }
 
 // A refusedChange is retried for a while, because it may become possible.

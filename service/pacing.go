@@ -10,11 +10,11 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/hosting"
 )
 
 // A pathFinder returns the path to the member with a client address, or nil.
-type pathFinder func(ctx context.Context, address string) protocol.Path
+type pathFinder func(ctx context.Context, address string) hosting.Path
 
 // A pacedConnection carries gRPC. If a member is at the other end, it sends no more at a time than the path to that
 // member takes. Otherwise heartbeats would wait behind a long forwarded request or its answer, and cause an election.
@@ -26,7 +26,7 @@ type pacedConnection struct {
 
 	// gRPC writes in one goroutine at a time.
 	find pathFinder
-	path protocol.Path
+	path hosting.Path
 }
 
 func newPacedConnection(plain net.Conn, find pathFinder) *pacedConnection {

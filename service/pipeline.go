@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -48,7 +49,6 @@ type pipeline struct {
 // and not when the read was allowed: otherwise the answers of a client that stops reading would keep overwritten
 // values in memory. The later state is as good, because the client has not had an answer yet.
 type pipelinedRequest struct {
-	protocol.Framed
 	number    uint64
 	operation operation
 	call      server.Call
@@ -61,7 +61,7 @@ type pipelinedRequest struct {
 func (h *host) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
 	p := &pipeline{host: h, stream: stream, inProgress: make(chan struct{}, pipelinedMax), ready: make(chan struct{}, 1)}
 	p.queries = make(chan struct{}, pipelinedQueriesMax)
-	p.calls = h.server.Calls(p.callsDone)
+	p.calls = h.owned.Calls(p.callsDone)
 	ended := make(chan error, 1)
 	go func() { ended <- p.receive() }() // it ends with the stream, at the latest when this returns
 	for {
@@ -166,7 +166,7 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 		r.call.Look = func() {} // the store is read when the answer is sent
 
 		// Without a lease, the server has to be asked again.
-		return r.call.Mode != raft.Lease && p.host.admit(&demand{machine: storeKind, invalid: o.check()}) == nil
+		return r.call.Mode != raft.Lease && p.host.admit(&demand{machine: hosting.Store, invalid: o.check()}) == nil
 	case write:
 		d := demandOf(o, codec)
 		if r.refusal = p.host.admit(&d); r.refusal != nil {

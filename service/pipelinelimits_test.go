@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service/internal/keyrestore"
 )
 
 type pipelineStream = recordedStream[api.PipelineRequest, api.PipelineResponse]
@@ -81,7 +82,7 @@ func TestAPipelineAnswersEachKindOfRequestForTheStore(t *testing.T) {
 		k.pendingBytes.Add(pendingBytesMax)
 		expectAnswers(c, 1, 0, `put:{key:"a"}`, "BUSY")
 		k.pendingBytes.Add(-pendingBytesMax)
-		k.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
+		mustSucceed(c, k.gate.Expect(&keyrestore.Record{Cluster: memcluster.ID, Items: 9}))
 		expectAnswers(c, 1, 0, `get:{key:"a"}`, "RESTORING")
 	})
 }

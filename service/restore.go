@@ -32,7 +32,7 @@ func (r recoveryServer) Stage(stream grpc.BidiStreamingServer[api.StageRequest, 
 			continue
 		}
 	})
-	id, err := r.host.machine.shared().server.Stage(working, &stageReader{stream: stream})
+	id, err := r.host.owned.Stage(working, &stageReader{stream: stream})
 	done()
 	signs.Wait()
 	switch {
@@ -74,7 +74,7 @@ func (c *clusterServer) stageFile(ctx context.Context, request *api.BootstrapReq
 	if err != nil {
 		return fmt.Errorf("%s %w", c.config.Restore, err)
 	}
-	request.Staged, err = c.host.machine.shared().server.Stage(ctx, io.NewSectionReader(file, 0, int64(summary.Bytes)))
+	request.Staged, err = c.host.owned.Stage(ctx, io.NewSectionReader(file, 0, int64(summary.Bytes)))
 	request.FirstIndex = uint64(summary.FirstIndex(env.TimeOfDay()))
 	return err
 }

@@ -240,7 +240,7 @@ func TestADelayedPutOfARestoreBringsBackNoKeyThatWasDeletedUnderAnotherLeader(t 
 		first, other := c.Leader(), c.Follower()
 		at, delayedOnce := clusterServerOf(c, first).host, false
 		delayed := delayingContext{c.Ctx, func() {
-			if at.gate.puts.Load() == 0 || delayedOnce {
+			if at.gate.Puts() == 0 || delayedOnce {
 				return
 			}
 			delayedOnce = true

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,13 +15,15 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service/internal/keyrestore"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// This file and restoregate.go serve Cluster.Restore, which puts keys one by one. Commands before 0.8.0 fill a new
+// This file and package keyrestore serve Cluster.Restore, which puts keys one by one. Commands before 0.8.0 fill a new
 // cluster that way, and later ones only add missing keys. restore.go begins a cluster with a backup.
 
 const restoreWorkers = 256 // concurrent puts of a restore
@@ -64,7 +67,7 @@ func (c *clusterServer) Restore(stream grpc.ClientStreamingServer[api.RestoreReq
 	if err := c.host.checkExpectedBackup(stream.Context(), summary); err != nil {
 		return err
 	}
-	if summary != nil && store.View().Items() > 0 && c.host.restoreRecord() == nil { // it could not tell which keys may still be put
+	if summary != nil && store.View().Items() > 0 && c.host.gate.Record() == nil { // it could not tell which keys may still be put
 		return refuse(protocol.BadBackup, "the leader does not know that its cluster was created for this backup: the restore has ended before it joined, or the cluster was created otherwise")
 	}
 	response, err := c.restore(stream.Context(), store.View(), summary, own.Term)
@@ -122,12 +125,12 @@ func (c *clusterServer) restore(ctx context.Context, view kv.View, summary *api.
 func (c *clusterServer) restoreItem(ctx context.Context, item *kv.Item, summary *api.BackupSummary, term raft.Term) (*api.CompareAndSwapResponse, error) {
 	for {
 		// Once the gate is open, clients may delete the key. The revision does not tell: a new leader may still be applying its log.
-		if summary != nil && !c.host.admitPut() {
+		if summary != nil && !c.host.gate.AdmitPut() {
 			return &api.CompareAndSwapResponse{}, nil
 		}
-		answer, err := c.host.write(ctx, restoreOperation{swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}, term})
+		answer, err := c.host.createItem(ctx, item, term)
 		if summary != nil {
-			c.host.endPut()
+			c.host.gate.EndPut()
 		}
 		if reason, _ := errorinfo.Reason(err); reason != protocol.Busy || pause(ctx, errorReasonFor(protocol.Busy).retryDelay) != nil {
 			return answer.GetCompareAndSwap(), err
@@ -145,4 +148,64 @@ func distribute(view kv.View, items chan<- kv.Item, failed <-chan error) error {
 		}
 	}
 	return nil
+}
+
+// checkExpectedBackup returns an error if the cluster waits for another backup than the one that is being restored.
+func (h *host) checkExpectedBackup(ctx context.Context, backup *api.BackupSummary) error {
+	err := h.awaitAdmission(ctx, demand{})
+	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring && (err != nil || backup == nil) {
+		return err
+	}
+	if record := h.gate.Record(); record != nil && (backup.GetItems() != record.Items || !bytes.Equal(backup.GetDigest(), record.Digest)) {
+		advice := "run the command that created it again, or move the servers' directories away"
+		if err == nil {
+			advice = "that restore has ended, and the cluster serves clients"
+		}
+		return refuse(protocol.BadBackup, fmt.Sprintf("this cluster was created for another backup, of %d keys: %s", record.Items, advice))
+	}
+	return nil
+}
+
+// expectRestore has an empty server refuse clients until the restore has ended, if the cluster is created for a backup.
+func (c *clusterServer) expectRestore(ctx context.Context, r *api.BootstrapRequest) error {
+	const digestBytesMax = 64
+	if r.GetRestore() == nil {
+		return nil
+	}
+	if len(r.GetRestore().GetDigest()) > digestBytesMax {
+		return refuse(protocol.BadRequest, fmt.Sprintf("the digest of a backup has at most %d bytes", digestBytesMax))
+	}
+	status, err := c.server.Status(ctx)
+	if err := cmp.Or(clientError(err), checkMachine(hosting.Store, c.host.kind())); err != nil || status.Identity.Cluster != 0 {
+		return err
+	}
+	record := keyrestore.Record{Cluster: r.GetCluster(), Items: r.GetRestore().GetItems(), Digest: r.GetRestore().GetDigest()}
+	return clientError(c.host.gate.Expect(&record))
+}
+
+// checkKeyRestore is all that admission asks about such a restore. The caller has called [host.cluster].
+func (h *host) checkKeyRestore(d *demand) error {
+	if h.gate.Record() == nil || d.restores {
+		return nil
+	}
+	if err := h.gate.Check(); err != nil {
+		return refuse(protocol.Restoring, err.Error())
+	}
+	if d.write != nil && d.write.GetSession() != nil && !isEncoded(d.write.GetSession().GetId()) {
+		// A restored cluster assigns no such numbers. This one is of the original, whose commands may be in the backup.
+		return noSuchSession(d.write.GetSession())
+	}
+	return nil
+}
+
+// createItem creates one of a backup, in the term in which the restore was checked. Under another leader that could end,
+// and clients delete keys, without this server's gate knowing.
+func (h *host) createItem(ctx context.Context, item *kv.Item, term raft.Term) (*api.Answer, error) {
+	d := demandOf(swapOperation{&api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}}, sessionCodec{})
+	d.restores = true
+	response, err := h.propose(ctx, d, term)
+	if err != nil {
+		return nil, err
+	}
+	return answerOf(d.write, response)
 }

@@ -78,7 +78,7 @@ func (r *reusedNumbers) isDropped(command []byte) bool {
 
 // checkNotDropped returns an error if a command of a session, which has a response, was dropped.
 func (h *host) checkNotDropped(s *api.Session, command []byte) error {
-	if s == nil || !h.machine.shared().reused.isDropped(command) {
+	if s == nil || !h.machine.isDropped(command) {
 		return nil
 	}
 	reason := protocol.SessionOvertaken

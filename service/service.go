@@ -25,8 +25,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/logqueue"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/keyrestore"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -180,12 +182,16 @@ func (c *Config) directory() *datadir.Directory {
 func (h *host) startServer(c *Config) (err error) {
 	if c.Machine != nil {
 		h.machine = newCustomMachine(c.Machine)
-		h.server, err = server.New(&c.Server, h.machine)
+	} else if err := h.openStore(c); err != nil {
 		return err
 	}
-	if err := h.gate.load(c.directory()); err != nil {
-		return err
+	if h.server, err = server.New(&c.Server, h.machine.described()); err == nil {
+		h.owned = hosting.ServerOf(h.server)
 	}
+	return err
+}
+
+func (h *host) openStore(c *Config) error {
 	h.savedHistory.Store(loadEvents(c.directory()))
 	h.quota = quotaOf(c.QuotaBytes)
 	c.Server.StableResponses = true // they change only with a release
@@ -193,8 +199,8 @@ func (h *host) startServer(c *Config) (err error) {
 	if clock := environment.Of(&c.Server).Clock; clock != nil {
 		h.store().expiry.clock = clock
 	}
-	h.server, err = server.New(&c.Server, h.machine)
-	return err
+	revision := func() uint64 { return h.machine.view().Revision() }
+	return h.gate.Load(c.directory(), keyrestore.Store{Cluster: h.clusterID.Load, Revision: revision})
 }
 
 // serve starts the services for clients.
@@ -218,7 +224,7 @@ func (s *Service) serve(c *Config, host *host) {
 	options := append(check.dialOptions(), clientconn.DialIn(env),
 		grpc.WithPerRPCCredentials(senderAddress(c.Server.ClientAddress)))
 	s.connections = newMemberConnections(c.ForwardTLS, options...)
-	s.connections.paths = host.machine.shared().server.PathTo
+	s.connections.paths = host.owned.PathTo
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
 	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{host: host, connections: s.connections, ownAddress: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(
@@ -260,7 +266,7 @@ func (s *Service) serve(c *Config, host *host) {
 		s.tasks.Go(func() {
 			_ = s.server.Lead(ctx, func(ctx context.Context, l server.LeaderTerm) { // It ends with the server.
 				defer host.store().openQueues(ctx.Done())()
-				host.store().keepClock(ctx, l.Term, c.Server.MaxClockErrorPPM)
+				host.keepClock(ctx, l.Term, c.Server.MaxClockErrorPPM)
 			})
 		})
 	}

@@ -77,7 +77,7 @@ func (h *host) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*api
 	if err != nil {
 		return nil, clientError(err)
 	}
-	if h.restoreRecord() != nil { // all initial members know encoded numbers
+	if h.gate.Record() != nil { // all initial members know encoded numbers
 		now.Release = encodingRelease
 	}
 	return &api.OpenSessionResponse{Id: sessionNumber(&now, index)}, nil

@@ -28,7 +28,7 @@ type changeHead struct {
 
 const lastCommandBytes = 24
 
-// AppendSessions implements [machines.Host].
+// AppendSessions implements [hosting.Sessions].
 func (m *sessionMachine) AppendSessions(to []byte) []byte {
 	m.reused.forgetEnded(&m.Machine)
 	to = binary.LittleEndian.AppendUint32(to, uint32(len(m.reused.last)))
@@ -49,7 +49,7 @@ func splitSessions(stored []byte) (lastCommands, table []byte) {
 	return stored[4:][:count*lastCommandBytes], stored[4+count*lastCommandBytes:]
 }
 
-// LoadSessions implements [machines.Host].
+// LoadSessions implements [hosting.Sessions].
 func (m *sessionMachine) LoadSessions(stored []byte) statemachine.Damage {
 	lastCommands, table := splitSessions(stored)
 	m.reused.last = map[uint64]numberedCommand{}
@@ -60,7 +60,7 @@ func (m *sessionMachine) LoadSessions(stored []byte) statemachine.Damage {
 	return m.LoadTable(table)
 }
 
-// AppendChange implements [machines.Host].
+// AppendChange implements [hosting.Sessions].
 func (*sessionMachine) AppendChange(to []byte, index raft.Index, command, response []byte) []byte {
 	if len(command) == 0 || command[0] != sessionCommand {
 		return to
@@ -71,7 +71,7 @@ func (*sessionMachine) AppendChange(to []byte, index raft.Index, command, respon
 	return append(append(to, header...), response...)
 }
 
-// ReplayChanges implements [machines.Host].
+// ReplayChanges implements [hosting.Sessions].
 func (m *sessionMachine) ReplayChanges(changes []byte) statemachine.Damage {
 	for rest := bytes.NewBuffer(changes); rest.Len() > 0; {
 		var head changeHead

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -30,7 +31,6 @@ const (
 
 // A storeMachine is the hosted key-value store.
 type storeMachine struct {
-	protocol.Framed
 	sessionMachine
 	store *kv.Store
 	size  atomic.Int64 // of a snapshot of the store
@@ -52,10 +52,12 @@ func newStoreMachine(events, sessions int) *storeMachine {
 	m.expiry = expiryWatch{clock: environment.SystemClock(false), wake: make(chan struct{}, 1), hurry: make(chan func())}
 	m.Machine, m.inner = withSessions(m.store, sessions), m.store
 	m.store.OnChange(m.changed)
+	m.descriptor = hosting.Descriptor{
+		Machine: m, Kind: hosting.Store, Program: hosting.ProgramOf(m.store), Sessions: m,
+		LoadStore: m.loadStore, Classify: classify,
+	}
 	return m
 }
-
-func (*storeMachine) kind() machineKind { return storeKind }
 
 func (m *storeMachine) storedBytes() int64 { return m.size.Load() }
 
@@ -93,7 +95,7 @@ func (m *storeMachine) measure() {
 	m.overhead.Store(int64(m.store.MemoryBytes()) - size)
 }
 
-// Unwrap implements [machines.Host].
+// Unwrap implements [hosting.Sessions].
 func (m *storeMachine) Unwrap(command []byte) (inner []byte, release uint32) {
 	if inner, _ = m.sessionMachine.Unwrap(command); len(inner) > 0 && inner[0] >= protocol.TransactCommand {
 		release = coordinationRelease
@@ -101,14 +103,14 @@ func (m *storeMachine) Unwrap(command []byte) (inner []byte, release uint32) {
 	return inner, release
 }
 
-// LoadInner implements [machines.Host].
-func (m *storeMachine) LoadInner(from io.Reader, first raft.Index) (statemachine.Damage, error) {
+// loadStore is [hosting.Descriptor.LoadStore].
+func (m *storeMachine) loadStore(from io.Reader, first raft.Index) statemachine.Damage {
 	m.origin.Store(uint64(first))
 	defer m.beginLoad()()
-	return m.store.LoadBackup(from, uint64(first)), nil
+	return m.store.LoadBackup(from, uint64(first))
 }
 
-// LoadSessions implements [machines.Host]. If the table has memory for more sessions, so has the machine then.
+// LoadSessions implements [hosting.Sessions]. If the table has memory for more sessions, so has the machine then.
 func (m *storeMachine) LoadSessions(stored []byte) statemachine.Damage {
 	if _, table := splitSessions(stored); len(table) >= 4 {
 		if larger := m.enlargedFor(binary.LittleEndian.Uint32(table)); larger != nil {
@@ -118,9 +120,9 @@ func (m *storeMachine) LoadSessions(stored []byte) statemachine.Damage {
 	return m.sessionMachine.LoadSessions(stored)
 }
 
-// Classify tells package server whether a command in a directory of 0.6.0 is the store's, or another program's. The one
+// classify tells package server whether a command in a directory of 0.6.0 is the store's, or another program's. The one
 // that opens a session is too short to tell.
-func (*storeMachine) Classify(command []byte) (isOwn, isForeign bool) {
+func classify(command []byte) (isOwn, isForeign bool) {
 	inner, isFramed := bytes.CutPrefix(command, []byte{directCommand})
 	if rest, is := bytes.CutPrefix(command, []byte{sessionCommand}); is {
 		var open [session.OpenBytes]byte

@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -83,7 +84,7 @@ func (h *host) firstRevision(ctx context.Context, r *api.WatchRequest) (uint64, 
 	if err != nil {
 		return 0, err
 	}
-	if err := h.awaitAdmission(ctx, demand{machine: storeKind}); err != nil {
+	if err := h.awaitAdmission(ctx, demand{machine: hosting.Store}); err != nil {
 		return 0, err
 	}
 	view := h.machine.view()

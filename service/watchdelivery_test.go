@@ -13,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service/internal/keyrestore"
 )
 
 type watchStream = recordedStream[struct{}, api.WatchResponse]
@@ -68,7 +69,7 @@ func TestAWatchBeginsOnlyAtARevisionOfThisStoreThatIsRemembered(t *testing.T) {
 		} {
 			expectWatch(c, recordWatch(c, 1, request, false), want)
 		}
-		c.Services[1].cluster.host.gate.record.Store(&restoreRecord{Cluster: memcluster.ID, Items: 9})
+		mustSucceed(c, c.Services[1].cluster.host.gate.Expect(&keyrestore.Record{Cluster: memcluster.ID, Items: 9}))
 		expectWatch(c, recordWatch(c, 1, &api.WatchRequest{}, false), "RESTORING")
 	})
 }

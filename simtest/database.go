@@ -15,7 +15,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -81,7 +81,7 @@ func (r *databaseRun[M]) play() (err error) {
 			return err
 		}
 		if commit == databaseCommits/2 {
-			state := machines.Freeze(statemachine.Adapt(r.machine))
+			state := hosting.ProgramOf(statemachine.Adapt(r.machine)).Freeze()
 			savedState, err = r.Read(r.machine), state.Write(&saved)
 			if state.Release(); err != nil {
 				return err

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -17,8 +17,8 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 		return func() {}
 	}
 	state, digest := v.saveOnce(where, m), v.digest(where, m)
-	var frozen machines.Frozen
-	v.catchPanic(where+": Freeze", func() { frozen = machines.Freeze(m) })
+	var frozen hosting.Frozen
+	v.catchPanic(where+": Freeze", func() { frozen = hosting.ProgramOf(m).Freeze() })
 	v.streamed = v.receiver(v.streamed)
 	twin := v.streamed
 	return func() {
@@ -38,7 +38,7 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 }
 
 // loadFrozen writes a frozen state to a stream, and loads a machine from that.
-func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen machines.Frozen) {
+func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen hosting.Frozen) {
 	if v.failed {
 		return
 	}
@@ -65,6 +65,6 @@ func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen mac
 }
 
 func (v *subjectRun) digest(where string, m statemachine.Machine) (digest uint64) {
-	v.catchPanic(where+": Digest", func() { digest = machines.Digest(m) })
+	v.catchPanic(where+": Digest", func() { digest = hosting.ProgramOf(m).Digest() })
 	return digest
 }

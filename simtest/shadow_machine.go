@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -108,7 +108,7 @@ func (v *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
 		if v.failed {
 			return
 		}
-		if _, streams := machines.As[statemachine.Streaming](m); streams || damage == statemachine.Intact {
+		if hosting.ProgramOf(m).Streaming != nil || damage == statemachine.Intact {
 			m = v.load("a saved state", state)
 		} else if after := v.save(where, m); !v.failed && !bytes.Equal(state, after) {
 			v.checkSaveIsStable(where, m, after)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -15,8 +15,7 @@ const mixedOperations = 60
 
 // isNew reports whether a machine says that the old version can't apply a command.
 func (v *subjectRun) isNew(judge statemachine.Machine, command []byte) bool {
-	versioned, is := machines.As[statemachine.Versioned](judge)
-	return is && command != nil && versioned.Needs(command) > machines.Version(v.old)
+	return hosting.ProgramOf(judge).Needs(command) > hosting.ProgramOf(v.old).Version()
 }
 
 // nextAllowed returns a client's next operation. During the upgrade it skips those that a leader would refuse.
@@ -49,7 +48,7 @@ func (v *subjectRun) applyToOld(index raft.Index, command []byte, s *step) {
 		switch {
 		case !bytes.Equal(response, s.response):
 			fail("the old version answers %s, and the new one %s: does Needs know the command?", quoteBytes(response), quoteBytes(s.response))
-		case machines.Digest(v.old) != machines.Digest(v.shadow):
+		case hosting.ProgramOf(v.old).Digest() != hosting.ProgramOf(v.shadow).Digest():
 			fail("the two versions have different digests")
 		case upgraded.Load(v.saveOnce("the old version", v.old)) != statemachine.Intact:
 			fail("the new version refuses the old one's snapshot")

@@ -39,7 +39,7 @@ func At(env environment.Environment, path string) *Directory {
 // Open creates a directory if necessary, and locks it until Close. Durable changes then reach it even if the path
 // no longer does.
 func Open(env environment.Environment, path string) (*Directory, error) {
-	log, err := environment.In(env, osfile.Open)(path)
+	log, err := opener(env).Open(path)
 	if err != nil {
 		return nil, err
 	}
@@ -169,4 +169,15 @@ func (d *Directory) changeDurably(change func(environment.Directory) error) erro
 		return err
 	}
 	return root.Sync()
+}
+
+// ReadLog opens the log of a stopped server, for reading only.
+func ReadLog(env environment.Environment, path string) (*osfile.Reader, error) {
+	return opener(env).Read(path)
+}
+
+func opener(env environment.Environment) *osfile.Opener {
+	o := new(osfile.Opener)
+	environment.Set(o, env)
+	return o
 }

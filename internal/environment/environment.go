@@ -4,7 +4,7 @@
 //	env := environment.Environment{FileSystem: files, Dialer: dial, Listener: listen, Clock: clock}
 //	environment.Set(&serviceConfig.Server, env)
 //	environment.Set(&clientConfig, env)
-//	data, err := environment.In(env, service.ReadForRecovery)(directory)
+//	data, err := serviceConfig.ReadForRecovery(0)
 //
 // Invariants:
 //

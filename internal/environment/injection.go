@@ -1,10 +1,5 @@
 package environment
 
-import (
-	"fmt"
-	"reflect"
-)
-
 // A Slot holds the environment of a public configuration. The configuration embeds it under an alias that is not
 // exported, so only this module can reach it, and it is copied with the configuration.
 type Slot struct{ environment *Environment }
@@ -23,22 +18,4 @@ func Of(c Configuration) Environment {
 		return *e
 	}
 	return Environment{}
-}
-
-// variants holds a func(Environment) F for each registered function of type F, by that function's address. It is
-// written only while packages are initialized.
-var variants = map[uintptr]any{}
-
-// Register makes a public function that takes no configuration available to [In]. Its package calls this from init.
-func Register[F any](public F, variant func(Environment) F) {
-	variants[reflect.ValueOf(public).Pointer()] = variant
-}
-
-// In returns a public function as it runs in an environment. It panics if the function's package has not registered it.
-func In[F any](e Environment, public F) F {
-	variant, is := variants[reflect.ValueOf(public).Pointer()].(func(Environment) F)
-	if !is {
-		panic(fmt.Sprintf("environment: this %T is not registered", public))
-	}
-	return variant(e)
 }

@@ -15,6 +15,7 @@ import (
 // inEnvironment are the packages that reach files and the network only through internal/environment.
 var inEnvironment = []string{
 	"server/internal/history", "server/internal/peers", "server/internal/divergence", "server/internal/compaction",
+	"server/internal/applier", "service/internal/keyrestore",
 	"server", "service", "client", "storage/wal", "storage/wal/osfile", "internal/clientconn", "internal/datadir",
 	"internal/ops/operator", "internal/ops/clusterview", "internal/atomicfile",
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -109,9 +110,11 @@ type Survivor struct {
 func ReadSurvivor(env environment.Environment, directory string, before raft.Index) (*Survivor, error) {
 	files, left, s := datadir.At(env, directory), &service.RecoveredData{}, &Survivor{}
 	owner, _ := files.Read(datadir.Owner) // Without it, the store checks whether the commands are its own.
-	isProgram := slices.Contains([]string{"server", "service-machine"}, strings.TrimSpace(string(owner)))
-	if export := environment.In(env, server.Recover); isProgram {
-		found, err := export(directory, before, nil)
+	isProgram := slices.Contains([]hosting.Kind{hosting.Direct, hosting.Custom}, hosting.KindIn(owner))
+	config := service.Config{Server: server.Config{Directory: directory}}
+	environment.Set(&config.Server, env)
+	if isProgram {
+		found, err := config.Server.Recover(before, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -119,12 +122,12 @@ func ReadSurvivor(env environment.Environment, directory string, before raft.Ind
 		left.RecoveredData, s.Write = *found, func(to io.Writer) error {
 			reading.Lock()
 			defer reading.Unlock()
-			_, err := export(directory, before, to)
+			_, err := config.Server.Recover(before, to)
 			return err
 		}
 	} else {
 		var err error
-		if left, err = environment.In(env, service.ReadForRecoveryBefore)(directory, before); err != nil {
+		if left, err = config.ReadForRecovery(before); err != nil {
 			return nil, err
 		}
 		s.Write = func(to io.Writer) error { _, err := left.LatestView.WriteTo(to); return err }

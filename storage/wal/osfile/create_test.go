@@ -12,7 +12,9 @@ import (
 
 func TestAFileThatIsReadWhileItIsCreatedIsNotLeftOpen(t *testing.T) {
 	disk := memfs.New(1)
-	d, err := environment.In(environment.Environment{FileSystem: disk.Mount()}, osfile.Open)("/data")
+	var opener osfile.Opener
+	environment.Set(&opener, environment.Environment{FileSystem: disk.Mount()})
+	d, err := opener.Open("/data")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -50,10 +50,16 @@ type Directory struct {
 // where another process has it open.
 func Open(path string) (*Directory, error) { return openIn(environment.SystemFiles{}, path) }
 
-func init() {
-	environment.Register(Open, func(e environment.Environment) func(string) (*Directory, error) {
-		return func(path string) (*Directory, error) { return openIn(e.Files(), path) }
-	})
+// An Opener opens directories as [Open] and [Read] do. The project's simulator gives it another file system.
+type Opener struct {
+	environmentSlot //nolint:unused // Package environment reaches it through its promoted method.
+}
+
+type environmentSlot = environment.Slot //nolint:unused // It is embedded, so that no name is exported for it.
+
+// Open is the function [Open].
+func (o *Opener) Open(path string) (*Directory, error) {
+	return openIn(environment.Of(o).Files(), path)
 }
 
 func openIn(files environment.FileSystem, path string) (*Directory, error) {

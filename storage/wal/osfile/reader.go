@@ -24,11 +24,8 @@ type Reader struct {
 // Read opens a directory for reading only. It returns a *LockedError where another process has it open.
 func Read(path string) (*Reader, error) { return readIn(environment.SystemFiles{}, path) }
 
-func init() {
-	environment.Register(Read, func(e environment.Environment) func(string) (*Reader, error) {
-		return func(path string) (*Reader, error) { return readIn(e.Files(), path) }
-	})
-}
+// Read is the function [Read].
+func (o *Opener) Read(path string) (*Reader, error) { return readIn(environment.Of(o).Files(), path) }
 
 func readIn(files environment.FileSystem, path string) (*Reader, error) {
 	if info, err := files.Stat(path); err != nil {

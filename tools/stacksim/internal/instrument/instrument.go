@@ -23,7 +23,8 @@ import (
 var Packages = []string{
 	"client", "server", "server/internal/compaction", "server/internal/divergence", "server/internal/history",
 	"server/internal/peers", "service", "statemachine", "statemachine/kv", "statemachine/session", "storage/wal/osfile",
-	"internal/expiry", "internal/formation", "internal/machines", "internal/oldcopy", "internal/ops/operator",
+	"server/internal/applier", "service/internal/keyrestore",
+	"internal/expiry", "internal/formation", "internal/hosting", "internal/oldcopy", "internal/ops/operator",
 }
 
 const importProbe = `; import simProbe "github.com/driftless-raft/driftless/internal/probe"`

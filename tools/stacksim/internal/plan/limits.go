@@ -22,10 +22,10 @@ var Limits = []Limit{
 	{"client", "changesMax", "int", []int{4, 8}, nil},
 	{"internal/ops/operator", "PartBytes", "int", []int{1, 40, 200}, nil},
 	{"server", "chunkBytes", "uint32", []int{512, 8 << 10}, []string{
-		"setDefaultsAndCheck", "forPeers", "load", "next", "writeBackup",
+		"setDefaultsAndCheck", "forPeers", "writeBackup",
 	}},
-	{"server", "commitBytes", "int", []int{1, 200}, nil},
-	{"server", "recordsMax", "int", []int{2, 5}, nil},
+	{"server/internal/applier", "commitBytes", "int", []int{1, 200}, nil},
+	{"server/internal/applier", "recordsMax", "int", []int{2, 5}, nil},
 	{"server", "maxQueuedMessages", "int", []int{8, 16}, nil},
 	{"server", "maxWaitingRequests", "int", []int{256}, nil},
 	{"server", "streamChunkBytes", "int", []int{512, 8 << 10}, nil},

@@ -153,7 +153,7 @@ func (m *streamingMachine) Digest() uint64 {
 // A batcher lets a machine carry out several commands at once.
 type batcher struct{ of *customMachine }
 
-// ExpectBatch implements [machines.Batcher].
+// ExpectBatch implements [hosting.Batcher].
 func (b batcher) ExpectBatch(indexes []raft.Index, commands [][]byte) {
 	var ahead []batched
 	for i, index := range indexes {

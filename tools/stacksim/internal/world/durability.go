@@ -3,11 +3,11 @@ package world
 import (
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
@@ -48,7 +48,7 @@ func (m *Machine) Files() environment.FileSystem {
 
 // ReadLog returns the log on a disk, with the entries after its snapshot.
 func (w *World) ReadLog(disk environment.FileSystem) (stored raft.Stored, entries []raft.Entry, err error) {
-	files, err := environment.In(environment.Environment{FileSystem: disk}, osfile.Read)(Directory)
+	files, err := datadir.ReadLog(environment.Environment{FileSystem: disk}, Directory)
 	if err != nil {
 		return stored, nil, err
 	}

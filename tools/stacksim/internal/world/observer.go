@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/machines"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -52,11 +52,8 @@ func keysOf(store any, needed bool) *model.Page {
 	return new(PageOf(view))
 }
 
-// A hosted machine is that of package service.
-type hosted interface {
-	machines.Host
-	AppendTable(to []byte) []byte
-}
+// A sessionTable is that of package service.
+type sessionTable interface{ AppendTable(to []byte) []byte }
 
 func (o *observer) position(r *probe.Replica) *model.Replica {
 	return &model.Replica{
@@ -67,17 +64,18 @@ func (o *observer) position(r *probe.Replica) *model.Replica {
 
 func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
 	p, replica := o.process, o.position(r)
-	host, _ := r.Machine.(hosted)
+	hosted, _ := r.Machine.(*hosting.Descriptor)
+	table, _ := hosted.Sessions.(sessionTable)
 	o.applied = r.Applied
 	if p.Program.Machine == nil {
-		replica.Keys = keysOf(host.Inner(), loaded)
-		o.checkView(host.Inner(), replica.Keys)
+		replica.Keys = keysOf(hosted.Program.Machine, loaded)
+		o.checkView(hosted.Program.Machine, replica.Keys)
 	} else if !r.Ahead {
 		replica.Keys = p.Program.Keys(loaded)
 	}
 	sum := crc32.ChecksumIEEE
 	replica.Hidden = model.Hidden{
-		Metadata: sum(r.Metadata), Sessions: sum(host.AppendTable(nil)), Digests: sum(host.AppendSessions(nil)),
+		Metadata: sum(r.Metadata), Sessions: sum(table.AppendTable(nil)), Digests: sum(hosted.Sessions.AppendSessions(nil)),
 	}
 	return replica
 }

@@ -1,4 +1,4 @@
-package server
+package applier
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ import (
 // its changes. A record has a recordHead, the metadata as in a snapshot, and then the sessions or their changes.
 type database struct {
 	machine statemachine.Durable // or nil
-	state   *replicatedState
+	state   *State
 	failure error
 
 	head      recordHead
@@ -54,8 +54,8 @@ func (d *database) note(e *raft.Entry, response []byte) {
 	if d.bytes += len(e.Data); d.changedAt.IsZero() {
 		d.changedAt = time.Now()
 	}
-	if isForProgram(e) {
-		d.changes = d.state.host.AppendChange(d.changes, e.Index, e.Data[commandHeaderBytes:], response)
+	if IsForProgram(e) {
+		d.changes = d.state.hosted.Sessions.AppendChange(d.changes, e.Index, e.Data[CommandHeaderBytes:], response)
 	}
 }
 
@@ -88,16 +88,15 @@ func (d *database) commit() bool {
 	}
 	sessions := d.changes
 	if d.spare -= len(d.changes); d.next%recordsMax == 0 || d.spare < 0 {
-		sessions = d.state.host.AppendSessions(nil)
+		sessions = d.state.hosted.Sessions.AppendSessions(nil)
 		d.next, d.spare, d.head.Chain = 0, len(sessions), rand.Uint64()
 	}
-	d.head.Version, d.head.Applied = d.state.format().Version, d.state.applied
+	d.head.Version, d.head.Applied = d.state.format().Version, d.state.Applied
 	record, _ := binary.Append(nil, binary.LittleEndian, &d.head) // Its size is fixed.
 	record = append(d.state.appendMetadata(record, d.head.Version), sessions...)
 	begun := time.Now()
-	d.state.standIn.release()
-	err := d.machine.Commit(strconv.Itoa(d.next), record)
-	d.state.standIn.acquire()
+	var err error
+	d.state.standIn.call(func() { err = d.machine.Commit(strconv.Itoa(d.next), record) })
 	if d.took = time.Since(begun); err != nil {
 		d.failure = fmt.Errorf("server: the state machine can't commit entry %d: %w", d.head.Applied, err)
 		return false
@@ -121,21 +120,21 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 		return fmt.Errorf("server: the state machine's database belongs to server %d of cluster %016x, and the data "+
 			"directory does not: give it that server's directory, or empty both", first.Identity.Self.ID, first.Identity.Cluster)
 	}
-	load := d.state.host.LoadSessions
+	load := d.state.hosted.Sessions.LoadSessions
 	for key, head := 0, first; rest != nil && head.Chain == first.Chain; key++ {
-		var metadata replicatedState
+		metadata := Metadata{Applied: head.Applied}
 		if metadata.loadMetadata(rest, head.Version) != nil || load(rest.Bytes()) != statemachine.Intact {
 			return fmt.Errorf("server: record %d in the state machine's database is damaged: delete the database", key)
 		}
-		metadata.digest.State = d.state.stateDigest()
+		metadata.Digest.State = d.state.hosted.Program.Digest()
 		d.state.adopt(&metadata)
-		d.state.applied, load = head.Applied, d.state.host.ReplayChanges
+		load = d.state.hosted.Sessions.ReplayChanges
 		if head, rest, err = d.read(key + 1); err != nil {
 			return err
 		}
 	}
-	if d.state.applied < stored.Snapshot.Index {
-		d.state.applied = 0 // The snapshot may have replaced the data already, and left the records.
+	if d.state.Applied < stored.Snapshot.Index {
+		d.state.Applied = 0 // The snapshot may have replaced the data already, and left the records.
 	}
 	return nil
 }

@@ -1,28 +1,25 @@
-package server
+package applier
 
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/driftless-raft/driftless/server/internal/pace"
 )
 
 // A standIn keeps the server going while the main goroutine is in a call of the state machine. A goroutine just for the
 // machine would cost every command two handovers. This way only slow calls pay: after a short delay a second goroutine
 // runs the main loop, without the parts that need the machine, until the main one has finished its turn.
-//
-// # Invariants
-//
-//   - Only the main goroutine calls the machine, a read's function, or a program's function for [Calls].
-//   - One goroutine at a time works on the loop's parts. The main one lets go of them only between release and acquire.
-//     Whatever it has read from the core or the log before may have changed afterwards.
-//   - From the first release of a turn until dismiss, the main goroutine takes no event and no result of the disk.
 type standIn struct {
 	delay     time.Duration
 	timer     *time.Timer   // wakes the stand-in
 	token     chan struct{} // full while no goroutine works on the parts
 	dismissed chan struct{}
 
-	allowed bool   // the main goroutine is in a part of its turn that may be interrupted
-	calls   uint64 // of release, while allowed
+	allowed bool       // the main goroutine is in a part of its turn that may be interrupted
+	working bool       // the stand-in takes a turn
+	steps   uint64     // calls of the machine, and chunks that it has read
+	turns   pace.Meter // of the main goroutine, if they have needed the stand-in
 	phase   atomic.Int32
 	armed   atomic.Bool // the timer runs. It is not reset for each call, which could wake a thread
 }
@@ -40,24 +37,36 @@ func newStandIn(delay time.Duration) *standIn {
 	return s
 }
 
-// release is called before a call of the machine, and acquire after it. Both do nothing for a nil standIn.
-func (s *standIn) release() {
+// call makes a call of the machine, during which the stand-in may work. It works for a nil standIn, too.
+func (s *standIn) call(machine func()) {
 	if s == nil || !s.allowed {
+		machine()
 		return
 	}
-	if s.calls++; s.phase.Load() == machineUnused {
+	if s.working {
+		panic("server: the state machine is used while it is not free")
+	}
+	if s.steps++; s.phase.Load() == machineUnused {
 		s.phase.Store(machineUsed)
 		if !s.armed.Swap(true) {
 			s.timer.Reset(s.delay)
 		}
 	}
 	s.token <- struct{}{}
+	machine()
+	<-s.token
 }
 
-func (s *standIn) acquire() {
-	if s != nil && s.allowed {
-		<-s.token
+// withParts lets a goroutine that serves a call of the machine use the loop's parts.
+func (s *standIn) withParts(use func()) {
+	if s == nil || !s.allowed {
+		use()
+		return
 	}
+	<-s.token
+	s.steps++
+	use()
+	s.token <- struct{}{}
 }
 
 // hasWorked reports whether the stand-in has begun in this turn.
@@ -71,12 +80,22 @@ func (s *standIn) dismiss() bool {
 	s.token <- struct{}{}
 	s.dismissed <- struct{}{}
 	<-s.token
+	s.turns.End(time.Now())
 	return true
 }
 
-// run calls a function whenever the stand-in is needed, until a channel is closed. The function returns when it has
-// received from dismissed.
-func (s *standIn) run(ended <-chan struct{}, work func()) {
+// takeTurn takes one in place of the main goroutine.
+func (s *standIn) takeTurn(turn func()) {
+	<-s.token
+	s.working = true
+	s.turns.Begin(time.Now())
+	turn()
+	s.working = false
+	s.token <- struct{}{}
+}
+
+// run takes turns whenever the stand-in is needed, until a channel is closed.
+func (s *standIn) run(ended <-chan struct{}, turns Turns) {
 	defer s.timer.Stop()
 	for {
 		select {
@@ -84,8 +103,8 @@ func (s *standIn) run(ended <-chan struct{}, work func()) {
 			return
 		case <-s.timer.C:
 		}
-		if s.armed.Store(false); s.phase.CompareAndSwap(machineUsed, standingIn) {
-			work()
+		if s.armed.Store(false); s.phase.CompareAndSwap(machineUsed, standingIn) && !turns(s.dismissed, s.takeTurn) {
+			<-s.dismissed // The server must end, and is silent until the machine returns.
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package service
+package keyrestore
 
 import (
 	"reflect"
@@ -9,9 +9,9 @@ import (
 func TestNoFlippedBitChangesARestoreRecord(t *testing.T) {
 	t.Parallel()
 	for _, complete := range []bool{false, true} {
-		saved := restoreRecord{Cluster: 7, Items: 90000, Digest: []byte{1, 2, 3}, Complete: complete}
+		saved := Record{Cluster: 7, Items: 90000, Digest: []byte{1, 2, 3}, Complete: complete}
 		text, err := saved.encode()
-		var read restoreRecord
+		var read Record
 		if err != nil || read.decode(text) != nil || !reflect.DeepEqual(read, saved) {
 			t.Fatalf("%s is read as %+v: %v", text, read, err)
 		}
@@ -28,7 +28,7 @@ func TestNoFlippedBitChangesARestoreRecord(t *testing.T) {
 func TestARestoreRecordNeedsAClusterAndNoChecksum(t *testing.T) {
 	t.Parallel()
 	for text, valid := range map[string]bool{`{"cluster":7,"items":2}`: true, `{"items":2}`: false, `{}`: false, `null`: false, ``: false} {
-		if err := new(restoreRecord).decode([]byte(text)); (err == nil) != valid {
+		if err := new(Record).decode([]byte(text)); (err == nil) != valid {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

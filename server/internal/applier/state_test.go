@@ -1,4 +1,4 @@
-package server
+package applier
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -18,33 +19,33 @@ import (
 func TestOnlyWellFormedAddressCommandsAreDecoded(t *testing.T) {
 	longest := strings.Repeat("x", peers.MaxAddressBytes)
 	for _, a := range []peers.Addresses{{}, {Peer: "peer", Client: ""}, {Peer: "peer", Client: "client"}, {Peer: longest, Client: longest}} {
-		if id, decoded, valid := decodeAddressCommand(encodeAddressCommand(3, a)); id != 3 || decoded != a || !valid {
+		if id, decoded, valid := DecodeAddress(EncodeAddress(3, a)); id != 3 || decoded != a || !valid {
 			t.Errorf("%.20q is decoded as %.20q of server %d: %t", a, decoded, id, valid)
 		}
 	}
-	command := encodeAddressCommand(3, peers.Addresses{Peer: "peer", Client: ""})
+	command := EncodeAddress(3, peers.Addresses{Peer: "peer", Client: ""})
 	for _, bad := range [][]byte{
-		nil, command[:6], command[:len(command)-1], encodedCommand(string(command[1:])), encodeAddressCommand(3, peers.Addresses{Peer: longest, Client: longest + "x"}),
+		nil, command[:6], command[:len(command)-1], encodedCommand(string(command[1:])), EncodeAddress(3, peers.Addresses{Peer: longest, Client: longest + "x"}),
 	} {
-		if _, a, valid := decodeAddressCommand(bad); valid {
+		if _, a, valid := DecodeAddress(bad); valid {
 			t.Errorf("%.20x is decoded as %.20q", bad, a)
 		}
 	}
 }
 
 func TestMalformedCommandsAndOtherEntriesChangeNoState(t *testing.T) {
-	version := encodeClusterVersionCommand(2)
-	r := newReplicatedState(new(letterMachine))
-	before := snapshotOf(r)
+	version := EncodeClusterVersion(2)
+	r := NewState(new(fixtures.Letters))
+	before := fixtures.SnapshotOf(r)
 	for i, e := range []raft.Entry{
 		{}, {Data: []byte{99}}, {Data: []byte{addressCommand}}, {Data: version[:4]}, {Data: append(version, 0)}, {Kind: raft.NoOp, Data: encodedCommand("a")},
 	} {
 		e.Index = raft.Index(i + 1)
-		if response := r.apply(&e); response != nil || r.applied != e.Index || !bytes.Equal(snapshotOf(r), before) {
+		if response := r.Apply(&e); response != nil || r.Applied != e.Index || !bytes.Equal(fixtures.SnapshotOf(r), before) {
 			t.Errorf("%+v has the response %q, and leaves %+v", e, response, r)
 		}
 	}
-	if decoded, valid := decodeClusterVersionCommand(encodedCommand("four")); valid {
+	if decoded, valid := DecodeClusterVersion(encodedCommand("four")); valid {
 		t.Errorf("a program's command is taken for release %d", decoded)
 	}
 }
@@ -62,64 +63,65 @@ func TestTheClusterVersionOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing
 		{2, []uint32{2}, 2, false},
 		{2, []uint32{3}, 3, true},
 	} {
-		r := newReplicatedState(&letterMachine{text: "a"})
-		r.clusterVersion = c.from
+		r := NewState(&fixtures.Letters{Text: "a"})
+		r.ClusterVersion = c.from
 		for _, version := range c.commands {
-			r.apply(&raft.Entry{Data: encodeClusterVersionCommand(version)})
+			r.Apply(&raft.Entry{Data: EncodeClusterVersion(version)})
 		}
-		response := r.apply(&raft.Entry{Data: encodedCommand("b")})
-		if r.clusterVersion != c.want || (r.digest.Commands != 0) != c.hasDigest || (r.digest.State == 2) != c.hasDigest || string(response) != "ab" {
-			t.Errorf("%+v: release %d, digest %+v, response %q", c, r.clusterVersion, r.digest, response)
+		response := r.Apply(&raft.Entry{Data: encodedCommand("b")})
+		if r.ClusterVersion != c.want || (r.Digest.Commands != 0) != c.hasDigest || (r.Digest.State == 2) != c.hasDigest || string(response) != "ab" {
+			t.Errorf("%+v: release %d, digest %+v, response %q", c, r.ClusterVersion, r.Digest, response)
 		}
 	}
 }
 
 // stateWithAddresses has applied a cluster version, the addresses of servers 2 and 3, and the letter a.
-func stateWithAddresses(version uint32) *replicatedState {
-	r := newReplicatedState(new(letterMachine))
+func stateWithAddresses(version uint32) *State {
+	r := NewState(new(fixtures.Letters))
 	for _, command := range [][]byte{
-		encodeClusterVersionCommand(version), encodeAddressCommand(2, peers.Addresses{Peer: "p2", Client: "c2"}), encodeAddressCommand(3, peers.Addresses{Peer: "p3", Client: "c3"}), encodedCommand("a"),
+		EncodeClusterVersion(version), EncodeAddress(2, peers.Addresses{Peer: "p2", Client: "c2"}), EncodeAddress(3, peers.Addresses{Peer: "p3", Client: "c3"}), encodedCommand("a"),
 	} {
-		r.apply(&raft.Entry{Data: command})
+		r.Apply(&raft.Entry{Data: command})
 	}
 	return r
 }
 
 func TestEntriesAndSnapshotsReportOnlyAddressesThatChange(t *testing.T) {
-	r := newReplicatedState(new(letterMachine))
+	r := NewState(new(fixtures.Letters))
 	var reported []string
 	r.onAddress = func(index raft.Index, id raft.ID, a peers.Addresses) {
 		reported = append(reported, fmt.Sprint(int64(index), id, a))
 	}
 	for index := range raft.Index(2) {
-		r.apply(&raft.Entry{Index: index + 1, Data: encodeAddressCommand(2, peers.Addresses{Peer: "p2", Client: "c2"})})
+		r.Apply(&raft.Entry{Index: index + 1, Data: EncodeAddress(2, peers.Addresses{Peer: "p2", Client: "c2"})})
 	}
-	r.load(bytes.NewReader(snapshotOf(stateWithAddresses(1))))
+	r.Load(bytes.NewReader(fixtures.SnapshotOf(stateWithAddresses(1))))
 	if want := []string{"1 2 {p2 c2}", "-1 3 {p3 c3}"}; !slices.Equal(reported, want) {
 		t.Errorf("reported %q, want %q", reported, want)
 	}
 }
 
 func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
-	for _, version := range []uint32{1, digestClusterVersion} {
-		saved, loaded := stateWithAddresses(version), newReplicatedState(new(letterMachine))
-		damage := loaded.load(bytes.NewReader(snapshotOf(saved)))
-		if !saved.hasDigest {
-			loaded.digest.State = 0 // it is not used
+	for _, version := range []uint32{1, DigestClusterVersion} {
+		saved, loaded := stateWithAddresses(version), NewState(new(fixtures.Letters))
+		damage := loaded.Load(bytes.NewReader(fixtures.SnapshotOf(saved)))
+		if !saved.HasDigest {
+			loaded.Digest.State = 0 // it is not used
 		}
-		if damage != statemachine.Intact || !reflect.DeepEqual(loaded, saved) { //nolint:govet // Neither has an error.
+		if damage != statemachine.Intact || !reflect.DeepEqual(loaded.Metadata, saved.Metadata) ||
+			!reflect.DeepEqual(loaded.hosted.Machine, saved.hosted.Machine) {
 			t.Errorf("%+v is loaded as %+v: %v", saved, loaded, damage)
 		}
 	}
 }
 
 func TestASnapshotWithIncompleteMetadataOrARefusedStateIsDamaged(t *testing.T) {
-	body, _ := stateFormat.Open(snapshotOf(stateWithAddresses(streamClusterVersion)))
+	body, _ := stateFormat.Open(fixtures.SnapshotOf(stateWithAddresses(streamClusterVersion)))
 	load := func(body []byte) statemachine.Damage {
 		frame := make([]byte, statemachine.FrameBytes+len(body))
 		copy(stateFormat.Frame(frame, len(body)), body)
 		stateFormat.Seal(frame, len(body))
-		return newReplicatedState(new(letterMachine)).load(bytes.NewReader(frame))
+		return NewState(new(fixtures.Letters)).Load(bytes.NewReader(frame))
 	}
 	for length := range len(body) - len("a") {
 		if damage := load(body[:length]); damage != statemachine.Truncated {
@@ -142,7 +144,7 @@ func (n *nthWriteFails) Write(p []byte) (int, error) {
 }
 
 func TestEachFailedWriteOfASnapshotIsReturned(t *testing.T) {
-	write := stateWithAddresses(digestClusterVersion).freeze().Write
+	write := stateWithAddresses(DigestClusterVersion).Freeze().Write
 	for failing := range nthWriteFails(4) {
 		to := failing
 		if err := write(&to); !errors.Is(err, io.ErrShortWrite) {
@@ -150,3 +152,5 @@ func TestEachFailedWriteOfASnapshotIsReturned(t *testing.T) {
 		}
 	}
 }
+
+func encodedCommand(text string) []byte { return append([]byte{ProgramCommand}, text...) }

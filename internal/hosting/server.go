@@ -1,4 +1,4 @@
-package protocol
+package hosting
 
 import (
 	"context"
@@ -8,31 +8,11 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Framed marks the state machines of package service, whose commands begin with a header, and the user data of the calls
-// that have that header. It is here so that packages server and service export nothing for it.
-type Framed struct{}
-
-func (Framed) framed() {}
-
-// IsFramed reports whether a value embeds [Framed].
-func IsFramed(value any) bool {
-	_, is := value.(interface{ framed() })
-	return is
-}
-
-// Custom marks a [Framed] machine that wraps a program's own, and so is not the key-value store.
-type Custom struct{ Framed }
-
-func (Custom) custom() {}
-
-// IsCustom reports whether a value embeds [Custom].
-func IsCustom(value any) bool {
-	_, is := value.(interface{ custom() })
-	return is
-}
-
-// An OwnedServer is a server as only its service sees it. Each request names what the service has checked before.
-type OwnedServer interface {
+// A Server is one as only its service sees it. Each request names what the service has checked before. The parameters
+// are the types of package server, which imports this one.
+type Server[Call, Calls any] interface {
+	// Calls is that of the server for commands with a header. The function must not use the machine.
+	Calls(tell func([]*Call)) *Calls
 	// Propose is that of the server for a command with a header. Unless the term is 0, it is refused in any other.
 	Propose(ctx context.Context, command []byte, term raft.Term) ([]byte, error)
 	// Change is that of the server. It is refused if the members have changed after the entry that the caller has seen.
@@ -57,7 +37,17 @@ type Path interface {
 	WriteBeside(ctx context.Context, connection io.Writer, data []byte) (int, error)
 }
 
-// An Owner is a state machine that is given the server that runs it.
-type Owner interface {
-	Own(server OwnedServer)
+// A Handle leads from a public server to its [Server]. That embeds it under an alias which is not exported.
+type Handle[Call, Calls any] struct{ server Server[Call, Calls] }
+
+// HandleOf returns a handle.
+func HandleOf[Call, Calls any](s Server[Call, Calls]) Handle[Call, Calls] {
+	return Handle[Call, Calls]{s}
+}
+
+func (h *Handle[Call, Calls]) owned() Server[Call, Calls] { return h.server }
+
+// ServerOf returns what the handle of a public server leads to.
+func ServerOf[Call, Calls any](s interface{ owned() Server[Call, Calls] }) Server[Call, Calls] {
+	return s.owned()
 }

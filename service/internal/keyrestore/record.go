@@ -1,4 +1,4 @@
-package service
+package keyrestore
 
 import (
 	"bytes"
@@ -7,31 +7,31 @@ import (
 	"hash/crc32"
 )
 
-// A restoreRecord is the content of [datadir.Restore].
-type restoreRecord struct {
+// A Record is the content of [datadir.Restore].
+type Record struct {
 	Cluster  uint64 `json:"cluster"`
 	Items    uint64 `json:"items"`
 	Digest   []byte `json:"digest"`
 	Complete bool   `json:"complete"`
 }
 
-// A storedRestoreRecord is a record with its checksum. A wrong number in it would open the gate before the restore has ended.
-type storedRestoreRecord struct {
-	restoreRecord
+// A storedRecord is a record with its checksum. A wrong number in it would open the gate before the restore has ended.
+type storedRecord struct {
+	Record
 	Checksum *uint32 `json:"checksum"` // CRC-32 of the record's JSON; nil in files of earlier builds
 }
 
-func (r *restoreRecord) checksum() uint32 {
+func (r *Record) checksum() uint32 {
 	text, _ := json.Marshal(r) // its types always encode
 	return crc32.ChecksumIEEE(text)
 }
 
-func (r *restoreRecord) encode() ([]byte, error) {
-	return json.Marshal(storedRestoreRecord{*r, new(r.checksum())})
+func (r *Record) encode() ([]byte, error) {
+	return json.Marshal(storedRecord{*r, new(r.checksum())})
 }
 
-func (r *restoreRecord) decode(text []byte) error {
-	var stored storedRestoreRecord
+func (r *Record) decode(text []byte) error {
+	var stored storedRecord
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields() // a damaged name would drop the checksum
 	if err := decoder.Decode(&stored); err != nil {
@@ -40,6 +40,6 @@ func (r *restoreRecord) decode(text []byte) error {
 	if stored.Cluster == 0 || stored.Checksum != nil && *stored.Checksum != stored.checksum() {
 		return errors.New("it is damaged")
 	}
-	*r = stored.restoreRecord
+	*r = stored.Record
 	return nil
 }

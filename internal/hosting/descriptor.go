@@ -1,0 +1,69 @@
+// Package hosting is the contract between a server and what it hosts. A [Descriptor] tells the server all about its
+// machine, and a [Server] is what only package service may ask of it. So neither package exports a name for the other.
+package hosting
+
+import (
+	"bytes"
+	"io"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// A Kind says whose commands a log holds. It is the content of the file datadir.Owner.
+type Kind string
+
+// The kinds.
+const (
+	Direct Kind = "server"
+	Store  Kind = "service"
+	Custom Kind = "service-machine"
+)
+
+// KindIn returns the kind that the file names. One that was written by hand may end in a newline.
+func KindIn(file []byte) Kind { return Kind(bytes.TrimSpace(file)) }
+
+// InWords describes the kind for an error. It is empty for an unknown one.
+func (k Kind) InWords() string {
+	switch k {
+	case Direct:
+		return "a state machine that uses package server directly"
+	case Store:
+		return "the key-value store"
+	case Custom:
+		return "a program's own state machine in package service"
+	}
+	return ""
+}
+
+// A Descriptor says what a server hosts. It is filled once, and can stand wherever package server takes a machine.
+type Descriptor struct {
+	// Machine gets the commands of the log. In a service, it has the sessions around the program.
+	statemachine.Machine
+
+	Kind     Kind
+	Program  *Program
+	Sessions Sessions
+
+	// LoadStore replaces [Program.Load] for the store. If the state is a backup, first is the index at which the new
+	// cluster begins, and otherwise 0.
+	LoadStore func(from io.Reader, first raft.Index) statemachine.Damage
+	// Classify tells whether a command is the store's. It may prove neither. Only the store has it.
+	Classify func(command []byte) (isOwn, isForeign bool)
+}
+
+// Describe returns the descriptor of a machine that was given to package server.
+func Describe(m statemachine.Machine) *Descriptor {
+	if d, is := m.(*Descriptor); is {
+		return d
+	}
+	return &Descriptor{Machine: m, Kind: Direct, Program: ProgramOf(m), Sessions: NoSessions{}}
+}
+
+// LoadProgram replaces the state within the sessions.
+func (d *Descriptor) LoadProgram(from io.Reader, first raft.Index) (statemachine.Damage, error) {
+	if d.LoadStore != nil {
+		return d.LoadStore(from, first), nil
+	}
+	return d.Program.Load(from)
+}

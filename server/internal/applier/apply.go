@@ -1,0 +1,119 @@
+package applier
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// An entryBatch holds committed entries while they are applied. The log reuses its memory when the stand-in reads it.
+type entryBatch struct {
+	entries [raft.MaxBatch]raft.Entry
+	data    []byte
+}
+
+// keep copies the data of the first entries.
+func (b *entryBatch) keep(count int) {
+	b.data = b.data[:0]
+	for i := range b.entries[:count] {
+		from := len(b.data)
+		b.data = append(b.data, b.entries[i].Data...)
+		b.entries[i].Data = b.data[from:len(b.data):len(b.data)]
+	}
+}
+
+// Apply applies the committed entries if the machine is free, and returns how many and since when. A slow machine takes
+// turns with the reads.
+func (a *Applier) Apply() (applied int, begun time.Time) {
+	expected := 0
+	mayContinue := func() bool {
+		return a.Err() == nil && a.settings.Diverged() == nil && (applied == 0 || expected > 0 || !a.HasHadItsTurn(begun))
+	}
+	for a.IsFree() && mayContinue() {
+		count, snapshot := a.driver.Next(a.batch.entries[:])
+		if snapshot != nil {
+			a.Load(new(*snapshot))
+			continue
+		}
+		if count == 0 {
+			break
+		}
+		if applied == 0 {
+			begun = time.Now()
+		}
+		a.batch.keep(count)
+		for i := 0; i < count && mayContinue(); i++ {
+			if expected == 0 {
+				expected = a.expectBatch(a.batch.entries[i:count])
+			}
+			a.applyEntry(&a.batch.entries[i], begun)
+			expected, applied = expected-1, applied+1
+		}
+		if a.database.bytes >= commitBytes && a.settings.Diverged() == nil {
+			a.database.commit()
+		}
+	}
+	return applied, begun
+}
+
+func (a *Applier) applyEntry(e *raft.Entry, begun time.Time) {
+	a.probeApplying(e)
+	response := a.state.Apply(e)
+	a.probeApplied(e, response)
+	a.database.note(e, response)
+	a.settings.Applied(e, response, begun)
+	a.driver.Applied(e.Index)
+}
+
+// expectBatch tells a [hosting.Batcher] the commands of the first entries. It returns how many entries must then be
+// applied without a pause, at least one.
+func (a *Applier) expectBatch(entries []raft.Entry) int {
+	if a.state.hosted.Program.Batcher == nil {
+		return 1
+	}
+	var indexes []raft.Index
+	var commands [][]byte
+	for i := 0; i < len(entries) && IsForProgram(&entries[i]); i++ {
+		indexes, commands = append(indexes, entries[i].Index), append(commands, entries[i].Data[CommandHeaderBytes:])
+	}
+	count := a.state.hosted.Sessions.Fresh(commands)
+	if count < 2 {
+		return 1
+	}
+	for i := range count {
+		commands[i], _ = a.state.hosted.Sessions.Unwrap(commands[i])
+	}
+	a.state.batchEnd = indexes[count-1]
+	a.state.hosted.Program.Batcher.ExpectBatch(indexes[:count], commands[:count])
+	return count
+}
+
+// Load replaces the state by that of the present snapshot. [Applier.Err] reports a failure.
+func (a *Applier) Load(s *raft.Snapshot) {
+	begun := time.Now()
+	a.loading = s.Index
+	if a.unreadable = a.prepareDatabase(); a.unreadable != nil {
+		return
+	}
+	err := a.state.LoadSnapshot(a.log, s)
+	if a.loading = 0; err != nil {
+		a.unreadable = fmt.Errorf("server: %w", err)
+		return
+	}
+	a.probeLoaded()
+	a.database.noteLoaded()
+	if a.unreadable = a.Commit(); a.unreadable == nil {
+		a.settings.Loaded(s, begun)
+		a.driver.Applied(s.Index)
+	}
+}
+
+// prepareDatabase ends the machine's transaction, and makes the snapshot durable that is about to replace its database.
+// After a crash, only that snapshot tells what the database holds.
+func (a *Applier) prepareDatabase() error {
+	if err := a.Commit(); a.database.machine == nil || err != nil {
+		return err
+	}
+	return a.FlushLog()
+}

@@ -1,0 +1,62 @@
+package applier
+
+import (
+	"encoding/binary"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/peers"
+)
+
+// A command in the log begins with one of these bytes. Numbers are little endian.
+const (
+	ProgramCommand        = 1 // the program's command
+	addressCommand        = 2 // id (4 bytes), length (2 bytes), address for peers, address for clients
+	clusterVersionCommand = 3 // cluster version (4 bytes)
+	machineVersionCommand = 4 // version of the program's machine (4 bytes)
+
+	CommandHeaderBytes = 1 // in front of a program's command
+)
+
+// EncodeAddress returns the command that sets a member's addresses.
+func EncodeAddress(id raft.ID, a peers.Addresses) []byte {
+	command := binary.LittleEndian.AppendUint32([]byte{addressCommand}, uint32(id))
+	command = binary.LittleEndian.AppendUint16(command, uint16(len(a.Peer)))
+	return append(append(command, a.Peer...), a.Client...)
+}
+
+// DecodeAddress returns false if the command is another one.
+func DecodeAddress(command []byte) (id raft.ID, a peers.Addresses, valid bool) {
+	const head = 7
+	if len(command) < head || len(command) > head+2*peers.MaxAddressBytes || command[0] != addressCommand {
+		return 0, peers.Addresses{}, false
+	}
+	id, rest := raft.ID(binary.LittleEndian.Uint32(command[1:])), command[head:]
+	length := int(binary.LittleEndian.Uint16(command[5:]))
+	if length > len(rest) {
+		return 0, peers.Addresses{}, false
+	}
+	return id, peers.Addresses{Peer: string(rest[:length]), Client: string(rest[length:])}, true
+}
+
+// EncodeClusterVersion returns the command that raises the cluster version.
+func EncodeClusterVersion(version uint32) []byte {
+	return binary.LittleEndian.AppendUint32([]byte{clusterVersionCommand}, version)
+}
+
+// DecodeClusterVersion returns false if the command is another one.
+func DecodeClusterVersion(command []byte) (version uint32, valid bool) {
+	if len(command) != 5 || command[0] != clusterVersionCommand {
+		return 0, false
+	}
+	return binary.LittleEndian.Uint32(command[1:]), true
+}
+
+// EncodeMachineVersion returns the command that raises the version of the program's machine.
+func EncodeMachineVersion(version uint32) []byte {
+	return binary.LittleEndian.AppendUint32([]byte{machineVersionCommand}, version)
+}
+
+// IsForProgram reports whether an entry holds a command of the program.
+func IsForProgram(e *raft.Entry) bool {
+	return e.Kind == raft.Command && len(e.Data) > 0 && e.Data[0] == ProgramCommand
+}

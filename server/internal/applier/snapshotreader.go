@@ -1,0 +1,112 @@
+package applier
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/storage/wal"
+)
+
+// readBytes is how much of a snapshot is read at a time.
+const readBytes = 256 << 10
+
+// A snapshotReader reads the present snapshot of a log.
+type snapshotReader struct {
+	log       *wal.Log
+	standIn   *standIn // with which the log is shared, or nil
+	buffer    []byte
+	offset    uint64
+	bytesLeft uint64
+	chunk     []byte // that was read from the log, and not from this reader
+	failed    bool   // the log could not read it
+}
+
+// ReadSnapshot returns the present snapshot of a log that no server uses.
+func ReadSnapshot(log *wal.Log, s *raft.Snapshot) io.Reader {
+	return &snapshotReader{log: log, bytesLeft: s.Size}
+}
+
+// LoadSnapshot replaces the state by the present snapshot of a log. After an error the state must not be used any more.
+func (s *State) LoadSnapshot(log *wal.Log, snapshot *raft.Snapshot) error {
+	image := &snapshotReader{log: log, bytesLeft: snapshot.Size, standIn: s.standIn}
+	metadata := loadedMetadata{Metadata: Metadata{Applied: snapshot.Index}}
+	var damage statemachine.Damage
+	s.standIn.call(func() {
+		damage = image.load(func(from io.Reader) statemachine.Damage { return s.read(from, &metadata) })
+	})
+	switch {
+	case image.failed:
+		return fmt.Errorf("the snapshot at index %d can't be read: %w", snapshot.Index, log.Cause())
+	case metadata.refusal != nil:
+		return fmt.Errorf("the state machine can't restore the snapshot at index %d: %w", snapshot.Index, metadata.refusal)
+	case damage != statemachine.Intact:
+		return fmt.Errorf("the snapshot at index %d, %d bytes: %v", snapshot.Index, snapshot.Size, damage)
+	}
+	s.adopt(&metadata.Metadata)
+	return nil
+}
+
+// load calls a function that loads the snapshot, while another goroutine reads ahead.
+func (s *snapshotReader) load(load func(io.Reader) statemachine.Damage) statemachine.Damage {
+	from, to := io.Pipe()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_, err := s.WriteTo(to)
+		_ = to.CloseWithError(err)
+	}()
+	damage := load(bufio.NewReaderSize(from, readBytes))
+	_ = from.Close()
+	<-ended
+	return damage
+}
+
+// next reads the next chunk from the log, once the last one is used up.
+func (s *snapshotReader) next() error {
+	switch {
+	case len(s.chunk) > 0:
+		return nil
+	case s.bytesLeft == 0:
+		return io.EOF
+	}
+	s.standIn.withParts(func() {
+		s.buffer = append(s.buffer[:0], s.log.Chunk(s.offset, uint32(min(s.bytesLeft, readBytes)))...)
+	})
+	if s.chunk = s.buffer; len(s.chunk) == 0 {
+		s.failed = true
+		return io.ErrUnexpectedEOF
+	}
+	s.offset += uint64(len(s.chunk))
+	s.bytesLeft -= uint64(len(s.chunk))
+	return nil
+}
+
+// Read implements [io.Reader].
+func (s *snapshotReader) Read(into []byte) (int, error) {
+	if err := s.next(); err != nil {
+		return 0, err
+	}
+	n := copy(into, s.chunk)
+	s.chunk = s.chunk[n:]
+	return n, nil
+}
+
+// WriteTo implements [io.WriterTo].
+func (s *snapshotReader) WriteTo(to io.Writer) (written int64, err error) {
+	for err = s.next(); err == nil; err = s.next() {
+		n, err := to.Write(s.chunk)
+		written += int64(n)
+		if err != nil {
+			return written, err
+		}
+		s.chunk = nil
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return written, err
+}

@@ -1,0 +1,203 @@
+package applier
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/divergence"
+	"github.com/driftless-raft/driftless/server/internal/peers"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// The body of a snapshot, numbers little endian:
+//
+//	8 + 8    the digests of commands and responses, since version 2
+//	4 bytes  the version of the machine, since version 3
+//	4 bytes  cluster version
+//	4 bytes  number of members with addresses
+//	         for each, by rising id:
+//	4 bytes    id
+//	2 + 2      the lengths of its addresses
+//	…          both addresses
+//	4 bytes  the length of a service's sessions, and then those, since version 3. Before, the next part includes them
+//	…        the program's snapshot, whose length may be unknown since version 3
+//
+// The version that is written is one that all programs of the cluster version can read. The first snapshot of a
+// restored cluster is a backup instead: see backup.go.
+var (
+	stateFormat              = statemachine.Format{Name: [4]byte{'r', 'o', 's', 't'}, Version: 3}
+	stateFormatWithDigest    = statemachine.Format{Name: stateFormat.Name, Version: 2}
+	stateFormatWithoutDigest = statemachine.Format{Name: stateFormat.Name, Version: 1}
+)
+
+// Freeze returns the present state as a snapshot.
+func (s *State) Freeze() (frozen hosting.Frozen) {
+	format := s.format()
+	head := s.appendMetadata(nil, format.Version)
+	s.standIn.call(func() {
+		if format != &stateFormat {
+			frozen = hosting.FreezeMeasured(s.hosted.Machine)
+			return
+		}
+		sessions := s.hosted.Sessions.AppendSessions(nil)
+		head = append(binary.LittleEndian.AppendUint32(head, uint32(len(sessions))), sessions...)
+		frozen = s.hosted.Program.Freeze()
+	})
+	return frozen.Framed(format, head)
+}
+
+// loadedMetadata are those of a snapshot that is being read.
+type loadedMetadata struct {
+	Metadata
+
+	refusal error // the machine's own reason for not loading it
+}
+
+// Load replaces the state by a snapshot's. If it returns damage the state must not be used any more.
+func (s *State) Load(from io.Reader) statemachine.Damage {
+	metadata := loadedMetadata{Metadata: Metadata{Applied: s.Applied}}
+	damage := s.read(from, &metadata)
+	if damage == statemachine.Intact {
+		s.adopt(&metadata.Metadata)
+	}
+	return damage
+}
+
+// read is the part of Load that takes long. It changes only the program's state. The metadata have the snapshot's index.
+func (s *State) read(from io.Reader, metadata *loadedMetadata) (damage statemachine.Damage) {
+	buffered := bufio.NewReader(from)
+	if start, _ := buffered.Peek(backupfile.NameBytes); backupfile.IsOfStore(start) || backupfile.IsOfProgram(start) {
+		damage = s.readBackup(buffered, backupfile.IsOfStore(start), metadata)
+	} else {
+		damage = stateFormat.Read(buffered, func(version uint32, body io.Reader) statemachine.Damage {
+			return s.readBody(version, body, metadata)
+		})
+	}
+	if damage == statemachine.Intact {
+		metadata.Digest.State = s.hosted.Program.Digest()
+	}
+	return damage
+}
+
+func (s *State) readBody(version uint32, body io.Reader, metadata *loadedMetadata) statemachine.Damage {
+	if err := metadata.loadMetadata(body, version); err != nil {
+		return statemachine.Truncated
+	}
+	if version < stateFormat.Version {
+		return statemachine.LoadState(s.hosted.Machine, body)
+	}
+	if metadata.refusal = s.checkVersion(metadata.MachineVersion); metadata.refusal != nil {
+		return statemachine.UnknownVersion
+	}
+	sessions, err := readCounted(body)
+	if err != nil {
+		return statemachine.Truncated
+	}
+	damage := s.hosted.Sessions.LoadSessions(sessions)
+	if damage == statemachine.Intact {
+		damage, metadata.refusal = s.hosted.LoadProgram(body, 0)
+	}
+	return damage
+}
+
+// checkVersion refuses the state of a newer machine. An older one might drop what it does not know, and store the rest.
+func (s *State) checkVersion(version uint32) error {
+	if s.versionMax == 0 || version <= s.versionMax {
+		return nil
+	}
+	return fmt.Errorf("the cluster requires version %d of the state machine, and this program has version %d: "+
+		"install a newer one", version, s.versionMax)
+}
+
+// readCounted reads a length of 4 bytes, and as many bytes. A damaged length takes no memory.
+func readCounted(from io.Reader) ([]byte, error) {
+	var length uint32
+	if err := binary.Read(from, binary.LittleEndian, &length); err != nil {
+		return nil, err
+	}
+	read, err := io.ReadAll(io.LimitReader(from, int64(length)))
+	if err == nil && len(read) != int(length) {
+		err = io.ErrUnexpectedEOF
+	}
+	return read, err
+}
+
+// adopt takes the metadata of a snapshot.
+func (s *State) adopt(next *Metadata) {
+	for id, p := range next.Addresses {
+		s.reportAddress(^raft.Index(0), id, p)
+	}
+	s.Metadata = *next
+}
+
+func (m *Metadata) format() *statemachine.Format {
+	switch {
+	case !m.HasDigest:
+		return &stateFormatWithoutDigest
+	case m.ClusterVersion < streamClusterVersion:
+		return &stateFormatWithDigest
+	}
+	return &stateFormat
+}
+
+// appendMetadata appends the part of a snapshot before the sessions.
+func (m *Metadata) appendMetadata(head []byte, version uint32) []byte {
+	if version >= stateFormatWithDigest.Version {
+		head = m.Digest.EncodeStored(head)
+	}
+	if version >= stateFormat.Version {
+		head = binary.LittleEndian.AppendUint32(head, m.MachineVersion)
+	}
+	head = binary.LittleEndian.AppendUint32(head, m.ClusterVersion)
+	head = binary.LittleEndian.AppendUint32(head, uint32(len(m.Addresses)))
+	for _, id := range slices.Sorted(maps.Keys(m.Addresses)) {
+		p := m.Addresses[id]
+		head = binary.LittleEndian.AppendUint32(head, uint32(id))
+		head = binary.LittleEndian.AppendUint16(head, uint16(len(p.Peer)))
+		head = binary.LittleEndian.AppendUint16(head, uint16(len(p.Client)))
+		head = append(append(head, p.Peer...), p.Client...)
+	}
+	return head
+}
+
+// loadMetadata reads what appendMetadata has written.
+func (m *Metadata) loadMetadata(from io.Reader, version uint32) error {
+	var counts [8]byte
+	if m.HasDigest = version >= stateFormatWithDigest.Version; m.HasDigest {
+		var saved [divergence.StoredBytes]byte
+		if _, err := io.ReadFull(from, saved[:]); err != nil {
+			return err
+		}
+		m.Digest = divergence.DecodeStored(saved[:])
+	}
+	if m.MachineVersion = 1; version >= stateFormat.Version {
+		if err := binary.Read(from, binary.LittleEndian, &m.MachineVersion); err != nil {
+			return err
+		}
+	}
+	if _, err := io.ReadFull(from, counts[:]); err != nil {
+		return err
+	}
+	m.ClusterVersion, m.Addresses = binary.LittleEndian.Uint32(counts[:]), map[raft.ID]peers.Addresses{}
+	for range binary.LittleEndian.Uint32(counts[4:]) {
+		var one [8]byte
+		if _, err := io.ReadFull(from, one[:]); err != nil {
+			return err
+		}
+		peerBytes, clientBytes := int(binary.LittleEndian.Uint16(one[4:])), int(binary.LittleEndian.Uint16(one[6:]))
+		text := make([]byte, peerBytes+clientBytes)
+		if _, err := io.ReadFull(from, text); err != nil {
+			return err
+		}
+		id := raft.ID(binary.LittleEndian.Uint32(one[:]))
+		m.Addresses[id] = peers.Addresses{Peer: string(text[:peerBytes]), Client: string(text[peerBytes:])}
+	}
+	return nil
+}
