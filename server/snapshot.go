@@ -115,15 +115,15 @@ func (s *snapshotTask) start(cutAt raft.Index) error {
 	if s.state.Applied > s.driver.Node().Commit() { // A database has more than this server knows to be committed.
 		return &Error{Code: raft.SnapshotPending}
 	}
+	s.since = time.Now()
 	state, err := s.applier.Freeze()
 	if err != nil {
 		return &Error{Err: err}
 	}
 	s.log.BeginSnapshot(s.state.Applied, state.Bytes)
-	s.active, s.index, s.cutAt, s.since = true, s.state.Applied, cutAt, time.Now()
-	s.requested = false
+	s.active, s.index, s.cutAt, s.requested = true, s.state.Applied, cutAt, false
 	s.stream = s.background.streamState(state)
-	s.retryAt = s.since.Add(s.config.ElectionTimeout)
+	s.retryAt = time.Now().Add(s.config.ElectionTimeout)
 	return nil
 }
 
@@ -159,7 +159,9 @@ func (s *snapshotTask) complete() {
 	switch durable, err := s.log.Taken(); {
 	case err != nil:
 		s.active = false
-		s.retryAt = time.Now().Add(10 * s.config.ElectionTimeout) // each try costs much
+		// Tries take a tenth of the time. A cheap one is repeated soon, since a full log refuses writes until then.
+		timeout := s.config.ElectionTimeout
+		s.retryAt = time.Now().Add(max(timeout, 10*min(timeout, time.Since(s.since))))
 		s.reportNoSpace(err)
 	case durable && !time.Now().Before(s.retryCompactAt):
 		refusal := raft.Refusal{Code: raft.SnapshotPinned}

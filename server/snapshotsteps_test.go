@@ -143,10 +143,14 @@ func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
 		}
 		s.replicate(10, commandsOf(10, 1)...)
 		s.device.full = true
-		for range 2 {
-			s.compactNow()
-			s.sleep(10*s.config.ElectionTimeout - 1)
-			refused("within ten election timeouts")
+		for _, try := range []struct{ takes, pause time.Duration }{
+			{0, steppedTimeout}, {steppedTimeout / 2, 5 * steppedTimeout}, {time.Minute, 10 * steppedTimeout},
+		} {
+			mustSucceed(s.T, s.snapshot.compact())
+			s.sleep(try.takes)
+			s.finishSnapshot()
+			s.sleep(try.pause - 1)
+			refused("within the pause")
 			s.sleep(1)
 		}
 		if got := s.Take("snapshot"); len(got) != 1 || !strings.HasPrefix(got[0], `0s WARN msg="there is no space for a snapshot" error=`) {
