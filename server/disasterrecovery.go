@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"sync"
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/datadir"
@@ -59,7 +58,11 @@ func ReadForRecovery(directory string, machine statemachine.Machine, committed f
 
 // ReadForRecovery is the function [ReadForRecovery] for this configuration's directory.
 func (c *Config) ReadForRecovery(machine statemachine.Machine, committed func()) (*RecoveredData, error) {
-	return recovery{env: environment.Of(c)}.read(c.Directory, hosting.Describe(machine), committed)
+	hosted := hosting.Describe(machine)
+	if _, err := hosted.Check(); err != nil {
+		return nil, fmt.Errorf("server: %w", err)
+	}
+	return recovery{env: environment.Of(c)}.read(c.Directory, hosted, committed)
 }
 
 // A recovery reads directories in an environment.
@@ -80,7 +83,6 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 	if committed == nil {
 		committed = func() {}
 	}
-	committed = sync.OnceFunc(committed)
 	recorded := history.Read(directory) // without it there is less to warn of
 	s, to := &RecoveredData{Warning: recordedWarning(directory, recorded)}, applier.NewState(hosted)
 	if err := checkKind(hosted.Kind, directory); err != nil {
@@ -238,32 +240,40 @@ func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Ind
 	if term, _, _, holds := log.Header(stored.Last); holds {
 		s.LastTerm = term
 	}
+	var err error
 	if stored.Snapshot.Size > 0 {
-		if err := to.LoadSnapshot(log, &stored.Snapshot); err != nil {
-			return err
-		}
+		err = to.LoadSnapshot(log, &stored.Snapshot)
+	} else {
+		err = to.CheckUnused()
 	}
+	if s.Applied, s.AppliedTerm = stored.Snapshot.Index, stored.Snapshot.Term; err != nil {
+		return err
+	}
+	if err := s.applyUpTo(min(last, s.Committed), log, to); err != nil {
+		return err
+	}
+	if committed(); s.Applied < s.Committed {
+		return nil
+	}
+	return s.applyUpTo(last, log, to)
+}
+
+// applyUpTo applies entries until one is damaged, and commits them.
+func (s *RecoveredData) applyUpTo(last raft.Index, log *wal.Log, to *applier.State) error {
 	var entries [raft.MaxBatch]raft.Entry
-	for s.Applied, s.AppliedTerm = stored.Snapshot.Index, stored.Snapshot.Term; s.Applied < last; {
-		end := last
-		if s.Applied < s.Committed {
-			end = min(last, s.Committed)
-		} else if s.Applied == s.Committed {
-			committed()
-		}
-		count := log.Entries(s.Applied+1, end, chunkBytes, entries[:])
+	for s.Applied < last {
+		count := log.Entries(s.Applied+1, last, chunkBytes, entries[:])
 		if count == 0 {
 			break
 		}
 		for i := range entries[:count] {
-			to.Apply(&entries[i])
+			if err := to.Recover(&entries[i]); err != nil {
+				return err
+			}
 		}
 		s.Applied, s.AppliedTerm = entries[count-1].Index, entries[count-1].Term
 	}
-	if s.Applied <= s.Committed {
-		committed()
-	}
-	return nil
+	return to.CommitRecovered()
 }
 
 // certainlyCommitted returns the last entry that is certainly committed. That is as far as the server has noted it, and

@@ -62,6 +62,13 @@ func (s *Server) open(hosted *hosting.Descriptor) error {
 		return err
 	}
 	s.config.Logger = logqueue.Wrap(s.config.Logger)
+	warnings, err := hosted.Check()
+	if err != nil {
+		return fmt.Errorf("server: %w", err)
+	}
+	for _, warning := range warnings {
+		s.config.Logger.Warn("a setting needs attention", "problem", warning)
+	}
 	directory, err := datadir.Open(environment.Of(&s.config), s.config.Directory)
 	if err != nil {
 		return err

@@ -1,8 +1,6 @@
 package service
 
 import (
-	"slices"
-
 	"github.com/driftless-raft/driftless/internal/digest"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
@@ -71,17 +69,15 @@ func (*sessionMachine) Unwrap(command []byte) (inner []byte, release uint32) {
 
 // Fresh implements [hosting.Sessions].
 func (m *sessionMachine) Fresh(commands [][]byte) int {
-	var used []uint64
+	batch := hosting.SessionBatch{Table: &m.Machine}
 	for i, command := range commands {
 		if inner, _ := m.Unwrap(command); inner == nil {
 			return i
 		}
 		if command[0] == sessionCommand {
-			id, sequence, _, _ := session.ParseCommand(command[1:])
-			if last, open := m.Sequence(id); !open || sequence <= last || slices.Contains(used, id) {
+			if _, isFresh := batch.Add(command[1:]); !isFresh {
 				return i
 			}
-			used = append(used, id)
 		}
 	}
 	return len(commands)

@@ -1,12 +1,12 @@
 package service
 
 import (
-	"bytes"
 	"encoding/binary"
 	"maps"
 	"slices"
 
 	"github.com/driftless-raft/driftless/internal/digest"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/session"
@@ -17,15 +17,6 @@ import (
 //	4 bytes  how many have a known last command
 //	24 bytes for each: its ID, and the sequence number and the digest of that command
 //	…        the table of package session
-//
-// A change of them is a changeHead, the command's header, and the table's response.
-type changeHead struct {
-	Index         raft.Index
-	Digest        uint64
-	HeaderBytes   uint8
-	ResponseBytes uint32
-}
-
 const lastCommandBytes = 24
 
 // AppendSessions implements [hosting.Sessions].
@@ -66,22 +57,14 @@ func (*sessionMachine) AppendChange(to []byte, index raft.Index, command, respon
 		return to
 	}
 	header := command[:min(len(command), 1+session.HeaderBytes)]
-	head := changeHead{index, digest.Of(command), uint8(len(header)), uint32(len(response))}
-	to, _ = binary.Append(to, binary.LittleEndian, &head) // Its size is fixed.
-	return append(append(to, header...), response...)
+	change := hosting.Change{Index: index, Digest: digest.Of(command), Header: header, Response: response}
+	return change.Append(to)
 }
 
 // ReplayChanges implements [hosting.Sessions].
 func (m *sessionMachine) ReplayChanges(changes []byte) statemachine.Damage {
-	for rest := bytes.NewBuffer(changes); rest.Len() > 0; {
-		var head changeHead
-		err := binary.Read(rest, binary.LittleEndian, &head)
-		if err != nil || head.HeaderBytes == 0 || uint64(rest.Len()) < uint64(head.HeaderBytes)+uint64(head.ResponseBytes) {
-			return statemachine.Truncated
-		}
-		header, response := rest.Next(int(head.HeaderBytes)), rest.Next(int(head.ResponseBytes))
-		m.Replay(head.Index, header[1:], response)
-		m.reused.observe(&m.Machine, header, response, func([]byte) uint64 { return head.Digest })
-	}
-	return statemachine.Intact
+	return hosting.ReadChanges(changes, func(c *hosting.Change) {
+		m.Replay(c.Index, c.Header[1:], c.Response)
+		m.reused.observe(&m.Machine, c.Header, c.Response, func([]byte) uint64 { return c.Digest })
+	})
 }

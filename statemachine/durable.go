@@ -8,6 +8,9 @@ package statemachine
 // query, read, snapshot or restore. Loading a snapshot must replace the database completely or not at all, even if the
 // power fails.
 //
+// Each server ends its transactions at other commands. So no command may undo an earlier one, act differently after a
+// Commit, or make Commit fail. [Declared.CommitEachCommand] lifts the first two of these rules.
+//
 // The database belongs to one member, like the data directory. Empty both together.
 type Durable interface {
 	// Commit stores the record under the key, in place of an earlier one, in the same transaction as all changes since

@@ -19,6 +19,7 @@ type Freezer interface {
 // Freeze returns a machine's state as it is now. A machine that is not a [Freezer] is saved
 // at once.
 func Freeze(m Machine) State {
+	m = undeclared(m)
 	if f, can := m.(Freezer); can {
 		// A machine that embeds another one inherits its Freeze, which leaves out the state around it. The sizes show
 		// that. A state that names its machine saves the comparison, which may be costly.

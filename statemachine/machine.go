@@ -5,8 +5,9 @@
 //
 //	s, err := service.New(&service.Config{Machine: statemachine.Adapt(machine), …})
 //
-// Add [Durable] if the machine keeps a database, and [Versioned] before you add a kind of command. Package typed writes
-// the machine for you if its state is a small Go value. On a board, which has no heap, implement [Machine] itself.
+// Add [Durable] if the machine keeps a database, and [Versioned] before you add a kind of command, and name both in a
+// [Declared]. Package typed writes the machine for you if its state is a small Go value. On a board, which has no heap,
+// implement [Machine] itself.
 //
 // A machine is called by one goroutine at a time, unless a method says otherwise.
 //

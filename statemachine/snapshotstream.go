@@ -36,7 +36,7 @@ type StreamLoader interface {
 
 // LoadState has a machine load the snapshot that a stream holds: piece by piece if it is a [StreamLoader].
 func LoadState(m Machine, from io.Reader) Damage {
-	if streams, can := m.(StreamLoader); can {
+	if streams, can := undeclared(m).(StreamLoader); can {
 		return loadAll(streams.LoadFrom, from)
 	}
 	saved, err := io.ReadAll(from)

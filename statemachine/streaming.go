@@ -23,7 +23,7 @@ type Streaming interface {
 }
 
 // Adapt returns the [Machine] of a streaming one. Servers find the methods of [Durable] and [Versioned], and Digest, at
-// the given machine. So wrap that one if you need a wrapper, and not the result.
+// the given machine. A wrapper of your own hides them, unless you name them in a [Declared].
 func Adapt(m Streaming) Machine { return &adapted{m} }
 
 // An adapted machine saves into memory where a caller needs the length of a snapshot first.

@@ -24,6 +24,7 @@ import (
 type Config struct {
 	// FSM gets each command as a LogCommand with Term 1 and without AppendedAt. It may keep the
 	// data. A BatchingFSM gets the commands that are committed together. A panic ends the process, as in hashicorp/raft.
+	// It may have the methods of [statemachine.Durable] and [statemachine.Versioned].
 	FSM hraft.FSM
 	// Encode turns what Apply returned into the client's response, the same on every server. By
 	// default nil is empty, bytes and strings stay as they are, an error is its text, and any other
@@ -105,6 +106,9 @@ func (m *machine) Digest() uint64 { return m.config.IndexOffset }
 
 // StartsFromImport has a new server take a snapshot at once, since the log lacks what the FSM has restored.
 func (m *machine) StartsFromImport() bool { return m.config.IndexOffset > 0 }
+
+// AdaptedFSM lets a server find the methods of [statemachine.Durable] and [statemachine.Versioned] at the FSM.
+func (m *machine) AdaptedFSM() any { return m.config.FSM }
 
 // Query implements [statemachine.Machine].
 func (m *machine) Query(question []byte) []byte {

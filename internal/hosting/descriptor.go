@@ -57,7 +57,16 @@ func Describe(m statemachine.Machine) *Descriptor {
 	if d, is := m.(*Descriptor); is {
 		return d
 	}
-	return &Descriptor{Machine: m, Kind: Direct, Program: ProgramOf(m), Sessions: NoSessions{}}
+	p := ProgramOf(m)
+	return &Descriptor{Machine: p.Machine, Kind: Direct, Program: p, Sessions: NoSessions{}}
+}
+
+// Recorded returns the sessions that belong into the records of the program's database.
+func (d *Descriptor) Recorded() RecordedSessions {
+	if d.Program.table != nil {
+		return recordedTable{d.Program.table}
+	}
+	return d.Sessions
 }
 
 // LoadProgram replaces the state within the sessions.

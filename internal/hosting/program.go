@@ -5,6 +5,7 @@ import (
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
 // A Program is the machine of a program, or the store, with its abilities. One that it lacks is nil.
@@ -17,7 +18,15 @@ type Program struct {
 	// Imports says that it starts with the data of an earlier cluster, as that of adapters/hashicorp may.
 	Imports bool
 
+	// CommitsEach says that each command has a transaction of its own.
+	CommitsEach bool
+	Closer      io.Closer
+
 	digest func() uint64
+	// ownDigest says that the digest is the user's, and not that of an adapter.
+	ownDigest bool
+	own       any              // the user's value, within our wrappers
+	table     *session.Machine // the machine itself, if it is one
 }
 
 // A Batcher is told the commands of the next calls of Apply, and may carry them all out at once. Nothing else is called
@@ -27,25 +36,62 @@ type Batcher interface {
 }
 
 type (
-	digester interface{ Digest() uint64 }
-	importer interface{ StartsFromImport() bool }
+	digester   interface{ Digest() uint64 }
+	importer   interface{ StartsFromImport() bool }
+	adapted    interface{ Unwrap() statemachine.Streaming }
+	fsmAdapter interface{ AdaptedFSM() any }
 )
 
 // ProgramOf finds out what a machine can do. No other code asks a machine for that.
-func ProgramOf(m statemachine.Machine) *Program {
-	p, own := &Program{Machine: m}, any(m)
-	if adapted, is := m.(interface{ Unwrap() statemachine.Streaming }); is {
-		own = adapted.Unwrap()
+func ProgramOf(m statemachine.Machine) *Program { return programOf(m) }
+
+func programOf(m any) *Program {
+	switch wrapper := m.(type) {
+	case statemachine.Declared:
+		return declared(&wrapper)
+	case *statemachine.Declared:
+		return declared(wrapper)
+	case *session.Machine:
+		return inSessions(wrapper)
 	}
-	p.Streaming, _ = own.(statemachine.Streaming)
-	p.Database, _ = own.(statemachine.Durable)
-	p.Versions, _ = own.(statemachine.Versioned)
-	p.Batcher, _ = own.(Batcher)
-	if d, is := own.(digester); is {
-		p.digest = d.Digest
+	p := &Program{own: m}
+	p.Machine, _ = m.(statemachine.Machine)
+	if wrapper, is := m.(adapted); is {
+		p.own = wrapper.Unwrap()
 	}
-	if i, is := own.(importer); is {
+	p.Streaming, _ = p.own.(statemachine.Streaming)
+	p.Batcher, _ = p.own.(Batcher)
+	if d, is := p.own.(digester); is {
+		p.digest, p.ownDigest = d.Digest, true
+	}
+	if i, is := p.own.(importer); is {
 		p.Imports = i.StartsFromImport()
+	}
+	if adapter, is := p.own.(fsmAdapter); is {
+		p.own, p.ownDigest = adapter.AdaptedFSM(), false
+	}
+	p.Database, _ = p.own.(statemachine.Durable)
+	p.Versions, _ = p.own.(statemachine.Versioned)
+	p.Closer, _ = p.own.(io.Closer)
+	return p
+}
+
+func declared(d *statemachine.Declared) *Program {
+	p := ProgramOf(d.Machine)
+	if d.Database != nil {
+		p.Database = d.Database
+	}
+	if d.Versions != nil {
+		p.Versions = d.Versions
+	}
+	if d.Digest != nil {
+		p.digest, p.ownDigest = d.Digest, true
+	}
+	if p.Closer == nil {
+		p.Closer, _ = d.Database.(io.Closer)
+	}
+	if d.CommitEachCommand {
+		p.CommitsEach, p.Batcher = true, nil
 	}
 	return p
 }
@@ -68,6 +114,9 @@ func (p *Program) Version() uint32 {
 
 // Needs returns the version that has introduced a command. Any goroutine may call it.
 func (p *Program) Needs(command []byte) uint32 {
+	if p.table != nil {
+		_, _, command, _ = session.ParseCommand(command)
+	}
 	if p.Versions == nil || command == nil {
 		return 1
 	}
@@ -76,6 +125,9 @@ func (p *Program) Needs(command []byte) uint32 {
 
 // Load replaces a machine's state by all of a stream. The error is the machine's own reason for the damage, if any.
 func (p *Program) Load(from io.Reader) (statemachine.Damage, error) {
+	if p.table != nil {
+		return p.table.LoadStream(from), nil
+	}
 	if p.Streaming == nil {
 		return statemachine.LoadState(p.Machine, from), nil
 	}

@@ -167,3 +167,6 @@ func (m *Machine) Query(question []byte) []byte { return m.wrapped.Query(questio
 
 // Sessions is how many sessions are open.
 func (m *Machine) Sessions() int { return m.count }
+
+// Wrapped returns the machine that was given to Format. A server finds its database and its versions there.
+func (m *Machine) Wrapped() statemachine.Machine { return m.wrapped }

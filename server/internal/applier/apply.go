@@ -64,6 +64,9 @@ func (a *Applier) applyEntry(e *raft.Entry, begun time.Time) {
 	a.database.note(e, response)
 	a.settings.Applied(e, response, begun)
 	a.driver.Applied(e.Index)
+	if a.state.hosted.Program.CommitsEach && IsForProgram(e) && a.settings.Diverged() == nil {
+		a.database.commit()
+	}
 }
 
 // expectBatch tells a [hosting.Batcher] the commands of the first entries. It returns how many entries must then be

@@ -28,35 +28,42 @@ func (s *State) readBackup(from io.Reader, ofStore bool, metadata *loadedMetadat
 		}
 		if h.Contents != backupfile.State {
 			metadata.Replayed = metadata.Applied
-			return s.replayBackup(bufio.NewReader(contents))
+			damage, metadata.refusal = s.replayBackup(bufio.NewReader(contents))
+			return damage
 		}
 		damage, metadata.refusal = s.hosted.LoadProgram(contents, metadata.Applied)
 		return damage
 	})
 }
 
-// replayBackup loads the snapshot of a recovered directory, and applies its commands. Without a snapshot it relies on
-// the machine's first state, which holds because no entry precedes the backup.
-func (s *State) replayBackup(from io.Reader) statemachine.Damage {
-	var bytes int64
-	if binary.Read(from, binary.LittleEndian, &bytes) != nil {
-		return statemachine.Truncated
+// replayBackup loads the snapshot of a recovered directory, and applies its commands. Without a snapshot it begins with
+// the machine's first state, because no entry precedes the backup. The error is the machine's own.
+func (s *State) replayBackup(from io.Reader) (statemachine.Damage, error) {
+	var length int64
+	if binary.Read(from, binary.LittleEndian, &length) != nil {
+		return statemachine.Truncated, nil
 	}
-	if bytes != 0 {
-		if damage := s.read(io.LimitReader(from, bytes), &loadedMetadata{}); damage != statemachine.Intact {
-			return damage
+	if length != 0 {
+		var inner loadedMetadata
+		if damage := s.read(io.LimitReader(from, length), &inner); damage != statemachine.Intact {
+			return damage, inner.refusal
 		}
+	} else if err := s.returnToFirstState(); err != nil {
+		return statemachine.Contradictory, err
 	}
 	for {
-		var index uint64
+		var index raft.Index
 		err := binary.Read(from, binary.LittleEndian, &index)
 		if errors.Is(err, io.EOF) {
-			return statemachine.Intact
+			return statemachine.Intact, nil
 		}
 		command, unread := readCounted(from)
 		if err != nil || unread != nil {
-			return statemachine.Truncated
+			return statemachine.Truncated, nil
 		}
-		s.execute(raft.Index(index), command)
+		s.execute(index, command)
+		if err := s.commitIfEach(index); err != nil {
+			return statemachine.Contradictory, err
+		}
 	}
 }

@@ -55,7 +55,7 @@ func (d *database) note(e *raft.Entry, response []byte) {
 		d.changedAt = time.Now()
 	}
 	if IsForProgram(e) {
-		d.changes = d.state.hosted.Sessions.AppendChange(d.changes, e.Index, e.Data[CommandHeaderBytes:], response)
+		d.changes = d.state.hosted.Recorded().AppendChange(d.changes, e.Index, e.Data[CommandHeaderBytes:], response)
 	}
 }
 
@@ -88,7 +88,7 @@ func (d *database) commit() bool {
 	}
 	sessions := d.changes
 	if d.spare -= len(d.changes); d.next%recordsMax == 0 || d.spare < 0 {
-		sessions = d.state.hosted.Sessions.AppendSessions(nil)
+		sessions = d.state.hosted.Recorded().AppendSessions(nil)
 		d.next, d.spare, d.head.Chain = 0, len(sessions), rand.Uint64()
 	}
 	d.head.Version, d.head.Applied = d.state.format().Version, d.state.Applied
@@ -110,7 +110,7 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 	if d.head.Identity = stored.Identity; d.machine == nil {
 		return nil
 	}
-	first, rest, err := d.read(0)
+	first, rest, err := readRecord(d.machine, 0)
 	switch isOwn := first.Identity == stored.Identity; {
 	case err != nil || rest == nil:
 		return err
@@ -120,7 +120,7 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 		return fmt.Errorf("server: the state machine's database belongs to server %d of cluster %016x, and the data "+
 			"directory does not: give it that server's directory, or empty both", first.Identity.Self.ID, first.Identity.Cluster)
 	}
-	load := d.state.hosted.Sessions.LoadSessions
+	load := d.state.hosted.Recorded().LoadSessions
 	for key, head := 0, first; rest != nil && head.Chain == first.Chain; key++ {
 		metadata := Metadata{Applied: head.Applied}
 		if metadata.loadMetadata(rest, head.Version) != nil || load(rest.Bytes()) != statemachine.Intact {
@@ -128,8 +128,8 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 		}
 		metadata.Digest.State = d.state.hosted.Program.Digest()
 		d.state.adopt(&metadata)
-		load = d.state.hosted.Sessions.ReplayChanges
-		if head, rest, err = d.read(key + 1); err != nil {
+		load = d.state.hosted.Recorded().ReplayChanges
+		if head, rest, err = readRecord(d.machine, key+1); err != nil {
 			return err
 		}
 	}
@@ -139,9 +139,9 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 	return nil
 }
 
-// read returns a record, whose rest is nil if there is none.
-func (d *database) read(key int) (head recordHead, rest *bytes.Buffer, err error) {
-	record, err := d.machine.Record(strconv.Itoa(key))
+// readRecord returns a record, whose rest is nil if there is none.
+func readRecord(from statemachine.Durable, key int) (head recordHead, rest *bytes.Buffer, err error) {
+	record, err := from.Record(strconv.Itoa(key))
 	if err == nil && len(record) > 0 {
 		rest = bytes.NewBuffer(record)
 		err = binary.Read(rest, binary.LittleEndian, &head)

@@ -1,0 +1,157 @@
+package hosting
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"reflect"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// A NearMiss is an ability that a machine seems meant to have, and that a server would not use.
+type NearMiss struct {
+	Text string
+	// LosesWrites says that acknowledged commands would be lost, and that the intent is beyond doubt. A program may have
+	// methods of the same names for its own purposes.
+	LosesWrites bool
+}
+
+// Check returns an error for a near miss that would lose writes, and a warning for each other one.
+func (d *Descriptor) Check() (warnings []string, _ error) {
+	switch p := d.Program; {
+	case p.Machine == nil:
+		return nil, errors.New("the state machine is nil")
+	case p.CommitsEach && p.Database == nil:
+		return nil, errors.New("the state machine has CommitEachCommand, and no Database")
+	case p.table != nil && p.Database != nil && d.Kind != Direct:
+		return nil, errors.New("a service stores its own sessions in the database: leave session.Machine out")
+	}
+	for _, miss := range append(d.Program.mistyped(), d.Program.hidden(d.Program.own, true, wrappersMax)...) {
+		if miss.LosesWrites {
+			return nil, errors.New("acknowledged commands would be lost: " + miss.Text)
+		}
+		warnings = append(warnings, miss.Text)
+	}
+	return warnings, nil
+}
+
+// mistyped returns the abilities for which the user's value has methods that don't fit, or that can't be passed on.
+func (p *Program) mistyped() (misses []NearMiss) {
+	if p.own == nil {
+		return nil
+	}
+	if p.Database == nil {
+		misses = append(misses, mistypedDatabase(p.own)...)
+	}
+	if p.Versions == nil {
+		misses = append(misses, MistypedVersions(p.own, "[]byte")...)
+	}
+	if !p.ownDigest && withAllMethods(p.own).MethodByName("Digest").IsValid() {
+		misses = append(misses, NearMiss{Text: fmt.Sprintf(
+			"servers do not compare the Digest of %T: see the field Digest of statemachine.Declared", p.own)})
+	}
+	if _, streams := p.own.(statemachine.Streaming); streams && p.table != nil {
+		misses = append(misses, NearMiss{Text: fmt.Sprintf(
+			"within session.Machine, the snapshots of %T are held in memory: package service streams them", p.own)})
+	}
+	return misses
+}
+
+// withAllMethods returns a value, or a pointer to a copy of it.
+func withAllMethods(value any) reflect.Value {
+	v := reflect.ValueOf(value)
+	if v.Kind() == reflect.Pointer {
+		return v
+	}
+	pointer := reflect.New(v.Type())
+	pointer.Elem().Set(v)
+	return pointer
+}
+
+func mistypedDatabase(own any) []NearMiss {
+	v := withAllMethods(own)
+	_, commits := reflect.TypeAssert[interface {
+		Commit(key string, record []byte) error
+	}](v)
+	_, records := reflect.TypeAssert[interface {
+		Record(key string) ([]byte, error)
+	}](v)
+	hasBoth := v.MethodByName("Commit").IsValid() && v.MethodByName("Record").IsValid()
+	if !hasBoth && !commits && !records {
+		return nil
+	}
+	return []NearMiss{{LosesWrites: hasBoth && (commits || records), Text: fmt.Sprintf(
+		"a server never commits %T, which is no statemachine.Durable: it needs Commit(string, []byte) error and "+
+			"Record(string) ([]byte, error), and must be a pointer if their receiver is one", own)}}
+}
+
+// MistypedVersions returns the near miss, if any, of a value whose methods for versions do not fit a type of commands.
+// Nothing is lost before there is a second version.
+func MistypedVersions(own any, command string) []NearMiss {
+	v := withAllMethods(own)
+	version, hasNeeds := v.MethodByName("Version"), v.MethodByName("Needs").IsValid()
+	_, versionFits := reflect.TypeAssert[interface{ Version() uint32 }](v)
+	if !versionFits && !hasNeeds {
+		return nil
+	}
+	miss := NearMiss{Text: fmt.Sprintf("a server ignores the versions of %T: it needs Version() uint32 and "+
+		"Needs(%s) uint32, and must be a pointer if their receiver is one", own, command)}
+	if hasNeeds && version.IsValid() && version.Type().NumIn() == 0 && version.Type().NumOut() == 1 {
+		number := version.Call(nil)[0]
+		miss.LosesWrites = number.CanUint() && number.Uint() > 1 || number.CanInt() && number.Int() > 1
+	}
+	return []NearMiss{miss}
+}
+
+// wrappersMax ends the search where machines refer to each other.
+const wrappersMax = 4
+
+// hidden returns the abilities that the program lacks, and that a machine within a wrapper has. Only a wrapper that
+// embeds its machine surely stands for it. Another may use it as a part, and commit that itself.
+func (p *Program) hidden(wrapper any, embeds bool, depth int) (misses []NearMiss) {
+	if wrapper == nil || depth == 0 {
+		return nil
+	}
+	for field, machine := range machinesIn(wrapper) {
+		inner, isSure := programOf(machine), embeds && field.Anonymous
+		add := func(isHidden bool, ability string, losesWrites bool) {
+			if isHidden {
+				misses = append(misses, NearMiss{LosesWrites: losesWrites && isSure, Text: fmt.Sprintf(
+					"%T hides that %T %s: name its abilities in a statemachine.Declared, and keep your wrapper within that, "+
+						"statemachine.Adapt and session.Machine", wrapper, inner.own, ability)})
+			}
+		}
+		add(p.Database == nil && inner.Database != nil, "has a Database", true)
+		add(!p.CommitsEach && inner.CommitsEach, "has CommitEachCommand", true)
+		add(p.Versions == nil && inner.Versions != nil, "has Versions", inner.Version() > 1)
+		add(!p.ownDigest && inner.ownDigest && isSure, "has a Digest", false)
+		add(p.Streaming == nil && inner.Streaming != nil && isSure, "streams its snapshots", false)
+		add(p.Database != nil && inner.table != nil, "has sessions, which belong into the database", false)
+		misses = append(misses, p.hidden(inner.own, isSure, depth-1)...)
+	}
+	return misses
+}
+
+// machinesIn yields the fields of a struct that hold a machine, also unexported ones.
+func machinesIn(wrapper any) iter.Seq2[reflect.StructField, any] {
+	applies := reflect.TypeFor[interface {
+		Apply(index raft.Index, command []byte) []byte
+	}]()
+	return func(yield func(reflect.StructField, any) bool) {
+		v := withAllMethods(wrapper).Elem()
+		if v.Kind() != reflect.Struct {
+			return
+		}
+		for field, value := range v.Fields() {
+			machine := reflect.NewAt(field.Type, value.Addr().UnsafePointer())
+			if !machine.Type().Implements(applies) {
+				machine = machine.Elem()
+			}
+			if machine.Type().Implements(applies) && !machine.IsZero() && !yield(field, machine.Interface()) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package applier
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// A recovery commits under keys that no server continues from, since record 0 is missing or of another chain. Its records
+// begin with an empty recordHead.
+const (
+	firstStateKey = 1 // the machine's snapshot before any command follows
+	recoveryKey   = 2
+)
+
+// Recover is [State.Apply] for a recovery, which has no server to commit for it.
+func (s *State) Recover(e *raft.Entry) error {
+	if s.Apply(e); IsForProgram(e) {
+		return s.commitIfEach(e.Index)
+	}
+	return nil
+}
+
+// CommitRecovered lets queries and snapshots see all that a recovery has applied.
+func (s *State) CommitRecovered() error { return s.commitUpTo(s.Applied) }
+
+// CheckUnused returns an error if a server has used the machine's database, which would get its commands twice.
+func (s *State) CheckUnused() error {
+	if s.hosted.Program.Database == nil {
+		return nil
+	}
+	_, rest, err := readRecord(s.hosted.Program.Database, 0)
+	if rest != nil {
+		return errors.New("a server has used the state machine's database: recover into an empty one")
+	}
+	return err
+}
+
+func (s *State) commitIfEach(index raft.Index) error {
+	if !s.hosted.Program.CommitsEach {
+		return nil
+	}
+	return s.commitUpTo(index)
+}
+
+func (s *State) commitUpTo(index raft.Index) error {
+	if s.hosted.Program.Database == nil {
+		return nil
+	}
+	if err := s.hosted.Program.Database.Commit(strconv.Itoa(recoveryKey), emptyHead()); err != nil {
+		return fmt.Errorf("entry %d can't be committed: %w", index, err)
+	}
+	return nil
+}
+
+func emptyHead() []byte { return make([]byte, binary.Size(recordHead{})) }
+
+// returnToFirstState undoes the commits of a recovery that was interrupted, and prepares for that to happen again.
+func (s *State) returnToFirstState() error {
+	p := s.hosted.Program
+	if p.Database == nil {
+		return nil
+	}
+	head, first, err := readRecord(p.Database, firstStateKey)
+	if err != nil {
+		return err
+	}
+	if first != nil && head == (recordHead{}) {
+		if damage, err := p.Load(first); damage != statemachine.Intact {
+			return errors.Join(fmt.Errorf("an interrupted recovery can't be undone, so delete the database: %v", damage), err)
+		}
+	}
+	if !p.CommitsEach { // All commands share one transaction.
+		return nil
+	}
+	record, state := bytes.NewBuffer(emptyHead()), p.Freeze()
+	err = state.WriteChecked(record)
+	if state.Release(); err != nil {
+		return err
+	}
+	return p.Database.Commit(strconv.Itoa(firstStateKey), record.Bytes())
+}
