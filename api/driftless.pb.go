@@ -138,7 +138,8 @@ type PipelineRequest struct {
 	Questions []*Question            `protobuf:"bytes,1,rep,name=questions,proto3" json:"questions,omitempty"`
 	// The cluster that the questions are for, as responses name it: a server of another one refuses
 	// them. 0: any cluster.
-	Cluster       uint64 `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Cluster       uint64   `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Cancelled     []uint64 `protobuf:"varint,3,rep,packed,name=cancelled,proto3" json:"cancelled,omitempty"` // numbers of queries whose answers are no longer wanted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -187,6 +188,13 @@ func (x *PipelineRequest) GetCluster() uint64 {
 	return 0
 }
 
+func (x *PipelineRequest) GetCancelled() []uint64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return nil
+}
+
 // A Question is one request in a pipeline, of any kind.
 type Question struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -208,6 +216,7 @@ type Question struct {
 	// How long the client will wait, in milliseconds; 0 stands for 3 seconds. An overloaded server
 	// refuses a write with BUSY if it would take longer.
 	TimeoutMs     uint32 `protobuf:"varint,11,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	ReportRunning bool   `protobuf:"varint,14,opt,name=report_running,json=reportRunning,proto3" json:"report_running,omitempty"` // see PipelineResponse.running
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,6 +369,13 @@ func (x *Question) GetTimeoutMs() uint32 {
 	return 0
 }
 
+func (x *Question) GetReportRunning() bool {
+	if x != nil {
+		return x.ReportRunning
+	}
+	return false
+}
+
 type isQuestion_Request interface {
 	isQuestion_Request()
 }
@@ -425,9 +441,12 @@ func (*Question_Transact) isQuestion_Request() {}
 func (*Question_Renew) isQuestion_Request() {}
 
 type PipelineResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Answers       []*Answer              `protobuf:"bytes,1,rep,name=answers,proto3" json:"answers,omitempty"`
-	Cluster       uint64                 `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // of the server
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Answers []*Answer              `protobuf:"bytes,1,rep,name=answers,proto3" json:"answers,omitempty"`
+	Cluster uint64                 `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // of the server
+	// Numbers of queries with report_running that the machine is working on. A long one is named
+	// every second. To send it to another server meanwhile would occupy that one, too.
+	Running       []uint64 `protobuf:"varint,3,rep,packed,name=running,proto3" json:"running,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -474,6 +493,13 @@ func (x *PipelineResponse) GetCluster() uint64 {
 		return x.Cluster
 	}
 	return 0
+}
+
+func (x *PipelineResponse) GetRunning() []uint64 {
+	if x != nil {
+		return x.Running
+	}
+	return nil
 }
 
 // An Answer is the response to one request in a pipeline.
@@ -2944,18 +2970,19 @@ type StatusResponse struct {
 	Warnings      []string               `protobuf:"bytes,26,rep,name=warnings,proto3" json:"warnings,omitempty"`                                 // sentences for operators, such as that a certificate ends soon
 	// If the asked server belongs to no cluster: the client addresses of the servers that have dialled it
 	// in the last 8 seconds, and so take it for a member of theirs.
-	DialledBy      []string          `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
-	JustStarted    bool              `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"`                                                 // it belongs to none, and has listened too briefly for a leader to have dialled it: dialled_by may be incomplete
-	Process        uint64            `protobuf:"varint,29,opt,name=process,proto3" json:"process,omitempty"`                                                                            // a random number that the asked server draws at each start; 0 in 0.6.0
-	Impairments    []*Impairment     `protobuf:"bytes,30,rep,name=impairments,proto3" json:"impairments,omitempty"`                                                                     // of the asked server
-	MachineVersion uint32            `protobuf:"varint,31,opt,name=machine_version,json=machineVersion,proto3" json:"machine_version,omitempty"`                                        // of a program's own state machine: the one in force
-	TimeUs         int64             `protobuf:"varint,32,opt,name=time_us,json=timeUs,proto3" json:"time_us,omitempty"`                                                                // by the asked server's clock, since 1970
-	Settings       map[string]string `protobuf:"bytes,33,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // those that all members should share, by name
-	Backups        *BackupSchedule   `protobuf:"bytes,34,opt,name=backups,proto3" json:"backups,omitempty"`                                                                             // not set if the asked server takes none
-	FreeBytes      uint64            `protobuf:"varint,35,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`                                                       // on the disk of an empty server; 0: unknown
-	Expiring       uint64            `protobuf:"varint,36,opt,name=expiring,proto3" json:"expiring,omitempty"`                                                                          // items with a time to live
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	DialledBy            []string          `protobuf:"bytes,27,rep,name=dialled_by,json=dialledBy,proto3" json:"dialled_by,omitempty"`
+	JustStarted          bool              `protobuf:"varint,28,opt,name=just_started,json=justStarted,proto3" json:"just_started,omitempty"`                                                 // it belongs to none, and has listened too briefly for a leader to have dialled it: dialled_by may be incomplete
+	Process              uint64            `protobuf:"varint,29,opt,name=process,proto3" json:"process,omitempty"`                                                                            // a random number that the asked server draws at each start; 0 in 0.6.0
+	Impairments          []*Impairment     `protobuf:"bytes,30,rep,name=impairments,proto3" json:"impairments,omitempty"`                                                                     // of the asked server
+	MachineVersion       uint32            `protobuf:"varint,31,opt,name=machine_version,json=machineVersion,proto3" json:"machine_version,omitempty"`                                        // of a program's own state machine: the one in force
+	TimeUs               int64             `protobuf:"varint,32,opt,name=time_us,json=timeUs,proto3" json:"time_us,omitempty"`                                                                // by the asked server's clock, since 1970
+	Settings             map[string]string `protobuf:"bytes,33,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // those that all members should share, by name
+	Backups              *BackupSchedule   `protobuf:"bytes,34,opt,name=backups,proto3" json:"backups,omitempty"`                                                                             // not set if the asked server takes none
+	FreeBytes            uint64            `protobuf:"varint,35,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`                                                       // on the disk of an empty server; 0: unknown
+	Expiring             uint64            `protobuf:"varint,36,opt,name=expiring,proto3" json:"expiring,omitempty"`                                                                          // items with a time to live
+	NewestMachineVersion uint32            `protobuf:"varint,37,opt,name=newest_machine_version,json=newestMachineVersion,proto3" json:"newest_machine_version,omitempty"`                    // that the asked server has; 0 before 0.9.0
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -3236,6 +3263,13 @@ func (x *StatusResponse) GetFreeBytes() uint64 {
 func (x *StatusResponse) GetExpiring() uint64 {
 	if x != nil {
 		return x.Expiring
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetNewestMachineVersion() uint32 {
+	if x != nil {
+		return x.NewestMachineVersion
 	}
 	return 0
 }
@@ -4372,10 +4406,11 @@ var File_driftless_proto protoreflect.FileDescriptor
 
 const file_driftless_proto_rawDesc = "" +
 	"\n" +
-	"\x0fdriftless.proto\x12\fdriftless.v1\"a\n" +
+	"\x0fdriftless.proto\x12\fdriftless.v1\"\x7f\n" +
 	"\x0fPipelineRequest\x124\n" +
 	"\tquestions\x18\x01 \x03(\v2\x16.driftless.v1.QuestionR\tquestions\x12\x18\n" +
-	"\acluster\x18\x02 \x01(\x04R\acluster\"\xa6\x05\n" +
+	"\acluster\x18\x02 \x01(\x04R\acluster\x12\x1c\n" +
+	"\tcancelled\x18\x03 \x03(\x04R\tcancelled\"\xcd\x05\n" +
 	"\bQuestion\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12,\n" +
 	"\x03put\x18\x02 \x01(\v2\x18.driftless.v1.PutRequestH\x00R\x03put\x125\n" +
@@ -4391,11 +4426,13 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05renew\x18\r \x01(\v2\x1a.driftless.v1.RenewRequestH\x00R\x05renew\x12 \n" +
 	"\vtraceparent\x18\b \x01(\tR\vtraceparent\x12\x1d\n" +
 	"\n" +
-	"timeout_ms\x18\v \x01(\rR\ttimeoutMsB\t\n" +
-	"\arequest\"\\\n" +
+	"timeout_ms\x18\v \x01(\rR\ttimeoutMs\x12%\n" +
+	"\x0ereport_running\x18\x0e \x01(\bR\rreportRunningB\t\n" +
+	"\arequest\"v\n" +
 	"\x10PipelineResponse\x12.\n" +
 	"\aanswers\x18\x01 \x03(\v2\x14.driftless.v1.AnswerR\aanswers\x12\x18\n" +
-	"\acluster\x18\x02 \x01(\x04R\acluster\"\x86\x05\n" +
+	"\acluster\x18\x02 \x01(\x04R\acluster\x12\x18\n" +
+	"\arunning\x18\x03 \x03(\x04R\arunning\"\x86\x05\n" +
 	"\x06Answer\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12-\n" +
 	"\x03put\x18\x02 \x01(\v2\x19.driftless.v1.PutResponseH\x00R\x03put\x126\n" +
@@ -4566,7 +4603,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04peer\x18\x02 \x01(\rR\x04peer\x12\x19\n" +
 	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"\x0f\n" +
-	"\rStatusRequest\"\x9b\t\n" +
+	"\rStatusRequest\"\xd1\t\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -4607,7 +4644,8 @@ const file_driftless_proto_rawDesc = "" +
 	"\abackups\x18\" \x01(\v2\x1c.driftless.v1.BackupScheduleR\abackups\x12\x1d\n" +
 	"\n" +
 	"free_bytes\x18# \x01(\x04R\tfreeBytes\x12\x1a\n" +
-	"\bexpiring\x18$ \x01(\x04R\bexpiring\x1a;\n" +
+	"\bexpiring\x18$ \x01(\x04R\bexpiring\x124\n" +
+	"\x16newest_machine_version\x18% \x01(\rR\x14newestMachineVersion\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +

@@ -17,11 +17,10 @@ type clusterMetadata struct {
 
 // proposedMetadata is what this server has proposed for the replicated state while it leads in a term.
 type proposedMetadata struct {
-	term                           raft.Term
-	addresses                      map[raft.ID]peers.Addresses
-	isFirstLeader                  bool   // the log had no addresses: no leader was before this one
-	choosingClusterVersion         bool   // the first cluster version is not proposed yet
-	clusterVersion, machineVersion uint32 // the first ones, once they are in the log
+	term          raft.Term
+	addresses     map[raft.ID]peers.Addresses
+	isFirstLeader bool // the cluster had no first versions when the term began
+	first         firstChoice
 }
 
 // propose has a leader replicate addresses of members that the replicated state lacks, and in a new cluster the
@@ -32,13 +31,13 @@ func (c *clusterMetadata) propose() {
 		return // the proposals of earlier leaders may not be applied yet
 	}
 	if p.term != n.Term() {
-		isFirst := len(c.state.Addresses) == 0
+		first, isNew := c.inheritChoice()
 		*p = proposedMetadata{
-			term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, isFirstLeader: isFirst, choosingClusterVersion: isFirst,
+			term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, first: first, isFirstLeader: isNew || first.isOpen(),
 		}
 	}
-	if p.choosingClusterVersion {
-		c.chooseFirstClusterVersion()
+	if !c.chooseFirstVersions() {
+		return // With an address in the log, the next leader would not know that the cluster is new.
 	}
 	configuration, _ := n.Configuration()
 	for slot, member := range configuration.Members {

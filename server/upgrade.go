@@ -85,11 +85,11 @@ func (c *clusterMetadata) checkVersions(command []byte) *Error {
 	case version > c.applier.NewestVersion():
 		return &Error{Err: fmt.Errorf("%w, or the command is invalid: version %d of the state machine does not know it",
 			ErrNotUpgraded, c.applier.NewestVersion())}
-	case p.term != n.Term() || p.choosingClusterVersion:
+	case p.term != n.Term() || p.first.isOpen():
 		return &Error{Err: fmt.Errorf("%w: the leader does not know the versions of all members yet", ErrBusy)}
-	case release > max(c.state.ClusterVersion, p.clusterVersion):
+	case release > max(c.state.ClusterVersion, p.first.inForce.release):
 		return notInForce(fmt.Sprint("release ", release))
-	case version > max(c.state.MachineVersion, p.machineVersion):
+	case version > max(c.state.MachineVersion, p.first.inForce.machine):
 		return notInForce(fmt.Sprintf("version %d of the state machine", version))
 	}
 	return nil
@@ -120,33 +120,6 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 		}
 	}
 	return newest, nil
-}
-
-// chooseFirstClusterVersion has the first leader of a new cluster set the newest version that all initial members
-// support. None of them has run an older program there that it could go back to.
-func (c *clusterMetadata) chooseFirstClusterVersion() {
-	version, machineVersion, complete := c.config.host.newestClusterVersion, c.applier.NewestVersion(), true
-	configuration, _ := c.driver.Node().Configuration()
-	for slot, member := range configuration.Members {
-		if configuration.AllMembers()>>slot&1 == 0 {
-			continue
-		}
-		if h := c.addresses.handshakeOf(member); h != nil {
-			version, machineVersion = min(version, h.NewestClusterVersion), min(machineVersion, h.Info.MachineVersion)
-		} else {
-			complete = false
-		}
-	}
-	p := &c.proposed
-	lacksVersion := func() bool { return version > max(c.state.ClusterVersion, p.clusterVersion) }
-	lacksMachineVersion := func() bool { return machineVersion > max(c.state.MachineVersion, p.machineVersion) }
-	if complete && lacksVersion() && c.proposeInternal(applier.EncodeClusterVersion(version)) {
-		p.clusterVersion = version
-	}
-	if complete && !lacksVersion() && lacksMachineVersion() && c.proposeInternal(applier.EncodeMachineVersion(machineVersion)) {
-		p.machineVersion = machineVersion
-	}
-	p.choosingClusterVersion = lacksVersion() || lacksMachineVersion() // If an older program takes part, the operator decides.
 }
 
 // A loggedClusterVersion is an entry that raises the cluster version, and was not known to be committed when this server started.

@@ -345,39 +345,6 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 	}
 }
 
-func TestTheFirstLeaderProposesTheNewestClusterVersionOfAllInitialMembers(t *testing.T) {
-	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		s := buildStore(t, membersOf("vvv")).startStepped(func(s *steppedServer) { s.settings.host.newestClusterVersion = 4 })
-		s.electByTimeout()
-		for _, c := range []struct {
-			supported    []uint32 // by servers 2 and 3, as far as they have connected
-			transferring bool
-			proposed     uint32
-			choosing     bool
-		}{
-			{supported: []uint32{3}, choosing: true},
-			{supported: []uint32{1}},
-			{supported: []uint32{3, 5}, proposed: 3},
-			{supported: []uint32{3, 5}, transferring: true, choosing: true},
-		} {
-			for i, version := range c.supported {
-				id := raft.ID(2 + i)
-				s.transport.addresses.handshakes[id] = &peers.Handshake{Identity: raft.Identity{Self: firstIncarnation(id)}, NewestClusterVersion: version}
-			}
-			if c.transferring {
-				s.driver.Transfer(firstIncarnation(2))
-			}
-			next, entries := s.driver.Node().Last()+1, make([]raft.Entry, 1)
-			s.metadata.proposed = proposedMetadata{choosingClusterVersion: true}
-			s.metadata.chooseFirstClusterVersion()
-			s.log.Entries(next, next, chunkBytes, entries)
-			if proposed, _ := applier.DecodeClusterVersion(entries[0].Data); proposed != c.proposed || s.metadata.proposed.choosingClusterVersion != c.choosing {
-				t.Errorf("%+v: proposed %d; still choosing: %t", c, proposed, s.metadata.proposed.choosingClusterVersion)
-			}
-		}
-	})
-}
-
 func TestOnlyElectionMessagesOfProgramsOlderThanTheClusterVersionAreIgnored(t *testing.T) {
 	for _, c := range []struct {
 		logged   loggedClusterVersion

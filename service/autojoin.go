@@ -164,6 +164,10 @@ func (a *autoJoin) create(ctx context.Context, request *api.BootstrapRequest) er
 			return fmt.Errorf("%w: %w", errNotRestored, err)
 		}
 	}
+	release, version := a.seen.CommonVersions()
+	if err := a.host.owned.LimitFirstVersions(ctx, release, version); err != nil {
+		return err
+	}
 	if _, err := a.Bootstrap(ctx, request); err != nil {
 		return err
 	}

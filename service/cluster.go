@@ -102,7 +102,7 @@ func (c *clusterServer) standingOf(status *server.Status) *api.StatusResponse {
 	response.Address, response.Program, response.Process = c.address(), c.host.kind() == hosting.Custom, c.process
 	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
 	response.Restoring = status.Identity.Cluster == 0 && c.config.Restore != ""
-	response.JustStarted = status.JustStarted
+	response.JustStarted, response.NewestMachineVersion = status.JustStarted, c.host.machineVersion
 	for _, address := range status.DialledBy {
 		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
 	}

@@ -26,6 +26,7 @@ type host struct {
 	server         *server.Server
 	owned          hosting.Server[server.Call, server.Calls] // the same server
 	machine        hostedMachine
+	machineVersion uint32          // the newest that it supports
 	ended          <-chan struct{} // closed when the server has ended
 	pendingBytes   atomic.Int64    // bytes of commands whose outcome is not known yet
 	inProgress     chan struct{}   // holds an element for each unary request at the server

@@ -185,6 +185,7 @@ func (h *host) startServer(c *Config) (err error) {
 	} else if err := h.openStore(c); err != nil {
 		return err
 	}
+	h.machineVersion = h.machine.described().Program.Version()
 	if h.server, err = server.New(&c.Server, h.machine.described()); err == nil {
 		h.owned = hosting.ServerOf(h.server)
 	}

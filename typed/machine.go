@@ -61,6 +61,7 @@ type Machine struct {
 //
 // It panics if the state or the receiver of Apply is no pointer, or if one of the five types has a part that JSON would not
 // restore, such as an unexported field or an interface. Mistakes that depend on the value are found later: see [State].
+// It also panics if a state of a second or later version has a Version or a Needs that does not fit [Versioned].
 func New[Command, Response, Question, Answer any](state State[Command, Response, Question, Answer]) *Machine {
 	if value := reflect.ValueOf(state); value.Kind() != reflect.Pointer || value.IsNil() {
 		panic(fmt.Sprintf("typed: the state is %#v, and must be a pointer to a value", state))

@@ -2,8 +2,6 @@ package typed
 
 import (
 	"bytes"
-	"cmp"
-	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -38,11 +36,8 @@ func checkText(text []byte, t reflect.Type) error {
 }
 
 func checkValue(d *json.Decoder, declared reflect.Type) error {
-	t := declared
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if implements[json.Unmarshaler](t) || implements[encoding.TextUnmarshaler](t) || t.Kind() == reflect.Interface {
+	t := pointedTo(declared)
+	if decodesItself(t) {
 		return checkOwnValue(d, declared)
 	}
 	token, err := d.Token()
@@ -144,39 +139,19 @@ func memberOf(t reflect.Type, name string) (key any, of reflect.Type) {
 		}
 		return name, t.Elem()
 	}
-	for _, matches := range []func(a, b string) bool{func(a, b string) bool { return a == b }, strings.EqualFold} {
-		if exact, of := findField(t, name, matches); of != nil {
-			return exact, of
-		}
+	exact, field, found := fieldOf(t, name)
+	if !found {
+		return name, reflect.TypeFor[json.RawMessage]()
 	}
-	return name, reflect.TypeFor[json.RawMessage]()
+	switch inner := pointedTo(field.Type); {
+	case inner.Kind() != reflect.String || !strings.Contains(field.Tag.Get("json"), ",string"),
+		encodesItself(reflect.PointerTo(inner)):
+		return exact, field.Type
+	case field.Type == inner:
+		return exact, reflect.TypeFor[quotedString]()
+	}
+	return exact, reflect.TypeFor[*quotedString]()
 }
 
 // A quotedString stands for a string whose field has the option string: its escapes are decoded twice.
 type quotedString string
-
-// findField returns the name in JSON and the type of the first field that matches a name, or nil.
-func findField(t reflect.Type, name string, matches func(a, b string) bool) (string, reflect.Type) {
-	for field := range t.Fields() {
-		tag, inner := field.Tag.Get("json"), field.Type
-		tagged, _, _ := strings.Cut(tag, ",")
-		if inner.Kind() == reflect.Pointer {
-			inner = inner.Elem()
-		}
-		switch exact := cmp.Or(tagged, field.Name); {
-		case tag == "-":
-		case field.Anonymous && tagged == "" && inner.Kind() == reflect.Struct:
-			if exact, of := findField(inner, name, matches); of != nil {
-				return exact, of
-			}
-		case matches(exact, name) && inner.Kind() == reflect.String && strings.Contains(tag, ",string") && !encodesItself(reflect.PointerTo(inner)):
-			if field.Type == inner {
-				return exact, reflect.TypeFor[quotedString]()
-			}
-			return exact, reflect.TypeFor[*quotedString]()
-		case matches(exact, name):
-			return exact, field.Type
-		}
-	}
-	return "", nil
-}

@@ -2,6 +2,7 @@ package formation
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -106,3 +107,12 @@ func (s Observed) silence() error {
 
 // confirm waits for the second round that the package comment explains.
 func confirm() Step { return wait("the servers have not given the same answers twice yet") }
+
+// CommonVersions returns the newest release, and version of the machine, that all servers are known to have.
+func (o Observations) CommonVersions() (release, machine uint32) {
+	release, machine = math.MaxUint32, math.MaxUint32
+	for _, s := range o.Servers {
+		release, machine = min(release, s.Status.GetNewestRelease()), min(machine, s.Status.GetNewestMachineVersion())
+	}
+	return max(1, release), max(1, machine)
+}

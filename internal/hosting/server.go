@@ -23,6 +23,8 @@ type Server[Call, Calls any] interface {
 	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error
 	// TurnedAway records that a request was refused because there are too many.
 	TurnedAway()
+	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
+	LimitFirstVersions(ctx context.Context, release, machine uint32) error
 	// Stage stores a backup at an empty server, in place of an earlier one, and returns its ID.
 	Stage(ctx context.Context, backup io.Reader) (id string, err error)
 	// BootstrapStaged is Bootstrap for a cluster that begins with the staged backup.
