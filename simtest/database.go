@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -35,11 +36,15 @@ type Database[M DurableMachine] struct {
 	Command func(r *rand.Rand) []byte
 	// Read returns all data of the machine, without the records.
 	Read func(m M) string
+	// CommitEachCommand is that of [statemachine.Declared].
+	CommitEachCommand bool
 }
 
 // CutPower checks that a machine's data and its record are always of the same commit. It opens copies of the files as a
 // power cut would leave them: between commands, during a restore, and with only one file of a commit written. It does
 // not look into a file, so it can't tell two transactions of one Commit apart if both go to the same file.
+//
+// It also checks that the data is the same as that of a second machine, which commits after each command.
 func CutPower[M DurableMachine](t testing.TB, d Database[M]) {
 	t.Helper()
 	run := databaseRun[M]{Database: d, root: t.TempDir(), states: map[string]string{}}
@@ -57,6 +62,7 @@ type databaseRun[M DurableMachine] struct {
 	Database[M]
 	root    string
 	machine M
+	twin    M // commits after each command
 	index   raft.Index
 	states  map[string]string // by the record that was committed with them
 }
@@ -65,10 +71,11 @@ type databaseRun[M DurableMachine] struct {
 type diskFiles = fstest.MapFS
 
 func (r *databaseRun[M]) play() (err error) {
-	if err := os.Mkdir(filepath.Join(r.root, "live"), 0o700); err != nil {
+	if r.twin, err = r.create("twin"); err != nil {
 		return err
 	}
-	if r.machine, err = r.Open(filepath.Join(r.root, "live")); err != nil {
+	defer func() { err = cmp.Or(err, r.twin.Close()) }()
+	if r.machine, err = r.create("live"); err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, r.machine.Close()) }()
@@ -94,10 +101,37 @@ func (r *databaseRun[M]) play() (err error) {
 	return r.restore(saved.Bytes(), savedState)
 }
 
+func (r *databaseRun[M]) create(name string) (none M, _ error) {
+	if err := os.Mkdir(filepath.Join(r.root, name), 0o700); err != nil {
+		return none, err
+	}
+	return r.Open(filepath.Join(r.root, name))
+}
+
+// applySome applies the commands of one transaction, and returns them.
+func (r *databaseRun[M]) applySome(random *rand.Rand) (commands [][]byte, err error) {
+	count := 1 + random.IntN(4)
+	if r.CommitEachCommand {
+		count = 1
+	}
+	for ; count > 0 && err == nil; count-- {
+		command := r.Command(random)
+		r.index, commands = r.index+1, append(commands, command)
+		r.machine.Apply(r.index, slices.Clone(command))
+		r.twin.Apply(r.index, slices.Clone(command))
+		if err = r.twin.Commit(recordKey, fmt.Append(nil, "command ", r.index)); err != nil {
+			err = fmt.Errorf("the command %s makes Commit fail: %w", quoteCommand(command), err)
+		}
+	}
+	return commands, err
+}
+
+var errShared = errors.New("one of them is not deterministic, or " + strings.TrimSuffix(sharedAdvice, "."))
+
 func (r *databaseRun[M]) commit(random *rand.Rand) error {
-	for range 1 + random.IntN(4) {
-		r.index++
-		r.machine.Apply(r.index, r.Command(random))
+	commands, err := r.applySome(random)
+	if err != nil {
+		return err
 	}
 	before, err := r.cut(fmt.Sprintf("after command %d, before Commit", r.index))
 	record := fmt.Sprint("command ", r.index)
@@ -105,6 +139,10 @@ func (r *databaseRun[M]) commit(random *rand.Rand) error {
 		return err
 	}
 	r.states[record] = r.Read(r.machine)
+	if got, want := r.states[record], r.Read(r.twin); got != want {
+		return fmt.Errorf("the commands %.200q leave other data in one transaction than in one each, %s: %w",
+			commands, difference([]byte(got), []byte(want)), errShared)
+	}
 	after, err := r.cut("after the Commit of " + record)
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		mixed := maps.Clone(before)

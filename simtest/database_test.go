@@ -35,7 +35,10 @@ func (c *fileCounter) recordFile() string {
 	return "data"
 }
 
-func (c *fileCounter) Apply(raft.Index, []byte) []byte {
+func (c *fileCounter) Apply(index raft.Index, _ []byte) []byte {
+	if c.fault == "rolls back" && index%3 == 0 {
+		c.count, _ = c.read("data")
+	}
 	if c.count++; c.fault == "early" {
 		_, record := c.read("data")
 		c.write("data", record)
@@ -62,7 +65,7 @@ func (*fileCounter) Query([]byte) []byte            { return nil }
 func (*fileCounter) Close() error                   { return nil }
 
 func TestAPowerCutFindsAnIndexThatIsStoredApartFromItsData(t *testing.T) {
-	for fault, want := range map[string]error{"": nil, "apart": errApart, "early": errApart} {
+	for fault, want := range map[string]error{"": nil, "apart": errApart, "early": errApart, "rolls back": errShared} {
 		run := databaseRun[*fileCounter]{root: t.TempDir(), states: map[string]string{}, Database: Database[*fileCounter]{
 			Open: func(directory string) (*fileCounter, error) {
 				c := &fileCounter{directory: directory, fault: fault}

@@ -25,3 +25,6 @@ func difference(a, b []byte) string {
 	}
 	return fmt.Sprintf("of %d bytes the first that differ, at %d, are %q and %q", len(a), at, part(a), part(b))
 }
+
+// quoteCommand quotes enough of a command to recognize a statement.
+func quoteCommand(command []byte) string { return fmt.Sprintf("%.200q", command) }

@@ -12,7 +12,8 @@ import (
 // not call. The function that it returns ends the snapshot, and is called after the next command.
 func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 	switch m.(type) {
-	case statemachine.Freezer, statemachine.StreamLoader, statemachine.Digester:
+	case statemachine.Freezer, statemachine.StreamLoader, statemachine.Digester,
+		statemachine.Declared, *statemachine.Declared:
 	default:
 		return func() {}
 	}

@@ -27,14 +27,7 @@ func (r *replica) Apply(index raft.Index, command []byte) []byte {
 	where := fmt.Sprintf("server %d, command %d", r.server, index)
 	step := step{server: r.server}
 	step.response, step.state = v.apply(where, r.machine, index, command)
-	if int(index) >= len(v.applied) || v.applied[index].server == 0 {
-		o := v.operationOf(command)
-		o.Response, o.Unknown = step.response, v.failed
-		v.recent.add(v.host, r.server, applied, &o)
-	}
-	if len(step.response) > v.subject.ResponseBytes {
-		v.fail(sizeRule, fmt.Sprintf("a response of %d bytes, but Subject.ResponseBytes is %d: raise it", len(step.response), v.subject.ResponseBytes))
-	}
+	v.noteResponse(r.server, v.stepAt(index).server == 0, command, step.response)
 	if v.failed {
 		return nil
 	}
@@ -56,9 +49,7 @@ func (r *replica) Query(question []byte) []byte {
 		v.checkSaveIsStable(where, r.machine, after)
 		v.fail(queryRule, fmt.Sprintf("%s: Query changed the state: %s", where, difference(before, after)))
 	}
-	if again := v.query(where, r.machine, question); !v.failed && !bytes.Equal(answer, again) {
-		v.fail(queryRule, fmt.Sprintf("%s: the same question was answered %s and then %s", where, quoteBytes(answer), quoteBytes(again)))
-	}
+	v.askAgain(where, r.machine, question, answer)
 	v.asked = v.receiver(v.asked)
 	v.loadInto(where, v.asked, before)
 	if reloaded := v.query(where, v.asked, question); !v.failed && !bytes.Equal(answer, reloaded) {
@@ -92,11 +83,7 @@ func (r *replica) Load(from []byte) statemachine.Damage {
 // apply applies a command, checks that the machine neither changes nor retains its bytes, and
 // saves the machine.
 func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Index, command []byte) (response, state []byte) {
-	borrowed := slices.Clone(command)
-	v.catchPanic(where+": Apply", func() { response = slices.Clone(m.Apply(index, borrowed)) })
-	if !v.failed && !bytes.Equal(borrowed, command) {
-		v.fail(replicaRule, where+": Apply changes the command that it was lent, which a follower may yet be sent. It must work on a copy.")
-	}
+	response, borrowed := v.lend(where, m, index, command)
 	if index%saveInterval == 0 {
 		state = v.save(where, m)
 	}
@@ -107,6 +94,35 @@ func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Inde
 		v.fail(replicaRule, fmt.Sprintf("%s: Apply keeps bytes of the command that it was lent: %s. It must copy them.", where, difference(state, after)))
 	}
 	return response, after
+}
+
+// lend applies a copy of a command, checks that the machine does not change that, and returns it.
+func (v *subjectRun) lend(where string, m statemachine.Machine, index raft.Index, command []byte) (response, lent []byte) {
+	lent = slices.Clone(command)
+	v.catchPanic(where+": Apply", func() { response = slices.Clone(m.Apply(index, lent)) })
+	if !v.failed && !bytes.Equal(lent, command) {
+		v.fail(replicaRule, where+": Apply changes the command that it was lent, which a follower may yet be sent. It must work on a copy.")
+	}
+	return response, lent
+}
+
+// noteResponse checks its length, and adds the first one to a command to the story.
+func (v *subjectRun) noteResponse(server int, isFirst bool, command, response []byte) {
+	if isFirst {
+		o := v.operationOf(command)
+		o.Response, o.Unknown = response, v.failed
+		v.recent.add(v.host, server, applied, &o)
+	}
+	if len(response) > v.subject.ResponseBytes {
+		v.fail(sizeRule, fmt.Sprintf("a response of %d bytes, but Subject.ResponseBytes is %d: raise it", len(response), v.subject.ResponseBytes))
+	}
+}
+
+// askAgain checks that a question has one answer.
+func (v *subjectRun) askAgain(where string, m statemachine.Machine, question, answer []byte) {
+	if again := v.query(where, m, question); !v.failed && !bytes.Equal(answer, again) {
+		v.fail(queryRule, fmt.Sprintf("%s: the same question was answered %s and then %s", where, quoteBytes(answer), quoteBytes(again)))
+	}
 }
 
 // query runs a query and then overwrites its bytes.

@@ -10,8 +10,8 @@ import (
 )
 
 // A RuleError is a rule that a subject broke. Rules of every machine are machine-panic,
-// machine-determinism, machine-snapshot, machine-query, machine-size and machine-upgrade; the subject's
-// own are check, judge and history; the test's are workload, repetition and vacuity.
+// machine-determinism, machine-snapshot, machine-query, machine-size, machine-upgrade, machine-transaction and
+// machine-abilities; the subject's own are check, judge and history; the test's are workload, repetition and vacuity.
 // Any other is a rule of Raft, which no machine should be able to break.
 type RuleError struct {
 	Seed uint64
@@ -35,7 +35,7 @@ func (f *RuleError) Error() string {
 }
 
 var rules = []string{
-	panicRule, replicaRule, snapshotRule, queryRule, sizeRule, upgradeRule, workloadRule, checkRule, judgeRule, historyRule, repetitionRule, vacuityRule,
+	panicRule, replicaRule, snapshotRule, queryRule, sizeRule, upgradeRule, workloadRule, checkRule, judgeRule, historyRule, repetitionRule, vacuityRule, transactionRule, abilitiesRule,
 }
 
 // simplifyFailure reproduces a failing seed in as simple a cluster as possible.

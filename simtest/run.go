@@ -36,6 +36,12 @@ func Run(t *testing.T, s Subject) {
 	if f := sum.failure; f != nil {
 		t.Fatalf("%v\n\nagain: %s=%d go test -run '%s'", f, seedsVariable, f.Seed, runPattern(t.Name()))
 	}
+	for _, warning := range sum.warnings {
+		t.Log("warning:", warning)
+	}
+	if !sum.comparesStates {
+		t.Log("warning: databases are compared by their answers, and Next has asked no question")
+	}
 	t.Logf("seeds %d to %d: %v", first, last, &sum)
 }
 
@@ -74,6 +80,9 @@ type summary struct {
 	commands int        // applied, each on all servers
 	answers  int        // received by clients
 	coverage sim.Coverage
+
+	warnings       []string // about the machine's abilities
+	comparesStates bool
 }
 
 // String formats the counts.
@@ -130,6 +139,7 @@ func sweep(s Subject, first, last uint64) summary {
 func (s *summary) add(r *seedResult) {
 	s.commands += r.commands
 	s.answers += r.answers
+	s.warnings, s.comparesStates = r.warnings, s.comparesStates || r.comparesStates
 	for i, count := range r.Coverage {
 		s.coverage[i] += count
 	}
@@ -141,18 +151,23 @@ type seedResult struct {
 	commands int // that any server applied
 	answers  int
 	story    string
+
+	warnings       []string
+	comparesStates bool
 }
 
 // run runs a seed with given options.
 func (s *Subject) run(seed uint64, options *sim.Options) seedResult {
-	v := &subjectRun{subject: s, options: options}
+	v := &subjectRun{subject: s, seed: seed, options: options}
+	defer v.closeMachines()
 	r := seedResult{Result: sim.RunWorkload(seed, *options, v)}
 	for i := range v.applied {
 		if v.applied[i].server != 0 {
 			r.commands++
 		}
 	}
-	r.answers = v.answers
+	r.answers, r.warnings = v.answers, v.warnings
+	r.comparesStates = v.disk == nil || len(v.latestQuestions()) > 0
 	if r.Failure != nil {
 		r.story = v.formatEvents()
 	}

@@ -13,10 +13,7 @@ import (
 // compare checks a command's result against that on the first server to apply it. On the first
 // server, it checks it against the shadow machine.
 func (v *subjectRun) compare(m statemachine.Machine, index raft.Index, command []byte, s *step) {
-	for raft.Index(len(v.applied)) <= index {
-		v.applied = append(v.applied, step{})
-	}
-	first := &v.applied[index]
+	first := v.stepAt(index)
 	if first.server != 0 && !bytes.Equal(first.state, s.state) {
 		v.checkSaveIsStable(fmt.Sprintf("command %d", index), m, s.state)
 	}

@@ -13,6 +13,7 @@ import (
 // parallel, so its functions must share no mutable state; run the test with -race if in doubt.
 type Subject struct {
 	// New returns the machine in its initial state. It is called whenever a server starts.
+	// A [statemachine.Durable] one needs an empty database each time, and is closed if it is an [io.Closer].
 	New func() statemachine.Machine
 	// Old returns the previous version of the machine, to test a rolling upgrade. It runs beside the new one until the
 	// first command that it does not support: see [statemachine.Versioned]. Optional.
@@ -22,7 +23,7 @@ type Subject struct {
 	Next func(c *Client) Operation
 
 	// Check validates a machine after every command, on every server. It must not change it.
-	// Optional.
+	// A [statemachine.Durable] one is validated after every commit. Optional.
 	Check func(m statemachine.Machine) error
 	// Judge validates an operation that was answered. Optional.
 	Judge func(o *Operation) error

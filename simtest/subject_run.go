@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/panics"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
@@ -21,6 +22,8 @@ const (
 	queryRule       = "machine-query"
 	sizeRule        = "machine-size"
 	upgradeRule     = "machine-upgrade"
+	transactionRule = "machine-transaction"
+	abilitiesRule   = "machine-abilities"
 	workloadRule    = "workload"
 	checkRule       = "check"
 	judgeRule       = "judge"
@@ -35,6 +38,7 @@ const (
 // A subjectRun runs the subject under one seed. It implements [sim.Workload].
 type subjectRun struct {
 	subject    *Subject
+	seed       uint64
 	host       *sim.WorkloadRun
 	options    *sim.Options
 	clients    []Client
@@ -47,6 +51,9 @@ type subjectRun struct {
 	streamed   statemachine.Machine // the last one that loaded a frozen state
 	asked      statemachine.Machine // the last one that was loaded to repeat a query
 	old        statemachine.Machine // the previous version, until the upgrade is final
+	disk       *diskRun             // nil unless the machine is durable
+	warnings   []string
+	panicked   bool
 	failed     bool
 	recent     eventLog
 	stamps     int64
@@ -58,6 +65,15 @@ type subjectRun struct {
 type step struct {
 	server                   int // 0: none
 	command, response, state []byte
+	view                     *view // of a machine on disk, which has a state only after some commands
+}
+
+// stepAt returns that of an index, which is empty if no server has applied a command there.
+func (v *subjectRun) stepAt(index raft.Index) *step {
+	for raft.Index(len(v.applied)) <= index {
+		v.applied = append(v.applied, step{})
+	}
+	return &v.applied[index]
 }
 
 // Begin implements [sim.Workload].
@@ -71,23 +87,39 @@ func (v *subjectRun) Begin(host *sim.WorkloadRun) {
 	if v.subject.Old != nil {
 		v.catchPanic("Old", func() { v.old = v.subject.Old() })
 	}
+	if v.shadow == nil {
+		v.fail(panicRule, "New made no machine")
+		return
+	}
+	hosted := hosting.Describe(v.shadow)
+	if hosted.Program.Database != nil {
+		v.beginOnDisk()
+	}
+	var err error
+	if v.warnings, err = hosted.Check(); err != nil {
+		v.fail(abilitiesRule, "a server would not start: "+err.Error())
+	}
 }
 
 // Machine implements [sim.Workload].
 func (v *subjectRun) Machine(server int) statemachine.Machine {
 	v.recent.add(v.host, server, started, nil)
-	r := &replica{run: v, server: server}
-	v.catchPanic("New", func() { r.machine = v.subject.New() })
-	if r.machine == nil {
-		v.fail(panicRule, "New made no machine")
-	}
 	memory := session.Memory{
 		Slots:     make([]session.TableEntry, v.options.Sessions),
 		Responses: make([]byte, int(v.options.Sessions)*session.CellBytes(v.subject.ResponseBytes)),
 	}
 	wrapped := new(session.Machine)
-	wrapped.Format(&memory, r)
+	wrapped.Format(&memory, v.newReplica(server))
 	return wrapped
+}
+
+func (v *subjectRun) newReplica(server int) statemachine.Machine {
+	if v.disk != nil {
+		return v.newDiskReplica(server)
+	}
+	r := &replica{run: v, server: server}
+	v.catchPanic("New", func() { r.machine = v.subject.New() })
+	return r
 }
 
 // Next implements [sim.Workload].
@@ -203,6 +235,7 @@ func (v *subjectRun) catchPanic(what string, call func()) {
 	}
 	defer func() {
 		if cause := recover(); cause != nil {
+			v.panicked = true
 			v.fail(panicRule, fmt.Sprintf("%s panicked: %v (%s)", what, cause, panics.Origin(string(debug.Stack()), 4, "simtest.(*subjectRun)")))
 		}
 	}()

@@ -29,25 +29,16 @@ func (v *subjectRun) nextAllowed(c *Client) Operation {
 
 // applyToOld checks that the old version can be a member: it answers alike, and each version loads the other's snapshots.
 func (v *subjectRun) applyToOld(index raft.Index, command []byte, s *step) {
-	if v.old == nil {
+	if !v.oldTakes(index, command) {
 		return
 	}
-	fail := func(format string, values ...any) {
-		v.fail(upgradeRule, fmt.Sprintf("command %d, %s: ", index, quoteBytes(command))+fmt.Sprintf(format, values...))
-	}
+	fail := func(format string, values ...any) { v.failUpgrade(index, format, values...) }
 	v.catchPanic("the old version", func() {
-		if v.isNew(v.shadow, command) {
-			if !v.isNew(v.old, command) {
-				fail("an old leader would accept it: its Needs must return more than its Version for what it does not know")
-			}
-			v.old = nil
-			return
-		}
 		response := slices.Clone(v.old.Apply(index, slices.Clone(command)))
 		upgraded := v.subject.New()
 		switch {
 		case !bytes.Equal(response, s.response):
-			fail("the old version answers %s, and the new one %s: does Needs know the command?", quoteBytes(response), quoteBytes(s.response))
+			fail(answersDiffer, quoteBytes(response), quoteBytes(s.response))
 		case hosting.ProgramOf(v.old).Digest() != hosting.ProgramOf(v.shadow).Digest():
 			fail("the two versions have different digests")
 		case upgraded.Load(v.saveOnce("the old version", v.old)) != statemachine.Intact:
@@ -58,4 +49,54 @@ func (v *subjectRun) applyToOld(index raft.Index, command []byte, s *step) {
 			fail("the old version refuses the new one's snapshot")
 		}
 	})
+}
+
+const answersDiffer = "the old version answers %s, and the new one %s: does Needs know the command?"
+
+func (v *subjectRun) failUpgrade(index raft.Index, format string, values ...any) {
+	v.fail(upgradeRule, fmt.Sprintf("command %d, %s: ", index, quoteBytes(v.applied[index].command))+fmt.Sprintf(format, values...))
+}
+
+// oldTakes reports whether the old version gets a command. The first new one makes the upgrade final.
+func (v *subjectRun) oldTakes(index raft.Index, command []byte) bool {
+	v.catchPanic("the old version", func() {
+		if v.old == nil || !v.isNew(v.shadow, command) {
+			return
+		}
+		if !v.isNew(v.old, command) {
+			v.failUpgrade(index, "an old leader would accept it: its Needs must return more than its Version for what it does not know")
+		}
+		v.old = nil
+	})
+	return v.old != nil && !v.failed
+}
+
+// applyToOldOnDisk is [subjectRun.applyToOld] for a database.
+func (v *subjectRun) applyToOldOnDisk(index raft.Index, s *step) {
+	if !v.oldTakes(index, s.command) {
+		return
+	}
+	if response := v.disk.old.apply(index, s.command); !bytes.Equal(response, s.response) {
+		v.failUpgrade(index, answersDiffer, quoteBytes(response), quoteBytes(s.response))
+	}
+	// The old version need not know the new one's questions.
+	if found := v.disk.old.show(nil).differenceFrom(s.view); found != "" {
+		v.failUpgrade(index, "in the old version, %s", found)
+	}
+}
+
+// exchangeSnapshotsWithOld has each version of a database restore the other's state after a command.
+func (v *subjectRun) exchangeSnapshotsWithOld(index raft.Index) {
+	if v.old == nil || v.failed {
+		return
+	}
+	upgraded, s := v.open("the new version"), &v.applied[index]
+	defer upgraded.close()
+	if err := upgraded.restore(index, bytes.NewReader(v.disk.old.snapshot(func() {}))); err != nil {
+		v.failUpgrade(index, "the new version refuses the old one's snapshot: %v", err)
+	} else if found := upgraded.show(s.view.questions).differenceFrom(s.view); found != "" {
+		v.failUpgrade(index, "with the old version's state, %s", found)
+	} else if err := v.disk.old.restore(index, bytes.NewReader(s.state)); err != nil {
+		v.failUpgrade(index, "the old version refuses the new one's snapshot: %v", err)
+	}
 }

@@ -1,6 +1,8 @@
 package simtest
 
 import (
+	"fmt"
+	"io"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -9,8 +11,19 @@ import (
 
 // A resettingCounter knows the command "reset" since version 2.
 type resettingCounter struct {
-	fileCounter
+	count               int
 	version, resetNeeds uint32
+}
+
+func (*resettingCounter) Query([]byte) []byte { return nil }
+
+func (c *resettingCounter) Snapshot() (func(io.Writer) error, func(), error) {
+	return (&fileCounter{count: c.count}).Snapshot()
+}
+
+func (c *resettingCounter) Restore(from io.Reader) error {
+	_, err := fmt.Fscan(from, &c.count)
+	return err
 }
 
 func (c *resettingCounter) Apply(_ raft.Index, command []byte) []byte {

@@ -67,7 +67,7 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, machine.Close()) }()
-	o.service.Machine = statemachine.Adapt(machine)
+	o.service.Machine = statemachine.Declared{Machine: statemachine.Adapt(machine), Database: machine}
 	s, err := service.New(&o.service)
 	if err != nil {
 		return err

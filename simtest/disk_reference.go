@@ -1,0 +1,171 @@
+package simtest
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"sort"
+	"testing/iotest"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// A diskRun is the part of a run for a [statemachine.Durable] machine. Its reference commits after each command, and
+// the steps keep what that has shown.
+type diskRun struct {
+	reference, old *diskMachine
+	replicas       map[int]*diskReplica
+	open           []*diskMachine
+	commands       int
+}
+
+const (
+	// questionsMax is by how many of the latest questions machines are compared.
+	questionsMax = 8
+	// The reference takes a snapshot every so many commands, and garbage is tried with every few of those.
+	diskSnapshotInterval = 8
+	diskGarbageInterval  = 4 * diskSnapshotInterval
+)
+
+func (v *subjectRun) beginOnDisk() {
+	v.disk = &diskRun{replicas: map[int]*diskReplica{}}
+	v.disk.reference = v.adopt("a machine that commits each command", v.shadow)
+	if v.old != nil {
+		v.disk.old = v.adopt("the old version", v.old)
+	}
+}
+
+func (v *subjectRun) closeMachines() {
+	for v.disk != nil && len(v.disk.open) > 0 {
+		v.disk.open[0].close()
+	}
+}
+
+// commandsBetween yields the steps after one index and up to another, until the run fails.
+func (v *subjectRun) commandsBetween(after, last raft.Index) iter.Seq2[raft.Index, *step] {
+	return func(yield func(raft.Index, *step) bool) {
+		for index := after + 1; index <= last && !v.failed; index++ {
+			if s := &v.applied[index]; s.server != 0 && !yield(index, s) {
+				return
+			}
+		}
+	}
+}
+
+// latestQuestions returns different ones that clients have asked.
+func (v *subjectRun) latestQuestions() (questions [][]byte) {
+	for i := len(v.history) - 1; i >= 0 && len(questions) < questionsMax; i-- {
+		asked := v.history[i].Question
+		if asked != nil && !slices.ContainsFunc(questions, func(q []byte) bool { return bytes.Equal(q, asked) }) {
+			questions = append(questions, asked)
+		}
+	}
+	return questions
+}
+
+// advanceReference fills in the step of a new command.
+func (v *subjectRun) advanceReference(index raft.Index, s *step) {
+	m := v.disk.reference
+	before, advance := m.applied, func() {
+		s.response = m.apply(index, s.command)
+		v.noteResponse(s.server, true, s.command, s.response)
+		if s.view = m.show(v.latestQuestions()); s.view.failure != nil {
+			v.fail(transactionRule, fmt.Sprintf("Commit fails after command %d, %s, which would stop every server: %v. "+
+				"Apply must refuse such a command.", index, quoteCommand(s.command), s.view.failure))
+		}
+	}
+	if v.disk.commands++; v.disk.commands%diskSnapshotInterval != 0 {
+		advance()
+	} else {
+		v.applied[before].state = m.snapshot(advance)
+		v.exchangeSnapshotsWithOld(before)
+	}
+	v.check(fmt.Sprint("command ", index), m.machine)
+	v.applyToOldOnDisk(index, s)
+	if v.disk.commands%diskGarbageInterval == diskSnapshotInterval {
+		v.feedGarbageOnDisk(before, s.command)
+	}
+}
+
+func (v *subjectRun) compareWithReference(m *diskMachine) {
+	if v.failed {
+		return
+	}
+	want := v.applied[m.applied].view
+	if found := m.show(want.questions).differenceFrom(want); found != "" {
+		v.explainDifference(m, found)
+	}
+	v.check(fmt.Sprintf("%s, command %d", m.name, m.applied), m.machine)
+}
+
+func (v *subjectRun) restoreAndCompare(m *diskMachine, index raft.Index) {
+	if err := m.restore(index, bytes.NewReader(v.applied[index].state)); err != nil {
+		v.fail(snapshotRule, fmt.Sprintf("%s can't restore and commit what Snapshot wrote: %v", m.name, err))
+	}
+	v.compareWithReference(m)
+}
+
+// explainDifference ends the run with the cause for which a machine differs from the reference. New machines get the same
+// commands: one with the reference's commits, and others with this machine's.
+func (v *subjectRun) explainDifference(m *diskMachine, found string) {
+	if v.failed {
+		return
+	}
+	last := &v.applied[m.applied]
+	found = fmt.Sprintf("%s, after command %d: %s", m.name, m.applied, found)
+	if response, shown := v.replay(m.applied, nil, last.view.questions); !bytes.Equal(response, last.response) ||
+		shown.differenceFrom(last.view) != "" {
+		v.fail(replicaRule, found+". Does Apply use a clock, randomness or the order of a map, or does Query change something?")
+		return
+	}
+	dependsOnCommits := func(upTo int) bool {
+		want, wanted := v.replay(raft.Index(upTo), nil, last.view.questions)
+		got, shown := v.replay(raft.Index(upTo), m.shared, last.view.questions)
+		return !bytes.Equal(got, want) || shown.differenceFrom(wanted) != ""
+	}
+	if !dependsOnCommits(int(m.applied)) {
+		v.fail(snapshotRule, found+". Does Snapshot leave something out or show later commands, or Restore keep earlier state?")
+		return
+	}
+	cause := sort.Search(int(m.applied), dependsOnCommits)
+	v.fail(transactionRule, fmt.Sprintf("%s. Command %d, %s, %s", found, cause, quoteCommand(v.applied[cause].command), sharedAdvice))
+}
+
+const sharedAdvice = "has another effect if it shares its transaction with earlier commands, as when it rolls them back. " +
+	"Each server commits at other places: let the command undo only itself, or set CommitEachCommand."
+
+// replay returns the last response and the view of a new machine, which commits after all commands but some.
+func (v *subjectRun) replay(upTo raft.Index, shared map[raft.Index]bool, questions [][]byte) (response []byte, _ *view) {
+	m := v.open("another machine")
+	defer m.close()
+	for index, s := range v.commandsBetween(0, upTo) {
+		if response = m.apply(index, s.command); shared[index] {
+			continue
+		}
+		if err := m.commit(); err != nil {
+			return response, &view{failure: err}
+		}
+	}
+	return response, m.show(questions)
+}
+
+// feedGarbageOnDisk is [subjectRun.feedGarbage]. A damaged snapshot ends with an error, as it does in a server.
+func (v *subjectRun) feedGarbageOnDisk(index raft.Index, command []byte) {
+	m := v.open("a restored machine")
+	defer m.close()
+	if v.restoreAndCompare(m, index); v.failed {
+		return
+	}
+	for _, garbage := range corruptions(uint64(index), command) {
+		m.name = "an invalid command, " + quoteBytes(garbage)
+		m.apply(m.applied+1, garbage)
+		if err := m.show([][]byte{garbage}).failure; err != nil {
+			v.fail(transactionRule, fmt.Sprintf("%s, makes Commit fail, which would stop every server: %v", m.name, err))
+		}
+	}
+	state := v.applied[index].state
+	m.name = "a snapshot that is cut short"
+	_ = m.restore(index, io.MultiReader(bytes.NewReader(state[:len(state)/2]), iotest.ErrReader(io.ErrUnexpectedEOF)))
+}

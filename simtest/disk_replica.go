@@ -1,0 +1,92 @@
+package simtest
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// A diskReplica is the [statemachine.Durable] machine of one server. It commits after other commands than its peers, and
+// is then compared with the reference. It implements [statemachine.Machine].
+type diskReplica struct {
+	*diskMachine
+
+	server      int
+	random      *rand.Rand
+	commitOneIn int
+}
+
+func (v *subjectRun) newDiskReplica(server int) *diskReplica {
+	if before := v.disk.replicas[server]; before != nil {
+		before.close()
+	}
+	r := &diskReplica{server: server, random: rand.New(rand.NewPCG(v.host.Now()+v.seed, uint64(server))), commitOneIn: 1}
+	if r.diskMachine = v.open(fmt.Sprint("server ", server)); !r.program.CommitsEach {
+		r.commitOneIn = 2 << r.random.IntN(4)
+	}
+	v.disk.replicas[server] = r
+	return r
+}
+
+// Apply implements [statemachine.Machine].
+func (r *diskReplica) Apply(index raft.Index, command []byte) []byte {
+	v := r.run
+	if first := v.stepAt(index); first.server == 0 && !v.failed {
+		first.server, first.command = r.server, slices.Clone(command)
+		v.advanceReference(index, first)
+	}
+	response := r.apply(index, command)
+	if want := v.applied[index].response; !v.failed && !bytes.Equal(response, want) {
+		v.explainDifference(r.diskMachine, fmt.Sprintf("the response is %s instead of %s", quoteBytes(response), quoteBytes(want)))
+	}
+	if r.random.IntN(r.commitOneIn) == 0 {
+		r.commitAndCompare()
+	}
+	return response
+}
+
+func (r *diskReplica) commitAndCompare() {
+	if r.uncommitted {
+		r.run.compareWithReference(r.diskMachine)
+	}
+}
+
+// Query implements [statemachine.Machine].
+func (r *diskReplica) Query(question []byte) []byte {
+	r.commitAndCompare()
+	answer := r.run.query(r.name, r.machine, question)
+	r.run.askAgain(r.name, r.machine, question, answer)
+	return answer
+}
+
+// SnapshotBytes implements [statemachine.Machine]. The simulated cluster passes around only the index of the last
+// command, so a database may have any size.
+func (r *diskReplica) SnapshotBytes() int { return binary.Size(r.applied) }
+
+// Save implements [statemachine.Machine].
+func (r *diskReplica) Save(into []byte) int {
+	written, _ := binary.Encode(into, binary.LittleEndian, uint64(r.applied))
+	return written
+}
+
+// Load implements [statemachine.Machine]. As in a recovery, it restores an earlier snapshot and applies the rest.
+func (r *diskReplica) Load(from []byte) statemachine.Damage {
+	v, last := r.run, raft.Index(binary.LittleEndian.Uint64(from))
+	v.recent.add(v.host, r.server, loaded, nil)
+	r.commitAndCompare()
+	for index := last; index > 0 && !v.failed; index-- {
+		if v.applied[index].state != nil {
+			v.restoreAndCompare(r.diskMachine, index)
+			break
+		}
+	}
+	for index, s := range v.commandsBetween(r.applied, last) {
+		r.Apply(index, s.command)
+	}
+	return statemachine.Intact
+}
