@@ -124,3 +124,10 @@ func gaveUp(cause error, last *Error, unknown bool) *Error {
 	}
 	return e
 }
+
+// withoutEffect returns the error of a request that changes nothing.
+func withoutEffect(err error) *Error {
+	failure := errorOf(err)
+	failure.Unknown = false
+	return failure
+}

@@ -16,3 +16,15 @@ func (c *Client) InUse() (changes, searches, calls int) {
 	}
 	return len(c.sessions.inUse), len(c.servers.search.searching), calls
 }
+
+// ChangesMax is how many changes are in progress at a time.
+const ChangesMax = changesMax
+
+// HoldSearch keeps callers from finding the leader, as an outage does.
+func (c *Client) HoldSearch() (release func()) {
+	c.servers.search.searching <- struct{}{}
+	return func() { c.servers.endSearch(true) }
+}
+
+// IdleSessions returns how many there are.
+func (c *Client) IdleSessions() int { return len(c.sessions.idle) }

@@ -92,12 +92,17 @@ func Stale(bound time.Duration) Freshness {
 func (c *Client) read(ctx context.Context, name string, freshness Freshness, question func() *api.Question) (_ *api.Answer, outcome error) {
 	traceparent, end := c.trace(ctx, name)
 	defer func() { end(outcome) }()
+	return c.retryRead(ctx, freshness, func(s *server) (*api.Answer, error) {
+		return s.roundTrip(ctx, traceparent, question())
+	})
+}
+
+// retryRead makes attempts at the servers that may answer a read.
+func (c *Client) retryRead(ctx context.Context, freshness Freshness, ask func(*server) (*api.Answer, error)) (*api.Answer, error) {
 	attempt := func(s *server) (*api.Answer, error) {
-		answer, err := s.roundTrip(ctx, traceparent, question())
+		answer, err := ask(s)
 		if err != nil {
-			failure := errorOf(err)
-			failure.Unknown = false // a read has no effect
-			return nil, failure
+			return nil, withoutEffect(err)
 		}
 		return answer, nil
 	}

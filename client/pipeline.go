@@ -30,6 +30,7 @@ type pipeline struct {
 	mutex      sync.Mutex
 	number     uint64 // of the last call
 	queue      []*call
+	cancelled  []uint64         // queries that were sent and given up, until the server is told
 	waiting    map[uint64]*call // calls without an answer, by number
 	ticks      int              // since the pipeline was opened
 	lastAnswer int              // the tick of the last answer
@@ -42,14 +43,19 @@ type pipeline struct {
 
 // A call is a request in a pipeline.
 type call struct {
+	pipeline *pipeline
 	question *api.Question // nil: cancelled before it was sent
 	cluster  uint64        // of its session; 0: it has none
 	queuedAt int           // the tick at which it was queued
-	sent     bool
-	unnamed  bool          // it was sent before the client had a cluster, so any cluster serves it
-	done     chan struct{} // closed when there is an answer or a failure
-	answer   *api.Answer
-	failure  *Error
+	// running, unless nil, is closed when the server first says that it works on the query. It last did at runningAt.
+	running   chan struct{}
+	isRunning bool
+	runningAt int
+	sent      bool
+	unnamed   bool          // it was sent before the client had a cluster, so any cluster serves it
+	done      chan struct{} // closed when there is an answer or a failure
+	answer    *api.Answer
+	failure   *Error
 }
 
 const (
@@ -80,19 +86,29 @@ func (s *server) roundTrip(ctx context.Context, traceparent string, question *ap
 
 // roundTripIn is roundTrip for a request in a session of a cluster.
 func (s *server) roundTripIn(ctx context.Context, cluster uint64, traceparent string, question *api.Question) (*api.Answer, error) {
+	return s.start(ctx, cluster, traceparent, question).await(ctx)
+}
+
+// start sends a request.
+func (s *server) start(ctx context.Context, cluster uint64, traceparent string, question *api.Question) *call {
 	timeout := slowRequestTimeout
 	if deadline, has := ctx.Deadline(); has {
 		timeout = min(timeout, max(time.Until(deadline), time.Millisecond))
 	}
 	question.Traceparent, question.TimeoutMs = traceparent, uint32(timeout.Milliseconds())
-	p, c := s.enqueue(question, cluster)
+	return s.enqueue(question, cluster)
+}
+
+// await waits for the answer.
+func (c *call) await(ctx context.Context) (*api.Answer, error) {
+	p := c.pipeline
 	select {
 	case <-c.done:
 		if c.failure == nil {
 			return c.answer, errorIn(c.answer)
 		}
 	case <-ctx.Done():
-		c.failure = &Error{Message: s.address + " has not answered yet", Unknown: p.cancel(c), code: codes.DeadlineExceeded}
+		c.failure = &Error{Message: p.server.address + " has not answered yet", Unknown: p.cancel(c), code: codes.DeadlineExceeded}
 	}
 	if c.failure.Unknown {
 		p.awaitEncoding() // the caller may change the value as soon as the call has returned
@@ -123,10 +139,13 @@ func errorIn(answer *api.Answer) error {
 }
 
 // enqueue puts a request into the server's pipeline, and opens one if there is none.
-func (s *server) enqueue(question *api.Question, cluster uint64) (*pipeline, *call) {
+func (s *server) enqueue(question *api.Question, cluster uint64) *call {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	c := &call{question: question, cluster: cluster, done: make(chan struct{})}
+	if question.GetReportRunning() {
+		c.running = make(chan struct{})
+	}
 	if s.pipeline == nil || !s.pipeline.add(c) {
 		p := &pipeline{server: s, wake: make(chan struct{}, 1), waiting: map[uint64]*call{}}
 		p.add(c)
@@ -135,7 +154,7 @@ func (s *server) enqueue(question *api.Question, cluster uint64) (*pipeline, *ca
 			p.end(ErrClosed)
 		}
 	}
-	return s.pipeline, c
+	return c
 }
 
 // add queues a call, or returns false if the pipeline is broken.
@@ -146,27 +165,41 @@ func (p *pipeline) add(c *call) bool {
 		return false
 	}
 	p.number++
-	c.question.Number, c.queuedAt = p.number, p.ticks
+	c.pipeline, c.question.Number, c.queuedAt = p, p.number, p.ticks
 	p.waiting[p.number] = c
 	p.queue = append(p.queue, c)
 	p.mutex.Unlock()
+	p.wakeSender()
+	return true
+}
+
+func (p *pipeline) wakeSender() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
 	}
-	return true
 }
 
 // cancel drops a call whose caller has stopped waiting, and reports whether it was sent.
 func (p *pipeline) cancel(c *call) bool {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	delete(p.waiting, c.question.GetNumber())
-	if !c.sent {
-		c.question = nil // next skips it
-	}
+	p.drop(c.question.GetNumber(), c)
 	return c.sent
 }
+
+// drop stops waiting for a call. The server need not work on a query any more.
+func (p *pipeline) drop(number uint64, c *call) {
+	if delete(p.waiting, number); !c.sent {
+		c.question = nil // next skips it
+	} else if c.running != nil {
+		p.cancelled = append(p.cancelled, number)
+		p.wakeSender()
+	}
+}
+
+// runs reports whether the server has lately said that it works on a call. That would occupy another server as well.
+func (p *pipeline) runs(c *call) bool { return c.isRunning && p.ticks-c.runningAt <= ticksPerTimeout }
 
 // monitor ends calls that time out, or whose server is no longer the leader, until the pipeline breaks. A pipeline
 // through another member ends as soon as the server itself can be reached, and after a timeout.
@@ -218,6 +251,9 @@ func (p *pipeline) tick() (timedOut, suspect, slow bool) {
 	defer p.mutex.Unlock()
 	p.ticks++
 	for number, c := range p.waiting {
+		if p.runs(c) {
+			continue
+		}
 		waited := p.ticks - c.queuedAt
 		slow = slow || waited > confirmAfterTicks && p.ticks%confirmAfterTicks == 0
 		switch {
@@ -237,18 +273,18 @@ func (p *pipeline) redirect(leader string) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	for number, c := range p.waiting {
+		if p.runs(c) {
+			continue
+		}
 		p.fail(number, c, &Error{Message: p.server.address + " does not answer, and another server leads", code: codes.Unavailable, leader: leader})
 	}
 }
 
 // fail ends a call with an error.
 func (p *pipeline) fail(number uint64, c *call, why *Error) {
-	delete(p.waiting, number)
+	p.drop(number, c)
 	failure := *why
 	failure.Unknown = c.sent
-	if !c.sent {
-		c.question = nil // next skips it
-	}
 	c.failure = &failure
 	close(c.done)
 }
@@ -301,14 +337,15 @@ func (p *pipeline) next() (encoded, error) {
 		return nil, err
 	}
 	p.mutex.Lock()
-	questions := p.takeQuestions(cluster)
+	questions, cancelled := p.takeQuestions(cluster), p.cancelled
+	p.cancelled = nil
 	p.encoding.Lock() // before another goroutine can see that they are sent
 	defer p.encoding.Unlock()
 	p.mutex.Unlock()
-	if len(questions) == 0 {
+	if len(questions) == 0 && len(cancelled) == 0 {
 		return nil, nil
 	}
-	return encode(&api.PipelineRequest{Questions: questions, Cluster: cluster})
+	return encode(&api.PipelineRequest{Questions: questions, Cluster: cluster, Cancelled: cancelled})
 }
 
 // takeQuestions takes the requests of the next message from the queue. It refuses sessions of another cluster than the
@@ -350,8 +387,9 @@ func (p *pipeline) receive(ctx context.Context, stream grpc.BidiStreamingClient[
 		p.old.nameCluster(response)
 		refusal := p.server.acceptCluster(ctx, response.GetCluster())
 		p.mutex.Lock()
-		p.lastAnswer = p.ticks
+		p.noteRunning(response.GetRunning())
 		for _, answer := range response.GetAnswers() {
+			p.lastAnswer = p.ticks
 			switch c := p.waiting[answer.GetNumber()]; {
 			case c == nil:
 			case c.unnamed && refusal != nil:
@@ -363,6 +401,17 @@ func (p *pipeline) receive(ctx context.Context, stream grpc.BidiStreamingClient[
 			}
 		}
 		p.mutex.Unlock()
+	}
+}
+
+func (p *pipeline) noteRunning(numbers []uint64) {
+	for _, number := range numbers {
+		if c := p.waiting[number]; c != nil && c.running != nil {
+			if !c.isRunning {
+				close(c.running)
+			}
+			c.isRunning, c.runningAt = true, p.ticks
+		}
 	}
 }
 

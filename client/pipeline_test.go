@@ -303,7 +303,7 @@ func TestConcurrentCallersShareOnePipeline(t *testing.T) {
 	c := f.client("a")
 	s := f.serverOf(c, "a")
 	var pipelines [2]*pipeline
-	enqueue := func(i int) func() { return func() { pipelines[i], _ = s.enqueue(getQuestion("key"), 0) } }
+	enqueue := func(i int) func() { return func() { pipelines[i] = s.enqueue(getQuestion("key"), 0).pipeline } }
 	concurrently(enqueue(0), enqueue(1))
 	if c.Close(); pipelines[0] != pipelines[1] {
 		t.Error("each caller has its own")

@@ -46,7 +46,7 @@ func TestEachMethodSendsItsArgumentsAndReturnsTheAnswer(t *testing.T) {
 		expect(formatResults(c.Delete(f.ctx, "k")), "true 5 <nil>", `delete {key: "k" session {id: 701}}`)
 		expect(formatResults(c.CompareAndSwap(f.ctx, "k", 2, value)), "true 6 <nil>", `compare_and_swap {key: "k" expected: 2 value: "v" session {id: 701}}`)
 		expect(formatResults(c.Apply(f.ctx, value)), formatResults([]byte("response"), nil), `apply {command: "v" session {id: 701}}`)
-		expect(formatResults(c.Query(f.ctx, value, Stale(time.Second))), formatResults([]byte("answer"), nil), `query {question: "v" freshness: STALE staleness_max_ms: 1000}`)
+		expect(formatResults(c.Query(f.ctx, value, Stale(time.Second))), formatResults([]byte("answer"), nil), `query {question: "v" freshness: STALE staleness_max_ms: 1000} report_running: true`)
 		for freshness, fields := range map[Freshness]string{
 			Linearizable:            "",
 			Lease:                   "freshness: LEASE",
@@ -101,8 +101,8 @@ func TestWhatAServerWouldRefuseIsNotSent(t *testing.T) {
 				t.Errorf("%v has code %v", err, status.Code(err))
 			}
 		}
-		f.expectRequests("")
-		if err := errors.Join(checkItem(strings.Repeat("k", protocol.KeyBytesMax), long[1:]), checkLength("command", long[1:])); err != nil {
+		f.expectRequests("0s a open_session, 0s a status, 0s a status") // A machine's server may have another limit.
+		if err := errors.Join(checkItem(strings.Repeat("k", protocol.KeyBytesMax), long[1:]), new(server).checkLength(f.ctx, "command", len(long[1:]))); err != nil {
 			t.Errorf("at the limits: %v", err)
 		}
 	})

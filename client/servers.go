@@ -17,6 +17,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // servers are the servers that a client knows: those of its configuration, and those that were named as leaders
@@ -54,8 +55,8 @@ type server struct {
 	pipeline *pipeline // nil: none is open
 }
 
-// messageBytesMax is the size of the longest answer: a page whose last item is as long as a page.
-const messageBytesMax = 8 << 20
+// messageBytesMax is the size of the longest answer: a page whose last item is the longest response of a machine.
+const messageBytesMax = 8<<20 + protocol.ResponseLimitMax
 
 // windowBytes is how many bytes of answers a server may send before they are read. The size is fixed: to adapt it,
 // gRPC would send a ping with most messages.

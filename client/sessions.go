@@ -106,8 +106,9 @@ func (c *Client) changeIf(ctx context.Context, name string, revision uint64, que
 
 // A write is a change on its way.
 type write struct {
-	name     string
-	question func(*api.Session) *api.Question
+	name         string
+	question     func(*api.Session) *api.Question
+	commandBytes int // for a custom machine
 	// revision, unless 0, belongs to the cluster. After an answer, that is the one that gave it.
 	revision, cluster uint64
 
@@ -130,6 +131,9 @@ func (c *Client) send(ctx context.Context, w *write) (_ *api.Answer, failure err
 			return nil, err
 		}
 		answer, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
+			if err := s.checkLength(ctx, "command", w.commandBytes); err != nil {
+				return nil, err
+			}
 			numbered := &api.Session{Id: session.id, Sequence: session.sequence}
 			return s.roundTripIn(ctx, session.cluster, traceparent, w.question(numbered))
 		})

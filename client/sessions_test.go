@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 func TestCopiesOfASessionNumberTheirCommandsDifferently(t *testing.T) {
@@ -24,34 +22,6 @@ func TestCopiesOfASessionNumberTheirCommandsDifferently(t *testing.T) {
 		}
 	}
 	t.Error("two copies have used the same number three times")
-}
-
-func TestABacklogOfChangesSharesALimitedNumberOfSessions(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	cluster := servicetest.StartCluster(t, nil, nil)
-	c, err := New(&Config{Servers: []string{cluster.Services[cluster.Leader()].Address()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	c.servers.search.searching <- struct{}{} // as during an outage, no caller finds the leader
-	var started, callers sync.WaitGroup
-	for range changesMax * 3 / 2 {
-		started.Add(1)
-		callers.Go(func() {
-			started.Done()
-			if _, err := c.Put(t.Context(), "key", nil); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	started.Wait()
-	c.servers.endSearch(true)
-	callers.Wait()
-	if opened := len(c.sessions.idle); opened > changesMax {
-		t.Errorf("%d sessions were opened, want at most %d", opened, changesMax)
-	}
 }
 
 // commandsIn returns the session of each put, and whether it has a higher sequence number than the one before, or the same.

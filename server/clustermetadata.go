@@ -19,7 +19,7 @@ type clusterMetadata struct {
 type proposedMetadata struct {
 	term          raft.Term
 	addresses     map[raft.ID]peers.Addresses
-	isFirstLeader bool // the cluster had no first versions when the term began
+	isFirstLeader bool // no earlier leader has replicated anything about the members
 	first         firstChoice
 }
 
@@ -33,7 +33,7 @@ func (c *clusterMetadata) propose() {
 	if p.term != n.Term() {
 		first, isNew := c.inheritChoice()
 		*p = proposedMetadata{
-			term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, first: first, isFirstLeader: isNew || first.isOpen(),
+			term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, first: first, isFirstLeader: isNew,
 		}
 	}
 	if !c.chooseFirstVersions() {

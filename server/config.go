@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -49,8 +50,8 @@ type Config struct {
 	// same on all servers: a leader refuses [raft.Lease] reads if voters have a shorter timeout.
 	ElectionTimeout time.Duration
 	Heartbeat       time.Duration
-	// CommandBytes is the longest allowed command, by default 1 MiB, at most 8 MiB. It must be the same on
-	// all servers.
+	// CommandBytes is the longest allowed command, by default 1 MiB, at most 8 MiB. The leader's counts.
+	// Servers before 0.9.0 need the same on all.
 	CommandBytes int
 	// StableResponses: all versions of the program give the same response to a command. Then a server whose
 	// responses differ from those of a majority stops with [ErrDiverged]. Otherwise the difference is only
@@ -91,7 +92,7 @@ type Config struct {
 const (
 	defaultElectionTimeout = 500 * time.Millisecond
 	defaultCommandBytes    = 1 << 20
-	maxCommandBytes        = 8 << 20
+	maxCommandBytes        = protocol.CommandLimitMax
 	defaultClockErrorPPM   = 500
 	defaultSnapshotRate    = 64 << 20
 	defaultJournalBytes    = 64 << 20
@@ -147,7 +148,7 @@ func (c *Config) setDefaultsAndCheck() error {
 		return &ConfigError{"Directory", `""`, "the path of a directory"}
 	case c.Heartbeat <= 0 || c.ElectionTimeout < 3*c.Heartbeat || c.ElectionTimeout > time.Hour:
 		return &ConfigError{"ElectionTimeout", c.ElectionTimeout, fmt.Sprintf("at least three times Heartbeat, %v, and at most an hour", c.Heartbeat)}
-	case c.CommandBytes < 1 || c.CommandBytes > maxCommandBytes:
+	case c.CommandBytes < 1 || c.CommandBytes > maxCommandBytes+c.host.headerBytes:
 		return &ConfigError{"CommandBytes", c.CommandBytes, "from 1 to 8,388,608"}
 	case c.TLS != nil && !requiresClientCertificate(c.TLS):
 		return &ConfigError{"TLS.ClientAuth", c.TLS.ClientAuth, "RequireAndVerifyClientCert, since otherwise any client could claim to be a member"}
@@ -198,9 +199,10 @@ func (c *Config) frameBytes() uint32 {
 
 // forPeers returns the settings of the connections with peers.
 func (c *Config) forPeers() *peers.Config {
+	longest := Config{CommandBytes: maxCommandBytes + c.host.headerBytes} // The leader's limit may be higher.
 	return &peers.Config{
 		ElectionTimeout: c.ElectionTimeout, Heartbeat: c.Heartbeat, SnapshotRate: c.SnapshotRate,
-		MaxFrameBytes:  c.frameBytes(),
+		MaxFrameBytes:  longest.frameBytes(),
 		MaxQueuedBytes: int(c.settings().MaxInflightBytes) + 4*chunkBytes + int(c.frameBytes()),
 		TLS:            c.TLS, Dial: c.host.dial, Logger: c.Logger,
 	}

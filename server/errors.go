@@ -42,8 +42,9 @@ var (
 	errLeaderChanged    = errors.New("the leader has changed")
 	errSnapshotRunning  = errors.New("the log is full until the snapshot that is being taken is durable")
 	errMajorityFull     = errors.New("a majority of the servers has no space for it")
+	errNoStateYet       = errors.New("this server has joined, and has not received the state yet")
 	errReadMode         = errors.New("unknown read mode: there are Linearizable, Lease and Stale")
-	errNotFramed        = errors.New("this server belongs to a service, which takes commands only from clients: use package client, or Service.Handler")
+	errNotFramed        = errors.New("this server belongs to a service, which takes commands only from clients: use package client, or Service.Apply")
 )
 
 // Error says what was refused, whether that is certain, and which server to ask instead.

@@ -36,7 +36,8 @@ type health struct {
 
 	logged     []loggedImpairment
 	checkedAt  time.Time
-	transferAt time.Time // no transfer before
+	transferAt time.Time     // no transfer before
+	asked      []raft.Member // to lead, since the machine hangs
 }
 
 type loggedImpairment struct {
@@ -50,15 +51,25 @@ func (h *health) diskHangs() bool {
 
 // machineHangs reports whether one call of the state machine has lasted so long that another server should lead.
 func (h *health) machineHangs() bool {
-	return h.applier.SlowTurns().Waited(h.now) >= max(h.config.stallTimeout(), 10*time.Second)
+	return h.applier.CallTime(h.now) >= max(h.config.stallTimeout(), 10*time.Second)
 }
 
-// transferIfMachineHangs has another server lead. One whose machine hangs, too, declines.
+// transferIfMachineHangs has another server lead. One whose machine hangs, too, declines, so each is asked in turn.
 func (h *health) transferIfMachineHangs() {
-	if h.machineHangs() && h.driver.Node().Role() == raft.Leader && h.now.After(h.transferAt) {
-		h.transferAt = h.now.Add(h.config.stallTimeout() / 2)
-		h.driver.Transfer(h.fullLog.transferTargetWithSpace())
+	if !h.machineHangs() || h.driver.Node().Role() != raft.Leader {
+		h.asked = nil
+		return
 	}
+	if !h.now.After(h.transferAt) {
+		return
+	}
+	target := h.fullLog.transferTargetWithSpace(h.asked...)
+	if target == (raft.Member{}) { // Commands are refused during a transfer, so the next round waits.
+		h.asked, h.transferAt = nil, h.now.Add(h.config.stallTimeout()/2)
+		return
+	}
+	h.asked, h.transferAt = append(h.asked, target), h.now.Add(h.config.ElectionTimeout+h.config.Heartbeat)
+	h.driver.Transfer(target)
 }
 
 // declines reports whether a message would help this server to lead while its machine hangs.

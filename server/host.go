@@ -30,6 +30,8 @@ type host struct {
 	clockMayStop bool
 	// newestClusterVersion is the newest that this program supports.
 	newestClusterVersion uint32
+	// headerBytes is what a service adds to a program's command.
+	headerBytes int
 }
 
 // A disk carries out the log's operations, as [osfile.Worker] does.

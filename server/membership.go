@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -42,7 +39,7 @@ func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress 
 	return err
 }
 
-// Join makes an empty server a new member, which takes part once the cluster has added it, by [Server.Change] at the
+// Join makes an empty server a new member, which takes part once the cluster has added it, by [Server.AddVoter] at the
 // leader. A server that has lost its disk joins again, with another incarnation.
 func (s *Server) Join(ctx context.Context, identity *raft.Identity) error {
 	return s.setIdentity(ctx, identity, func(m *mainLoop) *Error { return errorOfRefusal(m.driver.Join(m.log, identity)) })
@@ -87,36 +84,6 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 		return err
 	}
 	return refusal
-}
-
-// AddVoter asks the leader to add a server that has called [Server.Join], and listens for peers at an address. That is
-// a learner until it has caught up. After an error, call it again at the leader to continue.
-func (s *Server) AddVoter(ctx context.Context, member raft.Member, address string) error {
-	passing := []raft.Code{raft.ChangePending, raft.NotCaughtUp, raft.TermNotCommitted, raft.TooMuchUncommitted}
-	for {
-		now, err := s.Status(ctx)
-		switch at := slices.IndexFunc(now.Members, func(m MemberStatus) bool { return m.ID == member.ID }); {
-		case err != nil || !now.Settled && now.Role == raft.Leader:
-		case at < 0 && len(now.Members) < raft.MaxMembers:
-			now.Members = append(now.Members, MemberStatus{Member: member})
-			if err = s.Introduce(ctx, member.ID, address, ""); err == nil {
-				err = ownedServer{s}.Change(ctx, now.Configuration(), now.Last)
-			}
-		case at < 0 || now.Members[at].Member != member:
-			err = &Error{Code: raft.BadConfiguration, Err: errors.New("the cluster is full, or another member has that ID")}
-		case now.Members[at].Voter && now.Settled:
-			return nil
-		default:
-			now.Members[at].Voter = true
-			err = ownedServer{s}.Change(ctx, now.Configuration(), now.Last)
-		}
-		if refused, is := errors.AsType[*Error](err); err != nil && (!is || !slices.Contains(passing, refused.Code)) {
-			return err
-		}
-		if !environment.Sleep(ctx, s.config.Heartbeat) {
-			return &Error{Unknown: true, Err: outcome.Cause(ctx)}
-		}
-	}
 }
 
 // Change asks the leader to change the members: see [raft.Driver.Change]. It returns when the change has begun;

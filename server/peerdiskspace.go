@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -75,12 +76,12 @@ func (f *fullLog) blockedByFullPeers() bool {
 }
 
 // transferTargetWithSpace returns the best server to lead next among those with space, or the zero Member.
-func (f *fullLog) transferTargetWithSpace() raft.Member {
+func (f *fullLog) transferTargetWithSpace(except ...raft.Member) raft.Member {
 	n := f.driver.Node()
 	members, _ := n.Configuration()
 	status := Status{Identity: raft.Identity{Self: n.Self()}}
 	for slot, member := range members.Members {
-		if _, full := f.peers[member]; !full && members.Voters>>slot&1 == 1 {
+		if _, full := f.peers[member]; !full && members.Voters>>slot&1 == 1 && !slices.Contains(except, member) {
 			voter := MemberStatus{Member: member, Voter: true, Heard: f.leaders.hears(member.ID), Match: n.Match(slot)}
 			status.Members = append(status.Members, voter)
 		}

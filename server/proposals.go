@@ -281,8 +281,13 @@ func removeAnswered(list []*request, answered func(*request) bool) []*request {
 	return kept
 }
 
-// removeFirst returns the requests after the first ones, in the same memory.
+// removeFirst returns the requests after the first ones. It moves them to the front only if they are few, or a long
+// list would be emptied in quadratic time.
 func removeFirst(list []*request, count int) []*request {
+	if len(list)-count > max(count, raft.MaxBatch) {
+		clear(list[:count])
+		return list[count:]
+	}
 	kept := copy(list, list[count:])
 	clear(list[kept:])
 	return list[:kept]

@@ -50,11 +50,22 @@ func (q *reads) start() {
 			r.answer(nil, refused)
 			continue
 		}
+		if r.mode == raft.Stale && r.read != nil && q.isEmptyJoiner() {
+			r.answer(nil, &Error{Code: raft.NoLeader, Err: errNoStateYet})
+			continue
+		}
 		r.point = point
 		q.waiting = append(q.waiting, r)
 	}
 	clear(q.arrived)
 	q.arrived = q.arrived[:0]
+}
+
+// isEmptyJoiner reports whether this server has joined a cluster, and has nothing of its state yet. The machine's first
+// state may be one that the cluster has never had.
+func (q *reads) isEmptyJoiner() bool {
+	members, _ := q.driver.Node().Configuration()
+	return q.state.Applied == 0 && members.Find(q.driver.Node().Self()) == 0
 }
 
 // readPoint returns what a read that starts now must wait for.

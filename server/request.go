@@ -196,7 +196,8 @@ func (s *Server) reportReply(ctx context.Context, r *request, failed error, now 
 // has returned, or is never called. A read with a nil function does not wait for the machine to be free.
 //
 // [raft.Linearizable] reads see every write that was acknowledged before Read was called, at any member;
-// [raft.Lease] reads the same, at the leader only; [raft.Stale] reads see what this server has applied.
+// [raft.Lease] reads the same, at the leader only; [raft.Stale] reads see what this server has applied. A server that
+// has joined refuses them until it has applied something.
 func (s *Server) Read(ctx context.Context, mode raft.ReadMode, look func()) error {
 	r := newRequest()
 	r.mode, r.read = mode, look

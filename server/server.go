@@ -58,6 +58,7 @@ func New(config *Config, machine statemachine.Machine) (*Server, error) {
 
 // open opens the directory, and starts the server.
 func (s *Server) open(hosted *hosting.Descriptor) error {
+	s.config.host.headerBytes = hosted.HeaderBytes
 	if err := s.config.setDefaultsAndCheck(); err != nil {
 		return err
 	}

@@ -24,7 +24,8 @@ type Status struct {
 	Release, NewestRelease uint32
 	// MachineVersion is the one in force: see [statemachine.Versioned].
 	MachineVersion uint32
-	// FirstLeader: this server has become the leader of a new cluster, before that had its first cluster version.
+	// FirstLeader: this server is the first leader of a new cluster. It is about to set the first
+	// cluster version.
 	FirstLeader bool
 	// Members are those of the newest configuration in the log. Settled: that configuration is
 	// committed, and not joint.

@@ -24,13 +24,14 @@ type demand struct {
 
 	command  []byte // that it proposes; nil: none
 	write    write  // that the command encodes; nil: it opens a session, or there is none
-	bytes    int    // by about how much the write can make the store grow
+	bytes    int    // by about how much the write can make the store grow, or the length for a custom machine
 	restores bool   // it is a put of a restore key by key
 }
 
 // conditions are the state of a host at the moment of a request.
 type conditions struct {
 	machine      hosting.Kind
+	limits       limits
 	awaitsVoters bool  // the cluster has begun with one voter, and too few have joined it
 	keyRestore   error // why a restore key by key keeps the request out
 	closing      bool  // the last snapshot of a custom machine would lack another command
@@ -53,6 +54,8 @@ func refusalOf(d *demand, c *conditions) error {
 	switch {
 	case d.invalid != nil:
 		return d.invalid
+	case d.machine == hosting.Custom && d.bytes > c.limits.command():
+		return d.tooLong(c.limits.command())
 	case c.awaitsVoters && d.write != nil:
 		return awaitingVoters()
 	case c.keyRestore != nil:
@@ -72,6 +75,14 @@ func refusalOf(d *demand, c *conditions) error {
 
 func (d *demand) mayExceedQuota(c *conditions) bool {
 	return c.quota > 0 && c.stored+c.pending+int64(d.bytes) > c.quota
+}
+
+func (d *demand) tooLong(limit int) error {
+	what := "command"
+	if d.write == nil {
+		what = "question"
+	}
+	return refuse(protocol.ValueTooLong, fmt.Sprintf("a %s has at most %d bytes, not %d", what, limit, d.bytes))
 }
 
 func quotaRefusal(d *demand, c *conditions) error {
@@ -108,7 +119,7 @@ func (h *host) admit(d *demand) error {
 	pending := h.pendingBytes.Add(own) - own
 	c := conditions{
 		machine: h.kind(), awaitsVoters: h.awaitsVoters.Load(), closing: h.closing.Load(),
-		pending: pending, keyRestore: h.checkKeyRestore(d), stored: h.machine.storedBytes(), quota: h.quotaBytes(),
+		pending: pending, limits: h.limits, keyRestore: h.checkKeyRestore(d), stored: h.machine.storedBytes(), quota: h.quotaBytes(),
 	}
 	c.grows = d.write != nil && d.mayExceedQuota(&c) && growsStore(d.write, h.machine.view())
 	if c.grows || c.closing && d.command != nil {

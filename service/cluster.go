@@ -87,6 +87,12 @@ func (c *clusterServer) sharedSettings() map[string]string {
 		"heartbeat":        cmp.Or(c.config.Server.Heartbeat, c.electionTimeout()/5).String(),
 		"lease-reads":      strconv.FormatBool(c.config.Server.LeaseReads),
 	}
+	if c.config.CommandBytes != 0 {
+		settings[protocol.CommandBytesSetting] = strconv.Itoa(c.config.CommandBytes)
+	}
+	if c.config.ResponseBytes != 0 {
+		settings["response-bytes"] = strconv.Itoa(c.config.ResponseBytes)
+	}
 	if c.config.QuotaBytes != 0 {
 		settings["quota-bytes"] = strconv.FormatInt(c.config.QuotaBytes, 10)
 	}

@@ -79,7 +79,7 @@ func answerOf(w write, response []byte) (*api.Answer, error) {
 		case status == session.StaleSequence:
 			return nil, refuse(protocol.SessionOvertaken, fmt.Sprintf("session %d already has a later command than %d", s.GetId(), s.GetSequence()))
 		case status == session.TooLong:
-			return nil, responseTooLong()
+			return nil, responseTooLong(protocol.ResponseBytesMax)
 		default:
 			return nil, refuse(protocol.Internal, "a command was not carried out: "+status.String())
 		}

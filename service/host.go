@@ -26,7 +26,9 @@ type host struct {
 	server         *server.Server
 	owned          hosting.Server[server.Call, server.Calls] // the same server
 	machine        hostedMachine
-	machineVersion uint32          // the newest that it supports
+	machineVersion uint32 // the newest that it supports
+	limits         limits
+	beside         besideQueries
 	ended          <-chan struct{} // closed when the server has ended
 	pendingBytes   atomic.Int64    // bytes of commands whose outcome is not known yet
 	inProgress     chan struct{}   // holds an element for each unary request at the server
@@ -100,7 +102,7 @@ func (h *host) write(ctx context.Context, w write) (*api.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return answerOf(w, response)
+	return h.answer(w, response)
 }
 
 // propose replicates a command if it is admitted. Unless the term is 0, the server must lead in it.

@@ -17,7 +17,7 @@ import (
 
 // decodeBody reads the JSON of a request, and returns its session.
 func decodeBody(w http.ResponseWriter, r *http.Request, into any) (*api.Session, error) {
-	body, err := bodyOf(w, r)
+	body, err := bodyOf(w, r, protocol.ValueBytesMax)
 	if err != nil {
 		return nil, err
 	}

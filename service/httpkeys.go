@@ -84,7 +84,7 @@ type changeResult struct {
 }
 
 func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
-	value, err := bodyOf(w, r)
+	value, err := bodyOf(w, r, protocol.ValueBytesMax)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func (g *httpGateway) put(ctx context.Context, w http.ResponseWriter, r *http.Re
 var parameterInBody = regexp.MustCompile(`(^([^&={/]*(=[^&]*)?&)*|form-data; name=")(cluster|revision|sequence)[="]`)
 
 func (g *httpGateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
-	body, err := readBody(w, r)
+	body, err := readBody(w, r, protocol.ValueBytesMax)
 	if reason, _ := errorinfo.Reason(err); err != nil && reason != protocol.ValueTooLong { // an item is longer than its value
 		return nil, err
 	}

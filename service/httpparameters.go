@@ -63,24 +63,24 @@ func checkParameters(r *http.Request) error {
 }
 
 // bodyOf reads the body of a request: a value, a command or a query.
-func bodyOf(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+func bodyOf(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error) {
 	if r.Header.Get("Content-Range") != "" { // RFC 9110, section 14.5
 		return nil, refuse(protocol.BadRequest, "Content-Range is not supported: send the whole value")
 	}
-	return readBody(w, r)
+	return readBody(w, r, limit)
 }
 
-// readBody reads a body of up to the size of a value.
-func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+// readBody reads a body of up to a number of bytes.
+func readBody(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout)) // the context does not end reads
-	body, err := io.ReadAll(http.MaxBytesReader(w, cmp.Or[io.ReadCloser](r.Body, http.NoBody), protocol.ValueBytesMax))
+	body, err := io.ReadAll(http.MaxBytesReader(w, cmp.Or[io.ReadCloser](r.Body, http.NoBody), int64(limit)))
 	switch {
 	case err == nil && (r.ContentLength > 0 && r.ContentLength != int64(len(body)) || len(body) == 0 && len(r.PostForm) > 0):
 		return nil, refuse(protocol.Internal, "nothing was done: a handler in front of Service.Handler has read the body, as FormValue does, and must put it back")
 	case err == nil:
 		return body, nil
-	case len(body) >= protocol.ValueBytesMax:
-		return nil, refuse(protocol.ValueTooLong, fmt.Sprintf("the body is longer than %d bytes: split it over several keys or commands", protocol.ValueBytesMax))
+	case len(body) >= limit:
+		return nil, refuse(protocol.ValueTooLong, fmt.Sprintf("the body is longer than %d bytes: split it over several keys or commands", limit))
 	}
 	return nil, refuse(protocol.BadRequest, err.Error())
 }

@@ -83,7 +83,7 @@ func (c *memberConnections) at(address string) (*grpc.ClientConn, error) {
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 2 * time.Second,
 		}),
-		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(4*messageBytes)))...)
+		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytes+protocol.ResponseLimitMax)))...)
 	if err != nil {
 		return nil, refuse(protocol.BadRequest, err.Error())
 	}

@@ -42,7 +42,9 @@ type pipeline struct {
 
 	mutex    sync.Mutex
 	finished []*pipelinedRequest
-	ready    chan struct{} // some are finished
+	cancels  map[uint64]context.CancelFunc // of the queries, by number
+	running  []uint64                      // the queries to report
+	ready    chan struct{}                 // there is something to send
 }
 
 // A pipelinedRequest is a request on its way to an answer. The result of a read is looked up when its answer is sent,
@@ -55,12 +57,14 @@ type pipelinedRequest struct {
 	refusal   error       // of a write
 	answer    *api.Answer // set early if the request fails outside of a call, opens a session or is a query
 	end       func(error) // ends its span; nil: it has none
+	begins    func()      // is called when the program gets a query
+	hasPlace  bool        // among the pipeline's queries
 }
 
 // Pipeline implements [api.KeyValueServer].
 func (h *host) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
 	p := &pipeline{host: h, stream: stream, inProgress: make(chan struct{}, pipelinedMax), ready: make(chan struct{}, 1)}
-	p.queries = make(chan struct{}, pipelinedQueriesMax)
+	p.queries, p.cancels = make(chan struct{}, pipelinedQueriesMax), map[uint64]context.CancelFunc{}
 	p.calls = h.owned.Calls(p.callsDone)
 	ended := make(chan error, 1)
 	go func() { ended <- p.receive() }() // it ends with the stream, at the latest when this returns
@@ -92,6 +96,7 @@ func (p *pipeline) receive() error {
 		if err != nil {
 			return err
 		}
+		p.cancelQueries(request.GetCancelled())
 		cluster, refusal := p.host.clusterFor(ctx, request.GetCluster())
 		for questions := range slices.Chunk(request.GetQuestions(), pipelinedMax/4) {
 			if err := p.reserve(ctx, len(questions)); err != nil {
@@ -142,14 +147,11 @@ func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*a
 			calls = append(calls, &r.call)
 			continue
 		}
+		if _, is := r.operation.(queryOperation); is {
+			p.startQuery(ctx, r, question)
+			continue
+		}
 		go func() { // it ends with the stream
-			if _, is := r.operation.(queryOperation); is {
-				select {
-				case p.queries <- struct{}{}:
-				case <-ctx.Done():
-					return
-				}
-			}
 			r.answer = p.serveUnbatched(ctx, r, question.GetTraceparent())
 			p.finish(r)
 		}()
@@ -194,7 +196,7 @@ func (p *pipeline) serveUnbatched(ctx context.Context, r *pipelinedRequest, trac
 		err = r.refusal
 	case queryOperation:
 		queried := &api.Answer_Query{}
-		queried.Query, err = p.host.Query(ctx, o.QueryRequest)
+		queried.Query, err = p.host.query(ctx, o.QueryRequest, r.begins)
 		answer = &api.Answer{Response: queried}
 	case openSessionOperation:
 		opened := &api.Answer_OpenSession{}
@@ -227,6 +229,10 @@ func (p *pipeline) finish(requests ...*pipelinedRequest) {
 	p.mutex.Lock()
 	p.finished = append(p.finished, requests...)
 	p.mutex.Unlock()
+	p.wakeSender()
+}
+
+func (p *pipeline) wakeSender() {
 	select {
 	case p.ready <- struct{}{}:
 	default:
@@ -236,9 +242,14 @@ func (p *pipeline) finish(requests ...*pipelinedRequest) {
 // send sends the answers of all finished requests, in messages of limited size.
 func (p *pipeline) send() error {
 	p.mutex.Lock()
-	finished := p.finished
-	p.finished = nil
+	finished, running := p.finished, p.running
+	p.finished, p.running = nil, nil
 	p.mutex.Unlock()
+	if len(running) > 0 {
+		if err := p.stream.Send(&api.PipelineResponse{Cluster: p.host.clusterID.Load(), Running: running}); err != nil {
+			return err
+		}
+	}
 	for len(finished) > 0 {
 		cluster, view := p.host.clusterID.Load(), sync.OnceValue(p.host.machine.view) // only reads need a view
 		response := &api.PipelineResponse{Cluster: cluster}
@@ -254,7 +265,7 @@ func (p *pipeline) send() error {
 		}
 		for _, r := range finished[:len(response.Answers)] {
 			<-p.inProgress
-			if _, is := r.operation.(queryOperation); is {
+			if r.hasPlace {
 				<-p.queries
 			}
 		}
@@ -275,7 +286,7 @@ func (r *pipelinedRequest) result(h *host, cluster uint64, view func() kv.View) 
 		case read:
 			answer = h.answerRead(o, view(), cluster)
 		case write:
-			answer, err = answerOf(o, r.call.Response)
+			answer, err = h.answer(o, r.call.Response)
 		}
 	}
 	if r.end != nil {

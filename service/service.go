@@ -41,6 +41,16 @@ type Config struct {
 	// Machine is a custom state machine, in its first state, which the service runs instead of the
 	// key-value store. It belongs to the service. Nil: the store.
 	Machine statemachine.Machine
+	// Query answers clients' questions in place of the Machine's method, so that a long one delays no command. It is
+	// called once the machine has applied and committed all that the answer must show. It runs beside the machine's
+	// methods, also Restore, and beside other calls of itself. Its context ends when the caller gives up or the server
+	// ends, and Close waits for it. It is optional.
+	Query func(ctx context.Context, question []byte) []byte
+	// CommandBytes limits the commands and questions for a Machine, by default to 1 MiB. It is at most 8 MiB.
+	CommandBytes int
+	// ResponseBytes limits its responses and answers, by default to 8 KiB and to 1 MiB. It is at most 64 MiB. Sessions
+	// keep only 8 KiB: if a longer response is lost, the client learns only that its command was applied.
+	ResponseBytes int
 	// Members are the client addresses of all servers of the cluster, this one's included, in any order. With
 	// them a server needs no operator. It creates the cluster once all members answer and none has data. If
 	// the cluster exists and the server's directory is empty, it joins, in its old place if it had one. So does
@@ -111,7 +121,8 @@ type Service struct {
 	http        *http.Server
 	gateway     *httpGateway
 	connections *memberConnections
-	autoJoin    *autoJoin          // nil without Config.Members
+	autoJoin    *autoJoin // nil without Config.Members
+	sessions    ownSessions
 	cancel      context.CancelFunc // ends the mux, the monitor and autoJoin
 	tasks       sync.WaitGroup
 	closing     sync.Once
@@ -149,7 +160,7 @@ func New(config *Config) (*Service, error) {
 			"Config.TLS admits every client: set its ClientCAs, and ClientAuth to tls.RequireAndVerifyClientCert")
 	}
 	c.Events = max(1, cmp.Or(c.Events, defaultEvents))
-	c.Server.CommandBytes = commandBytes
+	c.setCommandBytes()
 	host := &host{inProgress: make(chan struct{}, requestsMax), traces: newTracing(c.Tracing, c.TraceRate)}
 	if host.traces != nil {
 		c.Server.Tracer = host.traces
@@ -158,6 +169,7 @@ func New(config *Config) (*Service, error) {
 		return nil, errors.Join(err, listener.Close())
 	}
 	s := &Service{server: host.server, logger: c.Server.Logger, mux: newProtocolMux(listener, c.TLS, c.Server.Logger)}
+	s.sessions.inUse = make(chan struct{}, ownSessionsMax)
 	s.serve(&c, host)
 	return s, nil
 }
@@ -170,7 +182,7 @@ func (c *Config) prepare() error {
 	if c.Restore != "" && len(c.Members) == 0 {
 		return errors.New("service: Config.Restore needs Config.Members: without them, use 'driftless cluster restore'")
 	}
-	return cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.completeMembers())
+	return cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.checkLimits(), c.completeMembers())
 }
 
 // directory returns the data directory, which the server creates and locks.
@@ -180,8 +192,10 @@ func (c *Config) directory() *datadir.Directory {
 
 // startServer starts the server with the store, or with the custom machine.
 func (h *host) startServer(c *Config) (err error) {
+	h.limits = limits{c.CommandBytes, c.ResponseBytes}
 	if c.Machine != nil {
 		h.machine = newCustomMachine(c.Machine)
+		h.beside = besideQueries{answer: c.Query, running: make(chan struct{}, besideQueriesMax)}
 	} else if err := h.openStore(c); err != nil {
 		return err
 	}
@@ -208,15 +222,16 @@ func (h *host) openStore(c *Config) error {
 func (s *Service) serve(c *Config, host *host) {
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())
-	ended := make(chan struct{})
+	serving, end := context.WithCancel(context.Background())
 	s.tasks.Go(func() {
 		_ = s.server.Wait() // Wait and Close return why
-		close(ended)
+		end()
+		host.beside.drain()
 	})
 	if c.ForwardTLS == nil && c.TLS != nil {
 		c.ForwardTLS = func() *tls.Config { return c.TLS }
 	}
-	host.ended = ended
+	host.ended, host.beside.serving = serving.Done(), serving
 	check := clusterIDCheck{host}
 	env := environment.Of(&c.Server)
 	if c.Server.Dial != nil {
@@ -229,7 +244,7 @@ func (s *Service) serve(c *Config, host *host) {
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
 	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{host: host, connections: s.connections, ownAddress: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(
-		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes), grpc.ConnectionTimeout(detectTimeout),
+		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes+c.CommandBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
 		grpc.Creds(pacedCredentials{muxCredentials{insecure.NewCredentials()}, s.connections.paths, ""}),
 		grpc.ChainUnaryInterceptor(
@@ -292,8 +307,7 @@ func (s *Service) Ready(ctx context.Context) error {
 func (s *Service) Handler() http.Handler { return s.gateway }
 
 // Server returns the cluster member that the service runs, for its status, metrics and reads. It refuses commands, which
-// would bypass the service's checks. A program writes through package client, at [Service.Address], or through
-// [Service.Handler].
+// would bypass the service's checks. A program writes through [Service.Apply], package client or [Service.Handler].
 func (s *Service) Server() *server.Server { return s.server }
 
 // Cluster returns the service for operators, for use within the program.

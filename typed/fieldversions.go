@@ -132,7 +132,11 @@ func isBlank(tree any, t reflect.Type) bool {
 	}
 	text, _ := json.Marshal(tree) // It was decoded from JSON.
 	value := reflect.New(t)
-	return json.Unmarshal(text, value.Interface()) != nil || value.Elem().IsZero()
+	if json.Unmarshal(text, value.Interface()) != nil { // Its field has the option string.
+		return tree == "0" || tree == "false" || tree == `""` || tree == "null"
+	}
+	own, tells := reflect.TypeAssert[interface{ IsZero() bool }](value)
+	return value.Elem().IsZero() || tells && own.IsZero()
 }
 
 func areBlank(fields map[string]any, t reflect.Type) bool {

@@ -45,6 +45,12 @@ type Descriptor struct {
 	Program  *Program
 	Sessions Sessions
 
+	// HeaderBytes is the most that the sessions add to a command.
+	HeaderBytes int
+	// Reply, unless nil, returns what the proposer gets in place of the response that Machine has just given. Servers
+	// compare and store only that response.
+	Reply func(response []byte) []byte
+
 	// LoadStore replaces [Program.Load] for the store. If the state is a backup, first is the index at which the new
 	// cluster begins, and otherwise 0.
 	LoadStore func(from io.Reader, first raft.Index) statemachine.Damage

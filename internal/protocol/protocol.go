@@ -2,7 +2,10 @@
 // errors, the metadata of requests and errors, and the limits of keys and values.
 package protocol
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 // The metadata of requests.
 const (
@@ -83,7 +86,20 @@ const (
 	ValueBytesMax = 1 << 20 // also of the commands, questions and answers of a program's machine
 	// ResponseBytesMax limits the response of a program's machine to a command: each session keeps its last one.
 	ResponseBytesMax = 8 << 10
+
+	// A program may set other limits for its machine, up to these.
+	CommandLimitMax  = 8 << 20
+	ResponseLimitMax = 64 << 20
 )
+
+// CommandBytesSetting names a program's limit of commands and questions among the settings in a status.
+const CommandBytesSetting = "command-bytes"
+
+// ErrResponseTooLong is that of package client, which package service returns too.
+var ErrResponseTooLong = errors.New("driftless: the command was applied, but its response is too long")
+
+// RunningInterval is how often a server says that it still works on a query.
+const RunningInterval = time.Second
 
 // QuotaWarningPercent is the share of the quota from which the log, the status and the console warn.
 const QuotaWarningPercent = 80

@@ -1,11 +1,12 @@
-// Package servicetest runs services in a test's process, over real sockets and disks.
+// Package servicetest runs services in a test's process, over real sockets and disks. Begin with [New].
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Stable: programs that use this package keep working in every later release.
 package servicetest
 
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,7 +22,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -41,10 +45,39 @@ type Cluster struct {
 	Services map[raft.ID]*service.Service
 	Peers    map[raft.ID]string // the peer addresses of the servers
 
-	tls     *tls.Config
-	configs map[raft.ID]service.Config
+	tls          *tls.Config
+	configs      map[raft.ID]service.Config
+	configure    func(*service.Config) // of [New], or nil
+	closeMachine map[*service.Service]func() error
 
 	unchecked bool // the invariants are yet to be checked
+}
+
+// New starts three servers and a client, which run until the test ends. The function is called before each start of a
+// server, and sets at least a new Machine, or nothing for the store. A database belongs into Server.Directory. A machine
+// that is an [io.Closer] is closed after its server.
+//
+//	cluster, c := servicetest.New(t, func(config *service.Config) { config.Machine = typed.New(NewQueue()) })
+//	cluster.Restart(cluster.Leader())
+func New(t testing.TB, configure func(*service.Config)) (*Cluster, *client.Client) {
+	t.Helper()
+	c := newCluster(t, nil)
+	c.configure = configure
+	c.open(map[raft.ID]string{1: t.TempDir(), 2: t.TempDir(), 3: t.TempDir()}, func(_ raft.ID, config *service.Config) {
+		config.Server.ElectionTimeout, config.Server.Storage.SegmentBytes = 0, 16<<20
+	})
+	c.bootstrap(7)
+	config := client.Config{Proxy: clientconn.NoProxy}
+	for _, id := range slices.Sorted(maps.Keys(c.Services)) {
+		config.Servers = append(config.Servers, c.Services[id].Address())
+	}
+	caller, err := client.New(&config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = caller.Close() })
+	c.Leader()
+	return c, caller
 }
 
 // StartCluster creates a cluster of three services. The TLS settings are for both sides; nil: plaintext. The function
@@ -93,23 +126,37 @@ func (c *Cluster) Replace(cluster uint64) {
 // Open starts services on directories, at new addresses. The directories may hold the data of an earlier cluster.
 func Open(t testing.TB, directories map[raft.ID]string, settings *tls.Config, adapt func(raft.ID, *service.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{TB: t, Services: map[raft.ID]*service.Service{}, Peers: map[raft.ID]string{}, tls: settings, configs: map[raft.ID]service.Config{}}
+	c := newCluster(t, settings)
+	c.open(directories, adapt)
+	return c
+}
+
+func newCluster(t testing.TB, settings *tls.Config) *Cluster {
+	t.Helper()
+	return &Cluster{
+		TB: t, Services: map[raft.ID]*service.Service{}, Peers: map[raft.ID]string{}, tls: settings,
+		configs: map[raft.ID]service.Config{}, closeMachine: map[*service.Service]func() error{},
+	}
+}
+
+func (c *Cluster) open(directories map[raft.ID]string, adapt func(raft.ID, *service.Config)) {
+	c.Helper()
 	c.expectInvariants()
 	listeners := map[raft.ID]net.Listener{}
 	for id := range directories {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
-			t.Fatal(err)
+			c.Fatal(err)
 		}
 		listeners[id], c.Peers[id] = listener, listener.Addr().String()
 	}
 	for id, listener := range listeners {
 		config := service.Config{
-			TLS: settings,
+			TLS: c.tls,
 			Server: server.Config{
 				Directory: directories[id], Address: c.Peers[id], Listener: listener, Peers: maps.Clone(c.Peers),
 				Storage: wal.Options{SegmentBytes: 1 << 22}, ElectionTimeout: ElectionTimeout,
-				Logger: slog.New(slog.NewTextHandler(t.Output(), nil)).With("server", id),
+				Logger: slog.New(slog.NewTextHandler(c.Output(), nil)).With("server", id),
 			},
 		}
 		if adapt != nil {
@@ -117,17 +164,22 @@ func Open(t testing.TB, directories map[raft.ID]string, settings *tls.Config, ad
 		}
 		c.Start(id, config)
 	}
-	return c
 }
 
 // Start starts a service, which replaces the one with its ID.
 func (c *Cluster) Start(id raft.ID, config service.Config) {
 	c.Helper()
+	if c.configure != nil {
+		c.configure(&config)
+	}
 	s, err := service.New(&config)
 	if err != nil {
 		c.Fatal(err)
 	}
 	c.Services[id], c.configs[id] = s, config
+	if closer := hosting.ProgramOf(config.Machine).Closer; c.configure != nil && closer != nil {
+		c.closeMachine[s] = sync.OnceValue(closer.Close)
+	}
 	c.Cleanup(func() { c.stopAtEnd(s) })
 }
 
@@ -141,7 +193,11 @@ func (c *Cluster) kill(s *service.Service) {
 	c.Helper()
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := s.Close(ended); err != nil {
+	err := s.Close(ended)
+	if closeMachine := c.closeMachine[s]; closeMachine != nil {
+		err = errors.Join(err, closeMachine())
+	}
+	if err != nil {
 		c.Error(err)
 	}
 }

@@ -62,6 +62,9 @@ func (a *Applier) applyEntry(e *raft.Entry, begun time.Time) {
 	response := a.state.Apply(e)
 	a.probeApplied(e, response)
 	a.database.note(e, response)
+	if reply := a.state.hosted.Reply; reply != nil {
+		response = reply(response)
+	}
 	a.settings.Applied(e, response, begun)
 	a.driver.Applied(e.Index)
 	if a.state.hosted.Program.CommitsEach && IsForProgram(e) && a.settings.Diverged() == nil {

@@ -16,12 +16,13 @@ type standIn struct {
 	token     chan struct{} // full while no goroutine works on the parts
 	dismissed chan struct{}
 
-	allowed bool       // the main goroutine is in a part of its turn that may be interrupted
-	working bool       // the stand-in takes a turn
-	steps   uint64     // calls of the machine, and chunks that it has read
-	turns   pace.Meter // of the main goroutine, if they have needed the stand-in
-	phase   atomic.Int32
-	armed   atomic.Bool // the timer runs. It is not reset for each call, which could wake a thread
+	allowed    bool       // the main goroutine is in a part of its turn that may be interrupted
+	working    bool       // the stand-in takes a turn
+	steps      uint64     // calls of the machine, and chunks that it has read
+	callSeenAt time.Time  // when the stand-in first found the present call running, or zero
+	turns      pace.Meter // of the main goroutine, if they have needed the stand-in
+	phase      atomic.Int32
+	armed      atomic.Bool // the timer runs. It is not reset for each call, which could wake a thread
 }
 
 // The phases of the main goroutine's turn.
@@ -55,6 +56,7 @@ func (s *standIn) call(machine func()) {
 	s.token <- struct{}{}
 	machine()
 	<-s.token
+	s.callSeenAt = time.Time{}
 }
 
 // withParts lets a goroutine that serves a call of the machine use the loop's parts.
@@ -81,6 +83,7 @@ func (s *standIn) dismiss() bool {
 	s.dismissed <- struct{}{}
 	<-s.token
 	s.turns.End(time.Now())
+	s.callSeenAt = time.Time{}
 	return true
 }
 
@@ -88,7 +91,9 @@ func (s *standIn) dismiss() bool {
 func (s *standIn) takeTurn(turn func()) {
 	<-s.token
 	s.working = true
-	s.turns.Begin(time.Now())
+	if s.turns.Begin(time.Now()); s.callSeenAt.IsZero() {
+		s.callSeenAt = time.Now()
+	}
 	turn()
 	s.working = false
 	s.token <- struct{}{}

@@ -79,3 +79,11 @@ func (a *Applier) SlowTurns() *pace.Meter { return &a.standIn.turns }
 
 // Steps counts the calls of the machine, and the chunks of snapshots that it has read.
 func (a *Applier) Steps() uint64 { return a.standIn.steps }
+
+// CallTime returns for how long the machine has been in its present call.
+func (a *Applier) CallTime(now time.Time) time.Duration {
+	if a.standIn.callSeenAt.IsZero() {
+		return 0
+	}
+	return now.Sub(a.standIn.callSeenAt)
+}

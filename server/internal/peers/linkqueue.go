@@ -17,7 +17,8 @@ func (l *Link) Send(m *raft.Message, payload *raft.Payload) {
 	size := 1024 + int(m.Bytes) + 64*len(payload.Entries) + 16*raft.MaxMembers
 	l.mutex.Lock()
 	l.dropOutdated(m)
-	if l.queuedBytes+size > l.config.MaxQueuedBytes {
+	// An entry may be longer than the whole queue, if an earlier leader had a higher limit.
+	if l.queuedBytes+size-max(0, int(m.Bytes)-l.config.MaxQueuedBytes/2) > l.config.MaxQueuedBytes {
 		l.dropped++
 		l.mutex.Unlock()
 		return

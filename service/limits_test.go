@@ -1,0 +1,69 @@
+package service
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/ledger"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// An echo responds with its command, and answers with its question twice.
+type echo struct{ ledger.Ledger }
+
+func (*echo) Apply(_ raft.Index, command []byte) []byte { return command }
+func (*echo) Query(question []byte) []byte              { return bytes.Repeat(question, 2) }
+
+// withRaisedLimits runs a test in which only the leader, server 1, has them so far.
+func withRaisedLimits(t *testing.T, test func(c *VirtualCluster)) {
+	t.Helper()
+	WithCluster(t, 3, func(id raft.ID, c *Config) {
+		if c.Machine, c.Server.Storage.SegmentBytes = statemachine.Adapt(new(echo)), 12<<20; id == 1 {
+			c.CommandBytes, c.ResponseBytes = protocol.CommandLimitMax, 2*protocol.CommandLimitMax
+		}
+	}, func(c *VirtualCluster) {
+		mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: 1})))
+		test(c)
+	})
+}
+
+func TestCommandsAndAnswersReachTheLimitsThatAProgramSets(t *testing.T) {
+	withRaisedLimits(t, func(c *VirtualCluster) {
+		through, longest := goClientOf(c), make([]byte, protocol.CommandLimitMax)
+		if got, err := through.Apply(c.Ctx, longest); len(got) != len(longest) {
+			c.Errorf("got a response of %d bytes and %v, want %d", len(got), err, len(longest))
+		}
+		if got, err := through.Query(c.Ctx, longest, client.Linearizable); len(got) != 2*len(longest) {
+			c.Errorf("got an answer of %d bytes and %v, want %d", len(got), err, 2*len(longest))
+		}
+		if _, err := c.Services[1].Apply(c.Ctx, append(longest, 0)); !errors.Is(err, server.ErrTooLarge) {
+			c.Errorf("one byte more: got %v, want %v", err, server.ErrTooLarge)
+		}
+	})
+}
+
+func TestALeaderWithALowerLimitReplicatesALongerCommand(t *testing.T) {
+	withRaisedLimits(t, func(c *VirtualCluster) {
+		c.Kill(3)
+		mustSucceed(c, errOf(c.Services[1].Apply(c.Ctx, make([]byte, protocol.CommandLimitMax))))
+		c.Kill(1)
+		c.Start(3)
+		mustSucceed(c, c.Services[3].Barrier(c.Ctx))
+	})
+}
+
+func TestOnlyTheRepetitionOfACommandLacksItsLongResponse(t *testing.T) {
+	withRaisedLimits(t, func(c *VirtualCluster) {
+		own, command := &api.Session{Sequence: 1}, make([]byte, protocol.ResponseBytesMax+1)
+		_, _, err := c.Services[1].applyIn(c.Ctx, own, command)
+		mustSucceed(c, err)
+		_, _, err = c.Services[1].applyIn(c.Ctx, own, command)
+		expectOutcome(c, err, protocol.ResponseTooLong, "was applied")
+	})
+}
