@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -8,10 +9,13 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
@@ -28,6 +32,8 @@ func (f *fault) rejoin(m *world.Machine) {
 	}
 	if f.oneIn(4) {
 		f.joinBySettings(m, true)
+	} else if f.oneIn(4) {
+		f.addByProgram(m)
 	}
 	f.admit("replace", m, model.Voter, func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
@@ -81,6 +87,34 @@ func (f *fault) joinBySettings(m *world.Machine, replace bool) {
 			TLS: config.TLS.Clone, Logger: config.Server.Logger, Environment: environment.Of(&config.Server),
 		}
 		f.Logf(m.Name, "JOINING HAS ENDED: %v", joiner.Run(ctx))
+	})
+}
+
+// addByProgram has an empty server join by the methods of package server. The operator finishes that if it fails.
+func (f *fault) addByProgram(m *world.Machine) {
+	self, address := raft.Member{ID: raft.ID(m.ID), Incarnation: 1 + f.random.Uint32N(1<<31)}, ""
+	m.RunInProcess(time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
+		if f.Cluster != 0 && s.Server().Join(ctx, &raft.Identity{Cluster: f.Cluster, Self: self}) == nil {
+			address = s.Server().Address()
+		}
+	})
+	if address != "" {
+		f.byProgram("AddVoter", self, model.Voter, func(ctx context.Context, s *server.Server) error {
+			return s.AddVoter(ctx, self, address)
+		})
+	}
+}
+
+// byProgram changes the members once, mostly at the leader, and checks a success.
+func (f *fault) byProgram(name string, member raft.Member, part model.Part, do func(context.Context, *server.Server) error) {
+	reported, anyone := f.Model.ChangeMembers(name), plan.OneOf(f.random, f.Members()...)
+	at := plan.OneOf(f.random, cmp.Or(f.Leader(), anyone), anyone)
+	at.RunInProcess(5*time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
+		err := do(ctx, s.Server())
+		if f.Logf(at.Name, "%s HAS ENDED: %v", name, err); err == nil && seeded.Sleep(ctx, 100*time.Millisecond) {
+			f.Result.Events["changes of members by a program"]++
+			reported(member, part)
+		}
 	})
 }
 
@@ -139,6 +173,11 @@ func (f *fault) addAndRemove() {
 func (f *fault) remove(leaving *world.Machine) {
 	f.awaitTwins()
 	defer f.Model.ChangeMembers("remove")(leaving.Self, model.Outsider)
+	if f.oneIn(3) {
+		f.byProgram("Remove", leaving.Self, model.Outsider, func(ctx context.Context, s *server.Server) error {
+			return s.Remove(ctx, leaving.Self.ID)
+		})
+	}
 	f.Await(result.Recovers, "the removal of "+leaving.Name, func() error {
 		err := f.command("remove", func(ctx context.Context, s *operator.Session) error {
 			return errorOf(s.Remove(ctx, leaving.ID))

@@ -103,10 +103,6 @@ func (f *fault) upgrade() {
 // diverge changes the state of one server's machine behind the log's back. That server must stop, and no other.
 func (f *fault) diverge() {
 	m := f.servers[0]
-	if release, _ := f.Model.Versions(); release == 1 {
-		f.Known(result.FirstRelease, "the servers don't compare their states, though all have always been new")
-		return
-	}
 	m.BadData = true
 	m.Process.Program.Diverge()
 	f.awaitRefusal(m, server.ErrDiverged)

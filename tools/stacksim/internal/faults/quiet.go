@@ -99,12 +99,16 @@ func (f *fault) outage() {
 }
 
 // askCostlyQuestions keeps a custom machine busy. Within its limit the leader stays, and beyond it another serves.
+// Questions beside the machine delay nothing.
 func (f *fault) askCostlyQuestions() {
 	cost, count, term := f.upTo(callTimeMax-time.Second), 1+f.random.IntN(3), f.highestTerm()
-	via, within := plan.GRPC, time.Duration(count)*cost+failoverTime
+	via := plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP)
+	before, within := f.CostlyQueries, time.Duration(count)*cost+failoverTime
 	if f.Plan.Cluster.Servers >= 3 && f.oneIn(3) {
 		cost, count, within = 2*callTimeMax, 1, callTimeMax+silenceTime
-		via = plan.OneOf(f.random, plan.GoClient, plan.GRPC)
+	}
+	if f.Plan.Cluster.QueriesBeside {
+		within = handOverTime
 	}
 	f.Logf("fault", "ASKS %d questions that take %v, by %s", count, cost, via)
 	f.CostlyUntil = time.Now().Add(time.Duration(count)*cost + time.Second)
@@ -116,16 +120,12 @@ func (f *fault) askCostlyQuestions() {
 	time.Sleep(100 * time.Millisecond)
 	err := f.clients.Write(context.Background(), plan.GoClient, 0, within)
 	<-ctx.Done()
-	const failed, deposed = "a write has failed beside a question of %v: %v", "%d calls of %v have deposed the leader"
-	switch {
-	case err != nil && via == plan.GoClient:
-		f.Known(result.LongQuery, failed, cost, err)
+	switch worked := f.CostlyQueries - before; {
 	case err != nil:
-		f.Fail(result.Prompt, failed, cost, err)
-	case cost > callTimeMax || f.highestTerm() == term:
-	case time.Duration(count)*cost >= callTimeMax:
-		f.Known(result.SlowCallsAddUp, deposed, count, cost)
-	default:
-		f.Fail(result.SlowStable, deposed, count, cost)
+		f.Fail(result.Prompt, "a write has failed beside a question of %v: %v", cost, err)
+	case worked > 1 && count == 1:
+		f.Fail(result.Prompt, "one question of %v has occupied %d machines", cost, worked)
+	case (cost < callTimeMax || f.Plan.Cluster.QueriesBeside) && f.highestTerm() != term:
+		f.Fail(result.SlowStable, "%d calls of %v have deposed the leader", count, cost)
 	}
 }

@@ -3,6 +3,7 @@ package model
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -226,4 +227,11 @@ func (m *Model) Recovered(name string, snapshot uint64, log []raft.Entry, got Pa
 		m.judge.Fail(result.Durable, "a recovery misreads the snapshot of entry %d and %d further entries at %s: %s",
 			snapshot, len(log), name, difference(got, replayed.store.Read(Range{})))
 	}
+}
+
+// WasRepeated reports whether a session has kept a put from being applied again.
+func (m *Model) WasRepeated(put *Command) bool {
+	return slices.ContainsFunc(m.present().steps, func(s *step) bool {
+		return s.inSession && !s.executed && slices.Equal(s.command.Then, put.Then)
+	})
 }

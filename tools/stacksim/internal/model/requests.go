@@ -201,8 +201,6 @@ func (m *Model) shown(r *Request) (_ *cluster, _ *step, until time.Duration) {
 func (m *Model) checkRead(r *Request) {
 	c, s, until := m.shown(r)
 	switch age := r.Began - until; {
-	case s == nil && r.Staleness == AnyAge && (Store{}).shows(r.Range, &r.Page):
-		m.judge.Known(result.EmptyJoiner, "%v shows an empty state, which the restored cluster has never had", r)
 	case s == nil:
 		m.failView(r.String(), r.Range, r.Page)
 	case !c.isWhole(s.store) && r.Staleness == AnyAge:

@@ -56,6 +56,7 @@ func Draw(seed uint64) Plan {
 	} else {
 		p.drawLimits(random)
 	}
+	p.drawAbilities(random)
 	return p
 }
 
@@ -71,6 +72,18 @@ func (c *Cluster) drawPrograms(random *rand.Rand) {
 		if !c.Versioned {
 			c.HeldRelease = OneOf[uint32](random, 1, 2)
 		}
+	}
+}
+
+// drawAbilities chooses how a custom machine is given to its service.
+func (p *Plan) drawAbilities(random *rand.Rand) {
+	c := &p.Cluster
+	if c.Machine != Store {
+		c.ResponseBytes = OneOf(random, 0, 1<<20)
+	}
+	if c.Machine == Durable {
+		c.Declared, c.QueriesBeside = random.IntN(2) == 0, random.IntN(2) == 0
+		c.CommitsEach = c.Declared && random.IntN(3) > 0 && !p.Has(Degradation) // Its bounds count on shared commits.
 	}
 }
 

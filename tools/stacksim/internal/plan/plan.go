@@ -63,6 +63,9 @@ type Cluster struct {
 	SnapshotEvery uint32
 	Batching      bool // a custom machine carries out batches of commands at once
 	Versioned     bool // a custom machine's transactions need its version 2
+	// A machine on disk may be Declared behind a wrapper, have a transaction for each command, or answer beside those.
+	Declared, CommitsEach, QueriesBeside bool
+	ResponseBytes                        int // of a custom machine; 0: the default
 	// Held has a bit for each server that begins with an earlier program. That has version 1 of a versioned machine, or
 	// else HeldRelease.
 	Held, HeldRelease uint32

@@ -12,12 +12,6 @@ type Finding string
 
 // The findings.
 const (
-	UnsetField       Finding = "unset-field"
-	FirstRelease     Finding = "first-release"
-	OlderFounder     Finding = "older-founder"
-	SlowCallsAddUp   Finding = "slow-calls-add-up"
-	LongQuery        Finding = "long-query"
-	EmptyJoiner      Finding = "empty-joiner"
 	SilentServer     Finding = "silent-server"
 	NarrowForwarding Finding = "narrow-forwarding"
 	ListWithoutRetry Finding = "list-without-retry"
@@ -26,8 +20,6 @@ const (
 
 // Findings has the rule that each breaks. docs/internals/stacksim.md describes them.
 var Findings = map[Finding]Rule{
-	UnsetField: ReplicasEqual, FirstRelease: RefusalsTrue, OlderFounder: KeepsRunning, SlowCallsAddUp: SlowStable,
-	LongQuery: Prompt, EmptyJoiner: AllOrNothing, SilentServer: WatchTimely,
 	NarrowForwarding: SlowServes, ListWithoutRetry: Prompt, BoundToTheDead: Recovers,
 }
 

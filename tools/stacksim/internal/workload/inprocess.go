@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
@@ -17,7 +18,7 @@ import (
 
 // An inProcess is a caller within a server's program. It uses Service.Server, which serves reads of a custom machine
 // and refuses commands. A command that it acknowledges all the same is checked like any other. It also
-// proposes through Service.Lead, even for terms that have ended.
+// proposes through Service.Lead, even for terms that have ended, and uses Service.Apply and Service.Barrier.
 type inProcess struct {
 	*Workload
 	idle *server.Call // answered, and so free to be started again; or nil
@@ -47,6 +48,20 @@ func (c *inProcess) send(ctx context.Context, r *request) (model.Outcome, error)
 			return term.Propose(ctx, call.Command)
 		}
 	}
+	switch {
+	case rand.N(2) == 0:
+	case r.writes():
+		r.Term, send = 0, func(ctx context.Context, _ *server.Server, call *server.Call) ([]byte, error) {
+			return p.Service.Apply(ctx, call.Command)
+		}
+	case p.Program.QueryBeside != nil:
+		send = func(ctx context.Context, _ *server.Server, _ *server.Call) (_ []byte, err error) {
+			if err = p.Service.Barrier(ctx); err == nil {
+				read = p.Program.QueryBeside(context.WithoutCancel(ctx), c.encode(r))
+			}
+			return nil, err
+		}
+	}
 	answer, err := send(ctx, p.Service.Server(), call)
 	switch refusal, is := errors.AsType[*server.Error](err); {
 	case is && !refusal.Unknown && m.Process == p:
@@ -54,6 +69,8 @@ func (c *inProcess) send(ctx context.Context, r *request) (model.Outcome, error)
 			c.world.Fail(result.RefusedNever, "%s has served a read, and refused it: %v", m.Name, err)
 		}
 		return model.Refused, err
+	case errors.Is(err, client.ErrResponseTooLong) && m.Process == p:
+		return model.Answered, err
 	case err != nil || m.Process != p:
 		return model.Unknown, cmp.Or(err, errNoProcess)
 	case r.writes():

@@ -131,5 +131,6 @@ func (h *host) demand(d Demand) {
 // Ask asks a custom machine a question that takes it some time, by a route.
 func (l *Workload) Ask(ctx context.Context, via plan.Route, cost time.Duration) {
 	read := newRead(model.Range{Key: world.CostlyKey + cost.String()})
+	read.Staleness = seeded.OneOf(0, 0, model.AnyAge)
 	_ = l.perform(ctx, "a costly caller", l.hosts[1].newRoute(via), read, time.Minute) // The model has the error.
 }

@@ -23,6 +23,9 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 	if outcome == model.Answered && err != nil { // The response was too long.
 		r.Done, r.Number = nil, nil
 	}
+	if err == nil && r.Term == 0 && r.hasLongResponse() && l.custom() && w.Plan.Cluster.ResponseBytes == 0 {
+		w.Fail(result.RefusalsTrue, "%v has got a response beyond the limit", r)
+	}
 	if outcome == model.Answered && r.pageItems > 0 && r.Page.More {
 		w.Fail(result.AllOrNothing, "%v has ended without an error before its last page", r)
 	}
@@ -31,10 +34,7 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 		w.Fail(result.RefusalsTrue, "%v has failed with %s: %v", r, reasonOf(err), err)
 	}
 	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !l.isInForce(r) {
-		if release, _ := w.Model.Versions(); release > 1 && !w.Plan.Cluster.Versioned {
-			w.Fail(result.RefusalsTrue, "new servers have chosen release %d: %v", release, err)
-		}
-		w.Known(result.FirstRelease, "%v is refused, though all servers have always been new: %v", r, err)
+		w.Fail(result.RefusalsTrue, "%v is refused, though all servers have always been new: %v", r, err)
 	}
 }
 
@@ -42,7 +42,7 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 func (l *Workload) mayFailWith(r *request, err error) bool {
 	w, reason := l.world, reasonOf(err)
 	if reason == protocol.ResponseTooLong || errors.Is(err, client.ErrResponseTooLong) {
-		return r.kind() == model.Put && strings.HasPrefix(r.Command.Then[0].Value, world.TooLongResponse)
+		return r.hasLongResponse() && (w.Plan.Cluster.ResponseBytes == 0 || w.Model.WasRepeated(r.Command))
 	}
 	switch reason {
 	case "", protocol.NotLeader, protocol.NoLeader, protocol.LeaderChanged, protocol.Busy, protocol.LogFull,
@@ -82,4 +82,8 @@ func (l *Workload) isInForce(r *request) bool {
 	release, version := l.world.Model.Versions()
 	neededRelease, neededVersion := l.world.Needs(r.Command)
 	return release >= neededRelease && version >= neededVersion
+}
+
+func (r *request) hasLongResponse() bool {
+	return r.kind() == model.Put && strings.HasPrefix(r.Command.Then[0].Value, world.TooLongResponse)
 }

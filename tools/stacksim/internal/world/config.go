@@ -49,7 +49,10 @@ func (p *Process) newConfig() *service.Config {
 	}
 	if cluster.Machine != plan.Store {
 		p.Program = m.newProgram(cluster.Machine)
-		config.Machine = p.Program.Machine
+		config.Machine, config.ResponseBytes = p.Program.Machine, cluster.ResponseBytes
+	}
+	if cluster.QueriesBeside {
+		config.Query = p.Program.QueryBeside
 	}
 	environment.Set(&config.Server, environment.Environment{
 		FileSystem: m.Disk.Mount(), Clock: p.Clock, Dialer: p.network.Dial,

@@ -95,13 +95,20 @@ func (m *customMachine) Needs(command []byte) uint32 {
 
 // Query implements [statemachine.Machine].
 func (m *customMachine) Query(question []byte) []byte {
-	_, text, _ := bytes.Cut(question, []byte(CostlyKey))
-	cost, _ := time.ParseDuration(string(text)) // Most questions have none.
-	cost = min(cost, max(0, time.Until(m.host.world.CostlyUntil)))
-	if m.work(1, cost); m.host.MachineDelay > 0 && rand.N(40) == 0 {
+	if m.work(1, m.costOf(question)); m.host.MachineDelay > 0 && rand.N(40) == 0 {
 		m.work(100, 0)
 	}
 	return m.store.Query(question)
+}
+
+// costOf returns how long a question takes, and counts a costly one.
+func (m *customMachine) costOf(question []byte) time.Duration {
+	_, text, isCostly := bytes.Cut(question, []byte(CostlyKey))
+	if isCostly {
+		m.host.world.CostlyQueries++
+	}
+	cost, _ := time.ParseDuration(string(text)) // Most questions have none.
+	return min(cost, max(0, time.Until(m.host.world.CostlyUntil)))
 }
 
 // SnapshotBytes implements [statemachine.Machine].

@@ -2,6 +2,7 @@ package world
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -14,7 +15,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
 const (
@@ -26,14 +29,47 @@ const (
 // only the number of an image in the world's memory.
 type durableMachine struct {
 	*customMachine
-	files   environment.FileSystem
-	records map[string][]byte // nil until the file is read
-	dirty   bool
+	files     environment.FileSystem
+	records   map[string][]byte // nil until the file is read
+	dirty     bool
+	committed kv.View
 }
 
 type databaseImage struct {
 	view    kv.View
 	records map[string][]byte
+}
+
+// asPlanned returns the machine for a service.
+func (m *durableMachine) asPlanned(c *plan.Cluster) statemachine.Machine {
+	switch {
+	case c.Declared:
+		return statemachine.Declared{
+			Machine:  statemachine.Adapt(struct{ statemachine.Streaming }{m}),
+			Database: m, CommitEachCommand: c.CommitsEach, Versions: m, Digest: m.Digest,
+		}
+	case c.Batching:
+		return statemachine.Adapt(&struct {
+			*durableMachine
+			batcher
+		}{m, batcher{m.customMachine}})
+	}
+	return statemachine.Adapt(m)
+}
+
+func (m *durableMachine) loadCommitted(into *kv.Store) {
+	var saved bytes.Buffer
+	Must(m.committed.WriteTo(&saved))
+	into.Load(saved.Bytes())
+}
+
+// queryBeside reads as a second connection to a database does.
+func (m *durableMachine) queryBeside(ctx context.Context, question []byte) []byte {
+	store := kv.New(1)
+	if m.loadCommitted(store); !seeded.Sleep(ctx, m.costOf(question)) {
+		return nil
+	}
+	return store.Query(question)
 }
 
 func (m *durableMachine) open() error {
@@ -45,10 +81,9 @@ func (m *durableMachine) open() error {
 	if err != nil {
 		return err
 	}
-	var saved bytes.Buffer
 	image := m.host.world.databases[Must(strconv.Atoi(string(number)))]
-	Must(image.view.WriteTo(&saved))
-	m.store.Load(saved.Bytes())
+	m.committed = image.view
+	m.loadCommitted(m.store)
 	maps.Copy(m.records, image.records)
 	return nil
 }
@@ -61,6 +96,7 @@ func (m *durableMachine) write() error {
 	if err != nil {
 		return err
 	}
+	defer func() { m.committed = m.store.View() }()
 	return errors.Join(environment.ReplaceFile(folder, databaseFile, []byte(number)), folder.Sync(), folder.Close())
 }
 
@@ -72,6 +108,9 @@ func (m *durableMachine) expectCommitted(call string) {
 
 // Apply implements [statemachine.Streaming].
 func (m *durableMachine) Apply(index raft.Index, command []byte) []byte {
+	if m.host.world.Plan.Cluster.CommitsEach {
+		m.expectCommitted("Apply")
+	}
 	m.dirty = true
 	return m.customMachine.Apply(index, command)
 }

@@ -1,8 +1,6 @@
 package world
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"hash/crc32"
 	"math/rand/v2"
@@ -88,9 +86,6 @@ func (o *observer) Applying(r *probe.Replica, e *raft.Entry) {
 // Applied implements [probe.Observer].
 func (o *observer) Applied(r *probe.Replica, e *raft.Entry, response []byte) {
 	m := o.process.machine
-	if o.held && bytes.Contains(e.Data, []byte(unsetField)) && bytes.Contains(response, []byte("unknown field")) {
-		m.world.Abandon(result.UnsetField, "%s answers entry %d with %q", m.Name, e.Index, response)
-	}
 	m.world.Model.Applied(o.replica(r, false), response)
 	o.reach(plan.Applied, len(response) > 0)
 }
@@ -175,11 +170,6 @@ func (o *observer) NewestRelease() uint32 {
 		return o.process.machine.world.Plan.Cluster.HeldRelease
 	}
 	return 0
-}
-
-func (w *World) isSupportedByHeld() bool {
-	release, version := w.Model.Versions()
-	return version <= 1 && release <= cmp.Or(w.Plan.Cluster.HeldRelease, release)
 }
 
 // MeasureService tells the model for how long there is no fault, and a leader that applies what it is given.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"sync"
 	"time"
 
@@ -119,8 +118,6 @@ func (p *Process) kill() {
 	go p.abort() // a paused goroutine may hold a lock of the context
 }
 
-var outdatedProgram = regexp.MustCompile(`requires release|version \d`)
-
 // exit judges why a process has ended, and what it has left open.
 func (p *Process) exit(err error) {
 	m, w := p.machine, p.machine.world
@@ -132,8 +129,6 @@ func (p *Process) exit(err error) {
 	case p.metDiskFault && (m.diskFaults > 0 || time.Since(m.diskWellSince) < 2*closeTimeout) &&
 		!errors.Is(err, server.ErrOldCopy) && !errors.Is(err, server.ErrDiverged):
 		w.Exempt(result.StoppedByDisk)
-	case p.observer.held && w.Plan.Cluster.AutoJoin && !w.isSupportedByHeld() && outdatedProgram.MatchString(err.Error()):
-		w.Abandon(result.OlderFounder, "the server of %s has ended: %v", m.Name, err)
 	default:
 		w.Fail(result.KeepsRunning, "the server of %s has ended: %v", m.Name, err)
 	}

@@ -1,6 +1,8 @@
 package world
 
 import (
+	"context"
+
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
@@ -12,6 +14,8 @@ type Program struct {
 	Machine statemachine.Machine
 	// Keys returns all that it holds. Unless they are needed, it may return nil.
 	Keys func(needed bool) *model.Page
+	// QueryBeside answers from what a machine on disk has committed. Other forms lack it.
+	QueryBeside func(ctx context.Context, question []byte) []byte
 
 	custom *customMachine // nil for a typed one
 }
@@ -33,13 +37,9 @@ func (m *Machine) newProgram(form plan.Machine) Program {
 	c := &customMachine{store: kv.New(1), host: m, held: m.Held}
 	p := Program{Machine: c, Keys: func(needed bool) *model.Page { return keysOf(c.store, needed) }, custom: c}
 	switch {
-	case form == plan.Durable && cluster.Batching:
-		p.Machine = statemachine.Adapt(&struct {
-			*durableMachine
-			batcher
-		}{&durableMachine{customMachine: c, files: m.Disk.Mount()}, batcher{c}})
 	case form == plan.Durable:
-		p.Machine = statemachine.Adapt(&durableMachine{customMachine: c, files: m.Disk.Mount()})
+		d := &durableMachine{customMachine: c, files: m.Disk.Mount()}
+		p.Machine, p.QueryBeside = d.asPlanned(cluster), d.queryBeside
 	case form == plan.Streaming && cluster.Batching:
 		p.Machine = &struct {
 			*streamingMachine

@@ -22,9 +22,6 @@ type TypedCommand struct {
 	Transaction []byte `json:",omitzero"`
 }
 
-// unsetField is how most libraries for JSON write a command that is no transaction.
-const unsetField = `"Transaction":null`
-
 func (c TypedCommand) decode() *model.Command {
 	return new(model.Decode(slices.Concat(c.Write, c.Transaction)))
 }

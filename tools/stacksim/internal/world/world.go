@@ -55,6 +55,8 @@ type World struct {
 	StrangerUntil time.Duration
 	// CostlyUntil is when custom machines give up their costly questions.
 	CostlyUntil time.Time
+	// CostlyQueries counts how often machines have worked on such questions.
+	CostlyQueries int
 
 	begun          time.Time
 	disturbedUntil time.Time
@@ -146,12 +148,6 @@ func (w *World) Known(finding result.Finding, format string, values ...any) {
 		w.Fail(result.Findings[finding], string(finding)+": "+format, values...)
 	}
 	w.Result.Known[string(finding)] = 1
-}
-
-// Abandon is Known for a finding after which the run can't go on.
-func (w *World) Abandon(finding result.Finding, format string, values ...any) {
-	w.Known(finding, format, values...)
-	w.End()
 }
 
 // Exempt counts the use of an exemption.
