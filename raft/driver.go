@@ -211,6 +211,15 @@ func (d *Driver) Transfer(to Member) Refusal {
 	return refusal
 }
 
+// PeerLost gives the hint that a peer is gone, as when its connection has ended and its port is closed. If a majority
+// hears that of its leader, it elects another at once, or as soon as no lease can be left. A wrong hint costs at most an
+// election. Give none about a leader of release 0.6.0 with other settings for leases: its heartbeats don't show them.
+func (d *Driver) PeerLost(peer Member) {
+	d.input.Kind = PeerLost
+	d.input.Peer = peer
+	d.step(nil)
+}
+
 // Read starts a read and returns the point it must wait for: see [Driver.Resolve]. It
 // refuses with NotLeader, NoLeader or NoLease. An undefined mode may give a stale read.
 func (d *Driver) Read(mode ReadMode) (ReadPoint, Refusal) {

@@ -11,6 +11,9 @@ type election struct {
 	preVotes      MemberSet // of a candidate that is retrying
 	retrying      bool      // the candidate asks for pre-votes for the next term, and still counts votes for this one
 	forced        bool      // the campaign was started by TimeoutNow
+	succession    succession
+	// leaderHasLeases says that the leader's heartbeats ask for a lease, although this node's settings have none.
+	leaderHasLeases bool
 }
 
 // protectsLeader reports whether the node must deny its vote because a leader may be
@@ -21,7 +24,7 @@ func (n *Node) protectsLeader(m *Message) bool {
 	if m.Force {
 		return false
 	}
-	return n.role == Leader || n.since(n.election.leaderContact) < n.settings.stickiness() || n.now < n.election.noVoteBefore
+	return n.role == Leader || n.now < n.protectionEnd()
 }
 
 // upToDate reports whether a candidate's log is at least as up-to-date as the
@@ -51,6 +54,7 @@ func (n *Node) hasRoomToLead() bool { return !n.logFull && n.canAppendTerm(n.ter
 // handleElectionTimeout starts a pre-vote. A node that is unfit to lead tries to free
 // space and repair its log instead.
 func (n *Node) handleElectionTimeout(in *Input, out *Effects) {
+	n.advanceSuccession()
 	if in.Room.Damaged != 0 || !n.fitToLead() || n.storingVote() {
 		if in.Room.Damaged != 0 || !n.hasRoomToLead() || !n.toleratesSlowness() { // a snapshot only burdens a slow disk
 			n.makeRoom(out)
@@ -97,6 +101,9 @@ func (n *Node) campaign(forced bool, in *Input, out *Effects) {
 	n.vote = n.self
 	n.saveHardState(out)
 	n.resetElectionTimer(in, out)
+	if n.election.succession == takingTurn && n.toleratesSlowness() { // Only then can it retry and still count its votes.
+		n.election.deadline = n.secondTurn()
+	}
 	n.election.votes = 0
 	n.election.requestsOwed = n.config.allVoters() &^ n.selfSlot
 }
@@ -120,14 +127,14 @@ func (n *Node) sendVoteRequests(out *Effects) {
 	}
 }
 
-// receivePreVote answers whether the node would vote for the candidate. It changes no
-// state (§9.6).
+// receivePreVote answers whether the node would vote for the candidate. It changes
+// neither term nor vote (§9.6).
 func (n *Node) receivePreVote(in *Input, out *Effects) {
 	if n.storingVote() {
 		return
 	}
 	m := &in.Message
-	grant := m.Term > n.term && !n.protectsLeader(m) && n.upToDate(m)
+	grant := m.Term > n.term && !n.protectsLeader(m) && n.givesWayTo(m)
 	reply := n.send(PreVoteReply, m.From, out)
 	reply.Reject = !grant
 	if grant {
@@ -192,7 +199,7 @@ func (n *Node) countVotes(in *Input, out *Effects) {
 // permanently.
 func (n *Node) becomeLeader(in *Input, out *Effects) {
 	n.role, n.leader = Leader, n.self
-	n.election.requestsOwed, n.election.votes = 0, 0
+	n.election.requestsOwed, n.election.votes, n.election.succession = 0, 0, leaderTrusted
 	n.leadership = leadership{termStart: n.log.last + 1}
 	n.transferDeadline = never
 	for slot := range n.peers {

@@ -88,6 +88,7 @@ func (n *Node) receiveHeartbeat(in *Input, out *Effects) {
 	if !n.acceptLeader(in, out) {
 		return
 	}
+	n.election.leaderHasLeases = m.Offset != 0 && !n.settings.LeaseReads
 	n.learnCommit(m.Commit)
 	// Repeat a ReadIndex request whose reply is overdue.
 	n.reads.requestOwed = n.reads.requestOwed || n.reads.inFlight && n.since(n.reads.requestedAt) >= n.settings.Heartbeat

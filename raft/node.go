@@ -137,6 +137,8 @@ func (n *Node) Step(now Instant, in *Input, out *Effects) {
 		n.takeSnapshot(in, out)
 	case SnapshotChecked:
 		n.handleSnapshotChecked(in, out)
+	case PeerLost:
+		n.handlePeerLost(in)
 	}
 	n.sendOwed(out)
 }

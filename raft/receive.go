@@ -142,7 +142,7 @@ func (n *Node) acceptLeader(in *Input, out *Effects) bool {
 		n.becomeFollower(n.term, m.From, in, out)
 	}
 	n.leader = m.From
-	n.election.leaderContact = n.now
+	n.election.leaderContact, n.election.succession = n.now, leaderTrusted
 	n.election.deadline = n.after(n.election.timeout)
 	return true
 }
@@ -152,6 +152,9 @@ func (n *Node) becomeFollower(term Term, leader Member, in *Input, out *Effects)
 	if term > n.term {
 		n.term, n.vote = term, Member{}
 		n.incoming = incomingSnapshot{}
+		if n.election.succession != leaderTrusted {
+			n.election.succession = turnOver
+		}
 		n.saveHardState(out)
 	}
 	if n.role != Follower || leader == (Member{}) {

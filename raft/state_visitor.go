@@ -40,9 +40,10 @@ func (n *Node) Fields(v Visitor) {
 	visit(v, 88, 0, []*Term{&n.term, &n.log.baseTerm})
 	visit(v, 92, 0, []*uint8{(*uint8)(&n.role), (*uint8)(&n.stopCode)})
 	visit(v, 94, 0, []*uint16{&r.attempt})
+	visit(v, 95, 0, []*uint8{(*uint8)(&e.succession)})
 	visitFlags(v, 96, 0, []*bool{
 		&s.LeaseReads, &n.logFull, &e.forced, &r.active, &r.checking, &l.timeoutNowSent, &l.readWaiting, &l.removed,
-		&n.reads.inFlight, &n.reads.requestOwed, &n.reads.queued, &l.fetching, &e.retrying,
+		&n.reads.inFlight, &n.reads.requestOwed, &n.reads.queued, &l.fetching, &e.retrying, &e.leaderHasLeases,
 	})
 	visitMembers(v, 112, 0, []*Member{&n.self, &n.leader, &n.vote, &l.transferTarget, &r.from})
 	n.config.visit(v, 128)

@@ -31,6 +31,8 @@ const (
 	Compact
 	// SnapshotChecked: the received snapshot, Snapshot, is Intact or not.
 	SnapshotChecked
+	// PeerLost: Peer seems to be gone. It is only a hint.
+	PeerLost
 )
 
 // Input is one thing that happened to a node.

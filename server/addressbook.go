@@ -89,6 +89,9 @@ func (t *transport) addHandshake(h *peers.Handshake) {
 	t.addresses.handshakes[self.ID] = h
 	t.onHandshake(self.ID)
 	t.setAddresses(self.ID, h.Addresses)
+	if link := t.byPeer[self.ID]; link != nil {
+		link.PeerIsBack()
+	}
 }
 
 // refreshAddresses applies the handshake of a connected peer again if it was ignored earlier, or if an entry of the log

@@ -115,6 +115,9 @@ func (q *eventQueue) isClosed() bool {
 // pushArrival queues what a peer has sent. If a message is dropped, Raft sends it again.
 func (q *eventQueue) pushArrival(a peers.Arrival) {
 	e := event{handshake: a.Handshake, message: a.Message, digest: a.Digest}
+	if ended := a.Ended; ended != nil {
+		e.action = &loopCall{waitingCaller: newCaller(), run: func(m *mainLoop) { m.transport.checkLeaderLives(ended) }}
+	}
 	if peer := a.DiskFailed; peer != 0 {
 		e.action = &loopCall{waitingCaller: newCaller(), run: func(m *mainLoop) { m.summaries.note(recording.DiskFailed, peer, lookInterval) }}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -48,10 +49,14 @@ func (s *Server) Applied(ctx context.Context, after raft.Index) (raft.Index, err
 	return s.loop.progress.applied.await(ctx, s.ended, func(now raft.Index) bool { return now > after })
 }
 
+// Leader implements [hosting.Server].
+func (s ownedServer) Leader() (hosting.Leader, <-chan struct{}) { return s.loop.progress.leader.get() }
+
 // progress is what other goroutines may wait for.
 type progress struct {
 	applied awaitable[raft.Index]
 	term    awaitable[raft.Term] // in which this server leads and has applied an entry, or 0
+	leader  awaitable[hosting.Leader]
 }
 
 func (m *mainLoop) publishProgress() {
@@ -63,6 +68,11 @@ func (m *mainLoop) publishProgress() {
 		applied = m.progress.applied.value // A program may read the database directly.
 	}
 	m.progress.applied.set(applied)
+	leader := hosting.Leader{Term: m.driver.Node().Term()}
+	if id := m.driver.Node().Leader().ID; id != 0 {
+		leader.Address = m.transport.addresses.of(id).Client
+	}
+	m.progress.leader.set(leader)
 	switch n := m.driver.Node(); {
 	case n.Role() != raft.Leader:
 		m.progress.term.set(0)
@@ -93,14 +103,19 @@ func (a *awaitable[T]) set(value T) {
 	a.value, a.changed = value, nil
 }
 
+// get returns the value, and a channel that is closed when it changes.
+func (a *awaitable[T]) get() (T, <-chan struct{}) {
+	a.mutex.Lock()
+	defer a.mutex.Unlock()
+	if a.changed == nil {
+		a.changed = make(chan struct{})
+	}
+	return a.value, a.changed
+}
+
 func (a *awaitable[T]) await(ctx context.Context, ended <-chan struct{}, suffices func(T) bool) (T, error) {
 	for {
-		a.mutex.Lock()
-		if a.changed == nil {
-			a.changed = make(chan struct{})
-		}
-		value, changed := a.value, a.changed
-		a.mutex.Unlock()
+		value, changed := a.get()
 		if ctx.Err() == nil && suffices(value) {
 			return value, nil
 		}

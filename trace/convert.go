@@ -17,7 +17,7 @@ var messageNames = [...]string{
 var inputNames = [...]string{
 	raft.Tick: "Tick", raft.Receive: "Receive", raft.Propose: "Propose", raft.Change: "Change",
 	raft.Transfer: "Transfer", raft.Read: "Read", raft.Failed: "Failed", raft.Persisted: "Persisted",
-	raft.EntriesSent: "Sent", raft.Compact: "Compact", raft.SnapshotChecked: "Checked",
+	raft.EntriesSent: "Sent", raft.Compact: "Compact", raft.SnapshotChecked: "Checked", raft.PeerLost: "PeerLost",
 }
 
 var writeNames = [...]string{

@@ -21,6 +21,8 @@ type Server[Call, Calls any] interface {
 	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error
 	// Recording passes on some journals of the flight recorder, and its summaries up to an age.
 	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error
+	// Leader returns the one that this server knows, and a channel that is closed when that changes.
+	Leader() (Leader, <-chan struct{})
 	// TurnedAway records that a request was refused because there are too many.
 	TurnedAway()
 	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
@@ -31,6 +33,12 @@ type Server[Call, Calls any] interface {
 	BootstrapStaged(ctx context.Context, id string, first raft.Index, self *raft.Identity, c *raft.Configuration) error
 	// PathTo returns the path to the member with a client address, or nil if there is no link to it.
 	PathTo(ctx context.Context, address string) Path
+}
+
+// A Leader is that of a term.
+type Leader struct {
+	Term    raft.Term
+	Address string // for clients; empty if the leader is not known
 }
 
 // A Path is the way through the network to a member, which all connections to it share.

@@ -148,7 +148,7 @@ func (c *codec) input(in *raft.Input) {
 		number(c, &in.Bytes)
 	case raft.Change:
 		c.configuration(&in.Configuration)
-	case raft.Transfer:
+	case raft.Transfer, raft.PeerLost:
 		c.member(&in.Peer)
 	case raft.Read:
 		number(c, &in.Mode)

@@ -38,7 +38,8 @@ type Arrival struct {
 	Message    *Inbound // the receiver releases it
 	Traced     *TracedEntry
 	Digest     *divergence.PeerDigest
-	DiskFailed raft.ID // a peer that is stopping for that reason
+	Ended      *Handshake // of a connection, after all that has arrived on it
+	DiskFailed raft.ID    // a peer that is stopping for that reason
 }
 
 // An Acceptor receives from peers, with a goroutine for each connection. The caller sets the first fields.
@@ -101,6 +102,7 @@ func (a *Acceptor) ReceiveFromPeer(connection net.Conn) error {
 		return err
 	}
 	a.Deliver(Arrival{Handshake: h})
+	defer a.Deliver(Arrival{Ended: h})
 	for long := new(assembly); ; {
 		message := inboundMessages.Get().(*Inbound) //nolint:errcheck // the pool holds nothing else
 		if err := a.readWholeFrame(message, long, in, connection); err != nil {

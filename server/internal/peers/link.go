@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
@@ -55,18 +56,18 @@ type Link struct {
 	freeBytes       int      // their capacity
 	smallFrames     uint64   // in a row
 
-	wake           chan struct{}
-	addressChanged chan struct{}
-	nextChunkAt    time.Time // no other chunk before
-	lastLogged     string    // the last event and reason
-	dropped        uint64
+	wake        chan struct{}
+	pauseEnded  chan struct{}
+	nextChunkAt time.Time // no other chunk before
+	lastLogged  string    // the last event and reason
+	dropped     uint64
 }
 
 // NewLink returns a link that does not run yet.
 func NewLink(to raft.ID, c *Config, own *Handshake, address string) *Link {
 	return &Link{
 		peer: to, config: c, handshake: own, address: address, disconnect: func() {}, window: newWindow(c),
-		wake: make(chan struct{}, 1), addressChanged: make(chan struct{}, 1),
+		wake: make(chan struct{}, 1), pauseEnded: make(chan struct{}, 1),
 	}
 }
 
@@ -150,7 +151,7 @@ func (l *Link) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-l.addressChanged:
+		case <-l.pauseEnded:
 		case <-time.After(backoff):
 		}
 	}
@@ -217,10 +218,22 @@ func (l *Link) SetAddress(address string) {
 	if l.address != address {
 		l.address = address
 		l.disconnect()
-		select {
-		case l.addressChanged <- struct{}{}:
-		default:
-		}
+		l.endPause()
+	}
+}
+
+// PeerIsBack has the link connect at once if it has found the peer's port closed. An election would wait for it.
+func (l *Link) PeerIsBack() {
+	if _, err := l.Trouble(); errors.Is(err, syscall.ECONNREFUSED) {
+		l.endPause()
+		l.Signal()
+	}
+}
+
+func (l *Link) endPause() {
+	select {
+	case l.pauseEnded <- struct{}{}:
+	default:
 	}
 }
 

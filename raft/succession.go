@@ -1,0 +1,84 @@
+package raft
+
+// A hint that the leader is gone lets its followers elect another without waiting for their timers. It changes only when
+// a node asks for votes and when it stops protecting its leader, so safety does not depend on it. Voters without a hint
+// still protect the leader, and its next message ends the suspicion.
+//
+// Followers that all campaign at once split the vote. So they take turns, in the order of their IDs. Each one that sees
+// another ask for pre-votes compares the two: the worse one gives way, and the better one does not wait for its turn.
+
+// succession is how far a node has come since the hint.
+type succession uint8
+
+const (
+	leaderTrusted succession = iota // there was no hint since the leader's last message
+	awaitingTurn
+	takingTurn
+	turnOver // elections follow the usual timers
+)
+
+// turnsPerHeartbeat makes a turn long enough for a pre-vote on a local network.
+const turnsPerHeartbeat = 16
+
+// handlePeerLost brings the node's pre-vote forward if the peer is its leader.
+func (n *Node) handlePeerLost(in *Input) {
+	e := &n.election
+	if n.role != Follower || n.leader != in.Peer || in.Peer.ID == 0 || e.succession != leaderTrusted {
+		return
+	}
+	e.succession = awaitingTurn
+	e.deadline = min(e.deadline, max(n.now, n.protectionEnd())+n.turnDelay())
+}
+
+// protectionEnd is until when the node votes for no server, not even for itself. A hint can't shorten what a lease may
+// rely on.
+func (n *Node) protectionEnd() Instant {
+	e := &n.election
+	if e.succession != leaderTrusted && !n.settings.LeaseReads && !e.leaderHasLeases {
+		return e.noVoteBefore
+	}
+	return max(e.noVoteBefore, e.leaderContact+Instant(n.settings.stickiness()))
+}
+
+// turnDelay is how long the node waits for voters with lower IDs. The first waits a little, for the others' hints.
+func (n *Node) turnDelay() Instant {
+	turn := Instant(n.settings.Heartbeat / turnsPerHeartbeat)
+	delay := turn / 4
+	for rest := n.config.allVoters(); rest != 0; rest &= rest - 1 {
+		if voter := n.config.Members[rest.lowest()]; voter.ID < n.self.ID && voter != n.leader {
+			delay += turn
+		}
+	}
+	return delay
+}
+
+// advanceSuccession takes in that the election timer has fired.
+func (n *Node) advanceSuccession() {
+	if e := &n.election; e.succession == awaitingTurn || e.succession == takingTurn {
+		e.succession++
+	}
+}
+
+// givesWayTo reports whether the node lets another go first, whose pre-vote it is free to grant. Otherwise it sees to its
+// own turn.
+func (n *Node) givesWayTo(m *Message) bool {
+	e, isUpToDate := &n.election, n.upToDate(m)
+	isEqual := m.LogTerm == n.log.lastTerm() && m.Index == n.log.last
+	switch {
+	case e.succession == awaitingTurn && !isUpToDate:
+		e.deadline = n.now
+	case e.succession == awaitingTurn:
+		e.succession = takingTurn // It waits only once, however often it is asked.
+		e.deadline = max(e.deadline, n.secondTurn())
+	case e.succession != takingTurn || n.role != PreCandidate:
+	case !isUpToDate || isEqual && n.self.ID < m.From.ID:
+		e.requestsOwed |= n.config.Find(m.From) & n.config.allVoters() // It may have refused before it had its hint.
+		return false
+	default:
+		n.role, e.votes, e.requestsOwed, e.deadline = Follower, 0, 0, n.secondTurn()
+	}
+	return isUpToDate
+}
+
+// secondTurn is when the node tries if the first election after a hint has no winner.
+func (n *Node) secondTurn() Instant { return n.after(n.settings.Heartbeat/2) + n.turnDelay() }
