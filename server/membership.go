@@ -136,9 +136,9 @@ func (s *Server) askCore(ctx context.Context, do func(*mainLoop) raft.Code) erro
 	return refused
 }
 
-// Compact takes a snapshot of everything that is applied and cuts the log there. It returns when the snapshot has begun:
-// only [Status.Snapshot] shows that it has succeeded. Acknowledged commands may not be applied here before a
-// [raft.Linearizable] read.
+// Compact takes a snapshot of everything that is applied and cuts the log there. A leader with room keeps the entries
+// that an answering peer still needs. It returns when the snapshot has begun: only [Status.Snapshot] shows that it has
+// succeeded. Acknowledged commands may not be applied here before a [raft.Linearizable] read.
 // It is refused with [raft.SnapshotPending] while an earlier one is being taken, with [raft.NoRoom] if there was no space
 // for a snapshot lately, and with the machine's reason if that has just failed to save one.
 func (s *Server) Compact(ctx context.Context) error {

@@ -165,8 +165,9 @@ func (s *snapshotTask) complete() {
 		s.reportNoSpace(err)
 	case durable && !time.Now().Before(s.retryCompactAt):
 		refusal := raft.Refusal{Code: raft.SnapshotPinned}
-		if !s.awaitsPeer() {
-			refusal = s.driver.Compact(&s.result, s.cutAt)
+		// A caller waits for a requested snapshot, so that one is stored now, and cuts less.
+		if spared := s.cutForPeers(); spared == s.cutAt || s.requested {
+			refusal = s.driver.Compact(&s.result, spared)
 		}
 		if refusal.Code == raft.SnapshotPinned { // a peer needs the previous one, or the entries after it: this one stays valid
 			s.retryCompactAt = time.Now().Add(s.config.Heartbeat)
@@ -184,23 +185,24 @@ func (s *snapshotTask) complete() {
 	}
 }
 
-// awaitsPeer reports whether the cut should wait for a peer that is catching up, and would need a snapshot afterwards.
-func (s *snapshotTask) awaitsPeer() bool {
-	n, log := s.driver.Node(), s.facts()
-	if n.Role() != raft.Leader || s.requested || s.diskTight || !log.MayWaitForPeers() {
-		return false
+// cutForPeers returns how far the log can be cut without a peer that is catching up needing a snapshot afterwards.
+func (s *snapshotTask) cutForPeers() raft.Index {
+	n, log, cut := s.driver.Node(), s.facts(), s.cutAt
+	if n.Role() != raft.Leader || s.diskTight || !log.MayWaitForPeers() {
+		return cut
 	}
 	members, _ := n.Configuration()
 	for slot, peer := range members.Members {
-		if members.AllMembers()>>slot&1 == 0 || peer == n.Self() || n.Match(slot) >= s.cutAt || !s.leaders.hears(peer.ID) {
-			continue
-		}
-		wasSent := log.Snapshot != 0 && s.sent[peer] == log.Snapshot
-		if wasSent || n.Match(slot) > log.Base && time.Duration(n.Lag(slot)) < s.config.stallTimeout() {
-			return true
+		keepsUp := time.Duration(n.Lag(slot)) < s.config.stallTimeout()
+		switch match := n.Match(slot); {
+		case members.AllMembers()>>slot&1 == 0 || peer == n.Self() || !s.leaders.hears(peer.ID):
+		case log.Snapshot != 0 && s.sent[peer] == log.Snapshot:
+			cut = min(cut, max(match, log.Base))
+		case keepsUp && match > log.Base, s.requested && match >= max(log.Base, 1):
+			cut = min(cut, match)
 		}
 	}
-	return false
+	return cut
 }
 
 // reportNoSpace notes why there is no space for a snapshot, and logs it once.
