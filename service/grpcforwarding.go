@@ -71,7 +71,7 @@ func (p *grpcForwarder) unary(ctx context.Context, request any, call *grpc.Unary
 	forwarded := ctx
 	if leader != "" && call.FullMethod != api.Cluster_Snapshot_FullMethodName { // a snapshot takes long, and any member can take it
 		var end context.CancelFunc
-		forwarded, end = p.host.whileLeading(ctx, leader)
+		forwarded, end = whileLeading(ctx, p.host.owned.Leader, leader, formerLeaderTimeout)
 		defer end()
 	}
 	answer := new(emptypb.Empty) // it keeps all fields as unknown ones

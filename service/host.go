@@ -29,12 +29,11 @@ type host struct {
 	machineVersion uint32 // the newest that it supports
 	limits         limits
 	beside         besideQueries
-	ended          <-chan struct{} // closed when the server has ended
-	pendingBytes   atomic.Int64    // bytes of commands whose outcome is not known yet
-	inProgress     chan struct{}   // holds an element for each unary request at the server
-	traces         *tracing        // or nil
-	clusterID      atomic.Uint64   // 0: not known yet
-	leader         knownLeader
+	ended          <-chan struct{}           // closed when the server has ended
+	pendingBytes   atomic.Int64              // bytes of commands whose outcome is not known yet
+	inProgress     chan struct{}             // holds an element for each unary request at the server
+	traces         *tracing                  // or nil
+	clusterID      atomic.Uint64             // 0: not known yet
 	bootstrappedAt atomic.Pointer[time.Time] // when; nil: not since the server was started
 	gate           keyrestore.Gate
 	savedHistory   atomic.Pointer[savedWatchHistory] // nil: none

@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 // These requests have paths of their own, and are no parameters of PUT and DELETE. So an older server refuses them,
@@ -85,9 +86,18 @@ func (g *httpGateway) listAll(ctx context.Context, w http.ResponseWriter, r *htt
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
 		return err
 	}
+	var view kv.View
+	err = g.retry(ctx, false, func() (_ bool, err error) {
+		view, err = g.host.viewFor(ctx, rangeOperation{request})
+		return false, err
+	})
+	if err != nil {
+		return err
+	}
+	revision := view.Revision()
 	w.Header().Set("X-Accel-Buffering", "no") // as for a watch
 	stream := jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), progress: true}
-	revision, err := g.host.list(ctx, request, func(page *api.RangeResponse) error {
+	err = g.host.list(view, request, func(page *api.RangeResponse) error {
 		lines := &api.WatchResponse{}
 		for _, item := range page.GetItems() {
 			lines.Events = append(lines.Events, &api.Event{Item: item})

@@ -24,42 +24,77 @@ type memberClient struct {
 	api.LocksClient
 }
 
-// serveOrForward answers a request at this server or, if only the leader can, at the leader. It retries until the
-// context ends, but only if the request has had no effect. If the log is full it retries once: if that does not
-// help, the disks are full, too. It does not retry if there has been no leader for so long that a majority must have
-// failed.
-func serveOrForward[Q, A any](ctx context.Context, g *httpGateway, request Q, local func(context.Context, Q) (A, error),
+// serveOrForward answers a request at this server or, if only the leader can, at the leader.
+func serveOrForward[Q, A any](ctx context.Context, g *httpGateway, request Q,
+	local func(context.Context, Q) (A, error),
 	remote func(memberClient, context.Context, Q, ...grpc.CallOption) (A, error),
-) (A, error) {
-	for logFull := 0; ; {
-		answer, err := local(ctx, request)
-		switch reason, details := errorinfo.Reason(err); {
-		case reason == protocol.Stopped:
-			return answer, err
-		case reason == protocol.NotLeader && details[protocol.LeaderAddress] != "":
+) (answer A, _ error) {
+	err := g.retry(ctx, isRepeatable(request), func() (isForwarded bool, err error) {
+		answer, err = local(ctx, request)
+		reason, details := errorinfo.Reason(err)
+		if isForwarded = reason == protocol.NotLeader && details[protocol.LeaderAddress] != ""; isForwarded {
 			answer, err = forward(ctx, g, details[protocol.LeaderAddress], request, remote)
 		}
+		return isForwarded, err
+	})
+	return answer, err
+}
+
+// isRepeatable reports whether a request may be sent again while its outcome is unknown.
+func isRepeatable(request any) bool {
+	switch r := request.(type) {
+	case *api.OpenSessionRequest, *api.GetRequest, *api.RangeRequest:
+		return true
+	case interface{ GetSession() *api.Session }:
+		return r.GetSession() != nil
+	}
+	return false
+}
+
+// retry makes attempts until the context ends, and one at once when the leader changes. If the log is full it retries
+// once: if that does not help, the disks are full, too. It does not retry if there has been no leader for so long that a
+// majority must have failed.
+func (g *httpGateway) retry(ctx context.Context, isRepeatable bool, attempt func() (isForwarded bool, _ error)) error {
+	var unknown error // of an attempt that may have had an effect
+	for logFull := 0; ; {
+		_, changed := g.host.owned.Leader()
+		isForwarded, err := attempt()
 		reason, _ := errorinfo.Reason(err)
-		if reason == protocol.LogFull {
+		delay := errorReasonFor(reason).retryDelay
+		switch {
+		case err == nil || reason == protocol.ResponseTooLong:
+			return err
+		case reason == protocol.OutcomeUnknown && isRepeatable:
+			unknown, delay = err, shortRetryDelay
+		case reason == protocol.LogFull:
 			logFull++
 		}
-		noMajority := reason == protocol.NoLeader && time.Since(*cmp.Or(g.host.bootstrappedAt.Load(), &g.started)) >= leaderSilenceMax && !g.host.hearsLeader(ctx)
-		if err == nil || logFull == 2 || reason == protocol.Restoring || noMajority || errorReasonFor(reason).retryDelay == 0 || pause(ctx, errorReasonFor(reason).retryDelay) != nil {
-			return answer, err
+		isFinal := delay == 0 || logFull == 2 || reason == protocol.Restoring || reason == protocol.Stopped && !isForwarded
+		if isFinal || reason == protocol.NoLeader && g.lacksMajority(ctx) || !awaitChange(ctx, changed, delay) {
+			return cmp.Or(unknown, err)
 		}
 	}
+}
+
+// lacksMajority reports whether there has been no leader for longer than any election takes.
+func (g *httpGateway) lacksMajority(ctx context.Context) bool {
+	return time.Since(*cmp.Or(g.host.bootstrappedAt.Load(), &g.started)) >= leaderSilenceMax && !g.host.hearsLeader(ctx)
 }
 
 // forward sends a request to the leader.
 func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, request Q,
 	remote func(memberClient, context.Context, Q, ...grpc.CallOption) (A, error),
 ) (answer A, err error) {
-	connection, err := g.connections.connect(ctx, leader)
+	leading, end := whileLeading(ctx, g.host.owned.Leader, leader, 0)
+	defer end()
+	connection, err := g.connections.connect(leading, leader)
 	if err != nil {
 		return answer, err
 	}
-	leading, end := g.host.whileLeading(ctx, leader)
-	defer end()
+	if !isRepeatable(request) {
+		leading, end = whileLeading(ctx, g.host.owned.Leader, leader, formerLeaderTimeout)
+		defer end()
+	}
 	member := memberClient{
 		api.NewKeyValueClient(connection), api.NewMachineClient(connection),
 		api.NewCoordinationClient(connection), api.NewLocksClient(connection),

@@ -21,9 +21,12 @@ func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.
 		respondError(w, err)
 		return
 	}
-	after, err := g.host.firstRevision(ctx, request)
-	for reason, _ := errorinfo.Reason(err); reason == protocol.NoLeader && pause(ctx, errorReasonFor(reason).retryDelay) == nil; reason, _ = errorinfo.Reason(err) {
+	var after uint64
+	for waits := true; waits; {
+		_, changed := g.host.owned.Leader()
 		after, err = g.host.firstRevision(ctx, request)
+		reason, _ := errorinfo.Reason(err)
+		waits = (reason == protocol.NoLeader || reason == protocol.LeaderChanged) && awaitChange(ctx, changed, shortRetryDelay)
 	}
 	if err != nil {
 		respondError(w, err)

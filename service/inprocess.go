@@ -32,6 +32,7 @@ func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 	defer s.sessions.put(own)
 	own.Sequence += 1 + rand.Uint64N(1<<20) // The step is random for the same reason as in package client.
 	for unknown := false; ; {
+		_, changed := s.cluster.host.owned.Leader()
 		response, wasSent, err := s.applyIn(ctx, own, command)
 		reason, _ := errorinfo.Reason(err)
 		unknown = unknown || wasSent && reason == protocol.OutcomeUnknown
@@ -44,7 +45,7 @@ func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 			if own.Id = 0; !unknown {
 				continue
 			}
-		case awaitNextAttempt(ctx, reason):
+		case awaitNextAttempt(ctx, changed, reason):
 			continue
 		}
 		return nil, programError(ctx, err, unknown)
@@ -70,20 +71,21 @@ func (s *Service) applyIn(ctx context.Context, own *api.Session, command []byte)
 // through elections until the context ends. Its error is a [*server.Error].
 func (s *Service) Barrier(ctx context.Context) error {
 	for {
+		_, changed := s.cluster.host.owned.Leader()
 		err := s.cluster.host.readMachine(ctx, api.Freshness_LINEARIZABLE, 0, nil)
 		if err == nil {
 			return nil
 		}
-		if reason, _ := errorinfo.Reason(err); !awaitNextAttempt(ctx, reason) {
+		if reason, _ := errorinfo.Reason(err); !awaitNextAttempt(ctx, changed, reason) {
 			return programError(ctx, err, false)
 		}
 	}
 }
 
 // awaitNextAttempt reports whether another attempt at this server may succeed, after a pause.
-func awaitNextAttempt(ctx context.Context, reason string) bool {
+func awaitNextAttempt(ctx context.Context, changed <-chan struct{}, reason string) bool {
 	passes := reason == protocol.OutcomeUnknown || errorReasonFor(reason).retryDelay == shortRetryDelay
-	return passes && reason != protocol.Stopped && pause(ctx, shortRetryDelay) == nil
+	return passes && reason != protocol.Stopped && awaitChange(ctx, changed, shortRetryDelay)
 }
 
 // causeByReason has the errors of package server that a program can look for.

@@ -3,39 +3,16 @@ package service
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
 
-// A leader that is suspended, or whose machine has lost its power, keeps its connections open and answers nothing.
-// So a request that was forwarded to it ends soon after this server knows of another leader. By then, a leader that
-// merely stepped down has answered.
-const (
-	leaderCheckInterval = 250 * time.Millisecond // how often forwarded requests check who leads
-	formerLeaderTimeout = time.Second            // how long a replaced leader may still answer
-)
-
-// A knownLeader is the leader as this server knows it. Concurrent requests share one status check.
-type knownLeader struct {
-	mutex   sync.Mutex
-	checked time.Time
-	address string // the leader's client address; empty: unknown
-}
-
-func (v *knownLeader) check(ctx context.Context, s *server.Server) string {
-	v.mutex.Lock()
-	defer v.mutex.Unlock()
-	if time.Since(v.checked) < leaderCheckInterval/2 {
-		return v.address
-	}
-	if status, err := s.Status(ctx); err == nil {
-		v.checked, v.address = time.Now(), leaderAddress(&status)
-	}
-	return v.address
-}
+// formerLeaderTimeout is how long a replaced leader may still answer a request that can't be repeated. One that has merely
+// stepped down answers by then. One that is suspended, or has lost its power, keeps its connections and says nothing.
+const formerLeaderTimeout = time.Second
 
 // leaderAddress returns the leader's client address, or nothing if it is unknown.
 func leaderAddress(status *server.Status) string {
@@ -47,31 +24,38 @@ func leaderAddress(status *server.Status) string {
 	return ""
 }
 
-// whileLeading returns a context for a request to the leader at an address. It ends some time after another server
-// has become the leader, with a cause that names both.
-func (h *host) whileLeading(ctx context.Context, address string) (context.Context, context.CancelFunc) {
-	return untilReplaced(ctx, address, func(ctx context.Context) string { return h.leader.check(ctx, h.server) })
-}
+// A leaderSource is [hosting.Server.Leader].
+type leaderSource func() (hosting.Leader, <-chan struct{})
 
-func untilReplaced(ctx context.Context, address string, check func(context.Context) string) (context.Context, context.CancelFunc) {
+// whileLeading returns a context for a request to the leader at an address. It ends some time after another server has
+// become the leader, with a cause that names both.
+func whileLeading(ctx context.Context, known leaderSource, address string, grace time.Duration) (context.Context, func()) {
 	ctx, end := context.WithCancelCause(ctx)
-	go func() { // it ends with the context
-		replaced := time.Time{}
-		for {
+	go func() { // It ends with the context.
+		for ctx.Err() == nil {
+			var replaced <-chan time.Time
+			leader, changed := known()
+			if leader.Address != "" && leader.Address != address {
+				replaced = time.After(grace)
+			}
 			select {
 			case <-ctx.Done():
-				return
-			case <-time.After(leaderCheckInterval):
-			}
-			switch leader := check(ctx); {
-			case leader == "" || leader == address:
-				replaced = time.Time{}
-			case replaced.IsZero():
-				replaced = time.Now()
-			case time.Since(replaced) >= formerLeaderTimeout:
-				end(fmt.Errorf("%s does not answer, and the server at %s leads now", address, leader))
+			case <-changed:
+			case <-replaced:
+				end(fmt.Errorf("%s does not answer, and the server at %s leads now", address, leader.Address))
 			}
 		}
 	}()
 	return ctx, func() { end(nil) }
+}
+
+// awaitChange pauses before another attempt, until the leader has changed or a time has passed. It returns false if the
+// context ends first.
+func awaitChange(ctx context.Context, changed <-chan struct{}, longest time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-changed:
+	case <-time.After(longest):
+	}
+	return ctx.Err() == nil
 }

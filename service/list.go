@@ -1,7 +1,6 @@
 package service
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 // A list of several pages keeps its view of the store, and with it the values that have been overwritten since.
@@ -21,22 +21,21 @@ const (
 
 // List implements [api.CoordinationServer].
 func (h *host) List(r *api.RangeRequest, stream grpc.ServerStreamingServer[api.RangeResponse]) error {
-	_, err := h.list(stream.Context(), r, stream.Send)
+	view, err := h.viewFor(stream.Context(), rangeOperation{r})
+	if err == nil {
+		err = h.list(view, r, stream.Send)
+	}
 	return err
 }
 
-// list sends all pages of a range, and returns their revision. After an error, a send may still be in progress.
-func (h *host) list(ctx context.Context, r *api.RangeRequest, send func(*api.RangeResponse) error) (uint64, error) {
+// list sends all pages of a range. After an error, a send may still be in progress.
+func (h *host) list(view kv.View, r *api.RangeRequest, send func(*api.RangeResponse) error) error {
 	next := rangeOperation{proto.CloneOf(r)}
-	view, err := h.viewFor(ctx, next)
-	if err != nil {
-		return 0, err
-	}
 	page := next.answer(view, h.clusterID.Load()).GetRange()
 	if page.GetMore() {
 		defer h.lists.Add(-1)
 		if h.lists.Add(1) > listsMax {
-			return 0, refuse(protocol.Busy, fmt.Sprintf("this server is sending %d long lists", listsMax))
+			return refuse(protocol.Busy, fmt.Sprintf("this server is sending %d long lists", listsMax))
 		}
 	}
 	sent := make(chan error, 1)
@@ -51,10 +50,10 @@ func (h *host) list(ctx context.Context, r *api.RangeRequest, send func(*api.Ran
 	}()
 	select {
 	case err := <-sent:
-		return view.Revision(), err
+		return err
 	case <-h.ended:
-		return 0, clientError(&server.Error{Err: server.ErrClosed})
+		return clientError(&server.Error{Err: server.ErrClosed})
 	case <-time.After(listLifetime):
-		return 0, refuse(protocol.TooSlow, fmt.Sprintf("a list must be read within %v", listLifetime))
+		return refuse(protocol.TooSlow, fmt.Sprintf("a list must be read within %v", listLifetime))
 	}
 }

@@ -80,7 +80,7 @@ func (c clusterIDCheck) sendChecked(ctx context.Context, to *grpc.ClientConn, se
 	}
 	var asked peer.Peer
 	address := strings.TrimPrefix(to.Target(), addressScheme)
-	other, err := api.NewClusterClient(to).Status(metadata.NewOutgoingContext(ctx, metadata.Pairs(traceHeader, notSampled)), &api.StatusRequest{}, grpc.Peer(&asked))
+	other, err := api.NewClusterClient(to).Status(metadata.NewOutgoingContext(ctx, metadata.Pairs(traceHeader, protocol.NotSampled)), &api.StatusRequest{}, grpc.Peer(&asked))
 	// After any other error the link is broken, or leads to a proxy that has no route for the status.
 	if reason, _ := errorinfo.Reason(err); reason != "" || status.Code(err) == codes.DeadlineExceeded || status.Code(err) == codes.Canceled {
 		return refuse(protocol.NoLeader, fmt.Sprintf("the server at %s does not name its cluster: %s", address, status.Convert(err).Message()))

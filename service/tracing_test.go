@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -63,7 +64,7 @@ func TestASampledRequestHasASpanWithItsErrorOrTheServersSteps(t *testing.T) {
 		store := api.NewKeyValueClient(c.Dial(1))
 		sampled := metadata.AppendToOutgoingContext(c.Ctx, traceHeader, sampledCaller, traceStateHeader, "a=1", traceStateHeader, "b=2")
 		store.Put(c.Ctx, &api.PutRequest{Key: "a"})
-		store.Put(metadata.AppendToOutgoingContext(c.Ctx, traceHeader, notSampled), &api.PutRequest{Key: "a"})
+		store.Put(metadata.AppendToOutgoingContext(c.Ctx, traceHeader, protocol.NotSampled), &api.PutRequest{Key: "a"})
 		expectSpans(c, spans)
 		store.Put(sampled, &api.PutRequest{Key: "a"})
 		expectSpans(c, spans, spansOfPut("caller > Put a=1,b=2")...)

@@ -151,3 +151,7 @@ const (
 
 // DeletionsPerTick is how many overdue keys one tick deletes.
 const DeletionsPerTick = 64
+
+// NotSampled is a trace context that asks for no spans. Without it, periodic requests would use up the other
+// server's Config.TraceRate.
+const NotSampled = "00-00000000000000000000000000000001-0000000000000001-00"
