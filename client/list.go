@@ -14,6 +14,10 @@ import (
 // a gap. Only one server has that revision: if it fails after the first page, or the caller takes more than ten
 // minutes, List ends with an error. A server before 0.8.0 can only list what fits into one page.
 func (c *Client) List(ctx context.Context, r Range) iter.Seq2[Page, error] {
+	return c.list(ctx, r, false)
+}
+
+func (c *Client) list(ctx context.Context, r Range, mayBeginAgain bool) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
 		if page, err := c.Range(ctx, r); err != nil || !page.More { // It also finds the cluster.
 			yield(page, err)
@@ -23,7 +27,7 @@ func (c *Client) List(ctx context.Context, r Range) iter.Seq2[Page, error] {
 		if r.Freshness.mode == api.Freshness_STALE {
 			send = c.retryAtAnyServer
 		}
-		var list pageStream
+		list := pageStream{leavesSilence: mayBeginAgain}
 		if _, err := send(ctx, func(s *server) (*api.Answer, error) { return nil, list.open(ctx, s, &r) }); err != nil {
 			yield(Page{}, err)
 			return
@@ -46,12 +50,18 @@ type pageStream struct {
 	stream api.Coordination_ListClient
 	end    context.CancelFunc
 	page   *api.RangeResponse
+	via    *server
+	// leavesSilence says that the list can begin again elsewhere, and so need not wait for a silent server.
+	leavesSilence bool
 }
 
 // open receives the first page.
 func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) {
 	ctx, p.end = context.WithCancel(ctx)
-	if p.stream, err = api.NewCoordinationClient(s).List(ctx, r.request()); err == nil {
+	chosen := s.route(ctx)
+	p.via = chosen.via
+	defer p.via.onSilence(p.end)()
+	if p.stream, err = api.NewCoordinationClient(chosen).List(ctx, r.request()); err == nil {
 		err = p.next()
 	}
 	if err != nil {
@@ -62,6 +72,9 @@ func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) 
 
 func (p *pageStream) next() (err error) {
 	defer time.AfterFunc(pageTimeout, p.end).Stop()
+	if p.leavesSilence {
+		defer p.via.onSilence(p.end)()
+	}
 	if p.page, err = p.stream.Recv(); err != nil {
 		return errorOf(err)
 	}
@@ -102,7 +115,7 @@ func isWorthReadingAgain(err error) bool {
 func (c *Client) mirrorOnce(ctx context.Context, prefix string, yield func(Copy) bool) error {
 	items := map[string]Item{}
 	var last Page
-	for page, err := range c.List(ctx, Range{Prefix: prefix}) {
+	for page, err := range c.list(ctx, Range{Prefix: prefix}, true) {
 		if last = page; err != nil {
 			return err
 		}

@@ -98,9 +98,11 @@ func (w *lockWaiter) join(ctx context.Context) (err error) {
 		return err
 	}
 	open, end := context.WithCancel(ctx)
-	w.end = end
 	defer time.AfterFunc(requestTimeout, end).Stop()
-	if w.stream, err = api.NewLocksClient(w.leader).Wait(open); err == nil {
+	chosen := w.leader.route(open)
+	stop := chosen.via.onSilence(end)
+	w.end = func() { stop(); end() }
+	if w.stream, err = api.NewLocksClient(chosen).Wait(open); err == nil {
 		w.ask()
 		err = w.receive()
 	}

@@ -53,6 +53,7 @@ type server struct {
 
 	mutex    sync.Mutex
 	pipeline *pipeline // nil: none is open
+	silence  silenceWatch
 }
 
 // messageBytesMax is the size of the longest answer: a page whose last item is the longest response of a machine.
@@ -112,10 +113,11 @@ func (s *servers) atLocked(address string) (*server, error) {
 // dial connects to the server, and counts that.
 func (s *server) dial(ctx context.Context, address string) (net.Conn, error) {
 	connection, err := s.servers.dial(ctx, address)
-	if err == nil {
-		s.connections.Add(1)
+	if err != nil {
+		return nil, err
 	}
-	return connection, err
+	s.connections.Add(1)
+	return watchedConnection{connection, &s.silence}, nil
 }
 
 // next returns the servers in turn. It skips one that has just failed, unless there is no other.
@@ -132,14 +134,15 @@ func (s *servers) next(failed *server) (*server, error) {
 	return next, nil
 }
 
-// rotate returns the next server whose last connection attempt did not fail, or any if all have failed.
+// rotate returns the next server whose last connection attempt did not fail and that has not fallen silent, or any.
 func (s *servers) rotate() *server {
 	for range s.known {
 		s.last = (s.last + 1) % len(s.known)
-		if s.known[s.last].connection.GetState() != connectivity.TransientFailure {
-			break
+		if next := s.known[s.last]; next.connection.GetState() != connectivity.TransientFailure && !next.silence.isShunned() {
+			return next
 		}
 	}
+	s.last = (s.last + 1) % len(s.known)
 	return s.known[s.last]
 }
 

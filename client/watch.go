@@ -97,6 +97,7 @@ func (w *watch) follow(ctx context.Context) error {
 func (w *watch) run(ctx context.Context, s *server) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer s.onSilence(cancel)()
 	stream, err := api.NewKeyValueClient(s.connection).Watch(ctx, w.request)
 	if err != nil {
 		return err

@@ -1,0 +1,105 @@
+package client
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// A server that is frozen, or has lost its power, keeps its connections open. A stream that only listens would not notice.
+// So while there are any, one goroutine looks at the connection, and asks the server something if nothing has arrived.
+// Any byte counts as an answer, so a slow link that is busy is not taken for a dead one.
+const (
+	silenceInterval = 250 * time.Millisecond
+	// These count intervals and not time, since the client itself may have been paused.
+	probeAfterIntervals = 3
+	leaveAfterIntervals = 8
+	// shunTime is for how long other servers are preferred then, unless this one is heard again.
+	shunTime = 10 * time.Second
+)
+
+// A silenceWatch is that of one server. The server's mutex guards the listeners.
+type silenceWatch struct {
+	reads     atomic.Uint64                    // that have brought bytes
+	leftAt    atomic.Pointer[time.Time]        // nil once the server is heard again
+	listeners map[*context.CancelFunc]struct{} // nil while no goroutine looks
+}
+
+func (w *silenceWatch) isShunned() bool {
+	at := w.leftAt.Load()
+	return at != nil && time.Since(*at) < shunTime
+}
+
+// A watchedConnection tells a silenceWatch when bytes arrive.
+type watchedConnection struct {
+	net.Conn
+
+	watch *silenceWatch
+}
+
+// Read implements [net.Conn].
+func (c watchedConnection) Read(into []byte) (int, error) {
+	count, err := c.Conn.Read(into)
+	if count > 0 {
+		c.watch.reads.Add(1)
+		c.watch.leftAt.Store(nil)
+	}
+	return count, err
+}
+
+// onSilence has a context ended if the server falls silent, until the returned function is called.
+func (s *server) onSilence(end context.CancelFunc) (stop func()) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.silence.listeners == nil {
+		s.silence.listeners = map[*context.CancelFunc]struct{}{}
+		s.servers.start(s.watchSilence)
+	}
+	s.silence.listeners[&end] = struct{}{}
+	return func() {
+		s.mutex.Lock()
+		defer s.mutex.Unlock()
+		delete(s.silence.listeners, &end)
+	}
+}
+
+// watchSilence returns when no listener is left.
+func (s *server) watchSilence() {
+	ctx, cancel := context.WithCancel(s.servers.context)
+	defer cancel()
+	for quiet, seen := 0, s.silence.reads.Load(); pause(ctx, silenceInterval) == nil; {
+		if quiet++; s.silence.reads.Load() != seen {
+			quiet, seen = 0, s.silence.reads.Load()
+		}
+		if !s.keepListeners(quiet < leaveAfterIntervals) {
+			return
+		}
+		if quiet == probeAfterIntervals {
+			s.servers.tasks.Go(func() {
+				limited, cancel := context.WithTimeout(ctx, requestTimeout)
+				defer cancel()
+				_, _ = statusOf(metadata.AppendToOutgoingContext(limited, "traceparent", protocol.NotSampled), s.connection)
+			})
+		}
+	}
+}
+
+// keepListeners ends them unless the server is heard, and reports whether any are left.
+func (s *server) keepListeners(isHeard bool) bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if isHeard && len(s.silence.listeners) > 0 {
+		return true
+	}
+	for end := range s.silence.listeners {
+		s.silence.leftAt.Store(new(time.Now()))
+		(*end)()
+	}
+	s.silence.listeners = nil
+	return false
+}
