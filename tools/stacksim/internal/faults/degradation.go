@@ -182,12 +182,8 @@ func (f *fault) expectForwarding(s slowness) {
 	f.Quiet = true
 	defer func() { f.Quiet = false }()
 	for _, bytes := range []int{0, 1_000_000} {
-		const text = "a write of %d bytes over HTTP has failed, with slowness %+v: %v"
-		switch err := f.clients.Write(context.Background(), plan.HTTP, bytes, time.Minute); {
-		case err != nil && bytes > 0 && s.RoundTrip > 0:
-			f.Known(result.NarrowForwarding, text, bytes, s, err)
-		case err != nil:
-			f.Fail(result.SlowServes, text, bytes, s, err)
+		if err := f.clients.Write(context.Background(), plan.HTTP, bytes, time.Minute); err != nil {
+			f.Fail(result.SlowServes, "a write of %d bytes over HTTP has failed, with slowness %+v: %v", bytes, s, err)
 		}
 	}
 }

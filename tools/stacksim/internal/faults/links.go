@@ -97,13 +97,19 @@ func (f *fault) silenceLinks() {
 	f.last()
 }
 
-// resetLinks breaks connections a few times, in the middle of requests.
+// resetLinks breaks connections a few times, in the middle of requests. For a moment, servers may then find all ports
+// closed, and so take a living leader for dead.
 func (f *fault) resetLinks() {
 	const times = 3
 	directions := f.directions()
 	f.Disturb(f.Lasts)
 	for range times {
 		f.Logf("fault", "RESET %v", directions)
+		for _, m := range f.Members() {
+			if !f.Plan.Diagnose && !f.oneIn(3) {
+				m.RefusedUntil = time.Now().Add(f.upTo(20 * time.Millisecond))
+			}
+		}
 		for _, d := range directions {
 			f.Network.Reset(d.from, d.to)
 		}

@@ -17,6 +17,8 @@ const (
 	handOverTime = 2 * time.Second
 	failoverTime = 5 * time.Second
 	silenceTime  = 9 * time.Second
+	// successionTime is less than any election timer, and enough for a split vote.
+	successionTime = 350 * time.Millisecond
 	// callTimeMax is how long one call of a custom machine may take until another server takes the lead.
 	callTimeMax = 10 * time.Second
 )
@@ -55,6 +57,7 @@ func (f *fault) demandService() {
 	if len(f.Plan.Load.TTLs) > 0 { // The model sees whether keys expire without traffic.
 		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
 	}
+	f.misleadMinority()
 	if now := f.highestTerm(); now != term {
 		f.Fail(result.SlowStable, "the term has risen from %d to %d without any fault", term, now)
 	}
@@ -85,7 +88,9 @@ func (f *fault) outage() {
 	f.inQuiet(func() {
 		d, end := workload.Demand{Within: failoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
 		if f.oneIn(3) {
-			d.Within, d.Silent, end = silenceTime, true, m.PowerOff
+			d.Within, end = silenceTime, m.PowerOff
+		} else if !f.Plan.Cluster.Leases {
+			f.running.Go(f.expectSuccessor)
 		}
 		f.setTraps(false)
 		f.Troubles++
@@ -96,6 +101,33 @@ func (f *fault) outage() {
 		}
 		f.clients.AwaitService()
 	})
+}
+
+// expectSuccessor demands that a cluster is never long without a leader, just after a server's process has ended.
+func (f *fault) expectSuccessor() {
+	led := f.Now() - f.Stalled
+	for range 50 {
+		if time.Sleep(10 * time.Millisecond); f.HasLeader() || !f.Quiet {
+			led = f.Now() - f.Stalled
+		} else if f.Now()-f.Stalled-led > successionTime {
+			f.Fail(result.Prompt, "no server leads, %v after the leader's process has ended", successionTime)
+		}
+	}
+}
+
+// misleadMinority breaks the connections between all servers, and has a minority find the others' ports closed.
+func (f *fault) misleadMinority() {
+	members := f.Members()
+	for i, m := range without(members, f.Leader()) {
+		if i < (len(members)-1)/2 && f.oneIn(2) {
+			m.RefusedUntil = time.Now().Add(f.upTo(200 * time.Millisecond))
+		}
+		for _, other := range without(members, m) {
+			f.Network.Reset(m.Host, other.Host)
+		}
+	}
+	f.Disturb(time.Second)
+	time.Sleep(time.Second)
 }
 
 // askCostlyQuestions keeps a custom machine busy. Within its limit the leader stays, and beyond it another serves.

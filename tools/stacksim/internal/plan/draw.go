@@ -57,6 +57,7 @@ func Draw(seed uint64) Plan {
 		p.drawLimits(random)
 	}
 	p.drawAbilities(random)
+	p.Cluster.UnequalLeases = random.IntN(2) == 0
 	return p
 }
 

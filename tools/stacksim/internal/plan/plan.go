@@ -49,16 +49,17 @@ const (
 
 // A Cluster is how the servers are configured.
 type Cluster struct {
-	Servers    int
-	Machine    Machine
-	AutoJoin   bool // the servers create and join the cluster without an operator
-	TLS        bool
-	Tracing    bool
-	Journal    bool
-	Leases     bool
-	LogEntries uint32
-	Events     int
-	QuotaBytes int64
+	Servers       int
+	Machine       Machine
+	AutoJoin      bool // the servers create and join the cluster without an operator
+	TLS           bool
+	Tracing       bool
+	Journal       bool
+	Leases        bool
+	UnequalLeases bool // each start of a server has them or not
+	LogEntries    uint32
+	Events        int
+	QuotaBytes    int64
 
 	SnapshotEvery uint32
 	Batching      bool // a custom machine carries out batches of commands at once

@@ -12,16 +12,11 @@ type Finding string
 
 // The findings.
 const (
-	SilentServer     Finding = "silent-server"
-	NarrowForwarding Finding = "narrow-forwarding"
-	ListWithoutRetry Finding = "list-without-retry"
-	BoundToTheDead   Finding = "bound-to-the-dead"
+	BoundToTheDead Finding = "bound-to-the-dead"
 )
 
 // Findings has the rule that each breaks. docs/internals/stacksim.md describes them.
-var Findings = map[Finding]Rule{
-	NarrowForwarding: SlowServes, ListWithoutRetry: Prompt, BoundToTheDead: Recovers,
-}
+var Findings = map[Finding]Rule{}
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (f *Finding) UnmarshalText(text []byte) error {

@@ -15,16 +15,11 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// silentStreamTime is how long the Go client waits on the stream of a silent server.
-const silentStreamTime = 15 * time.Second
-
 // A Demand says how soon clients must be served in a quiet round.
 type Demand struct {
 	Within time.Duration
 	// Shaken says that a server has just failed or handed over, so that an attempt may get no answer.
 	Shaken bool
-	// Silent says that a server has failed without closing its connections.
-	Silent bool
 }
 
 // Hush lets the callers finish their requests, and keeps them from sending more. Watchers go on.
@@ -54,7 +49,7 @@ func (l *Workload) Round(d Demand) {
 	if !d.Shaken {
 		l.settleWatchers()
 	}
-	isLate, isStuck := l.stopwatch(d.Within+time.Second), l.stopwatch(d.Within+silentStreamTime)
+	isLate := l.stopwatch(d.Within + time.Second)
 	for range count {
 		all.Go(func() {
 			l.process.Enter()
@@ -65,9 +60,7 @@ func (l *Workload) Round(d Demand) {
 	all.Wait()
 	revision := w.Model.Now().Revision
 	for err := l.checkWatchers(revision); err != nil; err = l.checkWatchers(revision) {
-		if isLate() && d.Silent && !isStuck() {
-			w.Known(result.SilentServer, "%v within %v", err, d.Within)
-		} else if isLate() {
+		if isLate() {
 			w.Fail(result.WatchTimely, "%v within %v", err, d.Within)
 		}
 		time.Sleep(20 * time.Millisecond)
@@ -113,16 +106,12 @@ func (h *host) demand(d Demand) {
 	isLate, inForce := h.stopwatch(d.Within), h.isInForce(r)
 	err := h.perform(context.Background(), "a quiet "+string(name), h.newRoute(name), r, d.Within+probeTimeout)
 	switch reason := reasonOf(err); {
-	case isLate() && d.Silent && name == plan.GoClient && r.pageItems > 0 && err == nil:
-		w.Known(result.SilentServer, "%v has taken more than %v: %v", r, d.Within, err)
 	case isLate():
 		w.Fail(result.Prompt, "%v has taken more than %v: %v", r, d.Within, err)
 	case err == nil || reason == protocol.QuotaExceeded:
 	case reason == protocol.NotUpgraded && (!inForce || w.Plan.Load.Nulls):
 	case reason == protocol.Busy && (name == plan.GRPC || r.pageItems > 0), reason == protocol.LogFull && name == plan.GRPC:
 	case d.Shaken && (reason == protocol.SessionEnded || name == plan.HTTP && outcomeOf(err) == model.Unknown):
-	case d.Shaken && name == plan.HTTP && r.pageItems > 0:
-		w.Known(result.ListWithoutRetry, "%v has failed: %v", r, err)
 	default:
 		w.Fail(result.Prompt, "%v has failed: %v", r, err)
 	}

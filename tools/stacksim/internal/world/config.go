@@ -1,9 +1,13 @@
 package world
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"math/rand/v2"
 	"net"
+	"syscall"
+	"time"
 
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
@@ -30,7 +34,8 @@ func (p *Process) newConfig() *service.Config {
 		Tracing: w.Tracing(), TraceRate: 5, Origins: []string{"https://example.com"},
 		Server: server.Config{
 			Directory: Directory, Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
-			LeaseReads: cluster.Leases, TrustVMClock: true, ElectionTimeout: cluster.ElectionTimeout,
+			LeaseReads:   cluster.Leases && (!cluster.UnequalLeases || rand.N(2) == 0),
+			TrustVMClock: true, ElectionTimeout: cluster.ElectionTimeout,
 			SnapshotEvery: cluster.SnapshotEvery, Version: "simulated",
 			Storage: wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries},
 		},
@@ -55,10 +60,17 @@ func (p *Process) newConfig() *service.Config {
 		config.Query = p.Program.QueryBeside
 	}
 	environment.Set(&config.Server, environment.Environment{
-		FileSystem: m.Disk.Mount(), Clock: p.Clock, Dialer: p.network.Dial,
+		FileSystem: m.Disk.Mount(), Clock: p.Clock, Dialer: p.dial,
 		Listener: func(address string) (net.Listener, error) { return p.network.Listen(address), nil },
 	})
 	return config
+}
+
+func (p *Process) dial(ctx context.Context, address string) (net.Conn, error) {
+	if time.Now().Before(p.machine.RefusedUntil) {
+		return nil, syscall.ECONNREFUSED
+	}
+	return p.network.Dial(ctx, address)
 }
 
 // TLS returns settings for both ends of a connection, with a new certificate; or nil if the plan has no TLS.

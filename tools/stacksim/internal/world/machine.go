@@ -33,6 +33,8 @@ type Machine struct {
 	Process *Process
 	// Held says that the server starts with its earlier program.
 	Held bool
+	// RefusedUntil is until when the dials of its server are refused.
+	RefusedUntil time.Time
 	// Restore is the file with which a server creates its cluster, or empty.
 	Restore string
 	// ClockError is by how much the time of day is wrong when the server starts.

@@ -190,3 +190,8 @@ func (w *World) MeasureService(ctx context.Context) {
 		before = now
 	}
 }
+
+// HasLeader reports whether a running member takes itself for the leader.
+func (w *World) HasLeader() bool {
+	return slices.ContainsFunc(w.Members(), func(m *Machine) bool { return m.Process != nil && m.Process.observer.leads })
+}

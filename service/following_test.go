@@ -1,0 +1,129 @@
+package service
+
+import (
+	"bytes"
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// The round trip rises to 250 ms, which is within the bounds of docs/reference/limits.md. The bandwidth has no limit.
+func TestAFollowerForwardsALongValueAfterTheRoundTripHasRisen(t *testing.T) {
+	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+		web, url := c.HTTP(nil), "http://"+memcluster.Address(c.Follower())+"/v1/keys/a"
+		put := func() {
+			begun := time.Now()
+			request, _ := http.NewRequest(http.MethodPut, url, bytes.NewReader(make([]byte, 1<<20)))
+			answer, err := web.Do(request)
+			mustSucceed(c, err)
+			if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
+				c.Errorf("a put got the status %d after %v", answer.StatusCode, time.Since(begun))
+			}
+		}
+		put()
+		for id := range c.Services {
+			impairBothWays(c, id, id%3+1, memnet.Impairment{Delay: 125 * time.Millisecond})
+		}
+		time.Sleep(2 * time.Second)
+		for range 4 {
+			put()
+		}
+	})
+}
+
+func putOverHTTP(c *VirtualCluster, at raft.ID) {
+	c.Helper()
+	request, _ := http.NewRequest(http.MethodPut, "http://"+memcluster.Address(at)+"/v1/keys/a", nil)
+	answer, err := c.HTTP(nil).Do(request)
+	mustSucceed(c, err)
+	if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
+		c.Errorf("got %s, want 200", answer.Status)
+	}
+}
+
+func expectWithin(c *VirtualCluster, want time.Duration, do func()) {
+	c.Helper()
+	begun := time.Now() // in virtual time
+	if do(); time.Since(begun) > want {
+		c.Errorf("got %v, want at most %v", time.Since(begun), want)
+	}
+}
+
+func TestWritesResumeAtOnceWhenTheLeadersProcessEnds(t *testing.T) {
+	for _, size := range []int{3, 5} {
+		WithCluster(t, size, shortLog, func(c *VirtualCluster) {
+			through, follower := goClientOf(c), c.Follower()
+			mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+			c.Kill(c.Leader())
+			expectWithin(c, 30*time.Millisecond, func() {
+				written := inBackground(func() error { return errOf(through.Put(c.Ctx, "a", nil)) })
+				putOverHTTP(c, follower)
+				mustSucceed(c, <-written)
+			})
+		})
+	}
+}
+
+func TestResettingAllConnectionsCausesNoElection(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		defer expectSameTerm(c)()
+		for i := range 100 {
+			for id := range c.Services {
+				c.Network.Reset(memcluster.Host(id), memcluster.Host(id%3+1))
+			}
+			time.Sleep(time.Duration(150+7*i) * time.Millisecond)
+		}
+	})
+}
+
+func TestAListOverHTTPWaitsThroughAnElection(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		follower := c.Follower()
+		c.Isolate(c.Leader())
+		answer, err := c.HTTP(nil).Get("http://" + memcluster.Address(follower) + "/v1/list")
+		mustSucceed(c, err)
+		if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
+			c.Errorf("got %s, want 200", answer.Status)
+		}
+	})
+}
+
+func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing.T) {
+	for silent := raft.ID(1); silent <= 3; silent++ {
+		WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+			through := goClientOf(c)
+			held, err := goClientOf(c).Lock(c.Ctx, "lock", nil, time.Minute)
+			mustSucceed(c, err)
+			var listeners sync.WaitGroup
+			listeners.Go(func() { _, err = through.Lock(c.Ctx, "lock", nil, time.Minute) })
+			for range 3 { // They take the servers in turn.
+				listeners.Go(func() {
+					for range through.Watch(c.Ctx, "lock", client.Now) {
+						break
+					}
+				})
+				listeners.Go(func() {
+					for now := range through.Mirror(c.Ctx, "lock") {
+						if len(now.Items) == 0 {
+							break
+						}
+					}
+				})
+			}
+			time.Sleep(time.Minute)
+			c.Isolate(silent)
+			c.Network.Cut(memcluster.Host(silent), memcluster.ClientHost)
+			expectWithin(c, 3*time.Second, func() {
+				mustSucceed(c, held.Unlock(c.Ctx))
+				listeners.Wait()
+			})
+			mustSucceed(c, err)
+		})
+	}
+}
