@@ -1,7 +1,9 @@
 package server
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
@@ -193,6 +195,24 @@ func tamper(folder string, change func(*mainLoop) error) error {
 		err = change(m)
 	}
 	return errors.Join(err, m.close())
+}
+
+// RewriteSnapshot replaces a value in a stopped server's snapshot by another one of the same length, and corrects the
+// checksums of the nested frames. It is exported for the tests in package server_test.
+func RewriteSnapshot(folder, before, after string, frames ...string) error {
+	return tamper(folder, func(m *mainLoop) error {
+		snapshot, taken := m.stored.Snapshot, raft.Snapshot{}
+		image := bytes.Replace(m.log.Chunk(0, uint32(snapshot.Size)), []byte(before), []byte(after), 1)
+		for i, frame := range frames {
+			end := len(image) - 4*(len(frames)-i)
+			begin := bytes.Index(image, []byte(frame))
+			binary.LittleEndian.PutUint32(image[end:], statemachine.Checksum(0, image[begin:end]))
+		}
+		m.log.TakeSnapshot(snapshot.Index, image, &taken)
+		snapshot.Digest = taken.Digest
+		m.log.Write(&raft.Write{Number: m.stored.Written + 1, Kind: raft.WriteSnapshot, Snapshot: &snapshot})
+		return nil
+	})
 }
 
 // rewriteEntry replaces the data of the last command.

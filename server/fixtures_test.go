@@ -70,6 +70,18 @@ func addressEntry(id raft.ID, address string) raft.Entry {
 	return raft.Entry{Data: applier.EncodeAddress(id, peers.Addresses{Peer: address})}
 }
 
+// appendAfter numbers entries of a term, and returns the message that adds them after another entry.
+func appendAfter(last raft.Entry, term raft.Term, commit raft.Index, entries []raft.Entry) (raft.Message, raft.Payload) {
+	m := raft.Message{Kind: raft.Append, Term: term, Index: last.Index, LogTerm: last.Term, EntryTerm: term, Commit: commit}
+	m.Last = last.Index + raft.Index(len(entries))
+	for i := range entries {
+		entries[i].Index, entries[i].Term = last.Index+1+raft.Index(i), term
+		m.Bytes += uint32(len(entries[i].Data))
+		m.Configured = entries[i].Configuration != nil
+	}
+	return m, raft.Payload{Entries: entries}
+}
+
 // leadersSnapshot returns the bytes of a state, and their description as a snapshot of three voters.
 func leadersSnapshot(state *applier.State, index raft.Index, term raft.Term) ([]byte, *raft.Snapshot) {
 	image, hash := fixtures.SnapshotOf(state), fnv.New64a()

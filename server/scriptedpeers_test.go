@@ -161,14 +161,9 @@ func (s *scriptedServer) heartbeat(commit raft.Index) {
 // appendEntries has server 2 send entries after those that it has sent before, without committing them.
 func (s *scriptedServer) appendEntries(entries ...raft.Entry) {
 	s.T.Helper()
-	m := raft.Message{Kind: raft.Append, Index: s.last.Index, LogTerm: s.last.Term, EntryTerm: s.term}
-	for i := range entries {
-		entries[i].Index, entries[i].Term = s.last.Index+1, s.term
-		s.last = entries[i]
-		m.Last, m.Configured = s.last.Index, s.last.Configuration != nil
-		m.Bytes += uint32(len(s.last.Data))
-	}
-	s.sendWith(2, m, &raft.Payload{Entries: entries})
+	m, payload := appendAfter(s.last, s.term, 0, entries)
+	s.last = entries[len(entries)-1]
+	s.sendWith(2, m, &payload)
 }
 
 // commitEntries has server 2 send entries and commit them.

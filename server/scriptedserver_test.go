@@ -28,7 +28,7 @@ import (
 //     functions one by one, and reads and sets its fields.
 //   - withCluster (testcluster_test.go): several real servers with random timing, whose invariants are checked at the end.
 //
-// fixtures_test.go has members and entries for all of them, and timeline_test.go the checks of values and log events.
+// fixtures_test.go has members and entries for all of them, and fixtures.Timeline the checks of values and log events.
 
 const (
 	scriptedTimeout   = 2 * time.Second // the election timeout, without jitter

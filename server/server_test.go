@@ -14,6 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/leaks"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/statemachine/register"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
@@ -26,9 +28,12 @@ type cluster struct {
 	t         testing.TB
 	folder    string
 	servers   map[raft.ID]*server.Server
-	machines  map[raft.ID]*register.Machine
+	machines  map[raft.ID]statemachine.Machine
 	addresses map[raft.ID]string
 	configure func(*server.Config) // or nil
+
+	newMachine func() statemachine.Machine
+	mayFail    *server.Server // The test itself checks why this one has ended.
 }
 
 func startCluster(t testing.TB, count int) *cluster {
@@ -38,10 +43,15 @@ func startCluster(t testing.TB, count int) *cluster {
 
 func startClusterWith(t testing.TB, count int, adapt func(*server.Config)) *cluster {
 	t.Helper()
+	return startClusterOf(t, count, adapt, func() statemachine.Machine { return new(register.Machine) })
+}
+
+func startClusterOf(t testing.TB, count int, adapt func(*server.Config), machine func() statemachine.Machine) *cluster {
+	t.Helper()
 	leaks.Check(t)
 	c := &cluster{
-		t: t, configure: adapt, folder: t.TempDir(), servers: map[raft.ID]*server.Server{},
-		machines: map[raft.ID]*register.Machine{}, addresses: map[raft.ID]string{},
+		t: t, configure: adapt, newMachine: machine, folder: t.TempDir(), servers: map[raft.ID]*server.Server{},
+		machines: map[raft.ID]statemachine.Machine{}, addresses: map[raft.ID]string{},
 	}
 	listeners := make([]net.Listener, count)
 	for i := range listeners {
@@ -75,7 +85,7 @@ func (c *cluster) start(id raft.ID, listener net.Listener) {
 	if c.configure != nil {
 		c.configure(config)
 	}
-	c.machines[id] = new(register.Machine)
+	c.machines[id] = c.newMachine()
 	s, err := server.New(config, c.machines[id])
 	if err != nil {
 		c.t.Fatal(err)
@@ -84,7 +94,7 @@ func (c *cluster) start(id raft.ID, listener net.Listener) {
 	c.t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		if err := s.Close(ctx); err != nil {
+		if err := s.Close(ctx); err != nil && s != c.mayFail {
 			c.t.Error(err)
 		}
 	})
@@ -118,6 +128,35 @@ func (c *cluster) propose(command []byte) []byte {
 	}
 	c.t.Fatal("no server accepts commands")
 	return nil
+}
+
+func TestAServerWithAnotherValueInItsSnapshotStops(t *testing.T) {
+	c := startClusterOf(t, 3, nil, func() statemachine.Machine { return kv.New(1) })
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	put, err := kv.Put("key", []byte("right"))
+	must(err)
+	c.propose(put)
+	time.Sleep(time.Second)
+	must(c.servers[2].Compact(t.Context()))
+	// Until the log is cut, a restart would apply the entries again.
+	for status := (server.Status{}); status.Snapshot == 0 || status.First <= status.Snapshot; time.Sleep(time.Millisecond) {
+		status, err = c.servers[2].Status(t.Context())
+		must(err)
+	}
+	must(c.servers[2].Close(t.Context()))
+	must(server.RewriteSnapshot(filepath.Join(c.folder, "2"), "right", "wrong", "kvst", "rost"))
+	c.start(2, nil)
+	c.mayFail = c.servers[2]
+	defer time.AfterFunc(testTimeout, func() { _ = c.mayFail.Close(t.Context()) }).Stop()
+	if err := c.mayFail.Wait(); !errors.Is(err, server.ErrDiverged) {
+		t.Errorf("the server's end: got %v, want %v", err, server.ErrDiverged)
+	}
+	c.propose(put)
 }
 
 func TestServersReplicateAndReadWhatWasWritten(t *testing.T) {

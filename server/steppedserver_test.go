@@ -184,15 +184,9 @@ func (s *steppedServer) hear(id raft.ID, m raft.Message, payload raft.Payload) {
 
 // appendOf returns the message that adds entries of a term to the server's log.
 func (s *steppedServer) appendOf(term raft.Term, commit raft.Index, entries ...raft.Entry) (raft.Message, raft.Payload) {
-	last := s.driver.Node().Last()
-	m := raft.Message{Kind: raft.Append, Term: term, Index: last, Last: last + raft.Index(len(entries)), EntryTerm: term, Commit: commit}
-	m.LogTerm, _, _, _ = s.log.Header(last)
-	for i := range entries {
-		entries[i].Index, entries[i].Term = last+1+raft.Index(i), term
-		m.Bytes += uint32(len(entries[i].Data))
-		m.Configured = entries[i].Configuration != nil
-	}
-	return m, raft.Payload{Entries: entries}
+	last := raft.Entry{Index: s.driver.Node().Last()}
+	last.Term, _, _, _ = s.log.Header(last.Index)
+	return appendAfter(last, term, commit, entries)
 }
 
 // replicate has server 2 lead in the present term, and send commands.
