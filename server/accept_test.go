@@ -84,13 +84,13 @@ func TestTheFramesOfAPeerReachTheMainLoopInOrder(t *testing.T) {
 		(&peers.TracedEntry{Index: 3}).Encode(traced)
 		_, err := s.serveRecorded("", h.Encode(nil), infoFrame(5, 1, 6), traced, infoFrame(5, 2, 8), heartbeatFrame(2), (&divergence.IndexDigest{Index: 5}).Encode(nil))
 		s.Equal("the end", err, io.EOF)
-		s.Equal("events", s.takeEvents(), "[handshake of 2 v2 traced 3 round 4 of 2 digest 5 of 2]")
+		s.Equal("events", s.takeEvents(), []string{"handshake of 2 v2", "traced 3", "round 4 of 2", "digest 5 of 2"})
 
 		h.Newest, s.acceptor.CloneDetector.Process = peers.OldestProtocol, 11
 		s.acceptor.CloneDetector.Set(2, 22)
 		said, err := s.serveRecorded("", h.Encode(nil), heartbeatFrame(2))
 		s.Equal("the end in protocol 1", err, io.EOF)
-		s.Equal("events in protocol 1", s.takeEvents(), "[handshake of 2  round 4 of 2]")
+		s.Equal("events in protocol 1", s.takeEvents(), []string{"handshake of 2 ", "round 4 of 2"})
 		reply, err := peers.ReadHandshakeReply(said, 1)
 		s.Equal("the reply", []any{reply, err}, []any{peers.HandshakeReply{
 			Protocol: 1, Timeouts: s.acceptor.Config.Timeouts(), Remembered: oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 5, Count: 2}, Index: 8}, Process: 11, LinkedProcess: 22,
@@ -156,7 +156,8 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 			said, err := s.serveRecorded("", h.Encode(nil), infoFrame(5, 1, 0))
 			s.Equal("the end", err, strings.Replace(end, "REASON", reason, 1))
 			_, err = peers.ReadHandshakeReply(said, 1)
-			s.Equal("the reply, and events", []any{err, s.takeEvents()}, "[refused: "+reason+" []]")
+			s.Equal("the reply", err, "refused: "+reason)
+			s.Equal("events", s.takeEvents(), []string{})
 		}
 		foreign, newer := peerHandshake(firstIncarnation(2)), peerHandshake(firstIncarnation(2))
 		foreign.Identity.Cluster, newer.Oldest, newer.Newest = 255, 8, 9
@@ -164,7 +165,7 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 		refused(newer, fmt.Sprintf("this server speaks the protocols 1 to %d, not 8 to 9", peers.NewestProtocol), "server 2 was refused: REASON")
 		s.acceptor.Identity.Store(nil)
 		refused(foreign, "this server belongs to no cluster yet: found one or join one", "EOF")
-		s.Equal("dialled by", s.acceptor.Refused.Recent(time.Now()), "[client-2]")
+		s.Equal("dialled by", s.acceptor.Refused.Recent(time.Now()), []string{"client-2"})
 	})
 }
 
@@ -224,7 +225,9 @@ func TestConnectionsAreClosedAndOnlyTheirFaultsAreLogged(t *testing.T) {
 		_, _ = idle.Write(append(peerHandshake(firstIncarnation(2)).Encode(nil), infoFrame(5, 1, 0)...))
 		s.sleep(time.Minute)
 		s.Expect("", `4s WARN msg="a connection was ended" from="" error="read pipe: i/o timeout"`)
-		s.Equal("calls of Close", []int{silent.Count("Close"), left.Count("Close"), kept.Count("Close")}, "[1 1 0]")
+		s.Equal("calls of Close on the silent connection", silent.Count("Close"), 1)
+		s.Equal("calls of Close on the left connection", left.Count("Close"), 1)
+		s.Equal("calls of Close on the kept connection", kept.Count("Close"), 0)
 		s.server.cancel()
 		s.Expect("")
 		closed := kept.Count("Close") > 0

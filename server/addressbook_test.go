@@ -66,7 +66,8 @@ func TestAnotherIncarnationOfAMemberIsBelievedOnlyIfItLeads(t *testing.T) {
 			for range 2 { // the first one makes it the leader
 				s.hear(id, raft.Message{Kind: raft.Heartbeat, Term: raft.Term(id)}, raft.Payload{})
 			}
-			s.Equal("the leader's address, and its link's", []string{s.transport.addresses.of(id).Peer, s.transport.linkTo(id).CurrentAddress()}, "[moved moved]")
+			s.Equal("the leader's address", s.transport.addresses.of(id).Peer, "moved")
+			s.Equal("its link's address", s.transport.linkTo(id).CurrentAddress(), "moved")
 			s.Equal("the leader's handshake is known", s.transport.addresses.handshakeOf(other.Identity.Self) == other, true)
 		}
 	})

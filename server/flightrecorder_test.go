@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -225,12 +224,16 @@ func TestAFullJournalIsContinuedInTheFileWithTheNextNumber(t *testing.T) {
 		s.recordInput(0)
 		s.stop()
 		s.expectJournals("after one full file", 2, 0x10, 0x11, 0x12)
-		var got []string
-		for _, one := range s.replayedJournals() {
-			got = append(got, fmt.Sprint(one.Starts, one.Inputs, one.Cut))
+		type journal struct {
+			starts, inputs int
+			cut            bool
 		}
-		if want := []string{"1 2 false", "0 1 false"}; !slices.Equal(got, want) {
-			t.Errorf("starts, inputs and incompleteness are %q, want %q", got, want)
+		var got []journal
+		for _, one := range s.replayedJournals() {
+			got = append(got, journal{int(one.Starts), int(one.Inputs), one.Cut})
+		}
+		if want := []journal{{starts: 1, inputs: 2}, {inputs: 1}}; !slices.Equal(got, want) {
+			t.Errorf("got the journals %+v, want %+v", got, want)
 		}
 	})
 }

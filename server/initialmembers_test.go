@@ -35,9 +35,11 @@ func TestAddressesOfInitialMembersAreReadAgainAfterARestart(t *testing.T) {
 	callers.Go(func() { f.addressesOf(2) })
 	callers.Wait()
 	f, second := open()
-	got := fmt.Sprint(f.addressesOf(2), f.addressesOf(3), f.addressesOf(4), failed)
-	if got != "{peer2 client2} {peer3 } { } [<nil> <nil>]" || first+second != "" {
-		t.Errorf("got %s, and the log %q", got, first+second)
+	mustSucceed(t, failed[:]...)
+	got := [...]peers.Addresses{f.addressesOf(2), f.addressesOf(3), f.addressesOf(4)}
+	want := [...]peers.Addresses{{Peer: "peer2", Client: "client2"}, {Peer: "peer3"}, {}}
+	if got != want || first+second != "" {
+		t.Errorf("got %+v and the log %q, want %+v and no log", got, first+second, want)
 	}
 	_ = f.directory.Close()
 	if err := f.add(4, peers.Addresses{}); !strings.HasPrefix(fmt.Sprint(err), "the address of server 4 can't be stored: ") {

@@ -88,7 +88,8 @@ func TestDamageToTheLastEntryOfAClosedServerIsLoggedOnceAndNotTakenForATornWrite
 		segment[offset]++
 		mustSucceed(t, os.WriteFile(path, segment, 0o600))
 		s.restart()
-		s.Equal("the last and the damaged entry", []raft.Index{s.driver.Node().Last(), s.log.Room().Damaged}, "[1 1]")
+		s.Equal("the last entry", s.driver.Node().Last(), 1)
+		s.Equal("the damaged entry", s.log.Room().Damaged, 1)
 		s.maintain()
 		s.maintain()
 		s.ExpectCount(1, "an entry can't be read")

@@ -15,11 +15,13 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
+type logCuts struct{ snapshot, base raft.Index }
+
 // cuts returns the index of the log's snapshot, and up to where the log is cut.
-func (s *steppedServer) cuts() [2]raft.Index {
+func (s *steppedServer) cuts() logCuts {
 	var stored raft.Stored
 	s.log.Stored(&stored)
-	return [2]raft.Index{stored.Snapshot.Index, stored.Base}
+	return logCuts{snapshot: stored.Snapshot.Index, base: stored.Base}
 }
 
 // compactNow takes a snapshot of everything that is applied.
@@ -33,7 +35,7 @@ func (s *steppedServer) compactNow() {
 func (s *steppedServer) overflowLog() { s.replicate(0, commandsOf(1, 65<<10)...) }
 
 func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
-	for restarts, want := range map[bool][2]raft.Index{false: {3, 3}, true: {}} {
+	for restarts, want := range map[bool]logCuts{false: {snapshot: 3, base: 3}, true: {}} {
 		fixtures.RunInVirtualTime(t, func(t *testing.T) {
 			s := newSteppedServer(t, Config{Directory: t.TempDir(), Advertise: "peer-1", Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
 			s.imports = true
@@ -65,9 +67,12 @@ func TestASnapshotCutsTheLogOnlyOnceItIsDurable(t *testing.T) {
 			s.snapshot.advance()
 			s.sleep(10 * time.Millisecond)
 		}
-		s.Equal("before it is durable", []any{s.cuts(), s.snapshot.willFreeSpace()}, "[[0 0] true]")
+		s.Equal("the log before the snapshot is durable", s.cuts(), logCuts{})
+		s.Equal("space will be freed", s.snapshot.willFreeSpace(), true)
 		s.finishSnapshot()
-		s.Equal("afterwards", []any{s.cuts(), s.snapshot.willFreeSpace(), s.counters.SnapshotsTaken}, "[[10 10] false 1]")
+		s.Equal("the log afterwards", s.cuts(), logCuts{snapshot: 10, base: 10})
+		s.Equal("more space will be freed", s.snapshot.willFreeSpace(), false)
+		s.Equal("snapshots taken", s.counters.SnapshotsTaken, 1)
 		s.Expect("snapshot", fmt.Sprintf(`30ms INFO msg="took a snapshot" index=10 bytes=%d took=30ms`, len(fixtures.SnapshotOf(s.wholeState()))))
 		s.Equal("nothing more is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
 	})
@@ -103,7 +108,8 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 			s.snapshot.stream = s.background.streamOf(s.snapshot.stream.length, write)
 			s.finishSnapshot()
 			s.Expect("save", want...)
-			s.Equal("the log, and a snapshot under way", []any{s.cuts(), s.snapshot.active}, "[[0 0] false]")
+			s.Equal("the log", s.cuts(), logCuts{})
+			s.Equal("a snapshot is under way", s.snapshot.active, false)
 		}
 		save(func(io.Writer) error { return fixtures.ErrInjected }, event+"injected")
 		save(func(io.Writer) error { return nil }, event+`"it wrote another length"`)
@@ -163,7 +169,8 @@ func TestWithoutSpaceASnapshotIsReportedOnceAndTriedAgainLater(t *testing.T) {
 		s.Equal("compact", s.snapshot.compact(), nil)
 		s.Equal("it will free space", s.snapshot.willFreeSpace(), false)
 		s.finishSnapshot()
-		s.Equal("with space", []any{s.cuts(), s.snapshot.compact()}, []any{"[10 10]", &Error{Err: ErrNothingToCompact}})
+		s.Equal("the log with space", s.cuts(), logCuts{snapshot: 10, base: 10})
+		s.Equal("another compaction", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
 	})
 }
 
@@ -186,7 +193,7 @@ func TestASnapshotWaitsWhileAPeerReceivesTheEarlierOne(t *testing.T) {
 		s.sleep(s.config.Heartbeat - 1)
 		for _, want := range []raft.Index{10, 11} {
 			s.finishSnapshot()
-			s.Equal("the snapshot", s.cuts()[0], want)
+			s.Equal("the snapshot", s.cuts().snapshot, want)
 			s.sleep(1)
 		}
 	})
@@ -206,12 +213,16 @@ func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) 
 		send(10, length)
 		const rest = ", trace 0, server 1, term 1, index 20"
 		s.Expect("span", "3ms span install snapshot from 1ms to 3ms"+rest, "3ms span receive from 1ms to 2ms"+rest, "3ms span load from 2ms to 3ms"+rest)
-		s.Equal("the state", []any{s.machine.Text, s.snapshot.noSpace, s.snapshot.arrivingSince.IsZero()}, "[the leader's <nil> true]")
+		s.Equal("the state", s.machine.Text, "the leader's")
+		s.Equal("the lack of space", s.snapshot.noSpace, nil)
+		s.Equal("no snapshot is arriving", s.snapshot.arrivingSince.IsZero(), true)
 		s.finishSnapshot()
 		s.Expect("snapshot", fmt.Sprintf(`3ms DEBUG msg="a snapshot was refused" index=10 reason=%q`, raft.SnapshotOutOfRange))
-		s.Equal("installed and taken", []uint64{s.counters.SnapshotsInstalled, s.counters.SnapshotsTaken}, "[1 0]")
+		s.Equal("snapshots installed", s.counters.SnapshotsInstalled, 1)
+		s.Equal("snapshots taken", s.counters.SnapshotsTaken, 0)
 		s.restart()
-		s.Equal("applied and installed after a restart", []any{s.state.Applied, s.counters.SnapshotsInstalled}, "[20 0]")
+		s.Equal("applied after a restart", s.state.Applied, 20)
+		s.Equal("snapshots installed after a restart", s.counters.SnapshotsInstalled, 0)
 	})
 }
 
@@ -224,6 +235,8 @@ func TestARefusedSnapshotLeavesNoFileThatARecoveryWouldTakeForTheNewest(t *testi
 		send(10, length)
 		s.finishSnapshot()
 		files, err := filepath.Glob(filepath.Join(s.config.Directory, "snapshot-*"))
-		s.Equal("snapshot files, error and index", []any{len(files), err, s.status().Snapshot}, "[1 <nil> 20]")
+		s.Equal("the error of the listing", err, nil)
+		s.Equal("snapshot files", len(files), 1)
+		s.Equal("the snapshot's index", s.status().Snapshot, 20)
 	})
 }

@@ -57,7 +57,8 @@ func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 		takeFrames(s.transport.linkTo(2))
 		s.Send(&raft.Message{Kind: raft.Append, To: firstIncarnation(2), Index: 2, Last: 3, EntryTerm: 2}, &raft.Payload{})
 		frames := takeFrames(s.transport.linkTo(2))
-		s.Equal("a peer that lags gets", []any{len(frames), describeTraced(frames)[0]}, "[2 traced 3]")
+		s.Equal("frames for a peer that lags", len(frames), 2)
+		s.Equal("the first frame", describeTraced(frames)[0], "traced 3")
 	})
 }
 
@@ -95,9 +96,10 @@ func TestALeaderNamesTheLast64SampledCommandsToAPeerThatLags(t *testing.T) {
 		for _, test := range []struct {
 			after, last raft.Index
 			term        raft.Term
-			want        string
+			want        []string
 		}{
-			{0, 3, 2, "[traced 2 traced 3]"}, {64, 70, 2, "[traced 65 traced 67]"}, {0, 70, 1, "[]"}, {0, 70, 3, "[]"}, {67, 70, 2, "[]"},
+			{0, 3, 2, []string{"traced 2", "traced 3"}}, {64, 70, 2, []string{"traced 65", "traced 67"}},
+			{0, 70, 1, nil}, {0, 70, 3, nil}, {67, 70, 2, nil},
 		} {
 			link := s.idleLinkTo(3)
 			s.traced.announce(&raft.Message{Index: test.after, Last: test.last, EntryTerm: test.term}, link)
@@ -108,15 +110,16 @@ func TestALeaderNamesTheLast64SampledCommandsToAPeerThatLags(t *testing.T) {
 
 func TestCommandsAreTracedOnceWithATracerAndUpToALimit(t *testing.T) {
 	batch := slices.Repeat([]*request{{trace: sampledTrace}}, maxTracedCommands)
-	for tracer, want := range map[Tracer]string{nil: "0 0", timelineTracer{}: "4 1024"} {
+	type counts struct{ before, after int }
+	for tracer, want := range map[Tracer]counts{nil: {}, timelineTracer{}: {before: 4, after: 1024}} {
 		p := tracedCommands{tracer: tracer}
 		for _, named := range []tracedCommand{{index: 1, term: 2}, {index: 1, term: 2}, {index: 1, term: 1}, {index: 1, term: 3}, {index: 2, term: 2}} {
 			p.addFromLeader(&named)
 		}
 		before := p.addBatch(batch, 3, 4)
 		p.addFromLeader(&tracedCommand{index: 5000, term: 5})
-		if got := fmt.Sprint(before, len(p.current)); got != want {
-			t.Errorf("with the tracer %v: got %s commands, want %s", tracer, got, want)
+		if got := (counts{before, len(p.current)}); got != want {
+			t.Errorf("with the tracer %v: got %+v commands, want %+v", tracer, got, want)
 		}
 	}
 }

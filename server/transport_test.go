@@ -49,7 +49,7 @@ func TestExactlyTheOtherMembersWithAddressesAreKeptConnected(t *testing.T) {
 			s.Equal("the link checks and reports handshakes", link.CheckPeerRecord != nil && link.ReportProcess != nil, true)
 		}
 		slices.Sort(reconnected)
-		s.Equal("reconnected", reconnected, "[2 4]")
+		s.Equal("reconnected", reconnected, []raft.ID{2, 4})
 	})
 }
 
@@ -57,9 +57,10 @@ func TestALinkFallsBackToTheStoredAddressOfAPeerThatWasNotHeard(t *testing.T) {
 	withSteppedServer(t, Config{Peers: map[raft.ID]string{4: "configured", 5: "configured"}}, func(s *steppedServer) {
 		s.state.Addresses[4], s.state.Addresses[5] = peers.Addresses{Peer: "stored"}, peers.Addresses{Peer: "stored"}
 		s.sender(5)
-		for id, want := range map[raft.ID]string{4: "[configured stored]", 5: "[peer-5 ]"} {
+		type addresses struct{ current, fallback string }
+		for id, want := range map[raft.ID]addresses{4: {current: "configured", fallback: "stored"}, 5: {current: "peer-5"}} {
 			link := s.transport.linkTo(id)
-			s.Equal("addresses", []string{link.CurrentAddress(), link.FallbackAddress}, want)
+			s.Equal("addresses", addresses{link.CurrentAddress(), link.FallbackAddress}, want)
 		}
 	})
 }
@@ -71,10 +72,12 @@ func TestARestartedServerIsSilentUntilAllPeersHaveConfirmedItsDirectory(t *testi
 		beat := raft.Message{Kind: raft.Heartbeat, Term: 5, To: firstIncarnation(2)}
 		s.hear(2, beat, raft.Payload{})
 		s.Send(&beat, &raft.Payload{})
-		s.Equal("the term, and frames", []any{s.driver.Node().Term(), len(takeFrames(s.transport.linkTo(2)))}, "[0 0]")
+		s.Equal("the term", s.driver.Node().Term(), 0)
+		s.Equal("frames", len(takeFrames(s.transport.linkTo(2))), 0)
 		s.confirm(3)
 		s.hear(2, beat, raft.Payload{})
-		s.Equal("the term, and frames afterwards", []any{s.driver.Node().Term(), len(takeFrames(s.transport.linkTo(2)))}, "[5 1]")
+		s.Equal("the term afterwards", s.driver.Node().Term(), 5)
+		s.Equal("frames afterwards", len(takeFrames(s.transport.linkTo(2))), 1)
 	})
 }
 
@@ -86,7 +89,8 @@ func TestTheCoreGetsNoMessageThatItMustNotRelyOn(t *testing.T) {
 		s.deliver(&outdated, raft.Message{Kind: raft.Vote, Term: 2, Force: true}, raft.Payload{})
 		send, length := s.snapshotSender(10)
 		send(0, length)
-		s.Equal("the term, and contacts", []any{s.driver.Node().Term(), s.leaders.lastContact}, "[0 map[]]")
+		s.Equal("the term", s.driver.Node().Term(), 0)
+		s.Equal("contacts", len(s.leaders.lastContact), 0)
 	})
 }
 
@@ -101,13 +105,15 @@ func TestAServerNotesWhatMessagesSayAboutTheirSender(t *testing.T) {
 		s.Equal("the sender's term", s.history.RecordOf(firstIncarnation(2)).Term, 3)
 		s.Equal("a snapshot is arriving", !s.snapshot.arrivingSince.IsZero(), false)
 		s.sleep(50 * time.Millisecond)
-		s.Equal("silences", []time.Duration{s.leaders.silence(2), s.leaders.silence(3)}, "[50ms 150ms]")
+		s.Equal("the silence of server 2", s.leaders.silence(2), 50*time.Millisecond)
+		s.Equal("the silence of server 3", s.leaders.silence(3), 150*time.Millisecond)
 		for minute := range raft.Instant(3) {
 			s.hear(2, raft.Message{Kind: raft.Heartbeat, Stamp: minute * raft.Instant(59_940*time.Millisecond)}, raft.Payload{})
 			s.sleep(time.Minute)
 		}
 		f := s.metrics()
-		s.Equal("the drift", []any{s.leaders.clockDrift.known, f.ClockDrift}, "[true 0.001]")
+		s.Equal("the drift is known", s.leaders.clockDrift.known, true)
+		s.Equal("the drift", f.ClockDrift, 0.001)
 	})
 }
 
@@ -117,23 +123,26 @@ func TestCampaignsAndSnapshotsAreCountedOnceHoweverOftenTheyAreSent(t *testing.T
 			return raft.Message{Kind: raft.SnapshotChunk, To: firstIncarnation(to), Index: index, Offset: offset, Bytes: 1}
 		}
 		two := firstIncarnation(2)
+		type counts struct{ byTimeout, byTransfer, transferTerm, snapshots uint64 }
 		for i, step := range []struct {
 			message raft.Message
-			want    string // campaigns by timeout and by transfer, the term of the transfer, snapshots
+			want    counts
 		}{
-			{raft.Message{Kind: raft.PreVote, To: two, Term: 1}, "[0 0 0 0]"},
-			{raft.Message{Kind: raft.Vote, To: two, Term: 1}, "[1 0 0 0]"},
-			{raft.Message{Kind: raft.Vote, To: two, Term: 2, Force: true}, "[1 1 2 0]"},
-			{raft.Message{Kind: raft.Vote, To: two, Term: 3}, "[2 1 2 0]"},
-			{chunk(2, 10, 0), "[2 1 2 0]"},
-			{chunk(2, 10, 1), "[2 1 2 1]"},
-			{chunk(3, 10, 1), "[2 1 2 2]"},
-			{chunk(2, 20, 1), "[2 1 2 3]"},
+			{raft.Message{Kind: raft.PreVote, To: two, Term: 1}, counts{}},
+			{raft.Message{Kind: raft.Vote, To: two, Term: 1}, counts{byTimeout: 1}},
+			{raft.Message{Kind: raft.Vote, To: two, Term: 2, Force: true}, counts{byTimeout: 1, byTransfer: 1, transferTerm: 2}},
+			{raft.Message{Kind: raft.Vote, To: two, Term: 3}, counts{byTimeout: 2, byTransfer: 1, transferTerm: 2}},
+			{chunk(2, 10, 0), counts{byTimeout: 2, byTransfer: 1, transferTerm: 2}},
+			{chunk(2, 10, 1), counts{byTimeout: 2, byTransfer: 1, transferTerm: 2, snapshots: 1}},
+			{chunk(3, 10, 1), counts{byTimeout: 2, byTransfer: 1, transferTerm: 2, snapshots: 2}},
+			{chunk(2, 20, 1), counts{byTimeout: 2, byTransfer: 1, transferTerm: 2, snapshots: 3}},
 		} {
 			for range 2 {
 				s.Send(&step.message, &raft.Payload{Snapshot: &raft.Snapshot{Size: 2}, Chunk: []byte{1}})
 			}
-			s.Equal(fmt.Sprint("step ", i), []any{s.counters.CampaignsByTimeout, s.counters.CampaignsByTransfer, s.leaders.transferTerm, s.counters.SnapshotsSent}, step.want)
+			c := s.counters
+			got := counts{c.CampaignsByTimeout, c.CampaignsByTransfer, uint64(s.leaders.transferTerm), c.SnapshotsSent}
+			s.Equal(fmt.Sprint("step ", i), got, step.want)
 		}
 	})
 }
