@@ -87,6 +87,7 @@ type StartRequest struct {
 	Address   string // where it listens
 	Peers     map[raft.ID]string
 	Earlier   bool
+	Slow      bool // The server runs a delayingMachine.
 	Timeout   time.Duration
 	Self      contract.Member
 	Founders  []contract.Member
@@ -95,8 +96,15 @@ type StartRequest struct {
 // Start starts the server and returns its address.
 func (p *Process) Start(o *StartRequest, address *string) error {
 	config := &Config{ElectionTimeout: o.Timeout, Address: o.Address, Peers: o.Peers, Advertise: o.Peers[raft.ID(o.Self.Server)]}
+	machine := new(delayingMachine)
+	if o.Slow {
+		config.Tracer = machine
+	}
 	var err error
-	if p.server, err = startServer(o.Directory, o.Earlier, config); err != nil {
+	if p.server, err = startServer(o.Directory, o.Earlier, config); err == nil && o.Slow {
+		err = machine.wrap(p.server)
+	}
+	if err != nil {
 		return err
 	}
 	*address = p.server.server.Address()

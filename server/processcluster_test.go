@@ -185,6 +185,10 @@ func runScenarios(t *testing.T, r contract.Runner, few []string, results string)
 		compareResults(t, contract.Run(t, r), results)
 		return
 	}
+	runNamedScenarios(t, r, few)
+}
+
+func runNamedScenarios(t *testing.T, r contract.Runner, few []string) {
 	performed := 0
 	for _, scenario := range contract.Scenarios() {
 		if !slices.Contains(few, scenario.Name) {

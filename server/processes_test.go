@@ -5,11 +5,13 @@ package server
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/rpc"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -24,6 +26,9 @@ import (
 type processRunner struct {
 	t    *testing.T
 	unit time.Duration // a contract's span
+
+	// Unless slowCalls is nil, the servers run a delayingMachine, and it counts their reports.
+	slowCalls map[string]int
 }
 
 // Name implements [contract.Runner].
@@ -37,7 +42,7 @@ func (processRunner) Lacks(contract.Capability) string { return "" }
 
 // Start implements [contract.Runner].
 func (r processRunner) Start(setup contract.Setup) (contract.Cluster, error) {
-	p := &processes{t: r.t, folder: r.t.TempDir(), network: &network{unit: r.unit, cut: map[[2]int]bool{}}}
+	p := &processes{runner: r, folder: r.t.TempDir(), network: &network{unit: r.unit, cut: map[[2]int]bool{}}}
 	for server := range setup.Servers {
 		door, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -58,7 +63,7 @@ func (processRunner) CopyDisk(c contract.Cluster, server int) (func() error, err
 // processes are hosts on this machine. The servers' messages pass through the scenario's network.
 type processes struct {
 	*network
-	t      *testing.T
+	runner processRunner
 	folder string
 	all    []*process
 	tasks  sync.WaitGroup
@@ -66,8 +71,9 @@ type processes struct {
 
 // A process is a server's.
 type process struct {
-	command  *exec.Cmd    // nil: it is down
-	listener net.Listener // at the server's address for peers
+	command  *exec.Cmd       // nil: it is down
+	listener net.Listener    // at the server's address for peers
+	stderr   strings.Builder // It may be read once the command has ended.
 
 	mutex      sync.Mutex
 	ownAddress string // at which the server itself listens
@@ -86,8 +92,9 @@ func (p *processes) directory(server int) string { return filepath.Join(p.folder
 func (p *processes) startProcess(server int, request *StartRequest) (*rpc.Client, error) {
 	one := p.at(server)
 	command := exec.Command(os.Args[0])
-	command.Env = append(os.Environ(), standardInput)
-	command.Stderr = p.t.Output()
+	command.Env = append(os.Environ(), standardInput, "GORACE="+os.Getenv("GORACE")+" log_path=stderr")
+	one.stderr.Reset()
+	command.Stderr = &one.stderr
 	in, err := command.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -101,7 +108,7 @@ func (p *processes) startProcess(server int, request *StartRequest) (*rpc.Client
 	}
 	one.command = command
 	client := rpc.NewClient(&duplex{out, in})
-	request.Directory = p.directory(server)
+	request.Directory, request.Slow = p.directory(server), p.runner.slowCalls != nil
 	one.mutex.Lock()
 	defer one.mutex.Unlock()
 	if err := client.Call("Process.Start", request, &one.ownAddress); err != nil {
@@ -115,7 +122,22 @@ func (p *processes) kill(server int) error {
 	p.at(server).command = nil
 	err := command.Process.Kill()
 	_ = command.Wait() // it was killed: that is all it has to say
+	p.runner.checkOutput(server, p.at(server).stderr.String())
 	return err
+}
+
+// checkOutput reads the standard error of a process, because the exit code of a killed one shows no data race.
+func (r processRunner) checkOutput(server int, output string) {
+	for line := range strings.Lines(output) {
+		if call, is := strings.CutPrefix(line, slowCallPrefix); is {
+			r.slowCalls[strings.TrimSpace(call)]++
+		} else {
+			_, _ = io.WriteString(r.t.Output(), line)
+		}
+	}
+	if got := strings.Count(output, "WARNING: DATA RACE"); got > 0 {
+		r.t.Errorf("server %d: got %d data races, want 0", server, got)
+	}
 }
 
 func (p *processes) signal(server int, what syscall.Signal) error {
@@ -162,5 +184,5 @@ func TestTheContractHoldsForServersAsProcesses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes real time")
 	}
-	runScenarios(t, processRunner{t, 10 * time.Millisecond}, processScenarios, "server-processes")
+	runScenarios(t, processRunner{t: t, unit: 10 * time.Millisecond}, processScenarios, "server-processes")
 }

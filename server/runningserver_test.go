@@ -211,10 +211,16 @@ func (s *runningServer) status() (contract.Status, error) {
 	return contractStatus(&own), err
 }
 
+// withMachine is inLoop for a function that uses the machine, which the stand-in must not run during a slow call.
+func (s *runningServer) withMachine(do func(*mainLoop)) error {
+	call := &loopCall{waitingCaller: newCaller(), usesMachine: true, run: do}
+	return s.server.wait(context.Background(), event{action: call}, &call.waitingCaller, false)
+}
+
 // appliedAfter returns what the machine has applied after an index.
 func (s *runningServer) appliedAfter(after uint64) ([]contract.Applied, error) {
 	var list []contract.Applied
-	err := s.server.inLoop(context.Background(), func(m *mainLoop) { list = s.machine.appliedAfter(after, uint64(m.state.Applied)) })
+	err := s.withMachine(func(m *mainLoop) { list = s.machine.appliedAfter(after, uint64(m.state.Applied)) })
 	return list, err
 }
 
