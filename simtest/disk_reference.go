@@ -107,6 +107,22 @@ func (v *subjectRun) restoreAndCompare(m *diskMachine, index raft.Index) {
 	v.compareWithReference(m)
 }
 
+// restoreBesideSnapshot restores while the machine has a reader, as in a server that is sent a snapshot while it writes
+// one. Many databases wait for the reader, so a run does that only once.
+func (v *subjectRun) restoreBesideSnapshot(m *diskMachine, index raft.Index) {
+	if v.restoreAndCompare(m, index); v.failed || v.disk.commands != diskSnapshotInterval {
+		return
+	}
+	other := v.open("a machine that was restored while a snapshot was open")
+	defer other.close()
+	for first, s := range v.commandsBetween(0, index) {
+		other.apply(first, s.command)
+		break
+	}
+	v.compareWithReference(other)
+	other.snapshot(func() { v.restoreAndCompare(other, index) })
+}
+
 // explainDifference ends the run with the cause for which a machine differs from the reference. New machines get the same
 // commands: one with the reference's commits, and others with this machine's.
 func (v *subjectRun) explainDifference(m *diskMachine, found string) {
@@ -126,7 +142,8 @@ func (v *subjectRun) explainDifference(m *diskMachine, found string) {
 		return !bytes.Equal(got, want) || shown.differenceFrom(wanted) != ""
 	}
 	if !dependsOnCommits(int(m.applied)) {
-		v.fail(snapshotRule, found+". Does Snapshot leave something out or show later commands, or Restore keep earlier state?")
+		v.fail(snapshotRule, found+". Does Snapshot leave something out or show later commands, "+
+			"does Restore keep earlier state, or does a command read the state of its connection?")
 		return
 	}
 	cause := sort.Search(int(m.applied), dependsOnCommits)
@@ -155,7 +172,7 @@ func (v *subjectRun) replay(upTo raft.Index, shared map[raft.Index]bool, questio
 func (v *subjectRun) feedGarbageOnDisk(index raft.Index, command []byte) {
 	m := v.open("a restored machine")
 	defer m.close()
-	if v.restoreAndCompare(m, index); v.failed {
+	if v.restoreBesideSnapshot(m, index); v.failed {
 		return
 	}
 	for _, garbage := range corruptions(uint64(index), command) {

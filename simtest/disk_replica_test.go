@@ -31,6 +31,26 @@ func (l *lateLedger) Snapshot() (func(io.Writer) error, func(), error) {
 	return func(to io.Writer) error { _, err := to.Write(l.Query(nil)); return err }, nil, nil
 }
 
+// A stuckLedger keeps its data if it has a reader, as SQLite does when a file is renamed over it.
+type stuckLedger struct {
+	ledger.Ledger
+
+	readers atomic.Int64
+}
+
+func (l *stuckLedger) Snapshot() (func(io.Writer) error, func(), error) {
+	write, _, err := l.Ledger.Snapshot()
+	l.readers.Add(1)
+	return write, func() { l.readers.Add(-1) }, err
+}
+
+func (l *stuckLedger) Restore(from io.Reader) error {
+	if l.readers.Load() > 0 {
+		return nil
+	}
+	return l.Ledger.Restore(from)
+}
+
 type randomLedger struct{ ledger.Ledger }
 
 func (*randomLedger) Apply(raft.Index, []byte) []byte { return fmt.Append(nil, rand.Uint64()) }
@@ -55,6 +75,7 @@ func TestEachFaultOfAMachineOnDiskIsNamed(t *testing.T) {
 			return &ledger.Ledger{BeforeCommit: func(int) error { return io.ErrShortWrite }}
 		}),
 		"machine-snapshot: .*show later commands": adding(func() statemachine.Streaming { return new(lateLedger) }),
+		"machine-snapshot: .*snapshot was open":   adding(func() statemachine.Streaming { return new(stuckLedger) }),
 		"machine-determinism":                     adding(func() statemachine.Streaming { return new(randomLedger) }),
 		"machine-abilities: .*has a Database": adding(func() statemachine.Streaming {
 			return struct{ statemachine.Streaming }{new(ledger.Ledger)}
