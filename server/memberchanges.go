@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -15,7 +17,7 @@ import (
 // a learner until it has caught up. It replaces a member with the same ID that no longer answers, such as the same
 // server before it lost its disk. After an error, call it again at the leader to continue.
 func (s *Server) AddVoter(ctx context.Context, member raft.Member, address string) error {
-	begun := time.Now()
+	var reached time.Time
 	return s.changeMembers(ctx, func(now *Status) (bool, error) {
 		switch at := now.indexOf(member.ID); {
 		case at >= 0 && now.Members[at].Member == member && now.Members[at].Voter && now.Settled:
@@ -28,7 +30,10 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 		case now.Role != raft.Leader: // The core refuses, and names the leader.
 		case at < 0:
 			return false, &Error{Code: raft.BadConfiguration, Err: errClusterFull}
-		case time.Since(begun) <= 3*s.config.ElectionTimeout: // Silence shows after two, and a new member needs time.
+		case reached.IsZero(): // The silent member may only be restarting, so it goes only for one that runs.
+			reached = time.Now()
+			return false, cmp.Or[error](s.checkListens(ctx, address), errNotYet)
+		case time.Since(reached) <= 3*s.config.ElectionTimeout: // Silence shows after two, and a new member needs time.
 			return false, errNotYet
 		case now.Members[at].Heard:
 			return false, &Error{Code: raft.BadConfiguration, Err: errIDInUse}
@@ -37,6 +42,15 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 		}
 		return false, nil
 	})
+}
+
+func (s *Server) checkListens(ctx context.Context, address string) error {
+	connection, err := s.config.host.dial(ctx, address)
+	if err != nil {
+		return &Error{Code: raft.BadConfiguration, Err: fmt.Errorf("another member has that ID, and the new one is down: %w", err)}
+	}
+	_ = connection.Close() // Nothing was written.
+	return nil
 }
 
 // Remove asks the leader to remove a member, which may be itself, and returns when that is committed or there is no such

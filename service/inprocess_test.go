@@ -111,3 +111,14 @@ func TestAddVoterReplacesOnlyAMemberThatIsSilent(t *testing.T) {
 		})
 	}
 }
+
+func TestAddVoterKeepsASilentMemberIfTheNewOneIsDown(t *testing.T) {
+	withLeader1(t, 3, func(c *VirtualCluster) {
+		want := voter(new(c.Status(1)), 3)
+		c.Kill(3)
+		err := c.Services[1].Server().AddVoter(c.Ctx, raft.Member{ID: 3, Incarnation: 2}, memcluster.PeerAddress(3))
+		if got := voter(new(c.Status(1)), 3); got != want || err == nil {
+			c.Errorf("got %v and %v, want %v and an error", got, err, want)
+		}
+	})
+}
