@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -201,6 +203,12 @@ func (p *pipeline) drop(number uint64, c *call) {
 // runs reports whether the server has lately said that it works on a call. That would occupy another server as well.
 func (p *pipeline) runs(c *call) bool { return c.isRunning && p.ticks-c.runningAt <= ticksPerTimeout }
 
+func (p *pipeline) runsAny() bool {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return slices.ContainsFunc(slices.Collect(maps.Values(p.waiting)), p.runs)
+}
+
 // monitor ends calls that time out, or whose server is no longer the leader, until the pipeline breaks. A pipeline
 // through another member ends as soon as the server itself can be reached, and after a timeout.
 func (p *pipeline) monitor(ctx context.Context, over route) {
@@ -218,7 +226,7 @@ func (p *pipeline) monitor(ctx context.Context, over route) {
 		}
 		if over.via != over.to {
 			p.server.connection.Connect() // gRPC gives up a connection that is idle for half an hour
-			if timedOut || p.server.connection.GetState() == connectivity.Ready {
+			if (timedOut || p.server.connection.GetState() == connectivity.Ready) && !p.runsAny() {
 				return
 			}
 		}

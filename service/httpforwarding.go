@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
-	"google.golang.org/grpc/codes"
-
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
@@ -70,8 +71,19 @@ func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, reque
 	if reason, _ := errorinfo.Reason(err); reason == "" && status.Code(err) == codes.Unimplemented {
 		return answer, refuse(protocol.NotUpgraded, "the leader's program is too old for this request")
 	}
+	if reason, _ := errorinfo.Reason(err); reason == "" && isTooLongToReceive(err, request) {
+		return answer, refuse(protocol.ValueTooLong, "the leader has a lower limit: give all servers the same settings")
+	}
 	if reason, _ := errorinfo.Reason(err); reason == protocol.WrongCluster {
 		return answer, refuse(protocol.NoLeader, fmt.Sprintf("the leader's client address is %s, but a server of another cluster answers there: %s", leader, status.Convert(err).Message()))
 	}
 	return answer, forwardingError(leading, err)
+}
+
+// isTooLongToReceive reports whether gRPC has refused a request for its length. It has the same code for an answer, whose
+// request was carried out.
+func isTooLongToReceive(err error, request any) bool {
+	message, is := request.(proto.Message)
+	return is && status.Code(err) == codes.ResourceExhausted &&
+		strings.Contains(err.Error(), fmt.Sprintf("(%d vs.", proto.Size(message)))
 }

@@ -325,7 +325,7 @@ const closeTimeout = time.Second
 
 // Close transfers leadership if the server leads, stops the server, answers open requests with reason
 // STOPPED or OUTCOME_UNKNOWN, and closes the connections. If the context of any call to Close ends first, the rest is stopped
-// at once.
+// at once. Calls of [Config.Query] are cancelled, and always waited for.
 //
 // With a [Config.Machine] that is not [statemachine.Durable], it first refuses new commands, lets pending ones finish and
 // takes a snapshot. That may take half of the context's time, or 5 seconds without a deadline. It warns if the snapshot
