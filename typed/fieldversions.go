@@ -7,13 +7,14 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
 
 // fieldVersions finds the version that the text of a command needs. An older program refuses a field that it does not
-// know, whatever its value. A state's Needs can't tell a blank field from a missing one, but it knows the version of a
-// field that is set. So it is asked about the command with each blank field set in turn.
+// know, whatever its value. The tag since names a field's version. Programs for 0.8.0 lack it, and their Needs can't
+// tell a blank field from a missing one. So that is asked about the command with each blank field set in turn.
 //
 // To leave such fields out would change the command, and sessions would take its repetition at an older leader for
 // another one.
@@ -29,8 +30,8 @@ type fieldName struct {
 	name string
 }
 
-// A blankField is one that a command names, without a value.
-type blankField struct {
+// A namedField is one that a command names.
+type namedField struct {
 	fieldName
 
 	object  map[string]any // within the command's tree
@@ -44,17 +45,32 @@ func (v *fieldVersions) needs(command []byte) uint32 {
 		return needed
 	}
 	tree, seen := treeOf(command), map[fieldName]bool{}
-	eachBlankField(tree, v.command, func(f *blankField) {
+	eachField(tree, v.command, func(f *namedField) {
+		if tag, has := f.field.Tag.Lookup("since"); has {
+			needed = max(needed, v.versionIn(tag))
+			return
+		}
 		known, _ := v.known.Load(f.fieldName)
-		if since, is := known.(uint32); !seen[f.fieldName] && needed < v.newest && (!is || since > needed) {
+		if since, is := known.(uint32); is && since <= needed || seen[f.fieldName] || needed >= v.newest {
+			return
+		}
+		if isBlank(f.object[f.written], f.field.Type) {
 			seen[f.fieldName], needed = true, max(needed, v.versionOf(f, tree, needed))
 		}
 	})
 	return needed
 }
 
+// versionIn returns that of a tag. A mistyped one counts as the newest, which loses nothing.
+func (v *fieldVersions) versionIn(tag string) uint32 {
+	if since, err := strconv.ParseUint(tag, 10, 32); err == nil {
+		return uint32(since)
+	}
+	return v.newest
+}
+
 // versionOf returns the lowest version that a command needs with a field set, or any that suffices for it anyway.
-func (v *fieldVersions) versionOf(f *blankField, tree any, enough uint32) uint32 {
+func (v *fieldVersions) versionOf(f *namedField, tree any, enough uint32) uint32 {
 	blank := f.object[f.written]
 	defer func() { f.object[f.written] = blank }()
 	// The Go client writes a field without such a tag in every command, so there a doubt must not refuse them all. And
@@ -95,24 +111,22 @@ func treeOf(text []byte) (tree any) {
 	return tree
 }
 
-// eachBlankField visits those in the tree of a value.
-func eachBlankField(tree any, t reflect.Type, visit func(*blankField)) {
+// eachField visits those in the tree of a value.
+func eachField(tree any, t reflect.Type, visit func(*namedField)) {
 	if t = pointedTo(t); decodesItself(t) {
 		return
 	}
 	elements, _ := tree.([]any)
 	for _, element := range elements {
-		eachBlankField(element, t.Elem(), visit)
+		eachField(element, t.Elem(), visit)
 	}
 	object, _ := tree.(map[string]any)
 	for _, written := range slices.Sorted(maps.Keys(object)) {
 		if t.Kind() == reflect.Map {
-			eachBlankField(object[written], t.Elem(), visit)
+			eachField(object[written], t.Elem(), visit)
 		} else if name, field, found := fieldOf(t, written); found {
-			if isBlank(object[written], field.Type) {
-				visit(&blankField{fieldName{t, name}, object, written, field})
-			}
-			eachBlankField(object[written], field.Type, visit)
+			visit(&namedField{fieldName{t, name}, object, written, field})
+			eachField(object[written], field.Type, visit)
 		}
 	}
 }
@@ -178,6 +192,8 @@ func samplesOf(t reflect.Type, word string, depth int) (samples []any) {
 		}
 	case t.Kind() == reflect.Bool:
 		return []any{true, "true"} // The second is for a field with the option string.
+	case word == "": // The field is probably old, and a number may stand for a kind of command that is new.
+		return []any{1, "1", -1, math.MaxInt8}
 	default:
 		return []any{1, "1"}
 	}

@@ -20,6 +20,7 @@ type order struct {
 	Due      time.Time           `json:",omitzero"`
 	Options  struct{ Gift bool } `json:",omitzero"`
 	Untagged int
+	Comment  string `since:"3"` // Needs ignores it.
 }
 
 type orderLine struct {
@@ -38,7 +39,7 @@ func (*orders) Needs(o order) uint32 {
 	case slices.ContainsFunc(o.Lines, func(l orderLine) bool { return l.Urgent }):
 		return 3
 	case o.Mode != "" && o.Mode != "fast", o.Limit != nil && *o.Limit != 0, o.Note != "", len(o.Tags) > 0,
-		!o.Due.IsZero(), o.Options.Gift, o.Untagged != 0:
+		!o.Due.IsZero(), o.Options.Gift, o.Untagged != 0, o.Count == 1:
 		return 2
 	}
 	return 1
@@ -56,6 +57,8 @@ var orderVersions = map[string]uint32{
 	`{"Options":{}}`:                            2,
 	`{"Options":{"Gift":false}}`:                2,
 	`{"Untagged":0}`:                            2,
+	`{"Comment":""}`:                            3,
+	`{"Comment":"a"}`:                           3,
 	`{"Limit":5,"Lines":[{},{"Urgent":false}]}`: 3,
 }
 
