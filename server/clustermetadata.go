@@ -1,6 +1,8 @@
 package server
 
 import (
+	"sync"
+
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -13,6 +15,7 @@ type clusterMetadata struct {
 
 	proposed             proposedMetadata
 	loggedClusterVersion loggedClusterVersion
+	ignoredVersions      sync.Once // warns
 }
 
 // proposedMetadata is what this server has proposed for the replicated state while it leads in a term.

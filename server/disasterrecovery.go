@@ -59,7 +59,7 @@ func ReadForRecovery(directory string, machine statemachine.Machine, committed f
 // ReadForRecovery is the function [ReadForRecovery] for this configuration's directory.
 func (c *Config) ReadForRecovery(machine statemachine.Machine, committed func()) (*RecoveredData, error) {
 	hosted := hosting.Describe(machine)
-	if _, err := hosted.Check(); err != nil {
+	if err := hosted.CheckForRecovery(); err != nil {
 		return nil, fmt.Errorf("server: %w", err)
 	}
 	return recovery{env: environment.Of(c)}.read(c.Directory, hosted, committed)
@@ -240,11 +240,9 @@ func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Ind
 	if term, _, _, holds := log.Header(stored.Last); holds {
 		s.LastTerm = term
 	}
-	var err error
-	if stored.Snapshot.Size > 0 {
+	err := to.PrepareRecovery(stored.Snapshot.Size > 0)
+	if err == nil && stored.Snapshot.Size > 0 {
 		err = to.LoadSnapshot(log, &stored.Snapshot)
-	} else {
-		err = to.CheckUnused()
 	}
 	if s.Applied, s.AppliedTerm = stored.Snapshot.Index, stored.Snapshot.Term; err != nil {
 		return err

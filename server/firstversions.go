@@ -46,9 +46,10 @@ func versionsIn(note peers.Addresses) (v versions) {
 
 // A firstChoice is how far the choice has come, including what this leader has proposed.
 type firstChoice struct {
-	common  versions // that all members have which were heard so far; zero in a cluster that has chosen without a note
-	noted   versions // or zero
-	inForce versions
+	common   versions // that all members have which were heard so far; zero in a cluster that has chosen without a note
+	noted    versions // or zero
+	inForce  versions
+	mustNote bool // see [clusterMetadata.ignoresVersions]
 }
 
 func (c firstChoice) isOpen() bool { return c.common.exceeds(c.inForce) || c.noted.exceeds(c.inForce) }
@@ -57,7 +58,7 @@ func (c firstChoice) isOpen() bool { return c.common.exceeds(c.inForce) || c.not
 func (c firstChoice) next(allHeard bool) ([]byte, firstChoice) {
 	switch {
 	case !c.isOpen():
-	case c.noted != c.common && (c.noted != versions{} || !allHeard):
+	case c.noted != c.common && (c.noted != versions{} || !allHeard || c.mustNote):
 		c.noted = c.common
 		return applier.EncodeAddress(noteOfVersions, c.noted.note()), c
 	case !allHeard:
@@ -76,6 +77,7 @@ func (c *clusterMetadata) inheritChoice() (choice firstChoice, isNew bool) {
 	choice.inForce = versions{c.state.ClusterVersion, c.state.MachineVersion}
 	choice.noted = versionsIn(c.state.Addresses[noteOfVersions])
 	choice.common, isNew = choice.noted, choice.noted == versions{}
+	choice.mustNote = c.applier.VersionsWereIgnored()
 	members, _ := c.driver.Node().Configuration()
 	for slot, member := range members.Members { // A learner may have been introduced before the leader's first turn.
 		_, hasAddress := c.state.Addresses[member.ID]

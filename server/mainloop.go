@@ -312,8 +312,15 @@ func (m *mainLoop) enqueue(r *request) {
 		m.reads.arrived = append(m.reads.arrived, r)
 	case !m.running:
 		m.proposals.answer(r, nil, m.transport.refusal(raft.EmptyStore))
-	case m.metadata.checkVersions(r.command) != nil:
-		m.proposals.answer(r, nil, m.metadata.checkVersions(r.command))
+	default:
+		m.enqueueCommand(r)
+	}
+}
+
+func (m *mainLoop) enqueueCommand(r *request) {
+	switch refusal := m.metadata.checkVersions(r.command); {
+	case refusal != nil:
+		m.proposals.answer(r, nil, refusal)
 	case m.proposals.throttle.sheds(r, len(m.proposals.queue)):
 		m.proposals.answer(r, nil, errShed)
 	default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"sync"
@@ -67,8 +68,12 @@ func (s *Server) open(hosted *hosting.Descriptor) error {
 	if err != nil {
 		return fmt.Errorf("server: %w", err)
 	}
+	logger := s.config.Logger
+	if !logger.Enabled(context.Background(), slog.LevelError) { // These must be seen without a logger, too.
+		logger = slog.Default()
+	}
 	for _, warning := range warnings {
-		s.config.Logger.Warn("a setting needs attention", "problem", warning)
+		logger.Warn("a setting needs attention", "problem", warning)
 	}
 	directory, err := datadir.Open(environment.Of(&s.config), s.config.Directory)
 	if err != nil {

@@ -75,6 +75,13 @@ func (s *Status) finalMachineVersion() (uint32, error) {
 // checkVersions refuses a command that a member might not be able to apply.
 func (c *clusterMetadata) checkVersions(command []byte) *Error {
 	release, version := c.applier.Needs(command)
+	if version > c.state.MachineVersion && c.ignoresVersions() {
+		c.ignoredVersions.Do(func() {
+			c.config.Logger.Warn("a setting needs attention", "problem", "the state machine's versions do not count yet, "+
+				"so an upgrade may lose commands: run 'driftless cluster finalize-upgrade' when all servers are upgraded")
+		})
+		version = 0
+	}
 	n, p := c.driver.Node(), &c.proposed
 	switch {
 	case release <= c.state.ClusterVersion && version <= c.state.MachineVersion:
@@ -93,6 +100,14 @@ func (c *clusterMetadata) checkVersions(command []byte) *Error {
 		return notInForce(fmt.Sprintf("version %d of the state machine", version))
 	}
 	return nil
+}
+
+// ignoresVersions reports whether the cluster may have lived with versions that 0.8.0 did not find. Their commands have
+// worked without a final upgrade, and must continue to. A later cluster of such a machine always has a note.
+func (c *clusterMetadata) ignoresVersions() bool {
+	p := &c.proposed
+	return c.applier.VersionsWereIgnored() && c.state.MachineVersion <= 1 &&
+		p.term == c.driver.Node().Term() && p.first.common == versions{}
 }
 
 func notInForce(what string) *Error {

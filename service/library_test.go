@@ -64,6 +64,32 @@ func TestANewCommandIsRefusedUntilAllMembersHaveItsVersionInForce(t *testing.T) 
 	})
 }
 
+// A pointedCounter has its versions in a form that 0.8.0 ignored, which an unversionedCounter imitates.
+type (
+	pointedCounter     struct{ versionedCounter }
+	unversionedCounter struct {
+		versionedCounter
+
+		Version, Needs struct{} `json:"-"`
+	}
+)
+
+func (p *pointedCounter) Needs(n *int) uint32 { return p.versionedCounter.Needs(*n) }
+
+func TestVersionsThatWereIgnoredCountOnlyInAClusterThatHasBegunWithThem(t *testing.T) {
+	for want, first := range map[bool]*typed.Machine{true: typed.New(&pointedCounter{}), false: typed.New(&unversionedCounter{})} {
+		var machine statemachine.Machine = first
+		WithCluster(t, 1, func(_ raft.ID, config *Config) { config.Machine = machine }, func(c *VirtualCluster) {
+			mustSucceed(c, errOf(typed.Apply[int](c.Ctx, goClientOf(c), 1)))
+			machine = upgraded{typed.New(&pointedCounter{})}
+			c.Restart(1)
+			if _, err := typed.Apply[int](c.Ctx, goClientOf(c), -1); (err != nil) != want {
+				c.Errorf("got %v, want a refusal: %t", err, want)
+			}
+		})
+	}
+}
+
 func TestTheWorkOfALeaderEndsWithItsTermEvenIfItLeadsAgain(t *testing.T) {
 	WithCluster(t, 3, sleepy, func(c *VirtualCluster) {
 		first, terms := c.Leader(), make(chan server.LeaderTerm, 2)

@@ -48,6 +48,8 @@ type State[Command, Response, Question, Answer any] interface {
 
 // A Machine is a [statemachine.Machine] around a [State].
 type Machine struct {
+	ignoredForm
+
 	state        any
 	apply, query func([]byte) []byte
 	version      uint32
@@ -78,6 +80,8 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 	}
 	m, checkOwner := &Machine{state: state}, takeOver(state)
 	m.version, m.needs = versionsOf[Command](state)
+	_, isExact := state.(Versioned[Command])
+	m.ignoredForm = ignoredForm(!isExact && needsOf[Command](state) != nil)
 	m.query = handler(func(question Question) (_ Answer, err error) {
 		defer func() { // nothing has changed, and a client would repeat the question until all servers have stopped
 			if cause := recover(); cause != nil {

@@ -15,11 +15,14 @@ import (
 // value is null or zero. So tag new fields of the state and of commands with omitzero: then the older program can read
 // both until they are used.
 //
-// To find the version of such a field, Needs is also called with copies of a command in which the field is set.
+// Tag such a field of a command with its version too, as in `json:",omitzero" since:"2"`. Without that, the version is
+// guessed: Needs is called with copies of the command in which the field is set.
 type Versioned[Command any] interface {
 	Version() uint32
 	Needs(command Command) uint32
 }
+
+type ignoredForm = hosting.IgnoredForm
 
 // warned holds the near misses that were logged. A test makes thousands of machines.
 var warned sync.Map

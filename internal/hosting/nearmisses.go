@@ -37,6 +37,14 @@ func (d *Descriptor) Check() (warnings []string, _ error) {
 	return warnings, nil
 }
 
+// CheckForRecovery returns the error of [Descriptor.Check], unless that is about versions, which a recovery ignores.
+func (d *Descriptor) CheckForRecovery() error {
+	program, hosted := *d.Program, *d
+	program.Versions, hosted.Program = struct{ statemachine.Versioned }{}, &program
+	_, err := hosted.Check()
+	return err
+}
+
 // mistyped returns the abilities for which the user's value has methods that don't fit, or that can't be passed on.
 func (p *Program) mistyped() (misses []NearMiss) {
 	if p.own == nil {
@@ -50,7 +58,7 @@ func (p *Program) mistyped() (misses []NearMiss) {
 	}
 	if !p.ownDigest && withAllMethods(p.own).MethodByName("Digest").IsValid() {
 		misses = append(misses, NearMiss{Text: fmt.Sprintf(
-			"servers do not compare the Digest of %T: see the field Digest of statemachine.Declared", p.own)})
+			"servers do not compare the Digest of %T: to add it, stop the whole cluster, and see statemachine.Declared", p.own)})
 	}
 	if _, streams := p.own.(statemachine.Streaming); streams && p.table != nil {
 		misses = append(misses, NearMiss{Text: fmt.Sprintf(
@@ -82,9 +90,13 @@ func mistypedDatabase(own any) []NearMiss {
 	if !hasBoth && !commits && !records {
 		return nil
 	}
-	return []NearMiss{{LosesWrites: hasBoth && (commits || records), Text: fmt.Sprintf(
+	return []NearMiss{{LosesWrites: hasBoth && takesRecord(v.MethodByName("Commit").Type()), Text: fmt.Sprintf(
 		"a server never commits %T, which is no statemachine.Durable: it needs Commit(string, []byte) error and "+
 			"Record(string) ([]byte, error), and must be a pointer if their receiver is one", own)}}
+}
+
+func takesRecord(commit reflect.Type) bool {
+	return commit.NumIn() == 2 && commit.In(1) == reflect.TypeFor[[]byte]()
 }
 
 // MistypedVersions returns the near miss, if any, of a value whose methods for versions do not fit a type of commands.
@@ -114,6 +126,7 @@ func (p *Program) hidden(wrapper any, embeds bool, depth int) (misses []NearMiss
 	if wrapper == nil || depth == 0 {
 		return nil
 	}
+	_, commitsItself := p.own.(statemachine.Durable) // It may then store the sessions itself, too.
 	for field, machine := range machinesIn(wrapper) {
 		inner, isSure := programOf(machine), embeds && field.Anonymous
 		add := func(isHidden bool, ability string, losesWrites bool) {
@@ -128,7 +141,7 @@ func (p *Program) hidden(wrapper any, embeds bool, depth int) (misses []NearMiss
 		add(p.Versions == nil && inner.Versions != nil, "has Versions", inner.Version() > 1)
 		add(!p.ownDigest && inner.ownDigest && isSure, "has a Digest", false)
 		add(p.Streaming == nil && inner.Streaming != nil && isSure, "streams its snapshots", false)
-		add(p.Database != nil && inner.table != nil, "has sessions, which belong into the database", false)
+		add(p.Database != nil && inner.table != nil, "has sessions, which belong into the database", !commitsItself)
 		misses = append(misses, p.hidden(inner.own, isSure, depth-1)...)
 	}
 	return misses

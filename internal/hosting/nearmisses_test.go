@@ -64,6 +64,7 @@ func TestANearMissIsRefusedIfItLosesWritesAndOtherwiseWarnedOf(t *testing.T) {
 		"declared versions":          {statemachine.Declared{Machine: embedding{second}, Versions: second}, fine},
 		"a mistyped Needs":           {&mistypedNeeds{*second}, refused},
 		"commits without a database": {&statemachine.Declared{Machine: second, CommitEachCommand: true}, refused},
+		"hidden sessions":            {statemachine.Declared{Machine: embedding{withTable(durable)}, Database: l}, refused},
 		"no machine":                 {statemachine.Declared{Database: l}, refused},
 		"a digest within sessions":   {withTable(new(digesting)), warned},
 	} {

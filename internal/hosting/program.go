@@ -21,6 +21,8 @@ type Program struct {
 	// CommitsEach says that each command has a transaction of its own.
 	CommitsEach bool
 	Closer      io.Closer
+	// VersionsWereIgnored says that they are not declared, and have a form that 0.8.0 did not find.
+	VersionsWereIgnored bool
 
 	digest func() uint64
 	// ownDigest says that the digest is the user's, and not that of an adapter.
@@ -41,6 +43,11 @@ type (
 	adapted    interface{ Unwrap() statemachine.Streaming }
 	fsmAdapter interface{ AdaptedFSM() any }
 )
+
+// IgnoredForm is embedded by the machine of package typed, to tell [Program.VersionsWereIgnored] without a public name.
+type IgnoredForm bool
+
+func (f IgnoredForm) wasIgnored() bool { return bool(f) }
 
 // ProgramOf finds out what a machine can do. No other code asks a machine for that.
 func ProgramOf(m statemachine.Machine) *Program { return programOf(m) }
@@ -68,7 +75,10 @@ func programOf(m any) *Program {
 		p.Imports = i.StartsFromImport()
 	}
 	if adapter, is := p.own.(fsmAdapter); is {
-		p.own, p.ownDigest = adapter.AdaptedFSM(), false
+		p.own, p.ownDigest, p.VersionsWereIgnored = adapter.AdaptedFSM(), false, true
+	}
+	if form, is := p.own.(interface{ wasIgnored() bool }); is {
+		p.VersionsWereIgnored = form.wasIgnored()
 	}
 	p.Database, _ = p.own.(statemachine.Durable)
 	p.Versions, _ = p.own.(statemachine.Versioned)
@@ -82,7 +92,7 @@ func declared(d *statemachine.Declared) *Program {
 		p.Database = d.Database
 	}
 	if d.Versions != nil {
-		p.Versions = d.Versions
+		p.Versions, p.VersionsWereIgnored = d.Versions, false
 	}
 	if d.Digest != nil {
 		p.digest, p.ownDigest = d.Digest, true

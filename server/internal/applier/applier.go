@@ -174,3 +174,8 @@ func (a *Applier) StateBytes(last int) int {
 	}
 	return bytes
 }
+
+// VersionsWereIgnored reports whether the machine has versions in a form that 0.8.0 did not find.
+func (a *Applier) VersionsWereIgnored() bool {
+	return a.state.hosted.Program.Versions != nil && a.state.hosted.Program.VersionsWereIgnored
+}

@@ -29,16 +29,25 @@ func (s *State) Recover(e *raft.Entry) error {
 // CommitRecovered lets queries and snapshots see all that a recovery has applied.
 func (s *State) CommitRecovered() error { return s.commitUpTo(s.Applied) }
 
-// CheckUnused returns an error if a server has used the machine's database, which would get its commands twice.
-func (s *State) CheckUnused() error {
-	if s.hosted.Program.Database == nil {
+// PrepareRecovery deals with a database that a server or a recovery has used. If a snapshot replaces its data, no server
+// must continue from its records. Otherwise it is refused, since it would get its commands twice.
+func (s *State) PrepareRecovery(hasSnapshot bool) error {
+	database := s.hosted.Program.Database
+	if database == nil {
 		return nil
 	}
-	_, rest, err := readRecord(s.hosted.Program.Database, 0)
-	if rest != nil {
-		return errors.New("a server has used the state machine's database: recover into an empty one")
+	_, ofServer, err := readRecord(database, 0)
+	if err != nil {
+		return err
 	}
-	return err
+	_, ofRecovery, err := readRecord(database, recoveryKey)
+	switch {
+	case err != nil || ofServer == nil && ofRecovery == nil:
+		return err
+	case hasSnapshot:
+		return database.Commit("0", []byte{})
+	}
+	return errors.New("the state machine's database was used before: recover into an empty one")
 }
 
 func (s *State) commitIfEach(index raft.Index) error {
