@@ -101,9 +101,6 @@ func (n *Node) campaign(forced bool, in *Input, out *Effects) {
 	n.vote = n.self
 	n.saveHardState(out)
 	n.resetElectionTimer(in, out)
-	if n.election.succession == takingTurn && n.toleratesSlowness() { // Only then can it retry and still count its votes.
-		n.election.deadline = n.secondTurn()
-	}
 	n.election.votes = 0
 	n.election.requestsOwed = n.config.allVoters() &^ n.selfSlot
 }

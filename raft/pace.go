@@ -95,7 +95,12 @@ func (n *Node) storingVote() bool {
 // allowForSlowVotes restarts the election timer once the node's term and vote are durable. The other voters may need as
 // long for theirs, and may have to finish an earlier write first.
 func (n *Node) allowForSlowVotes() {
-	if n.leader == (Member{}) {
-		n.election.deadline = n.after(n.election.timeout + 2*min(n.diskWait(), n.settings.StallTimeout))
+	if n.leader != (Member{}) {
+		return
 	}
+	due := n.after(n.election.timeout)
+	if n.election.succession == takingTurn { // Followers had their hints together, so the vote may well be split.
+		due = n.secondTurn()
+	}
+	n.election.deadline = due + Instant(2*min(n.diskWait(), n.settings.StallTimeout))
 }

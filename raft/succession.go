@@ -72,7 +72,7 @@ func (n *Node) givesWayTo(m *Message) bool {
 		e.deadline = max(e.deadline, n.secondTurn())
 	case e.succession != takingTurn || n.role != PreCandidate:
 	case !isUpToDate || isEqual && n.self.ID < m.From.ID:
-		e.requestsOwed |= n.config.Find(m.From) & n.config.allVoters() // It may have refused before it had its hint.
+		e.requestsOwed = n.config.allVoters() &^ e.votes // They may have refused before they had their hints.
 		return false
 	default:
 		n.role, e.votes, e.requestsOwed, e.deadline = Follower, 0, 0, n.secondTurn()
