@@ -48,6 +48,12 @@ func (w *simulation) handle(e event) {
 			one, other := w.next(), w.next() // a link in both is cut: one in four
 			w.cut = one & other
 		}
+	case hint:
+		for _, to := range w.servers {
+			if !w.oneIn(5) {
+				to.call(hint)
+			}
+		}
 	case slowness:
 		s.slow = !s.slow
 	case damage:
@@ -87,6 +93,8 @@ func (s *server) call(e event) {
 		s.change()
 	case transfer:
 		s.refusal(s.driver.Transfer(s.servers[s.below(len(s.servers))].member))
+	case hint:
+		s.driver.PeerLost(s.driver.Node().Leader())
 	case snapshot:
 		s.takeSnapshot()
 	case completion:

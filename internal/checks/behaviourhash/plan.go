@@ -14,6 +14,8 @@ type plan struct {
 	snapshotOdds int    // a requested snapshot is taken with a chance of one in this
 	weights      [events]int
 	tolerant     bool // the servers have the settings for slow disks and long links
+
+	onlyLeaseHolder raft.ID // if not 0, the other servers have no LeaseReads
 }
 
 // An event is what may happen next.
@@ -41,6 +43,7 @@ const (
 	replacement                 // a server comes back with an empty disk
 	badMessage                  // a message that no correct peer has sent
 	probing                     // inputs are tried on copies of a node
+	hint                        // most servers are told that their leader is gone
 	events
 )
 
@@ -97,6 +100,9 @@ var plans = []plan{
 	})},
 	{name: "slow members", tolerant: true, voters: 3, joiners: 1, runs: 15, steps: 3000, entries: 32, snapshotOdds: 5, weights: with(map[event]int{
 		snapshot: 20, change: 15, completion: 8, slowness: 6, transfer: 2, partition: 4,
+	})},
+	{name: "hints", tolerant: true, voters: 5, onlyLeaseHolder: 5, runs: 10, steps: 3000, entries: 64, snapshotOdds: 20, weights: with(map[event]int{
+		delivery: 1200, hint: 15, partition: 6,
 	})},
 	{name: "many terms", voters: 3, runs: 6, steps: 4000, entries: 2000, terms: raft.MaxTermRuns - 3, snapshotOdds: 500, weights: with(map[event]int{
 		proposal: 20, transfer: 30, snapshot: 0, crash: 1, partition: 2,

@@ -92,7 +92,9 @@ func newSimulation(r *hasher, p *plan, seed int) *simulation {
 
 // start starts the server on what its disk holds.
 func (s *server) start() {
-	refusal := s.driver.Start(&s.settings, s, s, s)
+	own := s.settings
+	own.LeaseReads = own.LeaseReads && (s.plan.onlyLeaseHolder == 0 || s.plan.onlyLeaseHolder == s.member.ID)
+	refusal := s.driver.Start(&own, s, s, s)
 	s.refusal(refusal)
 	s.driver.Observe(s)
 	s.up, s.applied, s.points, s.proposals = refusal.Code == raft.OK, 0, nil, nil
