@@ -79,6 +79,7 @@ func (s *Server) EndProcess() {
 	s.CrashAfter, s.PausedUntil = -1, 0
 	s.RareEventState, s.Wrote = rareEventState{}, 0
 	s.Cluster.Workload.DropRequests(s)
+	s.SendHints(s.Cluster.Options.HintOnCrash, s.Cluster.Now)
 }
 
 // Wipe replaces the disk of a server that is down by an empty one. It is another

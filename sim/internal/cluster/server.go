@@ -113,6 +113,9 @@ func (s *Server) startDriver() raft.Refusal {
 	w := s.Cluster
 	settings := w.Options.Settings()
 	settings.ElectionTimeout = raft.Duration(s.Timeout)
+	if w.Decisions.Chance(w.Options.StartsWithoutLeases) {
+		settings.LeaseReads = false
+	}
 	if s.Earlier {
 		settings = previousReleaseSettings(settings)
 	}

@@ -59,6 +59,8 @@ var (
 	IncarnationRepeated  = NewRare("empty disk that repeats an incarnation")
 	LeaseNotTrusted      = NewRare("read by lease refused, a voter has a shorter election timeout")
 	LastCopyInSnapshot   = NewRare("body lost that another has in a snapshot only")
+	TrueHint             = NewRare("hint about a leader that is down")
+	FalseHint            = NewRare("hint about a leader that is up")
 )
 
 // Counted are rare events that [Counts] has already.

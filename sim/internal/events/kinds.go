@@ -18,6 +18,7 @@ const (
 	AbortTransfer // a transfer is given up
 	Fault         // a fault begins or ends
 	OldCopyCheck  // value: what a server asks, answers or stores about the history of a store
+	Hint          // value: the slot of the server that seems to be gone
 	Kinds
 )
 
@@ -25,5 +26,5 @@ const (
 var Names = [Kinds]string{
 	Deliver: "deliver", Wake: "wake", DiskComplete: "complete", EndMarker: "seal", Apply: "apply", Restart: "restart",
 	Client: "client", Request: "request", ReadAtDeposedLeader: "deposed", Operator: "operator", AbortTransfer: "abort",
-	Fault: "nemesis", OldCopyCheck: "history",
+	Fault: "nemesis", OldCopyCheck: "history", Hint: "hint",
 }

@@ -127,6 +127,7 @@ var faultTable = []fault{
 	{func(o *options.Options) uint32 { return o.MetadataCorruptions }, (*Faults).corruptMetadata},
 	{func(o *options.Options) uint32 { return o.OldDisks }, (*Faults).restoreOldDisk},
 	{func(o *options.Options) uint32 { return o.PermanentFailures }, (*Faults).loseServer},
+	{func(o *options.Options) uint32 { return o.FalseHints }, (*Faults).hintFalsely},
 }
 
 // beginFault chooses a fault.

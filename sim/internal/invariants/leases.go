@@ -25,7 +25,7 @@ func (l *Checker) wouldVote(s *cluster.Server) bool {
 	n := s.Driver.Node()
 	_, out := l.DryRun(s, &raft.Message{
 		Kind: raft.PreVote, Cluster: cluster.ClusterNumber, From: raft.Member{ID: s.ID + 1, Incarnation: 1}, To: s.Member,
-		Term: n.Term() + 1, LogTerm: n.Term(), Index: n.Last(),
+		Term: n.Term() + 1, LogTerm: n.Term(), Index: n.Last() + 1, // After a hint, an equal log may be refused.
 	})
 	return slices.ContainsFunc(out.Messages[:out.Count], func(m raft.Message) bool { return m.Kind == raft.PreVoteReply && !m.Reject })
 }

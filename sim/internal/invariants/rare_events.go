@@ -133,7 +133,7 @@ func (l *Checker) countRareEventsInStep() {
 	case raft.Compact:
 		l.Evaluated[rules.AtRequest]++
 		l.countIn(inCompaction)
-	case raft.Tick, raft.Failed, raft.Persisted, raft.EntriesSent, raft.SnapshotChecked:
+	case raft.Tick, raft.Failed, raft.Persisted, raft.EntriesSent, raft.SnapshotChecked, raft.PeerLost:
 	}
 }
 

@@ -5,107 +5,110 @@ package options
 // Released is [Options] with the field names of release 0.6.0, which package sim keeps. Options
 // explains the fields.
 type Released struct {
-	Nodes             uint8
-	Spares            uint8
-	Store             StoreKind
-	Spec              bool
-	Lemmas            bool
-	Histories         bool // CheckHistories
-	Scans             bool // ScanStores
-	States            bool // CollectStates
-	Outcomes          bool // BlackBoxOnly
-	Played            bool // Interactive
-	ElectionTimeout   uint64
-	Heartbeat         uint64
-	UnequalTimeouts   bool
-	SafetyPhase       uint64 // FaultPhase
-	MaxMessageBytes   uint32
-	MaxInflightBytes  uint32
-	MaxUncommitted    uint32
-	ChunkBytes        uint32
-	LeaseReads        bool
-	StoreEntries      uint32
-	StoreBytes        uint32
-	Reserve           uint32
-	SnapshotBytes     uint32
-	LogCacheBytes     uint32
-	ClockErrorPPM     uint32
-	ClockExcessPPM    uint32
-	ClockSlewPPM      uint32
-	UnfitClocks       uint32 // ClocksStopInPause
-	Loss              uint32
-	Duplication       uint32
-	Corruption        uint32
-	Garbling          uint32 // UndetectedCorruption
-	LinkCapacity      uint8
-	LinkBandwidth     uint32
-	DelayMin          uint64
-	DelayMax          uint64
-	Tail              uint32 // LongDelays
-	InOrder           bool
-	ApplyDelay        uint64
-	DiskDelayMin      uint64
-	DiskDelayMax      uint64
-	FaultEvery        uint64
-	FaultLength       uint64
-	Partitions        uint32
-	OneWay            uint32
-	Deafnesses        uint32 // OneWayLeaderCuts
-	Flaps             uint32 // FlappingLinks
-	Clogs             uint32 // LinkStalls
-	Swizzles          uint32 // StaggeredStalls
-	Filters           uint32 // MessageFilters
-	Crashes           uint32
-	CrashInStep       uint32
-	QuickRestarts     uint32
-	Pauses            uint32
-	SlowNodes         uint32
-	Drifts            uint32 // ClockDrifts
-	Jumps             uint32 // ClockJumps
-	DiskFailures      uint32
-	HungDisks         uint32
-	Wipes             uint32
-	Rot               uint32 // EntryCorruptions
-	Lulls             uint32 // IdlePeriods
-	Outages           uint32 // PowerFailures
-	PermanentFailures uint32
-	FrozenCore        uint32 // HealQuorumOnly
-	FailedSyncs       uint32
-	FailedWrites      uint32
-	FullDisks         uint32
-	SlowDisks         uint32
-	StraySectors      uint32 // MisdirectedWrites
-	LoseAllButOneCopy bool
-	StaleReads        uint32 // TransientCorruption
-	Decay             uint32 // MetadataCorruptions
-	LostSectors       bool
-	TornSectors       bool
-	GarbageSectors    bool
-	OldDisks          uint32
-	BeyondAtlas       bool // UnsurvivableDamage
-	CrashOnElected    uint32
-	RestartOnVote     uint32
-	FaultOnEvent      uint32
-	OutageOnAnswer    uint32 // PowerFailureOnAnswer
-	Clients           uint8
-	Sessions          uint8
-	Patience          uint64 // RequestTimeout
-	GiveUps           uint32
-	LostResponses     uint32
-	LateRequests      uint32
-	HotRegisters      uint8
-	ClientEvery       uint64
-	BatchMax          uint32
-	CommandMax        uint32
-	Reads             uint32
-	ReadElected       uint32 // ReadAtNewLeader
-	ReadDeposed       uint32 // ReadAtDeposedLeader
-	OperatorEvery     uint64
-	Changes           uint32
-	Transfers         uint32
-	Abortions         uint32 // AbortedTransfers
-	Compactions       uint32
-	StallTimeout      uint64
-	ChunksInFlight    uint32
-	Degradation       uint32
+	Nodes               uint8
+	Spares              uint8
+	Store               StoreKind
+	Spec                bool
+	Lemmas              bool
+	Histories           bool // CheckHistories
+	Scans               bool // ScanStores
+	States              bool // CollectStates
+	Outcomes            bool // BlackBoxOnly
+	Played              bool // Interactive
+	ElectionTimeout     uint64
+	Heartbeat           uint64
+	UnequalTimeouts     bool
+	SafetyPhase         uint64 // FaultPhase
+	MaxMessageBytes     uint32
+	MaxInflightBytes    uint32
+	MaxUncommitted      uint32
+	ChunkBytes          uint32
+	LeaseReads          bool
+	StoreEntries        uint32
+	StoreBytes          uint32
+	Reserve             uint32
+	SnapshotBytes       uint32
+	LogCacheBytes       uint32
+	ClockErrorPPM       uint32
+	ClockExcessPPM      uint32
+	ClockSlewPPM        uint32
+	UnfitClocks         uint32 // ClocksStopInPause
+	Loss                uint32
+	Duplication         uint32
+	Corruption          uint32
+	Garbling            uint32 // UndetectedCorruption
+	LinkCapacity        uint8
+	LinkBandwidth       uint32
+	DelayMin            uint64
+	DelayMax            uint64
+	Tail                uint32 // LongDelays
+	InOrder             bool
+	ApplyDelay          uint64
+	DiskDelayMin        uint64
+	DiskDelayMax        uint64
+	FaultEvery          uint64
+	FaultLength         uint64
+	Partitions          uint32
+	OneWay              uint32
+	Deafnesses          uint32 // OneWayLeaderCuts
+	Flaps               uint32 // FlappingLinks
+	Clogs               uint32 // LinkStalls
+	Swizzles            uint32 // StaggeredStalls
+	Filters             uint32 // MessageFilters
+	Crashes             uint32
+	CrashInStep         uint32
+	QuickRestarts       uint32
+	Pauses              uint32
+	SlowNodes           uint32
+	Drifts              uint32 // ClockDrifts
+	Jumps               uint32 // ClockJumps
+	DiskFailures        uint32
+	HungDisks           uint32
+	Wipes               uint32
+	Rot                 uint32 // EntryCorruptions
+	Lulls               uint32 // IdlePeriods
+	Outages             uint32 // PowerFailures
+	PermanentFailures   uint32
+	FrozenCore          uint32 // HealQuorumOnly
+	FailedSyncs         uint32
+	FailedWrites        uint32
+	FullDisks           uint32
+	SlowDisks           uint32
+	StraySectors        uint32 // MisdirectedWrites
+	LoseAllButOneCopy   bool
+	StaleReads          uint32 // TransientCorruption
+	Decay               uint32 // MetadataCorruptions
+	LostSectors         bool
+	TornSectors         bool
+	GarbageSectors      bool
+	OldDisks            uint32
+	BeyondAtlas         bool // UnsurvivableDamage
+	CrashOnElected      uint32
+	RestartOnVote       uint32
+	FaultOnEvent        uint32
+	OutageOnAnswer      uint32 // PowerFailureOnAnswer
+	Clients             uint8
+	Sessions            uint8
+	Patience            uint64 // RequestTimeout
+	GiveUps             uint32
+	LostResponses       uint32
+	LateRequests        uint32
+	HotRegisters        uint8
+	ClientEvery         uint64
+	BatchMax            uint32
+	CommandMax          uint32
+	Reads               uint32
+	ReadElected         uint32 // ReadAtNewLeader
+	ReadDeposed         uint32 // ReadAtDeposedLeader
+	OperatorEvery       uint64
+	Changes             uint32
+	Transfers           uint32
+	Abortions           uint32 // AbortedTransfers
+	Compactions         uint32
+	StallTimeout        uint64
+	ChunksInFlight      uint32
+	Degradation         uint32
+	HintOnCrash         uint32
+	FalseHints          uint32
+	StartsWithoutLeases uint32
 }

@@ -13,6 +13,7 @@ func FromSeed(seed uint64, nodes int) Options {
 	o := WithoutSevereFaults(seed, nodes)
 	o.chooseSevereFaults(seed, nodes)
 	o.chooseSlowness(seed)
+	o.chooseHints(seed)
 	o.fitCapacities()
 	return o
 }
@@ -26,6 +27,22 @@ func (o *Options) chooseSlowness(seed uint64) {
 	o.StallTimeout, o.Degradation = 20*o.ElectionTimeout, decisions.Million/4
 	if o.InOrder || t.Draw(4) == 0 {
 		o.ChunksInFlight = uint32(pick(&t, 2, 4, 16))
+	}
+}
+
+// chooseHints gives hints to every fourth seed. They have their own source of decisions, so other seeds keep their runs.
+func (o *Options) chooseHints(seed uint64) {
+	t := decisions.Random(runhash.Mix(seed, 0x676f6e65))
+	if t.Draw(4) != 0 {
+		return
+	}
+	o.HintOnCrash = uint32(pick(&t, 600_000, decisions.Million))
+	o.FalseHints = uint32(pick(&t, 0, 9, 27, 27))
+	if o.LeaseReads {
+		o.StartsWithoutLeases = uint32(pick(&t, 0, 600_000, 700_000))
+	}
+	if t.Draw(4) != 0 { // A voter that restarts when it is asked forgets its hint.
+		o.RestartOnVote = 0
 	}
 }
 

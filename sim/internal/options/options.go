@@ -174,6 +174,11 @@ type Options struct {
 	StallTimeout   uint64
 	ChunksInFlight uint32
 	Degradation    uint32 // chance that a healed cluster becomes slow for good, and must keep serving
+
+	// Hints that a peer is gone. Recordings of earlier releases have none.
+	HintOnCrash         uint32 // chance that a server gets a hint when another's process ends
+	FalseHints          uint32 // weight of the fault in which servers get hints about one that runs
+	StartsWithoutLeases uint32 // chance that a server starts without LeaseReads
 }
 
 // String lists the options that are not zero.

@@ -85,6 +85,8 @@ func omission(a *trace.Action) string {
 		return fmt.Sprintf("server %d waits longer", a.Server)
 	case events.Names[events.DiskComplete], events.Names[events.EndMarker]:
 		return fmt.Sprintf("the disk of server %d takes longer", a.Server)
+	case events.Names[events.Hint]:
+		return fmt.Sprintf("server %d gets no hint that a peer is gone", a.Server)
 	case events.Names[events.Restart]:
 		return fmt.Sprintf("server %d stays down", a.Server)
 	case events.Names[events.Client], events.Names[events.Request]:

@@ -91,6 +91,9 @@ func (w *Simulation) dispatch(e *events.Event) {
 	case events.Restart:
 		w.Coverage[coverage.Restarts]++
 		s.StartWithOldCopyCheck()
+	case events.Hint:
+		s.ReceiveHint(w.Servers[e.Value])
+		w.Workload.ReadAtSuspectedLeader(w.Servers[e.Value])
 	case events.OldCopyCheck:
 		s.HandleOldCopyCheckEvent(e.Value)
 	}

@@ -234,6 +234,14 @@ func (w *Workload) ReadAtDeposedLeader() {
 	}
 }
 
+// ReadAtSuspectedLeader asks a leader for a read by lease right after a false hint about it. The rest of its lease is
+// too short for clients to hit it often.
+func (w *Workload) ReadAtSuspectedLeader(s *cluster.Server) {
+	if !w.Healed && s.Responsive() && s.LastState.Role == raft.Leader {
+		w.Read(s, raft.Lease, w.NextReader())
+	}
+}
+
 // Answer tells clients what has become of their proposals and reads.
 func (w *Workload) Answer(s *cluster.Server) {
 	r := &w.Requests[s.Slot]
