@@ -84,6 +84,24 @@ func TestAJournalOfManySegmentsReplaysToTheSameNode(t *testing.T) {
 	}
 }
 
+func TestAJournalKeepsAHintAndItsPeer(t *testing.T) {
+	r, file := journalOf(t, 10, 0)
+	got, want := raft.Member{}, raft.Member{ID: 2, Incarnation: 9}
+	r.driver.PeerLost(want)
+	if err := r.journal.Close(); err != nil {
+		t.Fatal(err)
+	}
+	_, err := ReplayJournal(file, func(_ *Replayed, in *raft.Input, _ *raft.Effects) bool {
+		if in.Kind == raft.PeerLost {
+			got = in.Peer
+		}
+		return true
+	})
+	if err != nil || got != want {
+		t.Errorf("got a hint about %v and error %v, want one about %v", got, err, want)
+	}
+}
+
 func TestAReplayNamesTheInputOfWhichSomethingElseComes(t *testing.T) {
 	r, file := journalOf(t, 2*segmentInputs, segmentInputs+100)
 	if err := r.journal.Close(); err != nil {

@@ -35,7 +35,7 @@ func full(kind raft.InputKind) (*raft.Input, *raft.Effects) {
 }
 
 func TestTheLongestStepFitsAndIsReadAsItWas(t *testing.T) {
-	for kind := raft.Tick; kind <= raft.SnapshotChecked; kind++ {
+	for kind := raft.Tick; kind <= raft.PeerLost; kind++ {
 		var r Recorder
 		var sink lastPiece
 		in, out := full(kind)
