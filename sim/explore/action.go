@@ -112,7 +112,7 @@ func (u *stateSpace) timers(s state, server int, used budgetUse, into []action) 
 	return into
 }
 
-// operations appends the client and operator requests that a server may get.
+// operations appends the requests and hints that a server may get.
 func (u *stateSpace) operations(s state, server int, used budgetUse, into []action) []action {
 	m := u.summary(s, server)
 	a := action{kind: localStep, server: uint8(server)}
@@ -128,6 +128,9 @@ func (u *stateSpace) operations(s state, server int, used budgetUse, into []acti
 		for a.input = 1; a.input < 1<<u.nodes; a.input++ {
 			into = u.add(s, a, used, into)
 		}
+	}
+	if m.takesHint && u.hasBudget(used, hints) {
+		into = append(into, action{kind: localStep, call: hint, server: uint8(server)})
 	}
 	if u.hasBudget(used, snapshots) && u.prefixes.lastIndex(m.applied) > uint32(m.snapshot) {
 		a.call, a.input = compact, 0
@@ -214,6 +217,8 @@ func (u *stateSpace) chargeBudget(a *action, used budgetUse, into state) budgetU
 		return used.plus(changes)
 	case compact:
 		return used.plus(snapshots)
+	case hint:
+		return used.plus(hints)
 	case restart:
 		for from := range u.nodes {
 			if a.lossy && from != int(a.server) {

@@ -104,6 +104,8 @@ func (t *counterexample) describeStep(a *action) string {
 		return " is asked to make these the voters:" + names(raft.MemberSet(a.input))
 	case compact:
 		return " takes a snapshot"
+	case hint:
+		return " gets the hint that its leader is gone"
 	case receive, receiveLate:
 	}
 	return ""

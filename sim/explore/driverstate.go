@@ -37,9 +37,10 @@ const (
 	fieldFreshAt       = 57
 	fieldTimeout       = 82
 
-	fieldPreVotes = 72
-	fieldForced   = 98
-	fieldRetrying = 108
+	fieldPreVotes   = 72
+	fieldSuccession = 95 // compared as it is; 0 without a hint
+	fieldForced     = 98
+	fieldRetrying   = 108
 
 	fieldUncommitted      = 163 // how many there are
 	fieldUncommittedTotal = 165

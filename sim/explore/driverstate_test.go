@@ -68,6 +68,7 @@ func knownFields() []int {
 		{0, 5}, {8, 8}, {80, 81}, {83, 83}, {96, 96}, // settings
 		{16, 25}, {88, 89}, {160, 164}, {166, 166}, {168, 168}, // indexes, terms and their queues
 		{32, 32}, {35, 35}, {92, 93}, {97, 97}, {99, 107}, // the cluster, the round of a removal, the role and flags
+		{95, 95}, {109, 109}, // the turn after a hint, and whether the leader has leases
 		{34, 34}, {94, 94}, {136, 140}, {148, 152}, // snapshots
 		{224, 224}, {226, 227}, {229, 230}, // the driver's
 	}

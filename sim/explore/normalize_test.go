@@ -66,6 +66,11 @@ func (w *rawServers) take(a *action) {
 	}
 	server := w.servers[a.server]
 	server.save()
+	// A hint sets the timer so early that it would fire within other steps. The explorer decides when it fires.
+	if *server.fields.at(fieldSuccession) != 0 {
+		*server.fields.at(fieldElection) = *server.fields.at(fieldNow) + timeout
+		server.load()
+	}
 	server.execute(inputOf(a.call, packet, a.slowDisk))
 	for _, sent := range server.sent {
 		at := w.link(int(a.server), int(w.packets.routeOf(sent).to))
@@ -103,6 +108,7 @@ func TestNormalizingMakesNoDifference(t *testing.T) {
 	for name, o := range map[string]*Options{
 		"links":     {Nodes: 3, Elections: 5, Proposals: 3, Heartbeats: 6, Drops: 2, Duplicates: 1},
 		"disks":     {Nodes: 3, Elections: 4, Proposals: 2, Heartbeats: 4, Crashes: 2, Slow: 2, Reorders: 1},
+		"hints":     {Nodes: 3, Elections: 5, Proposals: 2, Heartbeats: 3, Hints: 4, Drops: 1},
 		"members":   {Nodes: 3, Elections: 3, Proposals: 1, Heartbeats: 4, Changes: 2, Drops: 1},
 		"snapshots": {Nodes: 3, Elections: 4, Proposals: 2, Heartbeats: 4, Snapshots: 2, Crashes: 1},
 	} {

@@ -57,6 +57,9 @@ type Options struct {
 	// NoStallTimeout runs the core without the setting StallTimeout, which servers and boards have. A candidate then
 	// gives up its election when its timer fires, as it does in older recordings.
 	NoStallTimeout bool
+
+	// Hints is the budget of hints to a follower that its leader is gone, whether or not that is true.
+	Hints int
 }
 
 const (
@@ -64,6 +67,7 @@ const (
 	logMax    = 24 // entries in a log
 	termsMax  = 20 // terms whose leader a state can record
 	budgetMax = 60
+	hintsMax  = 15 // budgetUse has four bits left for them
 )
 
 // check validates the options.
@@ -78,6 +82,12 @@ func (o *Options) check() error {
 		return fmt.Errorf("nodes is %d, but must be from 2 to %d", o.Nodes, nodesMax)
 	case o.Elections+o.Heartbeats > termsMax:
 		return fmt.Errorf("elections and heartbeats are %d together, but may be %d: a term can come of each", o.Elections+o.Heartbeats, termsMax)
+	case o.Hints > hintsMax:
+		return fmt.Errorf("hints is %d, but must be from 0 to %d", o.Hints, hintsMax)
+	case o.Hints > 0 && (o.Elections+o.Heartbeats+o.Hints > termsMax || entries+o.Hints > logMax):
+		return fmt.Errorf("hints is %d, which with the other budgets allows over %d terms or %d entries", o.Hints, termsMax, logMax)
+	case o.Hints > 0 && o.Symmetry:
+		return errors.New("symmetry cannot be used with hints: followers take turns in the order of their IDs")
 	case o.StepsMax < 0:
 		return fmt.Errorf("the steps of a walk are %d, but can't be negative", o.StepsMax)
 	case entries > logMax:
@@ -94,9 +104,11 @@ func (o *Options) check() error {
 }
 
 // Symmetric reports whether, within the budgets, no server's behaviour depends on server IDs,
-// as Symmetry requires. The core's only such choice is the transfer target of a leader
+// as Symmetry requires. The core's only such choices are the turns after a hint, and the transfer target of a leader
 // that has a stalled disk or has removed itself.
-func (o *Options) Symmetric() bool { return o.Changes == 0 && (o.Slow == 0 || o.Heartbeats == 0) }
+func (o *Options) Symmetric() bool {
+	return o.Changes == 0 && o.Hints == 0 && (o.Slow == 0 || o.Heartbeats == 0)
+}
 
 // A resource is a kind of event that has a budget.
 type resource uint8
@@ -112,6 +124,7 @@ const (
 	reorders
 	changes
 	snapshots
+	hints
 	resources
 )
 
@@ -133,6 +146,7 @@ func (o *Options) budgets() [resources]budget {
 		reorders:   {"reorders", &o.Reorders},
 		changes:    {"changes", &o.Changes},
 		snapshots:  {"snapshots", &o.Snapshots},
+		hints:      {"hints", &o.Hints},
 	}
 }
 

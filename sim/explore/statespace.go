@@ -41,6 +41,7 @@ type serverSummary struct {
 	hash            uint32 // equal for servers that differ only by name
 	role            raft.Role
 	protectsLeader  bool
+	takesHint       bool // it follows a leader that it trusts
 	pending         uint8
 	snapshot        uint8 // the index of the newest
 	vote            uint8 // a server ID, or 0
@@ -127,6 +128,7 @@ func (s *server) summarize() serverSummary {
 		log: s.disk.latest().prefix(s.prefixes), durableLog: s.disk.persisted().prefix(s.prefixes), applied: s.state.applied,
 		role: n.Role(), pending: uint8(s.disk.pending), snapshot: uint8(s.disk.latest().snapshot.index),
 		vote: uint8(n.Vote().ID), leader: uint8(n.Leader().ID),
+		takesHint:      n.Role() == raft.Follower && n.Leader().ID != 0 && *s.fields.at(fieldSuccession) == 0,
 		protectsLeader: n.Role() != raft.Leader && (s.instant(fieldLeaderContact) == baseTime || s.instant(fieldNoVoteBefore) != 0),
 		mayCampaign:    n.Role() != raft.Leader && n.Deadline() != 1<<64-1,
 	}

@@ -21,6 +21,7 @@ const (
 	restart                  // it crashes, keeps the given number of pending writes, and restarts
 	change                   // it is asked to make some servers the voters
 	compact                  // it takes a snapshot of its state machine
+	hint                     // it gets the hint that its leader is gone
 )
 
 // An input is a call with its argument, and whether the writes it causes are
@@ -74,6 +75,8 @@ func (s *server) execute(in input) {
 		s.change(raft.MemberSet(in.argument()))
 	case compact:
 		s.compact()
+	case hint:
+		s.driver.PeerLost(s.driver.Node().Leader())
 	}
 	s.apply()
 	s.checkStep()
@@ -97,7 +100,7 @@ func (s *server) setClock(c call) {
 		*s.fields.at(fieldPendingSince) = 0
 		s.load()
 		s.time = s.instant(fieldHeartbeat)
-	case receive, propose, persist, restart, change, compact:
+	case receive, propose, persist, restart, change, compact, hint:
 	}
 }
 

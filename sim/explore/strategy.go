@@ -22,7 +22,9 @@ func (s *swarm) begin(w *walker) {
 		s.budgets = w.budgets
 	}
 	for r, most := range s.budgets {
-		w.budgets[r] = w.random.below(most + 1)
+		if resource(r) != hints || most > 0 { // A seed without hints keeps the walks that it had in earlier releases.
+			w.budgets[r] = w.random.below(most + 1)
+		}
 	}
 	w.budgets[elections] = max(1, s.budgets[elections]-w.random.below(2))
 	s.draw(&w.random)

@@ -27,9 +27,10 @@ type ExploreCommand struct {
 	Drops      int  `default:"0" placeholder:"D" help:"Messages lost (${default})."`
 	Duplicates int  `default:"0" placeholder:"U" help:"Messages delivered twice, the second time at any later moment (${default})."`
 	Reorder    int  `default:"0" placeholder:"R" help:"Messages delivered out of order (${default})."`
+	Hints      int  `default:"0" placeholder:"G" help:"Hints to a follower that its leader is gone, true or false (${default})."`
 	Membership bool `help:"Include one configuration change, to any set of voters."`
 	Snapshot   bool `help:"Include one snapshot, taken by any server."`
-	Symmetry   bool `default:"true" negatable:"" help:"Treat states as equal if they differ only in server IDs (on, where that is sound). It is off with --membership, and with both slow writes and --heartbeats."`
+	Symmetry   bool `default:"true" negatable:"" help:"Treat states as equal if they differ only in server IDs (on, where that is sound). It is off with --membership, with --hints, and with both slow writes and --heartbeats."`
 
 	Strategy string `default:"bfs" enum:"bfs,random,swarm,pct,coverage" help:"Visit all states, breadth first (${default}), or walk at random: random, swarm, pct or coverage."`
 	Seed     uint64 `default:"1" help:"Seed of random walks (${default})."`
@@ -70,7 +71,7 @@ func (c *ExploreCommand) options() *explore.Options {
 		Nodes: c.Nodes, Elections: c.Elections, Proposals: c.Proposals, Heartbeats: c.Heartbeats,
 		Crashes: c.Crashes, Slow: c.Slow, Drops: c.Drops, Duplicates: c.Duplicates, Reorders: c.Reorder,
 		Strategy: explore.Strategy(c.Strategy), Seed: c.Seed, StepsMax: c.Steps, Walks: c.Walks,
-		Time: c.TimeLimit, Memory: uint64(c.MemoryLimit * (1 << 30)),
+		Hints: c.Hints, Time: c.TimeLimit, Memory: uint64(c.MemoryLimit * (1 << 30)),
 	}
 	if c.Slow < 0 {
 		o.Slow = min(c.Crashes, 1)
