@@ -20,8 +20,10 @@ type window struct {
 	askedAt  time.Time
 	asking   bool // the last request is not written yet
 
-	shortest recentMinimum // of the times that receipts took
-	crowded  bool          // the last one took much longer
+	crowded bool // the last receipt took much longer than a round trip
+
+	longer      time.Duration // the least of a series of longer round trips
+	longerSince time.Time
 
 	periodStart time.Time
 	delivered   int       // since then
@@ -34,7 +36,8 @@ type window struct {
 
 type request struct {
 	at              time.Time
-	bytes, underWay int // since the previous one, and in all
+	bytes, underWay int  // since the previous one, and in all
+	isBeside        bool // some are of another connection
 }
 
 const (
@@ -82,7 +85,7 @@ func (w *window) addBeside(bytes int) {
 
 // ask notes that a receipt is requested for all that was added.
 func (w *window) ask(now time.Time) {
-	w.requests = append(w.requests, request{now, w.unasked, w.underWay})
+	w.requests = append(w.requests, request{now, w.unasked, w.underWay, w.beside > 0})
 	w.unasked, w.askedAt, w.asking = 0, now, true
 }
 
@@ -91,11 +94,9 @@ func (w *window) receive(now time.Time) {
 	r := w.requests[0]
 	w.requests, w.underWay, w.beside = w.requests[1:], w.underWay-r.bytes, max(w.beside-r.bytes, 0)
 	took := max(now.Sub(r.at), 1)
-	if w.roundTrip == 0 || took < w.roundTrip || r.underWay <= minWindowBytes+minWindowBytes/2 {
-		w.roundTrip = took
-	}
-	w.crowded = took > w.shortest.add(took, now)+w.allowance
+	w.measure(took, r, now)
 	allowed := w.roundTrip + w.allowance
+	w.crowded = took > allowed
 	if now.Sub(w.periodStart) > allowed {
 		w.periodStart, w.delivered = now, 0
 	}
@@ -119,6 +120,27 @@ func (w *window) receive(now time.Time) {
 	w.size = min(w.size, maxWindowBytes)
 }
 
+// measure updates the round trip. A longer one counts only if little was under way. Other connections also carry data
+// in the opposite direction, so while they send it must last long enough for the other end to have yielded, too.
+func (w *window) measure(took time.Duration, r request, now time.Time) {
+	switch {
+	case w.roundTrip == 0 || took < w.roundTrip:
+		w.roundTrip = took
+	case r.underWay > minWindowBytes+minWindowBytes/2:
+	case !r.isBeside:
+		w.roundTrip = took
+	case w.longerSince.IsZero():
+		w.longer, w.longerSince = took, now
+		return
+	default:
+		if w.longer = min(w.longer, took); now.Sub(w.longerSince) < PathMemory {
+			return
+		}
+		w.roundTrip = w.longer
+	}
+	w.longerSince = time.Time{}
+}
+
 // growth is the factor by which the window grows while it meets no queue. If the path is in fact full, doubling queues a
 // whole round trip's worth of data before the next heartbeat. That would cause an election on a long path.
 func (w *window) growth() float64 { return 1 + min(1, float64(3*w.allowance)/float64(w.roundTrip)) }
@@ -135,23 +157,6 @@ func (w *window) noteTrouble(now time.Time, full bool) {
 	} else if w.slowSince.IsZero() {
 		w.slowSince = now
 	}
-}
-
-// A recentMinimum is the least value of this half minute and the one before.
-type recentMinimum struct {
-	current, previous time.Duration
-	since             time.Time
-}
-
-func (m *recentMinimum) add(value time.Duration, now time.Time) time.Duration {
-	const period = 30 * time.Second
-	if age := now.Sub(m.since); age > 2*period {
-		*m = recentMinimum{value, value, now}
-	} else if age > period {
-		*m = recentMinimum{value, m.current, now}
-	}
-	m.current = min(m.current, value)
-	return min(m.current, m.previous)
 }
 
 // A Path is what a link knows about the way to its peer. It is zero if the peer sends no receipts.
