@@ -23,8 +23,8 @@ func (c *Config) IsGone(ctx context.Context, address string) bool {
 			return false
 		}
 		connection, err := c.Dial(ctx, address)
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			return true
+		if err != nil && !errors.Is(err, syscall.ECONNRESET) { // Other errors may be this host's own.
+			return errors.Is(err, syscall.ECONNREFUSED)
 		}
 		if err == nil {
 			stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
