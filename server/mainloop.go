@@ -91,7 +91,7 @@ func newMainLoop(
 	}
 	m.snapshot = snapshotTask{
 		replica: r, background: &m.background, leaders: &m.leaders, counters: &m.counters,
-		sent: map[raft.Member]raft.Index{},
+		transport: &m.transport, sent: map[raft.Member]raft.Index{},
 	}
 	m.fullLog = fullLog{replica: r, leaders: &m.leaders}
 	m.upkeep = logUpkeep{replica: r}

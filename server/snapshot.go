@@ -15,6 +15,7 @@ type snapshotTask struct {
 	*replica
 	background *backgroundTasks
 	leaders    *leaders
+	transport  *transport
 	counters   *Tally
 
 	diskFull  bool // the log's next segment does not fit
@@ -165,8 +166,9 @@ func (s *snapshotTask) complete() {
 		s.reportNoSpace(err)
 	case durable && !time.Now().Before(s.retryCompactAt):
 		refusal := raft.Refusal{Code: raft.SnapshotPinned}
-		// A caller waits for a requested snapshot, so that one is stored now, and cuts less.
-		if spared := s.cutForPeers(); spared == s.cutAt || s.requested {
+		// A caller waits for a requested snapshot. So that waits only until silent peers are known, and then cuts less.
+		isDue := s.requested && time.Since(s.since) > 2*s.config.ElectionTimeout
+		if spared := s.cutForPeers(); spared == s.cutAt || isDue {
 			refusal = s.driver.Compact(&s.result, spared)
 		}
 		if refusal.Code == raft.SnapshotPinned { // a peer needs the previous one, or the entries after it: this one stays valid
@@ -196,6 +198,7 @@ func (s *snapshotTask) cutForPeers() raft.Index {
 		keepsUp := time.Duration(n.Lag(slot)) < s.config.stallTimeout()
 		switch match := n.Match(slot); {
 		case members.AllMembers()>>slot&1 == 0 || peer == n.Self() || !s.leaders.hears(peer.ID):
+		case s.requested && s.transport.hasFailed(peer.ID):
 		case log.Snapshot != 0 && s.sent[peer] == log.Snapshot:
 			cut = min(cut, max(match, log.Base))
 		case keepsUp && match > log.Base, s.requested && match >= max(log.Base, 1):

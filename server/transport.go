@@ -146,6 +146,16 @@ func (t *transport) dialBack(h *peers.Handshake) {
 	}
 }
 
+// hasFailed reports whether the last connection to a peer has ended, and there is no new one.
+func (t *transport) hasFailed(id raft.ID) bool {
+	link := t.byPeer[id]
+	if link == nil {
+		return false
+	}
+	_, err := link.Trouble()
+	return err != nil
+}
+
 // slotsOf returns the slots of a server. It has two while it is replaced.
 func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.MemberSet) {
 	for slot, one := range members.Members {
