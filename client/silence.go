@@ -6,8 +6,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -72,20 +75,41 @@ func (s *server) onSilence(end context.CancelFunc) (stop func()) {
 func (s *server) watchSilence() {
 	ctx, cancel := context.WithCancel(s.servers.context)
 	defer cancel()
+	var unsent atomic.Bool
 	for quiet, seen := 0, s.silence.reads.Load(); pause(ctx, silenceInterval) == nil; {
-		if quiet++; s.silence.reads.Load() != seen {
+		// A connection whose streams are all in use can't be probed.
+		if !unsent.Load() || s.connection.GetState() != connectivity.Ready {
+			quiet++
+		}
+		if s.silence.reads.Load() != seen {
 			quiet, seen = 0, s.silence.reads.Load()
 		}
 		if !s.keepListeners(quiet < leaveAfterIntervals) {
 			return
 		}
-		if quiet == probeAfterIntervals {
-			s.servers.tasks.Go(func() {
-				limited, cancel := context.WithTimeout(ctx, requestTimeout)
-				defer cancel()
-				_, _ = statusOf(metadata.AppendToOutgoingContext(limited, "traceparent", protocol.NotSampled), s.connection)
-			})
+		if quiet == probeAfterIntervals && unsent.CompareAndSwap(false, true) {
+			s.servers.tasks.Go(func() { s.probe(ctx, &unsent) })
 		}
+	}
+}
+
+// probe asks for anything. Even a refusal shows that the server lives.
+func (s *server) probe(ctx context.Context, unsent *atomic.Bool) {
+	ctx, cancel := context.WithCancel(metadata.AppendToOutgoingContext(ctx, "traceparent", protocol.NotSampled))
+	defer cancel()
+	stream, err := s.connection.NewStream(ctx, new(grpc.StreamDesc), api.Cluster_Status_FullMethodName)
+	if unsent.Store(false); err == nil && stream.SendMsg(new(api.StatusRequest)) == nil {
+		defer time.AfterFunc(requestTimeout, cancel).Stop()
+		_ = stream.RecvMsg(new(api.StatusResponse))
+	}
+}
+
+// stopShunning gives the silent servers their turns again.
+func (s *servers) stopShunning() {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for _, one := range s.known {
+		one.silence.leftAt.Store(nil)
 	}
 }
 

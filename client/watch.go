@@ -147,6 +147,9 @@ func (w *watch) clusterOf(ctx context.Context, s *server) (uint64, error) {
 func (w *watch) errorOf(err error) error {
 	failure := errorOf(err)
 	if failure.Reason == protocol.Forgotten {
+		if w.forgottenAnswers == 0 {
+			w.client.servers.stopShunning()
+		}
 		if w.forgottenAnswers++; w.forgottenAnswers <= w.client.servers.count() {
 			failure.retryDelay = retryPause
 		}
