@@ -198,7 +198,7 @@ func loadNewest(files *osfile.Reader, to *applier.State) wal.File {
 	slices.SortFunc(found, func(a, b wal.File) int { return cmp.Compare(b.Number, a.Number) })
 	for _, file := range found {
 		size, err := files.Size(file)
-		if file.Kind != wal.SnapshotFile || err != nil {
+		if file.Kind != wal.SnapshotFile || err != nil || to.PrepareRecovery(true) != nil {
 			continue
 		}
 		if to.Load(io.NewSectionReader(snapshotFile{files, file}, 0, int64(size))) == statemachine.Intact {

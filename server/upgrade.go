@@ -105,9 +105,11 @@ func (c *clusterMetadata) checkVersions(command []byte) *Error {
 // ignoresVersions reports whether the cluster may have lived with versions that 0.8.0 did not find. Their commands have
 // worked without a final upgrade, and must continue to. A later cluster of such a machine always has a note.
 func (c *clusterMetadata) ignoresVersions() bool {
-	p := &c.proposed
-	return c.applier.VersionsWereIgnored() && c.state.MachineVersion <= 1 &&
-		p.term == c.driver.Node().Term() && p.first.common == versions{}
+	if !c.applier.VersionsWereIgnored() || c.state.MachineVersion > 1 {
+		return false
+	}
+	choice, _ := c.inheritChoice()
+	return choice.common == versions{}
 }
 
 func notInForce(what string) *Error {

@@ -193,7 +193,7 @@ func samplesOf(t reflect.Type, word string, depth int) (samples []any) {
 	case t.Kind() == reflect.Bool:
 		return []any{true, "true"} // The second is for a field with the option string.
 	case word == "": // The field is probably old, and a number may stand for a kind of command that is new.
-		return []any{1, "1", -1, math.MaxInt8}
+		return []any{1, "1", math.MaxInt8}
 	default:
 		return []any{1, "1"}
 	}

@@ -90,13 +90,10 @@ func mistypedDatabase(own any) []NearMiss {
 	if !hasBoth && !commits && !records {
 		return nil
 	}
-	return []NearMiss{{LosesWrites: hasBoth && takesRecord(v.MethodByName("Commit").Type()), Text: fmt.Sprintf(
+	isSure := hasBoth && (commits || records && v.MethodByName("Commit").Type().NumIn() >= 2)
+	return []NearMiss{{LosesWrites: isSure, Text: fmt.Sprintf(
 		"a server never commits %T, which is no statemachine.Durable: it needs Commit(string, []byte) error and "+
 			"Record(string) ([]byte, error), and must be a pointer if their receiver is one", own)}}
-}
-
-func takesRecord(commit reflect.Type) bool {
-	return commit.NumIn() == 2 && commit.In(1) == reflect.TypeFor[[]byte]()
 }
 
 // MistypedVersions returns the near miss, if any, of a value whose methods for versions do not fit a type of commands.

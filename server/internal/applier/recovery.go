@@ -45,7 +45,7 @@ func (s *State) PrepareRecovery(hasSnapshot bool) error {
 	case err != nil || ofServer == nil && ofRecovery == nil:
 		return err
 	case hasSnapshot:
-		return database.Commit("0", []byte{})
+		return database.Commit("0", emptyHead())
 	}
 	return errors.New("the state machine's database was used before: recover into an empty one")
 }
