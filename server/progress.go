@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/outcome"
@@ -68,9 +69,13 @@ func (m *mainLoop) publishProgress() {
 		applied = m.progress.applied.value // A program may read the database directly.
 	}
 	m.progress.applied.set(applied)
-	leader := hosting.Leader{Term: m.driver.Node().Term()}
+	before := &m.progress.leader.value
+	leader := hosting.Leader{Term: m.driver.Node().Term(), Since: before.Since}
 	if id := m.driver.Node().Leader().ID; id != 0 {
 		leader.Address = m.transport.addresses.of(id).Client
+	}
+	if leader.Address != before.Address {
+		leader.Since = time.Now()
 	}
 	m.progress.leader.set(leader)
 	switch n := m.driver.Node(); {

@@ -77,9 +77,17 @@ func (g *httpGateway) retry(ctx context.Context, isRepeatable bool, attempt func
 	}
 }
 
+// electionMax is for how long a request waits after this server has given up its leader.
+const electionMax = 3 * time.Second
+
 // lacksMajority reports whether there has been no leader for longer than any election takes.
 func (g *httpGateway) lacksMajority(ctx context.Context) bool {
-	return time.Since(*cmp.Or(g.host.bootstrappedAt.Load(), &g.started)) >= leaderSilenceMax && !g.host.hearsLeader(ctx)
+	begun := *cmp.Or(g.host.bootstrappedAt.Load(), &g.started)
+	if time.Since(begun) < leaderSilenceMax || g.host.hearsLeader(ctx) {
+		return false
+	}
+	leader, _ := g.host.owned.Leader()
+	return time.Since(leader.Since) >= electionMax
 }
 
 // forward sends a request to the leader.
@@ -92,7 +100,7 @@ func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, reque
 	if err != nil {
 		return answer, err
 	}
-	if !isRepeatable(request) {
+	if !isRepeatable(request) || g.host.limits.response() > protocol.ResponseBytesMax { // No session keeps such a response.
 		leading, end = whileLeading(ctx, g.host.owned.Leader, leader, formerLeaderTimeout)
 		defer end()
 	}

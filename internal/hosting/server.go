@@ -38,7 +38,8 @@ type Server[Call, Calls any] interface {
 // A Leader is that of a term.
 type Leader struct {
 	Term    raft.Term
-	Address string // for clients; empty if the leader is not known
+	Address string    // for clients; empty if the leader is not known
+	Since   time.Time // when the address has last changed
 }
 
 // A Path is the way through the network to a member, which all connections to it share.
