@@ -3,6 +3,7 @@
 //
 //	go run . core            a table
 //	go run . core --json     a JSON object a line
+//	go run . failover        how soon writes resume after the leader is lost
 //
 // The work of core is done in memory. A commit is over when every node has
 // applied the command; both sides keep the bytes, and compact every 4096 entries.
@@ -13,6 +14,15 @@
 // copied, as the contract of raft.Transport asks. The store is storage/memory's
 // Blocks on our side and MemoryStorage on theirs. github.com/hashicorp/raft needs
 // goroutines and real time; its commit is over when the leader has applied.
+//
+// Each round of failover starts an idle cluster of Driftless, etcd or
+// hashicorp/raft with an election timeout of 500 ms, sends its leader SIGKILL,
+// SIGSTOP or SIGTERM, and measures until a write succeeds again. Our client is
+// called once for a write. The client of etcd knows all servers, and gets a new
+// attempt every 5 ms. hashicorp/raft has no client, so each of its servers gets
+// one as often; on SIGTERM its leader calls LeadershipTransfer. To measure the
+// servers of another commit beside these, build bench there and name that
+// program with --older. They are called by the client of this commit.
 package main
 
 import (
@@ -49,6 +59,8 @@ func run(args []string, out io.Writer) error {
 			return runCluster(args[1:], out)
 		case "degraded":
 			return runDegraded(args[1:], out)
+		case "failover":
+			return runFailover(args[1:], out)
 		case "jobs":
 			return runJobs(args[1:], out)
 		case "memory":
@@ -59,7 +71,8 @@ func run(args []string, out io.Writer) error {
 			return servers.Node(args[1:])
 		}
 	}
-	return errors.New(strings.Join([]string{usage, clusterUsage, degradedUsage, jobsUsage, memoryUsage, tailUsage}, "\n"))
+	usages := []string{usage, clusterUsage, degradedUsage, failoverUsage, jobsUsage, memoryUsage, tailUsage}
+	return errors.New(strings.Join(usages, "\n"))
 }
 
 // runCore compares cores in this process.

@@ -152,6 +152,26 @@ func TestLatenciesAreOfEveryWriteThatWasDue(t *testing.T) {
 	}
 }
 
+func TestEverySystemTakesWritesAgainAfterEachLossOfItsLeader(t *testing.T) {
+	var out bytes.Buffer
+	if err := run([]string{"failover", "--json", "--rounds=2", "--peer-rounds=1", "--dir", t.TempDir()}, &out); err != nil {
+		t.Fatal(err)
+	}
+	rounds, lines := map[string]int{"driftless": 2, "etcd": 1, "hashicorp/raft": 1}, 0
+	for decoder := json.NewDecoder(&out); decoder.More(); lines++ {
+		var r servers.FailoverResult
+		if err := decoder.Decode(&r); err != nil {
+			t.Fatal(err)
+		}
+		if r.Rounds != rounds[r.System] || r.Median <= 0 || r.Median > r.P95 || r.P95 > r.Worst {
+			t.Errorf("%+v", r)
+		}
+	}
+	if lines != 9 {
+		t.Errorf("there are %d results of three systems and three kinds", lines)
+	}
+}
+
 func TestBadUsageIsRefused(t *testing.T) {
 	for _, args := range [][]string{
 		{},
@@ -163,6 +183,12 @@ func TestBadUsageIsRefused(t *testing.T) {
 		{"cluster", "more"},
 		{"cluster", "--rounds", "0"},
 		{"cluster", "--systems", "("},
+		{"failover", "more"},
+		{"failover", "--servers", "2"},
+		{"failover", "--rounds", "0"},
+		{"failover", "--peer-rounds", "-1"},
+		{"failover", "--kinds", "crash,flood"},
+		{"failover", "--systems", "("},
 		{"memory", "more"},
 		{"memory", "--keys", "0"},
 		{"tail", "more"},

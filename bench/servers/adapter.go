@@ -53,6 +53,22 @@ func serveAdapter(address string, r replicator, machine *replica) (stop func(), 
 	return front.Stop, nil
 }
 
+// Put implements [api.KeyValueServer].
+func (d *adapter) Put(_ context.Context, request *api.PutRequest) (*api.PutResponse, error) {
+	if !d.raft.leads() {
+		return nil, status.Error(codes.Unavailable, "another server leads")
+	}
+	wait, err := d.begin(&api.Question{Request: &api.Question_Put{Put: request}})
+	if err != nil {
+		return nil, err
+	}
+	answer, err := wait()
+	if err == nil && answer.GetPut().GetRevision() == 0 {
+		return nil, status.Error(codes.Internal, "the store has refused the write")
+	}
+	return answer.GetPut(), err
+}
+
 // Pipeline implements [api.KeyValueServer].
 func (d *adapter) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
 	if !d.raft.leads() {

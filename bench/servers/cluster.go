@@ -1,17 +1,20 @@
 package servers
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"runtime/pprof"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -21,8 +24,11 @@ const timeout = 30 * time.Second
 // nodes is how many a cluster has.
 const nodes = 3
 
+// quietVariable is set in the environment of a node that is not to log.
+const quietVariable = "DRIFTLESS_BENCH_QUIET"
+
 // Node runs a process that [Run] has started: one node of one system, until its
-// standard input ends.
+// standard input ends or it gets SIGTERM.
 func Node(args []string) error {
 	if len(args) != 8 {
 		return errors.New("bench node is for the other commands to call")
@@ -54,9 +60,27 @@ func Node(args []string) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(reply(os.Stdin, os.Stdout, s.answer), stop())
+		return s.replyUntilStopped(sync.OnceValue(stop))
 	}
 	return fmt.Errorf("there is no system %q", args[0])
+}
+
+// replyUntilStopped answers questions, and stops the node in good order after the last one or on SIGTERM.
+func (s *nodeConfig) replyUntilStopped(stop func() error) error {
+	terminated, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer cancel()
+	// Reading the standard input can't be interrupted, so this function has to end the process.
+	defer context.AfterFunc(terminated, func() {
+		if s.handOver != nil {
+			s.handOver()
+		}
+		if err := stop(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	})()
+	return errors.Join(reply(os.Stdin, os.Stdout, s.answer), stop())
 }
 
 // profile writes down what the processor does from now until it is stopped, unless the
@@ -92,24 +116,18 @@ type clusterConfig struct {
 	folder   string // for folders of their own
 	nodes    int
 	proxied  bool                        // the caller runs shapedLinks
+	quiet    bool                        // peers will be lost, which is not worth logging
 	election time.Duration               // the election timeout; 0: the default of each system
 	profile  func(process string) string // the file for a profile of its processor, or empty
 }
 
 // start starts the nodes of a system.
 func start(s *system, at *clusterConfig) (*cluster, error) {
-	peers, err := freeAddresses(at.nodes)
+	addresses, err := freeAddresses(3 * at.nodes) // Separate calls could return the same address twice.
 	if err != nil {
 		return nil, err
 	}
-	clients, err := freeAddresses(at.nodes)
-	if err != nil {
-		return nil, err
-	}
-	admins, err := freeAddresses(at.nodes)
-	if err != nil {
-		return nil, err
-	}
+	peers, clients, admins := addresses[:at.nodes], addresses[at.nodes:2*at.nodes], addresses[2*at.nodes:]
 	program := os.Args[0]
 	if s.build != nil {
 		if program, err = s.build(at.folder); err != nil {
@@ -130,6 +148,9 @@ func start(s *system, at *clusterConfig) (*cluster, error) {
 		if at.proxied {
 			p.variables = []string{proxiedVariable + "=1"}
 		}
+		if at.quiet {
+			p.variables = append(p.variables, quietVariable+"=1")
+		}
 		err := os.MkdirAll(directory, 0o750)
 		if err == nil {
 			err = p.start()
@@ -142,7 +163,7 @@ func start(s *system, at *clusterConfig) (*cluster, error) {
 	return c, nil
 }
 
-// freeAddresses are unused addresses, one a node. Their ports are lower than those
+// freeAddresses are unused addresses. Their ports are lower than those
 // which the system gives to connections: one of these could take it before the node does.
 func freeAddresses(count int) ([]string, error) {
 	var addresses []string

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// degradedElectionTimeout is our default, and that of all systems here.
-const degradedElectionTimeout = 500 * time.Millisecond
+// defaultElectionTimeout is ours. All systems have it when they are degraded or lose their leader.
+const defaultElectionTimeout = 500 * time.Millisecond
 
 // A degradation is a lasting slowness, and the load under it.
 type degradation struct {
@@ -91,7 +91,7 @@ func (d *degradation) compare(o *Options) (results []DegradedResult, err error) 
 	}()
 	for _, s := range []system{driftless(), etcd(), hashicorp()} {
 		started, err := start(&s, &clusterConfig{
-			folder: folder, nodes: nodes, election: degradedElectionTimeout, proxied: d.sync == 0,
+			folder: folder, nodes: nodes, election: defaultElectionTimeout, proxied: d.sync == 0,
 		})
 		if err != nil {
 			return nil, err

@@ -71,8 +71,14 @@ func dialEtcd(address string) (store, error) {
 	return etcdStore{c}, err
 }
 
-func clientOfEtcd(address string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: []string{address}, DialOptions: []grpc.DialOption{withFastReconnect()}, Logger: zap.NewNop()})
+// connectAllEtcd returns the client as programs usually have it: it sends to all servers in turn.
+func connectAllEtcd(addresses []string) (store, error) {
+	c, err := clientOfEtcd(addresses...)
+	return etcdStore{c}, err
+}
+
+func clientOfEtcd(addresses ...string) (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{Endpoints: addresses, DialOptions: []grpc.DialOption{withFastReconnect()}, Logger: zap.NewNop()})
 }
 
 func (s etcdStore) put(ctx context.Context, key string, value []byte) error {

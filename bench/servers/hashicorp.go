@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -35,6 +36,9 @@ func serveHashicorp(s *nodeConfig) (func() error, error) {
 
 func startHashicorp(s *nodeConfig, machine raft.FSM) (node *raft.Raft, end func() error, err error) {
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Error})
+	if os.Getenv(quietVariable) != "" {
+		logger.SetLevel(hclog.Off)
+	}
 	config := raft.DefaultConfig()
 	config.LocalID, config.Logger = raft.ServerID(s.peer()), logger
 	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = s.election, s.election, s.election
@@ -66,6 +70,7 @@ func startHashicorp(s *nodeConfig, machine raft.FSM) (node *raft.Raft, end func(
 	if err != nil {
 		return nil, nil, err
 	}
+	s.handOver = func() { _ = node.LeadershipTransfer().Error() } // If that fails, the others hold an election.
 	s.role = func() (bool, uint64) { return node.State() == raft.Leader, node.CurrentTerm() }
 	return node, func() error { return errors.Join(node.Shutdown().Error(), log.Close()) }, nil
 }

@@ -37,6 +37,9 @@ func (r *replica) publishView() {
 
 // apply applies one command of a batch and returns its response.
 func (r *replica) apply(index uint64, command []byte) []byte {
+	if id, _, wrapped, ok := session.ParseCommand(command); ok && id == 0 { // A unary call has no session.
+		return append([]byte{byte(session.Done)}, r.store.Apply(raft.Index(index), wrapped)...)
+	}
 	return append([]byte(nil), r.sessions.Apply(raft.Index(index), command)...)
 }
 

@@ -67,8 +67,10 @@ type nodeConfig struct {
 
 	// answer answers a line that the process is asked.
 	answer func(question string) (string, error)
-	// role is set by the systems that run degraded.
+	// role is set by the systems that run degraded or lose their leader.
 	role func() (leads bool, term uint64)
+	// handOver is set by a system whose leader does not choose a successor by itself when it stops.
+	handOver func()
 }
 
 // listener returns the address at which the node listens for peers.

@@ -1,0 +1,7 @@
+//go:build !unix
+
+package servers
+
+import "errors"
+
+func (*process) freeze() error { return errors.New("a process can be frozen only on Unix") }

@@ -1,0 +1,8 @@
+//go:build unix
+
+package servers
+
+import "syscall"
+
+// freeze suspends the process. Its connections stay open.
+func (p *process) freeze() error { return p.command.Process.Signal(syscall.SIGSTOP) }
