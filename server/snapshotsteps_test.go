@@ -190,6 +190,7 @@ func TestASnapshotWaitsWhileAPeerReceivesTheEarlierOne(t *testing.T) {
 		answer(raft.Message{Reject: true, Index: 10})
 		s.compactNow()
 		answer(raft.Message{Index: 10})
+		answer(raft.Message{Index: 11})
 		s.sleep(s.config.Heartbeat - 1)
 		for _, want := range []raft.Index{10, 11} {
 			s.finishSnapshot()

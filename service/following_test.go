@@ -127,3 +127,34 @@ func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing
 		})
 	}
 }
+
+func TestAWatchThatBeginsAtASilentServerMovesOn(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		mustSucceed(c, errOf(goClientOf(c).Put(c.Ctx, "a", nil)))
+		c.Network.Cut(memcluster.Host(c.Follower()), memcluster.ClientHost)
+		through := goClientOf(c)
+		for range 3 {
+			expectWithin(c, 3*time.Second, func() {
+				for _, err := range through.Watch(c.Ctx, "a", 0) {
+					mustSucceed(c, err)
+					break
+				}
+			})
+		}
+	})
+}
+
+func TestAWatchSeesAKeyExpireSoonAfterTheLeadersCrash(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		mustSucceed(c, errOf(through.Transact(c.Ctx, nil, client.Change{Key: "a", TTL: 2 * time.Second})))
+		c.Kill(c.Leader())
+		expectWithin(c, 3*time.Second, func() {
+			for event, err := range through.Watch(c.Ctx, "a", 0) {
+				if mustSucceed(c, err); event.Deleted {
+					break
+				}
+			}
+		})
+	})
+}

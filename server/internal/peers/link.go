@@ -134,7 +134,7 @@ func (l *Link) Run(ctx context.Context) {
 			l.setFailure(nil)
 			l.logState(slog.LevelInfo, "linked", nil)
 			begun := time.Now()
-			if err = l.sendFrames(attempt, connection); time.Since(begun) >= l.config.Heartbeat/2 {
+			if err = l.sendFrames(attempt, connection); time.Since(begun) >= l.config.ElectionTimeout/10 {
 				backoff = 0 // a shorter connection means that the peer refuses what it is sent, and would again
 			}
 		}

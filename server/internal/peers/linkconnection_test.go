@@ -156,7 +156,7 @@ func TestALinkIsDialledAgainSoonOnlyIfItsConnectionHasLasted(t *testing.T) {
 	withScriptedLink(t, func(p *scriptedLink) {
 		p.peers["a"] = p.receiver(OldestProtocol)
 		p.SetMember(true)
-		for _, step := range []struct{ lastedMs, waitMs int }{{0, 110}, {639, 220}, {640, 110}} {
+		for _, step := range []struct{ lastedMs, waitMs int }{{0, 110}, {63, 220}, {64, 110}} {
 			p.Sleep(time.Duration(step.lastedMs) * time.Millisecond)
 			p.Equal("the process", p.process.Load(), 9)
 			_ = p.far.Close()
@@ -165,8 +165,8 @@ func TestALinkIsDialledAgainSoonOnlyIfItsConnectionHasLasted(t *testing.T) {
 			p.Sleep(time.Duration(step.waitMs) * time.Millisecond)
 		}
 		p.cancel()
-		p.Expect("", "0s dial a", linkedAt("0s", "a"), noLinkAt("0s", "a", "EOF"), "110ms dial a", linkedAt("110ms", "a"), noLinkAt("749ms", "a", "EOF"),
-			"969ms dial a", linkedAt("969ms", "a"), noLinkAt("1.609s", "a", "EOF"), "1.719s dial a", linkedAt("1.719s", "a"))
+		p.Expect("", "0s dial a", linkedAt("0s", "a"), noLinkAt("0s", "a", "EOF"), "110ms dial a", linkedAt("110ms", "a"), noLinkAt("173ms", "a", "EOF"),
+			"393ms dial a", linkedAt("393ms", "a"), noLinkAt("457ms", "a", "EOF"), "567ms dial a", linkedAt("567ms", "a"))
 		p.Equal("closed at the end", p.near.Count("Close") > 0, true)
 	})
 }
