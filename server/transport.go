@@ -41,7 +41,7 @@ func (t *transport) present(identity *raft.Identity) {
 	t.handshake = &peers.Handshake{
 		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: own,
 		NewestClusterVersion: t.config.host.newestClusterVersion, Addresses: at,
-		Info: peers.Info{Version: t.config.Version, MachineVersion: t.applier.NewestVersion()},
+		Info: peers.Info{Version: t.config.Version, MachineVersion: t.applier.NewestVersion(), FindsVersions: true},
 	}
 	t.addresses.handshakes[own.Self.ID], t.addresses.latest[own.Self.ID] = t.handshake, at
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
@@ -75,7 +76,7 @@ func (s *Status) finalMachineVersion() (uint32, error) {
 // checkVersions refuses a command that a member might not be able to apply.
 func (c *clusterMetadata) checkVersions(command []byte) *Error {
 	release, version := c.applier.Needs(command)
-	if version > c.state.MachineVersion && c.ignoresVersions() {
+	if version > c.state.MachineVersion && c.ignoresVersions() && !c.isKnownToLack(version) {
 		c.ignoredVersions.Do(func() {
 			c.config.Logger.Warn("a setting needs attention", "problem", "the state machine's versions do not count yet, "+
 				"so an upgrade may lose commands: run 'driftless cluster finalize-upgrade' when all servers are upgraded")
@@ -110,6 +111,15 @@ func (c *clusterMetadata) ignoresVersions() bool {
 	}
 	choice, _ := c.inheritChoice()
 	return choice.common == versions{}
+}
+
+// isKnownToLack reports whether a member has said that its machine is older. One of 0.8.0 may just not know better.
+func (c *clusterMetadata) isKnownToLack(version uint32) bool {
+	members, _ := c.driver.Node().Configuration()
+	return slices.ContainsFunc(members.Members[:], func(m raft.Member) bool {
+		h := c.addresses.handshakeOf(m)
+		return h != nil && h.Info.FindsVersions && h.Info.MachineVersion < version
+	})
 }
 
 func notInForce(what string) *Error {

@@ -18,6 +18,7 @@ import (
 //	…  the last committed entry that is durable there (8)
 //	…  the newest version of its state machine (4), since 0.8.0
 //	…  1 if it is stopping because its disk has failed (1), and otherwise 0 or nothing
+//	…  1 if it finds the versions of a machine in all their forms (1), since 0.9.0
 //	…  fields of newer programs
 //
 // It is sent again when its generation or index has changed.
@@ -25,6 +26,7 @@ type Info struct {
 	Version        string // of the program, as text
 	MachineVersion uint32
 	DiskFailed     bool
+	FindsVersions  bool
 	oldcopy.Report
 }
 
@@ -40,10 +42,12 @@ func (d *Info) Encode() []byte {
 	into = binary.LittleEndian.AppendUint64(into, d.Generation.BootID)
 	into = binary.LittleEndian.AppendUint64(into, d.Generation.Count)
 	into = binary.LittleEndian.AppendUint64(into, uint64(d.Index))
-	if d.MachineVersion != 0 || d.DiskFailed {
+	if d.MachineVersion != 0 || d.DiskFailed || d.FindsVersions {
 		into = binary.LittleEndian.AppendUint32(into, d.MachineVersion)
 	}
-	if d.DiskFailed {
+	if d.FindsVersions {
+		into, _ = binary.Append(into, binary.LittleEndian, []bool{d.DiskFailed, true}) // Its size is fixed.
+	} else if d.DiskFailed {
 		into = append(into, 1)
 	}
 	binary.LittleEndian.PutUint16(into[2:], uint16(len(into)))
@@ -71,6 +75,7 @@ func DecodeInfo(frame []byte) (d Info, err error) {
 			d.MachineVersion = binary.LittleEndian.Uint32(rest[24:])
 		}
 		d.DiskFailed = len(rest) > 28 && rest[28] == 1
+		d.FindsVersions = len(rest) > 29 && rest[29] == 1
 	}
 	return d, nil
 }
