@@ -16,7 +16,7 @@ const (
 )
 
 // Findings has the rule that each breaks. docs/internals/stacksim.md describes them.
-var Findings = map[Finding]Rule{}
+var Findings = map[Finding]Rule{BoundToTheDead: Recovers}
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (f *Finding) UnmarshalText(text []byte) error {
