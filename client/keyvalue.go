@@ -98,7 +98,9 @@ func (c *Client) read(ctx context.Context, name string, freshness Freshness, que
 }
 
 // retryRead makes attempts at the servers that may answer a read.
-func (c *Client) retryRead(ctx context.Context, freshness Freshness, ask func(*server) (*api.Answer, error)) (*api.Answer, error) {
+func (c *Client) retryRead(
+	ctx context.Context, freshness Freshness, ask func(*server) (*api.Answer, error),
+) (*api.Answer, error) {
 	attempt := func(s *server) (*api.Answer, error) {
 		answer, err := ask(s)
 		if err != nil {

@@ -34,7 +34,8 @@ func TestTheMostRecentSourceOfAnAddressCounts(t *testing.T) {
 
 func TestARestartedServerReadsMetadataFromUncommittedEntries(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.replicate(0, applier.EncodeClusterVersion(2), applier.EncodeAddress(2, peers.Addresses{Peer: "b", Client: "B"}), []byte{applier.ProgramCommand}, []byte("\x01damaged"))
+		s.replicate(0, applier.EncodeClusterVersion(2), applier.EncodeAddress(2, peers.Addresses{Peer: "b", Client: "B"}),
+			[]byte{applier.ProgramCommand}, []byte("\x01damaged"))
 		s.replicate(0, applier.EncodeAddress(3, peers.Addresses{Peer: "c", Client: "C"}))
 		s.log.WriteEndMarker()
 		s.completeWrites()

@@ -141,7 +141,8 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 func TestNothingIsAppliedAfterAClusterVersionThatIsTooNew(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.host.newestClusterVersion = 2 }, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(2)}, commandEntry("before"), raft.Entry{Data: applier.EncodeClusterVersion(3)}, commandEntry("after"))
+		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(2)}, commandEntry("before"),
+			raft.Entry{Data: applier.EncodeClusterVersion(3)}, commandEntry("after"))
 		s.ending().is("server: the cluster requires release 3, and this program supports releases up to 2: install a newer one")
 		s.Equal("applied", s.machine.commands, []string{"before"})
 	})

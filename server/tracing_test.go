@@ -98,8 +98,11 @@ func TestALeaderNamesTheLast64SampledCommandsToAPeerThatLags(t *testing.T) {
 			term        raft.Term
 			want        []string
 		}{
-			{0, 3, 2, []string{"traced 2", "traced 3"}}, {64, 70, 2, []string{"traced 65", "traced 67"}},
-			{0, 70, 1, nil}, {0, 70, 3, nil}, {67, 70, 2, nil},
+			{0, 3, 2, []string{"traced 2", "traced 3"}},
+			{64, 70, 2, []string{"traced 65", "traced 67"}},
+			{0, 70, 1, nil},
+			{0, 70, 3, nil},
+			{67, 70, 2, nil},
 		} {
 			link := s.idleLinkTo(3)
 			s.traced.announce(&raft.Message{Index: test.after, Last: test.last, EntryTerm: test.term}, link)

@@ -42,7 +42,7 @@ func TestCommandsAndAnswersReachTheLimitsThatAProgramSets(t *testing.T) {
 		if got, err := through.Query(c.Ctx, longest, client.Linearizable); len(got) != 2*len(longest) {
 			c.Errorf("got an answer of %d bytes and %v, want %d", len(got), err, 2*len(longest))
 		}
-		if _, err := c.Services[1].Apply(c.Ctx, append(longest, 0)); !errors.Is(err, server.ErrTooLarge) {
+		if _, err := c.Services[1].Apply(c.Ctx, make([]byte, len(longest)+1)); !errors.Is(err, server.ErrTooLarge) {
 			c.Errorf("one byte more: got %v, want %v", err, server.ErrTooLarge)
 		}
 	})

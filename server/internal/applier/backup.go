@@ -41,7 +41,7 @@ func (s *State) readBackup(from io.Reader, ofStore bool, metadata *loadedMetadat
 func (s *State) replayBackup(from io.Reader) (statemachine.Damage, error) {
 	var length int64
 	if binary.Read(from, binary.LittleEndian, &length) != nil {
-		return statemachine.Truncated, nil
+		return statemachine.Truncated, nil //nolint:nilerr // It is damage, and no error of the machine.
 	}
 	if length != 0 {
 		var inner loadedMetadata
@@ -59,7 +59,7 @@ func (s *State) replayBackup(from io.Reader) (statemachine.Damage, error) {
 		}
 		command, unread := readCounted(from)
 		if err != nil || unread != nil {
-			return statemachine.Truncated, nil
+			return statemachine.Truncated, nil //nolint:nilerr // It is damage, and no error of the machine.
 		}
 		s.execute(index, command)
 		if err := s.commitIfEach(index); err != nil {

@@ -81,10 +81,10 @@ func (d *database) commitIfDue() {
 	}
 }
 
-// commit reports whether all that is applied is stored. Otherwise the server must end.
-func (d *database) commit() bool {
+// commit stores all that is applied. After a failure the server must end.
+func (d *database) commit() {
 	if d.isCommitted() || d.failure != nil {
-		return d.failure == nil
+		return
 	}
 	sessions := d.changes
 	if d.spare -= len(d.changes); d.next%recordsMax == 0 || d.spare < 0 {
@@ -99,10 +99,9 @@ func (d *database) commit() bool {
 	d.state.standIn.call(func() { err = d.machine.Commit(strconv.Itoa(d.next), record) })
 	if d.took = time.Since(begun); err != nil {
 		d.failure = fmt.Errorf("server: the state machine can't commit entry %d: %w", d.head.Applied, err)
-		return false
+		return
 	}
 	d.next, d.changes, d.bytes, d.changedAt = d.next+1, d.changes[:0], 0, time.Time{}
-	return true
 }
 
 // resume continues from the records if they are this member's. Otherwise the snapshot must replace the database.
