@@ -218,12 +218,12 @@ func (m *truncatingMachine) LoadFrom(from io.Reader) statemachine.Damage {
 
 func TestRecoveryReportsASnapshotThatBecomesUnreadable(t *testing.T) {
 	b := buildStore(t, membersOf("vvv"))
-	for range 2 {
+	for range 8 { // That is more than is read ahead.
 		b.add(raft.Entry{Data: encodedCommand(strings.Repeat("a", chunkBytes/2))})
 	}
-	b.snapshot(2).close()
+	b.snapshot(8).close()
 	_, err := ReadForRecovery(b.path, &truncatingMachine{path: filepath.Join(b.path, firstSnapshotName)}, func() {})
-	if _, is := errors.AsType[*wal.DamageError](err); !is || !strings.Contains(err.Error(), "the snapshot at index 2 can't be read") {
+	if _, is := errors.AsType[*wal.DamageError](err); !is || !strings.Contains(err.Error(), "the snapshot at index 8 can't be read") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -45,7 +45,8 @@ var checkedBy = map[string][]result.Rule{
 	"The cluster serves while":           {result.Recovers, result.KeepsRunning, result.Prompt},
 	"If that majority is slow":           {result.SlowServes, result.SlowStable, result.SlowCatchesUp, result.ReportsTrue},
 	"A failed leader is replaced":        {result.Recovers},
-	"Writes wait for":                    {result.Prompt},
+	"If its process ends":                {result.Prompt},
+	"If it falls silent":                 {result.Prompt},
 	"Damaged data is not served":         {result.ReplicasEqual},
 	"A server repairs it":                {result.ReplicasEqual, result.BadDataRefused},
 }
