@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
@@ -30,13 +31,18 @@ func (f *fault) rejoin(m *world.Machine) {
 	if f.Plan.Cluster.AutoJoin {
 		return
 	}
+	byProgram := false
 	if f.oneIn(4) {
 		f.joinBySettings(m, true)
-	} else if f.oneIn(4) {
+	} else if byProgram = f.oneIn(4); byProgram {
 		f.addByProgram(m)
 	}
 	f.admit("replace", m, model.Voter, func(ctx context.Context, s *operator.Session) error {
-		return errorOf(s.Replace(ctx, serversOf(m)[0]))
+		_, err := s.Replace(ctx, serversOf(m)[0])
+		if byProgram && err != nil && strings.Contains(err.Error(), "to replace, only") {
+			_, err = s.Add(ctx, serversOf(m)[0], false) // AddVoter was interrupted after it had removed the old member.
+		}
+		return err
 	})
 }
 
