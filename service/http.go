@@ -175,6 +175,9 @@ func (g *httpGateway) openSession(ctx context.Context) (any, error) {
 	opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.host.OpenSession, memberClient.OpenSession)
 	// Until release 2 is in force, members may run 0.6.0, which ignores a session's parameters and applies a repeated change again.
 	if err == nil && (!isEncoded(opened.GetId()) || !g.awaitRelease(ctx, encodingRelease)) {
+		if _, stopped := g.host.server.Status(ctx); stopped != nil { // Then nothing is known about the release.
+			return nil, clientError(stopped)
+		}
 		err = refuse(protocol.NotUpgraded, "sessions over HTTP need a final upgrade, or a new cluster whose members have all answered: see 'driftless cluster finalize-upgrade'")
 	}
 	return openedSession{opened.GetId()}, err
