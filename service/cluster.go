@@ -347,6 +347,9 @@ func (c *clusterServer) snapshotApplied(ctx context.Context) (*api.SnapshotRespo
 func (c *clusterServer) FinalizeUpgrade(ctx context.Context, _ *api.FinalizeUpgradeRequest) (*api.FinalizeUpgradeResponse, error) {
 	started, response := time.Now(), &api.FinalizeUpgradeResponse{}
 	err := poll(ctx, func() (done bool, err error) {
+		if c.awaitsFirstMembers(ctx) {
+			return false, nil
+		}
 		response.Release, err = c.server.FinalizeUpgrade(ctx)
 		if errors.Is(err, server.ErrNotUpgraded) && time.Since(started) < voterTimeout+c.electionTimeout() {
 			return false, nil // the leader may not have heard yet from a member that was just started
@@ -359,4 +362,17 @@ func (c *clusterServer) FinalizeUpgrade(ctx context.Context, _ *api.FinalizeUpgr
 	now, _ := c.server.Status(ctx) // The upgrade is final all the same.
 	response.MachineVersion = now.MachineVersion
 	return response, nil
+}
+
+// firstJoinsTime is how long the other [Config.Members] may need to join a cluster that this server has created.
+const firstJoinsTime = 10 * time.Second
+
+// awaitsFirstMembers reports whether some are about to join. An upgrade that is final without them may stop them.
+func (c *clusterServer) awaitsFirstMembers(ctx context.Context) bool {
+	created := c.host.bootstrappedAt.Load()
+	if len(c.config.Members) == 0 || created == nil || time.Since(*created) > firstJoinsTime {
+		return false
+	}
+	now, err := c.server.Status(ctx)
+	return err == nil && len(now.Members) < len(c.config.Members)
 }
