@@ -28,14 +28,15 @@ const (
 
 // A silenceWatch is that of one server. The server's mutex guards the listeners.
 type silenceWatch struct {
-	reads     atomic.Uint64                    // that have brought bytes
-	leftAt    atomic.Pointer[time.Time]        // nil once the server is heard again
+	bytes     atomic.Uint64                    // that have arrived
+	leftAfter atomic.Uint64                    // so many bytes
+	leftAt    atomic.Pointer[time.Time]        // or nil
 	listeners map[*context.CancelFunc]struct{} // nil while no goroutine looks
 }
 
 func (w *silenceWatch) isShunned() bool {
 	at := w.leftAt.Load()
-	return at != nil && time.Since(*at) < shunTime
+	return at != nil && time.Since(*at) < shunTime && w.bytes.Load() == w.leftAfter.Load()
 }
 
 // A watchedConnection tells a silenceWatch when bytes arrive.
@@ -48,10 +49,7 @@ type watchedConnection struct {
 // Read implements [net.Conn].
 func (c watchedConnection) Read(into []byte) (int, error) {
 	count, err := c.Conn.Read(into)
-	if count > 0 {
-		c.watch.reads.Add(1)
-		c.watch.leftAt.Store(nil)
-	}
+	c.watch.bytes.Add(uint64(count))
 	return count, err
 }
 
@@ -76,13 +74,13 @@ func (s *server) watchSilence() {
 	ctx, cancel := context.WithCancel(s.servers.context)
 	defer cancel()
 	var unsent atomic.Bool
-	for quiet, seen := 0, s.silence.reads.Load(); pause(ctx, silenceInterval) == nil; {
+	for quiet, seen := 0, s.silence.bytes.Load(); pause(ctx, silenceInterval) == nil; {
 		// A connection whose streams are all in use can't be probed.
 		if !unsent.Load() || s.connection.GetState() != connectivity.Ready {
 			quiet++
 		}
-		if s.silence.reads.Load() != seen {
-			quiet, seen = 0, s.silence.reads.Load()
+		if s.silence.bytes.Load() != seen {
+			quiet, seen = 0, s.silence.bytes.Load()
 		}
 		if !s.keepListeners(quiet < leaveAfterIntervals) {
 			return
@@ -121,6 +119,7 @@ func (s *server) keepListeners(isHeard bool) bool {
 		return true
 	}
 	for end := range s.silence.listeners {
+		s.silence.leftAfter.Store(s.silence.bytes.Load())
 		s.silence.leftAt.Store(new(time.Now()))
 		(*end)()
 	}
