@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/internal/ops/backups"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
@@ -97,10 +98,20 @@ func (f *fault) scheduleBackups() {
 		s := f.newSchedule()
 		if f.followSchedule(s, f.Lasts+3*backupInterval, meanwhile); len(s.reported) == 0 {
 			meanwhile = func() {}
+			f.includeOldLeader()
 			return errors.New("no server has taken one")
 		}
 		return nil
 	})
+}
+
+// includeOldLeader gives the schedule to a leader before 0.8.0. It can't say that it has none, so no follower steps in.
+func (f *fault) includeOldLeader() {
+	if leader := f.Leader(); leader != nil && f.Plan.Cluster.Held != 0 {
+		if now, _ := leader.Status(); now != nil && now.GetNewestRelease() < protocol.RestoringRelease {
+			f.servers = append(without(f.servers, leader), leader)
+		}
+	}
 }
 
 // stepTimeOfDay sets the time of day at some servers, and sets it back.
