@@ -22,7 +22,7 @@ type clusterMetadata struct {
 type proposedMetadata struct {
 	term          raft.Term
 	addresses     map[raft.ID]peers.Addresses
-	isFirstLeader bool // no earlier leader has chosen the first release
+	isFirstLeader bool // no earlier leader has replicated anything about the members
 	first         firstChoice
 }
 
@@ -36,8 +36,7 @@ func (c *clusterMetadata) propose() {
 	if p.term != n.Term() {
 		first, isNew := c.inheritChoice()
 		*p = proposedMetadata{
-			term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, first: first,
-			isFirstLeader: isNew || first.common.release > first.inForce.release,
+			term: n.Term(), addresses: map[raft.ID]peers.Addresses{}, first: first, isFirstLeader: isNew,
 		}
 	}
 	if !c.chooseFirstVersions() {

@@ -24,7 +24,7 @@ type Status struct {
 	Release, NewestRelease uint32
 	// MachineVersion is the one in force: see [statemachine.Versioned].
 	MachineVersion uint32
-	// FirstLeader: this server leads a new cluster, whose earlier leaders have chosen nothing. It is about to set the first
+	// FirstLeader: this server is the first leader of a new cluster. It is about to set the first
 	// cluster version.
 	FirstLeader bool
 	// Members are those of the newest configuration in the log. Settled: that configuration is
