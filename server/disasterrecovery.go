@@ -91,7 +91,10 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 	log, err := s.open(files)
 	switch _, damaged := errors.AsType[*wal.DamageError](err); {
 	case damaged:
-		newest := loadNewest(files, to)
+		newest, err := loadNewest(files, to)
+		if err != nil {
+			return nil, fmt.Errorf("server: %w", err)
+		}
 		if newest == (wal.File{}) {
 			return nil, fmt.Errorf("server: nothing in %s can be saved: %w, and there is no undamaged snapshot", directory, s.Damage)
 		}
@@ -193,19 +196,22 @@ func newestSnapshot(files *osfile.Reader) (newest wal.File) {
 }
 
 // loadNewest loads the newest undamaged snapshot, and returns its file or the zero File. All finished snapshots are of committed entries.
-func loadNewest(files *osfile.Reader, to *applier.State) wal.File {
+func loadNewest(files *osfile.Reader, to *applier.State) (wal.File, error) {
 	found, _ := files.List() // listing has succeeded before
 	slices.SortFunc(found, func(a, b wal.File) int { return cmp.Compare(b.Number, a.Number) })
 	for _, file := range found {
 		size, err := files.Size(file)
-		if file.Kind != wal.SnapshotFile || err != nil || to.PrepareRecovery(true) != nil {
+		if file.Kind != wal.SnapshotFile || err != nil {
 			continue
 		}
+		if err := to.PrepareRecovery(true); err != nil {
+			return wal.File{}, err
+		}
 		if to.Load(io.NewSectionReader(snapshotFile{files, file}, 0, int64(size))) == statemachine.Intact {
-			return file
+			return file, to.PrepareRecovery(true)
 		}
 	}
-	return wal.File{}
+	return wal.File{}, nil
 }
 
 // A snapshotFile is a file as an [io.ReaderAt].
@@ -242,7 +248,9 @@ func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Ind
 	}
 	err := to.PrepareRecovery(stored.Snapshot.Size > 0)
 	if err == nil && stored.Snapshot.Size > 0 {
-		err = to.LoadSnapshot(log, &stored.Snapshot)
+		if err = to.LoadSnapshot(log, &stored.Snapshot); err == nil {
+			err = to.PrepareRecovery(true)
+		}
 	}
 	if s.Applied, s.AppliedTerm = stored.Snapshot.Index, stored.Snapshot.Term; err != nil {
 		return err

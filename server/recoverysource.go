@@ -18,7 +18,8 @@ func logHasMore(log *wal.Log, files *osfile.Reader, unused []wal.File) (more boo
 	machine := &ignoringMachine{}
 	hosted := machine.describe(hosting.Custom)
 	newest, replayed := applier.NewState(hosted), applier.NewState(hosted)
-	if !slices.Contains(unused, loadNewest(files, newest)) { // there is none, or the log continues it
+	file, _ := loadNewest(files, newest) // Only a database can fail.
+	if !slices.Contains(unused, file) {  // there is none, or the log continues it
 		return true
 	}
 	machine.applying = func() { more = more || newest.HasDigest && replayed.Digest.Commands == newest.Digest.Commands }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 )
 
 // fieldVersions finds the version that the text of a command needs. An older program refuses a field that it does not
@@ -192,6 +193,8 @@ func samplesOf(t reflect.Type, word string, depth int) (samples []any) {
 		}
 	case t.Kind() == reflect.Bool:
 		return []any{true, "true"} // The second is for a field with the option string.
+	case word == "" && t.PkgPath() != "" && t != reflect.TypeFor[time.Duration](): // All its later constants may be new.
+		return []any{1, "1", math.MaxInt8, -1}
 	case word == "": // The field is probably old, and a number may stand for a kind of command that is new.
 		return []any{1, "1", math.MaxInt8}
 	default:

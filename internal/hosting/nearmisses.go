@@ -90,10 +90,17 @@ func mistypedDatabase(own any) []NearMiss {
 	if !hasBoth && !commits && !records {
 		return nil
 	}
-	isSure := hasBoth && (commits || records && v.MethodByName("Commit").Type().NumIn() >= 2)
+	isSure := hasBoth && (commits || records && v.MethodByName("Commit").Type().NumIn() >= 2 || keepsRecords(v))
 	return []NearMiss{{LosesWrites: isSure, Text: fmt.Sprintf(
 		"a server never commits %T, which is no statemachine.Durable: it needs Commit(string, []byte) error and "+
 			"Record(string) ([]byte, error), and must be a pointer if their receiver is one", own)}}
+}
+
+// keepsRecords reports whether Record returns the bytes that Commit takes under a key.
+func keepsRecords(v reflect.Value) bool {
+	commit, record, bytes := v.MethodByName("Commit").Type(), v.MethodByName("Record").Type(), reflect.TypeFor[[]byte]()
+	return commit.NumIn() == 2 && record.NumIn() == 1 && record.NumOut() > 0 &&
+		commit.In(0) == record.In(0) && commit.In(1) == bytes && record.Out(0) == bytes
 }
 
 // MistypedVersions returns the near miss, if any, of a value whose methods for versions do not fit a type of commands.

@@ -13,6 +13,7 @@ import (
 
 type (
 	mistypedRecord struct{ *ledger.Ledger }
+	withoutErrors  struct{ mistypedRecord }
 	embedding      struct{ statemachine.Machine }
 	holding        struct {
 		register.Machine
@@ -30,6 +31,7 @@ type (
 )
 
 func (mistypedRecord) Record(string) []byte    { return nil }
+func (withoutErrors) Commit(string, []byte)    {}
 func (*accounting) Commit(int)                 {}
 func (*accounting) Record(int)                 {}
 func (v *versioned) Version() uint32           { return v.version }
@@ -53,6 +55,7 @@ func TestANearMissIsRefusedIfItLosesWritesAndOtherwiseWarnedOf(t *testing.T) {
 	}{
 		"no abilities":               {new(register.Machine), fine},
 		"a database":                 {durable, fine},
+		"both without errors":        {statemachine.Adapt(withoutErrors{mistypedRecord{l}}), refused},
 		"a mistyped Record":          {statemachine.Adapt(mistypedRecord{l}), refused},
 		"a wrapper":                  {embedding{durable}, refused},
 		"two wrappers":               {&embedding{embedding{durable}}, refused},

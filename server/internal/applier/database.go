@@ -115,6 +115,8 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 		return err
 	case stored.Snapshot.Index > 0 && (!isOwn || distrusted):
 		return nil
+	case first == recordHead{}:
+		return errors.New("server: a recovery has used the state machine's database: give the server an empty one")
 	case !isOwn:
 		return fmt.Errorf("server: the state machine's database belongs to server %d of cluster %016x, and the data "+
 			"directory does not: give it that server's directory, or empty both", first.Identity.Self.ID, first.Identity.Cluster)

@@ -31,6 +31,7 @@ func (s *State) CommitRecovered() error { return s.commitUpTo(s.Applied) }
 
 // PrepareRecovery deals with a database that a server or a recovery has used. If a snapshot replaces its data, no server
 // must continue from its records. Otherwise it is refused, since it would get its commands twice.
+// Call it again after the load, since a snapshot of the whole database brings a server's records along.
 func (s *State) PrepareRecovery(hasSnapshot bool) error {
 	database := s.hosted.Program.Database
 	if database == nil {
