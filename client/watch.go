@@ -83,6 +83,7 @@ type watch struct {
 	request          *api.WatchRequest // where to continue
 	yield            func(Event, error) bool
 	forgottenAnswers int // servers in a row that no longer remember the next change
+	silences         int // for which it has left a server since it has last advanced
 }
 
 // follow watches at one server after another, and returns nil when the caller stops.
@@ -108,6 +109,7 @@ func (w *watch) run(ctx context.Context, s *server) error {
 			response.Cluster, err = w.clusterOf(ctx, s)
 		}
 		if err != nil {
+			w.noteSilence(s)
 			return w.errorOf(err)
 		}
 		if first && w.request.GetCluster() == 0 { // any cluster has served it
@@ -119,7 +121,7 @@ func (w *watch) run(ctx context.Context, s *server) error {
 			s.learnMembers(response.GetCluster())
 		}
 		if response.GetRevision() > w.request.GetAfter() {
-			w.forgottenAnswers = 0 // this server has the changes that follow, and does not just wait for them
+			w.forgottenAnswers, w.silences = 0, 0 // this server has the changes that follow, and does not just wait for them
 		}
 		w.client.servers.confirmCluster(response.GetCluster())
 		for _, event := range response.GetEvents() {
@@ -140,6 +142,16 @@ func (w *watch) clusterOf(ctx context.Context, s *server) (uint64, error) {
 		return 0, err
 	}
 	return old.cluster, old.checkWatch(w.request)
+}
+
+// silencesMax gives a silent server about as long as gRPC's keepalive does.
+const silencesMax = 7
+
+// noteSilence has the answers counted anew if a server was left for its silence. It alone may remember the next change.
+func (w *watch) noteSilence(s *server) {
+	if s.silence.isShunned() && w.silences < silencesMax {
+		w.forgottenAnswers, w.silences = 0, w.silences+1
+	}
 }
 
 // errorOf converts the error of a server. FORGOTTEN is final only if all servers answer with it: after a restart a

@@ -42,7 +42,8 @@ type Config struct {
 	// certificates of both sides. Nil: links are neither encrypted nor authenticated.
 	TLS *tls.Config
 	// Dial connects to another member, in place of TCP. With Listener, it lets a program share a port or use a tunnel.
-	// A service also dials members' client addresses with it. TLS is added on top.
+	// A service also dials members' client addresses with it. TLS is added on top. For a quick failover, its error for a
+	// closed port must wrap [syscall.ECONNREFUSED].
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	// ElectionTimeout is the shortest time without a leader after which a server campaigns, by default

@@ -100,7 +100,9 @@ func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, reque
 	if err != nil {
 		return answer, err
 	}
-	if !isRepeatable(request) || g.host.limits.response() > protocol.ResponseBytesMax { // No session keeps such a response.
+	_, isCommand := any(request).(*api.ApplyRequest)
+	mayBeLong := isCommand && g.host.limits.response() > protocol.ResponseBytesMax // No session keeps such a response.
+	if !isRepeatable(request) || mayBeLong {
 		leading, end = whileLeading(ctx, g.host.owned.Leader, leader, formerLeaderTimeout)
 		defer end()
 	}

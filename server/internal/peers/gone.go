@@ -23,8 +23,8 @@ func (c *Config) IsGone(ctx context.Context, address string) bool {
 			return false
 		}
 		connection, err := c.Dial(ctx, address)
-		if err != nil && !errors.Is(err, syscall.ECONNRESET) { // Other errors may be this host's own.
-			return errors.Is(err, syscall.ECONNREFUSED)
+		if err != nil && !isReset(err) { // Other errors may be this host's own.
+			return isRefused(err)
 		}
 		if err == nil {
 			stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
@@ -34,4 +34,18 @@ func (c *Config) IsGone(ctx context.Context, address string) bool {
 		}
 	}
 	return ctx.Err() == nil
+}
+
+// On Windows, sockets have numbers of their own, which package syscall does not translate.
+const (
+	windowsReset   syscall.Errno = 10054
+	windowsRefused syscall.Errno = 10061
+)
+
+func isReset(err error) bool {
+	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, windowsReset)
+}
+
+func isRefused(err error) bool {
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, windowsRefused)
 }

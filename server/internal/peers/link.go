@@ -9,7 +9,6 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
@@ -224,7 +223,7 @@ func (l *Link) SetAddress(address string) {
 
 // PeerIsBack has the link connect at once if it has found the peer's port closed. An election would wait for it.
 func (l *Link) PeerIsBack() {
-	if _, err := l.Trouble(); errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := l.Trouble(); isRefused(err) {
 		l.endPause()
 		l.Signal()
 	}
