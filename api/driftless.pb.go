@@ -2981,6 +2981,7 @@ type StatusResponse struct {
 	FreeBytes            uint64            `protobuf:"varint,35,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`                                                       // on the disk of an empty server; 0: unknown
 	Expiring             uint64            `protobuf:"varint,36,opt,name=expiring,proto3" json:"expiring,omitempty"`                                                                          // items with a time to live
 	NewestMachineVersion uint32            `protobuf:"varint,37,opt,name=newest_machine_version,json=newestMachineVersion,proto3" json:"newest_machine_version,omitempty"`                    // that the asked server has; 0 before 0.9.0
+	AccessRefusals       uint64            `protobuf:"varint,38,opt,name=access_refusals,json=accessRefusals,proto3" json:"access_refusals,omitempty"`                                        // with NOT_ALLOWED or NOT_OPERATOR, since the asked server has started
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -3270,6 +3271,13 @@ func (x *StatusResponse) GetExpiring() uint64 {
 func (x *StatusResponse) GetNewestMachineVersion() uint32 {
 	if x != nil {
 		return x.NewestMachineVersion
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetAccessRefusals() uint64 {
+	if x != nil {
+		return x.AccessRefusals
 	}
 	return 0
 }
@@ -4603,7 +4611,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04peer\x18\x02 \x01(\rR\x04peer\x12\x19\n" +
 	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"\x0f\n" +
-	"\rStatusRequest\"\xd1\t\n" +
+	"\rStatusRequest\"\xfa\t\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -4645,7 +4653,8 @@ const file_driftless_proto_rawDesc = "" +
 	"\n" +
 	"free_bytes\x18# \x01(\x04R\tfreeBytes\x12\x1a\n" +
 	"\bexpiring\x18$ \x01(\x04R\bexpiring\x124\n" +
-	"\x16newest_machine_version\x18% \x01(\rR\x14newestMachineVersion\x1a;\n" +
+	"\x16newest_machine_version\x18% \x01(\rR\x14newestMachineVersion\x12'\n" +
+	"\x0faccess_refusals\x18& \x01(\x04R\x0eaccessRefusals\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +

@@ -45,6 +45,8 @@ type Config struct {
 	Tracing   trace.TracerProvider
 	TraceRate float64
 
+	renewing *tls.Config // of the context that this was loaded from, or nil
+
 	environmentSlot //nolint:unused // package environment reaches it through its promoted method
 }
 

@@ -64,6 +64,8 @@ func (l *Lock) keep() {
 	for pause(l.context, max(retryPause, l.ttl/ttlShares-l.renewed.Load().age())) == nil {
 		sent := thisMoment()
 		switch held, err := l.renew(l.context); {
+		case err != nil && errorOf(err).Reason == protocol.NotAllowed: // The rules may be corrected in time.
+			_ = pause(l.context, min(time.Second, l.ttl/ttlShares))
 		case err != nil:
 		case !held:
 			l.end(ErrLockLost)

@@ -70,7 +70,7 @@ func (s *servers) init(ctx context.Context, tasks *sync.WaitGroup, config *Confi
 	s.clusterFixed = config.Cluster != 0
 	s.security = insecure.NewCredentials()
 	if config.TLS != nil {
-		s.security = clientconn.Credentials(config.TLS)
+		s.security = clientconn.Credentials(config.security())
 	}
 }
 

@@ -60,6 +60,7 @@ func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.
 	}
 	env := environment.Of(&c.config.Server)
 	response.TimeUs, response.Settings = env.TimeOfDay().UnixMicro(), c.sharedSettings()
+	c.host.guard.describe(response)
 	if describe := c.describeBackups.Load(); describe != nil {
 		(*describe)(response)
 	}

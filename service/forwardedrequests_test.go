@@ -180,7 +180,7 @@ func (*refusingStream) SendMsg(any) error { return io.ErrClosedPipe }
 
 func TestForwardingEndsWithTheFirstMessageThatCantBeSent(t *testing.T) {
 	stream := &refusingStream{unread: 3}
-	if err := copyMessages(stream, stream); !errors.Is(err, io.ErrClosedPipe) || stream.unread != 2 {
+	if err := copyMessages(stream, stream, anyMessage); !errors.Is(err, io.ErrClosedPipe) || stream.unread != 2 {
 		t.Errorf("%v, with %d messages unread", err, stream.unread)
 	}
 }

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/driftless-raft/driftless/api"
@@ -112,11 +115,11 @@ func (p *grpcForwarder) stream(service any, client grpc.ServerStream, call *grpc
 	}
 	ended := make(chan error, 1)
 	go func() { // it ends with the stream, as the other one does
-		if errors.Is(copyMessages(client, member), io.EOF) {
+		if errors.Is(copyMessages(client, member, requestTypeOf(call.FullMethod)), io.EOF) {
 			_ = member.CloseSend() // the other direction gets the error
 		}
 	}()
-	go func() { ended <- copyMessages(member, client) }()
+	go func() { ended <- copyMessages(member, client, anyMessage) }()
 	select {
 	case err := <-ended:
 		if errors.Is(err, io.EOF) {
@@ -130,10 +133,27 @@ func (p *grpcForwarder) stream(service any, client grpc.ServerStream, call *grpc
 	}
 }
 
-// copyMessages forwards messages of any type until there are no more.
-func copyMessages(from interface{ RecvMsg(message any) error }, to interface{ SendMsg(message any) error }) error {
+// anyMessage keeps all fields as unknown ones.
+var anyMessage = new(emptypb.Empty).ProtoReflect().Type()
+
+// requestTypeOf returns the type of a method's requests. They are decoded on their way, so that rules can decide them.
+func requestTypeOf(method string) protoreflect.MessageType {
+	name := protoreflect.FullName(strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", "."))
+	found, _ := protoregistry.GlobalFiles.FindDescriptorByName(name)
+	if described, is := found.(protoreflect.MethodDescriptor); is {
+		if known, err := protoregistry.GlobalTypes.FindMessageByName(described.Input().FullName()); err == nil {
+			return known
+		}
+	}
+	return anyMessage
+}
+
+// copyMessages forwards messages until there are no more.
+func copyMessages(
+	from interface{ RecvMsg(message any) error }, to interface{ SendMsg(message any) error }, of protoreflect.MessageType,
+) error {
 	for {
-		message := new(emptypb.Empty)
+		message := of.New().Interface()
 		if err := from.RecvMsg(message); err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ type host struct {
 	machine        hostedMachine
 	machineVersion uint32 // the newest that it supports
 	limits         limits
+	guard          accessGuard
 	beside         besideQueries
 	ended          <-chan struct{}           // closed when the server has ended
 	pendingBytes   atomic.Int64              // bytes of commands whose outcome is not known yet

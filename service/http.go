@@ -39,6 +39,21 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if g.origins.answerPreflight(w, r) {
 		return
 	}
+	allowed := byRequest
+	if r.URL.Path == "/health" {
+		allowed = anyClient
+	}
+	ctx, err := g.host.guard.admit(r.Context(), httpCaller(r), r.Method, allowed)
+	if err != nil {
+		respondError(w, err)
+		return
+	}
+	defer permitOf(ctx).close()
+	g.route(w, r.WithContext(ctx))
+}
+
+// route serves a caller that is admitted. Each handler has its request allowed, most through [serveOrForward].
+func (g *httpGateway) route(w http.ResponseWriter, r *http.Request) {
 	var answer any
 	var err error
 	if g.host.traces != nil {

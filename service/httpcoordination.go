@@ -86,17 +86,20 @@ func (g *httpGateway) listAll(ctx context.Context, w http.ResponseWriter, r *htt
 	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
 		return err
 	}
+	permitted := permitOf(ctx)
+	if err := permitted.allow(request); err != nil {
+		return err
+	}
 	var view kv.View
 	err = g.retry(ctx, false, func() (_ bool, err error) {
 		view, err = g.host.viewFor(ctx, rangeOperation{request})
 		return false, err
 	})
 	if err != nil {
-		return err
+		return permitted.outcome(err)
 	}
 	revision := view.Revision()
-	w.Header().Set("X-Accel-Buffering", "no") // as for a watch
-	stream := jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), progress: true}
+	stream := jsonLinesTo(w, permitted, true)
 	err = g.host.list(view, request, func(page *api.RangeResponse) error {
 		lines := &api.WatchResponse{}
 		for _, item := range page.GetItems() {

@@ -26,10 +26,13 @@ type memberClient struct {
 }
 
 // serveOrForward answers a request at this server or, if only the leader can, at the leader.
-func serveOrForward[Q, A any](ctx context.Context, g *httpGateway, request Q,
+func serveOrForward[Q proto.Message, A any](ctx context.Context, g *httpGateway, request Q,
 	local func(context.Context, Q) (A, error),
 	remote func(memberClient, context.Context, Q, ...grpc.CallOption) (A, error),
 ) (answer A, _ error) {
+	if err := permitOf(ctx).allow(request); err != nil {
+		return answer, err
+	}
 	err := g.retry(ctx, isRepeatable(request), func() (isForwarded bool, err error) {
 		answer, err = local(ctx, request)
 		reason, details := errorinfo.Reason(err)
@@ -38,7 +41,7 @@ func serveOrForward[Q, A any](ctx context.Context, g *httpGateway, request Q,
 		}
 		return isForwarded, err
 	})
-	return answer, err
+	return answer, permitOf(ctx).outcome(err)
 }
 
 // isRepeatable reports whether a request may be sent again while its outcome is unknown.

@@ -16,8 +16,12 @@ import (
 // to find the first revision, it waits for one until the context ends.
 func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) {
 	request := &api.WatchRequest{Prefix: r.URL.Query().Get("prefix"), Cluster: cluster}
-	var err error
-	if request.After, err = watchStart(r); err != nil {
+	permitted := permitOf(ctx)
+	err := permitted.allow(request)
+	if err == nil {
+		request.After, err = watchStart(r)
+	}
+	if err != nil {
 		respondError(w, err)
 		return
 	}
@@ -29,14 +33,13 @@ func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.
 		waits = (reason == protocol.NoLeader || reason == protocol.LeaderChanged) && awaitChange(ctx, changed, shortRetryDelay)
 	}
 	if err != nil {
-		respondError(w, err)
+		respondError(w, permitted.outcome(err))
 		return
 	}
 	request.After = &after
-	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx holds the lines back
-	stream := jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), progress: r.URL.Query().Has("progress")}
+	stream := jsonLinesTo(w, permitted, r.URL.Query().Has("progress"))
 	err = g.host.watch(r.Context(), request, stream.progress, stream.send)
-	if err = stream.end(err); err != nil && r.Context().Err() == nil {
+	if err = stream.end(err); err != nil && (r.Context().Err() == nil || permitted.outcome(nil) != nil) {
 		respondError(w, err)
 	}
 }
@@ -53,9 +56,15 @@ type jsonLines struct {
 	mutex      sync.Mutex
 	encoder    *json.Encoder
 	controller *http.ResponseController
+	permit     *permit
 	progress   bool // a response without changes is written as a progressLine
 	begun      bool
 	ended      bool
+}
+
+func jsonLinesTo(w http.ResponseWriter, p *permit, progress bool) *jsonLines {
+	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx holds the lines back
+	return &jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), permit: p, progress: progress}
 }
 
 func (l *jsonLines) send(response *api.WatchResponse) error {
@@ -63,6 +72,9 @@ func (l *jsonLines) send(response *api.WatchResponse) error {
 	defer l.mutex.Unlock()
 	if l.ended {
 		return http.ErrHandlerTimeout
+	}
+	if err := l.permit.outcome(nil); err != nil {
+		return err
 	}
 	l.begun = true
 	for _, event := range response.GetEvents() {
@@ -87,7 +99,7 @@ func (l *jsonLines) end(err error) error {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.ended = true
-	if !l.begun || err == nil {
+	if err = l.permit.outcome(err); !l.begun || err == nil {
 		return err
 	}
 	_, last := errorJSON(err)

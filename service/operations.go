@@ -14,7 +14,8 @@ import (
 //  1. api/driftless.proto: its messages, its method, and its fields in Question and Answer.
 //  2. statemachine/kv, if it needs a new command. No member may propose that before all can apply it.
 //  3. service/operations.go: its type, its unary method, and a case in operationOf.
-//  4. client/keyvalue.go: its method. Retries, sessions and spans are shared.
+//  4. service/accessneeds.go: the rights that it needs.
+//  5. client/keyvalue.go: its method. Retries, sessions and spans are shared.
 //
 // HTTP and the command line only convert arguments and results. To offer the operation there, add a handler that calls
 // the unary method to service/httpkeys.go, with its route in http.go, and a command that calls the client to

@@ -76,6 +76,8 @@ func (h *host) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api
 			}
 		case err := <-ended:
 			return err
+		case <-stream.Context().Done():
+			return stream.Context().Err()
 		case <-h.ended:
 			if err := p.send(); err != nil {
 				return err

@@ -25,6 +25,7 @@ const detectTimeout = 10 * time.Second
 type protocolMux struct {
 	listener   net.Listener
 	tls        *tls.Config // nil: plaintext
+	expires    bool        // connections end with their certificates
 	logger     *slog.Logger
 	warnings   ratelog.Logger
 	limit      *connectionLimit
@@ -89,7 +90,8 @@ func (m *protocolMux) run(ctx context.Context) {
 // dispatch hands a connection to the listener of its protocol.
 func (m *protocolMux) dispatch(ctx context.Context, connection net.Conn) {
 	stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
-	detected, to, err := m.detectProtocol(ctx, connection)
+	expiring := &expiringConnection{Conn: connection}
+	detected, to, err := m.detectProtocol(ctx, expiring)
 	if !stop() || err != nil {
 		_ = connection.Close()
 		if err != nil && ctx.Err() == nil && !errors.Is(err, io.EOF) {
@@ -97,6 +99,9 @@ func (m *protocolMux) dispatch(ctx context.Context, connection net.Conn) {
 			m.warnings.Warn(m.logger, "a client was refused", host, err)
 		}
 		return
+	}
+	if m.expires {
+		expiring.expireWith(callerOf(handshakeOf(detected)))
 	}
 	to.deliver(detected)
 }

@@ -77,6 +77,10 @@ type Config struct {
 	// change members, transfer leadership, or back up and restore the store. The names of the servers'
 	// own certificates must be among them. Empty: every client may do all that.
 	Operators []string
+	// Access is a file of rules, as in docs/operate/access.md. They say what each client but the Operators may do, and a
+	// connection then ends when its certificate expires. The file is read again when it changes. It needs Operators.
+	// Empty: every client may use all keys, or the Machine.
+	Access string
 	// Origins are the web origins, such as "https://example.com", whose pages may use the HTTP routes (CORS).
 	// "*" allows all.
 	Origins []string
@@ -165,11 +169,15 @@ func New(config *Config) (*Service, error) {
 	if host.traces != nil {
 		c.Server.Tracer = host.traces
 	}
+	if err := host.guard.open(&c); err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
 	if err := host.startServer(&c); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
 	s := &Service{server: host.server, logger: c.Server.Logger, mux: newProtocolMux(listener, c.TLS, c.Server.Logger)}
 	s.sessions.inUse = make(chan struct{}, ownSessionsMax)
+	s.mux.expires = c.Access != ""
 	s.serve(&c, host)
 	return s, nil
 }
@@ -178,6 +186,9 @@ func New(config *Config) (*Service, error) {
 func (c *Config) prepare() error {
 	if len(c.Operators) > 0 && !verifiesClients(c.TLS) {
 		return errUnverified
+	}
+	if c.Access != "" && len(c.Operators) == 0 {
+		return errRulesWithoutOperators
 	}
 	if c.Restore != "" && len(c.Members) == 0 {
 		return errors.New("service: Config.Restore needs Config.Members: without them, use 'driftless cluster restore'")
@@ -220,8 +231,6 @@ func (h *host) openStore(c *Config) error {
 
 // serve starts the services for clients.
 func (s *Service) serve(c *Config, host *host) {
-	var ctx context.Context
-	ctx, s.cancel = context.WithCancel(context.Background())
 	serving, end := context.WithCancel(context.Background())
 	s.tasks.Go(func() {
 		_ = s.server.Wait() // Wait and Close return why
@@ -242,7 +251,8 @@ func (s *Service) serve(c *Config, host *host) {
 	s.connections = newMemberConnections(c.ForwardTLS, options...)
 	s.connections.paths = host.owned.PathTo
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
-	authorized, forwarded := operatorNames(c.Operators), &grpcForwarder{host: host, connections: s.connections, ownAddress: c.Server.ClientAddress}
+	authorized := grpcAccess{host}
+	forwarded := &grpcForwarder{host: host, connections: s.connections, ownAddress: c.Server.ClientAddress}
 	s.grpc = grpc.NewServer(
 		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes+c.CommandBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
@@ -267,8 +277,15 @@ func (s *Service) serve(c *Config, host *host) {
 	s.http = &http.Server{
 		Handler:           withHostCheck(s.gateway, c, s.mux.listener.Addr()),
 		ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
-		ErrorLog: slog.NewLogLogger(s.logger.Handler(), slog.LevelDebug),
+		ErrorLog: slog.NewLogLogger(s.logger.Handler(), slog.LevelDebug), ConnContext: withCaller,
 	}
+	s.startTasks(c, host)
+}
+
+// startTasks starts the goroutines that Close ends.
+func (s *Service) startTasks(c *Config, host *host) {
+	var ctx context.Context
+	ctx, s.cancel = context.WithCancel(context.Background())
 	if len(c.Members) > 0 {
 		s.autoJoin = newAutoJoin(s.cluster)
 		s.tasks.Go(func() { s.autoJoin.run(ctx) })
@@ -277,6 +294,7 @@ func (s *Service) serve(c *Config, host *host) {
 	s.tasks.Go(func() { _ = s.http.Serve(s.mux.http) })
 	s.tasks.Go(func() { s.mux.run(ctx) })
 	s.tasks.Go(func() { s.monitor(ctx) })
+	s.tasks.Go(func() { host.guard.followFile(ctx) })
 	if host.store() != nil {
 		s.tasks.Go(func() { host.tendWatchers(ctx) })
 		s.tasks.Go(func() {
@@ -304,6 +322,8 @@ func (s *Service) Ready(ctx context.Context) error {
 // Handler returns the HTTP routes of the service, for a program that offers them on an HTTP server of its own, too.
 // The handler neither authenticates clients nor checks their Host header. It refuses a body that is not as long as ContentLength
 // says, as after FormValue. An [http.ServeMux] in front redirects to another key if a key has "//" that is not percent-encoded.
+//
+// With [Config.Access] it applies the rules to the client's certificate, which the program's server must have verified.
 func (s *Service) Handler() http.Handler { return s.gateway }
 
 // Server returns the cluster member that the service runs, for its status, metrics and reads. It refuses commands, which

@@ -34,6 +34,7 @@ func TestInvalidSettingsAreRefusedWithAReason(t *testing.T) {
 		"directory: d\nca: a\ncertificate: b\npeer-ca: a\npeer-certificate: c": "every client could pose as a server",
 		"directory: d\nca: a\ncertificate: b":                                  "a certificate can't be read",
 		"directory: d\noperators: a":                                           "operators requires ca",
+		"directory: d\naccess: a":                                              "access requires operators",
 		"directory: d\nelection-timeout: 2h":                                   "at most an hour",
 		"directory: d\nclock-error: 1000000":                                   "clock-error is 1000000",
 		"directory: d\nsnapshot-rate: 1000":                                    "snapshot-rate is 1000",

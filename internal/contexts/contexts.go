@@ -15,6 +15,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
@@ -134,7 +135,7 @@ func Load(name string) (*Context, error) {
 // ErrNoCluster names the ways to a cluster.
 var ErrNoCluster = errors.New("no cluster is running; start one with `driftless up`, or name one with `driftless context add`")
 
-// TLS returns the TLS settings, or nil for plaintext.
+// TLS returns the TLS settings, or nil for plaintext. Each connection gets the certificate that its file has then.
 func (c *Context) TLS() (*tls.Config, error) {
 	if c.CA == "" {
 		return nil, nil
@@ -143,9 +144,20 @@ func (c *Context) TLS() (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := userfile.ReadKeyPair(c.Certificate, cmp.Or(c.Key, c.Certificate))
+	certificate, key := c.Certificate, cmp.Or(c.Key, c.Certificate)
+	own, err := userfile.ReadKeyPair(certificate, key)
 	if err != nil {
 		return nil, err
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: authorities.Pool(), Certificates: []tls.Certificate{own}}, nil
+	var last atomic.Pointer[tls.Certificate]
+	last.Store(&own)
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, RootCAs: authorities.Pool(), Certificates: []tls.Certificate{own},
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			if renewed, err := userfile.ReadKeyPair(certificate, key); err == nil { // The file may be half written.
+				last.Store(&renewed)
+			}
+			return last.Load(), nil
+		},
+	}, nil
 }

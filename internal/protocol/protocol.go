@@ -75,6 +75,7 @@ const (
 	BadBackup        = "BAD_BACKUP"
 	NotUpgraded      = "NOT_UPGRADED"
 	NotOperator      = "NOT_OPERATOR"
+	NotAllowed       = "NOT_ALLOWED"
 	NotFound         = "NOT_FOUND"
 	Mismatch         = "MISMATCH"
 	Internal         = "INTERNAL"
@@ -94,6 +95,9 @@ const (
 
 // CommandBytesSetting names a program's limit of commands and questions among the settings in a status.
 const CommandBytesSetting = "command-bytes"
+
+// AccessSetting names the checksum of the rules in force among those settings.
+const AccessSetting = "access"
 
 // ErrResponseTooLong is that of package client, which package service returns too.
 var ErrResponseTooLong = errors.New("driftless: the command was applied, but its response is too long")

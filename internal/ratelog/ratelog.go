@@ -34,22 +34,28 @@ func StableMessage(err error) string {
 // Warn logs an event, the peer or client that caused it, and the error, unless it has logged the same within
 // the hour, or too many other warnings.
 func (l *Logger) Warn(to *slog.Logger, event, from string, err error) {
+	if l.Admits(event+"\x00"+from+"\x00"+StableMessage(err), interval) {
+		to.Warn(event, "from", from, "error", err)
+	}
+}
+
+// Admits reports whether a line may be logged now, and if so remembers it for an interval.
+func (l *Logger) Admits(line string, interval time.Duration) bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	key := event + "\x00" + from + "\x00" + StableMessage(err)
 	now := time.Now()
-	if before, logged := l.logged[key]; logged && now.Sub(before) < interval {
-		return
+	if before, logged := l.logged[line]; logged && now.Sub(before) < interval {
+		return false
 	}
 	if len(l.logged) >= maxWarnings {
 		maps.DeleteFunc(l.logged, func(_ string, at time.Time) bool { return now.Sub(at) >= interval })
 		if len(l.logged) >= maxWarnings {
-			return // a client that fails in a new way each time must not fill the log
+			return false // a client that fails in a new way each time must not fill the log
 		}
 	}
 	if l.logged == nil {
 		l.logged = map[string]time.Time{}
 	}
-	l.logged[key] = now
-	to.Warn(event, "from", from, "error", err)
+	l.logged[line] = now
+	return true
 }

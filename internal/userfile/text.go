@@ -24,8 +24,14 @@ const (
 )
 
 // ReadText returns the text of a file in UTF-8, without a byte order mark. The file may be in UTF-16 if it has that mark.
-func ReadText(path string) ([]byte, error) {
-	raw, err := readSmall(path)
+func ReadText(path string) ([]byte, error) { return decode(readSmall(path)) }
+
+// ReadTextFrom is ReadText for a file that is open.
+func ReadTextFrom(file io.Reader, path string) ([]byte, error) {
+	return decode(readSmallFrom(file, path))
+}
+
+func decode(raw []byte, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -40,6 +46,10 @@ func readSmall(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close() //nolint:errcheck // it was only read
+	return readSmallFrom(file, path)
+}
+
+func readSmallFrom(file io.Reader, path string) ([]byte, error) {
 	buffered := bufio.NewReaderSize(file, headBytes)
 	if head, err := buffered.Peek(headBytes); err == nil && bytes.Contains(head, []byte{0, 0, 0}) { // UTF-16 has fewer.
 		return nil, fmt.Errorf("%s is not a text file", path)

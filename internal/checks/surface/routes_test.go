@@ -268,6 +268,6 @@ func (r *reader) typeName(e ast.Expr) string {
 func TestHTTPKeepsItsPromises(t *testing.T) {
 	m, p := compile(t), Promises{}
 	newReader(m.read(t, "admin"), p).registered()
-	newReader(m.read(t, "service"), p).chosen("ServeHTTP")
+	newReader(m.read(t, "service"), p).chosen("route")
 	p.Check(t, "http", *update)
 }

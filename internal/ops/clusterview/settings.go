@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -16,6 +17,10 @@ func checkSettings(c *Status) (found []Finding) {
 	for i := range c.Servers {
 		maps.Copy(names, c.Servers[i].Answer.GetSettings())
 	}
+	if names[protocol.AccessSetting] != "" {
+		found = checkAccess(c)
+		delete(names, protocol.AccessSetting)
+	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		servers := map[string][]uint32{}
 		for i := range c.Servers {
@@ -23,16 +28,45 @@ func checkSettings(c *Status) (found []Finding) {
 				servers[settings[name]] = append(servers[settings[name]], c.Servers[i].ID)
 			}
 		}
-		var values []string
-		for _, value := range slices.Sorted(maps.Keys(servers)) {
-			values = append(values, fmt.Sprintf("%s at %s", cmp.Or(value, "not set"), wording.Servers(servers[value])))
-		}
-		if len(values) > 1 {
+		if len(servers) > 1 {
 			found = append(found, Finding{
 				Level: Degraded, Text: fmt.Sprintf("The setting %s differs between servers.", name),
-				Advice: "It is " + strings.Join(values, "; ") + ". Make it the same, and restart those that you change in turn.",
+				Advice: "It is " + valuesAt(servers) + ". Make it the same, and restart those that you change in turn.",
 			})
 		}
 	}
 	return found
+}
+
+// checkAccess finds the servers that let a client do what others refuse. Each applies its own rules to its own clients.
+func checkAccess(c *Status) (found []Finding) {
+	servers := map[string][]uint32{}
+	for i := range c.Servers {
+		if s := &c.Servers[i]; s.Answer != nil {
+			checksum := s.Answer.GetSettings()[protocol.AccessSetting]
+			servers[checksum] = append(servers[checksum], s.ID)
+		}
+	}
+	if open := servers[""]; len(open) > 0 {
+		found = append(found, Finding{
+			Level: Degraded, Text: fmt.Sprintf("No access rules are enforced at %s.", wording.Servers(open)),
+			Advice: "Every client can use all data there. Set access on all servers, which needs release 0.9.0.",
+		})
+	}
+	if delete(servers, ""); len(servers) > 1 {
+		found = append(found, Finding{
+			Level: Degraded, Text: "The access rules differ between servers.",
+			Advice: "Their checksum is " + valuesAt(servers) + ". Copy the right file to all. That needs no restart.",
+		})
+	}
+	return found
+}
+
+// valuesAt says which servers have which value.
+func valuesAt(servers map[string][]uint32) string {
+	var values []string
+	for _, value := range slices.Sorted(maps.Keys(servers)) {
+		values = append(values, fmt.Sprintf("%s at %s", cmp.Or(value, "not set"), wording.Servers(servers[value])))
+	}
+	return strings.Join(values, "; ")
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
@@ -46,6 +48,7 @@ type Settings struct {
 	Plaintext       bool   `group:"Certificates" help:"Serve without certificates on an address that other machines can reach: they can then read and write everything."`
 
 	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates that may change members, leader or release, and take snapshots, backups and restores; include the servers' own. Every client may if unset."`
+	Access    string   `group:"Certificates" placeholder:"FILE" help:"Rules that say which certificate may read or write which keys. Reloaded when the file changes. Every client may use all keys if unset."`
 
 	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Shortest time without a leader before a server starts an election (${default}). Use the same on all servers."`
 	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval of the leader's heartbeats: at most a third of --election-timeout (a fifth of it). Use the same on all servers."`
@@ -89,6 +92,8 @@ func (s *Settings) validate() error {
 		return errors.New("ca and certificate must be set together")
 	case len(s.Operators) > 0 && s.CA == "":
 		return errors.New("operators requires ca and certificate")
+	case s.Access != "" && len(s.Operators) == 0:
+		return errors.New("access requires operators, with the servers' own name, as in operators: [driftless-server, admin]")
 	case (s.PeerCertificate == "") != (s.PeerCA == ""):
 		return errors.New("peer-ca and peer-certificate must be set together")
 	case s.CA != "" && s.CA == s.PeerCA && s.PeerName == "":
@@ -175,7 +180,8 @@ func (s *Settings) logger(out io.Writer) (*slog.Logger, *slog.LevelVar) {
 // configuration converts the settings, and loads the certificates.
 func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 	c := &service.Config{
-		Address: s.Address, Events: s.Events, Operators: s.Operators, Origins: s.Origins, Hosts: s.Hosts, QuotaBytes: s.QuotaBytes,
+		Address: s.Address, Events: s.Events, Operators: s.Operators, Origins: s.Origins, Hosts: s.Hosts,
+		QuotaBytes: s.QuotaBytes, Access: s.Access,
 		Server: server.Config{
 			Directory: s.Directory, Address: s.PeerAddress, Advertise: s.PeerAdvertise, ClientAddress: s.Advertise, Peers: map[raft.ID]string{},
 			ElectionTimeout: s.ElectionTimeout, Heartbeat: s.Heartbeat, LeaseReads: s.LeaseReads, MaxClockErrorPPM: s.ClockError,
@@ -192,6 +198,9 @@ func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := s.checkAccess(k); err != nil {
+			return nil, fmt.Errorf("access: %w", err)
+		}
 		c.TLS, c.ForwardTLS = k.ServerConfig(), k.ClientConfig
 		s.certificates = append(s.certificates, certificates.InUse{Reloader: k, File: s.Certificate, AuthorityFile: s.CA, Use: certificates.ForClients})
 	}
@@ -205,6 +214,18 @@ func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 	}
 	c.Warnings = s.certificates.Warnings
 	return c, nil
+}
+
+// checkAccess checks any rules, and that the leader would take what this server forwards.
+func (s *Settings) checkAccess(files *certificate.Reloader) error {
+	if s.Access == "" {
+		return nil
+	}
+	if own, _ := files.InUse(); !access.IsOperator(own, s.Operators) {
+		return fmt.Errorf("this server could forward no request: add one of its names %q to operators", access.NamesOf(own))
+	}
+	_, _, err := access.Open(environment.SystemFiles{}, s.Access)
+	return err
 }
 
 // clientAddress returns the address at which clients reach the server.

@@ -48,6 +48,9 @@ await() {
 }
 status_has() { driftless cluster status | grep "$1"; }
 await_status() { await status_has "$1"; }
+# It waits until each server has put a file with so many rules in force, once or as often as given.
+await_rules() { for host in 10.0.0.{1,2,3}; do await has_logged "$host" "in force.* rules=$1 " "${2:-1}" || return; done; }
+has_logged() { (($(grep -c "$2" "$WORK/$1/log") >= $3)); }
 
 start() { for host; do (cd "$WORK/$host" && systemctl start) || return; done; }
 crash() { for host; do (cd "$WORK/$host" && end_server KILL) || return; done; }

@@ -62,9 +62,9 @@ func TestOnlyACertificateWithAListedNameReachesTheServiceForOperators(t *testing
 		certificates := []*x509.Certificate{{Subject: pkix.Name{CommonName: name}, DNSNames: hosts}}
 		return peer.NewContext(t.Context(), &peer.Peer{AuthInfo: credentials.TLSInfo{State: tls.ConnectionState{PeerCertificates: certificates}}})
 	}
-	listed, remove := operatorNames{"", "ada", "admin.example"}, api.Cluster_Remove_FullMethodName
+	listed, remove := []string{"", "ada", "admin.example"}, api.Cluster_Remove_FullMethodName
 	for i, c := range []struct {
-		operators     operatorNames
+		operators     []string
 		ctx           context.Context
 		method, owner string // of a refused certificate
 	}{
@@ -80,8 +80,9 @@ func TestOnlyACertificateWithAListedNameReachesTheServiceForOperators(t *testing
 		{listed, t.Context(), remove, "an unknown owner:"},
 	} {
 		handled := 0
-		_, unary := c.operators.unary(c.ctx, nil, &grpc.UnaryServerInfo{FullMethod: c.method}, func(context.Context, any) (any, error) { handled++; return nil, nil })
-		stream := c.operators.stream(nil, streamInContext{ctx: c.ctx}, &grpc.StreamServerInfo{FullMethod: c.method}, func(any, grpc.ServerStream) error { handled++; return nil })
+		guarded := grpcAccess{&host{guard: accessGuard{operators: c.operators, logger: slog.New(slog.DiscardHandler)}}}
+		_, unary := guarded.unary(c.ctx, nil, &grpc.UnaryServerInfo{FullMethod: c.method}, func(context.Context, any) (any, error) { handled++; return nil, nil })
+		stream := guarded.stream(nil, streamInContext{ctx: c.ctx}, &grpc.StreamServerInfo{FullMethod: c.method}, func(any, grpc.ServerStream) error { handled++; return nil })
 		for _, err := range []error{unary, stream} {
 			refused := strings.HasPrefix(reasonAndText(err), "NOT_OPERATOR: only operators may call Remove, and the client's certificate belongs to "+c.owner)
 			if c.owner == "" && (err != nil || handled != 2) || c.owner != "" && (!refused || handled != 0) {

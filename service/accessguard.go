@@ -1,0 +1,161 @@
+package service
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/ratelog"
+)
+
+// An accessGuard stands where requests come in, and has each decided before it is served or forwarded. So no request
+// carries a name: a forwarded one has the certificate of its server, which is an operator's. The zero value admits all.
+type accessGuard struct {
+	operators []string     // empty: every client is one
+	file      *access.File // nil: there are no rules
+	logger    *slog.Logger
+
+	refusals               atomic.Uint64
+	refusalLog, requestLog ratelog.Logger
+
+	mutex   sync.Mutex
+	rules   *access.Rules
+	problem error // of the file, if that has become bad
+	permits map[*permit]struct{}
+}
+
+const (
+	// rulesInterval is how often the file is read. A change takes effect within two.
+	rulesInterval = time.Second
+	// operatorLogInterval is for how long the repetitions of an operator's request are not logged.
+	operatorLogInterval = 10 * time.Second
+)
+
+var errRulesWithoutOperators = errors.New("service: Config.Access needs Config.Operators, with the servers' own names")
+
+// open reads the first rules.
+func (g *accessGuard) open(c *Config) error {
+	if g.operators, g.logger = c.Operators, c.Server.Logger; c.Access == "" {
+		return nil
+	}
+	file, rules, err := access.Open(environment.Of(&c.Server).Files(), c.Access)
+	if err != nil {
+		return fmt.Errorf("service: Config.Access: %w", err)
+	}
+	g.file, g.permits = file, map[*permit]struct{}{}
+	g.enforce(rules)
+	return nil
+}
+
+// followFile puts changed rules in force, until the context ends.
+func (g *accessGuard) followFile(ctx context.Context) {
+	for g.file != nil && pause(ctx, rulesInterval) == nil {
+		switch changed, rules, err := g.file.Poll(); {
+		case err != nil:
+			g.mutex.Lock()
+			g.problem = err
+			g.mutex.Unlock()
+			g.logger.WarnContext(ctx, "the changed access rules can't be used", "error", err)
+		case changed:
+			g.enforce(rules)
+		}
+	}
+}
+
+func (g *accessGuard) enforce(rules *access.Rules) {
+	g.mutex.Lock()
+	g.rules, g.problem = rules, nil
+	open := slices.Collect(maps.Keys(g.permits))
+	g.mutex.Unlock()
+	for _, p := range open {
+		p.review(rules.Of(p.names...))
+	}
+	g.logger.Info("access rules are in force", "rules", rules.Count(), "checksum", rules.Checksum())
+}
+
+// describe adds to a status.
+func (g *accessGuard) describe(status *api.StatusResponse) {
+	g.mutex.Lock()
+	defer g.mutex.Unlock()
+	if status.AccessRefusals = g.refusals.Load(); g.rules != nil {
+		status.Settings[protocol.AccessSetting] = g.rules.Checksum()
+	}
+	if g.problem != nil {
+		warning := "the earlier access rules stay in force: " + strings.ToValidUTF8(g.problem.Error(), "?")
+		status.Warnings = append(slices.Clip(status.Warnings), warning)
+	}
+}
+
+// admit decides who may begin a call. If rules limit the caller, the returned context has a [permit], which must be
+// closed.
+func (g *accessGuard) admit(
+	ctx context.Context, caller *x509.Certificate, call string, allowed audience,
+) (context.Context, error) {
+	switch {
+	case len(g.operators) == 0, allowed == anyClient, allowed != operatorsOnly && g.file == nil:
+		return ctx, nil
+	case access.IsOperator(caller, g.operators):
+		return ctx, nil
+	case allowed == operatorsOnly:
+		return ctx, g.refuseNonOperator(caller, call)
+	}
+	p := &permit{guard: g, names: access.NamesOf(caller)}
+	g.mutex.Lock()
+	defer g.mutex.Unlock()
+	if p.rights = g.rules.Of(p.names...); !p.rights.Any() {
+		return ctx, p.refuse(lacksAnyRule)
+	}
+	ctx, p.cancel = context.WithCancel(context.WithValue(ctx, permitKey{}, p))
+	g.permits[p] = struct{}{}
+	return ctx, nil
+}
+
+func (g *accessGuard) refuseNonOperator(caller *x509.Certificate, call string) error {
+	owner := "an unknown owner"
+	if caller != nil {
+		owner = caller.Subject.String()
+	}
+	g.noteRefusal(access.NamesOf(caller), "only operators may call "+call)
+	return refuse(protocol.NotOperator, fmt.Sprintf("only operators may call %s, and the client's certificate belongs to %s: "+
+		"use an operator's, or add a name of this one to the setting operators of all servers", call, owner),
+		"certificate", owner)
+}
+
+// noteRefusal counts and logs one. The cause must name no key, since logs have none.
+func (g *accessGuard) noteRefusal(names []string, cause string) {
+	g.refusals.Add(1)
+	g.refusalLog.Warn(g.logger, "a request was not allowed", firstName(names), errors.New(cause))
+}
+
+// noteOperator logs a request that only operators may make.
+func (g *accessGuard) noteOperator(ctx context.Context, caller *x509.Certificate, call string, request any) {
+	name, member := firstName(access.NamesOf(caller)), uint32(0)
+	switch r := request.(type) {
+	case *api.TransferRequest:
+		member = r.GetTo()
+	case interface{ GetId() uint32 }:
+		member = r.GetId()
+	}
+	if len(g.operators) > 0 && g.requestLog.Admits(fmt.Sprintln(name, call, member), operatorLogInterval) {
+		g.logger.InfoContext(ctx, "an operator has made a request", "from", name, "call", call, "member", member)
+	}
+}
+
+func firstName(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return names[0]
+}

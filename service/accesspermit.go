@@ -1,0 +1,134 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// A permit goes with a call of a caller whom rules limit. If new rules no longer allow the call, the permit is revoked,
+// and the call's context ends. Operators and the server's own program have a nil permit, which allows all.
+type permit struct {
+	guard  *accessGuard
+	names  []string
+	cancel context.CancelFunc
+
+	mutex      sync.Mutex
+	rights     access.Rights
+	request    proto.Message // that was allowed, or nil
+	isPipeline bool
+	revoked    error
+}
+
+type permitKey struct{}
+
+func permitOf(ctx context.Context) *permit {
+	p, _ := ctx.Value(permitKey{}).(*permit)
+	return p
+}
+
+func (p *permit) close() {
+	if p == nil {
+		return
+	}
+	p.cancel()
+	p.guard.mutex.Lock()
+	defer p.guard.mutex.Unlock()
+	delete(p.guard.permits, p)
+}
+
+// allow decides the call's request, now and after each change of the rules.
+func (p *permit) allow(request proto.Message) error {
+	if p == nil {
+		return nil
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.request = request
+	p.revokeFor(lackOf(p.rights, p.request))
+	return p.revoked
+}
+
+// sift decides some questions of a pipeline, and reuses their memory.
+func (p *permit) sift(questions []*api.Question) (allowed []*api.Question, refusals []*api.Answer) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.isPipeline = true
+	allowed = slices.DeleteFunc(questions, func(q *api.Question) bool {
+		lacking := lackOf(p.rights, requestOf(q))
+		if lacking != nil {
+			refusals = append(refusals, errorAnswer(p.refuse(lacking)))
+			refusals[len(refusals)-1].Number = q.GetNumber()
+		}
+		return lacking != nil
+	})
+	return allowed, refusals
+}
+
+// errRightsNarrowed has no reason, so that clients of all releases send their open requests again.
+var errRightsNarrowed = status.Error(codes.Unavailable, "the caller has lost a right: open the pipeline again")
+
+// review takes in new rights. A pipeline ends with the loss of any: its reads are looked up only when their answers are
+// sent, which the caller can put off.
+func (p *permit) review(rights access.Rights) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.isPipeline && !rights.Include(p.rights) {
+		p.revoked = errRightsNarrowed
+		p.cancel()
+	}
+	if p.rights = rights; p.request != nil {
+		p.revokeFor(lackOf(rights, p.request))
+	}
+	if !rights.Any() {
+		p.revokeFor(lacksAnyRule)
+	}
+}
+
+func (p *permit) revokeFor(lacking *lack) {
+	if lacking != nil && p.revoked == nil {
+		p.revoked = p.refuse(lacking)
+		p.cancel()
+	}
+}
+
+// outcome returns what the caller may be told of a call that has come to some result. Once the permit is revoked, that
+// is the refusal, unless a change was made or may have been.
+func (p *permit) outcome(err error) error {
+	if p == nil {
+		return err
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.revoked == nil {
+		return err
+	}
+	switch reason, _ := errorinfo.Reason(err); {
+	case !mayChange(p.request) || reason == protocol.Cancelled:
+		return p.revoked
+	case err != nil && (reason == "" || reason == protocol.OutcomeUnknown):
+		return refuse(protocol.OutcomeUnknown, "the request was broken off: "+status.Convert(p.revoked).Message())
+	}
+	return err
+}
+
+func (p *permit) refuse(lacking *lack) error {
+	name := firstName(p.names)
+	message := fmt.Sprintf("the certificate %q may not %s: see the servers' access rules", name, lacking.action)
+	if lacking.right == "" {
+		p.guard.noteRefusal(p.names, "it may not "+lacking.action)
+		return refuse(protocol.NotAllowed, message, "caller", name)
+	}
+	p.guard.noteRefusal(p.names, "it lacks the right "+lacking.right)
+	return refuse(protocol.NotAllowed, message, "caller", name, "key", lacking.key, "right", lacking.right)
+}
