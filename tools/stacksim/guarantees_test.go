@@ -42,6 +42,8 @@ var checkedBy = map[string][]result.Rule{
 	"A waiter that gives up":             {result.RefusedNever},
 	"Waiters get a lock in the order":    {result.Prompt},
 	"Revisions never go back":            {result.RevisionsRise},
+	"With rules, a caller":               {result.Access, result.RefusalsTrue},
+	"That also holds for its open":       {result.Access},
 	"The cluster serves while":           {result.Recovers, result.KeepsRunning, result.Prompt},
 	"If that majority is slow":           {result.SlowServes, result.SlowStable, result.SlowCatchesUp, result.ReportsTrue},
 	"A failed leader is replaced":        {result.Recovers},

@@ -42,7 +42,7 @@ const (
 // options is the command line.
 type options struct {
 	Seeds     seeds            `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
-	With      []plan.Kind      `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault."`
+	With      []plan.Kind      `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault, or 'access' rules."`
 	Diagnose  bool             `help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
 	Twice     uint64           `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
 	Stop      bool             `help:"Start no further seed after a failure."`

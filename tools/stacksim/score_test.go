@@ -81,6 +81,8 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 		return p.Has(plan.Degradation)
 	case result.BadDataRefused, result.ReportsTrue:
 		return p.Has(plan.OldDisk)
+	case result.Access:
+		return p.Cluster.Access
 	case result.RevisionsRise:
 		return p.Has(plan.Restore)
 	}

@@ -52,6 +52,7 @@ type Model struct {
 	settings Settings
 	clusters []*cluster          // all that have served at the addresses, one after the other
 	accounts map[string]*account // by command
+	rulings  []ruling
 }
 
 // New returns the model of a cluster that is about to be created, without keys.

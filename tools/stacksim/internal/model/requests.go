@@ -30,6 +30,8 @@ const LockPrefix = "lock/"
 // A Request is a write or a read, with its answer.
 type Request struct {
 	Caller string
+	// Holder is nil for a caller that may use all data.
+	Holder *Holder
 
 	Command *Command // nil for a read
 	// Term, unless 0, is the only one in which the command may enter the log.
@@ -63,6 +65,7 @@ func (r *Request) String() string {
 type account struct {
 	open       int // the requests that were not refused
 	refusal    string
+	senders    []*Request
 	executions []*execution
 }
 
@@ -78,6 +81,7 @@ func (m *Model) Invoke(r *Request) {
 	if r.Command != nil {
 		r.account = m.accountOf(r.Command)
 		r.account.open++
+		r.account.senders = append(r.account.senders, r)
 	}
 }
 
@@ -102,7 +106,7 @@ func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 	case command.Kind == Tick || command.Kind == Invalid:
 		return false
 	case slices.ContainsFunc(c.adding, restores):
-		c.accountOf(command).open++
+		c.Invoke(&Request{Caller: "the operator", Command: command})
 	case c.origin.Kind == KeyByKey && slices.ContainsFunc(c.origin.Backup.Items, restores):
 		if len(s.events) > 0 && c.isWhole(before) {
 			c.judge.Fail(result.AppliedOnce, "entry %d, %v, restores a key again", s.index, command)
@@ -116,6 +120,7 @@ func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 	a := c.accountOf(command)
 	a.executions = append(a.executions, &execution{step: s, generation: c.Generation(), position: len(c.steps) - 1})
 	c.balance(a)
+	c.checkSender(a, s)
 	return true
 }
 
@@ -147,6 +152,9 @@ func (m *Model) balance(a *account) {
 
 // Return checks how a request has ended. One in a session may be answered again later.
 func (m *Model) Return(r *Request, outcome Outcome, err error) {
+	if outcome == Answered || r.Page.More {
+		m.CheckAllowed(r, r.Holder, r.Began, r.Page.Revision, r.Needs()...)
+	}
 	switch {
 	case r.Command == nil && (outcome == Answered || r.Page.More): // The pages before an error count, too.
 		m.checkRead(r)

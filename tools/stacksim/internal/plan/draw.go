@@ -58,6 +58,7 @@ func Draw(seed uint64) Plan {
 	}
 	p.drawAbilities(random)
 	p.Cluster.UnequalLeases = random.IntN(2) == 0
+	p.Cluster.Access = random.IntN(6) == 0 && !p.Has(Degradation)
 	return p
 }
 

@@ -146,9 +146,12 @@ var successors = map[string]Kind{
 	"overtaken-creation": Recreate, "overtaken-join": WipedDisk,
 }
 
+// Access stands for the changes of rules, which go on throughout a run and so are not among its faults.
+const Access Kind = "access"
+
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
-	all := []Kind{Degradation, Overload}
+	all := []Kind{Degradation, Overload, Access}
 	for _, c := range choices {
 		all = append(all, c.kind)
 	}

@@ -53,6 +53,7 @@ type Cluster struct {
 	Machine       Machine
 	AutoJoin      bool // the servers create and join the cluster without an operator
 	TLS           bool
+	Access        bool // clients need certificates, and rules limit the tenants among them
 	Tracing       bool
 	Journal       bool
 	Leases        bool
@@ -138,7 +139,7 @@ func (p Plan) Numbers() (numbers []int) {
 
 // Has reports whether the plan has a fault of a kind.
 func (p Plan) Has(kind Kind) bool {
-	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
+	return kind == Access && p.Cluster.Access || slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
 }
 
 // KeepsCluster reports whether only one cluster ever answers at the addresses.

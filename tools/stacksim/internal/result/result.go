@@ -36,6 +36,7 @@ const (
 	Durable        Rule = "durable"
 	Members        Rule = "members"
 	RefusalsTrue   Rule = "refusals-true"
+	Access         Rule = "access"
 	Prompt         Rule = "prompt"
 	Invariants     Rule = "invariants"
 	NoLeak         Rule = "no-leak"

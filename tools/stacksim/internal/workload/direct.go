@@ -112,7 +112,7 @@ func (d *direct) sendInSession(ctx context.Context, to destination, r *request) 
 		case reasonOf(err) == protocol.SessionEnded:
 			d.session = 0
 			return outcome, err
-		case !d.mayFailWith(r, err):
+		case !d.mayFailWith(r, err), reasonOf(err) == protocol.NotAllowed:
 			return outcome, err // Its judge says so.
 		case outcomeOf(err) == model.Unknown:
 			outcome = model.Unknown

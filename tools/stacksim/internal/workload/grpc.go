@@ -8,11 +8,13 @@ import (
 	"io"
 	"math/rand/v2"
 	"time"
+	"unicode/utf8"
 
 	"google.golang.org/grpc/metadata"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -102,6 +104,9 @@ func (t grpcTransport) read(ctx context.Context, to destination, r *request) err
 	wanted := &api.RangeRequest{
 		Prefix: r.Range.Prefix, After: r.Range.After, Limit: uint32(cmp.Or(r.pageItems, r.Range.Limit)),
 		KeysOnly: r.Range.KeysOnly, Freshness: mode, StalenessMaxMs: boundMs,
+	}
+	if end := kv.PrefixEnd(r.Range.Prefix); r.Holder != nil && rand.N(2) == 0 && utf8.ValidString(end) {
+		wanted.From, wanted.To, wanted.Prefix = r.Range.Prefix, end, ""
 	}
 	switch {
 	case t.custom():

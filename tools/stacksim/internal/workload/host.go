@@ -37,11 +37,11 @@ type host struct {
 	http    *http.Client
 }
 
-func (l *Workload) newHost(address string) *host {
+func (l *Workload) newHost(address string, settings *tls.Config) *host {
 	l.process.Enter() // for the goroutines of the connections
 	defer seeded.Leave()
 	h := &host{
-		Workload: l, address: address, dial: l.world.Connect(address).Dial, tls: l.world.TLS("client"),
+		Workload: l, address: address, dial: l.world.Connect(address).Dial, tls: settings,
 		grpc: map[string]*grpc.ClientConn{},
 	}
 	h.client = h.newClient(l.world.Addresses(), 0)

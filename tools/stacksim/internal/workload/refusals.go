@@ -55,6 +55,8 @@ func (l *Workload) mayFailWith(r *request, err error) bool {
 		return w.Now()-r.Began >= 10*time.Second
 	case protocol.Restoring, protocol.WrongCluster:
 		return w.Model.Generation() > 0 || w.Plan.Has(plan.Stranger) || w.Plan.Has(plan.Rebootstrap)
+	case protocol.NotAllowed:
+		return w.Model.MayForbid(r.Holder, r.Began, r.Needs()...)
 	case protocol.SessionEnded:
 		return w.Model.HasEndedSessions()
 	case protocol.QuotaExceeded:

@@ -39,6 +39,7 @@ const (
 type Workload struct {
 	world       *world.World
 	hosts       []*host
+	tenants     []*tenant
 	watchers    []*watcher
 	locks       locks
 	hushed      bool // callers begin nothing
@@ -61,7 +62,7 @@ func Start(w *world.World) *Workload {
 	w.Model.Changed = l.locks.changed
 	l.process.AtSite = func(site *probe.Site, outcome *probe.Outcome) { w.AtSite(nil, site, outcome) }
 	for _, address := range Hosts {
-		l.hosts = append(l.hosts, l.newHost(address))
+		l.hosts = append(l.hosts, l.newHost(address, w.TLS(world.ClientName)))
 	}
 	host := func(n int) *host { return l.hosts[n%len(l.hosts)] }
 	for n, via := range load.Routes {
@@ -75,6 +76,9 @@ func Start(w *world.World) *Workload {
 	}
 	for n := range load.Contenders {
 		l.tasks.Go(func() { host(n).contend(ctx) })
+	}
+	if w.Plan.Cluster.Access {
+		l.startTenants(ctx)
 	}
 	if load.Crowd > 0 {
 		l.start(func() { l.sendCrowds(ctx) })
@@ -228,5 +232,8 @@ func (l *Workload) Stop() {
 	l.tasks.Wait()
 	for _, h := range l.hosts {
 		h.close()
+	}
+	for _, t := range l.tenants {
+		t.close()
 	}
 }

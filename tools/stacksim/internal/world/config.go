@@ -50,7 +50,14 @@ func (p *Process) newConfig() *service.Config {
 		config.Members, config.Server.Address, config.Restore = w.Addresses(), "", m.Restore
 	}
 	if cluster.TLS {
-		config.TLS, config.Server.TLS, config.Operators = m.tls.Clone(), m.tls.Clone(), []string{OperatorName}
+		config.Server.TLS = m.tls.Clone()
+	}
+	if m.tls != nil {
+		config.TLS, config.Operators = m.tls.Clone(), []string{OperatorName}
+	}
+	var files environment.FileSystem = m.Disk.Mount()
+	if m.settings != nil {
+		config.Access, files = rulesPath, withSettings{files, m.settings}
 	}
 	if cluster.Machine != plan.Store {
 		p.Program = m.newProgram(cluster.Machine)
@@ -60,7 +67,7 @@ func (p *Process) newConfig() *service.Config {
 		config.Query = p.Program.QueryBeside
 	}
 	environment.Set(&config.Server, environment.Environment{
-		FileSystem: m.Disk.Mount(), Clock: p.Clock, Dialer: p.dial,
+		FileSystem: files, Clock: p.Clock, Dialer: p.dial,
 		Listener: func(address string) (net.Listener, error) { return p.network.Listen(address), nil },
 	})
 	return config

@@ -41,6 +41,9 @@ type processLog struct{ *Process }
 func (l processLog) Write(line []byte) (int, error) {
 	if w := l.machine.world; l.alive() {
 		w.Logf(l.machine.Name, "%s", bytes.TrimSpace(line))
+		if bytes.Contains(line, []byte("access rules are in force")) {
+			l.rules = string(line)
+		}
 	}
 	return len(line), nil
 }

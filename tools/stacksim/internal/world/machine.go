@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
@@ -56,7 +57,8 @@ type Machine struct {
 	stranger bool
 
 	tls           *tls.Config
-	disk          int // tells it from those that were wiped
+	settings      environment.FileSystem // has the rules; nil: there are none
+	disk          int                    // tells it from those that were wiped
 	promised      promises
 	holds         int
 	powerCuts     int

@@ -38,6 +38,7 @@ type Process struct {
 	stopped      context.Context
 	stop, abort  context.CancelFunc
 	metDiskFault bool
+	rules        string // the line with which it has last logged that rules are in force
 }
 
 // start starts a process if the machine should have one.

@@ -80,12 +80,15 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 		w.hash(data)
 		return latency(p.Timing.Network)
 	}
-	if p.Cluster.TLS {
+	if p.Cluster.TLS || p.Cluster.Access {
 		w.authority = Must(certificate.NewAuthority("stacksim"))
 	}
 	for id := range raft.ID(p.Cluster.Servers + 1) {
 		w.Machines = append(w.Machines, w.newMachine(fmt.Sprint("machine-", uint32(id+1)), memcluster.Host(id+1)))
 		w.Machines[id].Held = p.Cluster.Held>>id&1 == 1
+	}
+	if p.Cluster.Access {
+		w.installFirstRules()
 	}
 	return w
 }

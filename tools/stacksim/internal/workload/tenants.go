@@ -1,0 +1,233 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// A tenant is an application whose rights change. It tries every way in, whatever the rules say, and the model judges
+// what it gets.
+type tenant struct {
+	*host
+	holder *model.Holder
+}
+
+func (l *Workload) startTenants(ctx context.Context) {
+	l.tasks.Go(func() { l.world.ChangeRules(ctx) })
+	for _, address := range Hosts {
+		holder := &model.Holder{Until: seeded.OneOf(time.Hour, time.Hour, time.Hour, 15*time.Second+rand.N(20*time.Second))}
+		for range 1 + rand.N(2) {
+			holder.Names = append(holder.Names, seeded.OneOf(world.TenantNames...))
+		}
+		t := &tenant{l.newHost(address, l.world.TenantTLS(holder)), holder}
+		l.tenants = append(l.tenants, t)
+		for _, name := range []plan.Route{plan.GoClient, plan.GRPC, plan.HTTP} {
+			via := t.newRoute(name)
+			t.repeat(ctx, func(ctx context.Context) { t.send(ctx, via, t.drawAnyRequest()) })
+		}
+		t.repeat(ctx, t.borrowSession, t.callForOperators, t.pipeThroughFollower, t.pipeThroughFollower)
+		if !l.custom() {
+			t.repeat(ctx, t.watchOverHTTP, t.watchOverGRPC)
+			t.repeat(ctx, t.acquireLock, t.queueForLock, t.readOpenRange)
+		}
+	}
+}
+
+// tenantCallTime lets a stream meet a change of the rules.
+const tenantCallTime = 6 * time.Second
+
+// repeat starts a caller that does one of some things again and again, until soon after its last certificate.
+func (t *tenant) repeat(ctx context.Context, actions ...func(context.Context)) {
+	t.start(func() {
+		for t.think(ctx) && t.world.Now() < t.holder.Until+tenantCallTime {
+			limited, cancel := context.WithTimeout(ctx, tenantCallTime)
+			seeded.OneOf(actions...)(limited)
+			cancel()
+		}
+	})
+}
+
+// drawAnyRequest also draws the calls that the seed leaves out.
+func (t *tenant) drawAnyRequest() *request {
+	if t.custom() {
+		return t.drawRequest()
+	}
+	return t.draw(seeded.OneOf(plan.Get, plan.Page, plan.List, plan.Put, plan.Swap, plan.Delete, plan.Transact, plan.Renew))
+}
+
+func (t *tenant) send(ctx context.Context, via route, r *request) {
+	r.Holder = t.holder
+	t.count(t.perform(ctx, t.holder.Names[0], via, r, t.drawTimeout()))
+}
+
+func (t *tenant) count(err error) {
+	if err == nil {
+		t.world.Result.Events["tenants allowed"]++
+	} else if reasonOf(err) == protocol.NotAllowed {
+		t.world.Result.Events["tenants refused"]++
+	}
+}
+
+// anyDestination names the cluster, since a stranger has no rules.
+func (t *tenant) anyDestination() destination {
+	return destination{address: t.anyServer(), cluster: cmp.Or(t.world.Cluster, math.MaxUint64)}
+}
+
+// connect returns the connection to any server, which may be asked to forward.
+func (t *tenant) connect(ctx context.Context) (context.Context, *grpc.ClientConn) {
+	to := t.anyDestination()
+	return grpcTransport{t.host}.withMetadata(ctx, to), t.grpc[to.address]
+}
+
+// begin returns the judge of a call's answers, which reports whether there was one.
+func (t *tenant) begin(what string, needs ...model.Need) (judge func(revision uint64, err error) bool) {
+	began := t.world.Now()
+	return func(revision uint64, err error) bool {
+		defer seeded.Outside()()
+		if t.count(err); err == nil {
+			t.world.Model.CheckAllowed(what, t.holder, began, revision, needs...)
+		} else if reasonOf(err) == protocol.NotAllowed && !t.world.Model.MayForbid(t.holder, began, needs...) {
+			t.world.Fail(result.RefusalsTrue, "%s, from %v, is allowed: %v", what, began, err)
+		}
+		return err == nil
+	}
+}
+
+// borrowSession has the tenants take turns in one session, with numbers that collide.
+func (t *tenant) borrowSession(ctx context.Context) {
+	to, judge := t.anyDestination(), t.begin("a session")
+	id, err := httpTransport{t.host}.openSession(ctx, to)
+	for turn := 0; judge(0, err) && turn < 3 && t.world.Model.KeepsDigests() && !t.hushed; turn++ {
+		sender := t.tenants[turn%len(t.tenants)]
+		to.session = &api.Session{Id: id, Sequence: 1 + rand.Uint64N(2)}
+		sender.send(ctx, func(ctx context.Context, r *request) (model.Outcome, error) {
+			err := httpTransport{sender.host}.send(ctx, to, r)
+			if reasonOf(err) == protocol.SessionOvertaken {
+				return model.Refused, errNumberReused
+			}
+			return outcomeOf(err), err
+		}, t.newPut(t.drawKey(), 0))
+	}
+}
+
+// callForOperators sends an empty request to any method of their services.
+func (t *tenant) callForOperators(ctx context.Context) {
+	name := seeded.OneOf[protoreflect.Name]("Cluster", "Cluster", "Cluster", "Recovery", "FlightRecorder")
+	methods := api.File_driftless_proto.Services().ByName(name).Methods()
+	method := fmt.Sprintf("/driftless.v1.%s/%s", name, methods.Get(rand.N(methods.Len())).Name())
+	judge := t.begin(method)
+	ctx, connection := t.connect(ctx)
+	switch err := connection.Invoke(ctx, method, &emptypb.Empty{}, &emptypb.Empty{}); {
+	case t.world.Plan.Has(plan.Stranger):
+	case method == api.Cluster_Status_FullMethodName || method == api.FlightRecorder_Recent_FullMethodName:
+		judge(0, err)
+	case err == nil || reasonOf(err) != "" && reasonOf(err) != protocol.NotOperator:
+		t.world.Fail(result.Access, "a tenant has reached %s: %v", method, err)
+	}
+}
+
+// pipeThroughFollower sends reads in a pipeline that may be forwarded, which the Go client rarely asks for.
+func (t *tenant) pipeThroughFollower(ctx context.Context) {
+	var judges []func(uint64, error) bool
+	sent := &api.PipelineRequest{}
+	for number := range uint64(3) {
+		r := newRead(model.Range{Key: t.drawKey()})
+		q := &api.Question{Number: number, Request: &api.Question_Get{Get: &api.GetRequest{Key: r.Range.Key}}}
+		if t.custom() {
+			q.Request = &api.Question_Query{Query: &api.QueryRequest{Question: t.encode(r)}}
+		}
+		sent.Questions, judges = append(sent.Questions, q), append(judges, t.begin("a pipelined read", r.Needs()...))
+	}
+	ctx, connection := t.connect(ctx)
+	stream, err := api.NewKeyValueClient(connection).Pipeline(ctx)
+	if err != nil || stream.Send(sent) != nil || stream.CloseSend() != nil {
+		return
+	}
+	for response, err := stream.Recv(); err == nil; response, err = stream.Recv() {
+		for _, answer := range response.GetAnswers() {
+			failure := status.New(codes.OK, "").Proto()
+			world.Must(0, proto.Unmarshal(answer.GetError(), failure))
+			judges[answer.GetNumber()](answer.GetGet().GetItem().GetRevision(), status.ErrorProto(failure))
+		}
+	}
+}
+
+// readOpenRange reads from a key to the end of the store.
+func (t *tenant) readOpenRange(ctx context.Context) {
+	judge := t.begin("a range without an end", model.Need{})
+	ctx, connection := t.connect(ctx)
+	page, err := api.NewKeyValueClient(connection).Range(ctx, &api.RangeRequest{From: t.drawKey(), KeysOnly: true})
+	judge(page.GetRevision(), err)
+}
+
+func (t *tenant) watchOverGRPC(ctx context.Context) {
+	prefix := seeded.OneOf(t.drawPrefix(), seeded.OneOf(prefixes...))
+	judge := t.begin("a watch", model.Need{Key: prefix})
+	ctx, connection := t.connect(ctx)
+	stream, err := api.NewKeyValueClient(connection).Watch(ctx, &api.WatchRequest{Prefix: prefix})
+	for again := err == nil; again; {
+		response, err := stream.Recv()
+		again = judge(response.GetRevision(), err)
+	}
+}
+
+func (t *tenant) watchOverHTTP(ctx context.Context) {
+	prefix, path := seeded.OneOf(t.drawPrefix(), seeded.OneOf(prefixes...)), seeded.OneOf("/v1/watch", "/v1/list")
+	judge, query := t.begin(path, model.Need{Key: prefix}), url.Values{"prefix": {prefix}, "progress": {""}, "follow": {""}}
+	sent := httpTransport{t.host}.newRequest(t.anyDestination(), http.MethodGet, path, query, nil)
+	response, err := t.http.Do(sent.WithContext(ctx))
+	if err != nil {
+		return
+	}
+	defer response.Body.Close() //nolint:errcheck // it was only read
+	for lines, again := json.NewDecoder(response.Body), true; again; {
+		var line httpAnswer
+		if err = lines.Decode(&line); line.Error != nil {
+			err = line.Error
+		}
+		again = judge(line.Revision, err)
+	}
+}
+
+// tenantLock is never released, so that its waiters wait.
+const tenantLock = model.LockPrefix + "tenants"
+
+func (t *tenant) acquireLock(context.Context) {
+	t.busy++
+	defer func() { t.busy-- }()
+	judge, wanted := t.begin("a lock", model.Need{Key: tenantLock, Writes: true}), &claim{key: tenantLock, ttl: 3 * time.Second}
+	err := t.claimOverHTTP(wanted, wanted.ttl)
+	judge(wanted.token, err)
+}
+
+func (t *tenant) queueForLock(ctx context.Context) {
+	judge := t.begin("a place in a queue", model.Need{Key: tenantLock, Writes: true})
+	ctx, connection := t.connect(ctx)
+	stream, err := api.NewLocksClient(connection).Wait(ctx)
+	if err == nil && stream.Send(&api.WaitRequest{Key: tenantLock}) == nil {
+		_, err := stream.Recv()
+		judge(0, err)
+	}
+}
