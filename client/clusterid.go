@@ -47,6 +47,11 @@ func (s *servers) handleClusterRefusal(asked *server, failure *Error) {
 	if !otherCluster && (failure.Reason != protocol.NoCluster || s.clusterFixed) {
 		return
 	}
+	if failure.Reason == protocol.NotAllowed { // The rules of another cluster say nothing about the client's.
+		unknown := failure.Unknown
+		*failure = *wrongCluster(failure.cluster, own)
+		failure.Unknown = unknown
+	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if !s.clusterRefused.Swap(true) {

@@ -10,9 +10,13 @@ import (
 	"net/http/httptest"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
@@ -21,6 +25,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
 func TestEachMethodHasAnAudienceAndEachRequestADecision(t *testing.T) {
@@ -221,5 +226,38 @@ func TestAGoClientWhoseFileIsRenewedKeepsItsLockAndWrites(t *testing.T) {
 			g.save("client.pem", g.issue("shop"))
 			mustSucceed(g, errOf(shop.Put(held.Context(), "shop/a", nil)))
 		}
+	})
+}
+
+func TestAForgedDigestDoesNotPassForAnothersCommand(t *testing.T) {
+	var reused reusedNumbers
+	table, got := &newStoreMachine(1, 4).Machine, []bool{}
+	table.Apply(1, []byte{1})
+	for _, value := range []string{"forged", "genuine", "forged"} {
+		d := demandOf(putOperation{&api.PutRequest{Key: value, Session: &api.Session{Id: 1, Sequence: 1}}}, sessionCodec{})
+		reused.observe(table, d.command[1:], []byte{byte(session.Done)}, func(command []byte) (uint64, uint64) {
+			return 7, fingerprintOf(command)
+		})
+		got = append(got, reused.isDropped(d.command[1:]))
+	}
+	if want := []bool{false, true, false}; !slices.Equal(got, want) {
+		t.Errorf("got the refusals %v, want %v", got, want)
+	}
+}
+
+func TestFieldsThatWereNotDecidedAreNotForwarded(t *testing.T) {
+	want := &api.PipelineRequest{Questions: []*api.Question{{Number: 1}}}
+	got := proto.CloneOf(want)
+	got.GetQuestions()[0].ProtoReflect().SetUnknown([]byte{15 << 3, 1})
+	if dropUndecided(got); !proto.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAnUnlistedNameChecksOnlyItsOwnServersHealth(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		health := grpc_health_v1.NewHealthClient(g.dialAs("balancer", g.Follower()))
+		mustSucceed(g, errOf(health.Check(g.Ctx, nil)))
+		expectOutcome(g, errOf(health.Check(g.forLeader(), nil)), protocol.NotAllowed, "")
 	})
 }

@@ -7,21 +7,43 @@ import (
 	"sync"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // grpcAccess has the guard decide the calls of gRPC.
 type grpcAccess struct{ *host }
 
 func (a grpcAccess) begin(ctx context.Context, method string, request any) (context.Context, error) {
-	caller, call := grpcCaller(ctx), path.Base(method)
-	ctx, err := a.guard.admit(ctx, caller, call, audiences[method])
-	if err == nil && audiences[method] == operatorsOnly {
+	caller, call, allowed := grpcCaller(ctx), path.Base(method), audiences[method]
+	if allowed == anyClient && asksToForward(ctx) { // It takes one of the streams that all callers share.
+		allowed = anyListed
+	}
+	ctx, err := a.guard.admit(ctx, caller, call, allowed)
+	if err == nil && allowed == operatorsOnly {
 		a.guard.noteOperator(ctx, caller, call, request)
 	}
 	return ctx, err
+}
+
+func asksToForward(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)) > 0
+}
+
+// dropUndecided removes the fields that this server does not know. A newer leader would take them as an operator's.
+func dropUndecided(request proto.Message) {
+	_ = protorange.Range(request.ProtoReflect(), func(at protopath.Values) error { // It returns only this one's errors.
+		if part, is := at.Index(-1).Value.Interface().(protoreflect.Message); is {
+			part.SetUnknown(nil)
+		}
+		return nil
+	})
 }
 
 func (a grpcAccess) unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
@@ -29,6 +51,9 @@ func (a grpcAccess) unary(ctx context.Context, request any, call *grpc.UnaryServ
 	p := permitOf(ctx)
 	defer p.close()
 	if message, _ := request.(proto.Message); err == nil && audiences[call.FullMethod] == byRequest {
+		if p != nil && asksToForward(ctx) {
+			dropUndecided(message)
+		}
 		err = p.allow(message)
 	}
 	if err != nil {
@@ -47,7 +72,8 @@ func (a grpcAccess) stream(service any, stream grpc.ServerStream, call *grpc.Str
 	defer p.close()
 	if p != nil {
 		stream = &permittedStream{
-			ServerStream: stream, ctx: ctx, permit: p, host: a.host, undecided: audiences[call.FullMethod] == byRequest,
+			ServerStream: stream, ctx: ctx, permit: p, host: a.host,
+			forwarded: asksToForward(ctx), undecided: audiences[call.FullMethod] == byRequest,
 		}
 	}
 	return p.outcome(handle(service, stream))
@@ -59,6 +85,7 @@ type permittedStream struct {
 	ctx       context.Context //nolint:containedctx // It replaces the stream's.
 	permit    *permit
 	host      *host
+	forwarded bool
 	undecided bool       // the first request is yet to come; later ones name no key, except in a pipeline
 	sending   sync.Mutex // the receiver sends refusals
 }
@@ -81,10 +108,14 @@ func (s *permittedStream) RecvMsg(message any) error {
 	if err := s.ServerStream.RecvMsg(message); err != nil {
 		return err
 	}
+	request, _ := message.(proto.Message)
+	if s.forwarded {
+		dropUndecided(request)
+	}
 	if pipelined, is := message.(*api.PipelineRequest); is {
 		return s.sift(pipelined)
 	}
-	if request, _ := message.(proto.Message); s.undecided {
+	if s.undecided {
 		s.undecided = false
 		return s.permit.allow(request)
 	}

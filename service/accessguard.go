@@ -26,6 +26,7 @@ type accessGuard struct {
 	operators []string     // empty: every client is one
 	file      *access.File // nil: there are no rules
 	logger    *slog.Logger
+	cluster   *atomic.Uint64 // by which a client tells that a refusal is that of a stranger
 
 	refusals               atomic.Uint64
 	refusalLog, requestLog ratelog.Logger
@@ -46,7 +47,7 @@ const (
 var errRulesWithoutOperators = errors.New("service: Config.Access needs Config.Operators, with the servers' own names")
 
 // open reads the first rules.
-func (g *accessGuard) open(c *Config) error {
+func (g *accessGuard) open(c *Config, cluster *atomic.Uint64) error {
 	if g.operators, g.logger = c.Operators, c.Server.Logger; c.Access == "" {
 		return nil
 	}
@@ -54,7 +55,7 @@ func (g *accessGuard) open(c *Config) error {
 	if err != nil {
 		return fmt.Errorf("service: Config.Access: %w", err)
 	}
-	g.file, g.permits = file, map[*permit]struct{}{}
+	g.file, g.cluster, g.permits = file, cluster, map[*permit]struct{}{}
 	g.enforce(rules)
 	return nil
 }

@@ -132,11 +132,11 @@ func shownKey(key string) string {
 
 // lackForRange refuses a range that is covered only in part. A filtered one would look like deleted keys.
 func lackForRange(rights access.Rights, r *api.RangeRequest) *lack {
+	if rights.AllowRange(rangeOperation{r}.bounds()) {
+		return nil
+	}
 	if r.GetPrefix() != "" || r.GetFrom() == "" && r.GetTo() == "" {
 		return lackFor(rights, access.Read, "all keys with the prefix", r.GetPrefix())
-	}
-	if rights.AllowRange(r.GetFrom(), r.GetTo()) {
-		return nil
 	}
 	from := shownKey(r.GetFrom())
 	return &lack{access.Read.String(), from, fmt.Sprintf("read all keys from %q to %q", from, shownKey(r.GetTo()))}

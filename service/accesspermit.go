@@ -95,6 +95,12 @@ func (p *permit) review(rights access.Rights) {
 	}
 }
 
+func (p *permit) expire() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.revokeFor(&lack{action: "go on, since it has expired"})
+}
+
 func (p *permit) revokeFor(lacking *lack) {
 	if lacking != nil && p.revoked == nil {
 		p.revoked = p.refuse(lacking)
@@ -123,12 +129,13 @@ func (p *permit) outcome(err error) error {
 }
 
 func (p *permit) refuse(lacking *lack) error {
-	name := firstName(p.names)
+	name, cluster := firstName(p.names), fmt.Sprintf("%016x", p.guard.cluster.Load())
 	message := fmt.Sprintf("the certificate %q may not %s: see the servers' access rules", name, lacking.action)
 	if lacking.right == "" {
 		p.guard.noteRefusal(p.names, "it may not "+lacking.action)
-		return refuse(protocol.NotAllowed, message, "caller", name)
+		return refuse(protocol.NotAllowed, message, protocol.ServerCluster, cluster, "caller", name)
 	}
 	p.guard.noteRefusal(p.names, "it lacks the right "+lacking.right)
-	return refuse(protocol.NotAllowed, message, "caller", name, "key", lacking.key, "right", lacking.right)
+	return refuse(protocol.NotAllowed, message,
+		protocol.ServerCluster, cluster, "caller", name, "key", lacking.key, "right", lacking.right)
 }

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"github.com/driftless-raft/driftless/internal/digest"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -52,7 +51,7 @@ func (m *sessionMachine) apply(index raft.Index, command, given []byte) (respons
 	case len(command) > 0 && command[0] == sessionCommand:
 		response = m.Apply(index, given[1:])
 	}
-	m.reused.observe(&m.Machine, command, response, digest.Of)
+	m.reused.observe(&m.Machine, command, response, hashesOf)
 	return response
 }
 

@@ -43,12 +43,18 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/health" {
 		allowed = anyClient
 	}
-	ctx, err := g.host.guard.admit(r.Context(), httpCaller(r), r.Method, allowed)
+	caller := httpCaller(r)
+	ctx, err := g.host.guard.admit(r.Context(), caller, r.Method, allowed)
 	if err != nil {
 		respondError(w, err)
 		return
 	}
-	defer permitOf(ctx).close()
+	if p := permitOf(ctx); p != nil {
+		defer p.close()
+		if ctx.Value(callerKey{}) == nil { // A program's own server does not end the connection with the certificate.
+			defer time.AfterFunc(time.Until(caller.NotAfter), p.expire).Stop()
+		}
+	}
 	g.route(w, r.WithContext(ctx))
 }
 

@@ -49,12 +49,12 @@ func expectRetries(c *VirtualCluster, cases []retryCase) {
 		g.started = begun
 		ctx, cancel := context.WithTimeout(c.Ctx, 7010*time.Millisecond)
 		var forwarded context.Context
-		_, err := serveOrForward(ctx, g, 0, func(context.Context, int) (int, error) {
+		_, err := serveOrForward(ctx, g, &api.PutRequest{}, func(context.Context, *api.PutRequest) (int, error) {
 			if attempts++; attempts > 1000 {
 				c.Fatalf("%v is retried without a pause", r.local)
 			}
 			return 0, r.local
-		}, func(_ memberClient, ctx context.Context, _ int, _ ...grpc.CallOption) (int, error) {
+		}, func(_ memberClient, ctx context.Context, _ *api.PutRequest, _ ...grpc.CallOption) (int, error) {
 			forwarded = ctx
 			return 0, r.remote
 		})

@@ -30,6 +30,7 @@ func (s *Service) monitor(ctx context.Context) {
 		if err != nil {
 			return
 		}
+		_, _ = host.cluster(ctx) // Refusals name the cluster, also if no request was ever admitted.
 		if status.Leader.ID != 0 {
 			s.cluster.removed.Store(false)
 			if mayBeMarked {

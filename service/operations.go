@@ -183,21 +183,26 @@ func (o rangeOperation) check() error {
 	return nil
 }
 
-func (o rangeOperation) answer(view kv.View, cluster uint64) *api.Answer {
-	from, to := o.GetFrom(), o.GetTo()
+// bounds returns the first key, and the first that is left out or nothing.
+func (o rangeOperation) bounds() (from, to string) {
+	from, to = o.GetFrom(), o.GetTo()
 	if o.GetPrefix() != "" {
 		from, to = o.GetPrefix(), kv.PrefixEnd(o.GetPrefix())
 	}
 	if o.GetAfter() != "" {
 		from = max(from, o.GetAfter()+"\x00")
 	}
+	return from, to
+}
+
+func (o rangeOperation) answer(view kv.View, cluster uint64) *api.Answer {
 	limit := int(o.GetLimit())
 	if limit == 0 {
 		limit = pageItems
 	}
 	page := &api.RangeResponse{Revision: view.Revision(), Cluster: cluster}
 	bytes := 0
-	for item := range view.Range(from, to) {
+	for item := range view.Range(o.bounds()) {
 		if len(page.Items) == limit || bytes > pageBytes {
 			page.More = true
 			break

@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"hash/maphash"
 	"maps"
 	"sync"
 
@@ -18,14 +19,28 @@ type reusedNumbers struct {
 	last map[uint64]numberedCommand // by session; only for the goroutine that applies commands
 
 	mutex   sync.Mutex
-	dropped recent[struct{}] // by the command's digest, which covers session and sequence number
+	dropped recent[struct{}] // by the command's fingerprint, which covers session and sequence number
 	numbers recent[struct{}] // of those commands, by session and sequence number: others need not be hashed again
 }
 
-type numberedCommand struct{ sequence, digest uint64 }
+// A numberedCommand is known by two hashes. The digest is stored, so it is the same everywhere, and another application
+// could forge it. The fingerprint depends on a secret of this process. It is 0 for a command that was loaded.
+type numberedCommand struct{ sequence, digest, fingerprint uint64 }
+
+var fingerprintSeed = maphash.MakeSeed()
+
+func fingerprintOf(command []byte) uint64 { return maphash.Bytes(fingerprintSeed, command) | 1 }
+
+func hashesOf(command []byte) (sum, fingerprint uint64) {
+	return digest.Of(command), fingerprintOf(command)
+}
+
+func (c numberedCommand) differsFrom(earlier numberedCommand) bool {
+	return c.digest != earlier.digest || earlier.fingerprint != 0 && c.fingerprint != earlier.fingerprint
+}
 
 // observe takes in a command that was applied, and its response.
-func (r *reusedNumbers) observe(table *session.Machine, command, response []byte, digestOf func([]byte) uint64) {
+func (r *reusedNumbers) observe(table *session.Machine, command, response []byte, hashes func([]byte) (uint64, uint64)) {
 	if len(command) == 0 || command[0] != sessionCommand {
 		return
 	}
@@ -33,12 +48,15 @@ func (r *reusedNumbers) observe(table *session.Machine, command, response []byte
 	if status, _, _ := session.ParseResponse(response); !ok || status != session.Done && status != session.TooLong {
 		return
 	}
-	this := numberedCommand{sequence, digestOf(command)}
-	if last := r.last[id]; last.sequence == sequence && last != this {
-		r.mutex.Lock()
-		r.dropped.put(this.digest, struct{}{})
-		r.numbers.put(digest.Mix(id, sequence), struct{}{})
-		r.mutex.Unlock()
+	this := numberedCommand{sequence: sequence}
+	this.digest, this.fingerprint = hashes(command)
+	if last := r.last[id]; last.sequence == sequence {
+		if this.differsFrom(last) {
+			r.mutex.Lock()
+			r.dropped.put(this.fingerprint, struct{}{})
+			r.numbers.put(digest.Mix(id, sequence), struct{}{})
+			r.mutex.Unlock()
+		}
 		this = last
 	}
 	if r.last == nil {
@@ -69,7 +87,7 @@ func (r *reusedNumbers) isDropped(command []byte) bool {
 	if id, sequence, _, _ := session.ParseCommand(command[1:]); !r.isReused(id, sequence) {
 		return false
 	}
-	sum := digest.Of(command)
+	sum := fingerprintOf(command)
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	_, dropped := r.dropped.get(sum)

@@ -169,7 +169,7 @@ func New(config *Config) (*Service, error) {
 	if host.traces != nil {
 		c.Server.Tracer = host.traces
 	}
-	if err := host.guard.open(&c); err != nil {
+	if err := host.guard.open(&c, &host.clusterID); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
 	if err := host.startServer(&c); err != nil {

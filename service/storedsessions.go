@@ -65,6 +65,6 @@ func (*sessionMachine) AppendChange(to []byte, index raft.Index, command, respon
 func (m *sessionMachine) ReplayChanges(changes []byte) statemachine.Damage {
 	return hosting.ReadChanges(changes, func(c *hosting.Change) {
 		m.Replay(c.Index, c.Header[1:], c.Response)
-		m.reused.observe(&m.Machine, c.Header, c.Response, func([]byte) uint64 { return c.Digest })
+		m.reused.observe(&m.Machine, c.Header, c.Response, func([]byte) (uint64, uint64) { return c.Digest, 0 })
 	})
 }

@@ -95,7 +95,7 @@ func TestRightsAreThoseOfAnyRuleWithTheName(t *testing.T) {
 func TestARangeMustLieWithinOnePrefix(t *testing.T) {
 	rights := mustParse(t, "shop read a/\nshop read c/").Of("shop")
 	for bounds, want := range map[[2]string]bool{
-		{"a/", "a0"}: true, {"a/1", "a/2"}: true,
+		{"a/", "a0"}: true, {"a/1", "a/2"}: true, {"b", "b"}: true, {"", ""}: false,
 		{"a/", ""}: false, {"a/", "a0\x00"}: false, {"a", "a0"}: false, {"a/", "c/1"}: false, {"", "a/1"}: false,
 	} {
 		if got := rights.AllowRange(bounds[0], bounds[1]); got != want {

@@ -125,9 +125,9 @@ func (r Rights) Allow(right Right, key string) bool {
 }
 
 // AllowRange reports whether the keys from one up to another lie within a prefix that the caller may read. An empty end
-// stands for none.
+// stands for none. A range without keys needs no right.
 func (r Rights) AllowRange(from, to string) bool {
-	return slices.ContainsFunc(r.all, func(granted *grants) bool {
+	return to != "" && from >= to || slices.ContainsFunc(r.all, func(granted *grants) bool {
 		prefix, covered := granted.prefixOf(Read, from)
 		return covered && (prefix == "" || to != "" && to <= kv.PrefixEnd(prefix))
 	})

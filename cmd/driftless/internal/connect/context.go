@@ -61,6 +61,9 @@ func (c *Context) Save() error {
 	return atomicfile.Replace(path, append(text, '\n'))
 }
 
+// NoKeys is an empty range. Its page names the cluster, and needs no right to any key.
+var NoKeys = client.Range{Prefix: "a", After: "b", Freshness: client.Stale(0)}
+
 // PinCluster binds a context to the cluster that it is first used with. If that fails, the next command tries again.
 func (c *Context) PinCluster(ctx context.Context, from *client.Client) {
 	if c.Cluster != 0 || c.Name == "" || c.Directory != "" { // 'driftless up' knows its clusters by their directories
@@ -68,7 +71,7 @@ func (c *Context) PinCluster(ctx context.Context, from *client.Client) {
 	}
 	ctx, end := context.WithTimeout(ctx, time.Second)
 	defer end()
-	page, err := from.Range(ctx, client.Range{Limit: 1, KeysOnly: true, Freshness: client.Stale(0)})
+	page, err := from.Range(ctx, NoKeys)
 	if failure, is := errors.AsType[*client.Error](err); is && failure.Reason == protocol.WrongMachine { // a custom machine has no keys
 		page.Cluster = c.Successor(ctx, from)
 	}

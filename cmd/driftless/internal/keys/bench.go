@@ -68,6 +68,9 @@ func (b *BenchCommand) Run(s cli.Streams) error {
 		b.Timeout += b.For
 	}
 	return b.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
+		if _, _, err := c.Delete(ctx, benchKey(0)); err != nil { // Without the right to write, nothing is left behind.
+			return err
+		}
 		measured, err := b.measure(ctx, c)
 		left := b.clean(ctx, c)
 		if err == nil {

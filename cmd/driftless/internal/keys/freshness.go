@@ -47,7 +47,7 @@ func (f *freshnessFlags) missedEntries(ctx context.Context, c *client.Client, kn
 	if own == 0 {
 		asking, end := context.WithTimeout(ctx, clusterview.StatusTimeout)
 		defer end()
-		page, _ := c.Range(asking, client.Range{Limit: 1, KeysOnly: true, Freshness: client.Stale(0)}) // 0 without one
+		page, _ := c.Range(asking, connect.NoKeys) // 0 without one
 		own = page.Cluster
 	}
 	isForeign := func(answer *api.StatusResponse) bool { return own != 0 && answer.GetCluster() != own }

@@ -87,7 +87,7 @@ const (
 func reportSilence(ctx context.Context, to io.Writer, c *client.Client) {
 	for silent := false; ; {
 		asking, end := context.WithTimeout(ctx, silenceCheckTime)
-		_, _, err := c.Get(asking, "driftless", client.Linearizable)
+		_, err := c.Range(asking, client.Range{Prefix: connect.NoKeys.Prefix, After: connect.NoKeys.After})
 		end()
 		switch {
 		case ctx.Err() != nil:

@@ -84,6 +84,9 @@ func (m *Model) CheckAllowed(what any, h *Holder, since time.Duration, revision 
 
 // Needs returns the rights that a request needs.
 func (r *Request) Needs() (needs []Need) {
+	if wanted := r.Range; r.Command == nil && wanted.After > wanted.Prefix && !strings.HasPrefix(wanted.After, wanted.Prefix) {
+		return nil // No key lies in the range.
+	}
 	if r.Command == nil {
 		return []Need{{Key: cmp.Or(r.Range.Key, r.Range.Prefix)}}
 	}
