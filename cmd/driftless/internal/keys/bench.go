@@ -13,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // BenchCommand is `driftless bench`.
@@ -68,7 +69,8 @@ func (b *BenchCommand) Run(s cli.Streams) error {
 		b.Timeout += b.For
 	}
 	return b.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
-		if _, _, err := c.Delete(ctx, benchKey(0)); err != nil { // Without the right to write, nothing is left behind.
+		_, _, err := c.Delete(ctx, benchKey(0)) // Without the right to write, nothing is left behind.
+		if refusal, is := errors.AsType[*client.Error](err); is && refusal.Reason == protocol.NotAllowed {
 			return err
 		}
 		measured, err := b.measure(ctx, c)
