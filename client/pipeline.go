@@ -311,6 +311,9 @@ func (p *pipeline) run() {
 	if err == nil {
 		p.old, err = p.server.servers.identify(routed, connection)
 	}
+	if err != nil && errorOf(err).Reason == protocol.NotAllowed { // A new client may have met a stranger first.
+		_ = p.server.acceptCluster(ctx, errorOf(err).cluster) // handleClusterRefusal compares it with the chosen one.
+	}
 	if err != nil {
 		p.end(err)
 		return

@@ -95,12 +95,6 @@ func (p *permit) review(rights access.Rights) {
 	}
 }
 
-func (p *permit) expire() {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	p.revokeFor(&lack{action: "go on, since it has expired"})
-}
-
 func (p *permit) revokeFor(lacking *lack) {
 	if lacking != nil && p.revoked == nil {
 		p.revoked = p.refuse(lacking)

@@ -39,21 +39,24 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if g.origins.answerPreflight(w, r) {
 		return
 	}
-	allowed := byRequest
+	caller, allowed := httpCaller(r), byRequest
 	if r.URL.Path == "/health" {
 		allowed = anyClient
 	}
-	caller := httpCaller(r)
 	ctx, err := g.host.guard.admit(r.Context(), caller, r.Method, allowed)
 	if err != nil {
+		if caller == nil { // The next connection may have a renewed certificate.
+			w.Header().Set("Connection", "close")
+		}
 		respondError(w, err)
 		return
 	}
-	if p := permitOf(ctx); p != nil {
-		defer p.close()
-		if ctx.Value(callerKey{}) == nil { // A program's own server does not end the connection with the certificate.
-			defer time.AfterFunc(time.Until(caller.NotAfter), p.expire).Stop()
-		}
+	defer permitOf(ctx).close()
+	// A program's own server does not end the connection with the certificate.
+	if g.host.guard.file != nil && caller != nil && ctx.Value(callerKey{}) == nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, caller.NotAfter)
+		defer cancel()
 	}
 	g.route(w, r.WithContext(ctx))
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/server"
 )
 
 // watch answers with a line of JSON for each change, until the client closes the connection. If it needs a leader
@@ -99,6 +101,9 @@ func (l *jsonLines) end(err error) error {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.ended = true
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = clientError(&server.Error{Err: err})
+	}
 	if err = l.permit.outcome(err); !l.begun || err == nil {
 		return err
 	}

@@ -17,7 +17,7 @@ const monitorInterval = 2 * time.Second
 func (s *Service) monitor(ctx context.Context) {
 	host, warned := s.cluster.host, false
 	directory, mayBeMarked, isMarked := s.cluster.config.directory(), true, false
-	for pause(ctx, monitorInterval) == nil {
+	for host.learnCluster(ctx); pause(ctx, monitorInterval) == nil; host.learnCluster(ctx) {
 		host.dropSavedEvents(s.cluster.config.Events)
 		stored, limit := host.machine.storedBytes(), host.quotaBytes()
 		near := limit > 0 && stored >= limit/100*protocol.QuotaWarningPercent
@@ -30,7 +30,6 @@ func (s *Service) monitor(ctx context.Context) {
 		if err != nil {
 			return
 		}
-		_, _ = host.cluster(ctx) // Refusals name the cluster, also if no request was ever admitted.
 		if status.Leader.ID != 0 {
 			s.cluster.removed.Store(false)
 			if mayBeMarked {
@@ -46,3 +45,6 @@ func (s *Service) monitor(ctx context.Context) {
 		}
 	}
 }
+
+// learnCluster lets refusals name the cluster, also if no request was ever admitted.
+func (h *host) learnCluster(ctx context.Context) { _, _ = h.cluster(ctx) }

@@ -69,7 +69,9 @@ func (b *BenchCommand) Run(s cli.Streams) error {
 		b.Timeout += b.For
 	}
 	return b.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
-		_, _, err := c.Delete(ctx, benchKey(0)) // Without the right to write, nothing is left behind.
+		brief, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		_, _, err := c.Delete(brief, benchKey(0)) // Without the right to write, nothing is left behind.
 		if refusal, is := errors.AsType[*client.Error](err); is && refusal.Reason == protocol.NotAllowed {
 			return err
 		}

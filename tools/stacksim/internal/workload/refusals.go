@@ -33,7 +33,9 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 	if err != nil && !l.mayFailWith(r, err) {
 		w.Fail(result.RefusalsTrue, "%v has failed with %s: %v", r, reasonOf(err), err)
 	}
-	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !l.isInForce(r) {
+	// A new cluster opens sessions over HTTP only once all its members have answered.
+	isTooEarly := w.Cluster == 0 && err != nil && strings.Contains(err.Error(), "sessions over HTTP")
+	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !l.isInForce(r) && !isTooEarly {
 		w.Fail(result.RefusalsTrue, "%v is refused, though all servers have always been new: %v", r, err)
 	}
 }
