@@ -15,8 +15,8 @@ import (
 const millisecond = 1_000_000
 
 var (
-	board    application.Board
-	founders = [...]raft.Member{{ID: 1, Incarnation: 1}, {ID: 2, Incarnation: 1}, {ID: 3, Incarnation: 1}}
+	board   application.Board
+	members [1<<idPins - 1]raft.Member
 )
 
 // cluster is the cluster's number in hexadecimal, as the shell writes it. The builder sets
@@ -26,9 +26,10 @@ var cluster string
 
 // Board starts the chip, opens the log and returns the parts. Call it once, first in main.
 //
-// GP26 and GP27 are the bits of a member ID, and ground means 1. With an ID the board
-// founds a cluster with the members 1/1, 2/1 and 3/1, and with the number that the build
-// gave it (docs/embed/boards.md). Without an ID or a number it waits for the shell's bootstrap or join.
+// GP26 and GP27, and with Ethernet GP28, are the bits of a member ID, and ground means 1. With an ID
+// the board founds a cluster with the number that the build gave it (docs/embed/boards.md). The founders
+// are 1/1, 2/1 and 3/1, or with Ethernet as many as the build says. A board with a higher ID waits for
+// the shell's replace. Without an ID or a number it waits for bootstrap or join.
 func Board() *application.Board {
 	startChip()
 	return assemble(application.FlashLog(flash{}))
@@ -60,12 +61,14 @@ func startChip() {
 	startClocks()
 	startWatchdog()
 	loadRAMCode()
-	reset(resetIOBank | resetPads | resetPIO | resetUARTs)
+	reset(resetIOBank | resetPads | resetPIO)
 	connectInput(buttonPin, functionSIO)
-	connectInput(firstIDPin, functionSIO)
-	connectInput(firstIDPin+1, functionSIO)
+	for bit := range uintptr(idPins) {
+		connectInput(firstIDPin+bit, functionSIO)
+	}
 	startPIO()
-	startLines()
+	startNetwork()
+	startConsole()
 }
 
 func assemble(log embedded.Store, refusal nor.Refusal) *application.Board {
@@ -76,14 +79,29 @@ func assemble(log embedded.Store, refusal nor.Refusal) *application.Board {
 	board.Processor, board.Serial, board.Network, board.Relays = processor{}, console{}, network{}, relays{}
 	board.Log, board.Seed, board.Figure = log, seed(), metric
 	setTiming(eraseMax, programMax)
-	if id := ^get(gpioIn) >> firstIDPin & 3; id != 0 {
-		if number := clusterNumber(); number != 0 {
-			board.Identity.Cluster, board.Identity.Self, board.Founders = uint64(number), founders[id-1], founders[:]
-		} else {
-			printLine("built without a valid cluster number\n")
-		}
+	if id := ^get(gpioIn) >> firstIDPin & (1<<idPins - 1); id != 0 {
+		setIdentity(id)
 	}
 	return &board
+}
+
+// setIdentity combines the ID of the jumpers with the numbers of the build.
+func setIdentity(id uint32) {
+	number, count := parseHex(cluster), parseHex(founders)
+	if number == 0 {
+		printLine("built without a valid cluster number\n")
+		return
+	}
+	for i := range members {
+		members[i] = raft.Member{ID: raft.ID(i + 1), Incarnation: 1}
+	}
+	board.Identity.Cluster, board.Identity.Self = uint64(number), members[id-1]
+	switch {
+	case count == 0 || count > uint32(len(members)):
+		printLine("built without a number of founders from 1 to 7\n")
+	case id <= count:
+		board.Founders = members[:count]
+	}
 }
 
 func setTiming(erase, program raft.Duration) {
@@ -91,10 +109,10 @@ func setTiming(erase, program raft.Duration) {
 	board.Timing.LateRelease = 0 // the state machine does not depend on interrupts
 }
 
-// clusterNumber returns 0 unless cluster is one to eight digits of 0-9 and a-f.
-func clusterNumber() (number uint32) {
-	for i := range len(cluster) {
-		switch c := cluster[i]; {
+// parseHex returns 0 unless text is one to eight digits of 0-9 and a-f.
+func parseHex(text string) (number uint32) {
+	for i := range len(text) {
+		switch c := text[i]; {
 		case i == 8:
 			return 0
 		case '0' <= c && c <= '9':
@@ -118,5 +136,8 @@ func metric(number int) (name string, value uint64) {
 	case 1:
 		return "timeoutms", uint64(board.Timing.ElectionTimeout / millisecond)
 	}
-	return target.StackFigure(number - 2)
+	if number-2 < networkMetrics {
+		return networkMetric(number - 2)
+	}
+	return target.StackFigure(number - 2 - networkMetrics)
 }

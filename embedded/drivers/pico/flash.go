@@ -89,8 +89,10 @@ func (flash) EraseBlocks(start, count int64) error {
 func run(instruction byte, at, dataBytes, pollMicroseconds uint32) {
 	at += logAt
 	command[0], command[1], command[2], command[3] = instruction, byte(at>>16), byte(at>>8), byte(at)
+	holdNetwork()
 	state := arm.DisableInterrupts()
 	runCommand(&command[0], 4+dataBytes, pollMicroseconds)
 	arm.EnableInterrupts(state)
+	releaseNetwork()
 	serveNow() // no interrupt is pending for what was received meanwhile
 }

@@ -7,14 +7,15 @@ const (
 	uart0TX, uart0RX     = 0, 1
 	consoleTX, consoleRX = 2, 3
 	uart1TX, uart1RX     = 4, 5
-	firstRelay, relayMax = 6, 16
+	firstRelay           = 6
 	buttonPin            = 22
 	ledPin               = 25
-	firstIDPin           = 26 // and 27
+	firstIDPin           = 26
 )
 
 // The functions of a pin.
 const (
+	functionSPI  = 1
 	functionUART = 2
 	functionSIO  = 5
 	functionPIO  = 6

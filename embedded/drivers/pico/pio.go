@@ -76,10 +76,10 @@ var programs = [programsEnd]uint16{
 	// A word has the relays to drive and, in its high half, for how many turns of the loop.
 	// The relays' pins are high or not driven, because another board may drive them.
 	relayAt: movOSRZero,
-	outPindirs | relayMax,
+	outPindirs | 16,
 	setPins | 0, // the LED
 	pull,
-	outPindirs | relayMax,
+	outPindirs | 16, // PINCTRL limits this to relayPins
 	setPins | 1,
 	outX | 16,
 	movYStatus, // the loop, of 3 cycles
@@ -99,14 +99,14 @@ func startPIO() {
 	execute(sendMachine, setPins|1)
 	execute(sendMachine, setPindirs|1)
 	configure(receiveMachine, receiveAt, relayAt, consoleDivisor, consoleRX<<inBase)
-	configure(relayMachine, relayAt, programsEnd, relayDivisor, firstRelay<<outBase|relayMax<<outCount|ledPin<<setBase|1<<setCount)
+	configure(relayMachine, relayAt, programsEnd, relayDivisor, firstRelay<<outBase|relayPins<<outCount|ledPin<<setBase|1<<setCount)
 	execute(relayMachine, movPinsOnes)
 	execute(relayMachine, setPindirs|1)
 
 	connect(consoleTX, functionPIO)
 	connectInput(consoleRX, functionPIO)
 	connect(ledPin, functionPIO)
-	for relay := range uintptr(relayMax) {
+	for relay := range uintptr(relayPins) {
 		connect(firstRelay+relay, functionPIO)
 	}
 	set(pioBase, 1<<sendMachine|1<<receiveMachine|1<<relayMachine)

@@ -21,9 +21,13 @@ typedef volatile struct {
 	u8 bytes[RING_BYTES];
 } ring;
 
-// The lines are UART0, UART1 and the console.
+// The lines are UART0, UART1 and the console. A board with Ethernet has only the console.
+#ifdef W5500
+enum { CONSOLE = 0 };
+#else
 enum { CONSOLE = 2 };
-static ring received[3], unsent[3];
+#endif
+static ring received[CONSOLE + 1], unsent[CONSOLE + 1];
 
 // The last free place takes a zero instead of the byte, so that the reader learns of the loss.
 INLINE static void put(ring *r, u8 byte) {
@@ -74,8 +78,10 @@ IN_RAM static void serve_uart(u32 base, ring *in, ring *out) {
 
 // Moves bytes between the FIFOs and the rings. The caller is a handler or masks interrupts.
 EXPORT IN_RAM void driftless_pico_serve(void) {
+#ifndef W5500
 	serve_uart(0x40034000, &received[0], &unsent[0]);
 	serve_uart(0x40038000, &received[1], &unsent[1]);
+#endif
 
 	// State machine 0 of PIO0 sends, and 1 receives.
 	enum { FSTAT = 0x50200004, FDEBUG = 0x50200008, TXF0 = 0x50200010, RXF1 = 0x50200024, IRQ0_INTE = 0x5020012c };

@@ -19,6 +19,7 @@ const (
 	pllUSBBase   = 0x4002c000
 	uart0Base    = 0x40034000
 	uart1Base    = 0x40038000
+	spiBase      = 0x4003c000
 	adcBase      = 0x4004c000
 	timerBase    = 0x40054000
 	watchdogBase = 0x40058000
@@ -40,6 +41,7 @@ const (
 	resetPIO    = 1 << 10
 	resetPLLSys = 1 << 12
 	resetPLLUSB = 1 << 13
+	resetSPI    = 1 << 16
 	resetTimer  = 1 << 21
 	resetUARTs  = 3 << 22
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// relays are sixteen pins. A state machine releases them, whatever the processor does.
+// relays are the pins from firstRelay on. A state machine releases them, whatever the processor does.
 type relays struct{}
 
 // Drive drives the pins whose bits are set, and no others, until a few milliseconds

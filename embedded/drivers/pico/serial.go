@@ -1,4 +1,4 @@
-//go:build tinygo && pico
+//go:build tinygo && pico && !w5500
 
 package pico
 
@@ -10,29 +10,43 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
+// A plain Pico has a UART for each of two peers.
 const (
-	peerBaud    = 500_000
-	consoleBaud = 115_200
+	founders  = "3"
+	idPins    = 2
+	relayPins = 16
+)
+
+const (
+	peerBaud = 500_000
 
 	// Lines 0 and 1 are the UARTs, with a peer on each.
 	peers       = 2
 	consoleLine = 2
 
-	pioInterrupt, uart0Interrupt, uart1Interrupt = 7, 20, 21
+	uart0Interrupt, uart1Interrupt = 20, 21
 )
 
-func startLines() {
+func startNetwork() {
+	reset(resetUARTs)
 	startUART(uart0Base, uart0TX, uart0RX)
 	startUART(uart1Base, uart1TX, uart1RX)
 	for line := range uint32(peers) {
 		decoders[line].Buffer = packets[line][:]
 		write(line, 0) // ends what a power cut has left of a packet
 	}
-	arm.EnableIRQ(pioInterrupt)
 	arm.EnableIRQ(uart0Interrupt)
 	arm.EnableIRQ(uart1Interrupt)
-	serveNow()
 }
+
+// holdNetwork and releaseNetwork surround a flash command. They have nothing to do, because
+// ram.c serves the UARTs meanwhile.
+func holdNetwork()    {}
+func releaseNetwork() {}
+
+const networkMetrics = 0
+
+func networkMetric(int) (name string, value uint64) { return "", 0 }
 
 func startUART(uart, tx, rx uintptr) {
 	const (
@@ -51,52 +65,11 @@ func startUART(uart, tx, rx uintptr) {
 	connect(tx, functionUART)
 }
 
-//export IRQ7_Handler
-func pioHandler() { serveNow() }
-
 //export IRQ20_Handler
 func uart0Handler() { serveNow() }
 
 //export IRQ21_Handler
 func uart1Handler() { serveNow() }
-
-// serveNow serves the lines, and wakes the tasks that have input.
-func serveNow() {
-	state := arm.DisableInterrupts()
-	serve()
-	ends := ended()
-	arm.EnableInterrupts(state)
-	if ends&lineEnded != 0 {
-		application.WakeShell()
-	}
-	if ends&packetEnded != 0 {
-		application.WakeFrames()
-	}
-}
-
-// console is the line to a terminal.
-type console struct{}
-
-// Read returns the next received byte, or false if there is none.
-func (console) Read() (byte, bool) {
-	b := read(consoleLine)
-	return byte(b), b >= 0
-}
-
-// Write queues text, and waits while the queue is full. A carriage return precedes each
-// line feed, as terminals expect.
-func (console) Write(text []byte) {
-	for _, b := range text {
-		for room(consoleLine) < 2 {
-			serveNow()
-		}
-		if b == '\n' {
-			write(consoleLine, '\r')
-		}
-		write(consoleLine, b)
-	}
-	serveNow()
-}
 
 // network sends packets over the UARTs. A packet is the receiver's and the sender's ID,
 // of 4 bytes each and little-endian, and a frame, all encoded by [wire.EncodeSerial]. The IDs

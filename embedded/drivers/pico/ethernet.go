@@ -1,0 +1,127 @@
+//go:build tinygo && pico && w5500
+
+package pico
+
+// #cgo CFLAGS: -DW5500
+import "C"
+
+import (
+	"encoding/binary"
+
+	"github.com/driftless-raft/driftless/embedded/application"
+)
+
+const (
+	idPins      = 3
+	relayPins   = spiRX - firstRelay // the W5500 has the pins of the other relays
+	consoleLine = 0
+)
+
+// founders is how many boards create the cluster, from 1 to 7. The builder sets it with -ldflags -X.
+var founders string
+
+// network sends each frame to one MAC address: 02, the four bytes of the cluster's number, and
+// the member's ID. With the ID alone, two clusters on a switch would take each other's frames away.
+type network struct{}
+
+const (
+	addressBytes                  = 6
+	idAt                          = 5 // within an address
+	sourceAt, typeAt, headerBytes = 6, 12, 14
+	shortestFrame                 = 60
+	etherType                     = 0x88b5 // for local experiments
+)
+
+var (
+	address            = [addressBytes]byte{0x02}
+	incoming, outgoing [headerBytes + application.FrameBytes]byte
+	received, foreign  uint32 // counts of frames
+)
+
+func startNetwork() {
+	binary.BigEndian.PutUint32(address[1:], parseHex(cluster))
+	startSPI()
+	health.resetChip()
+}
+
+// Start starts receiving frames for a member ID.
+func (network) Start(id uint32) {
+	address[idAt] = byte(id)
+	if health.open && !openSocket(address[:]) {
+		health.repair(noAnswer)
+	}
+}
+
+// Receive returns the next frame, or nil. It takes one frame from the chip at most, so that
+// foreign ones cannot starve the other tasks.
+func (network) Receive() []byte {
+	health.report()
+	if health.check(); !health.open {
+		return nil
+	}
+	waiting, valid := waitingBytes()
+	if waiting == 0 || !valid {
+		health.awaitFrame(valid)
+		return nil
+	}
+	health.vainWakeups = 0
+	application.WakeFrames()
+	frame, ok := receiveFrame(incoming[:], waiting)
+	switch {
+	case !ok:
+		health.repair(receiveFailed)
+	case !fromMember(frame):
+		foreign++
+	default:
+		received++
+		health.heardAt = microseconds()
+		return frame[headerBytes:]
+	}
+	return nil
+}
+
+// fromMember reports whether a board of this cluster has sent a frame to this one.
+func fromMember(frame []byte) bool {
+	return len(frame) > headerBytes && binary.BigEndian.Uint16(frame[typeAt:]) == etherType &&
+		[addressBytes]byte(frame) == address && [idAt]byte(frame[sourceAt:]) == [idAt]byte(address[:])
+}
+
+// Send sends a frame, or drops it while there is no link.
+func (network) Send(to uint32, frame []byte) {
+	if health.check(); !health.linked {
+		return
+	}
+	clear(outgoing[headerBytes:shortestFrame])
+	copy(outgoing[:], address[:])
+	outgoing[idAt] = byte(to)
+	copy(outgoing[sourceAt:], address[:])
+	binary.BigEndian.PutUint16(outgoing[typeAt:], etherType)
+	length := max(headerBytes+copy(outgoing[headerBytes:], frame), shortestFrame)
+	holdNetwork() // the end of a frame of ours need not wake the frame task
+	sent, signalled := sendFrame(outgoing[:length])
+	releaseNetwork()
+	if sent {
+		health.pinIsDead = !signalled
+	} else {
+		health.repair(sendFailed)
+	}
+}
+
+const networkMetrics = 5
+
+func networkMetric(number int) (name string, value uint64) {
+	switch number {
+	case 0:
+		if health.linked {
+			value = 1
+		}
+		return "ethlink", value
+	case 1:
+		return "ethreceived", uint64(received)
+	case 2:
+		return "ethforeign", uint64(foreign)
+	case 3:
+		return "ethfaults", uint64(health.faults)
+	}
+	return "ethresets", uint64(health.resets)
+}

@@ -1,0 +1,140 @@
+//go:build tinygo && pico && w5500
+
+package pico
+
+import "github.com/driftless-raft/driftless/embedded/application"
+
+// A condition is what the console says about the Ethernet. docs/embed/boards.md explains each.
+type condition string
+
+const (
+	linkUp        condition = "link up"
+	linkDown      condition = "no link"
+	noAnswer      condition = "the W5500 does not answer"
+	lostSettings  condition = "the W5500 lost its settings"
+	sendFailed    condition = "the W5500 failed to send"
+	receiveFailed condition = "the W5500 failed to receive"
+	badInterrupt  condition = "the interrupt on GP21 does not work"
+	silence       condition = "no frame from a member for 30 s"
+)
+
+// These times are in microseconds.
+const (
+	// checkEvery is also the time that the chip gets to start after a reset.
+	checkEvery = 250_000
+	// A chip may go deaf while its registers look right, so it is reset after silenceMax. That is
+	// long, because a board whose peers are only switched off loses its link for seconds, too.
+	silenceMax = 30_000_000
+	// Faults belong to a series if they are less than seriesGap apart.
+	seriesGap = 10_000_000
+)
+
+const seriesMax, vainWakeupsMax = 3, 100
+
+// chipHealth notices the faults of the W5500, repairs them and reports them. It needs no timer,
+// because the application calls Receive at least once a second.
+type chipHealth struct {
+	open, linked                bool // linked implies open
+	pinIsDead                   bool // the interrupt pin did not signal the last sent frame
+	current, reported           condition
+	checkedAt, heardAt, faultAt uint64
+	series, vainWakeups         uint32
+	faults, resets              uint32
+}
+
+var health chipHealth
+
+// check looks at the chip if that is due, and opens its socket after a reset.
+func (h *chipHealth) check() {
+	now := microseconds()
+	if now-h.checkedAt < checkEvery {
+		return
+	}
+	h.checkedAt = now
+	if !h.open {
+		h.open = openSocket(address[:])
+		application.WakeFrames() // to arm the interrupt
+	}
+	switch {
+	case now-h.heardAt > silenceMax:
+		h.heardAt, h.reported = now, "" // a terminal that was connected late learns the condition, too
+		if h.linked {
+			h.note(silence)
+		}
+		h.resetChip()
+	case !h.open || !chipAnswers():
+		h.repair(noAnswer)
+	case !socketIsOpen():
+		h.repair(lostSettings)
+	default:
+		h.checkLink()
+	}
+}
+
+func (h *chipHealth) checkLink() {
+	switch h.linked = chipHasLink(); {
+	case !h.linked:
+		h.note(linkDown)
+	case h.pinIsDead:
+		h.note(badInterrupt)
+	default:
+		h.note(linkUp)
+	}
+}
+
+// awaitFrame arranges the next call of Receive after one that found no frame. A pin that stays
+// low, or a count that never settles, must not keep the processor awake for ever.
+func (h *chipHealth) awaitFrame(countIsValid bool) {
+	switch h.vainWakeups++; {
+	case countIsValid && !interruptAsserted():
+		h.vainWakeups = 0
+		armInterrupt()
+	case h.vainWakeups < vainWakeupsMax:
+		application.WakeFrames()
+	case countIsValid:
+		h.repair(badInterrupt)
+	default:
+		h.repair(receiveFailed)
+	}
+}
+
+// repair opens the socket again. It resets the chip only if that fails or has not helped,
+// because a new link takes longer than an election timeout.
+func (h *chipHealth) repair(fault condition) {
+	now := microseconds()
+	if now-h.faultAt > seriesGap {
+		h.series = 0
+	}
+	h.faultAt, h.vainWakeups = now, 0
+	h.faults++
+	h.series++
+	h.note(fault)
+	if h.series >= seriesMax || !h.open || !openSocket(address[:]) {
+		h.resetChip()
+		return
+	}
+	h.linked = chipHasLink() // a pulled cable can be why a frame did not leave
+	application.WakeFrames()
+}
+
+func (h *chipHealth) resetChip() {
+	pulseReset()
+	h.open, h.linked, h.series, h.checkedAt = false, false, 0, microseconds()
+	h.resets++
+}
+
+// note leaves the printing to the frame task, which never runs within a line of the shell.
+func (h *chipHealth) note(c condition) {
+	if h.current = c; c != h.reported {
+		application.WakeFrames()
+	}
+}
+
+func (h *chipHealth) report() {
+	if h.current != h.reported {
+		h.reported = h.current
+		printLine("ethernet: ")
+		printLine(string(h.current))
+		printLine("\n")
+	}
+}
