@@ -10,7 +10,10 @@ const ramBytes = 264 << 10;
 const boot2At = 0x20041f00;
 
 /** The bits in RESETS of the peripherals that the firmware uses, by address / 4096. @type {Record<number, number>} */
-const resetBits = { 0x40014: 5, 0x4001c: 8, 0x40028: 12, 0x4002c: 13, 0x40034: 22, 0x40038: 23, 0x4004c: 0, 0x40054: 21, 0x50200: 10 };
+const resetBits = {
+	0x40014: 5, 0x4001c: 8, 0x40028: 12, 0x4002c: 13, 0x40034: 22, 0x40038: 23,
+	0x4003c: 16, 0x4004c: 0, 0x40054: 21, 0x50200: 10,
+};
 
 /** The boot ROM's functions by the number of the breakpoint that stands for each. */
 const romFunctions = ['lookup', 'IF', 'EX', 'FC'];
@@ -59,6 +62,11 @@ export class Chip extends RP2040 {
 	/** The time in nanoseconds that all boards share. */
 	get now() {
 		return this.poweredAt + this.time.nanos;
+	}
+
+	/** @param {number} delay @param {() => void} action */
+	after(delay, action) {
+		this.clock.createAlarm(action).schedule(Math.max(0, delay));
 	}
 
 	/** @param {() => number} random */

@@ -3,10 +3,13 @@
 import { GPIOPinState } from 'rp2040js';
 import { Chip } from './chip.js';
 import { Flash } from './flash.js';
+import { SPI } from './spi.js';
+import { Switch } from './switch.js';
 import { Terminal } from './terminal.js';
 import { byteTime } from './uart.js';
 
 export const second = 1e9;
+export const seconds = (/** @type {number} */ time) => `${(time / second).toFixed(3)} s`;
 
 const [relayPin, buttonPin, idPin] = [6, 22, 26];
 
@@ -26,6 +29,8 @@ export class Pico {
 	chip;
 	/** @type {Terminal | undefined} */
 	terminal;
+	/** Defined while a board with Ethernet has power. @type {SPI | undefined} */
+	spi;
 	/** What the console has printed since power-on. @type {string[]} */
 	lines = [];
 	leads = false;
@@ -65,8 +70,19 @@ export class Pico {
 			cluster.events.push({ at: chip.now, id: this.id, what: this.drives ? 'drives' : 'releases' });
 		});
 		chip.gpio[buttonPin].setInputValue(true);
-		for (const bit of [0, 1]) chip.gpio[idPin + bit].setInputValue(((this.jumpers >> bit) & 1) === 0);
-		chip.lines.forEach((uart, number) => (uart.onSend = (byte) => cluster.carry(this, number, byte, chip.now)));
+		for (const bit of [0, 1, 2]) chip.gpio[idPin + bit].setInputValue(((this.jumpers >> bit) & 1) === 0);
+		if (cluster.switch) {
+			this.spi = new SPI(chip);
+			this.spi.w5500.onSend = (frame) => cluster.switch?.carry(this, frame, chip.now);
+		} else {
+			chip.lines.forEach((uart, number) => (uart.onSend = (byte) => cluster.carry(this, number, byte, chip.now)));
+		}
+	}
+
+	/** Has a frame arrive from the switch. @param {Buffer} frame @param {number} at */
+	deliver(frame, at) {
+		const { chip, spi } = this;
+		chip?.after(at - chip.now, () => spi?.w5500.receive(frame));
 	}
 
 	powerOff() {
@@ -75,6 +91,7 @@ export class Pico {
 		const torn = this.flash.stop(at);
 		if (torn) this.cluster.torn[torn]++;
 		this.cluster.events.push({ at, id: this.id, what: 'off' });
+		this.spi = undefined;
 		[this.chip, this.terminal, this.leads, this.drives, this.cutAt] = [undefined, undefined, false, false, Infinity];
 	}
 
@@ -93,15 +110,21 @@ export class Pico {
 		this.chip?.run(this.cluster.now);
 	}
 
-	/** Types a command, and returns the answer, or undefined if the power is cut first. @param {string} command */
-	ask(command) {
+	/** Types a command, and returns a function that gives the answer once it is there. @param {string} command */
+	type(command) {
 		this.cluster.until(() => !this.chip || this.lines.some((line) => line.startsWith('driftless')), `a greeting of board ${this.id}`);
 		const [tag, from] = [`#${++this.cluster.tags} `, this.lines.length];
 		const answer = () => (this.lines.length > from ? this.lines.slice(from).find((line) => line.startsWith(tag)) : undefined);
 		this.catchUp();
 		this.terminal?.type(tag + command);
+		return () => answer()?.slice(tag.length);
+	}
+
+	/** Types a command, and returns the answer, or undefined if the power is cut first. @param {string} command */
+	ask(command) {
+		const answer = this.type(command);
 		this.cluster.until(() => !this.chip || answer() !== undefined, `an answer of board ${this.id} to "${command}"`);
-		return answer()?.slice(tag.length);
+		return answer();
 	}
 
 	/** Returns a number from the answer to a command, such as stats. @param {string} command @param {string} name */
@@ -121,14 +144,18 @@ export class Cluster {
 	torn = { program: 0, erase: 0 };
 	/** @type {Event[]} */
 	events = [];
-	/** The wires carry nothing before this time. */
+	/** The UARTs' wires carry nothing before this time. */
 	silentUntil = 0;
 
-	/** @param {{uf2: Buffer, times: import('./flash.js').Times, seed: number, boards?: number}} options */
-	constructor({ uf2, times, seed, boards = 3 }) {
+	/**
+	 * With the option ethernet, the boards have a W5500, and their switch loses a share of the frames.
+	 * @param {{uf2: Buffer, times: import('./flash.js').Times, seed: number, boards?: number, ethernet?: {loss: number}}} options
+	 */
+	constructor({ uf2, times, seed, boards = 3, ethernet }) {
 		this.random = generator(seed);
 		this.boards = Array.from({ length: boards }, (_, i) => new Pico(this, i + 1, new Flash(times, this.random)));
 		for (const board of this.boards) board.flash.install(uf2);
+		this.switch = ethernet && new Switch(this.boards, this.random, ethernet.loss);
 	}
 
 	/** Carries a byte from a UART0 to the next board's UART1, or back. @param {Pico} from @param {number} uart @param {number} byte @param {number} at */

@@ -1,6 +1,7 @@
-// Runs a firmware on three emulated Picos and cuts their power. The same arguments give the same run.
+// Runs a firmware on emulated Picos and cuts their power. The same arguments give the same run.
+// The boards are three plain Picos, or with --ethernet that many on a switch which loses a share of the frames.
 //
-//	node main.js [--times typical|maximum] [--cuts 100] [--seed 1] firmware.uf2
+//	node main.js [--times typical|maximum] [--cuts 100] [--seed 1] [--ethernet 3..7 [--loss 0.02]] firmware.uf2
 
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -10,11 +11,19 @@ import { run } from './powercuts.js';
 
 const { values, positionals } = parseArgs({
 	allowPositionals: true,
-	options: { times: { type: 'string', default: 'typical' }, cuts: { type: 'string', default: '100' }, seed: { type: 'string', default: '1' } },
+	options: {
+		times: { type: 'string', default: 'typical' },
+		cuts: { type: 'string', default: '100' },
+		seed: { type: 'string', default: '1' },
+		ethernet: { type: 'string' },
+		loss: { type: 'string', default: '0.02' },
+	},
 });
-const [{ times }, cuts, seed] = [values, Number(values.cuts), Number(values.seed)];
-if (positionals.length !== 1 || (times !== 'typical' && times !== 'maximum') || !Number.isInteger(cuts) || cuts < 1 || !Number.isInteger(seed)) {
-	console.error('usage: node main.js [--times typical|maximum] [--cuts 100] [--seed 1] firmware.uf2');
+const { times } = values;
+const [cuts, seed, boards, loss] = [values.cuts, values.seed, values.ethernet ?? 3, values.loss].map(Number);
+const inRange = [cuts, seed, boards].every(Number.isInteger) && cuts >= 1 && boards >= 3 && boards <= 7 && loss >= 0 && loss < 1;
+if (positionals.length !== 1 || (times !== 'typical' && times !== 'maximum') || !inRange) {
+	console.error('usage: node main.js [--times typical|maximum] [--cuts 100] [--seed 1] [--ethernet 3..7 [--loss 0.02]] firmware.uf2');
 	process.exit(2);
 }
 
@@ -25,12 +34,19 @@ function spread(delays) {
 	return `median ${at(0.5)} s, 95th percentile ${at(0.95)} s, longest ${at(1)} s`;
 }
 
-const cluster = new Cluster({ uf2: readFileSync(positionals[0]), times: dataSheet[times], seed });
-const { failures, timeout, delays, late, acknowledged } = run(cluster, cuts);
+const ethernet = values.ethernet ? { loss } : undefined;
+const cluster = new Cluster({ uf2: readFileSync(positionals[0]), times: dataSheet[times], seed, boards, ethernet });
+const { failures, timeout, delays, late, widths, replacements, client } = run(cluster, cuts);
 const erases = cluster.boards.reduce((sum, board) => sum + board.flash.counts.erase, 0);
-console.log(`${times} flash times, seed ${seed}: ${Math.round(cluster.now / second)} s of virtual time, ${acknowledged} writes acknowledged, ${erases} erases
+const byWidth = [...new Set(widths)].sort().map((width) => `${widths.filter((w) => w === width).length} of ${width}`);
+const frames = cluster.switch?.counts;
+console.log(`${boards} boards on ${frames ? `a switch that carried ${frames.carried} frames and lost ${frames.lost}` : 'UARTs'}
+${times} flash times, seed ${seed}: ${Math.round(cluster.now / second)} s of virtual time, ${client.acknowledged} writes acknowledged, ${erases} erases
 ${cluster.events.filter(({ what }) => what === 'off').length} boards lost power, ${cluster.torn.program} within a program and ${cluster.torn.erase} within an erase
+power cuts by the number of boards: ${byWidth.join(', ')}
+${client.appliedUnanswered.size} writes were applied without an answer, and repeated
+${replacements.length} boards replaced, during ${replacements.join(' and ') || 'no'} writes
 next leader: ${cuts - late} of ${cuts} within 2 election timeouts of ${timeout / second} s; ${spread(delays.leader)}
 next relay: ${spread(delays.relay)}
-${failures.join('\n') || 'nothing lost, no relay dropped or driven twice, no election without a power cut'}`);
+${failures.join('\n') || 'nothing lost or applied twice, no relay dropped or driven twice, no election without a power cut'}`);
 process.exitCode = failures.length > 0 ? 1 : 0;

@@ -2,34 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { after, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { GPIOPinState } from 'rp2040js';
 import { Chip } from './chip.js';
+import { Client, request } from './client.js';
 import { Cluster, second } from './cluster.js';
 import { Flash, dataSheet, logAt } from './flash.js';
-import { judge, request, run } from './powercuts.js';
-
-const root = fileURLToPath(new URL('../../../..', import.meta.url));
-const folder = mkdtempSync(join(tmpdir(), 'pico-'));
-after(() => rmSync(folder, { recursive: true }));
-
-const tinygo = execFileSync('embedded/tinygo/find', { cwd: root, encoding: 'utf8' }).trim();
-const manual = readFileSync(join(root, 'docs/embed/boards.md'), 'utf8').replace(/NUMBER/g, '1');
-
-/** Builds a program with the manual's command. @param {string} program @param {string} number the cluster's */
-function build(program, number = '1') {
-	const command = /^GOTOOLCHAIN=(\S+) tinygo (build .*) -o pico.uf2 .\/embedded\/firmware$/m;
-	const [, GOTOOLCHAIN, flags] = manual.replace('pico.cluster=$cluster ', `pico.cluster=${number} `).match(command) ?? [];
-	const env = { ...process.env, GOTOOLCHAIN };
-	const file = join(folder, 'program.uf2');
-	execFileSync(tinygo, [...flags.split(' '), '-o', file, program], { cwd: root, env, stdio: 'pipe' });
-	return readFileSync(file);
-}
+import { build, folder, manual, root, tinygo } from './manual.js';
+import { judge, run } from './powercuts.js';
 
 const firmware = build('./embedded/firmware');
 
@@ -55,6 +38,10 @@ test('the firmware takes at most 96 KiB of flash and 40 KiB of RAM, and half its
 	const stack = Math.max(...cluster.boards.map((board) => board.figure('stats', 'stack')));
 	t.diagnostic(`${flash} bytes of flash, ${ram} of RAM, ${stack} of the stack`);
 	assert.ok(flash <= 96 << 10 && ram <= 40 << 10 && stack <= leader.figure('stats', 'stacksize') / 2);
+});
+
+test('the firmware has nothing of the Ethernet driver', () => {
+	assert.deepEqual(firmware.toString('latin1').match(/W5500|ethernet|ethlink/g), null);
 });
 
 test('a program that allocates does not link', () => {
@@ -100,7 +87,7 @@ test('two boards without jumpers make a cluster by the commands of the manual, t
 	assert.equal(request(cluster, 'set limit 72'), '"72"');
 });
 
-test('a board whose flash was erased stays out, and is replaced by the commands of the manual', () => {
+test('a board whose flash was erased stays out, and is replaced by the command of the manual', () => {
 	const cluster = start();
 	const board = cluster.boards[2];
 	request(cluster, 'set limit 72');
@@ -108,11 +95,9 @@ test('a board whose flash was erased stays out, and is replaced by the commands 
 	board.flash.bytes.fill(0xff, logAt);
 	board.powerOn();
 	cluster.until(() => board.lines.some((line) => line.startsWith('refused')), 'the refusal');
-	const commands = [...manual.matchAll(/^((?:join|change) .*?) {2,}/gm)].map(([, command]) => command);
-	assert.equal(board.ask(commands[0]), 'done');
-	for (const command of commands.slice(1)) request(cluster, command);
+	assert.equal(board.ask(manual.match(/^replace \d$/m)?.[0] ?? ''), 'done');
 	cluster.pass(second);
-	assert.match(board.ask('status') ?? '', /self=3\/2 role=follower .* voters=1\/1,2\/1,3\/2 /);
+	assert.match(board.ask('status') ?? '', /self=3\/(?!1 )(\w+) role=follower .* voters=1\/1,2\/1,3\/\1 /);
 });
 
 test('lines that are pasted faster than a board runs them set no value that was not typed', () => {
@@ -255,6 +240,14 @@ test('flash that forgets its last writes in a power cut is noticed', () => {
 		if (cluster.boards.every((board) => !board.chip)) cluster.boards.forEach((board, i) => board.flash.bytes.set(earlier[i]));
 	});
 	assert.match(failures.join('\n'), /^lost: /m);
+});
+
+test('a command that is applied twice is noticed', () => {
+	const client = new Client(start());
+	client.write();
+	client.acknowledged--; // as if the answer was lost, and the repetition not recognized
+	client.write();
+	assert.match(client.found.twice.join(), /^the count is 2 .* 1 were acknowledged$/);
 });
 
 test('erases far beyond the data sheet are noticed as drops and elections', () => {

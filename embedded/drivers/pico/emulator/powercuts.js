@@ -1,53 +1,14 @@
-// Cuts the power of three Picos while a client writes, and judges what they did.
+// Cuts the power of Picos while a client writes, and judges what they did.
 
-import { second } from './cluster.js';
+import { Client, request } from './client.js';
+import { second, seconds } from './cluster.js';
+import { logAt } from './flash.js';
 
 /** @typedef {import('./cluster.js').Cluster} Cluster */
 /** @typedef {import('./cluster.js').Pico} Pico */
 
-const names = ['a', 'b', 'c', 'd'];
-
-/** Writes rising numbers to a few names in turn, and knows what each may hold. */
-class Client {
-	written = 0;
-	acknowledged = 0;
-	/** The last acknowledged value of each name, and the later ones that got no answer. */
-	possible = new Map(names.map((name) => [name, ['absent']]));
-	/** @type {string[]} */
-	lost = [];
-
-	/** @param {Pico} board */
-	write(board) {
-		const name = names[++this.written % names.length];
-		const value = String(this.written).padStart(24, '0'); // the longest, to fill sectors sooner
-		const done = board.ask(`set ${name} ${value}`) === `done "${value}"`;
-		this.possible.set(name, [...(done ? [] : (this.possible.get(name) ?? [])), `"${value}"`]);
-		if (done) this.acknowledged++;
-	}
-
-	/** @param {Cluster} cluster */
-	verify(cluster) {
-		for (const [name, possible] of this.possible) {
-			const held = request(cluster, `get ${name}`);
-			if (!possible.includes(held)) this.lost.push(`${name} is ${held} at ${seconds(cluster.now)}, after ${possible[0]} was acknowledged`);
-		}
-	}
-}
-
-const seconds = (/** @type {number} */ time) => `${(time / second).toFixed(3)} s`;
-
-/** Asks the leader until it does a command, and returns the result. @param {Cluster} cluster @param {string} command */
-export function request(cluster, command) {
-	let answer;
-	for (let tries = 0; tries < 100; tries++, cluster.pass(0.1 * second)) {
-		answer = cluster.leader().ask(command);
-		if (answer?.startsWith('done')) return answer.slice('done '.length);
-	}
-	throw new Error(`no leader did "${command}": ${answer}`);
-}
-
 /** Switches on the boards that are off, and waits until all have the log and one drives. @param {Cluster} cluster */
-function recover(cluster) {
+export function recover(cluster) {
 	for (const board of cluster.boards) if (!board.chip) board.powerOn();
 	request(cluster, 'switch 0 on');
 	const last = cluster.leader().figure('status', 'last');
@@ -72,12 +33,12 @@ function cut(cluster, client, boards, moment) {
 		at = Math.max(cluster.now, first.chip?.now ?? 0) + cluster.random() * within;
 		for (const board of boards) board.cutAt = at;
 	};
-	for (let writes = cluster.random() * 4; writes > 0; writes--) client.write(cluster.leader());
+	for (let writes = cluster.random() * 4; writes > 0; writes--) client.write();
 	if (moment === 'time') schedule(second); // of an idle cluster, at any distance from a heartbeat
 	else first.flash.onStart = (operation) => operation === moment && skip-- === 0 && schedule(first.flash.times[moment]);
 	for (let writes = 0; at === Infinity; writes++) {
 		if (writes === 1000) throw new Error(`board ${first.id} does not ${moment}`);
-		client.write(cluster.leader());
+		client.write();
 	}
 	cluster.until(() => boards.every((board) => !board.chip), 'the power cut');
 	return at;
@@ -103,44 +64,90 @@ export function judge(events) {
 	return found;
 }
 
+/** Draws some boards that do not lead. @param {Cluster} cluster @param {number} count */
+function followers(cluster, count) {
+	const leader = cluster.leader();
+	const rest = cluster.boards.filter((board) => board !== leader);
+	return Array.from({ length: count }, () => rest.splice(Math.floor(cluster.random() * rest.length), 1)[0]);
+}
+
 /**
- * Cuts the leader's power a number of times. After every fourth cut it also cuts that of
- * all boards at once, and after every fourth that of a follower.
+ * Erases a board, and types the command that replaces it at a console, while the client writes.
+ * Returns how many writes were acknowledged between the command and its answer.
+ * @param {Client} client @param {Pico} board @param {Pico} typist
+ */
+export function replace(client, board, typist) {
+	const { cluster } = client;
+	const voter = () => cluster.leader().ask('status')?.match(new RegExp(` voters=(?:\\S*,)?(${board.id}/\\w+)`))?.[1];
+	const old = voter();
+	board.powerOff();
+	board.flash.bytes.fill(0xff, logAt);
+	board.powerOn();
+	cluster.pass(5 * second);
+	const [before, end, answer] = [client.acknowledged, cluster.now + 70 * second, typist.type(`replace ${board.id}`)];
+	for (; answer() === undefined && cluster.now < end; cluster.pass(0.02 * second)) client.write();
+	const [now, status] = [voter(), board.ask('status')];
+	if (answer() !== 'done' || now === old || !status?.includes(`self=${now} `)) {
+		throw new Error(`replace ${board.id} answers "${answer()}": voter ${old} is now ${now}, and says "${status}"`);
+	}
+	return client.acknowledged - before;
+}
+
+/**
+ * Cuts the leader's power a number of times, with so few followers that a majority is left.
+ * After every fourth cut it also cuts that of a majority or of all boards at once, and after
+ * every fourth that of followers only. It replaces a board after cuts 10, 60 and so on.
  * @param {Cluster} cluster @param {number} rounds
  * @param {() => void} afterCut lets a test make things worse
  */
 export function run(cluster, rounds, afterCut = () => {}) {
-	const client = new Client();
+	recover(cluster);
+	const client = new Client(cluster);
+	const [size, minority] = [cluster.boards.length, (cluster.boards.length - 1) >> 1];
+	const few = () => 1 + Math.floor(cluster.random() * minority);
+	const withLeader = (/** @type {number} */ count) => [cluster.leader(), ...followers(cluster, count - 1)];
+	/** How many boards each cut hit, and how many writes each replacement saw. @type {[number[], number[]]} */
+	const [widths, replacements] = [[], []];
 	/** @type {Record<'leader' | 'relay', number[]>} */
 	const delays = { leader: [], relay: [] };
 	const moments = /** @type {const} */ (['program', 'erase', 'time']);
 	const aimed = { program: 0, erase: 0, time: 0 };
-	const aim = (/** @type {number} */ number) => (aimed[moments[number % 3]]++, moments[number % 3]);
-	recover(cluster);
+	const strike = (/** @type {Pico[]} */ boards, /** @type {number} */ number) => {
+		const at = cut(cluster, client, boards, moments[number % 3]);
+		aimed[moments[number % 3]]++;
+		widths.push(boards.length);
+		afterCut();
+		return at;
+	};
 	const timeout = cluster.leader().figure('stats', 'timeoutms') * 1e6;
 	for (let round = 0; round < rounds; round++) {
-		const at = cut(cluster, client, [cluster.leader()], aim(round));
-		afterCut();
+		const at = strike(withLeader(few()), round);
 		cluster.leader();
 		delays.leader.push(cluster.now - at);
-		client.verify(cluster);
+		client.verify();
 		cluster.until(() => cluster.boards.some((board) => board.drives), 'the relay');
 		delays.relay.push(cluster.now - at);
 		recover(cluster);
+		if (round % 50 === 9) {
+			const [board, other] = followers(cluster, 2);
+			replacements.push(replace(client, board, replacements.length % 2 === 0 ? other : board));
+			recover(cluster);
+		}
 		if (round % 2 === 1) continue;
-		const followers = cluster.boards.filter((board) => !board.leads);
-		cut(cluster, client, round % 4 === 0 ? [cluster.leader(), ...followers] : followers.slice(0, 1), aim(round >> 2));
-		afterCut();
+		strike(round % 4 === 0 ? withLeader(round % 8 === 0 ? size : size - minority) : followers(cluster, few()), round >> 2);
 		recover(cluster);
-		client.verify(cluster);
+		client.verify();
 	}
+	client.write();
+	recover(cluster);
+	client.verifyBoards();
 	const late = delays.leader.filter((delay) => delay > 2 * timeout).length;
-	const found = { lost: client.lost, ...judge(cluster.events) };
+	const found = { ...client.found, ...judge(cluster.events) };
 	const failures = Object.entries(found).flatMap(([kind, cases]) => cases.map((text) => `${kind}: ${text}`));
 	if (late > 0.05 * rounds) failures.push(`late: ${late} of ${rounds} leaders came after more than 2 election timeouts`);
 	for (const operation of /** @type {const} */ (['program', 'erase'])) {
 		const [torn, cuts] = [cluster.torn[operation], aimed[operation]];
 		if (torn < 0.75 * cuts) failures.push(`untorn: ${cuts} cuts were to tear a flash ${operation}, and ${torn} did`);
 	}
-	return { failures, timeout, delays, late, acknowledged: client.acknowledged };
+	return { failures, timeout, delays, late, widths, replacements, client };
 }

@@ -49,7 +49,7 @@ export class UART extends BasePeripheral {
 	/** Has a byte arrive at a time, or at once if the chip is already past it. @param {number} byte @param {number} at */
 	expect(byte, at) {
 		this.onWire.push(byte); // alarms of the same time do not keep their order
-		this.chip.clock.createAlarm(() => this.receive(this.onWire.shift() ?? 0)).schedule(Math.max(0, at - this.chip.now));
+		this.chip.after(at - this.chip.now, () => this.receive(this.onWire.shift() ?? 0));
 	}
 
 	/** @param {number} byte */
