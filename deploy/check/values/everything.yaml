@@ -5,6 +5,9 @@ settings: {election-timeout: 1s, lease-reads: true, log-level: debug, segment-by
   backup-to: /backups, backup-every: 30m, backup-keep: 48, backup-keep-for: 168h}
 rollout: {keep: 2}
 tls: {source: cert-manager, issuer: {kind: ClusterIssuer, name: ours}}
+access: |
+  shop  write shop/
+  proxy read  ""
 storage: {size: 20Gi, className: driftless, createClass: true}
 serviceAccount: {annotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/backups"}}
 backup: {region: eu-west-1, credentialsSecret: s3, claim: backups,

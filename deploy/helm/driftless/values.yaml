@@ -55,6 +55,11 @@ tls:
     kind: Issuer
     name: ""
 
+# Which certificate may use which keys, as in docs/operate/access.md. It needs tls.source. A change restarts no pod.
+# Without the value, or with null, every client may use all keys. An empty text admits only operators.
+# access: |
+#   shop write shop/
+
 storage:
   size: 10Gi
   className: ""           # the cluster's default

@@ -60,8 +60,15 @@ it, and those of 0.7 need OnDelete. 'helm upgrade --reuse-values' from an earlie
 {{- /* A partition above all pods, as in cmd/driftless/internal/kubernetes/partition.go, which explains it. */ -}}
 {{- define "driftless.heldPartition" -}}1000{{- end -}}
 
-{{- /* What tells one rollout from the next. */ -}}
-{{- define "driftless.rolloutName" -}}{{ toJson .Values | sha256sum | trunc 16 }}-{{ .Chart.Version }}{{- end -}}
+{{- /* Not empty if there are access rules. An empty text counts, or removing the last rule would admit everybody. */ -}}
+{{- define "driftless.hasRules" -}}{{ if kindIs "string" .Values.access }}true{{ end }}{{- end -}}
+
+{{- /* What tells one rollout from the next. The text of the rules does not, because running servers read it again. */ -}}
+{{- define "driftless.rolloutName" -}}
+{{- $values := omit .Values "access" -}}
+{{- if include "driftless.hasRules" . }}{{ $_ := set $values "access" true }}{{ end -}}
+{{ toJson $values | sha256sum | trunc 16 }}-{{ .Chart.Version }}
+{{- end -}}
 
 {{- /* Not empty if jobs run before and after upgrades. Until there is a cluster, the image may be a wrong one. */ -}}
 {{- define "driftless.hooks" -}}

@@ -135,11 +135,19 @@ spec:
             - {name: clients, mountPath: /certificates/clients, readOnly: true}
             - {name: peers, mountPath: /certificates/peers, readOnly: true}
             {{- end }}
+            {{- if include "driftless.hasRules" . }}
+            # The kubelet updates the file only if its whole folder is mounted.
+            - {name: access, mountPath: /access, readOnly: true}
+            {{- end }}
             {{- if .Values.backup.claim }}
             - {name: backups, mountPath: /backups}
             {{- end }}
       volumes:
         {{- include "driftless.volumes" . | nindent 8 }}
+        {{- if include "driftless.hasRules" . }}
+        - name: access
+          configMap: {name: {{ include "driftless.name" . }}-access}
+        {{- end }}
         {{- with .Values.backup.claim }}
         - name: backups
           persistentVolumeClaim: {claimName: {{ quote . }}}

@@ -34,7 +34,15 @@ data:
     {{- else }}
     plaintext: true
     {{- end }}
-    {{- range $name, $value := .Values.settings }}
+    {{- $settings := .Values.settings }}
+    {{- if include "driftless.hasRules" . }}
+    {{- /* The servers and the chart's jobs share one certificate, which must be an operator's. */}}
+    {{- $named := get $settings "operators" | splitList "," }}
+    {{- $settings = omit $settings "operators" }}
+    access: /access/access.txt
+    operators: {{ prepend $named (include "driftless.clients" .) | compact | uniq | join "," | toJson }}
+    {{- end }}
+    {{- range $name, $value := $settings }}
     {{ $name }}: {{ toJson $value }}
     {{- end }}
   # Which cluster commands are for that are typed in a pod.

@@ -1,0 +1,13 @@
+{{- if include "driftless.hasRules" . }}
+{{- if not .Values.tls.source }}
+{{- fail "access: rules know clients by their certificates, so set tls.source" }}
+{{- end }}
+# Only the servers mount this, so hooks can run before it exists.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "driftless.name" . }}-access
+  labels: {{- include "driftless.labels" . | nindent 4 }}
+data:
+  access.txt: {{ quote .Values.access }}
+{{- end }}
