@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/bench/servers"
 )
 
-const clusterUsage = "usage: bench cluster [--json] [--quick] [--in-process] [--only pattern] [--systems pattern] [--rounds n] [--slice duration] [--dir folder] [--profiles folder] [--plot file.svg]"
+const clusterUsage = "usage: bench cluster [--json] [--quick] [--in-process | --access] [--only pattern] [--systems pattern] [--rounds n] [--slice duration] [--dir folder] [--profiles folder] [--plot file.svg]"
 
 // runCluster compares clusters of processes.
 func runCluster(args []string, out io.Writer) error {
@@ -20,9 +20,11 @@ func runCluster(args []string, out io.Writer) error {
 	flags, asJSON := serverFlags("cluster", &o.Folder)
 	plot := flags.String("plot", "", "draw the ratios into this SVG `file`")
 	only := flags.String("only", "", "run only loads that match this regular `expression`")
-	systems := flags.String("systems", "^(etcd|hashicorp/raft|dragonboat|libraft)$", "compare ours with systems that match this regular `expression`")
+	systems := flags.String("systems", "^(etcd|hashicorp/raft|dragonboat|libraft|.* rules)$",
+		"compare ours with systems that match this regular `expression`")
 	flags.BoolVar(&o.Quick, "quick", false, "few loads and short turns: to see that it works")
 	flags.BoolVar(&o.InProcess, "in-process", false, "compare libraries, ours and libraft, with the callers in the leader's process: writes only")
+	flags.BoolVar(&o.Access, "access", false, "compare ours with TLS and no access rules, with 1,000 and with 10,000")
 	flags.IntVar(&o.Rounds, "rounds", 5, "how often the systems take turns")
 	flags.DurationVar(&o.Slice, "slice", time.Second, "how long a turn is")
 	flags.StringVar(&o.Profiles, "profiles", "", "the `folder` for a processor profile of each node")
@@ -32,7 +34,7 @@ func runCluster(args []string, out io.Writer) error {
 	if o.Quick {
 		o.Rounds, o.Slice = 2, 300*time.Millisecond
 	}
-	if flags.NArg() > 0 || o.Rounds < 1 || o.Slice <= 0 {
+	if flags.NArg() > 0 || o.Rounds < 1 || o.Slice <= 0 || o.Access && o.InProcess {
 		return errors.New(clusterUsage)
 	}
 	var err error

@@ -84,6 +84,19 @@ func TestEverySystemDoesTheSameWorkAndItsRatiosAreDrawn(t *testing.T) {
 	}
 }
 
+func TestAccessRulesAreComparedWithNone(t *testing.T) {
+	var out bytes.Buffer
+	err := run([]string{"cluster", "--access", "--quick", "--only", "half.*, 64 ", "--dir", t.TempDir()}, &out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"1.00  driftless, no rules\n", "driftless, 1000 rules\n", "driftless, 10000 rules\n"} {
+		if got := out.String(); !strings.Contains(got, want) {
+			t.Errorf("got\n%s\nwant a line that ends in %q", got, want)
+		}
+	}
+}
+
 func TestLibrariesAreComparedInTheLeadersProcess(t *testing.T) {
 	var out bytes.Buffer
 	err := run([]string{"cluster", "--in-process", "--json", "--quick", "--only", ", 64 ", "--dir", t.TempDir()}, &out)

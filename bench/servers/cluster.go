@@ -51,7 +51,7 @@ func Node(args []string) error {
 		return err
 	}
 	defer stopProfile()
-	for _, known := range slices.Concat(systems(), inProcess(), onBolt()) {
+	for _, known := range slices.Concat(systems(), inProcess(), onBolt(), withAccessRules()) {
 		if known.name != args[0] {
 			continue
 		}
@@ -135,7 +135,12 @@ func start(s *system, at *clusterConfig) (*cluster, error) {
 		}
 	}
 	c := &cluster{system: *s, peers: peers, clients: clients, admins: admins}
-	name := strings.NewReplacer("/", "-", ", ", "-").Replace(s.name)
+	if s.prepare != nil {
+		if err := s.prepare(c, at.folder); err != nil {
+			return nil, err
+		}
+	}
+	name := strings.NewReplacer("/", "-", ", ", "-", " ", "-").Replace(s.name)
 	for number := 1; number <= at.nodes; number++ {
 		directory, profile := filepath.Join(at.folder, fmt.Sprint(name, "-", number)), ""
 		if at.profile != nil {

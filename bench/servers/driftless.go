@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
@@ -45,7 +44,11 @@ func withoutRecorder() system {
 }
 
 func serveDriftless(s *nodeConfig) (func() error, error) {
-	node, err := startDriftless(s, nil)
+	return serveDriftlessWith(s, &service.Config{})
+}
+
+func serveDriftlessWith(s *nodeConfig, c *service.Config) (func() error, error) {
+	node, err := startDriftless(s, c)
 	if err != nil {
 		return nil, err
 	}
@@ -56,9 +59,10 @@ func serveDriftless(s *nodeConfig) (func() error, error) {
 	}, nil
 }
 
-// startDriftless starts a node and, if it is a new one, creates the cluster with it. The traces may be nil.
-func startDriftless(s *nodeConfig, traces trace.TracerProvider) (*service.Service, error) {
-	node, err := service.New(&service.Config{Address: s.client(), Tracing: traces, TraceRate: followed, Server: *configOfDriftless(s)})
+// startDriftless starts a node and, if it is a new one, creates the cluster with it. It completes the configuration.
+func startDriftless(s *nodeConfig, c *service.Config) (*service.Service, error) {
+	c.Address, c.Server = s.client(), *configOfDriftless(s)
+	node, err := service.New(c)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/service"
 )
 
 const (
@@ -37,7 +38,7 @@ func serveObserved(s *nodeConfig) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	node, err := startDriftless(s, traces)
+	node, err := startDriftless(s, &service.Config{Tracing: traces, TraceRate: followed})
 	if err != nil {
 		return nil, err
 	}

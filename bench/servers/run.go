@@ -16,6 +16,7 @@ import (
 type Options struct {
 	Quick     bool           // few loads, and short turns
 	InProcess bool           // writes of callers in the leader's process, without clients
+	Access    bool           // ours with TLS, without and with access rules
 	Systems   *regexp.Regexp // only those whose names match, and ours; nil: all
 	Only      *regexp.Regexp // only loads whose names match; nil: all
 	Rounds    int            // how often the systems take turns

@@ -25,6 +25,8 @@ type system struct {
 
 	// build makes the program of its nodes, in a folder; nil: it is this one.
 	build func(folder string) (program string, err error)
+	// prepare writes the files that nodes and clients share, and may set how the cluster connects. It is optional.
+	prepare func(c *cluster, folder string) error
 
 	// Only ours and etcd's have these. A store that follows continues when the leader is lost; one that is
 	// dialled talks to one server, which may not have started yet.
@@ -90,13 +92,20 @@ func (o *Options) systems() []system {
 	if o.InProcess {
 		return inProcess()
 	}
+	if o.Access {
+		return withAccessRules()
+	}
 	return systems()
 }
 
 // Settings says how the systems are set up, a line each.
 func (o *Options) Settings() []string {
-	lines := []string{fmt.Sprintf("%d processes each, loopback, plaintext, every write synced to disk; elections after %v, heartbeats every %v",
-		nodes, electionTimeout, heartbeat)}
+	transport := "plaintext"
+	if o.Access {
+		transport = "TLS for clients"
+	}
+	lines := []string{fmt.Sprintf("%d processes each, loopback, %s, every write synced to disk; elections after %v, heartbeats every %v",
+		nodes, transport, electionTimeout, heartbeat)}
 	for _, s := range o.systems() {
 		lines = append(lines, s.name+": "+s.settings)
 	}
