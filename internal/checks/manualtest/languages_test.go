@@ -16,6 +16,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
@@ -26,12 +29,11 @@ const jars = "/usr/share/java/{grpc-{api,core,context,netty,protobuf,protobuf-li
 
 func TestClientsInOtherLanguagesWriteExactlyOnce(t *testing.T) {
 	if !*languages {
-		t.Skip("needs Node, Python and Java: internal/checks/manualtest/install, and then -languages")
+		t.Skip("needs Node and Java: internal/checks/manualtest/install, and then -languages")
 	}
 	files, _ := readPage(t, "program/languages.md")
 	for name, script := range map[string]string{
 		"put.mjs": "npm install --silent --prefix . @grpc/grpc-js@1.14 @grpc/proto-loader@0.8 >&2; node put.mjs",
-		"put.py":  "protoc --python_out=. --grpc_out=. --plugin=protoc-gen-grpc=/usr/bin/grpc_python_plugin driftless.proto; /usr/bin/python3 put.py",
 		"Put.java": "protoc --java_out=. --grpc_out=. --plugin=protoc-gen-grpc=/usr/bin/grpc_java_plugin driftless.proto; " +
 			"export CLASSPATH=$(printf %s: " + jars + ").; javac Put.java; java Put",
 	} {
@@ -39,15 +41,81 @@ func TestClientsInOtherLanguagesWriteExactlyOnce(t *testing.T) {
 			folder := t.TempDir()
 			writeFile(t, folder, name, files[name])
 			writeFile(t, folder, "driftless.proto", readFile(t, "api/driftless.proto"))
-			writeUnderFaults(t, folder, script)
+			writeUnderFaults(t, servicetest.StartCluster(t, nil, nil), folder, script)
 		})
 	}
 }
 
-// writeUnderFaults runs a client that prints the revisions of its 100 writes: a write that is applied twice leaves a gap.
-func writeUnderFaults(t *testing.T, folder, script string) {
+// pythonRefusals prints the reasons of requests that the client must not repeat.
+const pythonRefusals = `import sys
+from driftless import Client, Refused
+
+c = Client(sys.argv[1:])
+for request in (
+    lambda: c.get("shop/none"),
+    lambda: c.put("shop/none", b"", revision=7),
+    lambda: c.change("DELETE", "/v1/keys/other"),
+    lambda: next(c.watch("other", 0)),
+):
+    try:
+        request()
+    except Refused as error:
+        print(error.reason, end=" ")
+`
+
+func TestThePythonClientWritesAndSeesEachChangeOnce(t *testing.T) {
+	if !*languages {
+		t.Skip("needs Python and its linters: internal/checks/manualtest/install, and then -languages")
+	}
+	files, _ := readPage(t, "program/languages.md")
+	folder := t.TempDir()
+	writeFile(t, folder, "driftless.py", files["driftless.py"])
+	writeFile(t, folder, "put.py", files["put.py"])
+	writeFile(t, folder, "refusals.py", pythonRefusals)
+	const python = "/usr/bin/python3 "
+	for _, linter := range []string{"flake8 --max-line-length 120", "mypy --strict driftless.py put.py"} {
+		if got, err := shell(t, folder, python+"-m "+linter).Output(); err != nil {
+			t.Errorf("%s: got %v, want no findings\n%s", linter, err, got)
+		}
+	}
+	c := startWithRules(t, folder)
+	got, err := shell(t, folder, python+"refusals.py "+c.Services[c.Follower()].Address()).Output()
+	if want := "NOT_FOUND MISMATCH NOT_ALLOWED NOT_ALLOWED "; err != nil || string(got) != want {
+		t.Errorf("got %q and %v, want %q", got, err, want)
+	}
+	writeUnderFaults(t, c, folder, python+"put.py")
+}
+
+// startWithRules starts a cluster with TLS, and leaves the files of a client that may write shop/ in the folder.
+func startWithRules(t *testing.T, folder string) *servicetest.Cluster {
 	t.Helper()
-	c := servicetest.StartCluster(t, nil, nil)
+	authority, err := certificate.NewAuthority("test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, folder, "ca.pem", string(authority.PEM()))
+	writeFile(t, folder, "access.txt", "client write shop/\n")
+	for _, name := range []string{"server", "client"} {
+		issued, err := authority.Issue(name, "127.0.0.1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		writeFile(t, folder, name+".pem", string(issued))
+	}
+	files := certificate.Files{Authority: folder + "/ca.pem", Certificate: folder + "/server.pem"}
+	own, err := certificate.Open(files, func(err error) { t.Error(err) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return servicetest.StartCluster(t, own.ClientConfig(), func(_ raft.ID, c *service.Config) {
+		c.TLS, c.ForwardTLS = own.ServerConfig(), own.ClientConfig
+		c.Operators, c.Access = []string{"server"}, folder+"/access.txt"
+	})
+}
+
+// writeUnderFaults runs a client that prints the revisions of its 100 writes: a write that is applied twice leaves a gap.
+func writeUnderFaults(t *testing.T, c *servicetest.Cluster, folder, script string) {
+	t.Helper()
 	leader := c.Leader()
 	var lost atomic.Int64
 	for _, s := range c.Services {

@@ -20,7 +20,7 @@ var (
 	fileComment    = regexp.MustCompile(`^(?://|#) (\S+\.\w+)\n`)
 	commandLine    = regexp.MustCompile(`^(.*\\\n)*.*\n?`)
 	// varying matches what differs between runs. Its group matches the numbers that must not.
-	varying = regexp.MustCompile(`(\d+ of \d+ servers|\d+ keys?\b|"\d+")|` +
+	varying = regexp.MustCompile(`(\d+ of \d+ servers|HTTP \d+|\d+ keys?\b|"\d+")|` +
 		`\b([0-9a-f]{16}|\d[\dTZ]*(\.\d+)?|Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b`)
 )
 
@@ -77,7 +77,7 @@ func shows(got, want string) bool {
 			pattern += `^\s*` + strings.ReplaceAll(regexp.QuoteMeta(line), "…", ".*") + `$(?s:.*)`
 		}
 	}
-	return regexp.MustCompile(pattern).MatchString(steady(got))
+	return regexp.MustCompile(pattern).MatchString(steady(strings.ReplaceAll(got, "\r\n", "\n")))
 }
 
 func TestOutputMayDifferFromAPageOnlyInWhatVaries(t *testing.T) {
@@ -90,6 +90,8 @@ func TestOutputMayDifferFromAPageOnlyInWhatVaries(t *testing.T) {
 		{output: "not stored at revision 1", page: "stored at revision 1"},
 		{output: "2 of 3 servers answer", page: "3 of 3 servers answer"},
 		{output: "wrote 0 keys", page: "wrote 2 keys"},
+		{output: "Allow: GET\r\n", page: "Allow: GET", want: true},
+		{output: "HTTP 200", page: "HTTP 412"},
 		{output: "db2", page: "db1"},
 		{output: "b\na\n", page: "a\nb\n"},
 	} {

@@ -32,17 +32,17 @@ func TestTheTasksWorkAsTheirPagesSay(t *testing.T) {
 		t.Fatal(err)
 	}
 	const deploy = "operate/deploy.md"
-	for _, folder := range []string{"start", "program", "operate", "recover"} {
-		pages, err := fs.Glob(os.DirFS("../../../docs"), folder+"/*.md")
+	for _, pattern := range []string{"start/*", "program/*", "operate/*", "recover/*", "reference/api"} {
+		pages, err := fs.Glob(os.DirFS("../../../docs"), pattern+".md")
 		if len(pages) == 0 {
-			t.Fatalf("got no page in %s and %v, want some", folder, err)
+			t.Fatalf("got no page in %s and %v, want some", pattern, err)
 		}
 		for _, page := range pages {
 			steps := stepsOf(readFile(t, "docs/"+page))
 			if len(steps) == 0 || testedElsewhere[page] != "" {
 				continue
 			}
-			if folder != "start" && page != deploy {
+			if pattern != "start/*" && page != deploy {
 				steps = append(stepsOf(readFile(t, "docs/"+deploy)), steps...)
 			}
 			t.Run(page, func(t *testing.T) {

@@ -57,6 +57,14 @@ crash() { for host; do (cd "$WORK/$host" && end_server KILL) || return; done; }
 lose() { crash "$@" && for host; do rm -r "$WORK/$host/var/lib/driftless"; done; }
 restart_all() { for host in 10.0.0.{1,2,3}; do (cd "$WORK/$host" && systemctl restart) || return; done; }
 
+set_rules() { for host in 10.0.0.{1,2,3}; do echo "$1" >"$WORK/$host/etc/driftless/access.txt"; done; }
+enforce_rules() {
+	for host in 10.0.0.{1,2,3}; do echo 'access: access.txt' >>"$WORK/$host/etc/driftless/driftless.yaml"; done
+	restart_all && await curl --fail http://10.0.0.1:7500/readyz
+}
+# It ends the watch that will write to the file "changes", even if that never shows progress.
+withdraw_rules_after_progress() { { await grep progress changes || true; set_rules ''; } & }
+
 # It starts empty servers with the settings of the first.
 set_up() {
 	for host; do
