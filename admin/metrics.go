@@ -144,12 +144,14 @@ var metrics = []metric{
 			e(float64(quota))
 		}
 	}},
-	{name: "driftless_access_refusals_total", counter: true, help: "Requests that were not allowed to their callers.",
+	{
+		name: "driftless_access_refusals_total", counter: true, help: "Requests that were not allowed to their callers.",
 		read: func(r *scrape, e emitFunc) {
 			if r.service != nil {
 				e(float64(r.service.GetAccessRefusals()))
 			}
-		}},
+		},
+	},
 	{name: "driftless_disk_free_bytes", unit: "B", help: "Free space on the disk with the log.", read: func(r *scrape, e emitFunc) {
 		if free, _, known := diskSpace(r.config.Directory); known {
 			e(float64(free))

@@ -71,8 +71,10 @@ var errorReasons = []errorReason{
 	{protocol.BadBackup, codes.InvalidArgument, http.StatusBadRequest, 0, "The backup is unreadable, or the cluster was created for another. Nothing was restored."},
 	{protocol.NotUpgraded, codes.FailedPrecondition, http.StatusConflict, 0, "The upgrade is not final, or can't be until the server that the message names is started, upgraded or removed."},
 	{protocol.NotOperator, codes.PermissionDenied, http.StatusForbidden, 0, "The client's certificate is not in the setting `operators`."},
-	{protocol.NotAllowed, codes.PermissionDenied, http.StatusForbidden, 0,
-		"No [rule](../operate/access.md) allows it. The metadata name the `caller`, and any `key` and missing `right`."},
+	{
+		protocol.NotAllowed, codes.PermissionDenied, http.StatusForbidden, 0,
+		"No [rule](../operate/access.md) allows it. The metadata name the `caller`, and any `key` and missing `right`.",
+	},
 	{protocol.NotFound, codes.NotFound, http.StatusNotFound, 0, "There is no such key or, with the metadata `path`, no such path (HTTP only)."},
 	{protocol.Mismatch, codes.FailedPrecondition, http.StatusPreconditionFailed, 0, "The item has another revision than required (HTTP only)."},
 	{protocol.Internal, codes.Internal, http.StatusInternalServerError, 0, "Please report it, with the server's log."},
