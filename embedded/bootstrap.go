@@ -54,13 +54,13 @@ func (n *Node) startListening(tag uint32, identity *raft.Identity) bool {
 	return true
 }
 
-// checkPendingIdentity refuses the pending request if a frame contradicts it.
-func (n *Node) checkPendingIdentity(frame []byte) {
+// checkPendingIdentity refuses the pending request if the decoded frame contradicts it.
+func (n *Node) checkPendingIdentity(damage wire.Damage) {
 	a, m := &n.pending, &n.frame.Message
 	if a.until == 0 {
 		return
 	}
-	switch damage := n.frame.Decode(frame); {
+	switch {
 	case damage == wire.OldCopyCheckFrame && m.Probe && a.bootstrap:
 		n.receiveFromFounder(&a.identity, 0)
 	case damage != wire.Intact || m.Cluster != a.identity.Cluster:

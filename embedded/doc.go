@@ -4,7 +4,8 @@
 // A [Node] is the server: the core with its driver, a state machine, a store,
 // a link to its peers, and the pending requests. An [Executor] runs it and the
 // board's other tasks, such as the network and the console, in turn on one
-// processor. An [Output] is an actuator that at most one board may drive.
+// processor. An [Output] is an actuator that at most one board may drive. A [Caller]
+// has commands applied exactly once, from any board.
 //
 //	node.Init(&settings, &deps, &memory)
 //	refusal := node.Start() // raft.EmptyStore: it waits for Bootstrap or Join

@@ -89,6 +89,7 @@ type Node struct {
 	memory       Memory
 	settings     Settings
 	history      storedHistory
+	replacement  replacement
 
 	// Scratch variables that are too large for the stack or would escape
 	// through an interface.
@@ -126,6 +127,7 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 	n.counts = Counts{}
 	n.pending.until, n.pending.unanswered = 0, 0
 	n.oldCopyCheck.claimed.Generation.BootID = 0
+	n.replacement.id, n.replacement.self = 0, raft.Identity{}
 	n.resetVolatile()
 	return true
 }
@@ -210,11 +212,15 @@ func (n *Node) notEmpty() raft.Refusal {
 // Receive handles a frame from the link. Undecodable frames are counted and
 // dropped.
 func (n *Node) Receive(frame []byte) {
-	if !n.running {
-		n.checkPendingIdentity(frame)
+	damage := n.frame.Decode(frame)
+	if damage == wire.OldCopyCheckFrame && n.frame.Message.Force {
+		n.receiveReplacement()
 		return
 	}
-	damage := n.frame.Decode(frame)
+	if !n.running {
+		n.checkPendingIdentity(damage)
+		return
+	}
 	if damage != wire.Intact && damage != wire.OldCopyCheckFrame {
 		n.counts.Damaged++
 		return
@@ -248,12 +254,13 @@ func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 // steps the core when a deadline is due. Poll a node after every other call to it, because
 // that call may have changed its deadline.
 func (n *Node) Poll(now raft.Instant) raft.Instant {
+	deadline := n.requestReplacement(now)
 	if !n.running {
-		return n.bootstrapOrJoin(now)
+		return min(deadline, n.bootstrapOrJoin(now))
 	}
 	n.driver.Wake()
 	n.applyAndAnswer()
-	deadline := min(n.driver.Deadline(), n.advanceGeneration(now))
+	deadline = min(deadline, n.driver.Deadline(), n.advanceGeneration(now))
 	if deadline > now && n.deps.Store.Tidy() {
 		return now
 	}

@@ -15,7 +15,7 @@ type Client interface {
 type Answer struct {
 	Tag     uint32 // of the request; avoid 0, which also announces StoreOutdated, as Refused
 	Outcome Outcome
-	Reason  Reason  // of a refusal
+	Reason  Reason  // of a refusal, or of another shortfall
 	Leader  raft.ID // after a refusal, the node to try instead; 0 if unknown
 	Body    []byte  // the machine's response or answer
 }
@@ -62,6 +62,12 @@ const (
 	// the cluster relies on. The node stays stopped, even after a restart.
 	// Wipe it and add it as a new member.
 	StoreOutdated
+	// NoAnswer: there is no leader, or the board to replace does not answer it.
+	NoAnswer
+	// NotErased: the board to replace has the store of a member that was removed.
+	NotErased
+	// ResponseTooLong: a [Caller] has no room for the response. A command was applied all the same.
+	ResponseTooLong
 )
 
 // String describes the reason.
@@ -83,6 +89,12 @@ func (r Reason) String() string {
 		return "the cluster already exists: join it as a new member"
 	case MemberExists:
 		return "the cluster already has this member: join with a new incarnation"
+	case NoAnswer:
+		return "no leader has heard that board"
+	case NotErased:
+		return "that board was removed: erase it"
+	case ResponseTooLong:
+		return "the response is too long"
 	case StoreOutdated:
 		return "the store is an older copy: wipe it and join as a new member"
 	}

@@ -23,6 +23,7 @@ type Console interface {
 //	propose HEX                         replicate a command
 //	read MODE HEX                       ask the machine; MODE is linearizable, lease or stale
 //	change MEMBER … +MEMBER …           other voters, and learners with a plus
+//	replace ID                          make the erased board with this ID a voter; any board takes it
 //	transfer MEMBER                     transfer leadership
 //	compact                             take a snapshot and cut the log
 //	applied AFTER                       what was applied after an index, an entry a line
@@ -190,7 +191,7 @@ func (s *Shell) execute() {
 	}
 	understood := true
 	line := s.rest
-	switch s.parseWord() {
+	switch word := s.parseWord(); word {
 	case "bootstrap":
 		understood = s.bootstrap(tag)
 	case "join":
@@ -224,8 +225,8 @@ func (s *Shell) execute() {
 		s.printStats(tag)
 	case "help":
 		s.printHelp(tag)
-	default:
-		understood = s.request(tag, line)
+	default: // A program may have had its own command of that name first.
+		understood = s.request(tag, line) || word == "replace" && s.replace(tag)
 	}
 	if !understood {
 		s.printTag(tag)
@@ -266,6 +267,14 @@ func (s *Shell) join(tag uint32) bool {
 	}
 	s.node.CheckAndJoin(tag, &s.identity)
 	return true
+}
+
+func (s *Shell) replace(tag uint32) bool {
+	id, ok := s.parseNumber(10)
+	if ok = ok && id < 1<<32 && s.parseWord() == ""; ok {
+		s.node.Replace(tag, raft.ID(id))
+	}
+	return ok
 }
 
 // parseIdentity reads a cluster ID and this node's member.

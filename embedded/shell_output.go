@@ -80,6 +80,10 @@ func (s *Shell) Answered(a *Answer) {
 		}
 	case Unknown:
 		s.write("unknown")
+		if a.Reason != OK {
+			s.write(" ")
+			s.write(a.Reason.String())
+		}
 	}
 	s.write("\n")
 }
@@ -218,6 +222,7 @@ status
 propose HEX                       replicate a command
 read MODE HEX                     linearizable, lease or stale
 change MEMBER ... +MEMBER ...     voters, +learners
+replace ID                        by its erased board
 transfer MEMBER                   transfer leadership
 compact                           cut the log
 applied AFTER

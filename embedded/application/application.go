@@ -7,11 +7,14 @@ import (
 	"github.com/driftless-raft/driftless/storage/nor"
 )
 
-const millisecond = 1_000_000
+const (
+	millisecond  = 1_000_000
+	messageBytes = 256
+)
 
 var settings = embedded.Settings{
 	Settings: raft.Settings{
-		MaxMessageBytes: 256, MaxInflightBytes: 512, MaxUncommittedBytes: 1024, ChunkBytes: 256,
+		MaxMessageBytes: messageBytes, MaxInflightBytes: 512, MaxUncommittedBytes: 1024, ChunkBytes: 256,
 		Reserve: 28, LeaseReads: true, MaxClockErrorPPM: 500,
 	},
 	Keep: 16,
@@ -28,6 +31,9 @@ func RunProgram(b *Board, p *Program) {
 func StartProgram(b *Board, p *Program) {
 	board, program = *b, *p
 	networkID, lastRelays, lastApplied, random = 0, 0, 0, 0
+	if pollCaller = nil; p == callingProgram {
+		startCaller()
+	}
 	if board.Timing == (Timing{}) {
 		board.Timing = TimingFor(0, 0)
 	}
@@ -50,6 +56,7 @@ func StartProgram(b *Board, p *Program) {
 	buffers.Frame, buffers.State, buffers.Requests = frame[:], program.Snapshot[:room], requestSlots[:]
 	buffers.Applied, buffers.Bytes = appliedSlots[:], appliedCells[:]
 	node.Init(&settings, &deps, &buffers)
+	node.StandBy(board.Identity.Cluster, board.Identity.Self.ID)
 	output = embedded.Output{Hold: board.Timing.Hold + board.Timing.LateRelease}
 	executor.Init(board.Processor)
 	shell.Init(&node, board.Serial)

@@ -23,7 +23,8 @@ type Board struct {
 	// Identity and Founders create the cluster without typing. Founders are its first
 	// voters, the same and in the same order on all boards, Identity.Self among them. They
 	// are used only while the log is empty, and only once all founders are switched on:
-	// see [embedded.Node.AutoBootstrap]. Without Founders, type bootstrap or join.
+	// see [embedded.Node.AutoBootstrap]. Without Founders, type bootstrap or join. By its Identity, an erased
+	// board also answers the shell's replace.
 	Identity raft.Identity
 	Founders []raft.Member
 	// Timing follows from the flash: see [TimingFor]. The zero value is for a log that
@@ -58,7 +59,7 @@ type Serial interface {
 // them. Its receive interrupt calls [WakeFrames].
 type Network interface {
 	// Start starts receiving frames for a member ID. It is called again when
-	// the ID changes, with 0 if a bootstrap or join was refused.
+	// the ID changes, with 0 if a bootstrap or join was refused and the board has no [Board.Identity].
 	Start(self uint32)
 	// Receive returns the next frame, or nil if there is none. It is valid until the next
 	// call, and may be padded.

@@ -19,7 +19,8 @@ type Program struct {
 	// Relays returns the relays that the leader is to drive, a bit each.
 	Relays func() uint16
 	// Task runs on every board, after the machine has changed and at the instant that it
-	// returned last, and sometimes earlier. It may read the machine and call [Submit]. On a
+	// returned last, and sometimes earlier. It may read the machine and call [Submit], or see
+	// [CallerFor]. On a
 	// board that is cut off or has just started, the machine is out of date.
 	Task func(now raft.Instant) raft.Instant
 
@@ -38,13 +39,21 @@ func Submit(command []byte) {
 }
 
 // Self returns the board's member ID, or 0 if it has none.
-func Self() raft.ID { return networkID }
+func Self() raft.ID { return status.Identity.Self.ID }
+
+// Leader returns the ID of the board that leads as far as this one knows, or 0. Another may have taken over, so let only
+// [Program.Relays] drive what one board at most may.
+func Leader() raft.ID { return status.Leader.ID }
 
 func pollProgram(now raft.Instant) raft.Instant {
+	updateAddress()
 	counts := node.Counts()
 	lastApplied = counts.Applied + counts.Loads
 	if program.Task == nil {
 		return embedded.Never
+	}
+	if pollCaller != nil {
+		executor.Wake(nodeTask) // The task may make a request.
 	}
 	return program.Task(now)
 }

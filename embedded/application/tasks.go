@@ -31,7 +31,11 @@ type taskID uint8
 func (p taskID) Poll(now raft.Instant) raft.Instant {
 	switch p {
 	case nodeTask:
-		deadline := node.Poll(now)
+		deadline := embedded.Never
+		if pollCaller != nil {
+			deadline = pollCaller(now)
+		}
+		deadline = min(deadline, node.Poll(now))
 		shell.Announce()
 		// Update the relays after a change of leadership or of their state.
 		if _, leads := node.Leads(); leads != (output.Term() != 0) || leads && lastRelays != wantedRelays() {
@@ -95,7 +99,11 @@ func refreshWatchdog(now raft.Instant) raft.Instant {
 // updateAddress restarts the network whenever the board's member ID changes.
 func updateAddress() {
 	node.Status(&status)
-	if self := status.Identity.Self.ID; self != networkID {
+	self := Self()
+	if self == 0 { // An erased board stands by for its replacement.
+		self = board.Identity.Self.ID
+	}
+	if self != networkID {
 		networkID = self
 		board.Network.Start(uint32(self))
 	}

@@ -1,0 +1,69 @@
+package application
+
+import (
+	"github.com/driftless-raft/driftless/embedded"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/session"
+)
+
+// callResponseBytes is the longest response that a session keeps. Snapshots have one for each member.
+const callResponseBytes = 32
+
+// The caller's memory. The linker drops it unless CallerFor is used.
+var (
+	caller         embedded.Caller
+	callerMemory   session.Memory
+	callSessions   [raft.MaxMembers]session.TableEntry
+	callResponses  [raft.MaxMembers * (1 + callResponseBytes)]byte
+	callBuffer     [messageBytes]byte
+	callingProgram *Program
+
+	// These are nil without a caller.
+	startCaller func()
+	pollCaller  func(now raft.Instant) raft.Instant
+)
+
+// CallerFor returns the caller with which a program's Task has commands applied exactly once, and asks linearizable
+// questions. The Task also runs when there is an answer. Call CallerFor before RunProgram, on all boards.
+//
+// A request has at most 235 bytes, a command's response 32, and a question's answer 256. The sessions add up to 459 bytes
+// to a snapshot.
+func CallerFor(p *Program) *embedded.Caller {
+	callingProgram, startCaller = p, initCaller
+	return &caller
+}
+
+func initCaller() {
+	callerMemory.Slots, callerMemory.Responses = callSessions[:], callResponses[:]
+	caller.Init(&node, program.Machine, &callerMemory, callBuffer[:])
+	program.Machine, pollCaller = callerGlue{}, wakeAtAnswer
+}
+
+// wakeAtAnswer polls the caller. An answer that comes with an entry wakes the task anyway.
+func wakeAtAnswer(now raft.Instant) raft.Instant {
+	before := caller.IsAnswered()
+	deadline := caller.Poll(now)
+	if caller.IsAnswered() && !before {
+		executor.Wake(programTask)
+	}
+	return deadline
+}
+
+// callerGlue is the caller as a machine.
+type callerGlue struct{}
+
+// Apply implements [statemachine.Machine].
+func (callerGlue) Apply(i raft.Index, command []byte) []byte { return caller.Apply(i, command) }
+
+// Query implements [statemachine.Machine].
+func (callerGlue) Query(question []byte) []byte { return caller.Query(question) }
+
+// SnapshotBytes implements [statemachine.Machine].
+func (callerGlue) SnapshotBytes() int { return caller.SnapshotBytes() }
+
+// Save implements [statemachine.Machine].
+func (callerGlue) Save(into []byte) int { return caller.Save(into) }
+
+// Load implements [statemachine.Machine].
+func (callerGlue) Load(from []byte) statemachine.Damage { return caller.Load(from) }

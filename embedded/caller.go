@@ -1,0 +1,221 @@
+package embedded
+
+import (
+	"encoding/binary"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/session"
+)
+
+// A Caller has commands applied exactly once, and asks linearizable questions, from any board. It makes one request at
+// a time, and repeats it through elections and lost frames until it has the answer.
+//
+// It is also the node's machine: it puts a table of package session around the program's. All boards of a cluster need
+// one, with the same sizes. Other commands, and snapshots from before the program had a Caller, pass through it.
+type Caller struct {
+	node    *Node
+	table   session.Machine
+	request []byte // the header of a command, and then a command or a question
+	answer  Answer
+	stage   callStage
+	length  int // of the command or the question
+	isSent  bool
+	sendAt  raft.Instant
+	leader  raft.Member // to whom it was last sent
+	point   raft.ReadPoint
+
+	greeting          [greetingBytes]byte
+	session, sequence uint64 // of the next command; the session is 0 until the greeting is applied
+}
+
+type callStage uint8
+
+const (
+	idle callStage = iota
+	calling
+	asking
+	answered
+)
+
+// The table has a session for each slot of the configuration from the start, so none ever ends. A command's sequence
+// number is the index of the last entry that has answered its board. After a start, that is a greeting with a random
+// number. So sequence numbers rise through power failures and replacements, without being stored.
+//
+//	callMark, a command of package session
+//	callMark, 0, the member (8 bytes), a random number (8 bytes)
+const (
+	callMark      = 0xc5e5_5ed7
+	markBytes     = 4
+	greetingBytes = markBytes + 17
+
+	// CallHeaderBytes is what a Caller adds to a command.
+	CallHeaderBytes = markBytes + session.HeaderBytes
+)
+
+// Init prepares for a start of the node, with the program's machine in its initial state. The sessions need
+// [raft.MaxMembers] slots. The buffer takes [CallHeaderBytes] and a request, and then its answer. Init returns false if
+// the memory does not fit.
+func (c *Caller) Init(n *Node, machine statemachine.Machine, sessions *session.Memory, buffer []byte) bool {
+	*c = Caller{node: n, request: buffer}
+	if len(sessions.Slots) != raft.MaxMembers || len(buffer) < CallHeaderBytes || !c.table.Format(sessions, machine) {
+		return false
+	}
+	for id := raft.Index(1); id <= raft.MaxMembers; id++ {
+		c.table.Apply(id, buffer[:session.PutOpen(buffer)])
+	}
+	return true
+}
+
+// Call begins a command. It returns false, and does nothing, until the answer to the last request is taken. If the board
+// loses power before the answer, the command is applied once or never, and not after the board's next one.
+func (c *Caller) Call(command []byte) bool { return c.begin(calling, command) }
+
+// Ask is Call for a question. Its answer shows every command that any board had applied before.
+func (c *Caller) Ask(question []byte) bool { return c.begin(asking, question) }
+
+func (c *Caller) begin(stage callStage, request []byte) bool {
+	if c.stage != idle {
+		return false
+	}
+	c.stage, c.length, c.isSent, c.sendAt = stage, len(request), false, 0
+	copy(c.request[CallHeaderBytes:], request) // Poll refuses a longer one.
+	return true
+}
+
+// Answer takes the answer to the last request, or returns nil. The answer is valid until the next request. It is Refused
+// only if the request is too long, and Unknown only if the board was removed from its cluster meanwhile.
+func (c *Caller) Answer() *Answer {
+	if c.stage != answered {
+		return nil
+	}
+	c.stage = idle
+	return &c.answer
+}
+
+// IsAnswered reports whether Answer would return one.
+func (c *Caller) IsAnswered() bool { return c.stage == answered }
+
+func (c *Caller) end(outcome Outcome, reason Reason, body []byte) {
+	if len(body) > len(c.request) {
+		reason, body = ResponseTooLong, nil
+	}
+	c.stage, c.answer = answered, Answer{Outcome: outcome, Reason: reason, Body: c.request[:copy(c.request, body)]}
+}
+
+// Poll implements [Task]. Call it before each Poll of the node, and after Call and Ask.
+func (c *Caller) Poll(now raft.Instant) raft.Instant {
+	n := c.node
+	if c.stage != calling && c.stage != asking {
+		return Never
+	}
+	if CallHeaderBytes+c.length > min(len(c.request), int(n.settings.MaxMessageBytes)) {
+		c.end(Refused, Reason(raft.TooLarge), nil)
+		return Never
+	}
+	if leader := n.driver.Node().Leader(); now >= c.sendAt || leader != c.leader {
+		c.leader, c.sendAt = leader, now+raft.Instant(n.settings.ElectionTimeout/4)
+		if n.running {
+			c.send()
+		}
+	}
+	if c.stage == asking && c.isSent && n.running {
+		switch n.driver.Resolve(&c.point) {
+		case raft.ReadReady:
+			c.end(Done, OK, c.table.Query(c.request[CallHeaderBytes:][:c.length]))
+		case raft.ReadLost:
+			c.isSent = false
+		case raft.ReadPending:
+		}
+	}
+	return c.sendAt
+}
+
+func (c *Caller) send() {
+	switch n := c.node; {
+	case c.stage == asking && c.isSent: // The core repeats it.
+	case c.stage == asking:
+		point, refusal := n.driver.Read(raft.Linearizable)
+		c.point, c.isSent = point, refusal.Code == raft.OK
+		n.applyAndAnswer()
+	case c.session == 0:
+		c.greet()
+	case c.session != c.ownSession():
+		c.loseSession()
+	default:
+		c.isSent = true
+		binary.LittleEndian.PutUint32(c.request, callMark)
+		n.Submit(c.request[:markBytes+session.PutCommand(c.request[markBytes:], c.session, c.sequence, c.length)])
+	}
+}
+
+func (c *Caller) greet() {
+	if g, self := c.greeting[:], c.node.driver.Node().Self(); g[0] == 0 {
+		binary.LittleEndian.PutUint32(g, callMark)
+		binary.LittleEndian.PutUint64(g[markBytes+1:], uint64(self.Incarnation)<<32|uint64(self.ID))
+		binary.LittleEndian.PutUint64(g[markBytes+9:], uint64(c.node.deps.Clock.Jitter(1<<63)))
+	}
+	c.node.Submit(c.greeting[:])
+}
+
+// ownSession returns 0 if the board is no member.
+func (c *Caller) ownSession() uint64 {
+	core := c.node.driver.Node()
+	configuration, _ := core.Configuration()
+	for slot := range configuration.Members {
+		if configuration.Members[slot] == core.Self() {
+			return uint64(slot) + 1
+		}
+	}
+	return 0
+}
+
+// loseSession gives up one that may be another board's by now.
+func (c *Caller) loseSession() {
+	if c.session, c.greeting[0] = 0, 0; c.isSent {
+		c.end(Unknown, OK, nil)
+	}
+}
+
+// Apply implements [statemachine.Machine]. A board learns a response by applying its own command. If a snapshot has
+// skipped that, the session has kept the response for the next repetition.
+func (c *Caller) Apply(index raft.Index, command []byte) []byte {
+	if len(command) < CallHeaderBytes || binary.LittleEndian.Uint32(command) != callMark {
+		return c.table.Wrapped().Apply(index, command)
+	}
+	if c.session == 0 && [greetingBytes]byte(command) == c.greeting {
+		c.session, c.sequence, c.sendAt = c.ownSession(), uint64(index), 0
+	}
+	response := c.table.Apply(index, command[markBytes:]) // It refuses a greeting.
+	id, sequence, _, _ := session.ParseCommand(command[markBytes:])
+	if c.stage != calling || !c.isSent || id != c.session || sequence != c.sequence {
+		return response
+	}
+	c.sequence = uint64(index)
+	switch status, _, body := session.ParseResponse(response); status {
+	case session.Done:
+		c.end(Done, OK, body)
+	case session.TooLong:
+		c.end(Done, ResponseTooLong, nil)
+	default:
+		c.loseSession()
+	}
+	return response
+}
+
+// Query implements [statemachine.Machine].
+func (c *Caller) Query(question []byte) []byte { return c.table.Query(question) }
+
+// SnapshotBytes implements [statemachine.Machine].
+func (c *Caller) SnapshotBytes() int { return c.table.SnapshotBytes() }
+
+// Save implements [statemachine.Machine].
+func (c *Caller) Save(into []byte) int { return c.table.Save(into) }
+
+// Load implements [statemachine.Machine].
+func (c *Caller) Load(from []byte) statemachine.Damage {
+	if damage := c.table.Load(from); damage != statemachine.WrongFormat && damage != statemachine.Truncated {
+		return damage
+	}
+	return c.table.Wrapped().Load(from)
+}
