@@ -29,7 +29,9 @@ const (
 	idAt                          = 5 // within an address
 	sourceAt, typeAt, headerBytes = 6, 12, 14
 	shortestFrame                 = 60
-	etherType                     = 0x88b5 // for local experiments
+
+	// These are the two EtherTypes for local experiments.
+	messageType, keepAliveType = 0x88b5, 0x88b6
 )
 
 var (
@@ -75,27 +77,46 @@ func (network) Receive() []byte {
 	default:
 		received++
 		health.heardAt = microseconds()
-		return frame[headerBytes:]
+		if etherType(frame) == messageType {
+			return frame[headerBytes:]
+		}
 	}
 	return nil
 }
 
+func etherType(frame []byte) uint16 { return binary.BigEndian.Uint16(frame[typeAt:]) }
+
 // fromMember reports whether a board of this cluster has sent a frame to this one.
 func fromMember(frame []byte) bool {
-	return len(frame) > headerBytes && binary.BigEndian.Uint16(frame[typeAt:]) == etherType &&
+	return len(frame) > headerBytes && (etherType(frame) == messageType || etherType(frame) == keepAliveType) &&
 		[addressBytes]byte(frame) == address && [idAt]byte(frame[sourceAt:]) == [idAt]byte(address[:])
 }
 
 // Send sends a frame, or drops it while there is no link.
 func (network) Send(to uint32, frame []byte) {
-	if health.check(); !health.linked {
+	health.check()
+	sendTo(byte(to), messageType, frame)
+}
+
+// sendKeepAlives shows all other boards that their chips still receive. Founders that wait for the
+// last one get no messages. They would reset their chips, and could miss the creation of the cluster.
+func sendKeepAlives() {
+	for to, self := byte(1), address[idAt]; self != 0 && to < 1<<idPins; to++ {
+		if to != self {
+			sendTo(to, keepAliveType, nil)
+		}
+	}
+}
+
+func sendTo(to byte, kind uint16, frame []byte) {
+	if !health.linked {
 		return
 	}
 	clear(outgoing[headerBytes:shortestFrame])
 	copy(outgoing[:], address[:])
-	outgoing[idAt] = byte(to)
+	outgoing[idAt] = to
 	copy(outgoing[sourceAt:], address[:])
-	binary.BigEndian.PutUint16(outgoing[typeAt:], etherType)
+	binary.BigEndian.PutUint16(outgoing[typeAt:], kind)
 	length := max(headerBytes+copy(outgoing[headerBytes:], frame), shortestFrame)
 	holdNetwork() // the end of a frame of ours need not wake the frame task
 	sent, signalled := sendFrame(outgoing[:length])

@@ -24,7 +24,8 @@ const (
 	checkEvery = 250_000
 	// A chip may go deaf while its registers look right, so it is reset after silenceMax. That is
 	// long, because a board whose peers are only switched off loses its link for seconds, too.
-	silenceMax = 30_000_000
+	silenceMax     = 30_000_000
+	keepAliveEvery = silenceMax / 5
 	// Faults belong to a series if they are less than seriesGap apart.
 	seriesGap = 10_000_000
 )
@@ -34,12 +35,12 @@ const seriesMax, vainWakeupsMax = 3, 100
 // chipHealth notices the faults of the W5500, repairs them and reports them. It needs no timer,
 // because the application calls Receive at least once a second.
 type chipHealth struct {
-	open, linked                bool // linked implies open
-	pinIsDead                   bool // the interrupt pin did not signal the last sent frame
-	current, reported           condition
-	checkedAt, heardAt, faultAt uint64
-	series, vainWakeups         uint32
-	faults, resets              uint32
+	open, linked                             bool // linked implies open
+	pinIsDead                                bool // the interrupt pin did not signal the last sent frame
+	current, reported                        condition
+	checkedAt, heardAt, faultAt, keptAliveAt uint64
+	series, vainWakeups                      uint32
+	faults, resets                           uint32
 }
 
 var health chipHealth
@@ -68,6 +69,10 @@ func (h *chipHealth) check() {
 		h.repair(lostSettings)
 	default:
 		h.checkLink()
+	}
+	if h.linked && now-h.keptAliveAt > keepAliveEvery {
+		h.keptAliveAt = now
+		sendKeepAlives()
 	}
 }
 

@@ -149,7 +149,8 @@ export class Cluster {
 
 	/**
 	 * With the option ethernet, the boards have a W5500, and their switch loses a share of the frames.
-	 * @param {{uf2: Buffer, times: import('./flash.js').Times, seed: number, boards?: number, ethernet?: {loss: number}}} options
+	 * @param {{uf2: Buffer, times: import('./flash.js').Times, seed: number,
+	 *   boards?: number, ethernet?: {loss: number}}} options
 	 */
 	constructor({ uf2, times, seed, boards = 3, ethernet }) {
 		this.random = generator(seed);

@@ -86,6 +86,14 @@ test('a board says so if its number of founders is invalid', () => {
 	assert.match(cluster.boards[0].lines.join('\n'), /^built without a number of founders from 1 to 7$/m);
 });
 
+test('founders that wait for the last one keep their links', () => {
+	const cluster = start();
+	cluster.boards[2].powerOff();
+	cluster.pass(40 * second);
+	recover(cluster);
+	assert.deepEqual(cluster.boards.map((board) => board.figure('stats', 'ethresets')), [1, 1, 1]);
+});
+
 test('replace adds a board that is no founder', () => {
 	const cluster = start({ boards: 4 });
 	assert.equal(cluster.leader().ask('replace 4'), 'done');

@@ -21,9 +21,11 @@ const { values, positionals } = parseArgs({
 });
 const { times } = values;
 const [cuts, seed, boards, loss] = [values.cuts, values.seed, values.ethernet ?? 3, values.loss].map(Number);
-const inRange = [cuts, seed, boards].every(Number.isInteger) && cuts >= 1 && boards >= 3 && boards <= 7 && loss >= 0 && loss < 1;
+const inRange =
+	[cuts, seed, boards].every(Number.isInteger) && cuts >= 1 && boards >= 3 && boards <= 7 && loss >= 0 && loss < 1;
 if (positionals.length !== 1 || (times !== 'typical' && times !== 'maximum') || !inRange) {
-	console.error('usage: node main.js [--times typical|maximum] [--cuts 100] [--seed 1] [--ethernet 3..7 [--loss 0.02]] firmware.uf2');
+	console.error('usage: node main.js [--times typical|maximum] [--cuts 100] [--seed 1]');
+	console.error('                    [--ethernet 3..7 [--loss 0.02]] firmware.uf2');
 	process.exit(2);
 }
 
@@ -40,8 +42,10 @@ const { failures, timeout, delays, late, widths, replacements, client } = run(cl
 const erases = cluster.boards.reduce((sum, board) => sum + board.flash.counts.erase, 0);
 const byWidth = [...new Set(widths)].sort().map((width) => `${widths.filter((w) => w === width).length} of ${width}`);
 const frames = cluster.switch?.counts;
-console.log(`${boards} boards on ${frames ? `a switch that carried ${frames.carried} frames and lost ${frames.lost}` : 'UARTs'}
-${times} flash times, seed ${seed}: ${Math.round(cluster.now / second)} s of virtual time, ${client.acknowledged} writes acknowledged, ${erases} erases
+const network = frames ? `a switch that carried ${frames.carried} frames and lost ${frames.lost}` : 'UARTs';
+console.log(`${boards} boards on ${network}
+${times} flash times, seed ${seed}: ${Math.round(cluster.now / second)} s of virtual time
+${client.acknowledged} writes acknowledged, ${erases} erases
 ${cluster.events.filter(({ what }) => what === 'off').length} boards lost power, ${cluster.torn.program} within a program and ${cluster.torn.erase} within an erase
 power cuts by the number of boards: ${byWidth.join(', ')}
 ${client.appliedUnanswered.size} writes were applied without an answer, and repeated
