@@ -13,17 +13,19 @@ import (
 //
 // It is also the node's machine: it puts a table of package session around the program's. All boards of a cluster need
 // one, with the same sizes. Other commands, and snapshots from before the program had a Caller, pass through it.
+// The node's [raft.Clock.Jitter] must differ between starts, or a command may get the response of an earlier one.
 type Caller struct {
-	node    *Node
-	table   session.Machine
-	request []byte // the header of a command, and then a command or a question
-	answer  Answer
-	stage   callStage
-	length  int // of the command or the question
-	isSent  bool
-	sendAt  raft.Instant
-	leader  raft.Member // to whom it was last sent
-	point   raft.ReadPoint
+	node      *Node
+	table     session.Machine
+	request   []byte // the header of a command, and then a command or a question
+	keptBytes int    // for the responses of all sessions
+	answer    Answer
+	stage     callStage
+	length    int // of the command or the question
+	isSent    bool
+	sendAt    raft.Instant
+	leader    raft.Member // to whom it was last sent
+	point     raft.ReadPoint
 
 	greeting          [greetingBytes]byte
 	session, sequence uint64 // of the next command; the session is 0 until the greeting is applied
@@ -44,6 +46,8 @@ const (
 //
 //	callMark, a command of package session
 //	callMark, 0, the member (8 bytes), a random number (8 bytes)
+//
+// A snapshot is callMark, and that of the table.
 const (
 	callMark      = 0xc5e5_5ed7
 	markBytes     = 4
@@ -57,7 +61,7 @@ const (
 // [raft.MaxMembers] slots. The buffer takes [CallHeaderBytes] and a request, and then its answer. Init returns false if
 // the memory does not fit.
 func (c *Caller) Init(n *Node, machine statemachine.Machine, sessions *session.Memory, buffer []byte) bool {
-	*c = Caller{node: n, request: buffer}
+	*c = Caller{node: n, request: buffer, keptBytes: len(sessions.Responses)}
 	if len(sessions.Slots) != raft.MaxMembers || len(buffer) < CallHeaderBytes || !c.table.Format(sessions, machine) {
 		return false
 	}
@@ -84,7 +88,8 @@ func (c *Caller) begin(stage callStage, request []byte) bool {
 }
 
 // Answer takes the answer to the last request, or returns nil. The answer is valid until the next request. It is Refused
-// only if the request is too long, and Unknown only if the board was removed from its cluster meanwhile.
+// only if the request is too long, and Unknown only if the board was removed from its cluster meanwhile. Requests of a
+// removed board otherwise wait, as if it were cut off.
 func (c *Caller) Answer() *Answer {
 	if c.stage != answered {
 		return nil
@@ -163,7 +168,7 @@ func (c *Caller) ownSession() uint64 {
 	core := c.node.driver.Node()
 	configuration, _ := core.Configuration()
 	for slot := range configuration.Members {
-		if configuration.Members[slot] == core.Self() {
+		if configuration.Find(core.Self()) == 1<<slot {
 			return uint64(slot) + 1
 		}
 	}
@@ -180,7 +185,7 @@ func (c *Caller) loseSession() {
 // Apply implements [statemachine.Machine]. A board learns a response by applying its own command. If a snapshot has
 // skipped that, the session has kept the response for the next repetition.
 func (c *Caller) Apply(index raft.Index, command []byte) []byte {
-	if len(command) < CallHeaderBytes || binary.LittleEndian.Uint32(command) != callMark {
+	if !isMarked(command) {
 		return c.table.Wrapped().Apply(index, command)
 	}
 	if c.session == 0 && [greetingBytes]byte(command) == c.greeting {
@@ -206,16 +211,29 @@ func (c *Caller) Apply(index raft.Index, command []byte) []byte {
 // Query implements [statemachine.Machine].
 func (c *Caller) Query(question []byte) []byte { return c.table.Query(question) }
 
-// SnapshotBytes implements [statemachine.Machine].
-func (c *Caller) SnapshotBytes() int { return c.table.SnapshotBytes() }
+// SnapshotBytes returns an upper bound, so that a node refuses to start if full sessions would not fit.
+func (c *Caller) SnapshotBytes() int { return markBytes + c.table.SnapshotBytes() + c.keptBytes }
 
 // Save implements [statemachine.Machine].
-func (c *Caller) Save(into []byte) int { return c.table.Save(into) }
+func (c *Caller) Save(into []byte) int {
+	if len(into) < markBytes {
+		return 0
+	}
+	binary.LittleEndian.PutUint32(into, callMark)
+	if size := c.table.Save(into[markBytes:]); size > 0 {
+		return markBytes + size
+	}
+	return 0
+}
 
 // Load implements [statemachine.Machine].
 func (c *Caller) Load(from []byte) statemachine.Damage {
-	if damage := c.table.Load(from); damage != statemachine.WrongFormat && damage != statemachine.Truncated {
-		return damage
+	if isMarked(from) {
+		return c.table.Load(from[markBytes:])
 	}
 	return c.table.Wrapped().Load(from)
+}
+
+func isMarked(bytes []byte) bool {
+	return len(bytes) >= CallHeaderBytes && binary.LittleEndian.Uint32(bytes) == callMark
 }

@@ -127,7 +127,7 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 	n.counts = Counts{}
 	n.pending.until, n.pending.unanswered = 0, 0
 	n.oldCopyCheck.claimed.Generation.BootID = 0
-	n.replacement.id, n.replacement.self = 0, raft.Identity{}
+	n.replacement.id, n.replacement.isNew, n.replacement.self = 0, false, raft.Identity{}
 	n.resetVolatile()
 	return true
 }
@@ -230,6 +230,10 @@ func (n *Node) Receive(frame []byte) {
 		n.receiveFromFounder(&n.stored.Identity, n.driver.Node().Term())
 		return
 	}
+	if m := &n.frame.Message; m.Cluster == n.stored.Identity.Cluster {
+		members, _ := n.driver.Node().Configuration()
+		n.noteHeard(members.Find(m.From), n.deps.Clock.Now())
+	}
 	if !n.acceptsSender(wire.BootID(frame), damage == wire.OldCopyCheckFrame) {
 		return
 	}
@@ -260,6 +264,7 @@ func (n *Node) Poll(now raft.Instant) raft.Instant {
 	}
 	n.driver.Wake()
 	n.applyAndAnswer()
+	n.noteStanding(now)
 	deadline = min(deadline, n.driver.Deadline(), n.advanceGeneration(now))
 	if deadline > now && n.deps.Store.Tidy() {
 		return now

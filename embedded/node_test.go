@@ -261,3 +261,15 @@ func TestBytesThatAreNoFrameAreCountedAndIgnored(t *testing.T) {
 		t.Errorf("counted: %+v", c)
 	}
 }
+
+func TestADeposedLeaderAnswersItsProposalsInAQuietCluster(t *testing.T) {
+	p := newTestCluster(t, 3, 3)
+	old := p.leader()
+	p.isolate(old, true)
+	tags := []uint32{old.propose("a", "1"), old.propose("a", "2"), old.propose("a", "3")}
+	p.run(6 * timeout)
+	p.isolate(old, false)
+	for _, tag := range tags {
+		old.refused(tag, embedded.Superseded)
+	}
+}

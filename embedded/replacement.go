@@ -21,7 +21,7 @@ import (
 //	Term, Commit  the leader's term and the index of its configuration, when it sent the invite
 //	Stamp         the leader's time then
 //	LogTerm       a Reason
-//	Full          the board that offers itself takes itself for a voter
+//	Full          the board that offers itself may have been a member
 //	Reject        the result is final
 const (
 	replaceRequest = 1 + iota
@@ -33,15 +33,18 @@ const (
 // replacementTime is after how long the first board gives up.
 const replacementTime = 60_000_000_000
 
-// A replacement is the command that this board carries out.
+// A replacement is the command that this board carries out, and what it knows for the commands of others.
 type replacement struct {
 	id            raft.ID // 0: there is none
 	tag           uint32
 	reason        Reason // why it is not done yet
 	nonce         uint64
 	sendAt, until raft.Instant
-	self          raft.Identity // of [Node.StandBy]
-	next          raft.Configuration
+
+	self    raft.Identity                 // of [Node.StandBy]
+	isNew   bool                          // it has joined since its start, and knows of no committed configuration with itself
+	heardAt [raft.MaxMembers]raft.Instant // by slot; while the node does not lead, that is always now
+	next    raft.Configuration
 }
 
 // StandBy tells a node whose store may be empty which member's place it has, so that [Node.Replace] can reach it. The
@@ -82,6 +85,39 @@ func (n *Node) endReplacement(outcome Outcome) {
 		r.id, n.answer = 0, Answer{Tag: r.tag, Outcome: outcome, Reason: r.reason}
 		n.deps.Client.Answered(&n.answer)
 	}
+}
+
+// noteStanding keeps up what offers are judged by.
+//
+//go:noinline
+func (n *Node) noteStanding(now raft.Instant) {
+	r, core := &n.replacement, n.driver.Node()
+	if own, index := core.Configuration(); index <= core.Commit() && own.Find(core.Self()) != 0 {
+		r.isNew = false
+	}
+	if core.Role() != raft.Leader {
+		n.noteHeard(^raft.MemberSet(0), now)
+	}
+}
+
+//go:noinline
+func (n *Node) noteHeard(members raft.MemberSet, now raft.Instant) {
+	for slot := range n.replacement.heardAt {
+		if members>>slot&1 != 0 {
+			n.replacement.heardAt[slot] = now
+		}
+	}
+}
+
+// heardLately returns the members that the leader has not missed for an election timeout.
+func (n *Node) heardLately() (members raft.MemberSet) {
+	now := n.deps.Clock.Now()
+	for slot := range n.replacement.heardAt {
+		if now < n.replacement.heardAt[slot]+raft.Instant(n.settings.ElectionTimeout) {
+			members |= 1 << slot
+		}
+	}
+	return members
 }
 
 // requestReplacement begins a round if one is due, and returns its next deadline. An erased board knows no leader,
@@ -165,21 +201,23 @@ func (n *Node) answerReplacement() raft.ID {
 	return 0
 }
 
-// offerSelf says who this board is. An erased one first becomes somebody new. The leader's time makes that differ even
+// offerSelf says who this board is. An erased one first becomes somebody new. The two clocks make that differ even
 // if the board draws the same numbers after each start.
 func (n *Node) offerSelf() {
 	m, self := &n.frame.Message, &n.replacement.self
 	if n.reason() == Reason(raft.EmptyStore) {
 		const foundersMax = 0xff // Incarnations that people choose stay below.
-		drawn := uint32(n.deps.Clock.Jitter(1<<32)) + uint32(m.Stamp)
+		drawn := uint32(n.deps.Clock.Jitter(1<<32)) + uint32(m.Stamp) + uint32(n.deps.Clock.Now())
 		self.Self.Incarnation = max(drawn, foundersMax+1)
-		if n.pending.unanswered != 0 { // The cluster exists, since it has a leader.
-			n.pending.until, n.pending.unanswered = 0, 0
+		if n.pending.until != 0 && n.pending.bootstrap { // The cluster exists, since it has a leader.
+			n.refusePending(ClusterExists)
 		}
-		n.Join(self) // The offer has any refusal.
+		n.replacement.isNew = n.Join(self).Code == raft.OK // The offer has any refusal.
 	}
-	own, _ := n.driver.Node().Configuration()
-	m.LogTerm, m.Full = raft.Term(n.reason()), own.Find(n.knownIdentity().Self)&own.Voters != 0
+	// A new board can have entries without being a member, if the leader that added it has failed.
+	core := n.driver.Node()
+	own, _ := core.Configuration()
+	m.LogTerm, m.Full = raft.Term(n.reason()), !n.replacement.isNew && (core.Last() != 0 || own.Voters != 0)
 }
 
 // takeOffer has the leader take the next step, and puts the result into the message.
@@ -193,7 +231,7 @@ func (n *Node) takeOffer() {
 	case index > core.Commit() || present.Outgoing != 0:
 		reason = Reason(raft.ChangePending)
 	default:
-		reason = nextStep(next, m.From, m.Full)
+		reason = nextStep(next, m.From, m.Full, n.heardLately())
 		if reason == Reason(raft.ChangePending) {
 			if _, refusal := n.driver.Change(next); refusal.Code != raft.OK {
 				reason = Reason(refusal.Code)
@@ -206,8 +244,8 @@ func (n *Node) takeOffer() {
 }
 
 // nextStep changes a configuration by one step towards a board's being a voter, and returns ChangePending. Otherwise it
-// returns OK if the board is one, or why it can't be. The old member goes first, since all slots may be in use.
-func nextStep(c *raft.Configuration, board raft.Member, takesItselfForVoter bool) Reason {
+// returns OK if the board is one, or why it must wait. The old member goes first, since all slots may be in use.
+func nextStep(c *raft.Configuration, board raft.Member, isUsed bool, heard raft.MemberSet) Reason {
 	own, old, free := c.Find(board), raft.MemberSet(0), -1
 	for slot := range c.Members {
 		if c.AllMembers()>>slot&1 == 0 {
@@ -219,8 +257,10 @@ func nextStep(c *raft.Configuration, board raft.Member, takesItselfForVoter bool
 	switch {
 	case own&c.Voters != 0:
 		return OK
-	case own == 0 && takesItselfForVoter:
+	case own == 0 && isUsed:
 		return NotErased
+	case old&heard != 0: // Two boards have this ID, or the old one has only just gone.
+		return MemberExists
 	case old != 0:
 		c.Voters, c.Learners = c.Voters&^old, c.Learners&^old
 	case own != 0:

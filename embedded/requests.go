@@ -39,7 +39,7 @@ const OK = Reason(raft.OK)
 
 // The reasons that are not the core's.
 const (
-	// Superseded: another entry was committed at the command's index.
+	// Superseded: another entry was committed at the command's index, or one of a later term before it.
 	Superseded Reason = 200 + iota
 	// NothingToCompact: the snapshot already covers all applied entries.
 	NothingToCompact
@@ -64,7 +64,7 @@ const (
 	StoreOutdated
 	// NoAnswer: there is no leader, or the board to replace does not answer it.
 	NoAnswer
-	// NotErased: the board to replace has the store of a member that was removed.
+	// NotErased: the board to replace is no member, but has a log.
 	NotErased
 	// ResponseTooLong: a [Caller] has no room for the response. A command was applied all the same.
 	ResponseTooLong
@@ -92,7 +92,7 @@ func (r Reason) String() string {
 	case NoAnswer:
 		return "no leader has heard that board"
 	case NotErased:
-		return "that board was removed: erase it"
+		return "that board was a member before: erase it"
 	case ResponseTooLong:
 		return "the response is too long"
 	case StoreOutdated:
@@ -260,9 +260,14 @@ func (n *Node) answerResolved() {
 
 // checkProposal answers a proposal that will not be applied here.
 func (n *Node) checkProposal(slot *RequestSlot) {
-	fate := n.driver.Node().Fate(slot.index, slot.term)
+	core := n.driver.Node()
+	fate := core.Fate(slot.index, slot.term)
+	// Terms only rise along a log. A quiet cluster might never fill the proposal's index.
+	if fate == raft.Pending && core.Term() > slot.term && core.Fate(core.Commit(), core.Term()) == raft.Committed {
+		fate = raft.Superseded
+	}
 	switch {
-	case n.driver.Node().Role() == raft.Stopped, fate == raft.Unknown,
+	case core.Role() == raft.Stopped, fate == raft.Unknown,
 		fate == raft.Committed && n.applied >= slot.index: // applied through a snapshot, so there is no response
 		slot.kind = free
 		n.respond(slot.tag, Unknown, nil)

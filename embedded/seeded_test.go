@@ -52,6 +52,7 @@ type world struct {
 
 	owners map[raft.Member]int // the life of a board in which it had an identity
 	late   []lateFrame
+	twin   *seededBoard // also gets the frames for its ID, or nil
 }
 
 // A lateFrame is a copy that arrives much later.
@@ -101,8 +102,8 @@ func runSeed(seed uint64, events map[string]int) (hash uint64, err error) {
 			w.pass(raft.Instant(w.Draw(uint64(3 * timeout))))
 		}
 	}
-	if w.settle(); w.Draw(4) == 0 && len(w.boards) > 1 {
-		w.putBackOldCopy(oneOf(w, w.boards...))
+	if w.settle(); w.Draw(2) == 0 && len(w.boards) > 1 {
+		oneOf(w, w.putBackOldCopy, w.removeAndAskBack, w.plugInTwin)(oneOf(w, w.boards...))
 		w.settle()
 	}
 	return w.hash, nil
@@ -148,6 +149,9 @@ func (w *world) carry(from int, to raft.ID, frame []byte) {
 		w.late = append(w.late, lateFrame{from, to, slices.Clone(frame)})
 	}
 	w.Send(from, to, frame)
+	if w.twin != nil && int(to) == w.twin.number {
+		w.twin.Receive(frame)
+	}
 }
 
 // pass lets time pass under requests.
@@ -215,9 +219,14 @@ func (w *world) settle() {
 	w.repair()
 	w.await("a leader", func() bool { return w.leader() != nil })
 	for _, b := range w.boards {
-		if b.lost {
+		for b.lost {
+			if b.mustBeErased {
+				w.pass(timeout)
+				w.erase(b)
+				w.repair()
+			}
 			w.replace(b, oneOf(w, w.boards...))
-			w.await(fmt.Sprint("the replacement of board ", b.number), func() bool { return !b.lost })
+			w.await(fmt.Sprint("the replacement of board ", b.number), func() bool { return !b.lost || b.mustBeErased })
 		}
 	}
 	w.pass(timeout)

@@ -19,7 +19,8 @@ type seededBoard struct {
 	life  int  // how often it was erased
 	lost  bool // it is not known to be a voter
 
-	isOldCopy bool
+	starts                  int // since it was erased
+	isOldCopy, mustBeErased bool
 
 	state       *tallyMachine
 	caller      embedded.Caller
@@ -57,6 +58,7 @@ func (b *seededBoard) Wipe() error {
 func (b *seededBoard) Start(*raft.Identity, *raft.Configuration) error {
 	const pieces = seededSnapshotBytes/64 + 1
 	w := b.world
+	b.starts++
 	b.on, b.open, b.onCall, b.deadline = true, map[uint32]func(*embedded.Answer){}, nil, embedded.Never
 	b.node, b.log, b.state, b.output = embedded.Node{}, nor.Log{}, &tallyMachine{board: b}, embedded.Output{Hold: w.hold}
 	refusal := b.log.Open(b.flash, &nor.Memory{

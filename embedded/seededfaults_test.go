@@ -1,6 +1,7 @@
 package embedded_test
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/driftless-raft/driftless/contract"
@@ -102,6 +103,7 @@ func (w *world) erase(b *seededBoard) {
 	w.switchOff(b)
 	w.must(b.Wipe())
 	b.life, b.lost, b.isOldCopy, b.earlier = b.life+1, true, false, nil
+	b.starts, b.mustBeErased = 0, false
 	if w.switchOn(b, w.Draw(3) == 0); w.Draw(4) > 0 {
 		w.replaceAny(b)
 	}
@@ -117,7 +119,11 @@ func (w *world) replace(b, console *seededBoard) {
 	}
 	life := b.life
 	tag := console.expect(func(a *embedded.Answer) {
-		if a.Outcome == embedded.Refused && life == b.life {
+		// A board can't tell a removal from an addition that was undone, if it has lost power since.
+		if a.Reason == embedded.NotErased && b.lost && b.starts > 1 && life == b.life {
+			w.events["boards erased again"]++
+			b.mustBeErased = true
+		} else if a.Outcome == embedded.Refused && life == b.life {
 			w.fail("the replacement of board %d is refused: %v", b.number, a.Reason)
 		}
 		if a.Outcome == embedded.Done && life == b.life && b.lost {
@@ -142,6 +148,39 @@ func (w *world) putBackOldCopy(b *seededBoard) {
 	w.await("the old copy to stop", func() bool { return b.status().Reason == embedded.StoreOutdated })
 	w.events["old copies"]++
 	w.erase(b)
+}
+
+// removeAndAskBack removes a running board of a healthy cluster. It must not return with its store.
+func (w *world) removeAndAskBack(b *seededBoard) {
+	self := b.status().Identity.Self
+	w.await("the removal", func() bool {
+		leader := w.leader()
+		if leader == nil {
+			return false
+		}
+		rest := *leader.status().Configuration
+		if rest.Find(self) == 0 {
+			return leader != b && leader.status().Settled
+		}
+		rest.Voters &^= rest.Find(self)
+		leader.Change(leader.expect(func(*embedded.Answer) {}), &rest)
+		w.must(leader.Wake())
+		return false
+	})
+	b.lost, b.starts = true, 2
+	w.replaceAny(b)
+	w.await("the refusal", func() bool { return b.mustBeErased })
+	w.erase(b)
+}
+
+// plugInTwin adds an erased board with the ID of a healthy one, which must stay a voter.
+func (w *world) plugInTwin(b *seededBoard) {
+	twin := &seededBoard{world: w, board: &board{cluster: w.Cluster, number: b.number, random: w.random}}
+	w.must(errors.Join(twin.Wipe(), twin.Start(nil, nil)))
+	w.twin = twin
+	w.replaceAny(b)
+	w.pass(3 * timeout)
+	w.twin = nil
 }
 
 // repair ends all faults but lost flashes.

@@ -1,6 +1,7 @@
-// Parts counts the parts that several stations drop into one box, and neither loses nor doubles one. Each board's button
-// is a station's sensor. Its LED is on while a part is not counted yet. The station
-// whose part fills a box has it changed, which switches relay 0. Type count to see the number.
+// Parts counts the parts that several stations drop into boxes. No failure loses a part that was counted, or counts one
+// twice. Each board's button is a station's sensor, and must stay down for longer than an erase of the flash takes. The
+// LED is on until the station's parts are counted, and a second longer if one of them has filled a box. Relay 0 switches
+// with each box. Type count to see the number.
 //
 // Build it like the firmware (docs/embed/boards.md), with ./examples/parts as the package.
 package main
@@ -17,25 +18,23 @@ import (
 )
 
 const (
-	partsInBox = 12
-
-	// The commands are steps. With application.Submit, a repeated one would be taken twice.
-	addPart, changeBox = 1, 2
+	partsInBox  = 12
+	millisecond = 1_000_000
 )
 
 var (
-	counts  [5]byte // the replicated state: the parts in four bytes, and the boxes in one
-	machine = application.BytesMachine{State: counts[:], Update: update}
+	count   [4]byte // the replicated state
+	machine = application.BytesMachine{State: count[:], Update: addPart}
 	program = application.Program{
-		Machine: &machine, Task: task, Relays: func() uint16 { return uint16(counts[4] % 2) },
+		Machine: &machine, Task: task, Relays: func() uint16 { return uint16(numberIn(count[:]) / partsInBox % 2) },
 		Help: "count\n", Parse: parse, PrintResponse: printCount,
 	}
 	caller *embedded.Caller
 
-	down    bool
-	waiting [3]int  // by command: how many are not acknowledged; a power failure forgets them
-	command [1]byte // the one that is under way, or 0
-	digits  [10]byte
+	down                 bool
+	waiting              int // parts that are not counted yet; a power failure forgets them
+	sampleAt, lightUntil raft.Instant
+	digits               [10]byte
 )
 
 func main() {
@@ -43,38 +42,29 @@ func main() {
 	board.Run(&program)
 }
 
-func update(command []byte) {
-	switch {
-	case len(command) != 1:
-	case command[0] == addPart:
-		binary.LittleEndian.PutUint32(counts[:], binary.LittleEndian.Uint32(counts[:])+1)
-	case command[0] == changeBox:
-		counts[4]++
-	}
-}
+func numberIn(state []byte) uint32 { return binary.LittleEndian.Uint32(state) }
+
+// addPart is a step. With application.Submit, a repeated one would be taken twice.
+func addPart([]byte) { binary.LittleEndian.PutUint32(count[:], numberIn(count[:])+1) }
 
 func task(now raft.Instant) raft.Instant {
-	const millisecond = 1_000_000
-	wasDown := down
-	if down = board.Button(); down && !wasDown {
-		waiting[addPart]++
-	}
-	if answer := caller.Answer(); answer != nil {
-		// The response is the state just after this board's part, so exactly one board sees a box become full.
-		if answer.Outcome == embedded.Done && command[0] == addPart && binary.LittleEndian.Uint32(answer.Body)%partsInBox == 0 {
-			waiting[changeBox]++
-		}
-		waiting[command[0]]--
-		command[0] = 0
-	}
-	for next := byte(changeBox); next >= addPart && command[0] == 0; next-- {
-		if waiting[next] > 0 {
-			command[0] = next
-			caller.Call(command[:])
+	if wasDown := down; now >= sampleAt { // The task also runs in between, while the contact may bounce.
+		if down, sampleAt = board.Button(), now+20*millisecond; down && !wasDown {
+			waiting++
 		}
 	}
-	board.SetLED(command[0] != 0)
-	return now + 20*millisecond
+	// Only a removed board gets another outcome, and then its LED stays on.
+	if answer := caller.Answer(); answer != nil && answer.Outcome == embedded.Done {
+		// The response is the state just after this board's part, so only one board sees a box become full.
+		if waiting--; numberIn(answer.Body)%partsInBox == 0 {
+			lightUntil = now + 1000*millisecond
+		}
+	}
+	if waiting > 0 {
+		caller.Call(nil) // It does nothing while the last part is under way.
+	}
+	board.SetLED(waiting > 0 || now < lightUntil)
+	return sampleAt
 }
 
 func parse(line, _ []byte) (length int, question bool) {
@@ -85,11 +75,11 @@ func parse(line, _ []byte) (length int, question bool) {
 }
 
 func printCount(to embedded.Console, response []byte) bool {
-	if len(response) != len(counts) {
+	if len(response) != len(count) {
 		return false
 	}
 	at := len(digits)
-	for rest := binary.LittleEndian.Uint32(response); rest > 0 || at == len(digits); rest /= 10 {
+	for rest := numberIn(response); rest > 0 || at == len(digits); rest /= 10 {
 		at--
 		digits[at] = '0' + byte(rest%10)
 	}

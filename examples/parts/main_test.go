@@ -7,14 +7,15 @@ import (
 	"github.com/driftless-raft/driftless/examples/internal/board"
 )
 
-func TestEachPartAndEachFullBoxIsCountedOnce(t *testing.T) {
-	clear(counts[:])
+func TestEachPartIsCountedOnceAndAFullBoxLightsTheLED(t *testing.T) {
+	clear(count[:])
 	main()
-	for range 2 * (3*partsInBox + 1) {
-		board.Pressed = !board.Pressed
-		board.Pass(50 * time.Millisecond)
-	}
-	if want := [...]byte{3*partsInBox + 1, 0, 0, 0, 3}; counts != want || board.LED {
-		t.Errorf("got %v and the LED %v, want %v and false", counts, board.LED, want)
+	for want := uint32(1); want <= partsInBox; want++ {
+		for _, board.Pressed = range []bool{true, false} {
+			board.Pass(50 * time.Millisecond)
+		}
+		if got := numberIn(count[:]); got != want || board.LED != (want == partsInBox) {
+			t.Errorf("got %d parts and the LED %v, want %d", got, board.LED, want)
+		}
 	}
 }
