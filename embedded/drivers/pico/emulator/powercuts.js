@@ -144,7 +144,9 @@ export function run(cluster, rounds, afterCut = () => {}) {
 	const late = delays.leader.filter((delay) => delay > 2 * timeout).length;
 	const found = { ...client.found, ...judge(cluster.events) };
 	const failures = Object.entries(found).flatMap(([kind, cases]) => cases.map((text) => `${kind}: ${text}`));
-	if (late > 0.05 * rounds) failures.push(`late: ${late} of ${rounds} leaders came after more than 2 election timeouts`);
+	// A bare majority needs every frame of an election. At a loss of 2%, that spoils about 7 of 100 first attempts here.
+	const lateShare = cluster.switch?.loss ? 0.15 : 0.05;
+	if (late > lateShare * rounds) failures.push(`late: ${late} of ${rounds} leaders came after more than 2 election timeouts`);
 	for (const operation of /** @type {const} */ (['program', 'erase'])) {
 		const [torn, cuts] = [cluster.torn[operation], aimed[operation]];
 		if (torn < 0.75 * cuts) failures.push(`untorn: ${cuts} cuts were to tear a flash ${operation}, and ${torn} did`);
