@@ -15,17 +15,17 @@ import (
 // one, with the same sizes. Other commands, and snapshots from before the program had a Caller, pass through it.
 // The node's [raft.Clock.Jitter] must differ between starts, or a command may get the response of an earlier one.
 type Caller struct {
-	node      *Node
-	table     session.Machine
-	request   []byte // the header of a command, and then a command or a question
-	keptBytes int    // for the responses of all sessions
-	answer    Answer
-	stage     callStage
-	length    int // of the command or the question
-	isSent    bool
-	sendAt    raft.Instant
-	leader    raft.Member // to whom it was last sent
-	point     raft.ReadPoint
+	node       *Node
+	table      session.Machine
+	request    []byte // the header of a command, and then a command or a question
+	tableBytes int    // that full sessions add to a snapshot
+	answer     Answer
+	stage      callStage
+	length     int // of the command or the question
+	isSent     bool
+	sendAt     raft.Instant
+	leader     raft.Member // to whom it was last sent
+	point      raft.ReadPoint
 
 	greeting          [greetingBytes]byte
 	session, sequence uint64 // of the next command; the session is 0 until the greeting is applied
@@ -47,11 +47,13 @@ const (
 //	callMark, a command of package session
 //	callMark, 0, the member (8 bytes), a random number (8 bytes)
 //
-// A snapshot is callMark, and that of the table.
+// A snapshot is callMark, a length (4 bytes), the table's snapshot, and zeros for what the sessions may yet keep. So a
+// node that lacks room for full sessions refuses to start.
 const (
-	callMark      = 0xc5e5_5ed7
-	markBytes     = 4
-	greetingBytes = markBytes + 17
+	callMark          = 0xc5e5_5ed7
+	markBytes         = 4
+	greetingBytes     = markBytes + 17
+	snapshotHeadBytes = markBytes + 4
 
 	// CallHeaderBytes is what a Caller adds to a command.
 	CallHeaderBytes = markBytes + session.HeaderBytes
@@ -61,13 +63,14 @@ const (
 // [raft.MaxMembers] slots. The buffer takes [CallHeaderBytes] and a request, and then its answer. Init returns false if
 // the memory does not fit.
 func (c *Caller) Init(n *Node, machine statemachine.Machine, sessions *session.Memory, buffer []byte) bool {
-	*c = Caller{node: n, request: buffer, keptBytes: len(sessions.Responses)}
+	*c = Caller{node: n, request: buffer}
 	if len(sessions.Slots) != raft.MaxMembers || len(buffer) < CallHeaderBytes || !c.table.Format(sessions, machine) {
 		return false
 	}
 	for id := raft.Index(1); id <= raft.MaxMembers; id++ {
 		c.table.Apply(id, buffer[:session.PutOpen(buffer)])
 	}
+	c.tableBytes = snapshotHeadBytes + c.table.SnapshotBytes() - machine.SnapshotBytes() + len(sessions.Responses)
 	return true
 }
 
@@ -146,7 +149,9 @@ func (c *Caller) send() {
 	case c.session == 0:
 		c.greet()
 	case c.session != c.ownSession():
-		c.loseSession()
+		if _, index := n.driver.Node().Configuration(); index <= n.driver.Node().Commit() { // Else it may be undone.
+			c.loseSession()
+		}
 	default:
 		c.isSent = true
 		binary.LittleEndian.PutUint32(c.request, callMark)
@@ -211,25 +216,29 @@ func (c *Caller) Apply(index raft.Index, command []byte) []byte {
 // Query implements [statemachine.Machine].
 func (c *Caller) Query(question []byte) []byte { return c.table.Query(question) }
 
-// SnapshotBytes returns an upper bound, so that a node refuses to start if full sessions would not fit.
-func (c *Caller) SnapshotBytes() int { return markBytes + c.table.SnapshotBytes() + c.keptBytes }
+// SnapshotBytes implements [statemachine.Machine].
+func (c *Caller) SnapshotBytes() int { return c.tableBytes + c.table.Wrapped().SnapshotBytes() }
 
 // Save implements [statemachine.Machine].
 func (c *Caller) Save(into []byte) int {
-	if len(into) < markBytes {
+	size := c.SnapshotBytes()
+	if len(into) < size {
 		return 0
 	}
-	binary.LittleEndian.PutUint32(into, callMark)
-	if size := c.table.Save(into[markBytes:]); size > 0 {
-		return markBytes + size
+	clear(into[:size])
+	length := c.table.Save(into[snapshotHeadBytes:size])
+	if length == 0 {
+		return 0
 	}
-	return 0
+	binary.LittleEndian.PutUint64(into, uint64(length)<<32|callMark)
+	return size
 }
 
 // Load implements [statemachine.Machine].
 func (c *Caller) Load(from []byte) statemachine.Damage {
 	if isMarked(from) {
-		return c.table.Load(from[markBytes:])
+		table := from[snapshotHeadBytes:]
+		return c.table.Load(table[:min(uint32(len(table)), binary.LittleEndian.Uint32(from[markBytes:]))])
 	}
 	return c.table.Wrapped().Load(from)
 }

@@ -198,6 +198,7 @@ func (n *Node) Join(identity *raft.Identity) raft.Refusal {
 	if refusal := n.driver.Join(n.deps.Store, identity); refusal.Code != raft.OK {
 		return refusal
 	}
+	n.replacement.isNew = true
 	return n.Start()
 }
 

@@ -58,7 +58,8 @@ func (n *Node) StandBy(cluster uint64, id raft.ID) {
 // request, also that board's, if the leader's ID is at most [raft.MaxMembers].
 //
 // The answer is Done when the board is a voter, and Unknown with a reason after a minute. Repeating the request
-// continues it, and leaves a voter that still has its store alone.
+// continues it, and leaves a running voter alone. If the board restarts, and the leader that was adding it fails
+// too, it may be refused with NotErased.
 func (n *Node) Replace(tag uint32, id raft.ID) {
 	switch r := &n.replacement; {
 	case id == 0:
@@ -179,7 +180,7 @@ func (n *Node) passOn(to raft.ID) {
 func (n *Node) answerReplacement() raft.ID {
 	r, m := &n.replacement, &n.frame.Message
 	term, leads := n.Leads()
-	_, index := n.driver.Node().Configuration()
+	members, index := n.driver.Node().Configuration()
 	kind := m.Round
 	switch m.Round++; {
 	case kind == replaceRequest && leads:
@@ -192,7 +193,11 @@ func (n *Node) answerReplacement() raft.ID {
 		n.takeOffer()
 		return raft.ID(m.Last)
 	case kind == replaceResult && m.Offset == r.nonce:
-		if r.reason = Reason(m.LogTerm); r.reason == OK {
+		r.reason = Reason(m.LogTerm)
+		if self := n.knownIdentity().Self; r.reason == OK && r.id == self.ID && members.Find(self) == 0 {
+			r.reason = SameID // The voter is another board, unless this one lags.
+		}
+		if r.reason == OK {
 			n.endReplacement(Done)
 		} else if m.Reject {
 			n.endReplacement(Refused)
@@ -212,7 +217,7 @@ func (n *Node) offerSelf() {
 		if n.pending.until != 0 && n.pending.bootstrap { // The cluster exists, since it has a leader.
 			n.refusePending(ClusterExists)
 		}
-		n.replacement.isNew = n.Join(self).Code == raft.OK // The offer has any refusal.
+		n.Join(self) // The offer has any refusal.
 	}
 	// A new board can have entries without being a member, if the leader that added it has failed.
 	core := n.driver.Node()
@@ -260,7 +265,7 @@ func nextStep(c *raft.Configuration, board raft.Member, isUsed bool, heard raft.
 	case own == 0 && isUsed:
 		return NotErased
 	case old&heard != 0: // Two boards have this ID, or the old one has only just gone.
-		return MemberExists
+		return SameID
 	case old != 0:
 		c.Voters, c.Learners = c.Voters&^old, c.Learners&^old
 	case own != 0:

@@ -66,6 +66,8 @@ const (
 	NoAnswer
 	// NotErased: the board to replace is no member, but has a log.
 	NotErased
+	// SameID: another board with the ID to replace still runs.
+	SameID
 	// ResponseTooLong: a [Caller] has no room for the response. A command was applied all the same.
 	ResponseTooLong
 )
@@ -93,6 +95,8 @@ func (r Reason) String() string {
 		return "no leader has heard that board"
 	case NotErased:
 		return "that board was a member before: erase it"
+	case SameID:
+		return "another board has that ID: switch it off"
 	case ResponseTooLong:
 		return "the response is too long"
 	case StoreOutdated:

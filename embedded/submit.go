@@ -33,7 +33,8 @@ func (n *Node) receiveSubmitted() bool {
 	if self := &n.stored.Identity; m.Cluster != self.Cluster || m.To != self.Self {
 		return false
 	}
-	if n.peer(m.From) != nil { // a removed board's is dropped: term 0 would stop the core
+	members, _ := n.driver.Node().Configuration()
+	if members.Find(m.From) != 0 { // a removed board's is dropped: term 0 would stop the core
 		_, _, _ = n.driver.Propose(entries)
 	}
 	return true

@@ -27,7 +27,7 @@ var (
 // CallerFor returns the caller with which a program's Task has commands applied exactly once, and asks linearizable
 // questions. The Task also runs when there is an answer. Call CallerFor before RunProgram, on all boards.
 //
-// A request has at most 235 bytes, a command's response 32, and a question's answer 256. The sessions add up to 463 bytes
+// A request has at most 235 bytes, a command's response 32, and a question's answer 256. The sessions add 467 bytes
 // to a snapshot.
 func CallerFor(p *Program) *embedded.Caller {
 	callingProgram, startCaller = p, initCaller

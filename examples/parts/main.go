@@ -53,10 +53,10 @@ func task(now raft.Instant) raft.Instant {
 			waiting++
 		}
 	}
-	// Only a removed board gets another outcome, and then its LED stays on.
-	if answer := caller.Answer(); answer != nil && answer.Outcome == embedded.Done {
+	if answer := caller.Answer(); answer != nil {
+		waiting-- // Only a removed board gets the outcome Unknown. To repeat the part could count it twice.
 		// The response is the state just after this board's part, so only one board sees a box become full.
-		if waiting--; numberIn(answer.Body)%partsInBox == 0 {
+		if answer.Outcome == embedded.Done && numberIn(answer.Body)%partsInBox == 0 {
 			lightUntil = now + 1000*millisecond
 		}
 	}
