@@ -172,7 +172,7 @@ func (w *world) step(length raft.Instant) {
 			w.events["power cuts within the flash"]++
 			w.cutPower(b)
 		}
-		if b.hasPower() {
+		if b.on && !b.flash.Off() {
 			w.check(b)
 		}
 	}

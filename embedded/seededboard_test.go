@@ -21,6 +21,7 @@ type seededBoard struct {
 
 	starts                  int // since it was erased
 	isOldCopy, mustBeErased bool
+	outlivesFlash           bool // as the voltage falls, the processor runs on for a moment
 
 	state       *tallyMachine
 	caller      embedded.Caller
@@ -41,7 +42,7 @@ const (
 	seededPieceBytes    = 256
 )
 
-func (b *seededBoard) hasPower() bool { return b.on && !b.flash.Off() }
+func (b *seededBoard) hasPower() bool { return b.on && (!b.flash.Off() || b.outlivesFlash) }
 
 func (b *seededBoard) status() (s embedded.Status) {
 	b.Status(&s)
@@ -58,7 +59,7 @@ func (b *seededBoard) Wipe() error {
 func (b *seededBoard) Start(*raft.Identity, *raft.Configuration) error {
 	const pieces = seededSnapshotBytes/64 + 1
 	w := b.world
-	b.starts++
+	b.starts, b.outlivesFlash = b.starts+1, false
 	b.on, b.open, b.onCall, b.deadline = true, map[uint32]func(*embedded.Answer){}, nil, embedded.Never
 	b.node, b.log, b.state, b.output = embedded.Node{}, nor.Log{}, &tallyMachine{board: b}, embedded.Output{Hold: w.hold}
 	refusal := b.log.Open(b.flash, &nor.Memory{
@@ -72,6 +73,7 @@ func (b *seededBoard) Start(*raft.Identity, *raft.Configuration) error {
 	if refusal.Reason != nor.Opened {
 		return errors.New(refusal.Reason.String())
 	}
+	b.outlivesFlash = w.Draw(2) == 0
 	sessions := session.Memory{
 		Slots: make([]session.TableEntry, raft.MaxMembers), Responses: make([]byte, raft.MaxMembers*session.CellBytes(keptBytes)),
 	}

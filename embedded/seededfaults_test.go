@@ -190,7 +190,7 @@ func (w *world) repair() {
 		for _, other := range w.boards {
 			w.must(w.Heal(b.number, other.number))
 		}
-		if !b.hasPower() {
+		if !b.on || b.flash.Off() {
 			w.switchOff(b)
 			w.switchOn(b, false)
 		}
