@@ -232,7 +232,7 @@ func (n *Node) takeOffer() {
 	reason := Reason(m.LogTerm)
 	switch *next = *present; {
 	case reason != OK:
-		m.Reject = reason != Reason(raft.EmptyStore) // It may be listening before a join.
+		m.Reject = reason == StoreOutdated // Any other reason may pass, if only with a restart.
 	case index > core.Commit() || present.Outgoing != 0:
 		reason = Reason(raft.ChangePending)
 	default:
