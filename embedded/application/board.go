@@ -62,7 +62,7 @@ type Network interface {
 	// the ID changes, with 0 if a bootstrap or join was refused and the board has no [Board.Identity].
 	Start(self uint32)
 	// Receive returns the next frame, or nil if there is none. It is valid until the next
-	// call, and may be padded.
+	// call, and may be padded. It is also called once a second without an interrupt, so a driver can check its chip.
 	Receive() []byte
 	Send(to uint32, frame []byte)
 }
