@@ -79,6 +79,7 @@ func assemble(log embedded.Store, refusal nor.Refusal) *application.Board {
 	board.Processor, board.Serial, board.Network, board.Relays = processor{}, console{}, network{}, relays{}
 	board.Log, board.Seed, board.Figure = log, seed(), metric
 	setTiming(eraseMax, programMax)
+	checkAddress(log)
 	if id := ^get(gpioIn) >> firstIDPin & (1<<idPins - 1); id != 0 {
 		setIdentity(id)
 	}
@@ -97,8 +98,8 @@ func setIdentity(id uint32) {
 	}
 	board.Identity.Cluster, board.Identity.Self = uint64(number), members[id-1]
 	switch {
-	case count == 0 || count > uint32(len(members)):
-		printLine("built without a number of founders from 1 to 7\n")
+	case count < 2 || count > uint32(len(members)): // A sole founder would create the cluster again once it is erased.
+		printLine("built without a number of founders from 2 to 7\n")
 	case id <= count:
 		board.Founders = members[:count]
 	}

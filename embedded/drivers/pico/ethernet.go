@@ -8,7 +8,9 @@ import "C"
 import (
 	"encoding/binary"
 
+	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/embedded/application"
+	"github.com/driftless-raft/driftless/raft"
 )
 
 const (
@@ -17,7 +19,7 @@ const (
 	consoleLine = 0
 )
 
-// founders is how many boards create the cluster, from 1 to 7. The builder sets it with -ldflags -X.
+// founders is how many boards create the cluster, from 2 to 7. The builder sets it with -ldflags -X.
 var founders string
 
 // network sends each frame to one MAC address: 02, the four bytes of the cluster's number, and
@@ -43,7 +45,18 @@ var (
 func startNetwork() {
 	binary.BigEndian.PutUint32(address[1:], parseHex(cluster))
 	startSPI()
+	health.resetAt = silenceMax
 	health.resetChip()
+}
+
+var stored raft.Stored // A local variable would need a heap.
+
+// checkAddress says so if the address is not that of the board's cluster. Its peers would not find it.
+func checkAddress(log embedded.Store) {
+	log.Stored(&stored)
+	if built, own := uint64(parseHex(cluster)), stored.Identity.Cluster; built == 0 || own != 0 && own != built {
+		printLine("ethernet: built without the number of this cluster\n")
+	}
 }
 
 // Start starts receiving frames for a member ID.
@@ -76,7 +89,7 @@ func (network) Receive() []byte {
 		foreign++
 	default:
 		received++
-		health.heardAt = microseconds()
+		health.resetAt = microseconds() + silenceMax
 		if etherType(frame) == messageType {
 			return frame[headerBytes:]
 		}

@@ -26,6 +26,8 @@ const (
 	// long, because a board whose peers are only switched off loses its link for seconds, too.
 	silenceMax     = 30_000_000
 	keepAliveEvery = silenceMax / 5
+	// A switch with a spanning tree blocks a new link for up to 50 seconds, and a reset would begin that again.
+	firstSilenceMax = 60_000_000
 	// Faults belong to a series if they are less than seriesGap apart.
 	seriesGap = 10_000_000
 )
@@ -38,7 +40,7 @@ type chipHealth struct {
 	open, linked                             bool // linked implies open
 	pinIsDead                                bool // the interrupt pin did not signal the last sent frame
 	current, reported                        condition
-	checkedAt, heardAt, faultAt, keptAliveAt uint64
+	checkedAt, resetAt, faultAt, keptAliveAt uint64
 	series, vainWakeups                      uint32
 	faults, resets                           uint32
 }
@@ -57,8 +59,8 @@ func (h *chipHealth) check() {
 		application.WakeFrames() // to arm the interrupt
 	}
 	switch {
-	case now-h.heardAt > silenceMax:
-		h.heardAt, h.reported = now, "" // a terminal that was connected late learns the condition, too
+	case now > h.resetAt:
+		h.resetAt, h.reported = now+silenceMax, "" // a terminal that was connected late learns the condition, too
 		if h.linked {
 			h.note(silence)
 		}
@@ -77,7 +79,11 @@ func (h *chipHealth) check() {
 }
 
 func (h *chipHealth) checkLink() {
-	switch h.linked = chipHasLink(); {
+	hadLink := h.linked
+	if h.linked = chipHasLink(); h.linked && !hadLink {
+		h.resetAt = microseconds() + firstSilenceMax
+	}
+	switch {
 	case !h.linked:
 		h.note(linkDown)
 	case h.pinIsDead:

@@ -6,6 +6,7 @@ import (
 	"device/arm"
 	"encoding/binary"
 
+	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/embedded/application"
 	"github.com/driftless-raft/driftless/wire"
 )
@@ -130,3 +131,6 @@ func (network) Send(to uint32, frame []byte) {
 	}
 	serveNow()
 }
+
+// checkAddress has nothing to check, since a line needs none.
+func checkAddress(embedded.Store) {}

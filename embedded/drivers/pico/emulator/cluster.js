@@ -73,7 +73,7 @@ export class Pico {
 		for (const bit of [0, 1, 2]) chip.gpio[idPin + bit].setInputValue(((this.jumpers >> bit) & 1) === 0);
 		if (cluster.switch) {
 			this.spi = new SPI(chip);
-			this.spi.w5500.onSend = (frame) => cluster.switch?.carry(this, frame, chip.now);
+			this.spi.w5500.onSend = (frame) => this.forwards && cluster.switch?.carry(this, frame, chip.now);
 		} else {
 			chip.lines.forEach((uart, number) => (uart.onSend = (byte) => cluster.carry(this, number, byte, chip.now)));
 		}
@@ -82,7 +82,7 @@ export class Pico {
 	/** Has a frame arrive from the switch. @param {Buffer} frame @param {number} at */
 	deliver(frame, at) {
 		const { chip, spi } = this;
-		chip?.after(at - chip.now, () => spi?.w5500.receive(frame));
+		chip?.after(at - chip.now, () => this.forwards && spi?.w5500.receive(frame));
 	}
 
 	powerOff() {
@@ -103,6 +103,12 @@ export class Pico {
 		if (!kept) return;
 		this.powerOn();
 		this.chip?.sram.set(kept);
+	}
+
+	/** Whether the switch has stopped blocking the board's port. */
+	get forwards() {
+		const blocked = this.cluster.switch?.blocksNewLinksFor ?? 0;
+		return (this.chip?.now ?? 0) >= (this.spi?.w5500.linkAt ?? Infinity) + blocked;
 	}
 
 	/** Brings the clock of a board that sleeps up to the cluster's. */

@@ -81,17 +81,34 @@ test('the relays keep off the pins of the W5500', () => {
 });
 
 test('a board says so if its number of founders is invalid', () => {
-	const cluster = start({ uf2: build('./embedded/firmware', '1', 8), boards: 1 });
+	const cluster = start({ uf2: build('./embedded/firmware', '1', 1), boards: 1 });
 	cluster.pass(second);
-	assert.match(cluster.boards[0].lines.join('\n'), /^built without a number of founders from 1 to 7$/m);
+	assert.match(cluster.boards[0].lines.join('\n'), /^built without a number of founders from 2 to 7$/m);
 });
 
 test('founders that wait for the last one keep their links', () => {
 	const cluster = start();
 	cluster.boards[2].powerOff();
-	cluster.pass(40 * second);
+	cluster.pass(70 * second);
 	recover(cluster);
 	assert.deepEqual(cluster.boards.map((board) => board.figure('stats', 'ethresets')), [1, 1, 1]);
+});
+
+test('boards get through a switch that blocks new links for 30 seconds', () => {
+	const cluster = start();
+	assert.ok(cluster.switch);
+	cluster.switch.blocksNewLinksFor = 30 * second;
+	cluster.pass(35 * second);
+	assertRecovers(cluster);
+});
+
+test('a board says so if an update has another cluster number', () => {
+	const { cluster, follower } = running();
+	follower.powerOff();
+	follower.flash.install(forFive);
+	follower.powerOn();
+	cluster.pass(second);
+	assert.match(follower.lines.join('\n'), /^ethernet: built without the number of this cluster$/m);
 });
 
 test('replace adds a board that is no founder', () => {

@@ -113,6 +113,8 @@ export function run(cluster, rounds, afterCut = () => {}) {
 	const moments = /** @type {const} */ (['program', 'erase', 'time']);
 	const aimed = { program: 0, erase: 0, time: 0 };
 	const strike = (/** @type {Pico[]} */ boards, /** @type {number} */ number) => {
+		const faulty = cluster.switch && boards.find((board) => board.figure('stats', 'ethfaults') !== 0);
+		if (faulty) throw new Error(`board ${faulty.id} finds faults in a sound W5500: ${faulty.lines.join('\n')}`);
 		const at = cut(cluster, client, boards, moments[number % 3]);
 		aimed[moments[number % 3]]++;
 		widths.push(boards.length);
@@ -144,6 +146,8 @@ export function run(cluster, rounds, afterCut = () => {}) {
 	const late = delays.leader.filter((delay) => delay > 2 * timeout).length;
 	const found = { ...client.found, ...judge(cluster.events) };
 	const failures = Object.entries(found).flatMap(([kind, cases]) => cases.map((text) => `${kind}: ${text}`));
+	if (replacements.includes(0)) failures.push('idle: a board was replaced without any write');
+	if (rounds >= 100 && client.appliedUnanswered.size === 0) failures.push('unrepeated: no applied write was sent again');
 	// A bare majority needs every frame of an election. At a loss of 2%, that spoils about 7 of 100 first attempts here.
 	const lateShare = cluster.switch?.loss ? 0.15 : 0.05;
 	if (late > lateShare * rounds) failures.push(`late: ${late} of ${rounds} leaders came after more than 2 election timeouts`);

@@ -13,6 +13,8 @@ export class Switch {
 	/** When each port has sent all that waits for it. @type {Map<Port, number>} */
 	idleAt = new Map();
 	counts = { carried: 0, lost: 0 };
+	/** In nanoseconds, as with a spanning tree. */
+	blocksNewLinksFor = 0;
 
 	/** @param {Port[]} ports @param {() => number} random @param {number} loss the share of frames that it loses */
 	constructor(ports, random, loss) {
