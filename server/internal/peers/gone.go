@@ -38,14 +38,14 @@ func (c *Config) IsGone(ctx context.Context, address string) bool {
 
 // On Windows, sockets have numbers of their own, which package syscall does not translate.
 const (
-	windowsReset   syscall.Errno = 10054
-	windowsRefused syscall.Errno = 10061
+	errWindowsReset   syscall.Errno = 10054
+	errWindowsRefused syscall.Errno = 10061
 )
 
 func isReset(err error) bool {
-	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, windowsReset)
+	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, errWindowsReset)
 }
 
 func isRefused(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, windowsRefused)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, errWindowsRefused)
 }
