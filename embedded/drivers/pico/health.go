@@ -27,7 +27,8 @@ const (
 	silenceMax     = 30_000_000
 	keepAliveEvery = silenceMax / 5
 	// A switch with a spanning tree blocks a new link for up to 50 seconds, and a reset would begin that again.
-	firstSilenceMax = 60_000_000
+	// The link then works for more than half of this time, so boards that have started apart still meet.
+	firstSilenceMax = 120_000_000
 	// Faults belong to a series if they are less than seriesGap apart.
 	seriesGap = 10_000_000
 )
@@ -147,5 +148,8 @@ func (h *chipHealth) report() {
 		printLine("ethernet: ")
 		printLine(string(h.current))
 		printLine("\n")
+		if h.current == silence {
+			checkAddress(board.Log)
+		}
 	}
 }

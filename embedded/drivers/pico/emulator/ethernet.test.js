@@ -89,16 +89,19 @@ test('a board says so if its number of founders is invalid', () => {
 test('founders that wait for the last one keep their links', () => {
 	const cluster = start();
 	cluster.boards[2].powerOff();
-	cluster.pass(70 * second);
+	cluster.pass(130 * second);
 	recover(cluster);
 	assert.deepEqual(cluster.boards.map((board) => board.figure('stats', 'ethresets')), [1, 1, 1]);
 });
 
-test('boards get through a switch that blocks new links for 30 seconds', () => {
+test('boards that start apart meet behind a switch that blocks new links for 50 seconds', () => {
 	const cluster = start();
 	assert.ok(cluster.switch);
-	cluster.switch.blocksNewLinksFor = 30 * second;
-	cluster.pass(35 * second);
+	cluster.switch.blocksNewLinksFor = 50 * second;
+	cluster.boards[2].powerOff();
+	cluster.pass(20 * second);
+	cluster.boards[2].powerOn();
+	cluster.pass(55 * second);
 	assertRecovers(cluster);
 });
 

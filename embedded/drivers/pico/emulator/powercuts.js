@@ -64,6 +64,14 @@ export function judge(events) {
 	return found;
 }
 
+/** A driver that reopens its socket for no reason would hide among the lost frames. @param {Cluster} cluster */
+function requireSoundChips(cluster) {
+	for (const { id, lines } of cluster.boards) {
+		const fault = lines.find((line) => line.startsWith('ethernet: the '));
+		if (fault) throw new Error(`board ${id} has a sound W5500, and says "${fault}"`);
+	}
+}
+
 /** Draws some boards that do not lead. @param {Cluster} cluster @param {number} count */
 function followers(cluster, count) {
 	const leader = cluster.leader();
@@ -113,9 +121,8 @@ export function run(cluster, rounds, afterCut = () => {}) {
 	const moments = /** @type {const} */ (['program', 'erase', 'time']);
 	const aimed = { program: 0, erase: 0, time: 0 };
 	const strike = (/** @type {Pico[]} */ boards, /** @type {number} */ number) => {
-		const faulty = cluster.switch && boards.find((board) => board.figure('stats', 'ethfaults') !== 0);
-		if (faulty) throw new Error(`board ${faulty.id} finds faults in a sound W5500: ${faulty.lines.join('\n')}`);
 		const at = cut(cluster, client, boards, moments[number % 3]);
+		requireSoundChips(cluster);
 		aimed[moments[number % 3]]++;
 		widths.push(boards.length);
 		afterCut();
@@ -143,6 +150,7 @@ export function run(cluster, rounds, afterCut = () => {}) {
 	client.write();
 	recover(cluster);
 	client.verifyBoards();
+	requireSoundChips(cluster);
 	const late = delays.leader.filter((delay) => delay > 2 * timeout).length;
 	const found = { ...client.found, ...judge(cluster.events) };
 	const failures = Object.entries(found).flatMap(([kind, cases]) => cases.map((text) => `${kind}: ${text}`));
