@@ -137,7 +137,12 @@ func (r *recorder) refusals() {
 	r.note("put of a long value", nil, err)
 	ended, cancel := context.WithCancel(r.ctx)
 	cancel()
-	_, _, err = r.client.Get(ended, "calls/a", client.Linearizable)
+	// A caller that is preempted may find both its answer and the end of its context, and then takes either.
+	for range 5 {
+		if _, _, err = r.client.Get(ended, "calls/a", client.Linearizable); err != nil {
+			break
+		}
+	}
 	r.note("get within an ended context", errors.Is(err, context.Canceled), err)
 }
 
