@@ -67,3 +67,20 @@ func TestJSONIsAllThatIsPrintedAlsoWithAllDetails(t *testing.T) {
 		t.Errorf("printed %.200q", out)
 	}
 }
+
+func TestTheSummaryOfASweepIsShortAndRepeatable(t *testing.T) {
+	_, first, _ := command(t, "sim --seeds 1-3")
+	_, second, _ := command(t, "sim --seeds 1-3")
+	if first != second || !strings.HasPrefix(first, "3 seeds: all rules held") || strings.Count(first, "\n") > 7 {
+		t.Errorf("got\n%s\nand\n%s\nwant the same few lines twice", first, second)
+	}
+}
+
+func TestVerboseAddsTheCountersUnderPlainNames(t *testing.T) {
+	_, got, _ := command(t, "sim --seeds 1-3 --verbose")
+	for _, want := range []string{"staggered stalls", "faulty disk reads", "rare events occurred", "a CPU second"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got\n%s\nwant %q in it", got, want)
+		}
+	}
+}

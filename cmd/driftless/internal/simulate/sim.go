@@ -38,7 +38,7 @@ type SimCommand struct {
 	failureFlags
 
 	JSON    bool `help:"Print one JSON object instead of a summary."`
-	Verbose bool `short:"v" help:"Print a line for every seed, with its options; for a single seed, every event."`
+	Verbose bool `short:"v" help:"Also print the speed, all counters and a line for every seed; for a single seed, every event."`
 }
 
 // Help returns the long description for `driftless sim --help`.
@@ -78,7 +78,9 @@ func (c *SimCommand) Run(s cli.Streams) error {
 		sim.Trace(c.Seeds.first, c.optionsForSeed(c.Seeds.first), func(e *trace.Event) { fmt.Fprintln(out, e) })
 	}
 	r, sum, states := c.sweep(interrupted, out, s.ErrFile())
-	r.measure()
+	if c.JSON || c.Verbose {
+		r.measure()
+	}
 	if sum.First != nil {
 		r.simFailure = c.explain(interrupted, sum.First)
 		r.warn(s.Err)
@@ -86,7 +88,7 @@ func (c *SimCommand) Run(s cli.Streams) error {
 	if c.JSON {
 		cli.WriteJSON(out, r)
 	} else {
-		r.WriteText(cli.AsText(out), sum)
+		r.WriteText(cli.AsText(out), sum, c.Verbose)
 		if states != nil {
 			states.WriteText(out)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/local"
 	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 )
@@ -142,7 +143,7 @@ func rate(sum *sim.Summary, cpu float64) uint64 {
 	return uint64(float64(sum.Messages+sum.RerunMessages) / cpu)
 }
 
-// The sizes of two measurements that follow every sweep. They take 0.1 to 0.2 s.
+// The sizes of two measurements that follow a sweep. They take 0.1 to 0.2 s.
 const (
 	bareSeeds   = 40
 	idleSeconds = 2000
@@ -172,8 +173,8 @@ func (r *SimReport) measure() {
 	}
 }
 
-// WriteText writes the result for people.
-func (r *SimReport) WriteText(out io.Writer, sum *sim.Summary) {
+// WriteText writes the result for people. Without the counters, the same seeds give the same text on every machine.
+func (r *SimReport) WriteText(out io.Writer, sum *sim.Summary, withCounters bool) {
 	verdict := "all rules held"
 	if r.Failed > 0 {
 		verdict = fmt.Sprintf("%d FAILED", r.Failed)
@@ -181,15 +182,40 @@ func (r *SimReport) WriteText(out io.Writer, sum *sim.Summary) {
 	if r.Interrupted {
 		verdict += ", interrupted"
 	}
-	fmt.Fprintf(out, "%d seeds: %s\n\n", r.Seeds, verdict)
-	fmt.Fprintf(out, "  %d messages in %s of cluster time; %.1f s of processor time, %.1f s by the clock\n",
-		r.Messages, clusterTime(r.ClusterDays), r.CPUSeconds, r.WallSeconds)
+	fmt.Fprintf(out, "%s: %s\n\n", wording.Plural(r.Seeds, "seed"), verdict)
+	fmt.Fprintf(out, "  %s of cluster time, with %s and %s\n", clusterTime(r.ClusterDays),
+		wording.Plural(r.Messages, "message"), wording.Plural(r.Elections, "election"))
+	fmt.Fprintf(out, "  among the faults: %s and %s\n",
+		wording.Plural(r.Faults["crashes"], "crashed server"), wording.Plural(r.Faults["lost_messages"], "lost message"))
+	r.writeChecks(out)
+	if r.Unknown > 0 {
+		fmt.Fprintf(out, "  %d of %d checks of linearizability were given up as too long\n", r.Unknown, r.Searches)
+	}
+	fmt.Fprintf(out, "  hash %s; core %s\n", r.Hash, r.Core)
+	if withCounters {
+		r.writeCounters(out, sum)
+		r.writeRareEvents(out, sum)
+	}
+	if r.Seed == nil {
+		return
+	}
+	fmt.Fprintf(out, "\nseed %d breaks %s at %.6f s:\n  %s\n\noptions: %s\n\nSee all that happened:\n  %s\n",
+		*r.Seed, r.Rule, r.AtSeconds, r.What, r.Options, r.Replay)
+	r.simFailure.WriteText(out)
+}
+
+// plainCounterNames replace the names that mislead in a table. The JSON keeps them, because scripts read it.
+var plainCounterNames = map[string]string{"swizzles": "staggered stalls", "stale reads": "faulty disk reads"}
+
+// writeCounters writes the simulator's speed, and how often each fault and event occurred.
+func (r *SimReport) writeCounters(out io.Writer, sum *sim.Summary) {
+	fmt.Fprintf(out, "\n  %.1f s of processor time, %.1f s by the clock\n", r.CPUSeconds, r.WallSeconds)
 	fmt.Fprintf(out, "  %d messages a CPU second, %d with Raft's invariants alone, an idle cluster %.0f times real time\n",
 		r.MessagesPerCPUSecond, r.InvariantsRate, r.IdleSpeedup)
-	fmt.Fprintf(out, "  %d seeds run again, %d scans of all stores, %d searches through histories, of which %d were given up\n",
-		r.Reruns, r.Scans, r.Searches, r.Unknown)
-	fmt.Fprintf(out, "  hash %s; core %s\n\n", r.Hash, r.Core)
+	fmt.Fprintf(out, "  %d seeds run again, %d scans of all stores, %d searches through histories\n\n",
+		r.Reruns, r.Scans, r.Searches)
 	for i, name := range sim.CoverageNames {
+		name = cmp.Or(plainCounterNames[name], name)
 		if i%3 == 2 || i == len(sim.CoverageNames)-1 {
 			fmt.Fprintf(out, "  %10d %s\n", sum.Coverage[i], name)
 			continue
@@ -197,14 +223,6 @@ func (r *SimReport) WriteText(out io.Writer, sum *sim.Summary) {
 		fmt.Fprintf(out, "  %10d %-22s", sum.Coverage[i], name)
 	}
 	fmt.Fprintln(out)
-	r.writeChecks(out)
-	r.writeRareEvents(out, sum)
-	if r.Seed == nil {
-		return
-	}
-	fmt.Fprintf(out, "\nseed %d breaks %s at %.6f s:\n  %s\n\noptions: %s\n\nSee all that happened:\n  %s\n",
-		*r.Seed, r.Rule, r.AtSeconds, r.What, r.Options, r.Replay)
-	r.simFailure.WriteText(out)
 }
 
 // clusterTime formats a number of days in a fitting unit.
@@ -215,8 +233,10 @@ func clusterTime(days float64) string {
 		return fmt.Sprintf("%.1f years", days/year)
 	case days >= 1:
 		return fmt.Sprintf("%.1f days", days)
+	case 24*days >= 1:
+		return fmt.Sprintf("%.1f hours", 24*days)
 	}
-	return fmt.Sprintf("%.1f hours", 24*days)
+	return fmt.Sprintf("%.1f minutes", 24*60*days)
 }
 
 // writeChecks sums up what was evaluated.
