@@ -1,13 +1,5 @@
-# Three servers of driftless on a laptop, each in a container of its own:
-#
-#   go run ./tools/release --images && docker load --input dist/driftless-*-linux-amd64-image.tar
-#   VERSION=v… docker compose --file deploy/compose/compose.yaml up      # as the line before says
-#
-#   curl -X PUT localhost:7401/v1/keys/hello -d world
-#   docker compose --file deploy/compose/compose.yaml exec server1 /driftless cluster status
-#
-# In plaintext, so that nothing has to be set up: its ports are this machine's alone. To have it
-# with certificates, and without containers, type 'driftless up'.
+# Three servers on one machine, each in its own container. docs/start/compose.md has the steps.
+# They have no certificates, so their ports are published only on 127.0.0.1.
 x-server: &server
   image: driftless:${VERSION:-latest}
   command: [serve, --config=/etc/driftless/driftless.yaml]

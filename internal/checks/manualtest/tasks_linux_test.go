@@ -19,6 +19,7 @@ var testedElsewhere = map[string]string{
 	"recover/on-kubernetes.md": "deploy/test/kubernetes",
 	"program/recipes.md":       "cmd/driftless",
 	"program/languages.md":     "languages_test.go",
+	"start/compose.md":         "deploy/test/containers",
 	"start/playground.md":      "viewer/test",
 }
 
