@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/units"
 )
 
 // An acquiredLock is the answer to a POST of /v1/lock.
@@ -36,7 +37,7 @@ func lockRequestOf(w http.ResponseWriter, r *http.Request) (*api.AcquireRequest,
 	if err != nil || ttlMs < 0 {
 		return nil, 0, refuse(protocol.BadRequest, fmt.Sprintf("ttl is %q, but must be a second to a year, such as 10s", body.TTL))
 	}
-	wait, err := time.ParseDuration(body.Wait)
+	wait, err := units.ParseDuration(body.Wait)
 	if err != nil || wait < 0 {
 		return nil, 0, refuse(protocol.BadRequest, fmt.Sprintf("wait is %q, but must be a time such as 0s or 5m", body.Wait))
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/units"
 )
 
 // parameters are those of all paths of the gateway.
@@ -162,7 +163,7 @@ func freshnessOf(r *http.Request) (api.Freshness, uint32, error) {
 	case bound == "":
 		return api.Freshness_STALE, 0, nil
 	default:
-		staleness, err := time.ParseDuration(bound)
+		staleness, err := units.ParseDuration(bound)
 		if err != nil || staleness < time.Millisecond || staleness > 24*time.Hour {
 			return 0, 0, refuse(protocol.BadRequest, fmt.Sprintf("stale is %q, but must be a time such as 500ms or 5s, up to 24h", bound))
 		}

@@ -169,6 +169,17 @@ as it is.
 |---|---|
 %s
 
+## Durations and sizes
+
+Flags, settings, variables and HTTP requests all take these forms.
+
+| Kind | Units | Examples |
+|---|---|---|
+| duration | ´w´, ´d´ (24 hours), ´h´, ´m´, ´s´, ´ms´, ´us´, ´ns´, with the largest first | ´500ms´, ´1.5h´, ´1d12h´ |
+| size | none for bytes; ´KiB´, ´MiB´, ´GiB´, ´TiB´ (powers of 1,024); ´kB´, ´MB´, ´GB´, ´TB´ (of 1,000) | ´4096´, ´2GiB´, ´500MB´ |
+
+A size may lack the ´B´, as in ´2Gi´.
+
 ## Common flags
 
 The ´kv´, ´cluster´ and ´bench´ commands accept these, unless noted otherwise. Contexts of ´up´ use no proxy.
@@ -189,7 +200,9 @@ You can give each as a flag (´--log-level´), as a variable (´DRIFTLESS_LOG_LE
 - ´driftless config example´ prints a file with all settings, and ´driftless config check FILE´ checks yours.
 - A relative path in the file starts at the file's folder. If it exists only in the working directory, the server takes
   that and warns. ´~/´ is the home directory.
-- ´null´ leaves a setting unset. In ´operators´ and ´peer-name´ it counts as a name, so that a mistake lets nobody in.
+- ´null´ leaves a setting unset. The exceptions are ´operators´ and ´peer-name´, where unset would admit everybody:
+  ´operators: null´ admits no operator, and ´peer-name: null´ no peer, unless a certificate has the name "null".
+- Write [durations and sizes](commands.md#durations-and-sizes) with units, as in ´7d´ and ´2GiB´.
 `
 
 // settingsPage returns docs/reference/settings.md.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/units"
 )
 
 // A Transaction makes all changes if all conditions hold.
@@ -92,9 +93,9 @@ func ParseTTL(text string) (int64, error) {
 	if text == "forever" {
 		return -1, nil
 	}
-	ttl, err := time.ParseDuration(text)
+	ttl, err := units.ParseDuration(text)
 	if err != nil || ttl < protocol.MinTTL || ttl > protocol.MaxTTL {
-		return 0, fmt.Errorf("the time to live is %q, and must be a second to a year, such as 10s or 24h, or forever", text)
+		return 0, fmt.Errorf("the time to live is %q, and must be a second to a year, such as 10s or 7d, or forever", text)
 	}
 	return (ttl + time.Millisecond - 1).Milliseconds(), nil
 }

@@ -38,11 +38,11 @@ rollout:
 settings:
   election-timeout: 500ms
   log-format: json
-  # quota-bytes: 200000000          # by default about 40% of resources.limits.memory
+  # quota-bytes: 200MiB             # by default about 40% of resources.limits.memory
   # backup-to: s3://BUCKET/PREFIX   # or /backups, with backup.claim
   # backup-every: 1h
   # backup-keep: 48
-  # backup-keep-for: 168h
+  # backup-keep-for: 7d
 
 tls:
   # "": plaintext, which everybody can read and write who can reach the servers.

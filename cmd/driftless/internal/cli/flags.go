@@ -3,9 +3,9 @@ package cli
 import (
 	"cmp"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -66,22 +66,6 @@ func SplitList(list string) (items []string) {
 	return items
 }
 
-var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
-
-// decimal makes kong read 010 as ten, and not as an octal number, for all types of the same kind as an integer type.
-// It also drops spaces, which the IDs in a list of peers may have around them.
-func decimal(integer reflect.Type) kong.Option {
-	usual := kong.NewRegistry().RegisterDefaults().ForType(integer)
-	return kong.KindMapper(integer.Kind(), kong.MapperFunc(func(c *kong.DecodeContext, target reflect.Value) error {
-		token := c.Scan.Peek()
-		if number := leadingZeros.ReplaceAllString(trimItem(token.String()), "$1$2"); number != token.String() {
-			c.Scan.Pop()
-			c.Scan.PushTyped(number, token.Type)
-		}
-		return usual.Decode(c, target)
-	}))
-}
-
 // GivenFlag returns a flag's value if it is on the command line, or nil.
 func GivenFlag(parsed *kong.Context, name string) any {
 	for _, step := range parsed.Path {
@@ -109,8 +93,8 @@ func NewParser(commands any, s Streams, options ...kong.Option) (*kong.Kong, err
 		kong.Bind(s),
 		kong.Vars{"timeout": "Time to keep trying; 0 sets no limit"}, // commands with a timeout per step override it
 		kong.KindMapper(reflect.String, kong.MapperFunc(decodeText)),
-		decimal(reflect.TypeFor[int]()), decimal(reflect.TypeFor[int64]()),
-		decimal(reflect.TypeFor[uint32]()), decimal(reflect.TypeFor[uint64]()),
+		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
+		numbers[int](), numbers[int64](), numbers[uint32](), numbers[uint64](), numbers[float64](),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 		kong.Exit(func(code int) { panic(ExitError(code)) }),
 	)...)

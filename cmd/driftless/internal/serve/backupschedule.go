@@ -23,7 +23,7 @@ type backupSettings struct {
 	BackupTo      string         `group:"Backups" placeholder:"DIR|URL" help:"Folder or s3://BUCKET/PREFIX where the leader stores verified backups. Use the same on all servers. Off unless set."`
 	BackupEvery   *time.Duration `group:"Backups" placeholder:"TIME" help:"Interval of backups, in whole seconds (1h)."`
 	BackupKeep    *int           `group:"Backups" placeholder:"N" help:"Number of the newest backups that are kept, however old they are (24)."`
-	BackupKeepFor time.Duration  `group:"Backups" placeholder:"TIME" help:"Also keep all backups that are younger than this, such as 168h."`
+	BackupKeepFor time.Duration  `group:"Backups" placeholder:"TIME" help:"Also keep all backups that are younger than this, such as 7d."`
 }
 
 // schedule returns the interval and the number of backups to keep. The parser has no defaults for them, so that

@@ -62,7 +62,7 @@ type Settings struct {
 	Learner bool   `group:"Membership" help:"Join as a learner, without a vote."`
 	Wait    bool   `group:"Membership" help:"Keep trying to join, also when restarted after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
 
-	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (about 40% of the memory). A negative number sets no limit."`
+	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (about 40% of the memory), such as 2GiB. A negative number sets no limit."`
 	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`
 	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Approximate maximum size of the recording in the data directory, for 'driftless explain' (${default}). A negative number turns recording off."`
 	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Number of recent changes kept for watches that resume, within 64 MiB (${default})."`

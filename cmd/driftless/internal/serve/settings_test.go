@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -91,5 +92,24 @@ func TestNumbersWithLeadingZerosAreDecimal(t *testing.T) {
 	s := parseServe(t, "--config", clitest.WriteSettings(t, "directory: d\njoin: a:1\nid: 010\npeers: {09: 'a:1'}"), "--events", "0x10", "--journal-bytes=-010", "--quota-bytes", "00")
 	if s.ID != 10 || s.Peers[9] == "" || s.Events != 16 || s.JournalBytes != -10 || s.QuotaBytes != 0 {
 		t.Errorf("%+v", s)
+	}
+}
+
+func TestFlagsVariablesAndTheFileTakeUnitsBesidePlainNumbers(t *testing.T) {
+	t.Setenv("DRIFTLESS_SEGMENT_BYTES", "8MiB")
+	t.Setenv("DRIFTLESS_BACKUP_EVERY", "1d")
+	file := clitest.WriteSettings(t, "directory: d\nbackup-to: b\nbackup-keep-for: 7d\nquota-bytes: 2GiB\njournal-bytes: -1\n")
+	s := parseServe(t, "--config", file, "--snapshot-rate", "10MB")
+	got := fmt.Sprint(s.SegmentBytes, *s.BackupEvery, s.BackupKeepFor, s.QuotaBytes, s.JournalBytes, s.SnapshotRate)
+	if want := "8388608 24h0m0s 168h0m0s 2147483648 -1 10000000"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestASizeDoesNotWrapAroundIntoItsRange(t *testing.T) {
+	k, _ := serveParser(t)
+	_, err := k.Parse([]string{"serve", "--directory=d", "--segment-bytes=5GiB"})
+	if want := "5GiB is too large"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }

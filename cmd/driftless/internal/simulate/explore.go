@@ -38,7 +38,7 @@ type ExploreCommand struct {
 	Walks    uint64 `default:"0" help:"Number of random walks; 0 sets no limit (${default})."`
 
 	TimeLimit   time.Duration `default:"0" help:"Time limit, such as 15m, or 0 for none (${default})."`
-	MemoryLimit float64       `default:"8" placeholder:"GIB" help:"Memory in GiB (${default}); the search stops at three quarters. 0 sets no limit."`
+	MemoryLimit float64       `default:"8" placeholder:"GIB" help:"Memory in GiB, or with a unit as in 500MiB (${default}); the search stops at three quarters. 0 sets no limit."`
 	JSON        bool          `help:"Print one JSON object instead of a summary."`
 }
 

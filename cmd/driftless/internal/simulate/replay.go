@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/units"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"
@@ -59,7 +59,7 @@ func (c *ReplayCommand) Validate() error {
 		c.event = event
 		return nil
 	}
-	length, err := time.ParseDuration(c.Until)
+	length, err := units.ParseDuration(c.Until)
 	if err != nil || length <= 0 {
 		return fmt.Errorf("--until is %q, but must be a time such as 1.5s, or the number of an event", c.Until)
 	}

@@ -49,13 +49,13 @@ spec:
                 readOnlyRootFilesystem: true
                 capabilities: {drop: [ALL]}
               resources:
-                requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: {{ .size }}}
-                limits: {memory: 512Mi, ephemeral-storage: {{ .size }}}
+                requests: {cpu: 50m, memory: 64Mi, ephemeral-storage: {{ trimSuffix "B" .size }}}
+                limits: {memory: 512Mi, ephemeral-storage: {{ trimSuffix "B" .size }}}
               volumeMounts:
                 - {name: backup, mountPath: /backup}
           volumes:
             {{- include "driftless.volumes" $ | nindent 12 }}
             - name: backup
-              emptyDir: {sizeLimit: {{ .size }}}
+              emptyDir: {sizeLimit: {{ trimSuffix "B" .size }}}
 {{- end }}
 {{- end }}

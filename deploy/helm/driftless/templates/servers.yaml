@@ -46,7 +46,7 @@ spec:
         storageClassName: {{ . }}
         {{- end }}
         resources:
-          requests: {storage: {{ .Values.storage.size }}}
+          requests: {storage: {{ trimSuffix "B" .Values.storage.size }}}
   template:
     metadata:
       labels: {{- include "driftless.selector" . | nindent 8 }}
