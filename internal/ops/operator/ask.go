@@ -36,7 +36,8 @@ func requestStatus(ctx context.Context, connect connector, address string, optio
 	if err != nil {
 		return nil, err
 	}
-	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}, options...)
+	answer, err := api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}, options...)
+	return answer, explainHandshake(err)
 }
 
 // StatusOfEach requests the status of servers concurrently, and returns an answer or nil for each. It stops waiting

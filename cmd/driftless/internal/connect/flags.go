@@ -151,6 +151,7 @@ func (t *Flags) runRequests(interrupted context.Context, s cli.Streams, known *C
 	if err != nil && known.CA == "" && strings.Contains(operator.MessageOf(err), "error reading server preface") { // gRPC has no code for it
 		cause = "if the servers use TLS, repeat 'driftless context add' with --ca and --certificate"
 	}
+	cause = cmp.Or(operator.HandshakeProblem(err), cause)
 	err = s.ReportRequestError(err)
 	if reported || !errors.Is(err, cli.ExitError(cli.ExitRefused)) && !errors.Is(err, cli.ExitError(cli.ExitUnknown)) {
 		return err

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
@@ -41,4 +42,47 @@ func TestTheLogWarnsOfCertificatesAndAuthoritiesBeforeTheyExpire(t *testing.T) {
 		expect(0, time.Hour, 0, "")
 		expect(9*365*day-day, time.Hour, 2, "ca.pem expires at")
 	})
+}
+
+// writeCertificate writes NAME.pem for some hosts, and its new authority as NAME-ca.pem.
+func writeCertificate(t *testing.T, name string, hosts ...string) {
+	t.Helper()
+	authority, err := certificate.NewAuthority("the same name for all")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := authority.Issue(name, hosts...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clitest.WriteText(t, name+".pem", string(text))
+	clitest.WriteText(t, name+"-ca.pem", string(authority.PEM()))
+}
+
+func TestOnlyCertificatesThatWouldBeRefusedAreMismatches(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeCertificate(t, "server", "127.0.0.2", "*.peers.svc")
+	writeCertificate(t, "peer", "peers.svc")
+	clitest.WriteText(t, "both.pem", clitest.ReadText(t, "peer-ca.pem")+clitest.ReadText(t, "server-ca.pem"))
+	const usual = "--directory=d --ca=server-ca.pem --certificate=server.pem --peer-ca=peer-ca.pem --peer-certificate=peer.pem "
+	for name, row := range map[string]struct{ flags, want string }{
+		"its own address":   {flags: "--address=127.0.0.2:1"},
+		"no address yet":    {},
+		"the chart":         {flags: "--address=:7400 --advertise=store-1.peers.svc:7400 --peer-name=peers.svc"},
+		"two authorities":   {flags: "--ca=both.pem"},
+		"another address":   {"--address=127.0.0.3:1", "is for *.peers.svc, 127.0.0.2, so clients that connect to 127.0.0.3"},
+		"another name":      {"--address=127.0.0.2:1 --advertise=store:1", "connect to store"},
+		"another peer-name": {"--peer-name=others.svc", "peer-name others.svc"},
+		"another ca":        {"--certificate=peer.pem", "peer.pem is not signed by an authority in server-ca.pem"},
+		"another peer-ca":   {"--peer-certificate=server.pem", "server.pem is not signed by an authority in peer-ca.pem"},
+	} {
+		s := parseServe(t, strings.Fields(usual+row.flags)...)
+		if _, err := s.configuration(slog.New(slog.DiscardHandler)); err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Join(s.certificateMismatches(), "\n")
+		if !strings.Contains(got, row.want) || row.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, row.want)
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,7 +40,7 @@ func (c *configCheck) Run(s cli.Streams) error {
 	if err := c.certificates.Check(time.Now(), certificates.Unusable); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	warnings := append(c.certificates.Warnings(), c.settingWarnings()...)
+	warnings := slices.Concat(c.certificates.Warnings(), c.certificateMismatches(), c.settingWarnings())
 	for _, warning := range warnings {
 		fmt.Fprintln(s.Err, "driftless: "+warning)
 	}

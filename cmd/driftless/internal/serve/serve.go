@@ -56,10 +56,10 @@ func (c *Command) Run(s cli.Streams) error {
 	logger, level := c.logger(s.ErrFile())
 	logger = logqueue.Wrap(logger)
 	defer logqueue.Flush(logger)
-	for _, warning := range c.settingWarnings() {
+	configuration, err := c.configuration(logger)
+	for _, warning := range append(c.settingWarnings(), c.certificateMismatches()...) {
 		logger.Warn("a setting needs attention", "problem", warning)
 	}
-	configuration, err := c.configuration(logger)
 	if err == nil {
 		err = c.certificates.Check(time.Now(), certificates.Unusable)
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/driftless-raft/driftless/admin"
@@ -75,8 +76,9 @@ type Settings struct {
 	LogFormat string     `group:"Logs" default:"text" enum:"text,json" placeholder:"FORMAT" help:"Format of the log on standard error: text or json (${default})."`
 	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Lowest level that is logged: debug, info, warn or error (${default})."`
 
-	certificates certificates.Set // set by configuration
-	warnings     []string         // about the settings file
+	certificates certificates.Set  // set by configuration
+	warnings     []string          // about the settings file
+	fromFile     map[string]string // the fields of that file that nothing overrides
 }
 
 // validate returns an error for invalid settings, with a remedy.
@@ -230,3 +232,16 @@ func (s *Settings) checkAccess(files *certificate.Reloader) error {
 
 // clientAddress returns the address at which clients reach the server.
 func (s *Settings) clientAddress() string { return cmp.Or(s.Advertise, s.Address) }
+
+// defaultAddress is that of [Settings.Address].
+const defaultAddress = "127.0.0.1:7400"
+
+// certificateMismatches returns the warnings about loaded certificates that do not fit the settings.
+func (s *Settings) certificateMismatches() []string {
+	host, _, _ := net.SplitHostPort(s.clientAddress()) // validate has checked it.
+	host, _, _ = strings.Cut(host, "%")                // Certificates have no IPv6 zones.
+	if s.clientAddress() == defaultAddress && s.fromFile["address"] == "" {
+		host = "" // Servers that share a file get their addresses from flags or variables, which a check may lack.
+	}
+	return s.certificates.Mismatches(host, s.PeerName)
+}

@@ -61,6 +61,7 @@ func TestTheExampleHoldsEverySettingAndChangesNothing(t *testing.T) {
 	example := printed.String()
 	defaults := parseServe(t, "--directory", "d")
 	same := parseServe(t, "--config", clitest.WriteSettings(t, example), "--directory", "d")
+	same.fromFile = nil // It says where the settings come from.
 	if !reflect.DeepEqual(same, defaults) {
 		t.Errorf("with the example: %+v\nwithout: %+v", same, defaults)
 	}

@@ -66,7 +66,9 @@ func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 		}
 	}
 	warnings = append(warnings, resolvePaths(name, fields, ctx.Selected())...)
-	ctx.Selected().Target.Addr().Interface().(interface{ setWarnings([]string) }).setWarnings(warnings) //nolint:errcheck // commands with a file embed settings
+	command := ctx.Selected().Target.Addr().Interface()
+	settings := command.(interface{ settings() *Settings }).settings() //nolint:errcheck // Commands with a file embed them.
+	settings.warnings, settings.fromFile = warnings, fields
 	ctx.AddResolver(kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 		if value, given := fields[flag.Name]; given {
 			return value, nil
@@ -76,7 +78,7 @@ func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 	return nil
 }
 
-func (s *Settings) setWarnings(warnings []string) { s.warnings = warnings }
+func (s *Settings) settings() *Settings { return s }
 
 // parseSettings returns the fields of a file, as they would be written as flags of a
 // command, and refuses those it does not have.
