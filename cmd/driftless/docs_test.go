@@ -165,6 +165,9 @@ A field without a description means the same as the last one of its name.
 Messages and results spell out control characters other than tabs and line breaks, as in ´\x1b´. ´kv get´ prints a value
 as it is.
 
+Long commands show their progress. On a terminal that is one line, with a bar if the total is known. Elsewhere it is a new
+line after two seconds, and then every ten. ´kv export´ shows it only if its output goes to a file.
+
 | Exit code | Meaning |
 |---|---|
 %s

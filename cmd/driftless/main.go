@@ -60,7 +60,7 @@ func main() {
 
 // run parses and runs a command line and returns the exit code.
 func run(arguments []string, s cli.Streams) int {
-	s.Err = cli.AsText(s.Err)
+	s = s.ForPeople()
 	parser, err := commandLine(s)
 	if err != nil {
 		panic(err) // the command line above is malformed

@@ -21,6 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
+	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
@@ -59,6 +60,9 @@ type BackupRequest struct {
 	File   string    // a new file or a directory
 	Output io.Writer // gets the backup instead of a file, if set
 	From   string    // the address of a server whose own data is saved, however old; empty: the leader's
+
+	// Received counts the bytes so far, if it is set.
+	Received *progress.Counter
 }
 
 // A backupRun is a backup in progress.
@@ -189,7 +193,7 @@ func (b *backupRun) save(ctx context.Context) (*BackupResult, error) {
 		}
 	}
 	if b.Output != nil {
-		if done.Bytes, err = copyPieces(untimedWriter{b.Output, b.Steps}, first, pieces); err == nil {
+		if done.Bytes, err = copyPieces(b.writerTo(b.Output), first, pieces); err == nil {
 			err = syncRedirected(b.Output)
 		}
 	} else {
@@ -197,6 +201,14 @@ func (b *backupRun) save(ctx context.Context) (*BackupResult, error) {
 	}
 	done.disputed = err == nil && disputed()
 	return done, err
+}
+
+// writerTo returns the writer for the pieces of the backup.
+func (b *backupRun) writerTo(out io.Writer) io.Writer {
+	if b.Received != nil {
+		out = io.MultiWriter(out, b.Received)
+	}
+	return untimedWriter{out, b.Steps}
 }
 
 // syncRedirected makes an output durable if it is a regular file. A network file system may report only then that it is full.
@@ -238,7 +250,7 @@ func (b *backupRun) download(name string, chooseName func(added string) string, 
 	if err != nil {
 		return name, 0, OutputFailed(err)
 	}
-	length, err := copyPieces(untimedWriter{file, b.Steps}, piece, more)
+	length, err := copyPieces(b.writerTo(file), piece, more)
 	if err != nil {
 		_ = file.Discard() // What is left of it does not have the name of a backup.
 		return name, length, err

@@ -7,6 +7,9 @@ package cli
 import (
 	"fmt"
 	"io"
+	"os"
+
+	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 // The exit codes.
@@ -25,6 +28,17 @@ type Streams struct {
 	In  io.Reader
 	Out io.Writer
 	Err io.Writer
+
+	display *progress.Display // nil unless standard error is a terminal
+}
+
+// ForPeople returns streams whose messages pass through [AsText], and take turns with a line of progress.
+func (s Streams) ForPeople() Streams {
+	if terminal := s.ErrFile(); IsTerminal(terminal) && os.Getenv("TERM") != "dumb" {
+		s.display = &progress.Display{Terminal: terminal}
+	}
+	s.Err = textWriter{to: s.Err, display: s.display}
+	return s
 }
 
 // An ExitError only carries an exit code. Any message has been printed already.

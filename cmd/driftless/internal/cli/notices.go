@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 // WarnOfContextVariable says so if the environment overrides the context in use: commands would change another cluster.
@@ -37,4 +39,51 @@ func (s Streams) PrintDelayNotices(describe func() string) (stop func()) {
 		}
 	})
 	return func() { end(); running.Wait() }
+}
+
+// redrawInterval is also how long a command may take without showing progress on a terminal.
+const redrawInterval = 300 * time.Millisecond
+
+// ShowProgress shows how far a command is until the returned function is called: in one line on a terminal, and in
+// notices elsewhere. Obstacle may be nil, or says what holds the command up. Both are called concurrently.
+func (s Streams) ShowProgress(step func() progress.Step, obstacle func() string) (stop func()) {
+	if obstacle == nil {
+		obstacle = func() string { return "" }
+	}
+	if s.display == nil {
+		return s.PrintDelayNotices(func() string { return strings.Trim(step().Text+"; "+obstacle(), "; ") })
+	}
+	stopNotices := s.PrintDelayNotices(obstacle)
+	ctx, end := context.WithCancel(context.Background())
+	var drawing sync.WaitGroup
+	drawing.Go(func() {
+		for begun := time.Now(); environment.Sleep(ctx, redrawInterval); {
+			if now := step(); now.Text != "" {
+				now.Text = fmt.Sprintf("%v  %s", time.Since(begun).Round(time.Second), now.Text)
+				s.display.Show(now)
+			}
+		}
+		s.display.Hide()()
+	})
+	return func() {
+		stopNotices()
+		end()
+		drawing.Wait()
+	}
+}
+
+// ShowReading shows how many bytes of an input the caller has written to the counter, until it calls stop.
+func (s Streams) ShowReading(purpose, name string) (read *progress.Counter, stop func()) {
+	read, total := new(progress.Counter), uint64(0)
+	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+		total = uint64(info.Size())
+	}
+	if typed, _ := s.In.(*os.File); name == "-" && IsTerminal(typed) {
+		s.display = nil // It would erase what the user types.
+	}
+	return read, s.ShowProgress(func() progress.Step {
+		step := progress.Bytes(read.Load(), total, "so far")
+		step.Text = purpose + ": " + step.Text
+		return step
+	}, nil)
 }

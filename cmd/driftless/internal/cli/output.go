@@ -72,8 +72,16 @@ func IsTerminal(file *os.File) bool {
 	return err != nil || !os.SameFile(info, null)
 }
 
+// WritesToFile reports whether standard output is a regular file, so that neither it nor a pager uses the terminal.
+func (s Streams) WritesToFile() bool {
+	file, _ := s.Out.(*os.File)
+	info, err := file.Stat()
+	return err == nil && info.Mode().IsRegular()
+}
+
 // Print writes a result to standard output.
 func (s Streams) Print(asJSON bool, r Result) error {
+	defer s.display.Hide()()
 	return ShowAndFlush(bufio.NewWriter(s.Out), asJSON, r)
 }
 

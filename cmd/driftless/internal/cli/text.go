@@ -6,17 +6,23 @@ import (
 	"strconv"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 // AsText returns a writer that spells out what a terminal would obey, such as \x1b, except for tabs and line breaks.
 // All messages and results pass through one, because the name of a file can be in any error. Each write must consist of
 // whole characters.
-func AsText(to io.Writer) io.Writer { return textWriter{to} }
+func AsText(to io.Writer) io.Writer { return textWriter{to: to} }
 
-type textWriter struct{ to io.Writer }
+type textWriter struct {
+	to      io.Writer
+	display *progress.Display // or nil
+}
 
 // Write implements [io.Writer].
 func (w textWriter) Write(text []byte) (int, error) {
+	defer w.display.Hide()()
 	_, err := w.to.Write(escape(text, isControl, func(to []byte, character string) []byte {
 		quoted := strconv.QuoteToASCII(character)
 		return append(to, quoted[1:len(quoted)-1]...)

@@ -8,7 +8,9 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 type snapshotCommand struct {
@@ -46,12 +48,16 @@ func (b *backupCommand) Run(s cli.Streams) error {
 	if b.From != "" { // the other servers may be gone
 		b.NamedServers = []operator.Server{{Address: b.From}}
 	}
+	var received progress.Counter
+	b.Progress = func(cluster *clusterview.Status) progress.Step {
+		return progress.Bytes(received.Load(), cluster.StoredBytes, "received")
+	}
 	return runProcedure(s, &b.Flags, func(ctx context.Context, o *operator.Session) (*operator.BackupResult, error) {
 		if b.File == "-" { // The result would become part of the backup.
-			_, err := o.Backup(ctx, operator.BackupRequest{Output: s.Out, From: b.From})
+			_, err := o.Backup(ctx, operator.BackupRequest{Output: s.Out, From: b.From, Received: &received})
 			return nil, err
 		}
-		return o.Backup(ctx, operator.BackupRequest{File: b.File, From: b.From})
+		return o.Backup(ctx, operator.BackupRequest{File: b.File, From: b.From, Received: &received})
 	})
 }
 

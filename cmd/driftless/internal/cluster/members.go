@@ -17,7 +17,7 @@ type addCommand struct {
 
 // Run adds a member.
 func (a *addCommand) Run(s cli.Streams) error {
-	a.NewVoter = a.Server.ID
+	followCatchUp(&a.Flags, a.Server.ID)
 	return runProcedure(s, &a.Flags, func(ctx context.Context, o *operator.Session) (*operator.MembershipResult, error) {
 		return o.Add(ctx, a.Server, a.Learner)
 	})
@@ -30,7 +30,7 @@ type replaceCommand struct {
 
 // Run replaces a member by a new incarnation with the same ID.
 func (r *replaceCommand) Run(s cli.Streams) error {
-	r.NewVoter = r.Server.ID
+	followCatchUp(&r.Flags, r.Server.ID)
 	return runProcedure(s, &r.Flags, func(ctx context.Context, o *operator.Session) (*operator.MembershipResult, error) {
 		return o.Replace(ctx, r.Server)
 	})
@@ -43,7 +43,7 @@ type promoteCommand struct {
 
 // Run gives a learner a vote.
 func (p *promoteCommand) Run(s cli.Streams) error {
-	p.NewVoter = p.ID
+	followCatchUp(&p.Flags, p.ID)
 	return runProcedure(s, &p.Flags, func(ctx context.Context, o *operator.Session) (*operator.MembershipResult, error) {
 		return o.Promote(ctx, p.ID)
 	})

@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"strings"
+	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -74,11 +76,7 @@ func (r *recoverCommand) Run(s cli.Streams) error {
 	if r.Backup != "" && cli.Exists(r.Backup) {
 		return s.Fail(cli.ExitUsage, fmt.Errorf("%s exists already: name a new file for the backup", r.Backup))
 	}
-	stop := s.PrintDelayNotices(func() string { return "reading " + strings.Join(r.directories, ", ") })
-	left, err := operator.BestSurvivor(r.directories, func(directory string) (*operator.Survivor, error) {
-		return operator.ReadSurvivor(environment.Environment{}, directory, raft.Index(r.Before))
-	})
-	stop()
+	left, err := r.readDirectories(s)
 	switch {
 	case errors.Is(err, server.ErrNoStore), errors.Is(err, fs.ErrNotExist):
 		return s.Fail(cli.ExitUsage, err)
@@ -92,7 +90,7 @@ func (r *recoverCommand) Run(s cli.Streams) error {
 		})
 	}
 	if r.Backup != "" {
-		if err := operator.WriteBackupFile(environment.SystemFiles{}, r.Backup, left.Write); err != nil {
+		if err := r.writeBackup(s, left); err != nil {
 			return operator.OutputFailed(err)
 		}
 		left.Report.Backup = r.Backup
@@ -101,4 +99,26 @@ func (r *recoverCommand) Run(s cli.Streams) error {
 		return err
 	}
 	return s.ReportRequestError(left.Doubt())
+}
+
+// readDirectories returns what the best directory holds.
+func (r *recoverCommand) readDirectories(s cli.Streams) (*operator.Survivor, error) {
+	var read atomic.Uint64
+	defer s.ShowProgress(func() progress.Step {
+		done, total := read.Load(), uint64(len(r.directories))
+		text := fmt.Sprintf("reading directory %d of %d", min(done+1, total), total)
+		return progress.Step{Text: text, Done: done, Total: total}
+	}, nil)()
+	return operator.BestSurvivor(r.directories, func(directory string) (*operator.Survivor, error) {
+		defer read.Add(1)
+		return operator.ReadSurvivor(environment.Environment{}, directory, raft.Index(r.Before))
+	})
+}
+
+func (r *recoverCommand) writeBackup(s cli.Streams, left *operator.Survivor) error {
+	var written progress.Counter
+	defer s.ShowProgress(func() progress.Step { return progress.Bytes(written.Load(), 0, "written") }, nil)()
+	return operator.WriteBackupFile(environment.SystemFiles{}, r.Backup, func(to io.Writer) error {
+		return left.Write(io.MultiWriter(to, &written))
+	})
 }

@@ -7,7 +7,9 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 type restoreCommand struct {
@@ -44,9 +46,9 @@ func (r *restoreCommand) Run(s cli.Streams) error {
 
 // prepareRestore aims a command at the servers of a restore, and has it report the progress of the returned request.
 func prepareRestore(t *connect.Flags, servers []operator.Server) operator.RestoreRequest {
-	var progress atomic.Pointer[string]
-	progress.Store(new("checking that the servers are empty"))
+	var latest atomic.Pointer[progress.Step]
+	latest.Store(&progress.Step{Text: "checking the servers"})
 	t.NamedServers, t.TimeoutPerStep, t.LeavesContext = servers, true, true
-	t.Progress = func() string { return *progress.Load() }
-	return operator.RestoreRequest{Servers: servers, Progress: func(text string) { progress.Store(&text) }}
+	t.Progress = func(*clusterview.Status) progress.Step { return *latest.Load() }
+	return operator.RestoreRequest{Servers: servers, Progress: func(step progress.Step) { latest.Store(&step) }}
 }

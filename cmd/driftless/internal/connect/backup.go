@@ -15,23 +15,24 @@ import (
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/ops/backups"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // WithBackup calls a function with a checked backup: a file, standard input, an object in a bucket, or the newest intact
 // one in a folder or bucket. Of several clusters' backups, it takes the context's.
 func (t *Flags) WithBackup(s cli.Streams, name string, do func(*operator.Backup) error) error {
-	stop := s.PrintDelayNotices(func() string { return "reading the backup" })
+	read, stop := s.ShowReading("reading the backup", name)
 	var backup *operator.Backup
 	var err error
 	if info, _ := os.Stat(name); info != nil && info.IsDir() || info == nil && backups.IsURL(name) {
-		backup, err = t.chooseBackup(s, name)
+		backup, err = t.chooseBackup(s, name, read)
 	} else {
 		var input *cli.Input
 		input, err = s.OpenInput(name, func(first io.Reader) (err error) {
 			backup, err = operator.OpenBackup(name, func() (io.ReadCloser, error) {
 				if input == nil {
-					return io.NopCloser(first), nil
+					return io.NopCloser(io.TeeReader(first, read)), nil
 				}
 				return io.NopCloser(input.Reader()), nil
 			})
@@ -47,7 +48,7 @@ func (t *Flags) WithBackup(s cli.Streams, name string, do func(*operator.Backup)
 	return do(backup)
 }
 
-func (t *Flags) chooseBackup(s cli.Streams, location string) (backup *operator.Backup, err error) {
+func (t *Flags) chooseBackup(s cli.Streams, location string, read *progress.Counter) (backup *operator.Backup, err error) {
 	var names []string
 	if folder, name := path.Split(location); backups.IsURL(location) && path.Ext(name) == ".backup" {
 		location, names = folder, []string{name}
@@ -66,10 +67,16 @@ func (t *Flags) chooseBackup(s cli.Streams, location string) (backup *operator.B
 	for i, name := range names {
 		open := func() (io.ReadCloser, error) {
 			from, err := backups.Open(context.Background(), at, name)
-			if err != nil || !backups.IsURL(location) {
-				return from, err
+			if err != nil {
+				return nil, err
 			}
-			return untimedDownload{from, t}, nil
+			if backups.IsURL(location) {
+				from = untimedDownload{from, t}
+			}
+			return struct {
+				io.Reader
+				io.Closer
+			}{io.TeeReader(from, read), from}, nil
 		}
 		backup, err = operator.OpenBackup(strings.TrimSuffix(location, "/")+"/"+name, open)
 		if !errors.As(err, new(*backupfile.DamageError)) || i == len(names)-1 {

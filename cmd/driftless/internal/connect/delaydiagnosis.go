@@ -6,16 +6,20 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // A delayDiagnosis finds out why a cluster is slow while a command waits for it, so that no time is needed after a timeout.
 type delayDiagnosis struct {
+	status atomic.Pointer[clusterview.Status] // the last one that could be had
+
 	mutex sync.Mutex
 	cause string
 }
@@ -47,6 +51,9 @@ func (d *delayDiagnosis) run(ctx context.Context, t *Flags, known *Context) {
 		cause := causeOfDelay(now, err, t.NewVoter)
 		if end(); ctx.Err() != nil {
 			return
+		}
+		if err == nil {
+			d.status.Store(now)
 		}
 		d.mutex.Lock()
 		d.cause = cause
@@ -92,7 +99,7 @@ func (t *Flags) diagnoseWhileWaiting(s cli.Streams, known *Context) (stop func()
 	var running sync.WaitGroup
 	target, copied := *t, *known // commands change theirs
 	running.Go(func() { found.run(ctx, &target, &copied) })
-	stopNotices := s.PrintDelayNotices(func() string { return t.delayNotice(found.latest()) })
+	stopNotices := t.showDelay(s, &found)
 	return func() string {
 		stopNotices()
 		end()
@@ -101,17 +108,24 @@ func (t *Flags) diagnoseWhileWaiting(s cli.Streams, known *Context) (stop func()
 	}
 }
 
-// delayNotice returns what a slow command prints, given the cause that was found.
+// showDelay shows a command's progress, if it has any, and what the diagnosis finds.
+func (t *Flags) showDelay(s cli.Streams, found *delayDiagnosis) (stop func()) {
+	notice := func() string { return t.delayNotice(found.latest()) }
+	if t.Progress == nil {
+		return s.PrintDelayNotices(notice)
+	}
+	step := func() progress.Step { return t.Progress(cmp.Or(found.status.Load(), &clusterview.Status{})) }
+	return s.ShowProgress(step, notice)
+}
+
+// delayNotice returns what a slow command prints beside its progress, given the cause that was found.
 func (t *Flags) delayNotice(cause string) string {
 	if cause == causeNoCluster && len(t.NamedServers) > 0 { // the command creates one, so that is no fault
 		if cause = "checking that no running cluster uses these servers"; t.Progress != nil {
 			cause = ""
 		}
 	}
-	switch {
-	case t.Progress != nil:
-		return strings.TrimSuffix(t.Progress()+"; "+cause, "; ")
-	case cause != "" || t.Paged:
+	if cause != "" || t.Paged || t.Progress != nil {
 		return cause
 	}
 	return "still working"

@@ -22,7 +22,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 // Flags say which cluster a command is for, and how long it may take.
@@ -42,11 +44,12 @@ type Needs struct {
 	TimeoutPerStep bool              // the timeout applies to each step, since the total depends on the amount of data
 	Endless        bool              // the command runs until it is interrupted, and reports delays itself
 	Paged          bool              // a pager may hold the command up, which is no delay to report
-	Progress       func() string     // says how far a slow command is; called concurrently
 	NamedServers   []operator.Server // if set, these replace the context's servers
 	LeavesContext  bool              // it creates a cluster of them, and a context for that if need be
 	OnlyCluster    uint64            // other clusters are refused; 0: any
 	NewVoter       uint32            // the ID of a server that has to catch up before the command ends; 0: none
+	// Progress says how far a slow command is. It is called concurrently, with a status that is empty at first.
+	Progress func(*clusterview.Status) progress.Step
 	// HasRevision is set if the command has a revision as an argument, which is valid only in the context's cluster.
 	HasRevision bool
 	// Interrupted ends with Ctrl-C. A command that connects twice sets it, so that no signal is lost in between.

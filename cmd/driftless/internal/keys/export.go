@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
@@ -14,7 +15,9 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -28,30 +31,47 @@ type exportCommand struct {
 // Run prints the items of one revision.
 func (e *exportCommand) Run(s cli.Streams) error {
 	if e.Backup != "" {
-		return e.WithBackup(s, e.Backup, func(backup *operator.Backup) error {
-			out := bufio.NewWriter(s.Out)
-			err := backup.Scan(func(one kv.Item, ttl time.Duration) error {
-				if strings.HasPrefix(one.Key, e.Prefix) {
-					saved := client.Item{Key: one.Key, Value: one.Value, Revision: one.Revision, TTL: ttl}
-					cli.WriteASCIIJSON(out, itemOf(&saved, true))
-				}
-				return nil
-			})
-			if err != nil {
-				return s.Fail(cli.ExitUsage, err)
-			}
-			return cli.Flush(out)
-		})
+		return e.WithBackup(s, e.Backup, func(backup *operator.Backup) error { return e.exportBackup(s, backup) })
 	}
+	var exported atomic.Uint64
 	e.Paged, e.TimeoutPerStep = true, true
+	if s.WritesToFile() {
+		e.Progress = func(cluster *clusterview.Status) progress.Step {
+			if e.Prefix != "" {
+				return progress.Keys(exported.Load(), 0, "exported")
+			}
+			return progress.Keys(exported.Load(), cluster.Items, "exported")
+		}
+	}
 	return e.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		for page, err := range pagesOf(ctx, s, c, client.Range{Prefix: e.Prefix}, false) {
 			if err := cmp.Or(err, e.Working(func() error { return exportPage(s, page) })); err != nil {
 				return err
 			}
+			exported.Add(uint64(len(page.Items)))
 		}
 		return nil
 	})
+}
+
+func (e *exportCommand) exportBackup(s cli.Streams, backup *operator.Backup) error {
+	var read atomic.Uint64
+	if s.WritesToFile() {
+		defer s.ShowProgress(func() progress.Step { return progress.Keys(read.Load(), backup.Keys, "read") }, nil)()
+	}
+	out := bufio.NewWriter(s.Out)
+	err := backup.Scan(func(one kv.Item, ttl time.Duration) error {
+		read.Add(1)
+		if strings.HasPrefix(one.Key, e.Prefix) {
+			saved := client.Item{Key: one.Key, Value: one.Value, Revision: one.Revision, TTL: ttl}
+			cli.WriteASCIIJSON(out, itemOf(&saved, true))
+		}
+		return nil
+	})
+	if err != nil {
+		return s.Fail(cli.ExitUsage, err)
+	}
+	return cli.Flush(out)
 }
 
 func exportPage(s cli.Streams, page client.Page) error {
@@ -90,9 +110,9 @@ func (c *countResult) WriteText(out io.Writer) {
 // Run stores the keys of a file.
 func (i *importCommand) Run(s cli.Streams) error {
 	var survey *kvjson.Survey
-	stop := s.PrintDelayNotices(func() string { return "checking the input" })
+	read, stop := s.ShowReading("checking the input", i.File)
 	input, err := s.OpenInput(i.File, func(from io.Reader) (err error) {
-		survey, err = i.format().Check(from)
+		survey, err = i.format().Check(io.TeeReader(from, read))
 		return err
 	})
 	if err == nil {
@@ -107,7 +127,7 @@ func (i *importCommand) Run(s cli.Streams) error {
 	}
 	all := &batch{flags: &i.Flags}
 	i.TimeoutPerStep = true
-	i.Progress = func() string { return fmt.Sprintf("%d of %d keys stored", all.done.Load(), survey.Keys) }
+	i.Progress = func(*clusterview.Status) progress.Step { return progress.Keys(all.done.Load(), survey.Keys, "stored") }
 	return i.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		all.context, all.client = ctx, c
 		if survey.KeysOnly && !i.EmptyValues {

@@ -11,12 +11,15 @@ import (
 	"iter"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -174,12 +177,21 @@ func (r *revertCommand) Run(s cli.Streams) error {
 		}
 		return wanted
 	}
+	all := &batch{flags: &r.Flags}
+	var total atomic.Uint64
+	r.Progress = func(*clusterview.Status) progress.Step {
+		if total.Load() == 0 { // The differences are still being printed.
+			return progress.Step{}
+		}
+		return progress.Keys(all.done.Load(), total.Load(), "put back")
+	}
 	return r.show(s, wants, func(ctx context.Context, c *client.Client) error {
 		if !r.Yes {
 			fmt.Fprintln(s.Err, "driftless: nothing was changed: add --yes to undo what is shown")
 			return nil
 		}
-		all := &batch{context: ctx, client: c, flags: &r.Flags}
+		all.context, all.client = ctx, c
+		total.Store(uint64(len(chosen)))
 		for _, d := range chosen {
 			change := client.Change{Key: d.Key, Delete: d.old == nil}
 			if d.old != nil {
