@@ -74,7 +74,9 @@ func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
 	backup, _ := os.ReadFile(u.backupOf("a", "b"))
 	_, _ = input.Write(backup) // the exit code tells
 	input.Close()
-	_, _ = lines.ReadString('\n') // It warns of lower revisions.
+	for range 3 { // It warns of what it does not undo, and of lower revisions.
+		_, _ = lines.ReadString('\n')
+	}
 	storing, _ := lines.ReadString('\n')
 	release()
 	if err := restore.Wait(); err != nil || !strings.Contains(reading, "reading the backup") || !strings.Contains(storing, "0 of 2 keys stored") {
@@ -163,5 +165,16 @@ func TestARecoveryChoosesTheBestSurvivorAndLeavesAContext(t *testing.T) {
 	u.mustRun("context use " + regexp.MustCompile(`restored-\w+`).FindString(u.mustRun("context list")))
 	if got := u.mustRun("kv get a"); got != "late" || !strings.Contains(said, u.disk(2)+" is chosen over") {
 		t.Errorf("got %q after %q, want the second server's value", got, said)
+	}
+}
+
+func TestARestoreIntoALiveClusterFirstSaysWhatItDoesNotUndo(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	code, _, said := u.run("cluster restore --timeout 1m --context one " + u.backupOf("a"))
+	want := regexp.MustCompile(`does not undo overwritten.*\n.*kv revert \S+ --all --context one\n.*put one by one`)
+	if code != cli.ExitOK || !want.MatchString(said) {
+		t.Errorf("got exit code %d and %q, want 0 and %q", code, said, want)
 	}
 }

@@ -72,6 +72,13 @@ func IsTerminal(file *os.File) bool {
 	return err != nil || !os.SameFile(info, null)
 }
 
+// IsInteractive reports whether a person seems to run the command: none of its streams is redirected.
+func (s Streams) IsInteractive() bool {
+	in, _ := s.In.(*os.File)
+	out, _ := s.Out.(*os.File)
+	return IsTerminal(in) && IsTerminal(out) && IsTerminal(s.ErrFile())
+}
+
 // WritesToFile reports whether standard output is a regular file, so that neither it nor a pager uses the terminal.
 func (s Streams) WritesToFile() bool {
 	file, _ := s.Out.(*os.File)
