@@ -69,7 +69,7 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 			values, i = append(values, words[i+1:]...), len(words)
 		case !flagLike.MatchString(word):
 			values = append(values, word)
-		case slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return "--"+f.Name == word && !f.IsBool() }):
+		case takesValue(command, word):
 			if i++; i == len(words) {
 				return words, nil // kong reports the missing value
 			}
@@ -87,6 +87,11 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 		return flags, nil
 	}
 	return slices.Concat(flags, []string{"--"}, values), nil
+}
+
+// takesValue reports whether a word is a flag of a command whose value is the next word.
+func takesValue(command *kong.Node, word string) bool {
+	return slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return "--"+f.Name == word && !f.IsBool() })
 }
 
 // readOnlyCommands change nothing in a cluster.

@@ -2,7 +2,9 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -19,7 +21,8 @@ type completionCommand struct {
 
 // Help returns the long description for `driftless completion --help`.
 func (completionCommand) Help() string {
-	return `Load it when the shell starts:
+	return `It completes commands, flags and contexts. It asks the cluster for keys and member IDs, and leaves
+out keys that would need quotes. Load it when the shell starts:
 
   bash:  source <(driftless completion bash)                   in ~/.bashrc
   zsh:   source <(driftless completion zsh)                    in ~/.zshrc, after compinit
@@ -31,13 +34,16 @@ var completionScripts = map[string]string{
 	"bash": `_driftless() {
 	local IFS=$'\n'
 	COMPREPLY=($("${COMP_WORDS[0]}" complete -- "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))
+	if [[ ${COMPREPLY[0]-} == *[/=] ]]; then compopt -o nospace 2>/dev/null; fi
 }
 complete -o default -F _driftless driftless
 `,
 	"zsh": `_driftless() {
 	local -a offered
 	offered=("${(@f)$("${words[1]}" complete -- "${(@)words[2,CURRENT]}" 2>/dev/null)}")
-	if [[ -n "$offered" ]]; then compadd -a offered; else _files; fi
+	if [[ -z "$offered" ]]; then _files
+	elif [[ "${offered[1]}" == *[/=] ]]; then compadd -S '' -a offered
+	else compadd -a offered; fi
 }
 compdef _driftless driftless
 `,
@@ -62,35 +68,92 @@ func (c *completeCommand) Run(s cli.Streams, k *kong.Kong) error {
 		return nil
 	}
 	last := len(c.Words) - 1
+	line, begun := readTypedLine(k.Model.Node, c.Words[:last]), c.Words[last]
 	out := bufio.NewWriter(s.Out)
-	for _, one := range completions(k.Model.Node, c.Words[:last]) {
-		if strings.HasPrefix(one, c.Words[last]) && strings.HasPrefix(one, "-") == strings.HasPrefix(c.Words[last], "-") {
+	for _, one := range line.completions(begun) {
+		if strings.HasPrefix(one, begun) && strings.HasPrefix(one, "-") == strings.HasPrefix(begun, "-") {
 			fmt.Fprintln(out, one)
 		}
 	}
 	return cli.Flush(out)
 }
 
-// completions returns what can follow the words so far: commands and flags, or the names of contexts.
-func completions(node *kong.Node, words []string) []string {
+// A typedLine is a command line up to the word that is being completed.
+type typedLine struct {
+	command   *kong.Node
+	arguments int               // how many it has so far
+	flags     map[string]string // the values so far, by names such as --context
+	openFlag  string            // the flag whose value comes next, if any
+}
+
+func readTypedLine(root *kong.Node, words []string) *typedLine {
+	line := &typedLine{command: root, flags: map[string]string{}}
 	for _, word := range words {
-		if next := cli.Subcommand(node, word); next != nil {
-			node = next
+		next := cli.Subcommand(line.command, word)
+		if next == nil && line.command == root {
+			next = shortcut(root, word)
+		}
+		switch {
+		case line.openFlag != "" && word == "=": // Bash makes three words of --context=prod.
+		case line.openFlag != "":
+			line.flags[line.openFlag], line.openFlag = word, ""
+		case next != nil:
+			line.command, line.arguments = next, 0
+		case takesValue(line.command, word):
+			line.openFlag = word
+		case strings.HasPrefix(word, "-"):
+			name, value, _ := strings.Cut(word, "=")
+			line.flags[name] = value
+		default:
+			line.arguments++
 		}
 	}
-	var offered []string
-	if slices.Contains([]string{"context use", "context remove"}, cli.CommandPath(node)) || len(words) > 0 && words[len(words)-1] == "--context" {
-		offered, _ = connect.ContextList() // after an error none is offered
-	}
-	for _, child := range node.Children {
-		if !child.Hidden {
-			offered = append(offered, child.Name)
-		}
-	}
-	for _, flags := range node.AllFlags(true) {
-		for _, flag := range flags {
+	return line
+}
+
+// completions returns what can come next, among it all that begins like the word that the user has begun.
+func (l *typedLine) completions(begun string) (offered []string) {
+	if strings.HasPrefix(begun, "-") {
+		for _, flag := range slices.Concat(l.command.AllFlags(true)...) {
 			offered = append(offered, "--"+flag.Name)
+		}
+		return offered
+	}
+	if len(l.command.Children) == 0 {
+		return l.values(begun)
+	}
+	commands := l.command.Children
+	if root := l.command; root.Parent == nil {
+		commands = slices.Concat(commands, cli.Subcommand(root, "kv").Children, []*kong.Node{shortcut(root, "status")})
+	}
+	for _, command := range commands {
+		if !command.Hidden {
+			offered = append(offered, command.Name)
 		}
 	}
 	return offered
+}
+
+// values returns what the next argument, or the value of the open flag, can be.
+func (l *typedLine) values(begun string) []string {
+	name := strings.TrimPrefix(l.openFlag, "--")
+	if name == "" && l.arguments < len(l.command.Positional) {
+		name = l.command.Positional[l.arguments].Name
+	}
+	cluster := &connect.Flags{
+		Context: cmp.Or(l.flags["--context"], os.Getenv("DRIFTLESS_CONTEXT")),
+		Proxy:   cmp.Or(l.flags["--proxy"], os.Getenv("DRIFTLESS_PROXY")),
+	}
+	switch path := cli.CommandPath(l.command); {
+	case name == "context", path == "context use", path == "context remove":
+		names, _ := connect.ContextList() // After an error none is offered.
+		return names
+	case strings.HasPrefix(path, "kv ") && (name == "key" || name == "prefix"), path == "lock" && name == "name":
+		return cluster.CompleteKeys(begun)
+	case strings.HasPrefix(path, "cluster ") && (name == "id" || name == "to" || name == "above"):
+		return cluster.CompleteMembers("")
+	case path == "cluster replace" && name == "server":
+		return cluster.CompleteMembers("=")
+	}
+	return nil
 }
