@@ -15,7 +15,6 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/gctuning"
 	"github.com/driftless-raft/driftless/internal/logqueue"
-	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -109,11 +108,7 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 	go c.certificates.LogProblems(ctx, logger)
 	go func() { end(running.Wait()) }()
 	go func() {
-		joiner := operator.Joiner{
-			Service: running, Self: operator.Server{ID: c.ID, Address: c.clientAddress()}, Through: c.Join,
-			Learner: c.Learner, Replace: c.Replace, Wait: c.Wait, TLS: configuration.ForwardTLS, Logger: logger,
-		}
-		if err := joiner.Run(ctx); err != nil {
+		if err := c.join(ctx, running, configuration); err != nil {
 			end(err)
 		}
 	}()

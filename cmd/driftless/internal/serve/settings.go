@@ -59,7 +59,7 @@ type Settings struct {
 
 	Join    string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
 	ID      uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: above 0, and no member's unless --replace is set."`
-	Replace bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk."`
+	Replace bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk. In the settings file, it acts only once."`
 	Learner bool   `group:"Membership" help:"Join as a learner, without a vote."`
 	Wait    bool   `group:"Membership" help:"Keep trying to join, also when restarted after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
 
