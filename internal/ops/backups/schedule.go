@@ -35,7 +35,9 @@ type Config struct {
 	StatusAt func(ctx context.Context, address string) (*api.StatusResponse, error)
 	// Verify gets the state of a program's own machine, as it was read back.
 	Verify func(state io.Reader) error
-	// Environment tells the time of day.
+	// Spool is the path of a temporary file on the server's own disk: see [needsSpool].
+	Spool string
+	// Environment tells the time of day, and the room on that disk.
 	Environment environment.Environment
 }
 

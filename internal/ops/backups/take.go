@@ -78,7 +78,7 @@ func (a *attempt) store(ctx context.Context) error {
 	reader, writer := io.Pipe()
 	sum := sha256.New()
 	var written chan error // nil before the first piece, which has the revision for the name
-	err := export(ctx, a.Source, func(piece *api.BackupResponse) error {
+	err := a.exportStore(ctx, func(piece *api.BackupResponse) error {
 		if written == nil {
 			a.revision, written = piece.GetRevision(), make(chan error, 1)
 			go func() {

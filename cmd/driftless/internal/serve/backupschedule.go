@@ -64,12 +64,13 @@ func (s *Settings) startBackups(source *service.Service, directory string, logge
 	if s.BackupTo == "" {
 		return nil, func() {}
 	}
-	to, _ := backups.ParseDestination(s.BackupTo)                // checkBackups has returned the error
-	_ = os.RemoveAll(filepath.Join(directory, "backup-scratch")) // Release 0.7.0 leaves it behind if it is killed.
+	to, _ := backups.ParseDestination(s.BackupTo) // checkBackups has returned the error
+	spool := filepath.Join(directory, "backup-scratch")
+	_ = os.RemoveAll(spool) // A server that is killed leaves it behind.
 	every, keep := s.schedule()
 	schedule := backups.New(&backups.Config{
 		Source: source.Cluster(), StatusAt: source.StatusAt, To: to, Every: every, Keep: keep, KeepFor: s.BackupKeepFor,
-		Logger: logger,
+		Logger: logger, Spool: spool,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
