@@ -1,14 +1,14 @@
 # All that can be switched on, at once.
 replicas: 5
 image: {repository: registry.example/driftless, tag: v1, pullSecrets: [{name: registry}]}
-settings: {election-timeout: 1s, lease-reads: true, log-level: debug, segment-bytes: 4194304, quota-bytes: 200000000,
-  backup-to: /backups, backup-every: 30m, backup-keep: 48, backup-keep-for: 168h}
+settings: {election-timeout: 1s, lease-reads: true, log-level: debug, segment-bytes: 4MiB, quota-bytes: 200000000,
+  backup-to: /backups, backup-every: 30m, backup-keep: 48, backup-keep-for: 7d, journal-bytes: 1.5GiB, snapshot-rate: 10MB}
 rollout: {keep: 2}
 tls: {source: cert-manager, issuer: {kind: ClusterIssuer, name: ours}}
 access: |
   shop  write shop/
   proxy read  ""
-storage: {size: 20Gi, className: driftless, createClass: true}
+storage: {size: 20GiB, className: driftless, createClass: true}
 serviceAccount: {annotations: {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/backups"}}
 backup: {region: eu-west-1, credentialsSecret: s3, claim: backups,
   schedule: "@daily", carrier: {image: "registry.example/carrier:1", command: [carry, /backup/driftless]}}

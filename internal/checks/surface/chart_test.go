@@ -36,6 +36,9 @@ func (c *chart) part(of any) schema {
 // describe lists a value with its default, and those in it.
 func (c *chart) describe(s schema, name string, value any) {
 	kind, _ := s["type"].(string)
+	if several, is := s["type"].([]any); is {
+		kind = compact(several)
+	}
 	fields, restrictions := c.part(s["properties"]), []string(nil)
 	if fields == nil && value != nil {
 		kind = strings.TrimSpace(kind + " by default " + compact(value))
