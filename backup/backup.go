@@ -68,6 +68,7 @@ func NewSchedule(s *service.Service, c *Config) (*Schedule, error) {
 	schedule := backups.New(&backups.Config{
 		Source: s.Cluster(), StatusAt: s.StatusAt, To: to, Verify: c.Verify, Logger: cmp.Or(c.Logger, slog.Default()),
 		Every: cmp.Or(c.Every, time.Hour), Keep: cmp.Or(c.Keep, 24), KeepFor: c.KeepFor,
+		Spool: backups.SpoolOf(s.Cluster()),
 	})
 	return &Schedule{schedule, schedule}, nil
 }

@@ -91,3 +91,6 @@ func (p backupWriter) Write(bytes []byte) (int, error) {
 func (c *clusterServer) ReportBackups(describe func(*api.StatusResponse)) {
 	c.describeBackups.Store(&describe)
 }
+
+// DataDirectory returns where a scheduled backup may keep a temporary file. Package backups calls it.
+func (c *clusterServer) DataDirectory() string { return c.config.Server.Directory }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -78,6 +79,7 @@ func New(config *Config) *Schedule {
 
 // Run follows the schedule until the context ends.
 func (s *Schedule) Run(ctx context.Context) {
+	_ = os.RemoveAll(s.config.Spool) // A server that is killed leaves it behind.
 	if source, is := s.config.Source.(interface {
 		ReportBackups(func(*api.StatusResponse))
 	}); is {

@@ -13,6 +13,14 @@ import (
 // spoolMarginBytes is what a spool leaves free for the log.
 const spoolMarginBytes = 256 << 20
 
+// SpoolOf returns [Config.Spool] for a server of this process.
+func SpoolOf(source api.ClusterServer) string {
+	if own, is := source.(interface{ DataDirectory() string }); is && own.DataDirectory() != "" {
+		return filepath.Join(own.DataDirectory(), "backup-scratch")
+	}
+	return ""
+}
+
 // needsSpool reports whether a backup goes to the server's own disk first.
 //
 // While the store is being read, the old value of each key that clients overwrite stays in memory. Behind a slow

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -60,17 +58,15 @@ func (b *backupSettings) checkBackups(directory string) error {
 }
 
 // startBackups starts the schedule of checked settings, if there is one. It returns its metrics, and a function that stops it.
-func (s *Settings) startBackups(source *service.Service, directory string, logger *slog.Logger) ([]prometheus.Collector, func()) {
+func (s *Settings) startBackups(source *service.Service, logger *slog.Logger) ([]prometheus.Collector, func()) {
 	if s.BackupTo == "" {
 		return nil, func() {}
 	}
 	to, _ := backups.ParseDestination(s.BackupTo) // checkBackups has returned the error
-	spool := filepath.Join(directory, "backup-scratch")
-	_ = os.RemoveAll(spool) // A server that is killed leaves it behind.
 	every, keep := s.schedule()
 	schedule := backups.New(&backups.Config{
 		Source: source.Cluster(), StatusAt: source.StatusAt, To: to, Every: every, Keep: keep, KeepFor: s.BackupKeepFor,
-		Logger: logger, Spool: spool,
+		Logger: logger, Spool: backups.SpoolOf(source.Cluster()),
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})

@@ -37,7 +37,7 @@ func (s *Settings) startService(configuration *service.Config, level *slog.Level
 	if err != nil {
 		return nil, ends, err
 	}
-	backupMetrics, stopBackups := s.startBackups(running, s.Directory, configuration.Server.Logger)
+	backupMetrics, stopBackups := s.startBackups(running, configuration.Server.Logger)
 	if s.AdminAddress == "" {
 		return running, func() { stopBackups(); ends() }, nil
 	}
