@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
@@ -80,6 +81,23 @@ func TestANodeThatIsKilledOrLosesItsDiskComesBack(t *testing.T) {
 	u.awaitVoters(3)
 	if got := u.mustRun("kv get a"); got != "2" {
 		t.Errorf("after a lost disk: %q", got)
+	}
+}
+
+func TestAKilledNodeStaysDownForTheTimeThatWasAsked(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	c := u.up("--restart-after", "1d")
+	u.awaitVoters(3)
+	kill(t, c.Nodes[0].Process)
+	u.until("up announces the pause, and shows the degraded cluster", func() bool {
+		said := clitest.ReadText(t, c.said.Name())
+		return strings.Contains(said, "started again in 24h") && strings.Contains(said, "2 of 3 answer")
+	})
+	u.mustRun("kv put a 1")
+	if got := u.status().Servers[0].Role; got != "" {
+		t.Errorf("got node 1 as %s, want no answer", got)
 	}
 }
 

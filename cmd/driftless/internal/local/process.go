@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/serve"
 	"github.com/driftless-raft/driftless/internal/environment"
 )
@@ -24,6 +25,7 @@ type serverProcess struct {
 	arguments []string
 	log       string                // the path of its log
 	started   func(context.Context) // called whenever it has started; the context ends with it
+	downtime  time.Duration         // how long it stays down after the user has ended it
 	id        atomic.Int64
 }
 
@@ -42,18 +44,31 @@ func (p *serverProcess) run(ctx context.Context, notify func(string)) {
 		if ctx.Err() != nil {
 			return
 		}
-		if time.Since(since) > restartPauseMax {
+		ran := time.Since(since)
+		if ran > restartPauseMax {
 			pause, reported = restartPause, ""
 		}
-		if why := fmt.Sprintf("%s has ended: %s; it is started again", p.name, p.exitReason(err)); why != reported {
+		wait, why := pause, fmt.Sprintf("%s has ended: %s; it is started again", p.name, p.exitReason(err))
+		if p.downtime > pause && !hasFailedToStart(err, ran) {
+			wait, reported = p.downtime, ""
+			why += fmt.Sprintf(" in %v. Until then, try '%s cluster status'", wait, cli.Invocation())
+		}
+		if why != reported {
 			notify(why)
 			reported = why
 		}
-		if !environment.Sleep(ctx, pause) {
+		if !environment.Sleep(ctx, wait) {
 			return
 		}
 		pause = min(2*pause, restartPauseMax)
 	}
+}
+
+// hasFailedToStart reports whether a process has soon exited with an error of its own. The code alone does not tell,
+// because on Windows a killed process has one too.
+func hasFailedToStart(err error, ran time.Duration) bool {
+	ended, hasRun := errors.AsType[*exec.ExitError](err)
+	return err != nil && (!hasRun || ended.Exited() && ran <= restartPauseMax)
 }
 
 // runOnce starts the process and waits until it ends.

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"syscall"
 	"text/tabwriter"
+	"time"
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
@@ -35,6 +36,8 @@ type UpCommand struct {
 	Port  int    `default:"7300" placeholder:"PORT" help:"Base of the port numbers (${default}). Node N listens on PORT+N for other nodes, on PORT+100+N for clients and on PORT+200+N for its console."`
 	Reset bool   `help:"Delete the existing data and start with an empty cluster."`
 	JSON  bool   `help:"Print only one JSON object, when the cluster is ready."`
+
+	RestartAfter *time.Duration `placeholder:"TIME" help:"Time for which a killed node stays down (30s in a terminal; none with --json or redirected streams)."`
 }
 
 // Help returns the long description for `driftless up --help`.
@@ -59,8 +62,22 @@ func (u *UpCommand) Validate() error {
 		return fmt.Errorf("--nodes is %d, but must be from 1 to %d", u.Nodes, localstate.NodesMax)
 	case u.Port < 1 || u.Port > localstate.PortMax:
 		return fmt.Errorf("--port is %d, but must be from 1 to %d", u.Port, localstate.PortMax)
+	case u.RestartAfter != nil && *u.RestartAfter < 0:
+		return fmt.Errorf("--restart-after is %v, but can't be negative", *u.RestartAfter)
 	}
 	return nil
+}
+
+// downtime returns how long a killed node stays down. A person needs time to look at the degraded cluster, whereas a
+// script may count on the node's quick return.
+func (u *UpCommand) downtime(isInteractive bool) time.Duration {
+	switch {
+	case u.RestartAfter != nil:
+		return *u.RestartAfter
+	case isInteractive && !u.JSON:
+		return 30 * time.Second
+	}
+	return 0
 }
 
 // location returns the cluster's directory and the name of its context.
@@ -139,6 +156,7 @@ func (u *UpCommand) supervise(interrupted context.Context, s cli.Streams, c *Clu
 	processes := make([]*serverProcess, len(nodes))
 	for i, n := range nodes {
 		processes[i] = c.process(n, func(ctx context.Context) { c.ensureMember(ctx, asking, n, nodes, line.print) })
+		processes[i].downtime = u.downtime(s.IsInteractive())
 		running.Go(func() { processes[i].run(alive, line.print) })
 	}
 	ready := func(leader uint32) error { return u.printReady(s, c, known, nodes, processes, leader) }

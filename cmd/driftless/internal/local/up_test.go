@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
@@ -64,5 +65,18 @@ func TestTheSuggestedCommandsExistOnWindows(t *testing.T) {
 	(&ReadyCluster{Nodes: make([]readyNode, 3)}).suggestCommands(&out, "windows", readyNode{Process: 42})
 	if got := out.String(); !strings.Contains(got, "taskkill /F /PID 42\n") || strings.Contains(got, "curl") {
 		t.Errorf("got %s; want taskkill, and no curl", got)
+	}
+}
+
+func TestByDefaultAKilledNodeStaysDownOnlyForAPerson(t *testing.T) {
+	for name, row := range map[string]struct{ got, want time.Duration }{
+		"a person":    {new(UpCommand).downtime(true), 30 * time.Second},
+		"a script":    {new(UpCommand).downtime(false), 0},
+		"JSON":        {(&UpCommand{JSON: true}).downtime(true), 0},
+		"a time of 0": {(&UpCommand{RestartAfter: new(time.Duration)}).downtime(true), 0},
+	} {
+		if row.got != row.want {
+			t.Errorf("%s: got %v, want %v", name, row.got, row.want)
+		}
 	}
 }

@@ -91,6 +91,7 @@ mkdir -p "$WORK"/{10.0.0.{1,2,3,4},10.0.1.{1,2,3}}/{etc/systemd/system,var/lib} 
 stop_everything() {
 	shopt -s nullglob
 	for file in "$WORK"/*/pid; do crash "$(basename "${file%/pid}")" || true; done
+	jobs -p | xargs kill -CONT || true # A page may have paused one.
 	jobs -p | xargs kill || true
 	wait
 }
