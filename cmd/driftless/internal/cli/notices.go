@@ -72,14 +72,20 @@ func (s Streams) ShowProgress(step func() progress.Step, obstacle func() string)
 	}
 }
 
+// WithoutBar returns streams that show progress only in notices. A bar would erase what the user types, or what another
+// program of a pipeline prints, such as its question for a password.
+func (s Streams) WithoutBar() Streams {
+	s.display = nil
+	return s
+}
+
 // ShowReading shows how many bytes of an input the caller has written to the counter, until it calls stop.
 func (s Streams) ShowReading(purpose, name string) (read *progress.Counter, stop func()) {
 	read, total := new(progress.Counter), uint64(0)
 	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
 		total = uint64(info.Size())
-	}
-	if typed, _ := s.In.(*os.File); name == "-" && IsTerminal(typed) {
-		s.display = nil // It would erase what the user types.
+	} else if name == "-" || err == nil && !info.IsDir() {
+		s = s.WithoutBar()
 	}
 	return read, s.ShowProgress(func() progress.Step {
 		step := progress.Bytes(read.Load(), total, "so far")

@@ -48,6 +48,9 @@ func (b *backupCommand) Run(s cli.Streams) error {
 	if b.From != "" { // the other servers may be gone
 		b.NamedServers = []operator.Server{{Address: b.From}}
 	}
+	if b.File == "-" && !s.WritesToFile() {
+		s = s.WithoutBar()
+	}
 	var received progress.Counter
 	b.Progress = func(cluster *clusterview.Status) progress.Step {
 		return progress.Bytes(received.Load(), cluster.StoredBytes, "received")

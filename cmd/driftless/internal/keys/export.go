@@ -117,7 +117,9 @@ func (i *importCommand) Run(s cli.Streams) error {
 	})
 	if err == nil {
 		defer input.Close()
-		err = survey.CheckRepeats(input.Reader())
+		stop()
+		read, stop = s.ShowReading("looking for repeated keys", i.File)
+		err = survey.CheckRepeats(io.TeeReader(input.Reader(), read))
 	}
 	if stop(); err != nil {
 		return i.refuse(s, err)
