@@ -11,7 +11,7 @@ func TestInvalidSettingsAreRefusedWithAReason(t *testing.T) {
 		"heart-beat: 1s":                                    "f.yaml:1: heart-beat: unknown setting: did you mean heartbeat?",
 		"directory: d\nbogosity: 1":                         "f.yaml:2: bogosity: unknown setting",
 		"config: x":                                         "config: unknown setting",
-		"heartbeat: soon":                                   "heartbeat: expected duration",
+		"heartbeat: soon":                                   `heartbeat: "soon" must be a duration`,
 		"directory: d\ntrace-rate: -1":                      "trace-rate is -1, and must be 0 or more",
 		"directory: a\ndirectory: b":                        "directory: duplicate setting",
 		"directory: [a, b]":                                 "directory: it must be text",

@@ -39,13 +39,13 @@ func ParseDuration(text string) (time.Duration, error) {
 	}
 	for _, term := range []struct {
 		count string
-		hours time.Duration
+		hours int64
 	}{{weeks, 7 * 24}, {days, 24}} {
 		asHours, err := time.ParseDuration(cmp.Or(term.count, "0") + "h")
-		if err != nil || asHours > (math.MaxInt64-total)/term.hours {
+		if err != nil || int64(asHours) > int64(math.MaxInt64-total)/term.hours {
 			return 0, invalid
 		}
-		total += asHours * term.hours
+		total += asHours * time.Duration(term.hours)
 	}
 	if sign == "-" {
 		return -total, nil

@@ -5,16 +5,16 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 func halfSent() progress.Step { return progress.Bytes(4<<20, 8<<20, "sent") }
 
 func TestProgressInALogIsAFewPlainLines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		stop := Streams{Err: &log}.ForPeople().ShowProgress(halfSent, func() string { return "no leader" })
 		time.Sleep(15 * time.Second)
@@ -27,7 +27,7 @@ func TestProgressInALogIsAFewPlainLines(t *testing.T) {
 }
 
 func TestABarIsErasedBeforeAMessage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var terminal strings.Builder
 		s := Streams{Err: &terminal, display: &progress.Display{Terminal: &terminal}}.ForPeople()
 		stop := s.ShowProgress(halfSent, nil)
