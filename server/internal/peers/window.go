@@ -112,6 +112,10 @@ func (w *window) receive(now time.Time) {
 		w.size = max(min(w.size, fitting), w.size/2, minWindowBytes)
 	case now.Sub(w.usedAt) > PathMemory: // the path may have become narrower
 		w.size = min(w.size, firstWindowBytes)
+	case w.wasFull(now):
+		// A path that was full lately is no wider for one quick receipt: receipts that have waited behind the opposite
+		// direction's data arrive all at once, and the round trip may include such a wait.
+		w.size = max(w.size, min(fitting, w.size+r.bytes/2))
 	case queued:
 		w.size = max(w.size, fitting)
 	default:
@@ -125,6 +129,10 @@ func (w *window) receive(now time.Time) {
 func (w *window) measure(took time.Duration, r request, now time.Time) {
 	switch {
 	case w.roundTrip == 0 || took < w.roundTrip:
+		if w.wasFull(now) { // The size was fitted to a round trip that included a queue.
+			share := float64(took+w.allowance) / float64(w.roundTrip+w.allowance)
+			w.size = max(int(share*float64(w.size)), minWindowBytes)
+		}
 		w.roundTrip = took
 	case r.underWay > minWindowBytes+minWindowBytes/2:
 	case !r.isBeside:
@@ -145,8 +153,10 @@ func (w *window) measure(took time.Duration, r request, now time.Time) {
 // whole round trip's worth of data before the next heartbeat. That would cause an election on a long path.
 func (w *window) growth() float64 { return 1 + min(1, float64(3*w.allowance)/float64(w.roundTrip)) }
 
+func (w *window) wasFull(now time.Time) bool { return now.Sub(w.fullAt) <= PathMemory }
+
 func (w *window) noteTrouble(now time.Time, full bool) {
-	if full && now.Sub(w.fullAt) > PathMemory {
+	if full && !w.wasFull(now) {
 		w.fullSince = now
 	}
 	if full {
@@ -170,7 +180,7 @@ type Path struct {
 }
 
 func (w *window) path(now time.Time) Path {
-	full := now.Sub(w.fullAt) <= PathMemory
+	full := w.wasFull(now)
 	return Path{
 		RoundTrip: w.roundTrip, Full: full, PieceBytes: w.pieceBytes(),
 		Narrow: full && w.fullAt.Sub(w.fullSince) >= PathMemory,

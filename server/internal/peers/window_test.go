@@ -27,3 +27,18 @@ func TestAnotherConnectionGetsOnePieceOfAFullWindow(t *testing.T) {
 		t.Errorf("got room for a first piece: %t, and for a second: %t; want it only for the first", first, second)
 	}
 }
+
+func TestLateReceiptsThatArriveTogetherDoNotWidenTheWindow(t *testing.T) {
+	const piece = 8 << 10
+	w, now := newWindow(&Config{}), time.Now()
+	w.roundTrip = time.Millisecond
+	w.add(16 * piece)
+	w.ask(now)
+	now = now.Add(time.Second)
+	w.receive(now)
+	w.add(piece)
+	w.ask(now)
+	if w.receive(now.Add(w.roundTrip)); w.size != firstWindowBytes/2 {
+		t.Errorf("got %d bytes, want %d", w.size, firstWindowBytes/2)
+	}
+}
