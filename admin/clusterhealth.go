@@ -57,6 +57,9 @@ func healthOf(view *clusterview.Status) *clusterHealth {
 	health := &clusterHealth{
 		Findings: view.Findings, Servers: []serverView{}, Term: view.Term, Stored: view.StoredBytes, Quota: view.QuotaBytes,
 	}
+	if view.Outdated {
+		health.Quota = 0
+	}
 	health.Level, health.Summary = view.Health()
 	for i := range view.Servers {
 		s, commit := &view.Servers[i], view.Newest.GetCommit()

@@ -2725,6 +2725,7 @@ type Member struct {
 	Heard                *bool                  `protobuf:"varint,10,opt,name=heard,proto3,oneof" json:"heard,omitempty"`                                                       // by the asked server, within two election timeouts; set only by a leader, and not by 0.6.0
 	Stalled              bool                   `protobuf:"varint,11,opt,name=stalled,proto3" json:"stalled,omitempty"`                                                         // it is heard, but acknowledges no writes; a server knows that of itself, and a leader of all
 	NewestMachineVersion uint32                 `protobuf:"varint,12,opt,name=newest_machine_version,json=newestMachineVersion,proto3" json:"newest_machine_version,omitempty"` // that its state machine supports; 0: unknown
+	Restarts             uint32                 `protobuf:"varint,13,opt,name=restarts,proto3" json:"restarts,omitempty"`                                                       // that the asked server has seen of it in the last ten minutes
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -2843,6 +2844,13 @@ func (x *Member) GetNewestMachineVersion() uint32 {
 	return 0
 }
 
+func (x *Member) GetRestarts() uint32 {
+	if x != nil {
+		return x.Restarts
+	}
+	return 0
+}
+
 // An Impairment slows a server down, or keeps it from acknowledging writes: docs/recover/runbooks.md.
 type Impairment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2905,7 +2913,9 @@ func (x *Impairment) GetTakesMs() uint64 {
 }
 
 type StatusRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Refuse unless a majority confirms its leader, as for a linearizable read. Servers before 0.9.0 ignore this.
+	NeedsMajority bool `protobuf:"varint,1,opt,name=needs_majority,json=needsMajority,proto3" json:"needs_majority,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2938,6 +2948,13 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
 	return file_driftless_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *StatusRequest) GetNeedsMajority() bool {
+	if x != nil {
+		return x.NeedsMajority
+	}
+	return false
 }
 
 type StatusResponse struct {
@@ -2982,6 +2999,8 @@ type StatusResponse struct {
 	Expiring             uint64            `protobuf:"varint,36,opt,name=expiring,proto3" json:"expiring,omitempty"`                                                                          // items with a time to live
 	NewestMachineVersion uint32            `protobuf:"varint,37,opt,name=newest_machine_version,json=newestMachineVersion,proto3" json:"newest_machine_version,omitempty"`                    // that the asked server has; 0 before 0.9.0
 	AccessRefusals       uint64            `protobuf:"varint,38,opt,name=access_refusals,json=accessRefusals,proto3" json:"access_refusals,omitempty"`                                        // with NOT_ALLOWED or NOT_OPERATOR, since the asked server has started
+	Replaying            bool              `protobuf:"varint,39,opt,name=replaying,proto3" json:"replaying,omitempty"`                                                                        // it leads, but has not applied all that earlier leaders have committed: its figures may be old
+	UptimeMs             uint64            `protobuf:"varint,40,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`                                                          // of the asked server; 0 before 0.9.0
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -3278,6 +3297,20 @@ func (x *StatusResponse) GetNewestMachineVersion() uint32 {
 func (x *StatusResponse) GetAccessRefusals() uint64 {
 	if x != nil {
 		return x.AccessRefusals
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetReplaying() bool {
+	if x != nil {
+		return x.Replaying
+	}
+	return false
+}
+
+func (x *StatusResponse) GetUptimeMs() uint64 {
+	if x != nil {
+		return x.UptimeMs
 	}
 	return 0
 }
@@ -4585,7 +4618,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\fStageRequest\x12\x14\n" +
 	"\x05piece\x18\x01 \x01(\fR\x05piece\"\x1f\n" +
 	"\rStageResponse\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xc7\x03\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xe3\x03\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\rR\vincarnation\x12\x18\n" +
@@ -4599,7 +4632,8 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05heard\x18\n" +
 	" \x01(\bH\x00R\x05heard\x88\x01\x01\x12\x18\n" +
 	"\astalled\x18\v \x01(\bR\astalled\x124\n" +
-	"\x16newest_machine_version\x18\f \x01(\rR\x14newestMachineVersion\"5\n" +
+	"\x16newest_machine_version\x18\f \x01(\rR\x14newestMachineVersion\x12\x1a\n" +
+	"\brestarts\x18\r \x01(\rR\brestarts\"5\n" +
 	"\x04Part\x12\b\n" +
 	"\x04NONE\x10\x00\x12\t\n" +
 	"\x05VOTER\x10\x01\x12\v\n" +
@@ -4610,8 +4644,10 @@ const file_driftless_proto_rawDesc = "" +
 	"Impairment\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04peer\x18\x02 \x01(\rR\x04peer\x12\x19\n" +
-	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"\x0f\n" +
-	"\rStatusRequest\"\xfa\t\n" +
+	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"6\n" +
+	"\rStatusRequest\x12%\n" +
+	"\x0eneeds_majority\x18\x01 \x01(\bR\rneedsMajority\"\xb5\n" +
+	"\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -4654,7 +4690,9 @@ const file_driftless_proto_rawDesc = "" +
 	"free_bytes\x18# \x01(\x04R\tfreeBytes\x12\x1a\n" +
 	"\bexpiring\x18$ \x01(\x04R\bexpiring\x124\n" +
 	"\x16newest_machine_version\x18% \x01(\rR\x14newestMachineVersion\x12'\n" +
-	"\x0faccess_refusals\x18& \x01(\x04R\x0eaccessRefusals\x1a;\n" +
+	"\x0faccess_refusals\x18& \x01(\x04R\x0eaccessRefusals\x12\x1c\n" +
+	"\treplaying\x18' \x01(\bR\treplaying\x12\x1b\n" +
+	"\tuptime_ms\x18( \x01(\x04R\buptimeMs\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +

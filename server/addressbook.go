@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
@@ -24,6 +25,7 @@ type addressBook struct {
 	logged     map[raft.ID]loggedAddresses
 	handshakes map[raft.ID]*peers.Handshake // the latest of each peer, and this server's own
 	received   uint64                       // handshakes so far
+	restarts   map[raft.ID]restarts         // that they have shown
 }
 
 // loggedAddresses are the addresses that an entry gives a member.
@@ -36,7 +38,7 @@ func newAddressBook(c *Config, state *applier.Metadata, f *initialMembers) addre
 	return addressBook{
 		config: c, state: state, initialMembers: f,
 		latest: map[raft.ID]peers.Addresses{}, logged: map[raft.ID]loggedAddresses{},
-		handshakes: map[raft.ID]*peers.Handshake{},
+		handshakes: map[raft.ID]*peers.Handshake{}, restarts: map[raft.ID]restarts{},
 	}
 }
 
@@ -86,6 +88,7 @@ func (t *transport) addHandshake(h *peers.Handshake) {
 	if replaced && self != t.driver.Node().Leader() {
 		return
 	}
+	t.addresses.restarts[self.ID] = t.addresses.restarts[self.ID].after(t.addresses.handshakeOf(self), h, time.Now())
 	t.addresses.handshakes[self.ID] = h
 	t.onHandshake(self.ID)
 	t.setAddresses(self.ID, h.Addresses)

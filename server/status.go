@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -27,6 +28,9 @@ type Status struct {
 	// FirstLeader: this server is the first leader of a new cluster. It is about to set the first
 	// cluster version.
 	FirstLeader bool
+	// Replaying: it leads, but has not applied all that earlier leaders have committed. Its data, Release and
+	// MachineVersion may be old.
+	Replaying bool
 	// Members are those of the newest configuration in the log. Settled: that configuration is
 	// committed, and not joint.
 	Members []MemberStatus
@@ -66,6 +70,8 @@ type MemberStatus struct {
 	// Stalled: it is heard, but acknowledges no writes, because its disk or machine hangs, its disk is full, or it is far
 	// behind. A server knows that of itself, and a leader of all.
 	Stalled bool
+	// Restarts is how often this server has seen it restart in the last ten minutes.
+	Restarts int
 }
 
 // Status returns the server's view of itself and its cluster.
@@ -96,6 +102,7 @@ func (m *mainLoop) status() Status {
 	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.Applied, cut.Snapshot
 	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader &&
 		m.metadata.proposed.term == n.Term()
+	status.Replaying = n.Role() == raft.Leader && n.Fate(m.state.Applied, n.Term()) != raft.Committed
 	status.MachineVersion = m.state.MachineVersion
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {
@@ -113,6 +120,7 @@ func (m *mainLoop) status() Status {
 		if h := m.transport.addresses.handshakeOf(member); h != nil {
 			one.NewestRelease, one.Version = h.NewestClusterVersion, h.Info.Version
 			one.NewestMachineVersion = max(1, h.Info.MachineVersion)
+			one.Restarts = len(m.transport.addresses.restarts[member.ID].recent(time.Now()))
 		}
 		one.Stalled = one.Heard && m.health.isStalled(slot, member)
 		result := m.comparison.check.ResultOf(member)

@@ -209,3 +209,16 @@ func TestAMemberDoesNotAskAnotherClusterToAddIt(t *testing.T) {
 		mustSucceed(c, join(7))
 	})
 }
+
+func TestAServerStaysEmptyIfItsClusterHasJustLostTheMajority(t *testing.T) {
+	WithCluster(t, 2, nil, func(c *VirtualCluster) {
+		leader, follower := c.Leader(), c.Follower()
+		c.Start(3)
+		c.Kill(follower)
+		wanted := &api.JoinRequest{Id: 3, Through: memcluster.Address(leader)}
+		_, err := clusterServerOf(c, 3).Join(withTimeout(c, 5*time.Second), wanted)
+		if got := c.Status(3).Identity; err == nil || got.Cluster != 0 {
+			c.Errorf("got the identity %v and %v, want none and an error", got, err)
+		}
+	})
+}

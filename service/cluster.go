@@ -36,6 +36,7 @@ type clusterServer struct {
 	limit       *connectionLimit
 	config      *Config
 	process     uint64 // random, and not 0
+	started     time.Time
 
 	additions       sync.Map                                  // the IDs of servers that are being added
 	describeBackups atomic.Pointer[func(*api.StatusResponse)] // or nil
@@ -44,13 +45,19 @@ type clusterServer struct {
 }
 
 // Status implements [api.ClusterServer].
-func (c *clusterServer) Status(ctx context.Context, _ *api.StatusRequest) (*api.StatusResponse, error) {
+func (c *clusterServer) Status(ctx context.Context, r *api.StatusRequest) (*api.StatusResponse, error) {
+	if r.GetNeedsMajority() {
+		if err := c.server.Read(ctx, raft.Linearizable, nil); err != nil {
+			return nil, clientError(err)
+		}
+	}
 	status, err := c.server.Status(ctx)
 	if err != nil {
 		return nil, clientError(err)
 	}
 	response := c.standingOf(&status)
 	response.QuotaBytes = uint64(c.host.quotaBytes())
+	response.UptimeMs = uint64(max(1, time.Since(c.started).Milliseconds()))
 	if c.config.Warnings != nil {
 		response.Warnings = c.config.Warnings()
 	}
@@ -260,8 +267,25 @@ func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) 
 	if known.GetRestoring() {
 		return own, refuse(protocol.Restoring, "the cluster is being restored: add servers when that has ended")
 	}
+	if err := awaitMajority(ctx, api.NewClusterClient(connection)); err != nil {
+		return own, err
+	}
 	own = raft.Identity{Cluster: known.GetCluster(), Self: raft.Member{ID: raft.ID(r.GetId()), Incarnation: 1 + rand.Uint32N(1<<32-1)}}
 	return own, clientError(c.server.Join(ctx, &own))
+}
+
+// awaitMajority returns once a member has shown that its cluster can add a server. An identity in a cluster that is lost
+// for good would keep this server out of its recovery.
+func awaitMajority(ctx context.Context, member api.ClusterClient) error {
+	for {
+		_, err := member.Status(ctx, &api.StatusRequest{NeedsMajority: true})
+		if reason, _ := errorinfo.Reason(err); err == nil || reason != "" && errorReasonFor(reason).retryDelay == 0 {
+			return err
+		}
+		if late := pause(ctx, shortRetryDelay); late != nil {
+			return err
+		}
+	}
 }
 
 // Transfer implements [api.ClusterServer].

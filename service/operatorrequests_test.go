@@ -230,3 +230,19 @@ func stoppingAfter(c *VirtualCluster, calls int) context.Context {
 		}
 	}}
 }
+
+func TestPeersCountTheRecentRestartsOfAServer(t *testing.T) {
+	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+		leader, follower := c.Leader(), c.Follower()
+		for range 3 {
+			time.Sleep(2 * time.Second)
+			c.Restart(follower)
+		}
+		time.Sleep(2 * time.Second)
+		c.Network.Reset(memcluster.Host(leader), memcluster.Host(follower)) // A new connection is no restart.
+		time.Sleep(2 * time.Second)
+		if got := c.Status(leader).Members[follower-1].Restarts; got != 3 {
+			c.Errorf("got %d restarts, want 3", got)
+		}
+	})
+}

@@ -269,7 +269,10 @@ func (s *Service) serve(c *Config, host *host) {
 	api.RegisterLocksServer(s.grpc, host)
 	api.RegisterFlightRecorderServer(s.grpc, recorderServer{host: host})
 	api.RegisterRecoveryServer(s.grpc, recoveryServer{host: host})
-	s.cluster = &clusterServer{server: s.server, host: host, connections: s.connections, limit: s.mux.limit, config: c, process: 1 + rand.Uint64N(1<<64-1)}
+	s.cluster = &clusterServer{
+		server: s.server, host: host, connections: s.connections, limit: s.mux.limit, config: c,
+		process: 1 + rand.Uint64N(1<<64-1), started: time.Now(),
+	}
 	api.RegisterClusterServer(s.grpc, s.cluster)
 	grpc_health_v1.RegisterHealthServer(s.grpc, &healthServer{host: host})
 	reflection.Register(s.grpc)

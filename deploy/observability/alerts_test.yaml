@@ -85,6 +85,26 @@ tests:
             exp_annotations:
               summary: "The leader has changed 6 times in 15 minutes."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessleaderflapping
+  - name: DriftlessRestarting
+    interval: 1m
+    input_series:
+      - series: 'process_start_time_seconds{job="c",instance="a"}'
+        values: '1 1 100 160 220 280 stale'
+      - series: 'driftless_running{job="c",instance="a"}'
+        values: '1x5 stale'
+      - series: 'process_start_time_seconds{job="another program",instance="a"}'
+        values: '1+60x6'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: DriftlessRestarting
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: DriftlessRestarting
+        exp_alerts:
+          - exp_labels: {job: "c", instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "A server has restarted 4 times in 30 minutes."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessrestarting
   - name: DriftlessQuorumAtRisk
     interval: 1m
     input_series:

@@ -73,7 +73,7 @@ func matches(pattern, text string) (groups []string) {
 // declared returns the values of the constants of a type in package result.
 func declared(t *testing.T, ofType string) []string {
 	t.Helper()
-	return matches(ofType+` = "(.*)"`, textOf(t, "internal/result/result.go")+textOf(t, "internal/result/findings.go"))
+	return matches(ofType+` = "(.*)"`, textOf(t, "internal/result/result.go"))
 }
 
 // firstCells returns those of the table in a section of the manual, without its head.
@@ -109,10 +109,9 @@ func TestEachRuleHasABugThatBreaksIt(t *testing.T) {
 	}
 }
 
-func TestTheManualStatesEachRuleExemptionAndFinding(t *testing.T) {
+func TestTheManualStatesEachRuleAndExemption(t *testing.T) {
 	for ofType, got := range map[string][]string{
 		"Rule":      firstCells(t, "internals/stacksim.md", "Rules"),
-		"Finding":   firstCells(t, "internals/stacksim.md", "Known findings"),
 		"Exemption": firstCells(t, "reference/limits.md", "What may be lost"),
 	} {
 		if want := declared(t, ofType); !slices.Equal(got, want) {

@@ -41,26 +41,26 @@ const (
 
 // options is the command line.
 type options struct {
-	Seeds     seeds            `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
-	With      []plan.Kind      `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault, or 'access' rules."`
-	Diagnose  bool             `help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
-	Twice     uint64           `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
-	Stop      bool             `help:"Start no further seed after a failure."`
-	Budget    time.Duration    `help:"Start no further seed after this much processor time."`
-	Jobs      int              `help:"Seeds to run at a time (as many as there are processors)."`
-	Timeout   time.Duration    `default:"2m" help:"Real time after which a run counts as spinning (${default})."`
-	Shrink    bool             `default:"true" negatable:"" help:"Remove the faults that the first failure does not need."`
-	Faults    []int            `placeholder:"N" help:"Inject only the faults with these numbers; 0 for none."`
-	Without   []plan.Part      `enum:"strikes,stalls,limits,crowds,locks,watches" help:"Leave out these parts: ${enum}."`
-	Strict    []result.Finding `placeholder:"FINDING" help:"Fail at these known findings."`
-	Schedule  uint64           `placeholder:"N" help:"Choose other requests and delays for the same faults."`
-	Logs      bool             `help:"Print the whole log of each seed, to the error output."`
-	Patch     string           `xor:"build" placeholder:"FILE" help:"Build with this unified diff applied."`
-	Score     string           `xor:"build" placeholder:"GLOB" help:"Search for the bug of each diff, and count the finds."`
-	Cover     bool             `help:"Print the share of the guards' outcomes that the seeds have reached."`
-	Profile   string           `placeholder:"FILE" help:"Write those outcomes as a profile for go tool cover."`
-	Unreached bool             `help:"List the guards of which the seeds have not reached both outcomes."`
-	JSON      bool             `help:"Print a JSON object for each failed seed, and then the summary."`
+	Seeds     seeds         `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
+	With      []plan.Kind   `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault, or 'access' rules."`
+	Diagnose  bool          `xor:"draw" help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
+	Advice    bool          `xor:"draw" help:"Leave damage in every seed, for an operator who does what the status says."`
+	Twice     uint64        `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
+	Stop      bool          `help:"Start no further seed after a failure."`
+	Budget    time.Duration `help:"Start no further seed after this much processor time."`
+	Jobs      int           `help:"Seeds to run at a time (as many as there are processors)."`
+	Timeout   time.Duration `default:"2m" help:"Real time after which a run counts as spinning (${default})."`
+	Shrink    bool          `default:"true" negatable:"" help:"Remove the faults that the first failure does not need."`
+	Faults    []int         `placeholder:"N" help:"Inject only the faults with these numbers; 0 for none."`
+	Without   []plan.Part   `enum:"strikes,stalls,limits,crowds,locks,watches" help:"Leave out these parts: ${enum}."`
+	Schedule  uint64        `placeholder:"N" help:"Choose other requests and delays for the same faults."`
+	Logs      bool          `help:"Print the whole log of each seed, to the error output."`
+	Patch     string        `xor:"build" placeholder:"FILE" help:"Build with this unified diff applied."`
+	Score     string        `xor:"build" placeholder:"GLOB" help:"Search for the bug of each diff, and count the finds."`
+	Cover     bool          `help:"Print the share of the guards' outcomes that the seeds have reached."`
+	Profile   string        `placeholder:"FILE" help:"Write those outcomes as a profile for go tool cover."`
+	Unreached bool          `help:"List the guards of which the seeds have not reached both outcomes."`
+	JSON      bool          `help:"Print a JSON object for each failed seed, and then the summary."`
 }
 
 type seeds struct{ first, last uint64 }
@@ -129,13 +129,16 @@ func (o *options) draw(seed uint64) plan.Plan {
 	if o.Diagnose {
 		return plan.DrawDiagnosis(seed)
 	}
+	if o.Advice {
+		return plan.DrawAdvice(seed)
+	}
 	return plan.Draw(seed)
 }
 
 // plan returns that of a seed, as the options change it.
 func (o *options) plan(seed uint64) plan.Plan {
 	p := o.draw(seed).Without(o.Without...)
-	if p.Schedule, p.Strict = o.Schedule, o.Strict; o.Faults != nil {
+	if p.Schedule = o.Schedule; o.Faults != nil {
 		return p.Only(o.Faults)
 	}
 	return p
@@ -150,8 +153,8 @@ func (o *options) replay(p plan.Plan, rule result.Rule) string {
 	if len(p.Lacks) > 0 {
 		command += " --without " + commaList(p.Lacks)
 	}
-	if len(p.Strict) > 0 {
-		command += " --strict " + commaList(p.Strict)
+	if o.Advice {
+		command += " --advice"
 	}
 	if p.Diagnose {
 		command += " --diagnose"

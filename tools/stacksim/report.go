@@ -27,7 +27,6 @@ type summary struct {
 	Faults           result.Counts      `json:"faults"`
 	Events           result.Counts      `json:"events"`
 	Exemptions       result.Counts      `json:"exemptions"`
-	Known            result.Counts      `json:"known_findings"` // how many seeds have met each
 	Unreached        []string           `json:"unreached,omitempty"`
 	Diagnoses        result.Counts      `json:"diagnoses,omitempty"`
 	Coverage         map[string]float64 `json:"coverage,omitempty"` // in percent
@@ -56,7 +55,6 @@ type report struct {
 
 func newReport(o *options, out io.Writer) *report {
 	empty := summary{Faults: result.Counts{}, Events: result.Counts{}, Exemptions: result.Counts{}, Diagnoses: result.Counts{}}
-	empty.Known = result.Counts{}
 	return &report{summary: empty, probes: probes{}, options: o, out: out, hash: fnv.New64a()}
 }
 
@@ -65,7 +63,6 @@ func (r *report) add(one *run) {
 	r.SimulatedSeconds += one.Simulated.Seconds()
 	r.CPUSeconds += one.cpu.Seconds()
 	r.Events.Add(one.Events)
-	r.Known.Add(one.Known)
 	r.probes.add(one.Guards)
 	r.Exemptions.Add(one.Exemptions)
 	fmt.Fprintln(r.hash, one.Hash)
@@ -140,7 +137,6 @@ func (r *report) finish() {
 	}
 	printTable(r.out, "Events", r.Events)
 	printTable(r.out, "Exemptions", r.Exemptions)
-	printTable(r.out, "Seeds with known findings", r.Known)
 	printTable(r.out, "Diagnoses", r.Diagnoses)
 	printTable(r.out, "Outcomes of guards reached, in percent", r.Coverage)
 	if r.first != nil {

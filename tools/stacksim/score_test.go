@@ -97,7 +97,7 @@ func expectBroken(t *testing.T, runSeed runner, want result.Rule) {
 	const runsMax = 100
 	got := map[result.Rule]int{}
 	for seed, runs := uint64(1), 0; runs < runsMax; seed++ {
-		p := plan.Draw(seed)
+		p := (&options{Advice: want == result.Advice}).draw(seed)
 		if !mayBreak(p, want) {
 			continue
 		}

@@ -15,7 +15,7 @@ func Of(s *server.Status) *api.StatusResponse {
 			&api.Impairment{Kind: one.Kind, Peer: uint32(one.Peer), TakesMs: uint64(one.Takes.Milliseconds())})
 	}
 	return &api.StatusResponse{
-		Impairments: impairments, MachineVersion: s.MachineVersion,
+		Impairments: impairments, MachineVersion: s.MachineVersion, Replaying: s.Replaying,
 		Cluster: s.Identity.Cluster, Id: uint32(s.Identity.Self.ID), Incarnation: s.Identity.Self.Incarnation,
 		Role: s.Role.String(), Term: uint64(s.Term), Leader: uint32(s.Leader.ID),
 		First: uint64(s.First), Last: uint64(s.Last), Durable: uint64(s.Durable), Commit: uint64(s.Commit), Applied: uint64(s.Applied),
@@ -38,7 +38,7 @@ func Members(status *server.Status) []*api.Member {
 		members = append(members, &api.Member{
 			Id: uint32(m.ID), Incarnation: m.Incarnation, Address: m.Address, ClientAddress: m.ClientAddress, Part: part, Match: uint64(m.Match),
 			NewestRelease: m.NewestRelease, Version: m.Version, Differs: uint64(m.Differs), Stalled: m.Stalled,
-			NewestMachineVersion: m.NewestMachineVersion,
+			NewestMachineVersion: m.NewestMachineVersion, Restarts: uint32(m.Restarts),
 		})
 		if status.Role == raft.Leader {
 			members[i].Heard = &m.Heard

@@ -13,7 +13,8 @@ import (
 // checks find what needs attention. Findings of one level keep this order.
 var checks = []func(*Status) []Finding{
 	checkOwnMembership, checkWritable, checkLeader, checkData, checkRestore, checkImpairments, checkStates,
-	checkAddresses, checkSnapshots, checkLearners, checkQuota, checkSettings, checkBackups, checkReports,
+	checkEmptied, checkJoins, checkRestarts, checkAddresses, checkSnapshots, checkLearners, checkQuota, checkSettings,
+	checkBackups, checkReports,
 }
 
 func findingsOf(c *Status) []Finding {
@@ -31,8 +32,8 @@ func checkOwnMembership(c *Status) []Finding {
 	case own.GetCluster() == 0:
 		return []Finding{{
 			Level: Failing, Text: "This server belongs to no cluster yet.",
-			Advice: "If it has lost its disk, check that the volume is mounted; otherwise use 'driftless cluster replace' or, " +
-				"if most disks are lost, 'driftless cluster restore'. " +
+			Advice: "If it has lost its disk, check that the volume is mounted. " +
+				"If it is, 'driftless cluster status' says how to bring the server or its cluster back. " +
 				"Only a new, empty cluster begins with 'driftless cluster bootstrap'. To add this server to a cluster:",
 			Command: "driftless cluster add ID=HOST:PORT",
 		}}
@@ -43,46 +44,6 @@ func checkOwnMembership(c *Status) []Finding {
 		}}
 	}
 	return nil
-}
-
-func checkLeader(c *Status) []Finding {
-	switch quorum := c.Quorum(); {
-	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved() || checkWritable(c) != nil:
-		return nil
-	case c.from.Alone:
-		return []Finding{{
-			Level: Failing, Text: "This server knows no leader.",
-			Advice: "Check that a majority of the voters runs, and that this server can reach them.",
-		}}
-	case quorum.Spare() < 0:
-		left := quorum.Voters - len(quorum.Missing)
-		return []Finding{{
-			Level: Failing,
-			Text:  fmt.Sprintf("No majority: no writes. Only %d of %d voters %s.", left, quorum.Voters, plural(left, "answers", "answer")),
-			Advice: "A leader needs a majority of the voters: start " + wording.Servers(quorum.Missing) + ". " +
-				"Nothing acknowledged is lost then. If they run, check the network. " +
-				"If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones. " +
-				"If a majority is lost for good, keep the survivors' directories, which usually are newer than any backup, and see:",
-			Command: "driftless cluster recover --help",
-		}}
-	case slices.ContainsFunc(c.Servers, func(s Server) bool { return hasSlowDisk(s.Answer) }):
-		return []Finding{{
-			Level: Failing, Text: "No leader: no writes, although a majority answers.",
-			Advice: "Votes must be stored, so on slow disks an election takes several syncs.",
-		}}
-	}
-	var peers []string
-	for i := range c.Servers {
-		if s := &c.Servers[i]; s.Answer != nil {
-			peers = append(peers, fmt.Sprintf("%d=%s", s.ID, s.Answer.GetAddress()))
-		}
-	}
-	return []Finding{{
-		Level: Failing, Text: "No leader: no writes, although a majority answers.",
-		Advice: "An election takes a few seconds. If this lasts, the servers can't reach each other's peer ports, or their " +
-			"disks hang. Their logs say 'no link' and why. " +
-			"If all addresses have changed, restart the servers with --peers " + strings.Join(peers, ","),
-	}}
 }
 
 func checkData(c *Status) []Finding {
@@ -128,7 +89,8 @@ var stateFindings = []struct {
 	{
 		state: Silent, level: Degraded, one: "does not answer", many: "do not answer",
 		advice: "Start each silent server again, and restart no other one meanwhile. " +
-			"If a machine or disk is lost for good, start an empty server and run:",
+			"If it runs already, check its network and its disk. " +
+			"If its machine or disk is lost for good, or it refuses its directory, start an empty server and run:",
 		command: "driftless cluster replace ID=HOST:PORT",
 	},
 	{
@@ -159,14 +121,17 @@ var stateFindings = []struct {
 }
 
 func checkStates(c *Status) (found []Finding) {
+	hasOwnFinding := func(s *Server) bool {
+		return s.State == Silent && (s.isEmptied() || c.unfinishedJoin(s.instead) == "replace")
+	}
 	for _, about := range stateFindings {
-		ids := c.idsOf(func(s *Server) bool { return s.State == about.state })
+		ids := c.idsOf(func(s *Server) bool { return s.State == about.state && !hasOwnFinding(s) })
 		if len(ids) == 0 {
 			continue
 		}
 		f := Finding{Level: about.level, Servers: ids}
 		f.Text = formatServers(ids) + " " + plural(len(ids), about.one, about.many) + "."
-		if c.Leader != 0 { // Without one, members can't be changed, and checkLeader gives the advice.
+		if c.canChangeMembers() { // Otherwise checkLeader gives the advice.
 			f.Advice, f.Command = about.advice, strings.Replace(about.command, "ID=", fmt.Sprintf("%d=", ids[0]), 1)
 		}
 		found = append(found, f)
@@ -181,15 +146,16 @@ func checkAddresses(c *Status) (found []Finding) {
 	}
 	for _, r := range c.replies {
 		switch other := r.Answer.GetCluster(); {
-		case r.Answer == nil && c.Newest.GetCluster() == 0:
-			add("The server at %s does not answer, and may belong to a cluster: start it before you create one.", r.Address)
+		case r.Answer == nil && len(c.Servers) == 0:
+			add("The server at %s does not answer, and may belong to a cluster: "+
+				"start it, or check its network, before you create one.", r.Address)
 		case r.Given && other != 0 && other != c.Newest.GetCluster():
 			add("The server at %s belongs to another cluster, %s: clients that list both may write to either.",
 				r.Address, wording.ClusterName(other))
 		}
 	}
 	for _, r := range c.formerMembers() {
-		if r.Answer != c.from.Own {
+		if r.Answer != c.from.Own && c.unfinishedJoin(r.Answer) == "" {
 			add("Server %d at %s was removed or replaced: unless it is just joining, stop it, "+
 				"and name the members with 'driftless context add'.", r.Answer.GetId(), r.Address)
 		}
@@ -204,23 +170,6 @@ func checkSnapshots(c *Status) (found []Finding) {
 				Level: Degraded, Text: fmt.Sprintf("Server %d is far behind.", s.ID), Advice: "It " + s.Lag + ".",
 			})
 		}
-	}
-	return found
-}
-
-// checkLearners finds the learners of a cluster of three or more servers with fewer than three voters. An interrupted
-// join leaves a learner, which is ready like any other server.
-func checkLearners(c *Status) (found []Finding) {
-	learners := c.idsOf(func(s *Server) bool { return s.Part == "learner" })
-	if len(c.Servers) < 3 || len(c.Servers)-len(learners) >= 3 {
-		return nil
-	}
-	for _, id := range learners {
-		found = append(found, Finding{
-			Level: Degraded, Text: fmt.Sprintf("Server %d has no vote.", id),
-			Advice:  "So the cluster tolerates no failure. Unless the server is just joining, or that is intended, run:",
-			Command: fmt.Sprintf("driftless cluster promote %d", id),
-		})
 	}
 	return found
 }

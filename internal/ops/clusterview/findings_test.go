@@ -199,6 +199,23 @@ var situations = []struct {
 		command: "driftless cluster promote 2",
 	},
 	{
+		name: "one of five has no vote", size: 5, change: func(a answers) { a[1].Members[1].Part = api.Member_LEARNER },
+		level: Degraded, summary: "Server 2 has no vote. Writes survive the failure of 1 voter.",
+		command: "driftless cluster promote 2",
+	},
+	{
+		name: "a crash loop", size: 3, change: func(a answers) { a[2].Members[2].Restarts = 6 },
+		level: Degraded, summary: "Server 3 keeps restarting. Writes survive the failure of 1 voter.",
+	},
+	{
+		name: "a promotion needs a silent voter", size: 3, change: func(a answers) {
+			a.kill(3)
+			a.each(func(s *api.StatusResponse) { loseLeader(s); s.Settled = false })
+		},
+		level: Failing, summary: "No leader: no writes, although a majority answers.",
+		command: "driftless cluster recover --help",
+	},
+	{
 		name: "one of two has no vote", size: 2, change: func(a answers) { a[1].Members[1].Part = api.Member_LEARNER },
 		level: Healthy, summary: "Server 1 leads a cluster of 2. The failure of any voter stops all writes.",
 	},

@@ -41,13 +41,13 @@ func (c *Status) Health() (Level, string) {
 		level, summary = c.Findings[0].Level, c.Findings[0].Text
 	}
 	if level == Healthy || level == Degraded {
-		summary = strings.TrimSpace(summary + " " + c.failureTolerance())
+		summary = strings.TrimSpace(summary + " " + c.FailureTolerance())
 	}
 	return level, summary
 }
 
-// failureTolerance says how many more failures a cluster with a leader survives.
-func (c *Status) failureTolerance() string {
+// FailureTolerance says how many more failures a cluster with a leader survives.
+func (c *Status) FailureTolerance() string {
 	quorum := c.Quorum()
 	switch spare := quorum.Spare(); {
 	case !c.Settled: // a status does not list both halves of a joint configuration

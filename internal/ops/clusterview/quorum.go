@@ -80,9 +80,13 @@ func (q Quorum) Spare() int { return q.Voters - len(q.Missing) - (q.Voters/2 + 1
 // leaving (§4.3), and this is the weaker of the two. For example, while server 2 of three leaves and server 3 is silent,
 // two of three answer, but only one of the two that stay.
 func (c *Status) Quorum() Quorum {
+	return c.quorumWithout(func(s *Server) bool { return !s.State.countsForQuorum() })
+}
+
+func (c *Status) quorumWithout(isAway func(*Server) bool) Quorum {
 	of := func(parts ...string) Quorum {
 		votes := func(s *Server) bool { return slices.Contains(parts, s.Part) }
-		isMissing := func(s *Server) bool { return votes(s) && !s.State.countsForQuorum() }
+		isMissing := func(s *Server) bool { return votes(s) && isAway(s) }
 		return Quorum{Voters: len(c.idsOf(votes)), Missing: c.idsOf(isMissing)}
 	}
 	staying, all := of("voter"), of("voter", "leaving")

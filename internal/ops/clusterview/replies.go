@@ -97,6 +97,7 @@ func rank(answer *api.StatusResponse) []uint64 {
 	}
 	return []uint64{
 		oneIf(!answer.GetRemoved()),
+		oneIf(len(answer.GetMembers()) > 0), // A server that has only begun to join may know the latest term.
 		answer.GetTerm(),
 		oneIf(leads(answer)),
 		oneIf(answer.GetLeader() != 0),

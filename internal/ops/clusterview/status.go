@@ -29,11 +29,15 @@ type Server struct {
 
 	NewestRelease uint32   `json:"newest_release,omitempty"` // the newest release that its program supports
 	DiffersFrom   []uint32 `json:"differs_from,omitempty"`   // IDs of servers with other data
+	UptimeMs      uint64   `json:"uptime_ms,omitempty"`      // the time since its start
+	Restarts      uint32   `json:"restarts,omitempty"`       // that its peers have seen in the last ten minutes
 
 	Answer      *api.StatusResponse `json:"-"` // nil: there is none
 	Incarnation uint32              `json:"-"`
 	State       State               `json:"-"`
 	Lag         string              `json:"-"` // why it may not catch up with the leader
+
+	instead *api.StatusResponse // the answer of another server at its address, or nil
 }
 
 // A Status is the view of a cluster. Its JSON is the output of `cluster status`.
@@ -51,6 +55,7 @@ type Status struct {
 	Supported uint32 `json:"supported_release,omitempty"` // the newest release that all servers support
 	NextStep  string `json:"next_step,omitempty"`         // advice on how to continue an upgrade
 	Unapplied uint64 `json:"unapplied,omitempty"`         // entries not applied, and not counted, because there is no leader
+	Outdated  bool   `json:"outdated,omitempty"`          // no leader confirms the release, the version and the store's figures
 
 	StoredBytes uint64   `json:"stored_bytes,omitempty"` // the size of the store
 	QuotaBytes  uint64   `json:"quota_bytes,omitempty"`  // its limit
@@ -94,7 +99,7 @@ func (s Replies) StatusFrom(from Viewpoint) *Status {
 		Cluster: wording.ClusterName(best.GetCluster()), Leader: s.leader(), Term: best.GetTerm(),
 		Settled: best.GetSettled(), Release: best.GetRelease(), Restoring: best.GetRestoring(),
 		Revision: best.GetRevision(), Items: best.GetItems(), Unapplied: Unapplied(s.answers()),
-		StoredBytes: best.GetStoredBytes(), QuotaBytes: best.GetQuotaBytes(),
+		StoredBytes: best.GetStoredBytes(), QuotaBytes: best.GetQuotaBytes(), Outdated: !leads(best) || best.GetReplaying(),
 		Servers: []Server{}, Newest: best, from: from,
 		replies: slices.SortedStableFunc(slices.Values(s), func(a, b Reply) int { return cmp.Compare(a.Address, b.Address) }),
 	}
@@ -110,6 +115,7 @@ func (s Replies) StatusFrom(from Viewpoint) *Status {
 		c.Removed = append(c.Removed, r.Address)
 	}
 	c.noteDifferences()
+	c.noteRestarts()
 	if c.Program = best.GetProgram(); c.Program {
 		c.MachineVersion = best.GetMachineVersion()
 	}
@@ -151,14 +157,16 @@ func (c *Status) member(m *api.Member) Server {
 		one.Role, one.Term, one.Applied, one.Last = answer.GetRole(), answer.GetTerm(), answer.GetApplied(), answer.GetLast()
 		one.Version, one.Core = cmp.Or(answer.GetVersion(), one.Version), answer.GetCore()
 		one.NewestRelease, one.Lag = newestReleaseOf(answer), snapshotLag(answer, c.Newest)
+		one.UptimeMs = answer.GetUptimeMs()
 	case c.from.Alone:
 	case there == nil:
 		one.Problem = "its address is not known yet"
 	case there.Answer == nil:
 		one.Problem = there.Problem
 	case there.Answer.GetCluster() == 0:
-		one.Problem = "another server is there, perhaps this one without its disk: see 'driftless cluster replace'"
+		one.instead, one.Problem = there.Answer, "another server is there, perhaps this one without its disk"
 	default:
+		one.instead = there.Answer
 		one.Problem = fmt.Sprintf("another server is there: server %d of cluster %s",
 			there.Answer.GetId(), wording.ClusterName(there.Answer.GetCluster()))
 	}

@@ -44,13 +44,14 @@ func (c *Status) planUpgrade() {
 	}
 	const wayBack = "Until then every server can go back to its older program."
 	switch {
+	case c.Outdated: // A newer release may be in force, from which there is no way back.
 	case newest == c.Release && len(versions) > 1:
 		c.NextStep = "The servers run different programs: upgrade the others one by one, or go back."
 	case newest == c.Release:
 	case len(older) > 0:
 		c.NextStep = fmt.Sprintf("Release %d needs newer programs on these servers: %s. Upgrade them one by one, or go back.", newest, strings.Join(older, ", "))
 	case len(silent) > 0:
-		c.NextStep = fmt.Sprintf("These servers must answer before release %d can be put in force: %s. Start them, or remove them. %s", newest, strings.Join(silent, ", "), wayBack)
+		c.NextStep = fmt.Sprintf("These servers must answer before release %d can be put in force: %s. Start them, or replace them. %s", newest, strings.Join(silent, ", "), wayBack)
 	default:
 		c.NextStep = fmt.Sprintf("All servers support release %d: 'driftless cluster finalize-upgrade' puts it in force. %s", newest, wayBack)
 	}
@@ -62,7 +63,7 @@ func (c *Status) planMachineUpgrade() {
 	for _, m := range c.Newest.GetMembers() {
 		newest = max(newest, m.GetNewestMachineVersion())
 	}
-	if !c.Program || newest == c.MachineVersion {
+	if !c.Program || c.Outdated || newest == c.MachineVersion {
 		return
 	}
 	var older []uint32

@@ -30,3 +30,17 @@ func TestTheStatusSaysHowToContinueAnUpgrade(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyALeaderThatHasCaughtUpOffersTheWayBack(t *testing.T) {
+	for _, c := range []struct {
+		role            string
+		replaying, want bool
+	}{{"leader", false, true}, {"leader", true, false}, {"follower", false, false}} {
+		only := inOrder(1)[1]
+		only.Role, only.Replaying, only.Release, only.Members[0].NewestRelease = c.role, c.replaying, 1, 3
+		got := Replies{{Given: true, Answer: only}}.StatusFrom(Viewpoint{}).NextStep
+		if strings.Contains(got, "can go back") != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

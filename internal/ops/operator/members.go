@@ -107,6 +107,10 @@ func (s *Session) leaderToJoin(ctx context.Context, newMember Server, replace bo
 	if err != nil {
 		return nil, err
 	}
+	if emptied := now.EmptiedMajority(); replace && emptied != nil {
+		return nil, fmt.Errorf("nothing was done: a replacement needs a majority, and there is none without the data of %s: "+
+			"see 'driftless cluster status'", wording.Servers(emptied))
+	}
 	seen := formation.Observations{Cluster: now.Newest}
 	for _, m := range now.Servers {
 		member := formation.Server{ID: m.ID, Address: m.ClientAddress}

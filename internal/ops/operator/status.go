@@ -41,3 +41,18 @@ func (t Target) DoubtAbout(replies clusterview.Replies) string {
 	}
 	return ""
 }
+
+// StatusIn returns what `cluster status` makes of replies. It warns if they may not be of the target's cluster.
+func (t Target) StatusIn(replies clusterview.Replies) (*clusterview.Status, error) {
+	now, err := replies.Status()
+	if err != nil {
+		return nil, err
+	}
+	if t.Cluster != 0 && now.Newest.GetCluster() == 0 {
+		now.Warnings = append(now.Warnings, fmt.Sprintf("These were the addresses of cluster %s: "+
+			"check that the servers have their disks before you create another.", wording.ClusterName(t.Cluster)))
+	} else if doubt := t.DoubtAbout(replies); doubt != "" {
+		now.Warnings = append(now.Warnings, "This may be the wrong cluster: "+doubt+".")
+	}
+	return now, nil
+}

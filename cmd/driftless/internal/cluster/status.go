@@ -32,15 +32,10 @@ there is none. To check all servers in a script, compare 'answer' with 'servers'
 func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 	return c.WithClient(s, func(ctx context.Context, asked *client.Client, known *connect.Context) error {
 		replies := operator.Poll(ctx, asked, known.Servers, cli.GivenFlag(parsed, "timeout") != nil)
-		status, err := replies.Status()
+		target := operator.Target{Name: known.Name, Cluster: known.Cluster}
+		status, err := target.StatusIn(replies)
 		if err != nil {
 			return err
-		}
-		doubt := operator.Target{Name: known.Name, Cluster: known.Cluster}.DoubtAbout(replies)
-		if known.Cluster != 0 && status.Cluster == wording.ClusterName(0) {
-			status.Warnings = append(status.Warnings, fmt.Sprintf("These were the addresses of cluster %s: check that the servers have their disks before you create another.", wording.ClusterName(known.Cluster)))
-		} else if doubt != "" {
-			status.Warnings = append(status.Warnings, "This may be the wrong cluster: "+doubt+".")
 		}
 		for _, warning := range known.CertificateWarnings() {
 			status.Warnings = append(status.Warnings, "This client: "+warning+".")
@@ -48,7 +43,7 @@ func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 		if err := s.Print(c.JSON, statusResult{status}); err != nil {
 			return err
 		}
-		if status.Leader == 0 || known.Cluster != 0 && doubt != "" { // another cluster's leader is none
+		if status.Leader == 0 || known.Cluster != 0 && target.DoubtAbout(replies) != "" { // another cluster's leader is none
 			return cli.ExitError(cli.ExitFailed)
 		}
 		return nil
@@ -58,6 +53,7 @@ func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 const noClusterAdvice = `The servers that answer have no cluster yet. Name the empty servers as ID=HOST:PORT in one of these commands:
   driftless cluster bootstrap      creates an empty cluster
   driftless cluster restore FILE   creates one from a backup; do not bootstrap first
+  driftless cluster recover DIR    creates one from the directory of a lost cluster's server
   driftless cluster add            adds a server to an existing cluster
   driftless cluster replace        brings a member back that has lost its disk
 The last two need the context of the existing cluster.`
@@ -75,19 +71,12 @@ func (c statusResult) WriteText(out io.Writer) {
 	if c.Leader != 0 {
 		leads = fmt.Sprintf("server %d leads in term %d", c.Leader, c.Term)
 	}
-	state := fmt.Sprintf("%s at revision %d", wording.Plural(c.Items, "key"), c.Revision)
-	if c.Program {
-		state = fmt.Sprintf("a program's own state machine, version %d", max(1, c.MachineVersion))
+	if len(c.Servers) == 0 {
+		fmt.Fprintf(out, "cluster %s: no member answers\n\n%s\n", c.Cluster, strings.Join(c.Warnings, "\n"))
+		return
 	}
 	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s",
-		c.Cluster, leads, c.Answering, wording.Plural(uint64(len(c.Servers)), "server"), state)
-	if c.QuotaBytes > 0 {
-		fmt.Fprintf(out, ", %.1f of %.1f MiB", float64(c.StoredBytes)/(1<<20), float64(c.QuotaBytes)/(1<<20))
-	}
-	fmt.Fprintf(out, "; cluster version: release %d is in force", c.Release)
-	if !c.Settled {
-		fmt.Fprint(out, "; a change of the members is under way")
-	}
+		c.Cluster, leads, c.Answering, wording.Plural(uint64(len(c.Servers)), "server"), c.figures())
 	if c.LastBackup != "" {
 		fmt.Fprintf(out, "\nlast good backup: %s, %v ago", c.LastBackup, time.Since(c.LastBackupAt).Round(time.Second))
 	}
@@ -96,7 +85,7 @@ func (c statusResult) WriteText(out io.Writer) {
 	}
 	fmt.Fprint(out, "\n\n")
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprint(table, "  id\trole\tclients\tapplied\tprogram\n")
+	fmt.Fprint(table, "  id\trole\tclients\tapplied\tprogram\tup\n")
 	for i := range c.Servers {
 		s := &c.Servers[i]
 		role := s.Role
@@ -107,15 +96,53 @@ func (c statusResult) WriteText(out io.Writer) {
 			fmt.Fprintf(table, "  %d\tno answer\t%s\t%s\n", s.ID, s.ClientAddress, briefProblem(s.Problem))
 			continue
 		}
-		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, release %d\n", s.ID, role, s.ClientAddress, s.Applied, s.Last, s.Version, s.NewestRelease)
+		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, release %d\t%s\n",
+			s.ID, role, s.ClientAddress, s.Applied, s.Last, s.Version, s.NewestRelease, uptimeOf(s))
 	}
 	_ = table.Flush() // out keeps the error
+	if level, _ := c.Health(); level != clusterview.Failing && !c.Outdated && c.Settled {
+		fmt.Fprintf(out, "\n%s\n", c.FailureTolerance())
+	}
 	if len(c.Warnings) > 0 {
 		fmt.Fprintf(out, "\n%s\n", strings.Join(c.Warnings, "\n"))
 	}
 	if c.NextStep != "" {
 		fmt.Fprintf(out, "\n%s\n", c.NextStep)
 	}
+}
+
+// figures describes the cluster's data. After a start, a server knows only what its last snapshot has.
+func (c statusResult) figures() string {
+	if c.Outdated {
+		return "the data and the cluster version are unknown until a leader confirms them"
+	}
+	text := fmt.Sprintf("%s at revision %d", wording.Plural(c.Items, "key"), c.Revision)
+	if c.Program {
+		text = fmt.Sprintf("a program's own state machine, version %d", max(1, c.MachineVersion))
+	}
+	if c.QuotaBytes > 0 {
+		text += fmt.Sprintf(", %.1f of %.1f MiB", float64(c.StoredBytes)/(1<<20), float64(c.QuotaBytes)/(1<<20))
+	}
+	text += fmt.Sprintf("; cluster version: release %d is in force", c.Release)
+	if !c.Settled {
+		text += "; a change of the members is under way"
+	}
+	return text
+}
+
+func uptimeOf(s *clusterview.Server) string {
+	const day = 24 * time.Hour
+	up := time.Duration(s.UptimeMs) * time.Millisecond
+	text := up.Truncate(time.Second).String()
+	if up == 0 {
+		text = "unknown"
+	} else if up >= day {
+		text = wording.Plural(uint64(up/day), "day")
+	}
+	if s.Restarts > 0 {
+		text += ", " + wording.Plural(uint64(s.Restarts), "recent restart")
+	}
+	return text
 }
 
 // briefProblem reduces the error for a failed connection to its cause, such as "connection refused".

@@ -36,6 +36,14 @@ groups:
         annotations:
           summary: "The leader has changed {{ $value | humanize }} times in 15 minutes."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessleaderflapping
+      - alert: DriftlessRestarting
+        expr: 'changes(process_start_time_seconds{job=~".+"}[30m]) > 3 and on (job, instance) last_over_time(driftless_running{job=~".+"}[30m])'
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A server has restarted {{ $value | humanize }} times in 30 minutes."
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessrestarting
       - alert: DriftlessQuorumAtRisk
         expr: 'driftless_spare_voters{job=~".+"} < 1 and ignoring (kind) driftless_members{job=~".+",kind="voter"} > 2'
         for: 2m

@@ -206,7 +206,7 @@ func (f *fault) tryToReplace(m *world.Machine) {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
 	})
 	if now, _ := m.Status(); err != nil && now.GetCluster() != 0 {
-		f.Known(result.BoundToTheDead, "%s belongs to the dead cluster after a replacement has failed: %v", m.Name, err)
+		f.Fail(result.Advice, "%s belongs to the dead cluster after a replacement has failed: %v", m.Name, err)
 	}
 }
 
@@ -224,21 +224,27 @@ func (f *fault) recoverCluster() {
 		powerOn = func() {}
 		f.tryToReplace(lost[0])
 	}
+	f.recoverFrom(func() *operator.Survivor {
+		powerOn()
+		if f.checkRecovery(f.servers[0]); allSurvive {
+			return f.bestSurvivor()
+		}
+		f.Exempt(result.LostWithDisks)
+		return f.survivor(f.servers[0])
+	})
+}
+
+// recoverFrom replaces the cluster by one that is made of a directory, which is chosen while all machines are off.
+func (f *fault) recoverFrom(choose func() *operator.Survivor) {
 	var best *operator.Survivor
 	var c creation
 	f.loseCluster(func() model.Origin {
-		if f.checkRecovery(f.servers[0]); allSurvive {
-			best = f.bestSurvivor()
-		} else {
-			best = f.survivor(f.servers[0])
-			f.Exempt(result.LostWithDisks)
-		}
+		best = choose()
 		saved := f.load(best.Write)
 		f.fitQuota(saved)
 		c = f.restoreOf(saved)
 		return c.begins
 	})
-	powerOn()
 	c.name, c.do = "recover", func(ctx context.Context, s *operator.Session, servers []operator.Server) error {
 		return errorOf(s.Recover(ctx, best, operator.RestoreRequest{Servers: servers, KeyByKey: c.keyByKey}))
 	}

@@ -39,14 +39,16 @@ func (f *fault) fillDisks() {
 		f.running.Go(func() { f.clients.Fill(2*world.SegmentBytes, f.Lasts) })
 	}
 	free := plan.OneOf[uint64](f.random, 0, 0, 8<<10, 1<<20)
-	f.during(func(m *world.Machine) func() {
-		end := m.BeginDiskFault()
-		m.Disk.SetFree(free)
-		return func() {
-			m.Disk.SetFree(memfs.AmpleBytes)
-			end()
-		}
-	})
+	f.during(func(m *world.Machine) func() { return fillDisk(m, free) })
+}
+
+func fillDisk(m *world.Machine, free uint64) (enlarge func()) {
+	end := m.BeginDiskFault()
+	m.Disk.SetFree(free)
+	return func() {
+		m.Disk.SetFree(memfs.AmpleBytes)
+		end()
+	}
 }
 
 // failDisk has some operations of one kind fail with an error.

@@ -4,7 +4,7 @@
 //
 //   - A fault ends by itself, and leaves nothing to repair.
 //   - Data is destroyed at one server at a time, and only after the last loss was repaired. So no acknowledged write
-//     may be lost, unless the whole cluster is.
+//     may be lost, unless the whole cluster is. Only [plan.Neglect] piles losses up.
 //   - The operator acts through package operator, as the commands do, and by what the manual says.
 package faults
 
@@ -85,6 +85,7 @@ var kinds = map[plan.Kind]struct {
 	plan.Restore:     {(*fault).restore, withOperator},
 	plan.Recover:     {(*fault).recoverCluster, withOperator},
 	plan.Recreate:    {(*fault).recreate, withOperator},
+	plan.Neglect:     {(*fault).neglect, withOperator},
 }
 
 // An injector is what the faults of a run share.

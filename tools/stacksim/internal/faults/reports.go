@@ -3,6 +3,7 @@ package faults
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"math"
 	"time"
 
@@ -107,10 +108,19 @@ func (f *fault) checkRecovery(m *world.Machine) {
 
 // bestSurvivor returns the directory that a recovery chooses among all. It must have every committed entry.
 func (f *fault) bestSurvivor() *operator.Survivor {
-	hosts, committed := hostsOf(f.Members()), f.Model.LastIndex()
+	best, lack := f.chooseSurvivor(f.Members())
+	if lack != nil {
+		f.Fail(result.Durable, "%v", lack)
+	}
+	return best
+}
+
+// chooseSurvivor returns the directory that a recovery chooses among some, and an error if it lacks committed entries.
+func (f *fault) chooseSurvivor(among []*world.Machine) (_ *operator.Survivor, lack error) {
+	hosts, committed := hostsOf(among), f.Model.LastIndex()
 	f.random.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
 	disks, owners := map[string]environment.FileSystem{}, map[*operator.Survivor]string{}
-	for _, m := range f.Members() {
+	for _, m := range among {
 		disks[m.Host] = m.Files()
 	}
 	new(seeded.Process).Enter()
@@ -126,9 +136,9 @@ func (f *fault) bestSurvivor() *operator.Survivor {
 	}
 	stored, entries, err := f.ReadLog(disks[owners[best]])
 	if err != nil || !f.Model.Holds(uint64(stored.Snapshot.Index), entries, committed) {
-		f.Fail(result.Durable, "a recovery chooses %s, which lacks committed entries (%v)", owners[best], err)
+		lack = errors.Join(fmt.Errorf("a recovery chooses %s, which lacks committed entries", owners[best]), err)
 	}
-	return best
+	return best, lack
 }
 
 // rehearseRecovery checks what would be left if the cluster were lost now, unless the operator is changing it.

@@ -24,7 +24,6 @@ type Judge interface {
 	Now() time.Duration
 	// Fail does not return.
 	Fail(rule result.Rule, format string, values ...any)
-	Known(finding result.Finding, format string, values ...any)
 	Exempt(exemption result.Exemption)
 }
 

@@ -22,9 +22,8 @@ func (t *trial) Now() time.Duration {
 	return t.now
 }
 
-func (*trial) Fail(rule result.Rule, _ string, _ ...any)        { panic(rule) }
-func (*trial) Known(finding result.Finding, _ string, _ ...any) { panic(finding) }
-func (*trial) Exempt(result.Exemption)                          {}
+func (*trial) Fail(rule result.Rule, _ string, _ ...any) { panic(rule) }
+func (*trial) Exempt(result.Exemption)                   {}
 
 func (t *trial) invokePut(value string) *Request {
 	r := &Request{Command: &Command{Kind: Put, Then: []Change{{Key: "k", Value: value}}}}

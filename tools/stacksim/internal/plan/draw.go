@@ -59,7 +59,28 @@ func Draw(seed uint64) Plan {
 	p.drawAbilities(random)
 	p.Cluster.UnequalLeases = random.IntN(2) == 0
 	p.Cluster.Access = random.IntN(6) == 0 && !p.Has(Degradation)
+	if random.IntN(10) == 0 && operated(&p.Cluster) && !p.Has(Degradation) {
+		p.addNeglect(random)
+	}
 	return p
+}
+
+// DrawAdvice returns a shorter plan that always leaves damage to the operator.
+func DrawAdvice(seed uint64) Plan {
+	random, p := rand.New(rand.NewPCG(seed, 3)), Draw(seed)
+	p.Cluster.AutoJoin, p.Cluster.Servers = false, max(p.Cluster.Servers, OneOf(random, 3, 3, 3, 3, 5))
+	p.Faults = p.Faults[:random.IntN(3)]
+	p.addNeglect(random)
+	return p
+}
+
+// addNeglect puts lasting damage among the faults, so that those before and after it meet its repair.
+func (p *Plan) addNeglect(random *rand.Rand) {
+	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{
+		Kind: Neglect, Target: OneOf(random, Leader, Follower),
+		After: drawDuration(random, 50, 1000), Lasts: drawDuration(random, 200, 2000), Details: random.Uint64(),
+	})
+	p.numberFaults()
 }
 
 // drawPrograms chooses the optional methods of a custom machine, and the servers that are yet to be upgraded.
@@ -101,6 +122,10 @@ func (p *Plan) addFailovers(random *rand.Rand) {
 			Details: random.Uint64(),
 		})
 	}
+	p.numberFaults()
+}
+
+func (p *Plan) numberFaults() {
 	for i := range p.Faults {
 		p.Faults[i].Number = i + 1
 	}

@@ -66,6 +66,7 @@ const (
 	Restore     Kind = "restore"
 	Recover     Kind = "recover"
 	Recreate    Kind = "recreate"
+	Neglect     Kind = "neglect"
 )
 
 // A need is what a kind of fault requires of a cluster.
@@ -151,7 +152,7 @@ const Access Kind = "access"
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
-	all := []Kind{Degradation, Overload, Access}
+	all := []Kind{Degradation, Neglect, Overload, Access}
 	for _, c := range choices {
 		all = append(all, c.kind)
 	}

@@ -11,8 +11,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
 // A Plan is all that decides a run.
@@ -29,8 +27,6 @@ type Plan struct {
 	Limits map[string]int
 	// Lacks are the parts that were taken out of the seed's plan.
 	Lacks []Part
-	// Strict are the known findings that count as failures.
-	Strict []result.Finding
 	// Diagnose has the servers' recordings explained in the end, and that compared with the faults.
 	Diagnose bool
 }

@@ -24,6 +24,7 @@ const (
 	ReportsTrue    Rule = "reports-true"
 	KeepsRunning   Rule = "keeps-running"
 	Recovers       Rule = "recovers"
+	Advice         Rule = "advice"
 	SlowServes     Rule = "slow-serves"
 	SlowStable     Rule = "slow-stable"
 	SlowCatchesUp  Rule = "slow-catches-up"
@@ -103,7 +104,6 @@ type Result struct {
 	Injections []Injection
 	Events     Counts
 	Exemptions Counts
-	Known      Counts             // 1 for each finding that the run has met
 	Guards     map[string][]Guard // by file
 	Diagnosis  *Diagnosis         // nil unless the plan asks for one
 }

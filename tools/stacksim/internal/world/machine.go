@@ -138,6 +138,19 @@ func (m *Machine) Wipe() {
 	m.BadData, m.Refusals, m.Held, m.disk, m.promised = false, nil, false, m.world.disks, promises{}
 }
 
+// Unmount has the server restart without its volume, and so with an empty directory.
+func (m *Machine) Unmount() (mount func()) {
+	defer m.Kill()()
+	volume, disk, promised := m.Disk.Copy(), m.disk, m.promised
+	m.Wipe()
+	return func() {
+		defer m.Kill()()
+		m.world.Logf(m.Name, "VOLUME MOUNTED")
+		m.Disk.RollBack(volume)
+		m.disk, m.promised = disk, promised
+	}
+}
+
 // TakeDisk gives a spare machine a copy of another's disk.
 func (m *Machine) TakeDisk(from *Machine) {
 	m.Disk.RollBack(from.Disk.Copy())

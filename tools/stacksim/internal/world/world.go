@@ -71,7 +71,7 @@ type World struct {
 // New returns a world whose machines are all spare. The function gets the result, and must not return.
 func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 	w := &World{Plan: p, Network: memnet.New(), begun: time.Now(), log: log, end: end}
-	w.Result.Events, w.Result.Exemptions, w.Result.Known = result.Counts{}, result.Counts{}, result.Counts{}
+	w.Result.Events, w.Result.Exemptions = result.Counts{}, result.Counts{}
 	w.Model = model.New(w, w.modelSettings())
 	w.AtSite = func(*Machine, *probe.Site, *probe.Outcome) {}
 	w.Network.MaxSilence = maxSilence
@@ -143,14 +143,6 @@ func (w *World) Fail(rule result.Rule, format string, values ...any) {
 	seeded.Leave()
 	w.Result.Violation = result.Violated(rule, w.Now(), format, values...)
 	w.End()
-}
-
-// Known counts a known finding, or fails if the plan is strict about it.
-func (w *World) Known(finding result.Finding, format string, values ...any) {
-	if slices.Contains(w.Plan.Strict, finding) {
-		w.Fail(result.Findings[finding], string(finding)+": "+format, values...)
-	}
-	w.Result.Known[string(finding)] = 1
 }
 
 // Exempt counts the use of an exemption.

@@ -1,0 +1,35 @@
+package clusterview
+
+import (
+	"fmt"
+	"slices"
+)
+
+// crashLoopRestarts are more than an upgrade and its rollback need.
+const crashLoopRestarts = 4
+
+// noteRestarts notes at each member the most restarts that a peer has seen.
+func (c *Status) noteRestarts() {
+	for i := range c.Servers {
+		for _, m := range c.Servers[i].Answer.GetMembers() {
+			isIt := func(s Server) bool { return s.ID == m.GetId() && s.Incarnation == m.GetIncarnation() }
+			if at := slices.IndexFunc(c.Servers, isIt); at >= 0 {
+				c.Servers[at].Restarts = max(c.Servers[at].Restarts, m.GetRestarts())
+			}
+		}
+	}
+}
+
+// checkRestarts finds a crash loop, between whose crashes a server looks well.
+func checkRestarts(c *Status) (found []Finding) {
+	for i := range c.Servers {
+		if s := &c.Servers[i]; s.Restarts >= crashLoopRestarts {
+			found = append(found, Finding{
+				Level: Degraded, Servers: []uint32{s.ID}, Text: fmt.Sprintf("Server %d keeps restarting.", s.ID),
+				Advice: fmt.Sprintf("It has done so %d times in ten minutes. Unless that was intended, "+
+					"read its log, and look in the kernel's log for a lack of memory.", s.Restarts),
+			})
+		}
+	}
+	return found
+}
