@@ -1,40 +1,36 @@
 package serve
 
 import (
-	"os"
 	"testing"
-	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 )
 
-func TestOnlyAnUnchangedFileCountsAsUsedForJoining(t *testing.T) {
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
-	for name, row := range map[string]struct {
-		flags         []string
-		isSaved, want bool
+func TestOnlySettingsThatActOnceAreUsedUp(t *testing.T) {
+	for _, row := range []struct {
+		first, later string
+		want         bool
 	}{
-		"the same start":  {want: true},
-		"a saved file":    {isSaved: true},
-		"replace as flag": {flags: []string{"--replace"}},
-		"join as flag":    {flags: []string{"--join=127.0.0.1:1"}},
-		"another ID":      {flags: []string{"--id=3"}},
+		{"id: 2", "id: 2", true},
+		{"id: 2", "id: 3", false},
+		{"id: 2", "id: 2\nreplace-once: true", false},
+		{"id: 2\nreplace-once: true", "id: 2\nreplace-once: true", true},
+		{"id: 2\nreplace: true", "id: 2\nreplace: true", false},
 	} {
-		file := clitest.WriteSettings(t, "directory: d\njoin: 127.0.0.1:1\nid: 2\nreplace: true\n")
-		recordWith := func(flags ...string) *joinRecord {
-			c := Command{Config: settingsFile(file), Settings: *parseServe(t, append(flags, "--config", file)...)}
-			return c.joinRecord()
+		t.Setenv("XDG_STATE_HOME", t.TempDir())
+		directory := t.TempDir()
+		recordWith := func(settings string) *joinRecord {
+			file := clitest.WriteSettings(t, "join: 127.0.0.1:1\n"+settings)
+			return (&Command{Settings: *parseServe(t, "--directory", directory, "--config", file)}).joinRecord()
 		}
-		err := recordWith().write()
-		if err == nil && row.isSaved {
-			err = os.Chtimes(file, time.Time{}, time.Now().Add(time.Hour))
+		if first := recordWith(row.first); first != nil {
+			if err := first.write(); err != nil {
+				t.Fatal(err)
+			}
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		record := recordWith(row.flags...)
-		if got := record != nil && record.exists(); got != row.want {
-			t.Errorf("%s: got %v, want %v", name, got, row.want)
+		later := recordWith(row.later)
+		if got := later != nil && later.exists(); got != row.want {
+			t.Errorf("%q after %q: got %v, want %v", row.later, row.first, got, row.want)
 		}
 	}
 }
