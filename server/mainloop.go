@@ -109,7 +109,7 @@ func newMainLoop(
 	}
 	m.summaries = summaries{
 		replica: r, transport: &m.transport, leaders: &m.leaders, proposals: &m.proposals, health: &m.health,
-		background: &m.background,
+		reads: &m.reads, background: &m.background,
 	}
 	return m
 }

@@ -30,8 +30,8 @@ type proposals struct {
 
 // recentAnswers are those since the summaries have last looked.
 type recentAnswers struct {
-	slowest      time.Duration
-	shed, noRoom bool
+	slowest                    time.Duration
+	shed, noRoom, transferring bool
 }
 
 // longestWait returns for how long the oldest command of this term has waited.
@@ -262,6 +262,7 @@ func (p *proposals) answer(r *request, response []byte, err *Error) {
 	default:
 		p.counters.Refused++
 		p.recent.shed, p.recent.noRoom = p.recent.shed || errors.Is(err, ErrBusy), p.recent.noRoom || err.Code == raft.NoRoom
+		p.recent.transferring = p.recent.transferring || err.Code == raft.Transferring
 	}
 	if r.trace != (Trace{}) {
 		r.answeredAt = time.Now()

@@ -21,10 +21,22 @@ type reads struct {
 	ready   []*request // for the state machine
 
 	clockStop clockStop
+	slowest   time.Duration // of those that were served since the summaries have last looked
 }
 
 // count returns how many reads have no answer yet.
 func (q *reads) count() int { return len(q.waiting) + len(q.ready) }
+
+// takeLongestWait returns that of the reads that wait, or were served since the last call.
+func (q *reads) takeLongestWait(now time.Time) (longest time.Duration) {
+	longest, q.slowest = q.slowest, 0
+	for _, list := range [...][]*request{q.waiting, q.ready} {
+		if len(list) > 0 {
+			longest = max(longest, now.Sub(list[0].since))
+		}
+	}
+	return longest
+}
 
 // deadline returns when waiting reads must be looked at again. The core of a server without a vote has no deadline.
 func (q *reads) deadline() time.Time {
@@ -110,7 +122,9 @@ func (q *reads) answer() {
 }
 
 func (q *reads) serve(r *request, now time.Time) {
-	q.counters.ReadTimes[r.mode].add(now.Sub(r.since))
+	waited := now.Sub(r.since)
+	q.counters.ReadTimes[r.mode].add(waited)
+	q.slowest = max(q.slowest, waited)
 	if r.claim() && r.read != nil {
 		q.applier.Query(r.read)
 	}

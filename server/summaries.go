@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,14 +25,14 @@ type summaries struct {
 	transport  *transport
 	leaders    *leaders
 	proposals  *proposals
+	reads      *reads
 	health     *health
 	background *backgroundTasks
 	recorder   *flightRecorder // nil: nothing is recorded
 
-	writer  atomic.Pointer[recording.Writer]
-	writing sync.WaitGroup
-	// turnedAway counts the requests that were refused as too many, before they have reached the loop.
-	turnedAway atomic.Uint64
+	writer     atomic.Pointer[recording.Writer]
+	writing    sync.WaitGroup
+	turnedAway turnedAway
 
 	period    recording.Summary
 	lookedAt  time.Time // the same moment as period.To
@@ -43,6 +44,7 @@ type summaries struct {
 	servedAt              time.Time // when a write was last acknowledged, or none was waiting
 	callsBefore           uint64    // of the machine, when it became busy
 	slowReplies           map[raft.ID]slowReplies
+	members               []raft.Member // all that this run has known
 }
 
 // slowReplies are a peer's late replies to heartbeats, with no timely one in between.
@@ -146,6 +148,9 @@ func (s *summaries) update() {
 	}
 	troubleAt := s.troubleAt
 	s.lookAtWrites()
+	s.lookAtReads()
+	s.lookAtRefusals()
+	s.lookAtMembers()
 	s.lookAtDisk()
 	s.lookAtMachine()
 	s.lookAtPeers()
@@ -200,13 +205,52 @@ func (s *summaries) lookAtWrites() {
 	if waited = max(waited, recent.slowest); waited >= noticeable {
 		s.note(recording.SlowWrites, 0, waited)
 	}
+	if recent.transferring {
+		s.note(recording.Transferring, 0, lookInterval)
+	}
 	_, overflowed := s.background.events.overflow()
-	sheds := s.turnedAway.Swap(0) > 0 || recent.shed || overflowed > s.overflowed
+	sheds := recent.shed || overflowed > s.overflowed
 	if s.overflowed = overflowed; sheds || recent.noRoom {
 		s.note(recording.Refused, 0, lookInterval)
 	}
 	if sheds || waited >= noticeable && writes > 0 && p.count() >= crowdFrom {
 		s.add(recording.Overload, 0, now.Add(-lookInterval), now, int64(p.count()))
+	}
+}
+
+// lookAtReads leaves out followers, whose probes of readiness wait whenever they catch up.
+func (s *summaries) lookAtReads() {
+	if waited := s.reads.takeLongestWait(s.lookedAt); waited >= noticeable && s.period.Leader == s.period.Server {
+		s.note(recording.SlowReads, 0, waited)
+	}
+}
+
+func (s *summaries) lookAtRefusals() {
+	for _, sign := range s.turnedAway.take() {
+		if sign.Kind == recording.Overload {
+			s.note(recording.Refused, 0, lookInterval)
+			s.add(recording.Overload, 0, s.lookedAt.Add(-lookInterval), s.lookedAt, int64(s.proposals.count()))
+			continue
+		}
+		// A period has one sign of each kind, so that a client that is refused all week does not push out the history.
+		sign.From, sign.To = s.period.To-lookInterval.Milliseconds(), s.period.To
+		s.period.Add(sign, periodLength)
+	}
+}
+
+// lookAtMembers notes replacements. Only the leader knows their time, since a follower may be reading an old log.
+func (s *summaries) lookAtMembers() {
+	members, _ := s.driver.Node().Configuration()
+	earlier := s.members
+	for slot, member := range members.Members {
+		if members.AllMembers()>>slot&1 == 0 || slices.Contains(earlier, member) {
+			continue
+		}
+		hasPredecessor := slices.ContainsFunc(earlier, func(m raft.Member) bool { return m.ID == member.ID })
+		if hasPredecessor && s.period.Leader == s.period.Server {
+			s.note(recording.Replaced, member.ID, lookInterval)
+		}
+		s.members = append(s.members, member)
 	}
 }
 
@@ -270,6 +314,11 @@ func (s *summaries) lookAtLink(peer raft.ID, link *peers.Link) {
 		s.note(recording.BadCertificate, peer, lasted)
 	default:
 		s.note(recording.NoAnswer, peer, lasted)
+		// A server that hears no leader speaks only when it campaigns.
+		heard, campaignPause := s.leaders.lastContact[peer], 2*s.config.ElectionTimeout
+		if err != nil && heard.After(since) && s.lookedAt.Sub(heard) < campaignPause {
+			s.note(recording.OneWay, peer, s.lookedAt.Sub(heard))
+		}
 	}
 }
 
@@ -316,6 +365,3 @@ func (s ownedServer) Recording(age time.Duration, journals []uint64, send func(n
 	}
 	return nil
 }
-
-// TurnedAway implements [hosting.Server].
-func (s ownedServer) TurnedAway() { s.loop.summaries.turnedAway.Add(1) }

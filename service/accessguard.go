@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
+	"github.com/driftless-raft/driftless/internal/recording"
 )
 
 // An accessGuard stands where requests come in, and has each decided before it is served or forwarded. So no request
@@ -28,6 +29,7 @@ type accessGuard struct {
 	logger    *slog.Logger
 	cluster   *atomic.Uint64 // by which a client tells that a refusal is that of a stranger
 
+	recorder               refusalRecorder
 	refusals               atomic.Uint64
 	refusalLog, requestLog ratelog.Logger
 
@@ -137,6 +139,7 @@ func (g *accessGuard) refuseNonOperator(caller *x509.Certificate, call string) e
 // noteRefusal counts and logs one. The cause must name no key, since logs have none.
 func (g *accessGuard) noteRefusal(names []string, cause string) {
 	g.refusals.Add(1)
+	g.recorder.note(recording.NotAllowed)
 	g.refusalLog.Warn(g.logger, "a request was not allowed", firstName(names), errors.New(cause))
 }
 

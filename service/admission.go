@@ -134,9 +134,7 @@ func (h *host) admit(d *demand) error {
 	err := refusalOf(d, &c)
 	if err != nil {
 		h.removePending(d.command)
-		if pending+own > pendingBytesMax && h.server != nil {
-			h.owned.TurnedAway()
-		}
+		h.recorder.noteAdmission(err, pending+own)
 	} else {
 		h.noteRelease(d.write)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/internal/units"
 )
 
@@ -55,6 +56,7 @@ func (g *httpGateway) lock(w http.ResponseWriter, r *http.Request) (any, error) 
 	}
 	defer g.lockWaiters.Add(-1)
 	if g.lockWaiters.Add(1) > httpLockWaitersMax {
+		g.host.recorder.note(recording.TooManyClients)
 		return nil, refuse(protocol.Busy, fmt.Sprintf("%d requests wait for locks at this server", httpLockWaitersMax))
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait+gatewayTimeout)

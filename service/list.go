@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -35,6 +36,7 @@ func (h *host) list(view kv.View, r *api.RangeRequest, send func(*api.RangeRespo
 	if page.GetMore() {
 		defer h.lists.Add(-1)
 		if h.lists.Add(1) > listsMax {
+			h.recorder.note(recording.TooManyClients)
 			return refuse(protocol.Busy, fmt.Sprintf("this server is sending %d long lists", listsMax))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -25,11 +26,12 @@ import (
 
 // memberConnections lead to the services of other members, for forwarded requests.
 type memberConnections struct {
-	security  credentials.TransportCredentials
-	options   []grpc.DialOption
-	paths     pathFinder // nil: nothing is paced
-	mutex     sync.Mutex
-	byAddress map[string]*grpc.ClientConn // nil: closed
+	security    credentials.TransportCredentials
+	options     []grpc.DialOption
+	paths       pathFinder           // nil: nothing is paced
+	unreachable func(address string) // is told when connect fails; it may be nil
+	mutex       sync.Mutex
+	byAddress   map[string]*grpc.ClientConn // nil: closed
 }
 
 // connectionsMax is how many connections are kept: more than a cluster has members.
@@ -101,6 +103,9 @@ func (c *memberConnections) connect(ctx context.Context, address string) (*grpc.
 	for !clientconn.Connect(ctx, connection) {
 		_, err := grpc_health_v1.NewHealthClient(connection).Check(ctx, &grpc_health_v1.HealthCheckRequest{}) // only a call returns the cause
 		if err != nil {
+			if c.unreachable != nil && status.Code(err) == codes.Unavailable {
+				c.unreachable(address)
+			}
 			return nil, refuse(protocol.NoLeader, fmt.Sprintf("no server can be reached at %s: %s", address, status.Convert(err).Message()))
 		}
 	}

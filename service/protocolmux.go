@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/ratelog"
+	"github.com/driftless-raft/driftless/internal/recording"
 )
 
 // http2Preface is how connections of HTTP/2, and so of gRPC, begin. No HTTP/1 request begins like that.
@@ -28,6 +29,7 @@ type protocolMux struct {
 	expires    bool        // connections end with their certificates
 	logger     *slog.Logger
 	warnings   ratelog.Logger
+	recorder   refusalRecorder
 	limit      *connectionLimit
 	grpc, http *muxListener
 	detections sync.WaitGroup
@@ -74,6 +76,7 @@ func (m *protocolMux) run(ctx context.Context) {
 		if err != nil { // it may be temporary, such as too many open files
 			m.warnings.Warn(m.logger, "no client can be served", "", err)
 			if errors.Is(err, errTooManyConnections) { // the next client should learn that at once, too
+				m.recorder.note(recording.TooManyClients)
 				continue
 			}
 			select {
@@ -97,6 +100,7 @@ func (m *protocolMux) dispatch(ctx context.Context, connection net.Conn) {
 		if err != nil && ctx.Err() == nil && !errors.Is(err, io.EOF) {
 			host, _, _ := net.SplitHostPort(connection.RemoteAddr().String())
 			m.warnings.Warn(m.logger, "a client was refused", host, err)
+			m.recorder.noteHandshake(err)
 		}
 		return
 	}

@@ -177,7 +177,7 @@ func New(config *Config) (*Service, error) {
 	}
 	s := &Service{server: host.server, logger: c.Server.Logger, mux: newProtocolMux(listener, c.TLS, c.Server.Logger)}
 	s.sessions.inUse = make(chan struct{}, ownSessionsMax)
-	s.mux.expires = c.Access != ""
+	s.mux.expires, s.mux.recorder = c.Access != "", host.recorder
 	s.serve(&c, host)
 	return s, nil
 }
@@ -213,6 +213,7 @@ func (h *host) startServer(c *Config) (err error) {
 	h.machineVersion = h.machine.described().Program.Version()
 	if h.server, err = server.New(&c.Server, h.machine.described()); err == nil {
 		h.owned = hosting.ServerOf(h.server)
+		h.recorder, h.guard.recorder = h.owned.TurnedAway, h.owned.TurnedAway
 	}
 	return err
 }
@@ -249,7 +250,7 @@ func (s *Service) serve(c *Config, host *host) {
 	options := append(check.dialOptions(), clientconn.DialIn(env),
 		grpc.WithPerRPCCredentials(senderAddress(c.Server.ClientAddress)))
 	s.connections = newMemberConnections(c.ForwardTLS, options...)
-	s.connections.paths = host.owned.PathTo
+	s.connections.paths, s.connections.unreachable = host.owned.PathTo, host.noteUnreachable
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
 	authorized := grpcAccess{host}
 	forwarded := &grpcForwarder{host: host, connections: s.connections, ownAddress: c.Server.ClientAddress}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -23,8 +24,8 @@ type Server[Call, Calls any] interface {
 	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error
 	// Leader returns the one that this server knows, and a channel that is closed when that changes.
 	Leader() (Leader, <-chan struct{})
-	// TurnedAway records that a request was refused because there are too many.
-	TurnedAway()
+	// TurnedAway records that the service has refused a client. It does not wait.
+	TurnedAway(why recording.Kind)
 	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
 	LimitFirstVersions(ctx context.Context, release, machine uint32) error
 	// Stage stores a backup at an empty server, in place of an earlier one, and returns its ID.

@@ -59,6 +59,7 @@ type Sign struct {
 	From  int64  `json:"from"`
 	To    int64  `json:"to"`
 	Worst int64  `json:"worst,omitempty"` // a time, unless its kind says otherwise
+	Count uint32 `json:"count,omitempty"` // of refusals
 }
 
 // A Kind is that of a sign.
@@ -66,11 +67,23 @@ type Kind string
 
 // What a leader sees of its clients.
 const (
-	SlowWrites Kind = "slow-writes"
-	Stalled    Kind = "stalled" // writes wait, and none has been acknowledged for seconds
-	Refused    Kind = "refused" // for lack of space or of time
-	NoMajority Kind = "no-majority"
-	Overload   Kind = protocol.Overload // Worst is the number of waiting writes.
+	SlowWrites   Kind = "slow-writes"
+	SlowReads    Kind = "slow-reads"
+	Stalled      Kind = "stalled"      // writes wait, and none has been acknowledged for seconds
+	Refused      Kind = "refused"      // for lack of space or of time
+	Transferring Kind = "transferring" // It refuses writes while it transfers leadership.
+	NoMajority   Kind = "no-majority"
+	Overload     Kind = protocol.Overload // Worst is the number of waiting writes.
+)
+
+// Why a service has refused a request or a connection.
+const (
+	FullQuota         Kind = "full-quota"
+	ClientCertificate Kind = "client-certificate" // Either end has refused the other's, or the client has no TLS.
+	NotAllowed        Kind = "not-allowed"
+	TooManyClients    Kind = "too-many-clients" // connections, long lists, or waiters for locks
+	Restoring         Kind = "restoring"
+	NotForwarded      Kind = "not-forwarded" // The leader can't be reached at its address for clients.
 )
 
 // What a server sees of itself.
@@ -91,6 +104,8 @@ const (
 	PortClosed     Kind = "port-closed"
 	BadCertificate Kind = "bad-certificate"
 	DiskFailed     Kind = "disk-failed" // it has said so, and stops
+	OneWay         Kind = "one-way"     // it is heard, but can't be dialled
+	Replaced       Kind = "replaced"    // this leader has admitted another server with its ID
 )
 
 // An Ending is why a run has ended. A crash leaves none.
@@ -109,6 +124,7 @@ func (s *Summary) Add(sign Sign, gap int64) {
 	for i := range slices.Backward(s.Signs) {
 		if last := &s.Signs[i]; last.Kind == sign.Kind && last.Peer == sign.Peer && sign.From-last.To <= gap {
 			last.From, last.To, last.Worst = min(last.From, sign.From), max(last.To, sign.To), max(last.Worst, sign.Worst)
+			last.Count += sign.Count
 			return
 		}
 	}

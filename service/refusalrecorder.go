@@ -1,0 +1,46 @@
+package service
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/recording"
+)
+
+// A refusalRecorder tells the flight recorder of the refusals that the server itself never sees, for `driftless
+// explain`. An invalid request is not among them, since no cluster would serve it. Nil records nothing.
+type refusalRecorder func(recording.Kind)
+
+func (r refusalRecorder) note(why recording.Kind) {
+	if r != nil {
+		r(why)
+	}
+}
+
+// noteAdmission takes an error of [refusalOf].
+func (r refusalRecorder) noteAdmission(err error, pendingBytes int64) {
+	switch reason, _ := errorinfo.Reason(err); {
+	case reason == protocol.QuotaExceeded:
+		r.note(recording.FullQuota)
+	case reason == protocol.Restoring:
+		r.note(recording.Restoring)
+	case pendingBytes > pendingBytesMax:
+		r.note(recording.Overload)
+	}
+}
+
+// noteHandshake leaves out connections that merely end, as those of a load balancer's checks do.
+func (r refusalRecorder) noteHandshake(err error) {
+	if errors.Is(err, errPlaintext) || strings.Contains(err.Error(), "certificate") { // A client's alert has no type.
+		r.note(recording.ClientCertificate)
+	}
+}
+
+// noteUnreachable takes the client address of a member to which a request could not be forwarded.
+func (h *host) noteUnreachable(address string) {
+	if leader, _ := h.owned.Leader(); leader.Address == address {
+		h.recorder.note(recording.NotForwarded)
+	}
+}
