@@ -25,17 +25,37 @@ const (
 	Partition   Cause = "partition"
 	Overload    Cause = protocol.Overload
 	Unknown     Cause = "unknown"
+
+	Replaced          Cause = "replaced"
+	WrongAddress      Cause = "wrong-address"
+	FullQuota         Cause = Cause(recording.FullQuota)
+	ClientCertificate Cause = Cause(recording.ClientCertificate)
+	NotAllowed        Cause = Cause(recording.NotAllowed)
+	TooManyClients    Cause = Cause(recording.TooManyClients)
+	Restoring         Cause = Cause(recording.Restoring)
+)
+
+// These only occur as the detail of a cause, so that a script that looks for crashes or partitions finds them all.
+const (
+	CrashLoop        Cause = "crash-loop"
+	PeerCertificate  Cause = "peer-certificate"
+	WrongPeerAddress Cause = "wrong-peer-address"
 )
 
 // A fault is something that was wrong with one server, or with its links.
 type fault struct {
 	cause  Cause
+	detail Cause // a more exact one, or empty
 	server *server
 	span
-	isDown   bool
-	evidence string
-	peers    []uint32 // the other ends of its links
+	failedStarts int // while it was down
+	isDown       bool
+	evidence     string
+	peers        []uint32 // the other ends of its links
 }
+
+// name returns the most exact cause.
+func (f *fault) name() Cause { return cmp.Or(f.detail, f.cause) }
 
 func (h *History) findFaults() {
 	for _, s := range h.servers {
@@ -44,6 +64,10 @@ func (h *History) findFaults() {
 	}
 	h.findLinkFaults()
 	h.forgetRemoved()
+	for _, s := range h.servers {
+		h.findCrashLoops(s)
+		h.findReplacements(s)
+	}
 	slices.SortStableFunc(h.faults, func(a, b *fault) int { return cmp.Compare(a.from, b.from) })
 }
 
@@ -76,6 +100,23 @@ func (h *History) seenOf(peer *server, kind recording.Kind) (all spans) {
 	return all
 }
 
+// heard returns when a server has led, or a leader has not missed it.
+func (h *History) heard(s *server) spans {
+	silent, heard := h.seenOf(s, recording.Silent), s.leads
+	for _, leader := range h.servers {
+		heard = join(0, heard, leader.working.minus(silent).atLeast(second))
+	}
+	return heard
+}
+
+// replacements leaves out a server that comes late to the creation of its cluster, and so replaces one that never ran.
+func (h *History) replacements(s *server) spans {
+	return slices.DeleteFunc(join(lull, h.seenOf(s, recording.Replaced)), func(one span) bool {
+		before := span{h.whole.from, one.from}
+		return before.length() < minute && h.heard(s).within(before).length() < second
+	})
+}
+
 var endings = map[recording.Ending]struct {
 	cause Cause
 	words string
@@ -89,10 +130,7 @@ var endings = map[recording.Ending]struct {
 
 // findAbsences finds when a server was down.
 func (h *History) findAbsences(s *server) {
-	silent, heard := h.seenOf(s, recording.Silent), s.leads
-	for _, leader := range h.servers {
-		heard = join(0, heard, leader.working.minus(silent).atLeast(second))
-	}
+	silent, heard := h.seenOf(s, recording.Silent), h.heard(s)
 	failed := h.seenOf(s, recording.DiskFailed)
 	var last *fault
 	for i, p := range s.periods {
@@ -117,6 +155,7 @@ func (h *History) findAbsences(s *server) {
 		}
 		if last != nil && down.from-last.to < second && ending.cause != Restart && last.cause != Restart { // It fails to start.
 			last.to = down.to
+			last.failedStarts++
 			continue
 		}
 		last = &fault{cause: cmp.Or(ending.cause, Unknown), server: s, span: down, isDown: true}
@@ -133,9 +172,11 @@ func (h *History) findAbsences(s *server) {
 // findUnrecordedAbsences takes the word of its peers for a server whose own summaries have ended or are missing.
 func (h *History) findUnrecordedAbsences(s *server, silent spans) {
 	closed, failed, recorded := h.seenOf(s, recording.PortClosed), h.seenOf(s, recording.DiskFailed), s.recorded.hull()
+	replaced := h.replacements(s)
 	for _, gone := range join(lull, silent, closed, h.seenOf(s, recording.NoAnswer)).minus(spans{recorded}, s.absent) {
 		hasLed, hasFailed := s.leads.fill(span{gone.from - blur, gone.from}), len(failed.touching(gone.grown(second))) > 0
-		isJoining := gone.to <= recorded.from && gone.length() < minute && !hasLed && !hasFailed
+		wasReplaced := len(replaced.touching(gone.grown(lull))) > 0
+		isJoining := gone.to <= recorded.from && gone.length() < minute && !hasLed && !hasFailed && !wasReplaced
 		if isJoining || gone.length() < 2*blur || len(silent.touching(gone)) == 0 && h.outages.within(gone).length() < lull {
 			continue
 		}
@@ -152,6 +193,55 @@ func (h *History) findUnrecordedAbsences(s *server, silent spans) {
 			}
 		}
 		h.faults, s.absent = append(h.faults, f), join(0, s.absent, spans{gone})
+	}
+}
+
+// A crash loop has so many crashes, with at most so much time between a start and the next crash.
+const (
+	loopCrashes = 3
+	loopUptime  = 5 * minute
+)
+
+func (h *History) findCrashLoops(s *server) {
+	crashes := slices.DeleteFunc(slices.Clone(h.faults), func(f *fault) bool { return f.server != s || f.cause != Crash })
+	var down spans
+	for _, f := range crashes {
+		down = append(down, f.span)
+	}
+	for _, series := range join(loopUptime, down) {
+		loop := slices.DeleteFunc(slices.Clone(crashes), func(f *fault) bool { return !f.overlaps(series) })
+		count := len(loop)
+		for _, f := range loop {
+			count += f.failedStarts
+		}
+		if count < loopCrashes {
+			continue
+		}
+		for _, f := range loop {
+			f.detail = CrashLoop
+			f.evidence += fmt.Sprintf(". It crashed %d times within %s", count, lengthOf(series.length()))
+		}
+	}
+}
+
+// findReplacements relies on the leader, since a server's own summaries are lost with its disk.
+func (h *History) findReplacements(s *server) {
+	for _, replacement := range h.replacements(s) {
+		evidence := fmt.Sprintf("Server %d was replaced by an empty server at %s", s.id, timeOfDay(replacement.from))
+		at := slices.IndexFunc(h.faults, func(f *fault) bool {
+			return f.server == s && f.isDown && f.from <= replacement.from && f.overlaps(replacement.grown(lull))
+		})
+		if at < 0 {
+			h.faults = append(h.faults, &fault{cause: Replaced, server: s, span: replacement, isDown: true, evidence: evidence})
+			continue
+		}
+		f := h.faults[at]
+		f.evidence += ". " + evidence
+		if f.cause == Unknown {
+			f.cause = Replaced
+		} else if f.name() == Crash {
+			f.detail = Replaced
+		}
 	}
 }
 

@@ -11,6 +11,7 @@
 //   - It reads no clock and no disk.
 //   - A sign that another fault accounts for is no fault itself. A crashed server is silent, but not cut off.
 //   - Faults explain trouble only if they hit the leader, or leave no healthy majority. Otherwise its cause is unknown.
+//   - Trouble is an incident whether or not a fault accounts for it.
 //   - That nothing was recorded proves nothing.
 package incidents
 
@@ -68,6 +69,9 @@ type server struct {
 
 func (s *server) own(kind recording.Kind) spans { return s.signs[signKey{kind, 0}] }
 
+// longTransfers returns when a transfer of leadership has kept writes out for longer than clients' retries hide.
+func (s *server) longTransfers() spans { return s.own(recording.Transferring).atLeast(2 * blur) }
+
 // A History is what the servers of one cluster have recorded.
 type History struct {
 	// Notes say what is missing or left out.
@@ -76,6 +80,7 @@ type History struct {
 	servers                []*server
 	whole                  span
 	outages, slow, refused spans
+	slowReads              spans
 	faults                 []*fault
 }
 
@@ -189,14 +194,22 @@ func (s *server) during(window span) []period {
 	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].span().from > window.to })]
 }
 
-// worst returns the highest value of a sign around a window.
-func (s *server) worst(key signKey, window span) (worst int64) {
+// signsDuring returns the signs of one kind around a window.
+func (s *server) signsDuring(key signKey, window span) (found []recording.Sign) {
 	for _, p := range s.during(window) {
 		for _, sign := range p.Signs {
 			if key == (signKey{sign.Kind, sign.Peer}) && window.overlaps(span{p.zero + sign.From, p.zero + sign.To}) {
-				worst = max(worst, sign.Worst)
+				found = append(found, sign)
 			}
 		}
+	}
+	return found
+}
+
+// worst returns the highest value of a sign around a window.
+func (s *server) worst(key signKey, window span) (worst int64) {
+	for _, sign := range s.signsDuring(key, window) {
+		worst = max(worst, sign.Worst)
 	}
 	return worst
 }
@@ -234,7 +247,8 @@ func (h *History) findTrouble() {
 		s.leads = h.leads(s)
 		served = join(0, served, s.leads.minus(s.own(recording.Stalled)))
 		h.slow = join(0, h.slow, s.own(recording.SlowWrites).within(s.working...).atLeast(blur))
-		h.refused = join(0, h.refused, s.own(recording.Refused).within(s.working...))
+		h.slowReads = join(0, h.slowReads, s.own(recording.SlowReads).within(s.working...))
+		h.refused = join(0, h.refused, s.own(recording.Refused).within(s.working...), s.longTransfers())
 		lost, recorded = join(0, lost, s.lost), join(0, recorded, s.recorded)
 		if len(s.periods) > 0 && s.periods[0].span().from <= h.whole.from {
 			startsAtBeginning = s.periods[0].Number == 0

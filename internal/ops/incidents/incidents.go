@@ -14,10 +14,12 @@ type Effect string
 
 // The effects.
 const (
-	NoWrites      Effect = "no-writes"
-	RefusedWrites Effect = "refused-writes"
-	SlowWrites    Effect = "slow-writes"
-	NoEffect      Effect = "none"
+	NoWrites        Effect = "no-writes"
+	RefusedWrites   Effect = "refused-writes"
+	SlowWrites      Effect = "slow-writes"
+	RefusedRequests Effect = "refused-requests"
+	SlowReads       Effect = "slow-reads"
+	NoEffect        Effect = "none"
 )
 
 // An Incident is a time in which clients were not served well, or a fault that the cluster has hidden from them.
@@ -25,22 +27,27 @@ type Incident struct {
 	Start    time.Time `json:"start"`             // by the clocks of most servers
 	Seconds  float64   `json:"seconds"`           // how long it lasted
 	Ongoing  bool      `json:"ongoing,omitempty"` // it lasted until the recordings end
-	Effect   Effect    `json:"effect"`            // no-writes, refused-writes, slow-writes or none
+	Effect   Effect    `json:"effect"`            // no-writes, refused-writes, refused-requests, slow-writes, slow-reads or none
 	Cause    Cause     `json:"cause"`             // of the fault that set it off: see docs/recover/explain.md
 	Servers  []uint32  `json:"servers"`           // that had any of its faults
 	Faults   []Fault   `json:"faults"`            // all that it took
 	Text     string    `json:"text"`              // the effect and the faults, for people
 	Evidence []string  `json:"evidence"`          // what the servers have recorded
 	Advice   []string  `json:"advice"`            // what to do
+	Refused  uint64    `json:"refused,omitempty"` // requests or connections, where they are counted
+	Planned  bool      `json:"planned,omitempty"` // a server was stopped and came back, and writes went on
 
-	window span
-	faults []*fault
+	window  span
+	faults  []*fault
+	why     string // the faults, as a clause
+	slowest int64  // of the writes that have left no sign
 }
 
 // A Fault is one of an incident's.
 type Fault struct {
-	Cause   Cause    `json:"cause"`   // as that of an incident
-	Servers []uint32 `json:"servers"` // that had it
+	Cause   Cause    `json:"cause"`            // as that of an incident
+	Detail  Cause    `json:"detail,omitempty"` // a more exact cause
+	Servers []uint32 `json:"servers"`          // that had it
 }
 
 func (h *History) windowOf(since, until time.Time) span {
@@ -55,7 +62,8 @@ func (h *History) windowOf(since, until time.Time) span {
 func (h *History) Incidents(since, until time.Time) []*Incident {
 	all := []*Incident{}
 	outages := join(lull, h.outages)
-	milder := join(lull, h.slow, h.refused).minus(outages.extended(second, second)).atLeast(2 * blur)
+	milder := join(lull, h.slow, h.refused).minus(outages.extended(second, second))
+	milder = slices.DeleteFunc(milder, func(rest span) bool { return rest.length() < 2*blur && len(h.refused.touching(rest)) == 0 })
 	var near []*fault
 	later := h.faults
 	for _, window := range join(0, outages, milder) {
@@ -63,9 +71,10 @@ func (h *History) Incidents(since, until time.Time) []*Incident {
 			near = append(near, later[0])
 		}
 		near = slices.DeleteFunc(near, func(f *fault) bool { return f.to < window.from-second })
-		all = appendOrExtend(all, h.explain(window, near))
+		all = appendOrExtend(all, h.explain(window, h.effectOnWrites(window), near))
 	}
 	all = append(all, h.hiddenFaults(all)...)
+	all = slices.Concat(all, h.slowReadsBeside(join(0, outages, milder)), h.refusals(), h.failedForwarding())
 	wanted := h.windowOf(since, until)
 	all = slices.DeleteFunc(all, func(i *Incident) bool { return !i.window.overlaps(wanted) })
 	slices.SortStableFunc(all, func(a, b *Incident) int { return cmp.Compare(a.window.from, b.window.from) })
@@ -90,14 +99,27 @@ func appendOrExtend(all []*Incident, next *Incident) []*Incident {
 	return all
 }
 
-// explain finds the faults behind a time of trouble.
-func (h *History) explain(window span, near []*fault) *Incident {
-	i := &Incident{window: window, Effect: SlowWrites}
-	if len(h.outages.touching(window)) > 0 {
-		i.Effect = NoWrites
-	} else if h.refused.fill(window) {
-		i.Effect = RefusedWrites
+func (h *History) effectOnWrites(window span) Effect {
+	switch {
+	case len(h.outages.touching(window)) > 0:
+		return NoWrites
+	case h.refused.fill(window) || len(h.slow.touching(window)) == 0:
+		return RefusedWrites
 	}
+	return SlowWrites
+}
+
+// slowReadsBeside returns the times of slow reads that the trouble of writes does not cover, as when no client writes.
+func (h *History) slowReadsBeside(trouble spans) (all []*Incident) {
+	for _, window := range join(lull, h.slowReads).minus(trouble.extended(second, second)).atLeast(2 * blur) {
+		all = appendOrExtend(all, h.explain(window, SlowReads, h.faults))
+	}
+	return all
+}
+
+// explain finds the faults behind a time of trouble.
+func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
+	i := &Incident{window: window, Effect: effect}
 	onset := span{window.from - 2*blur, window.from + 2*blur}
 	var all, ofLeader []*fault
 	for _, f := range near {
@@ -155,11 +177,29 @@ func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 	for _, f := range h.faults {
 		if f.length() >= second || f.isDown && f.cause != Unknown {
 			if len(told[place{f.cause, f.server}].touching(f.span)) == 0 {
-				hidden = append(hidden, &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}})
+				hidden = append(hidden, incidentOf(f))
 			}
 		}
 	}
 	return hidden
+}
+
+// delayedFrom is from when a write counts as slow if its leader is. A client waits several times as long as the leader
+// measures, since it may cross the same slow network, and may first open a session.
+const delayedFrom = 90
+
+// incidentOf returns that of a fault during which no server has recorded trouble.
+func incidentOf(f *fault) *Incident {
+	i := &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}}
+	if !slices.Contains([]Cause{SlowLink, SlowDisk, SlowMachine}, f.cause) {
+		return i
+	}
+	for _, p := range f.server.during(f.grown(-blur)) {
+		if p.Slowest >= delayedFrom && p.Slowest < 2*blur { // A slower write has a sign, and an incident of its own.
+			i.Effect, i.slowest = SlowWrites, max(i.slowest, p.Slowest)
+		}
+	}
+	return i
 }
 
 func serversOf(faults []*fault) []uint32 {

@@ -54,6 +54,23 @@ func (s *scene) steady(ofLeader []recording.Sign, ofFollower ...recording.Sign) 
 	s.saw(3, 1, 0, 30)
 }
 
+// interrupted has follower 3 end some times, for a second in every five.
+func (s *scene) interrupted(times int64, how recording.Ending) {
+	var silences []recording.Sign
+	for n := range times {
+		s.saw(3, 1, 5*n, 5*n+4).Ended = how
+		s.starts(3)
+		silences = append(silences, sign(recording.Silent, 3, 5*n+4, 5*n+5))
+	}
+	s.saw(3, 1, 5*times, 5*times+10)
+	s.saw(1, 1, 0, 5*times+10, silences...)
+	s.saw(2, 1, 0, 5*times+10)
+}
+
+func refusals(kind recording.Kind, count uint32, from, to int64) recording.Sign {
+	return recording.Sign{Kind: kind, From: from * second, To: to * second, Count: count}
+}
+
 func (s *scene) text() []byte {
 	var text bytes.Buffer
 	for _, one := range s.summaries {
@@ -111,6 +128,80 @@ var scenes = map[string]struct {
 			s.saw(2, 1, 25, 30)
 		},
 		want: "10: no writes for 11 s. Server 2 had crashed, and the disk of server 3 was full.",
+	},
+	"a full quota": {
+		play: func(s *scene) { s.steady([]recording.Sign{refusals(recording.FullQuota, 9, 5, 20)}) },
+		want: "5: writes were refused for 15 s. The quota was full at server 1.",
+	},
+	"one refused certificate": {
+		play: func(s *scene) { s.steady(nil, refusals(recording.ClientCertificate, 1, 5, 6)) },
+		want: "5: a request was refused. A certificate was missing or refused between clients and server 2.",
+	},
+	"refusals around an outage": {
+		play: func(s *scene) { s.failover(refusals(recording.NotAllowed, 9, 5, 25)) },
+		want: "5: requests were refused for 20 s. A client lacked a right at server 2." +
+			"10: no writes for 1.0 s. Server 1 was silent for an unknown reason.",
+	},
+	"a brief refusal without a fault": {
+		play: func(s *scene) { s.steady([]recording.Sign{{Kind: recording.Refused, From: 5000, To: 5020}}) },
+		want: "5: writes were refused for 20 ms. The cause is unknown.",
+	},
+	"slow reads": {
+		play: func(s *scene) { s.steady([]recording.Sign{sign(recording.SlowReads, 0, 5, 9)}) },
+		want: "5: reads took up to 1.0 s for 4.0 s. The cause is unknown.",
+	},
+	"a leader that is a little slow": {
+		play: func(s *scene) { s.saw(1, 1, 0, 30, sign(recording.SlowDisk, 0, 5, 9)).Slowest = 190 },
+		want: "5: writes took up to 190 ms for 4.0 s. The disk of server 1 was slow.",
+	},
+	"a wrong address for clients": {
+		play: func(s *scene) { s.steady(nil, refusals(recording.NotForwarded, 9, 5, 9)) },
+		want: "5: requests were refused for 4.0 s. Server 1 could not be reached at its address for clients.",
+	},
+	"a wrong address for peers": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.Silent, 2, 5, 9), sign(recording.PortClosed, 2, 5, 9)})
+		},
+		want: "5: a fault for 4.0 s that did not stop writes. Server 2 could not be reached at its address for peers.",
+	},
+	"a wrong certificate for peers": {
+		play: func(s *scene) { s.steady([]recording.Sign{sign(recording.BadCertificate, 2, 5, 9)}) },
+		want: "5: a fault for 4.0 s that did not stop writes. Server 2 was cut off by a refused certificate.",
+	},
+	"a wrong certificate beside a cut": {
+		play: func(s *scene) {
+			refused := sign(recording.BadCertificate, 3, 5, 9)
+			s.steady([]recording.Sign{refused, sign(recording.Silent, 2, 5, 9), sign(recording.NoMajority, 0, 5, 9)}, refused)
+		},
+		want: "5: no writes for 4.0 s. Server 3 was cut off by a refused certificate, and server 1 was cut off from server 2.",
+	},
+	"a full disk that fills its link": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.NarrowLink, 2, 5, 11)}, sign(recording.FullDisk, 0, 5, 9))
+		},
+		want: "5: a fault for 4.0 s that did not stop writes. The disk of server 2 was full.",
+	},
+	"a quick transfer, and one that hangs": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{{Kind: recording.Transferring, From: 1000, To: 1040}, sign(recording.Transferring, 0, 5, 7)})
+		},
+		want: "5: writes were refused for 2.0 s. The cause is unknown.",
+	},
+	"a lost disk": {
+		play: func(s *scene) {
+			s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 5, 15), sign(recording.Replaced, 2, 14, 15))
+			s.saw(2, 1, 15, 30)
+		},
+		want: "5: a fault for 10 s that did not stop writes. Server 2 was gone, and was replaced.",
+	},
+	"a server that comes late to the creation": {play: func(s *scene) {
+		s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 0, 15), sign(recording.Replaced, 2, 14, 15))
+		s.saw(2, 1, 15, 30)
+	}},
+	"two crashes, which are no loop": {
+		play: func(s *scene) { s.interrupted(2, "") },
+		want: "4: a fault for 1.0 s that did not stop writes. Server 3 had crashed." +
+			"9: a fault for 1.0 s that did not stop writes. Server 3 had crashed.",
 	},
 	"the last server's disk fails": {
 		play: func(s *scene) { s.saw(1, 1, 0, 10).Ended = recording.DiskError },

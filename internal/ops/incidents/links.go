@@ -15,7 +15,11 @@ type link struct {
 	slow, silent   spans
 	onset          spans // of slowness
 	unanswered     spans // This can outlast its cause, so it only helps to tell whose links they are.
+	misdialled     spans // The peer ran, but not at the address that the observer has for it.
 }
+
+// redialMax is for how long dials may still fail after a network has healed.
+const redialMax = 10 * second
 
 func linkOf(observer, peer *server) *link {
 	absent := join(0, observer.absent, peer.absent)
@@ -39,10 +43,15 @@ func linkOf(observer, peer *server) *link {
 		}
 		return join(0, left)
 	}
+	// A leader fills the link with the entries that a full disk refuses again and again.
+	narrow := unexcused(recording.NarrowLink).minus(peer.own(recording.FullDisk).extended(lull, 2*lull))
 	return &link{
-		observer: observer, peer: peer, slow: unexcused(recording.SlowLink, longLink, recording.NarrowLink),
+		observer: observer, peer: peer, slow: join(0, narrow, unexcused(recording.SlowLink, longLink)),
 		silent:     unexcused(recording.Silent, recording.BadCertificate).within(peer.recorded...),
 		unanswered: unexcused(recording.NoAnswer, recording.PortClosed),
+		misdialled: join(0,
+			unexcused(recording.PortClosed).within(peer.recorded...).atLeast(second),
+			join(lull, unexcused(recording.OneWay)).atLeast(redialMax)),
 	}
 }
 
@@ -105,22 +114,53 @@ func (h *History) blame(cause Cause, window span, links []*link) {
 		}
 		return ids
 	}
+	misconfigured := func(s *server) (count int) {
+		for _, l := range links {
+			if cause == Partition && l.peer == s && l.settingAtFault(s, window) != "" {
+				count++
+			}
+		}
+		return count
+	}
+	secondHalf := span{window.from + window.length()/2, window.to - window.length()/8} // without the election that ends it
 	for range h.servers {
-		// Of two ends, the one that has gone on leading is less likely at fault.
+		// Of two ends, the one that has gone on leading is less likely at fault. If neither has, the former leader is
+		// named, since its loss is what clients have noticed.
 		worst := slices.MaxFunc(h.servers, func(a, b *server) int {
-			return cmp.Or(len(peersOf(a))-len(peersOf(b)), cmp.Compare(b.leads.within(window).length(), a.leads.within(window).length()))
+			ledLonger := func(during span) int {
+				return cmp.Compare(a.leads.within(during).length(), b.leads.within(during).length())
+			}
+			return cmp.Or(misconfigured(a)-misconfigured(b), len(peersOf(a))-len(peersOf(b)),
+				-ledLonger(secondHalf), ledLonger(span{window.from - blur, window.from + blur}))
 		})
 		f, evidence := &fault{cause: cause, server: worst, span: window, peers: peersOf(worst)}, []string{}
 		links = slices.DeleteFunc(links, func(l *link) bool {
 			if l.has(worst) && l.shows(cause, window) {
 				evidence = append(evidence, l.describe(cause, window))
 			}
+			if cause == Partition && l.has(worst) {
+				f.detail = cmp.Or(f.detail, l.settingAtFault(worst, window))
+			}
 			return l.has(worst)
 		})
 		if f.evidence = strings.Join(evidence, ". "); len(evidence) > 0 {
+			if f.detail == WrongPeerAddress {
+				f.evidence += fmt.Sprintf(". Server %d was not found at its advertised address for peers", worst.id)
+			}
 			h.faults = append(h.faults, f)
 		}
 	}
+}
+
+// settingAtFault returns the detail of a partition that is no fault of the network, or nothing.
+func (l *link) settingAtFault(blamed *server, window span) Cause {
+	switch {
+	case l.observer.worst(signKey{recording.BadCertificate, l.peer.id}, window) > 0:
+		return PeerCertificate
+	case l.peer == blamed && l.misdialled.fill(window):
+		return WrongPeerAddress
+	}
+	return ""
 }
 
 func (l *link) describe(cause Cause, window span) string {

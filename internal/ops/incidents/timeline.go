@@ -1,13 +1,9 @@
 package incidents
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/recording"
-	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // A Timeline is a stretch of the history, as viewer/page/timeline.js draws it. Times are in Unix milliseconds.
@@ -18,6 +14,8 @@ type Timeline struct {
 	Writes  []float32 `json:"writes"` // a second
 	Slowest []int64   `json:"slowest"`
 	Lanes   []Lane    `json:"lanes"`
+	// Unknown is when the writes are not known, because only the leader counts them and its summaries are missing.
+	Unknown [][2]int64 `json:"unknown,omitempty"`
 }
 
 // A Lane says when a server was in which states.
@@ -55,7 +53,19 @@ func (h *History) Timeline(since, until time.Time) *Timeline {
 		}
 		t.Lanes = append(t.Lanes, lane)
 	}
+	for _, one := range h.uncounted().within(window) {
+		t.Unknown = append(t.Unknown, [2]int64{one.from, one.to})
+	}
 	return t
+}
+
+// uncounted returns when there may have been writes of which no summary tells.
+func (h *History) uncounted() (unknown spans) {
+	unrecorded := spans{h.whole}
+	for _, s := range h.servers {
+		unknown, unrecorded = join(0, unknown, s.leads.minus(s.recorded)), unrecorded.minus(s.recorded)
+	}
+	return join(0, unknown, unrecorded).minus(h.outages).atLeast(2 * blur)
 }
 
 // addWrites spreads the writes of each period over the time in which there could be any.
@@ -96,60 +106,4 @@ func (h *History) Journals(from, to time.Time) (all []Journal) {
 		}
 	}
 	return all
-}
-
-// A Page is what viewer/page/incidents.js shows.
-type Page struct {
-	Headline  string    `json:"headline"`
-	Zone      string    `json:"zone"`   // of the times in texts
-	Offset    int       `json:"offset"` // of that from UTC, in seconds
-	Notes     []string  `json:"notes"`
-	Timeline  *Timeline `json:"timeline"`
-	Incidents []*Entry  `json:"incidents"` // the oldest first
-}
-
-// An Entry is an incident on a page.
-type Entry struct {
-	*Incident
-	Timeline  *Timeline `json:"timeline"`
-	Recording string    `json:"recording,omitempty"` // the role of the one with its steps
-}
-
-const entriesMax = 50
-
-// Gravest returns some incidents, in their order. It prefers those that clients have noticed, and then the longest.
-func Gravest(all []*Incident, count int) []*Incident {
-	rank := func(i *Incident) int {
-		return slices.Index([]Effect{NoWrites, RefusedWrites, SlowWrites, NoEffect}, i.Effect)
-	}
-	chosen := slices.SortedStableFunc(slices.Values(all), func(a, b *Incident) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(b.Seconds, a.Seconds))
-	})[:min(count, len(all))]
-	slices.SortStableFunc(chosen, func(a, b *Incident) int { return a.Start.Compare(b.Start) })
-	return chosen
-}
-
-// Page presents the incidents that were found between two times.
-func (h *History) Page(found []*Incident, since, until time.Time) *Page {
-	p := &Page{Timeline: h.Timeline(since, until), Notes: append([]string{}, h.Notes...), Incidents: []*Entry{}}
-	p.Zone, p.Offset = time.UnixMilli(p.Timeline.To).Zone()
-	const layout = "Mon 2 Jan 15:04:05"
-	period := fmt.Sprintf("from %s to %s %s",
-		time.UnixMilli(p.Timeline.From).Format(layout), time.UnixMilli(p.Timeline.To).Format(layout), p.Zone)
-	switch {
-	case h.windowOf(since, until).length() <= 0:
-		p.Headline = "Nothing is recorded for that time."
-	case len(found) == 0:
-		p.Headline = "There was no incident " + period + "."
-	default:
-		p.Headline = wording.Plural(uint64(len(found)), "incident") + " " + period + "."
-	}
-	for _, i := range Gravest(found, entriesMax) {
-		around := i.window.grown(max(3*second, i.window.length()/2))
-		p.Incidents = append(p.Incidents, &Entry{Incident: i, Timeline: h.Timeline(time.UnixMilli(around.from), time.UnixMilli(around.to))})
-	}
-	if len(found) > entriesMax {
-		p.Notes = append(p.Notes, fmt.Sprintf("the %d mildest incidents, which a shorter time would show", len(found)-entriesMax))
-	}
-	return p
 }

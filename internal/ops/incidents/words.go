@@ -3,7 +3,6 @@ package incidents
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +38,46 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 		"%s was silent for an unknown reason", "%s were silent for an unknown reason",
 		"Read the servers' logs from that time. If a server's recording is missing, add its data directory.",
 	},
+	CrashLoop: {
+		"%s had crashed again and again", "%s had crashed again and again",
+		"This is a crash loop. Look at the end of each run in the server's log, at its memory limit and at its liveness probe.",
+	},
+	Replaced: {
+		"%s was gone, and was replaced", "%s were gone, and were replaced",
+		"If that was not meant, check that the data directory is on a volume that lasts. Never start the old disk again.",
+	},
+	PeerCertificate: {
+		"%s was cut off by a refused certificate", "%s were cut off by refused certificates",
+		"Check the dates, names and authority of peer-certificate with 'driftless config check'. The logs say 'no link', and why.",
+	},
+	WrongPeerAddress: {
+		"%s could not be reached at its address for peers", "%s could not be reached at their addresses for peers",
+		"Correct the setting peer-advertise, or open that port in the firewall. The others log the address with 'no link'.",
+	},
+	WrongAddress: {
+		"%s could not be reached at its address for clients", "%s could not be reached at their addresses for clients",
+		"Correct the setting advertise, or open that port in the firewall. 'driftless cluster status' shows the address.",
+	},
+	FullQuota: {
+		"the quota was full at %s", "the quota was full at %s",
+		"Delete keys, as with 'driftless kv del --prefix PREFIX', or raise quota-bytes at all servers.",
+	},
+	ClientCertificate: {
+		"a certificate was missing or refused between clients and %s", "a certificate was missing or refused between clients and %s",
+		"Check the dates, names and authority of both ends' certificates. The logs say 'a client was refused', and why.",
+	},
+	NotAllowed: {
+		"a client lacked a right at %s", "a client lacked a right at %s",
+		"The logs say 'a request was not allowed', with the client's name. Correct the client, or give it the right.",
+	},
+	TooManyClients: {
+		"%s had too many clients", "%s had too many clients",
+		"Look for a client that leaks connections. If the log says 'no client can be served', raise the limit of open files.",
+	},
+	Restoring: {
+		"a restore had not ended at %s", "a restore had not ended at %s",
+		"If 'driftless cluster restore' was interrupted, run it again.",
+	},
 	FullDisk:    {one: "the disk of %s was full", several: "the disks of %s were full"},
 	SlowDisk:    {one: "the disk of %s was slow", several: "the disks of %s were slow"},
 	SlowLink:    {one: "the network was slow at %s", several: "the network was slow at %s"},
@@ -51,37 +90,48 @@ func (h *History) describe(i *Incident) {
 	i.Start, i.Seconds = time.UnixMilli(i.window.from), float64(i.window.length())/second
 	i.Ongoing, i.Cause, i.Servers = i.window.to > h.whole.to-2*blur, i.trigger(), serversOf(i.faults)
 	i.Faults, i.Evidence = []Fault{}, []string{}
+	i.Planned = i.Effect == NoEffect && i.Cause == Restart && i.window.to < h.whole.to
 	var causes []string
 	for _, f := range i.faults {
 		i.Evidence = append(i.Evidence, f.evidence+".")
-		if slices.ContainsFunc(i.Faults, func(told Fault) bool { return told.Cause == f.cause }) {
+		if slices.ContainsFunc(i.Faults, func(told Fault) bool { return told.Cause == f.cause && told.Detail == f.detail }) {
 			continue
 		}
-		ids := serversOf(slices.DeleteFunc(slices.Clone(i.faults), func(other *fault) bool { return other.cause != f.cause }))
-		words := phrases[f.cause]
+		ids := serversOf(slices.DeleteFunc(slices.Clone(i.faults), func(other *fault) bool {
+			return other.cause != f.cause || other.detail != f.detail
+		}))
+		words := phrases[f.name()]
 		if len(ids) > 1 {
 			words.one = words.several
-		} else if f.cause == Partition {
+		} else if f.name() == Partition {
 			words.one += " from " + namesOf(f.peers)
 		}
-		i.Faults, causes = append(i.Faults, Fault{f.cause, ids}), append(causes, fmt.Sprintf(words.one, namesOf(ids)))
+		i.Faults, causes = append(i.Faults, Fault{f.cause, f.detail, ids}), append(causes, fmt.Sprintf(words.one, namesOf(ids)))
 		i.Advice = append(i.Advice, cmp.Or(words.advice, clusterview.AdviceFor(string(f.cause))))
 	}
 	if causes == nil {
 		causes, i.Advice = []string{"the cause is unknown"}, []string{phrases[Unknown].advice}
 	}
-	why := strings.Join(causes, ", and ")
-	i.Text = fmt.Sprintf("%s. %s%s.", h.effectOf(i), strings.ToUpper(why[:1]), why[1:])
-	i.Evidence = append(i.Evidence, h.electionsDuring(i.window)...)
+	i.why = strings.Join(causes, ", and ")
+	i.Text = fmt.Sprintf("%s. %s.", h.effectOf(i), capitalized(i.why))
+	if i.Refused == 0 { // An election has no bearing on those.
+		i.Evidence = slices.Concat(i.Evidence, h.transfersDuring(i.window), h.electionsDuring(i.window))
+	}
 }
 
+func capitalized(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+
 func (h *History) effectOf(i *Incident) string {
-	lasted, slowest, witnesses := lengthOf(i.window.length()), int64(0), 0
+	lasted, slowest, witnesses := lengthOf(i.window.length()), i.slowest, 0
 	if i.Ongoing {
 		lasted = "the last " + lasted
 	}
+	slow := signKey{recording.SlowWrites, 0}
+	if i.Effect == SlowReads {
+		slow.kind = recording.SlowReads
+	}
 	for _, s := range h.servers {
-		if slowest = max(slowest, s.worst(signKey{recording.SlowWrites, 0}, i.window)); s.recorded.hull().overlaps(i.window.grown(minute)) {
+		if slowest = max(slowest, s.worst(slow, i.window)); s.recorded.hull().overlaps(i.window.grown(minute)) {
 			witnesses++
 		}
 	}
@@ -94,12 +144,32 @@ func (h *History) effectOf(i *Incident) string {
 		return "writes stopped again and again for " + lasted
 	case i.Effect == NoWrites:
 		return "no writes for " + lasted
+	case i.Refused == 1:
+		return "a request was refused"
+	case i.Effect == RefusedRequests:
+		return "requests were refused for " + lasted
+	case i.Effect == SlowReads:
+		return fmt.Sprintf("reads took up to %s for %s", lengthOf(slowest), lasted)
+	case i.Effect == NoEffect && i.Cause == Replaced && i.window.length() < blur:
+		return "a change of members that did not stop writes"
+	case i.Planned:
+		return "a planned restart of " + lasted
 	case i.Effect == RefusedWrites:
 		return "writes were refused for " + lasted
 	case i.Effect == SlowWrites:
 		return fmt.Sprintf("writes took up to %s for %s", lengthOf(slowest), lasted)
 	}
 	return "a fault for " + lasted + " that did not stop writes"
+}
+
+func (h *History) transfersDuring(window span) (evidence []string) {
+	for _, s := range h.servers {
+		if lasted := s.longTransfers().within(window).length(); lasted > 0 {
+			evidence = append(evidence,
+				fmt.Sprintf("Server %d refused writes for %s while it tried to transfer its leadership.", s.id, lengthOf(lasted)))
+		}
+	}
+	return evidence
 }
 
 func (h *History) electionsDuring(window span) []string {
@@ -148,15 +218,4 @@ func lengthOf(ms int64) string {
 		return fmt.Sprintf("%.0f minutes", float64(ms)/minute)
 	}
 	return fmt.Sprintf("%.1f hours", float64(ms)/(60*minute))
-}
-
-// WriteText writes an incident for people.
-func (i *Incident) WriteText(out io.Writer) {
-	fmt.Fprintf(out, "%s, %s\n", i.Start.Format("Mon 15:04:05"), i.Text)
-	for _, line := range i.Evidence {
-		fmt.Fprintf(out, "    %s\n", line)
-	}
-	for _, line := range i.Advice {
-		fmt.Fprintf(out, "    To do: %s\n", line)
-	}
 }

@@ -135,13 +135,8 @@ func (e *explanation) writeFiles(report string) error {
 }
 
 func (e *ExplainResult) writeIncidents(out io.Writer) {
-	if e.page == nil {
-		return
-	}
-	fmt.Fprintf(out, "%s\n\n", e.page.Headline)
-	for _, one := range e.page.Incidents {
-		one.WriteText(out)
-		fmt.Fprintln(out)
+	if e.page != nil {
+		e.page.WriteText(out)
 	}
 }
 

@@ -1,0 +1,108 @@
+package incidents
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// A Section says how much attention a group needs.
+type Section string
+
+// The sections, in their order.
+const (
+	Noticed   Section = "noticed"
+	Unnoticed Section = "unnoticed"
+	Planned   Section = "planned"
+)
+
+// A Group is an incident with its repetitions.
+type Group struct {
+	Section Section `json:"section"`
+	Repeats string  `json:"repeats,omitempty"` // how often and when, for people
+	Entries []int   `json:"entries"`           // places in the page's incidents, the gravest first
+
+	incidents []*Incident // the gravest first, also those that the page has no room for
+}
+
+func (i *Incident) section() Section {
+	switch {
+	case i.Planned:
+		return Planned
+	case i.Effect == NoEffect:
+		return Unnoticed
+	}
+	return Noticed
+}
+
+// rank is lower for graver incidents. Refused requests may be those of one client, so they come after an outage, unless
+// that was as brief as an election.
+func (i *Incident) rank() int {
+	stopsWrites := i.Effect == NoWrites || i.Effect == RefusedWrites
+	switch {
+	case stopsWrites && i.window.length() >= lull:
+		return 0
+	case stopsWrites || i.Effect == RefusedRequests:
+		return 1
+	case i.Effect != NoEffect:
+		return 2
+	case !i.Planned:
+		return 3
+	}
+	return 4
+}
+
+func gravestFirst(all []*Incident) []*Incident {
+	return slices.SortedStableFunc(slices.Values(all), func(a, b *Incident) int {
+		return cmp.Or(a.rank()-b.rank(), cmp.Compare(b.Seconds, a.Seconds))
+	})
+}
+
+// likeness is the same for an incident and its repetitions. One that has not ended is not folded under an old one.
+func (i *Incident) likeness() string {
+	switch {
+	case i.Planned:
+		return string(Planned)
+	case len(i.faults) == 1 && i.faults[0].detail == CrashLoop: // Clients notice only the crashes of a leader.
+		return fmt.Sprint(i.Faults)
+	case i.Refused > 0: // It is chance which servers a client asks.
+		return fmt.Sprint(i.Cause, i.Ongoing)
+	}
+	return fmt.Sprint(i.Effect, i.Faults, i.Ongoing)
+}
+
+// fold returns the groups, the gravest first.
+func fold(all []*Incident) []*Group {
+	groups, byLikeness := []*Group{}, map[string]*Group{}
+	for _, i := range gravestFirst(all) {
+		g := byLikeness[i.likeness()]
+		if g == nil {
+			g = &Group{Section: i.section()}
+			groups, byLikeness[i.likeness()] = append(groups, g), g
+		}
+		g.incidents = append(g.incidents, i)
+	}
+	for _, g := range groups {
+		if count := len(g.incidents); count > 1 {
+			first, last := slices.MinFunc(g.incidents, byStart), slices.MaxFunc(g.incidents, byStart)
+			g.Repeats = fmt.Sprintf("%s from %s to %s",
+				wording.Plural(uint64(count), "time"), first.Start.Format(startLayout), last.Start.Format(startLayout))
+		}
+	}
+	return groups
+}
+
+func byStart(a, b *Incident) int { return a.Start.Compare(b.Start) }
+
+// Gravest returns some incidents, in their order. Repetitions come last, so that they can't crowd out another cause.
+func Gravest(all []*Incident, count int) []*Incident {
+	var chosen, repetitions []*Incident
+	for _, g := range fold(all) {
+		chosen, repetitions = append(chosen, g.incidents[0]), append(repetitions, g.incidents[1:]...)
+	}
+	chosen = append(chosen, gravestFirst(repetitions)...)[:min(count, len(all))]
+	slices.SortStableFunc(chosen, byStart)
+	return chosen
+}

@@ -1,0 +1,124 @@
+package incidents
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// A Page is what viewer/page/incidents.js shows.
+type Page struct {
+	Headline  string    `json:"headline"` // the gravest incident
+	Summary   string    `json:"summary"`  // the totals, unless there is nothing to count
+	Zone      string    `json:"zone"`     // of the times in texts
+	Offset    int       `json:"offset"`   // of that from UTC, in seconds
+	Notes     []string  `json:"notes"`
+	Timeline  *Timeline `json:"timeline"`
+	Incidents []*Entry  `json:"incidents"` // the oldest first
+	Groups    []*Group  `json:"groups"`    // the gravest first
+}
+
+// An Entry is an incident on a page.
+type Entry struct {
+	*Incident
+	Timeline  *Timeline `json:"timeline"`
+	Recording string    `json:"recording,omitempty"` // the role of the one with its steps
+}
+
+const (
+	entriesMax  = 50
+	startLayout = "Mon 15:04:05"
+)
+
+// Page presents the incidents that were found between two times.
+func (h *History) Page(found []*Incident, since, until time.Time) *Page {
+	p := &Page{Timeline: h.Timeline(since, until), Notes: append([]string{}, h.Notes...), Incidents: []*Entry{}}
+	p.Zone, p.Offset = time.UnixMilli(p.Timeline.To).Zone()
+	shown := Gravest(found, entriesMax)
+	for _, i := range shown {
+		around := i.window.grown(max(3*second, i.window.length()/2))
+		p.Incidents = append(p.Incidents, &Entry{Incident: i, Timeline: h.Timeline(time.UnixMilli(around.from), time.UnixMilli(around.to))})
+	}
+	// A page that has left out the gravest incident of a group has none of it.
+	p.Groups = slices.DeleteFunc(fold(found), func(g *Group) bool { return !slices.Contains(shown, g.incidents[0]) })
+	for _, g := range p.Groups {
+		for _, i := range g.incidents {
+			if at := slices.Index(shown, i); at >= 0 {
+				g.Entries = append(g.Entries, at)
+			}
+		}
+	}
+	if left := len(found) - len(shown); left > 0 {
+		p.Notes = append(p.Notes, fmt.Sprintf("%d repeated or milder incidents, which a shorter time would show", left))
+	}
+	h.sumUp(p, found, h.windowOf(since, until))
+	return p
+}
+
+// sumUp writes the headline and the summary.
+func (h *History) sumUp(p *Page, found []*Incident, window span) {
+	const layout = "Mon 2 Jan 15:04:05"
+	period := fmt.Sprintf("from %s to %s %s",
+		time.UnixMilli(p.Timeline.From).Format(layout), time.UnixMilli(p.Timeline.To).Format(layout), p.Zone)
+	switch {
+	case window.length() <= 0:
+		p.Headline = "Nothing is recorded for that time."
+	case len(p.Groups) == 0 || p.Groups[0].Section == Planned:
+		p.Headline = "There was no incident " + period + "."
+	case p.Groups[0].Section == Unnoticed:
+		p.Headline = capitalized(p.Groups[0].incidents[0].why) + "."
+		p.Summary = "The servers recorded no outage " + period + "."
+	default:
+		noticed := slices.DeleteFunc(slices.Clone(found), func(i *Incident) bool { return i.section() != Noticed })
+		p.Headline = capitalized(p.Groups[0].incidents[0].Text)
+		p.Summary = fmt.Sprintf("%s affected clients %s.", wording.Plural(uint64(len(noticed)), "incident"), period)
+		if total := h.outages.within(window).length(); total > 0 && len(noticed) > 1 {
+			p.Summary += fmt.Sprintf(" Writes stopped for %s in all.", lengthOf(total))
+		}
+	}
+}
+
+// WriteText writes the page for a terminal.
+func (p *Page) WriteText(out io.Writer) {
+	if fmt.Fprintln(out, p.Headline); p.Summary != "" {
+		fmt.Fprintln(out, p.Summary)
+	}
+	for _, g := range p.Groups {
+		if fmt.Fprintln(out); g.Section == Planned {
+			g.writeRestarts(out)
+		} else {
+			g.writeGravest(out)
+		}
+	}
+	fmt.Fprintln(out)
+}
+
+func (g *Group) writeGravest(out io.Writer) {
+	i := g.incidents[0]
+	fmt.Fprintf(out, "%s, %s\n", i.Start.Format(startLayout), i.Text)
+	for _, line := range i.Evidence {
+		fmt.Fprintf(out, "    %s\n", line)
+	}
+	if g.Repeats != "" {
+		fmt.Fprintf(out, "    This was the worst of %s.\n", g.Repeats)
+	}
+	for _, line := range i.Advice {
+		fmt.Fprintf(out, "    To do: %s\n", line)
+	}
+}
+
+func (g *Group) writeRestarts(out io.Writer) {
+	const linesMax = 10
+	all := slices.SortedStableFunc(slices.Values(g.incidents), byStart)
+	fmt.Fprintf(out, "%s did not stop writes:\n", wording.Plural(uint64(len(all)), "planned restart"))
+	if earlier := len(all) - linesMax; earlier > 0 {
+		fmt.Fprintf(out, "    %d earlier ones, which --json lists.\n", earlier)
+		all = all[earlier:]
+	}
+	for _, i := range all {
+		fmt.Fprintf(out, "    %s: %s\n", i.Start.Format("Mon"), i.Evidence[0])
+	}
+}

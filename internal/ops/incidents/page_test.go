@@ -1,0 +1,85 @@
+package incidents
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/recording"
+)
+
+func (s *scene) page() *Page {
+	h, always := Read([]recording.File{{Content: s.text()}}), time.Time{}
+	return h.Page(h.Incidents(always, always), always, always)
+}
+
+func (s *scene) printed() string {
+	var text strings.Builder
+	s.page().WriteText(&text)
+	return text.String()
+}
+
+func TestACrashLoopIsToldOnce(t *testing.T) {
+	var s scene
+	s.interrupted(6, "")
+	if got := s.printed(); strings.Count(got, "This is a crash loop") != 1 || !strings.Contains(got, "worst of 6 times") {
+		t.Errorf("got %q, want one crash loop of 6 times", got)
+	}
+}
+
+func TestEachCrashOfALoopIsListedAsACrash(t *testing.T) {
+	var s scene
+	s.interrupted(6, "")
+	var got []Fault
+	for _, entry := range s.page().Incidents {
+		got = append(got, entry.Faults...)
+	}
+	if want := slices.Repeat([]Fault{{Crash, CrashLoop, []uint32{3}}}, 6); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestPlannedRestartsStandApartFromIncidents(t *testing.T) {
+	var s scene
+	s.interrupted(3, recording.Stopped)
+	if got := s.printed(); !strings.HasPrefix(got, "There was no incident") || !strings.Contains(got, "3 planned restarts") {
+		t.Errorf("got %q, want no incident and 3 planned restarts", got)
+	}
+}
+
+func TestAServerThatStaysStoppedIsNoPlannedRestart(t *testing.T) {
+	var s scene
+	s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 5, 30))
+	s.saw(2, 1, 0, 5).Ended = recording.Stopped
+	if got, want := s.page().Headline, "Server 2 was stopped."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTheHeadlineIsTheWorstOutage(t *testing.T) {
+	var s scene
+	stalls := []recording.Sign{sign(recording.Stalled, 0, 2, 5), sign(recording.Stalled, 0, 10, 21)}
+	s.steady(stalls, refusals(recording.NotAllowed, 9, 1, 29))
+	if got, want := s.page().Headline, "No writes for 11 s. The cause is unknown."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestRepetitionsDoNotCrowdOutAMilderIncident(t *testing.T) {
+	var s scene
+	s.interrupted(2*entriesMax, "")
+	s.summaries[0].Ended = recording.Stopped
+	if got, want := s.printed(), "1 planned restart"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q in it", got, want)
+	}
+}
+
+func TestTheWritesOfALeaderWithoutARecordingAreUnknown(t *testing.T) {
+	var s scene
+	s.failover()
+	if got, want := s.page().Timeline.Unknown, [][2]int64{{sceneStart, sceneStart + 10*second}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
