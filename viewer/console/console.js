@@ -83,7 +83,7 @@ async function followIncidents() {
 	if (!document.hidden && !incidents.chosen) {
 		const found = await fetch("incidents.json").then((answer) => answer.json()).catch(() => undefined); // The verdict tells.
 		if (found && !incidents.chosen) {
-			byID("recent").textContent = `${found.headline} 'driftless explain --cluster' looks further back, and shows messages.`;
+			byID("recent").textContent = `${found.summary || found.headline} 'driftless explain --cluster' looks further back, and shows messages.`;
 			incidents.show(found);
 		}
 	}

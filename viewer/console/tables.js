@@ -9,8 +9,13 @@ import { dated, isAffected, sinceOf, size } from "./view.js";
  * @param {string[]} columns
  * @param {HTMLElement[]} rows
  */
-const table = (columns, rows) =>
-	make("div", { class: "table" }, make("table", { class: "servers" }, make("thead", {}, make("tr", {}, ...columns.map((name) => make("th", { scope: "col" }, name)))), make("tbody", {}, ...rows)));
+function table(columns, rows) {
+	for (const row of rows) { // A telephone has no room for columns, so there each cell shows its own name.
+		[...row.children].forEach((cell, i) => cell.setAttribute("data-column", columns[i]));
+	}
+	const head = make("thead", {}, make("tr", {}, ...columns.map((name) => make("th", { scope: "col" }, name))));
+	return make("div", { class: "table" }, make("table", { class: "servers stacking" }, head, make("tbody", {}, ...rows)));
+}
 
 /** @param {View} view */
 export function members({ verdict, server: own, now }) {

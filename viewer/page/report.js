@@ -3,6 +3,7 @@
 import { compare } from "./comparison.js";
 import { counterfactualsOf } from "./counterfactuals.js";
 import { button, byID, copyable, make, onRowClick } from "./element.js";
+import { faultsOf, summaryOf } from "./faults.js";
 import { Incidents } from "./incidents.js";
 import { rulesTable } from "./rules.js";
 import { unpack } from "./trace.js";
@@ -51,17 +52,25 @@ async function report() {
 	const { model } = viewer;
 	byID("verdict").replaceChildren(...verdictOf(model), ...(model.heading.replay ? [copyable(model.heading.replay)] : []));
 	await recordings.show(scripts[0]);
+	const faults = faultsOf(model);
 	if (model.verdict) {
 		viewer.focus(model.verdict.row);
+	} else if (faults.length > 0) {
+		byID("verdict").querySelector(".why")?.after(summaryOf(faults));
+		viewer.refresh(); // The summary has taken some of its room.
+		viewer.select(faults[0].row);
 	}
 	const near = scripts.find((script) => script.dataset.recording === "near");
 	const parts = byID("parts");
 	parts.replaceChildren(...partsOf(model, near && (await recordings.open(near)).model));
-	onRowClick(parts, async (row) => {
+	/** @param {number} row */
+	const jump = async (row) => {
 		await recordings.show(scripts[0]);
 		viewer.select(row);
 		byID("stage").scrollIntoView({ block: "nearest" });
-	});
+	};
+	onRowClick(parts, jump);
+	onRowClick(byID("verdict"), jump);
 	performance.mark("ready");
 }
 
@@ -90,8 +99,8 @@ function reportIncidents(history, scripts) {
 		}
 		return [incident ? make("h3", {}, "Its first messages") : button(`${script.title}, message by message`, {}, show), stage];
 	});
-	const hint = history.incidents.length > 0 ? "Click one for its evidence, what to do, and its messages." : "";
-	byID("verdict").replaceChildren(make("h1", {}, history.headline), make("p", { class: "why" }, hint));
+	const hint = history.incidents.length > 0 ? "Click an entry for its evidence, what to do, and its messages." : "";
+	byID("verdict").replaceChildren(make("h1", {}, history.headline), make("p", { class: "why" }, `${history.summary ?? ""} ${hint}`));
 	byID("parts").replaceWith(list.element);
 	list.show(history);
 	performance.mark("ready");

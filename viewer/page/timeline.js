@@ -8,6 +8,7 @@ import { button, draw, make } from "./element.js";
  * @property {number} to
  * @property {number[]} writes A second, in each of equal parts of the time.
  * @property {number[]} slowest Of them.
+ * @property {[number, number][]} [unknown] When those two are not known.
  * @property {{server: number, states: Record<string, [number, number][]>}[]} lanes
  */
 
@@ -17,7 +18,7 @@ import { button, draw, make } from "./element.js";
 const rows = {
 	role: {
 		runs: "follows", leaderless: "no leader", leads: "leads", pause: "paused", "slow-machine": "slow machine",
-		restart: "stopped", crash: "crashed", unknown: "silent",
+		restart: "stopped", crash: "crashed", unknown: "silent", replaced: "gone",
 	},
 	disk: { "slow-disk": "slow", "full-disk": "full", "disk-error": "failed" },
 	links: { "slow-link": "slow", partition: "cut off" },
@@ -39,7 +40,7 @@ export function partsOf(time, offset) {
 
 /**
  * @param {Timeline} timeline
- * @param {Mark[]} marks
+ * @param {Mark[]} marks The gravest first.
  * @param {number} offset Of the zone, in seconds.
  */
 export function timelineOf(timeline, marks, offset) {
@@ -50,8 +51,16 @@ export function timelineOf(timeline, marks, offset) {
 		Object.assign(element.style, { left: `${left}%`, width: `${right - left}%` });
 		return element;
 	};
-	const buttons = marks.filter((mark) => mark.to > from && mark.from < to).map((mark) =>
-		placed(button(mark.label, { title: mark.title, class: mark.mild ? "mild" : "" }, mark.choose), mark.from, mark.to));
+	const visible = marks.filter((mark) => mark.to > from && mark.from < to);
+	const numbers = numbered(visible, timeline).map((mark) => placed(make("i", {}, mark.label), mark.from, mark.from));
+	const longestFirst = [...visible].sort((a, b) => b.to - b.from - (a.to - a.from)); // Short ones lie on top.
+	/** @param {boolean} mild */
+	const buttons = (mild) => longestFirst.filter((mark) => mark.mild === mild).map(({ title, choose, ...mark }) =>
+		placed(button("", { title, "aria-label": title, class: mild ? "mild" : "" }, choose), mark.from, mark.to));
+	const unknown = () => (timeline.unknown ?? []).map(([begin, end]) => {
+		const title = "Unknown: the recording of that time's leader is missing";
+		return placed(make("i", { "data-state": "uncounted", title }, make("span", {}, "unknown")), begin, end);
+	});
 	const lanes = timeline.lanes.flatMap(({ server, states }) => Object.entries(rows).flatMap(([name, words]) => {
 		const bars = Object.entries(words).flatMap(([state, word]) => (states[state] ?? []).map(([begin, end]) => {
 			const title = `${word} from ${partsOf(begin, offset).clock} to ${partsOf(end, offset).clock}`;
@@ -67,12 +76,45 @@ export function timelineOf(timeline, marks, offset) {
 	}
 	return make(
 		"div", { class: "lanes" },
-		...row("incidents", "marks", ...buttons),
-		...row("writes", "curve", ...curve(timeline.writes, "a second")),
-		...row("latency", "curve", ...curve(timeline.slowest, "ms")),
+		...row("", "numbers", ...numbers),
+		...row("incidents", "marks", ...buttons(false)),
+		...(visible.some(({ mild }) => mild) ? row("no outage", "marks", ...buttons(true)) : []),
+		...row("writes", "curve", ...curve(timeline.writes, "a second"), ...unknown()),
+		...row("latency", "curve", ...curve(timeline.slowest, "ms"), ...unknown()),
 		...lanes,
 		...row("", "times", ...labels),
 	);
+}
+
+/**
+ * The marks whose numbers have room, even on a telephone. A graver one takes it from a milder one.
+ *
+ * @param {Mark[]} marks
+ * @param {Timeline} timeline
+ */
+function numbered(marks, { from, to }) {
+	/** @type {Mark[]} */
+	const kept = [];
+	for (const mark of marks.filter(({ label }) => label)) {
+		if (kept.every((other) => Math.abs(Math.max(from, other.from) - Math.max(from, mark.from)) > (to - from) / 14)) {
+			kept.push(mark);
+		}
+	}
+	return kept;
+}
+
+/**
+ * What the colours of a timeline mean.
+ *
+ * @param {Timeline} timeline
+ */
+export function legendOf({ unknown }) {
+	const meanings = {
+		leads: "leads", runs: "follows", leaderless: "no leader", restart: "stopped", pause: "slow or paused",
+		crash: "down, cut off or full", unrecorded: "not recorded", ...(unknown && { uncounted: "writes unknown" }),
+	};
+	const samples = Object.entries(meanings).map(([state, words]) => make("span", {}, make("i", { "data-state": state }), words));
+	return make("p", { class: "legend states" }, ...samples);
 }
 
 /** @type {(label: string, name: string, ...contents: Node[]) => HTMLElement[]} */
@@ -87,6 +129,6 @@ function curve(values, unit) {
 	const outline = values.map((value) => `V${(1 - value / (most || 1)).toFixed(3)}h1`).join("");
 	return [
 		draw("svg", { viewBox: `0 0 ${values.length} 1`, preserveAspectRatio: "none", "aria-hidden": "true" }, draw("path", { d: `M0 1${outline}V1z` })),
-		make("span", {}, `up to ${Number(most.toPrecision(3)).toLocaleString("en")} ${unit}`),
+		make("span", {}, most > 0 ? `up to ${Number(most.toPrecision(3)).toLocaleString("en")} ${unit}` : "none recorded"),
 	];
 }

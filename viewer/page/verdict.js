@@ -32,7 +32,7 @@ export function verdictOf(model) {
 		...(count > 0 ? [make("p", { class: "rule held" }, make("span", { "aria-hidden": "true" }, "✓ "), replayed ? "replayed" : "all rules held")] : []),
 		make("h1", {}, heading.title ?? "What was recorded"),
 		make("p", { class: "why" }, [
-			`${many(model.servers.length, "server")} in ${length}: ${many(times(model, elected), "election")}, ${many(times(model, restarted), "restart")}, ${many(model.steps.length, "step")}.`,
+			`${many(model.servers.length, "server")} in ${length}: ${many(times(model, elected), "election")}, ${many(times(model, restarted), "restart")}, ${many(model.steps.at(-1)?.number ?? 0, "step")}.`,
 			count > 0 && (replayed ? `Raft was given ${many(count, "input")} once more, and did what it had done.` : `Rules were evaluated ${many(count, "time")}.`),
 		].filter(Boolean).join(" ")),
 	];

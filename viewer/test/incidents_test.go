@@ -5,8 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/driftless-raft/driftless/viewer"
 )
 
 func TestACrashIsShownByTheConsoleAndLeadsToItsMessagesInTheReport(t *testing.T) {
@@ -33,5 +36,41 @@ func TestACrashIsShownByTheConsoleAndLeadsToItsMessagesInTheReport(t *testing.T)
 		if got := ask[string](page, "%s", faint); got != "" {
 			t.Errorf("got texts that are hard to read, want none:\n%s", got)
 		}
+	}
+}
+
+// crowded is the address of a report with three outages within a second, and a planned restart.
+func crowded(t *testing.T) string {
+	t.Helper()
+	type object = map[string]any
+	timeline := object{"from": 0, "to": 60_000, "writes": []int{0}, "slowest": []int{0}, "lanes": []object{}}
+	var incidents, groups []object
+	for i, section := range []string{"noticed", "noticed", "noticed", "planned"} {
+		incidents = append(incidents, object{
+			"start": time.UnixMilli(10_000 + 300*int64(i)), "seconds": 0.2, "text": section, "timeline": timeline,
+			"evidence": []string{}, "advice": []string{},
+		})
+		groups = append(groups, object{"section": section, "entries": []int{i}})
+	}
+	incidents[3]["effect"] = "none"
+	var report viewer.Report
+	report.SetIncidents(object{"offset": 0, "notes": []string{}, "timeline": timeline, "incidents": incidents, "groups": groups})
+	return saved(t, &report)
+}
+
+func TestOfMarksThatAreCloseOnlyTheGravestHasItsNumber(t *testing.T) {
+	page := open(t, crowded(t), 390, 800, "light")
+	if got := ask[string](page, `document.querySelector('div[data-lane="numbers"]').textContent`); got != "1" {
+		t.Errorf("got the numbers %q, want 1", got)
+	}
+}
+
+func TestAPlannedRestartIsFoldedUntilItsMarkIsClicked(t *testing.T) {
+	page := open(t, crowded(t), 390, 800, "light")
+	const isOpen = `document.querySelector(".fold").open`
+	before := ask[bool](page, isOpen)
+	ask[any](page, `document.querySelector(".lanes button.mild").click()`)
+	if after := ask[bool](page, isOpen); before || !after {
+		t.Errorf("got open: %t and then %t, want false and then true", before, after)
 	}
 }

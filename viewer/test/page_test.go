@@ -222,6 +222,14 @@ func TestEveryMomentCanBeReachedByKeyboard(t *testing.T) {
 	}
 }
 
+func TestARunThatHoldsOpensAtTheFirstFaultOfItsSummary(t *testing.T) {
+	page := open(t, recorded(t, 7, 0), 1280, 800, "light")
+	const rowOf = `document.querySelector(%q).dataset.row`
+	if got, want := ask[string](page, rowOf, `[aria-selected="true"]`), ask[string](page, rowOf, ".faults button"); got != want {
+		t.Errorf("got row %s, want %s", got, want)
+	}
+}
+
 func TestNothingIsCutOffOnATelephone(t *testing.T) {
 	for _, address := range []string{recorded(t, 9, 0), aFailure(t), wordy(t)} {
 		page := open(t, address, 400, 800, "dark")
