@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -23,6 +24,8 @@ type historyPeriod struct {
 	Rate     *float64 `json:"rate,omitempty"`      // entries that the cluster has committed, per second
 	CommitMs *float64 `json:"commit_ms,omitempty"` // 99th percentile, at this server
 	FsyncMs  *float64 `json:"fsync_ms,omitempty"`  // 99th percentile, at this server
+
+	silent int // servers, at the time of the summary
 }
 
 // A counterSample holds the counters at one poll.
@@ -48,8 +51,10 @@ func (h *metricsHistory) add(r *counterSample, v *clusterHealth) {
 		h.periods = append(h.periods[max(0, len(h.periods)+1-periodsMax):], historyPeriod{At: start, Level: clusterview.Healthy})
 	}
 	p, first := &h.periods[len(h.periods)-1], h.readings[0]
-	if v.Level != clusterview.Healthy && v.Level.Severity() >= p.Level.Severity() {
-		p.Level, p.Summary = v.Level, v.Summary
+	// The election that ends an outage is as failing as the lost majority before it, and must not take its place.
+	silent := len(slices.DeleteFunc(slices.Clone(v.Servers), func(s serverView) bool { return s.State != clusterview.Silent }))
+	if v.Level != clusterview.Healthy && cmp.Or(v.Level.Severity()-p.Level.Severity(), silent-p.silent) >= 0 {
+		p.Level, p.Summary, p.silent = v.Level, v.Summary, silent
 	}
 	p.Rate, p.CommitMs, p.FsyncMs = h.rate(), p99Ms(&r.commits, &first.commits), p99Ms(&r.fsyncs, &first.fsyncs)
 }

@@ -40,3 +40,13 @@ func TestAnElectionIsNoBurstOfCommits(t *testing.T) {
 		}
 	}
 }
+
+func TestTheElectionAfterALostMajorityDoesNotHideIt(t *testing.T) {
+	var h metricsHistory
+	silent := []serverView{{State: clusterview.Silent}, {State: clusterview.Silent}}
+	h.add(&counterSample{at: time.Unix(0, 0)}, &clusterHealth{Level: clusterview.Failing, Summary: "no majority", Servers: silent})
+	h.add(&counterSample{at: time.Unix(2, 0)}, &clusterHealth{Level: clusterview.Failing, Summary: "no leader", Servers: silent[1:]})
+	if got, want := h.periods[0].Summary, "no majority"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
