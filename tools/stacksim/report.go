@@ -71,7 +71,10 @@ func (r *report) add(one *run) {
 	}
 	if d := one.Diagnosis; d != nil {
 		r.Diagnoses[d.Case+": "+d.Grade]++
-		if d.Grade == result.Wrong || d.Grade == result.Incomplete && d.Case == result.NoticedFault {
+		if r.Diagnoses[result.Denials] += len(d.Denied); len(d.Denied) > 0 {
+			fmt.Fprintf(os.Stderr, "Seed %d denies %q: %v gave %q\n", one.plan.Seed, d.Denied, one.Injections, d.Said)
+		}
+		if d.Grade == result.Wrong || d.Grade == result.Incomplete && d.Case != result.TwoFaults {
 			fmt.Fprintf(os.Stderr, "Seed %d is %s: %v gave %q\n", one.plan.Seed, d.Grade, one.Injections, d.Said)
 		}
 	}
@@ -172,9 +175,14 @@ func printTable[Number any](out io.Writer, title string, rows map[string]Number)
 	}
 }
 
-// isGoodDiagnosis reports whether 95% of the noticed faults were named rightly and at most 2% wrongly, and none invented.
+// isGoodDiagnosis reports whether no outage was denied or invented, and enough faults were named rightly.
 func isGoodDiagnosis(c result.Counts) bool {
-	noticed := func(grade string) int { return c[result.NoticedFault+": "+grade] }
-	all := noticed(result.Right) + noticed(result.Incomplete) + noticed(result.Wrong)
-	return 100*noticed(result.Right) >= 95*all && 100*noticed(result.Wrong) <= 2*all && c[result.NoFault+": "+result.Wrong] == 0
+	count := func(of, grade string) int { return c[of+": "+grade] }
+	all := func(of string) int {
+		return count(of, result.Right) + count(of, result.Incomplete) + count(of, result.Wrong)
+	}
+	return c[result.Denials] == 0 && count(result.NoFault, result.Wrong) == 0 &&
+		100*count(result.NoticedFault, result.Right) >= 95*all(result.NoticedFault) &&
+		100*count(result.NoticedFault, result.Wrong) <= 2*all(result.NoticedFault) &&
+		100*count(result.TwoFaults, result.Wrong) <= 5*all(result.TwoFaults)
 }

@@ -1,7 +1,9 @@
 package faults
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -24,29 +26,63 @@ var causes = map[plan.Kind]incidents.Cause{
 	plan.SlowLinks: incidents.SlowLink, plan.SlowDisk: incidents.SlowDisk, plan.HungDisk: incidents.SlowDisk,
 	plan.FullDisk: incidents.FullDisk, plan.FailingDisk: incidents.DiskError,
 	plan.SlowMachine: incidents.SlowMachine, plan.Overload: incidents.Overload,
+	plan.WipedDisk: incidents.Replaced, plan.CrashLoop: incidents.CrashLoop, plan.FullQuota: incidents.FullQuota,
+	plan.ExpiredClient: incidents.ClientCertificate, plan.UnlistedClient: incidents.NotAllowed,
+	plan.WrongCertificate: incidents.PeerCertificate, plan.WrongPeerAddress: incidents.WrongPeerAddress,
+	plan.WrongAddress: incidents.WrongAddress,
 }
 
-// noticedFrom is how long a write must take for a client to notice a fault.
-const noticedFrom = 400 * time.Millisecond
+// steps are what a fault also does to its server. To name one is true, but does not name the fault.
+var steps = map[plan.Kind]incidents.Cause{
+	plan.WipedDisk: incidents.Crash, plan.CrashLoop: incidents.Crash,
+	plan.WrongCertificate: incidents.Restart, plan.WrongPeerAddress: incidents.Restart, plan.WrongAddress: incidents.Restart,
+}
+
+const (
+	// noticedFrom is how long a request must take for a client to notice a fault.
+	noticedFrom    = 400 * time.Millisecond
+	witnessTimeout = 2 * time.Second
+	// clockSlack is how far the end of the recordings may be from the moment at which they are read.
+	clockSlack = 500 * time.Millisecond
+)
+
+// A trouble is a time in which all requests of one client have failed or were slow.
+type trouble struct {
+	from, to time.Duration
+	err      error // of the first
+}
+
+// witness has a client repeat a request until it is stopped, and keeps its troubles.
+func (in *injector) witness(send func() error) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var client sync.WaitGroup
+	client.Go(func() {
+		for open := -1; seeded.Sleep(ctx, 100*time.Millisecond); {
+			begun := in.Now()
+			switch err := send(); {
+			case err == nil && in.Now()-begun < noticedFrom:
+				open = -1
+			case open < 0:
+				open, in.noticed = len(in.noticed), append(in.noticed, trouble{begun, in.Now(), err})
+			default:
+				in.noticed[open].to = in.Now()
+			}
+		}
+	})
+	return func() {
+		cancel()
+		client.Wait()
+	}
+}
 
 // beginDiagnosis has a client write steadily. In the end the recordings are explained, and that is graded.
 func (in *injector) beginDiagnosis() (end func()) {
 	in.clients.AwaitService()
-	ctx, stop := context.WithCancel(context.Background())
-	noticed := false
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		for seeded.Sleep(ctx, 100*time.Millisecond) {
-			begun := time.Now()
-			err := in.clients.Write(context.Background(), plan.GoClient, in.Plan.Load.ValueBytes, 2*time.Second)
-			noticed = noticed || err != nil || time.Since(begun) >= noticedFrom
-		}
-	})
+	stop := in.witness(func() error { return in.clients.Put("steady", in.Plan.Load.ValueBytes, witnessTimeout) })
 	return func() {
 		in.AwaitHealth()
 		time.Sleep(max(3*time.Second, 12*time.Second-in.Now()))
 		stop()
-		writer.Wait()
 		var files []recording.File
 		for _, m := range in.Members() {
 			directory := datadir.At(environment.Environment{FileSystem: m.Disk.Mount()}, world.Directory)
@@ -55,15 +91,34 @@ func (in *injector) beginDiagnosis() (end func()) {
 		for _, file := range files {
 			in.Logf("diagnosis", "%s", file.Content)
 		}
-		in.Result.Diagnosis = in.grade(incidents.Read(files).Incidents(time.Time{}, time.Time{}), noticed)
+		history := incidents.Read(files)
+		found := history.Incidents(time.Time{}, time.Time{})
+		_, now, _ := history.Period() // The servers' clocks may all be wrong.
+		in.Result.Diagnosis = in.grade(found)
+		in.Result.Diagnosis.Denied = denied(in.noticed, found, now.Add(-in.Now()))
 	}
 }
 
+// denied returns the troubles during which no incident admits an effect on clients. The run has begun at zero.
+func denied(noticed []trouble, found []*incidents.Incident, zero time.Time) (all []string) {
+	for _, t := range noticed {
+		admits := func(i *incidents.Incident) bool {
+			from := i.Start.Sub(zero)
+			to := from + time.Duration(i.Seconds*float64(time.Second))
+			return i.Effect != incidents.NoEffect && from < t.to+clockSlack && t.from < to+clockSlack
+		}
+		if !slices.ContainsFunc(found, admits) {
+			all = append(all, fmt.Sprintf("from %v to %v, with the error %v", t.from, t.to, t.err))
+		}
+	}
+	return all
+}
+
 // grade calls a diagnosis wrong if it names any cause or server that was not hit, and right if it names each fault.
-func (in *injector) grade(found []*incidents.Incident, noticed bool) *result.Diagnosis {
+func (in *injector) grade(found []*incidents.Incident) *result.Diagnosis {
 	injected, named := in.Result.Injections, map[int]bool{}
-	d := &result.Diagnosis{Case: []string{result.NoFault, "one fault, unnoticed", "two faults"}[len(injected)], Grade: result.Right}
-	if len(injected) == 1 && noticed {
+	d := &result.Diagnosis{Case: []string{result.NoFault, "one fault, unnoticed", result.TwoFaults}[len(injected)], Grade: result.Right}
+	if len(injected) == 1 && len(in.noticed) > 0 {
 		d.Case = result.NoticedFault
 	}
 	isWrong := len(injected) == 0 && len(found) > 0
@@ -74,8 +129,12 @@ func (in *injector) grade(found []*incidents.Incident, noticed bool) *result.Dia
 			for _, id := range f.Servers {
 				fits := f.Cause == incidents.Unknown
 				for n, one := range injected {
-					if causes[plan.Kind(one.Kind)] == f.Cause && slices.Contains(one.Hosts, in.Machines[id-1].Host) {
+					switch kind, said := plan.Kind(one.Kind), cmp.Or(f.Detail, f.Cause); {
+					case !slices.Contains(one.Hosts, in.Machines[id-1].Host):
+					case said == causes[kind]:
 						fits, named[n] = true, true
+					case said == steps[kind]:
+						fits = true
 					}
 				}
 				isWrong = isWrong || !fits

@@ -55,6 +55,14 @@ var kinds = map[plan.Kind]struct {
 	plan.SlowMachine: {(*fault).slowMachines, withAll},
 	plan.Overload:    {(*fault).overload, withAll},
 
+	plan.CrashLoop:        {(*fault).crashRepeatedly, withAll},
+	plan.FullQuota:        {(*fault).fillQuota, withAll},
+	plan.ExpiredClient:    {(*fault).useExpiredCertificate, withAll},
+	plan.UnlistedClient:   {(*fault).useUnlistedName, withAll},
+	plan.WrongCertificate: {(*fault).swapPeerCertificate, withAll},
+	plan.WrongPeerAddress: {(*fault).misstatePeerAddress, withAll},
+	plan.WrongAddress:     {(*fault).misstateAddress, withAll},
+
 	plan.CutLinks:    {(*fault).cutLinks, withAll},
 	plan.OneWayLinks: {(*fault).cutOneWay, withAll},
 	plan.SlowLinks:   {(*fault).slowLinks, withAll},
@@ -97,6 +105,7 @@ type injector struct {
 	running  sync.WaitGroup
 	twins    int // commands of a second operator that have not ended
 	sites    sites
+	noticed  []trouble // by the clients of a diagnosis
 
 	firstBackup  []byte // from which servers create their cluster by themselves, or nil
 	operatorDisk *memfs.Disk

@@ -6,6 +6,21 @@ import (
 	"time"
 )
 
+// The faults that only a diagnosis draws.
+const (
+	CrashLoop        Kind = "crash-loop"
+	FullQuota        Kind = "full-quota"
+	ExpiredClient    Kind = "expired-client"
+	UnlistedClient   Kind = "unlisted-client"
+	WrongCertificate Kind = "wrong-certificate"
+	WrongPeerAddress Kind = "wrong-peer-address"
+	WrongAddress     Kind = "wrong-address"
+)
+
+var diagnosisKinds = []Kind{
+	CrashLoop, FullQuota, ExpiredClient, UnlistedClient, WrongCertificate, WrongPeerAddress, WrongAddress,
+}
+
 // DrawDiagnosis returns a plan with no fault, one, or two at once.
 func DrawDiagnosis(seed uint64) Plan {
 	random, p := rand.New(rand.NewPCG(seed, 2)), Draw(seed)
@@ -28,7 +43,8 @@ func DrawDiagnosis(seed uint64) Plan {
 		kinds := OneOf(random, // Each cause is as likely as the others.
 			[]Kind{Crash, PowerCut}, []Kind{Restart}, []Kind{Pause, Suspend}, []Kind{CutLinks, OneWayLinks, DeadLinks},
 			[]Kind{SlowLinks}, []Kind{SlowDisk, HungDisk}, []Kind{FullDisk}, []Kind{FailingDisk}, []Kind{SlowMachine},
-			[]Kind{Overload})
+			[]Kind{Overload}, []Kind{WipedDisk}, []Kind{CrashLoop}, []Kind{FullQuota}, []Kind{ExpiredClient},
+			[]Kind{UnlistedClient}, []Kind{WrongCertificate}, []Kind{WrongPeerAddress}, []Kind{WrongAddress})
 		f := Fault{
 			Number: number + 1, Kind: OneOf(random, kinds...), Target: OneOf(random, Leader, Leader, Leader, Follower),
 			After: 3*time.Second + drawDuration(random, 2000), Lasts: 3*time.Second + drawDuration(random, 5000),
@@ -40,10 +56,19 @@ func DrawDiagnosis(seed uint64) Plan {
 		if number > 0 {
 			f.After, f.Target = drawDuration(random, 2000), OneOf(random, Leader, Follower)
 		}
-		if f.Kind == SlowMachine || f.Kind == Overload {
-			p.Cluster.Machine = Custom
-		}
 		p.Faults = append(p.Faults, f)
 	}
+	p.suitFaults()
 	return p
+}
+
+// suitFaults gives the cluster what the faults of a diagnosis need.
+func (p *Plan) suitFaults() {
+	p.Cluster.TLS, p.Cluster.Access = p.Has(ExpiredClient) || p.Has(WrongCertificate), p.Has(UnlistedClient)
+	if p.Has(SlowMachine) || p.Has(Overload) {
+		p.Cluster.Machine = Custom // It has no quota.
+		p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return f.Kind == FullQuota })
+	} else if p.Has(FullQuota) {
+		p.Cluster.Machine, p.Cluster.QuotaBytes = Store, 256<<10
+	}
 }

@@ -152,7 +152,7 @@ const Access Kind = "access"
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
-	all := []Kind{Degradation, Neglect, Overload, Access}
+	all := append([]Kind{Degradation, Neglect, Overload, Access}, diagnosisKinds...)
 	for _, c := range choices {
 		all = append(all, c.kind)
 	}

@@ -112,12 +112,15 @@ type Result struct {
 type Diagnosis struct {
 	Case, Grade string
 	Said        []string
+	Denied      []string // what clients have noticed, and the diagnosis lacks
 }
 
 // The cases that must reach a score, and the grades.
 const (
 	NoFault      = "no fault"
 	NoticedFault = "one fault, noticed"
+	TwoFaults    = "two faults"
+	Denials      = "outages that were denied"
 
 	Right      = "right"
 	Incomplete = "incomplete"

@@ -77,7 +77,7 @@ func Start(w *world.World) *Workload {
 	for n := range load.Contenders {
 		l.tasks.Go(func() { host(n).contend(ctx) })
 	}
-	if w.Plan.Cluster.Access {
+	if w.Plan.Cluster.Access && !w.Plan.Diagnose { // Their refusals would be incidents.
 		l.startTenants(ctx)
 	}
 	if load.Crowd > 0 {

@@ -66,6 +66,9 @@ func (p *Process) newConfig() *service.Config {
 	if cluster.QueriesBeside {
 		config.Query = p.Program.QueryBeside
 	}
+	if m.Misconfigure != nil {
+		m.Misconfigure(config)
+	}
 	environment.Set(&config.Server, environment.Environment{
 		FileSystem: files, Clock: p.Clock, Dialer: p.dial,
 		Listener: func(address string) (net.Listener, error) { return p.network.Listen(address), nil },

@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
@@ -34,6 +35,8 @@ type Machine struct {
 	Process *Process
 	// Held says that the server starts with its earlier program.
 	Held bool
+	// Misconfigure, unless it is nil, changes the settings with which the server starts.
+	Misconfigure func(*service.Config)
 	// RefusedUntil is until when the dials of its server are refused.
 	RefusedUntil time.Time
 	// Restore is the file with which a server creates its cluster, or empty.
