@@ -188,6 +188,18 @@ func ranUnrecorded(before, after period) bool {
 	return before.Ended != "" && after.StartedWith > before.EndedWith
 }
 
+// crashAfterService returns the end of a first run after which the log had grown. So the cluster has had a leader, even
+// if a power failure has taken all summaries that say so.
+func (s *server) crashAfterService() (at int64, had bool) {
+	const creationEntries = 1
+	next := slices.IndexFunc(s.periods, func(p period) bool { return p.Run != s.periods[0].Run })
+	hasGrown := func(p period) bool { return p.StartedWith > s.periods[0].StartedWith+creationEntries }
+	if next < 0 || s.periods[next-1].Ended != "" || !slices.ContainsFunc(s.periods, hasGrown) {
+		return 0, false
+	}
+	return s.periods[next-1].span().to, true
+}
+
 // during returns the periods around a window.
 func (s *server) during(window span) []period {
 	rest := s.periods[sort.Search(len(s.periods), func(i int) bool { return s.periods[i].span().to >= window.from }):]
@@ -257,6 +269,11 @@ func (h *History) findTrouble() {
 	expected := h.whole
 	if startsAtBeginning && len(served) > 0 { // The first election is no incident.
 		expected.from = served[0].from
+		for _, s := range h.servers {
+			if crashed, had := s.crashAfterService(); had {
+				expected.from = min(expected.from, crashed)
+			}
+		}
 	}
 	h.outages = spans{expected}.minus(served, lost.minus(recorded)).atLeast(blur)
 }

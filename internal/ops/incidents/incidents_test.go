@@ -187,6 +187,23 @@ var scenes = map[string]struct {
 		},
 		want: "5: writes were refused for 2.0 s. The cause is unknown.",
 	},
+	"a power failure that takes all summaries of the first leader": {
+		play: func(s *scene) {
+			for id := uint32(1); id <= 3; id++ {
+				s.saw(id, 0, 0, 1)
+				s.starts(id)
+				s.saw(id, 1, 12, 30).StartedWith = 60
+			}
+		},
+		want: "1: no writes for 11 s. Servers 1, 2 and 3 had crashed.",
+	},
+	"forwarding that fails on a slow link": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.SlowLink, 2, 4, 9)}, refusals(recording.NotForwarded, 9, 5, 9))
+		},
+		want: "4: a fault for 5.0 s that did not stop writes. The network was slow at server 2." +
+			"5: requests were refused for 4.0 s. The network was slow at server 2.",
+	},
 	"a lost disk": {
 		play: func(s *scene) {
 			s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 5, 15), sign(recording.Replaced, 2, 14, 15))

@@ -55,23 +55,30 @@ func (s *server) refusedDuring(kind recording.Kind, window span) (count uint64) 
 
 // failedForwarding returns when followers heard their leader, but did not reach it at its address for clients.
 func (h *History) failedForwarding() (all []*Incident) {
-	var badLinks spans
-	for _, f := range h.faults {
-		if f.cause == Partition || f.cause == SlowLink {
-			badLinks = append(badLinks, f.span)
-		}
-	}
 	for _, leader := range h.servers {
 		var failed spans
 		for _, s := range h.servers {
 			failed = join(0, failed, s.own(recording.NotForwarded).within(s.follows[leader.id]...))
 		}
-		excuses := join(0, h.outages, badLinks, leader.absent, leader.own(recording.ClientCertificate)).extended(second, lull)
-		for _, window := range join(refusalLull, failed.minus(excuses)).atLeast(second) {
-			evidence := fmt.Sprintf("Followers heard server %d as their leader, but could not forward requests to it", leader.id)
-			f := &fault{cause: WrongAddress, server: leader, span: window, evidence: evidence}
-			all = append(all, &Incident{window: window, Effect: RefusedRequests, faults: []*fault{f}})
+		told := join(0, h.outages, leader.absent, leader.own(recording.ClientCertificate)).extended(second, lull)
+		for _, window := range join(refusalLull, failed.minus(told)).atLeast(second) {
+			all = append(all, &Incident{window: window, Effect: RefusedRequests, faults: h.whyUnreachable(leader, window)})
 		}
 	}
 	return all
+}
+
+// whyUnreachable blames the leader's address only if bad links don't account for the time.
+func (h *History) whyUnreachable(leader *server, window span) (badLinks []*fault) {
+	rest := spans{window}
+	for _, f := range h.faults {
+		if (f.cause == Partition || f.cause == SlowLink) && f.grown(lull).overlaps(window) {
+			badLinks, rest = append(badLinks, f), rest.minus(spans{f.grown(lull)})
+		}
+	}
+	if rest.length() < second {
+		return badLinks
+	}
+	evidence := fmt.Sprintf("Followers heard server %d as their leader, but could not forward requests to it", leader.id)
+	return []*fault{{cause: WrongAddress, server: leader, span: window, evidence: evidence}}
 }
