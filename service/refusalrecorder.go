@@ -26,6 +26,8 @@ func (r refusalRecorder) noteAdmission(err error, pendingBytes int64) {
 		r.note(recording.FullQuota)
 	case reason == protocol.Restoring:
 		r.note(recording.Restoring)
+	case reason == protocol.Stopped: // The leader of a custom machine saves its state before it hands over.
+		r.note(recording.Transferring)
 	case pendingBytes > pendingBytesMax:
 		r.note(recording.Overload)
 	}

@@ -57,6 +57,10 @@ type fault struct {
 // name returns the most exact cause.
 func (f *fault) name() Cause { return cmp.Or(f.detail, f.cause) }
 
+func (f *fault) isSlowness() bool {
+	return f.cause == SlowLink || f.cause == SlowDisk || f.cause == SlowMachine
+}
+
 func (h *History) findFaults() {
 	for _, s := range h.servers {
 		h.findAbsences(s)

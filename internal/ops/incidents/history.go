@@ -188,12 +188,14 @@ func ranUnrecorded(before, after period) bool {
 	return before.Ended != "" && after.StartedWith > before.EndedWith
 }
 
-// crashAfterService returns the end of a first run after which the log had grown. So the cluster has had a leader, even
-// if a power failure has taken all summaries that say so.
-func (s *server) crashAfterService() (at int64, had bool) {
+// crashAfterService returns the end of a first run after which the log had grown by some time. So the cluster has had
+// a leader, even if a power failure has taken all summaries that say so.
+func (s *server) crashAfterService(by int64) (at int64, had bool) {
 	const creationEntries = 1
 	next := slices.IndexFunc(s.periods, func(p period) bool { return p.Run != s.periods[0].Run })
-	hasGrown := func(p period) bool { return p.StartedWith > s.periods[0].StartedWith+creationEntries }
+	hasGrown := func(p period) bool {
+		return p.span().from <= by && p.StartedWith > s.periods[0].StartedWith+creationEntries
+	}
 	if next < 0 || s.periods[next-1].Ended != "" || !slices.ContainsFunc(s.periods, hasGrown) {
 		return 0, false
 	}
@@ -270,7 +272,7 @@ func (h *History) findTrouble() {
 	if startsAtBeginning && len(served) > 0 { // The first election is no incident.
 		expected.from = served[0].from
 		for _, s := range h.servers {
-			if crashed, had := s.crashAfterService(); had {
+			if crashed, had := s.crashAfterService(served[0].from); had {
 				expected.from = min(expected.from, crashed)
 			}
 		}

@@ -138,6 +138,11 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 	if len(i.faults) == 0 && i.Effect != NoWrites {
 		i.faults = h.overloadDuring(window)
 	}
+	for _, f := range ofLeader { // The last writes behind a slow leader may stay just under the limit of a sign.
+		if effect == SlowWrites && f.isSlowness() && f.to < window.to+lull {
+			i.window.to = max(i.window.to, f.to)
+		}
+	}
 	return i
 }
 
@@ -191,7 +196,7 @@ const delayedFrom = 90
 // incidentOf returns that of a fault during which no server has recorded trouble.
 func incidentOf(f *fault) *Incident {
 	i := &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}}
-	if !slices.Contains([]Cause{SlowLink, SlowDisk, SlowMachine}, f.cause) {
+	if !f.isSlowness() {
 		return i
 	}
 	for _, p := range f.server.during(f.grown(-blur)) {

@@ -204,6 +204,22 @@ var scenes = map[string]struct {
 		want: "4: a fault for 5.0 s that did not stop writes. The network was slow at server 2." +
 			"5: requests were refused for 4.0 s. The network was slow at server 2.",
 	},
+	"a power failure that takes a follower's summaries of the first election": {
+		play: func(s *scene) {
+			s.saw(1, 0, 0, 3)
+			s.saw(1, 1, 3, 30, sign(recording.Silent, 2, 8, 12))
+			s.saw(2, 0, 0, 1)
+			s.starts(2)
+			s.saw(2, 1, 12, 30).StartedWith = 60
+		},
+		want: "8: a fault for 4.0 s that did not stop writes. Server 2 had crashed.",
+	},
+	"a leader that stays slow after its last slow write": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.SlowWrites, 0, 5, 8), sign(recording.SlowDisk, 0, 5, 9)})
+		},
+		want: "5: writes took up to 1.0 s for 4.0 s. The disk of server 1 was slow.",
+	},
 	"a lost disk": {
 		play: func(s *scene) {
 			s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 5, 15), sign(recording.Replaced, 2, 14, 15))
