@@ -79,13 +79,18 @@ func (b *addressBook) handshakeOf(m raft.Member) *peers.Handshake {
 	return nil
 }
 
-// addHandshake takes in what a peer has said about itself, unless another incarnation has replaced it. The leader is
-// always believed: a server that is catching up may still know its predecessor, and must answer it to learn more.
+// isReplaced reports whether another incarnation of a peer is the member. The leader is always believed: a server that
+// is catching up may still know its predecessor, and must answer it to learn more.
+func isReplaced(n *raft.Node, peer raft.Member) bool {
+	members, _ := n.Configuration()
+	return peer != n.Leader() && members.Find(peer) == 0 &&
+		slices.ContainsFunc(members.Members[:], func(other raft.Member) bool { return other.ID == peer.ID })
+}
+
+// addHandshake takes in what a peer has said about itself, unless another incarnation has replaced it.
 func (t *transport) addHandshake(h *peers.Handshake) {
 	self := h.Identity.Self
-	members, _ := t.driver.Node().Configuration()
-	replaced := members.Find(self) == 0 && slices.ContainsFunc(members.Members[:], func(other raft.Member) bool { return other.ID == self.ID })
-	if replaced && self != t.driver.Node().Leader() {
+	if isReplaced(t.driver.Node(), self) {
 		return
 	}
 	t.addresses.restarts[self.ID] = t.addresses.restarts[self.ID].after(t.addresses.handshakeOf(self), h, time.Now())

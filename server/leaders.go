@@ -34,7 +34,9 @@ func (l *leaders) observe(message *raft.Message) {
 	case message.Kind == raft.Heartbeat:
 		l.clockDrift.addHeartbeat(message, l.now, l.config.host.clock.Now())
 	}
-	l.lastContact[message.From.ID] = l.now
+	if !isReplaced(l.driver.Node(), message.From) { // Otherwise its successor would count as alive.
+		l.lastContact[message.From.ID] = l.now
+	}
 }
 
 // countCampaign counts a campaign once, by the requests for votes that leave.

@@ -213,3 +213,21 @@ func TestAVoterIsNotRemovedIfTheOthersWouldHaveNoQuorum(t *testing.T) {
 func absentLearner(id raft.ID) *api.AddRequest {
 	return &api.AddRequest{Id: uint32(id), Incarnation: 1, Address: memcluster.PeerAddress(id)}
 }
+
+func TestAReplacedServerThatReturnsDoesNotPassForItsSuccessor(t *testing.T) {
+	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+		leader, replaced := c.Leader(), c.Follower()
+		c.Kill(replaced)
+		c.Start(4)
+		wanted := &api.JoinRequest{Id: uint32(replaced), Through: memcluster.Address(leader)}
+		mustSucceed(c, errOf(clusterServerOf(c, 4).Join(c.Ctx, wanted)))
+		c.Kill(4)
+		c.Start(replaced)
+		time.Sleep(5 * time.Second)
+		for _, m := range c.Status(leader).Members {
+			if want := m.ID != replaced; m.Heard != want {
+				c.Errorf("server %d is heard: got %t, want %t", m.ID, m.Heard, want)
+			}
+		}
+	})
+}

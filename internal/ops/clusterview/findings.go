@@ -13,8 +13,8 @@ import (
 // checks find what needs attention. Findings of one level keep this order.
 var checks = []func(*Status) []Finding{
 	checkOwnMembership, checkWritable, checkLeader, checkData, checkRestore, checkImpairments, checkStates,
-	checkEmptied, checkJoins, checkRestarts, checkAddresses, checkSnapshots, checkLearners, checkQuota, checkSettings,
-	checkBackups, checkReports,
+	checkDirectories, checkJoins, checkRestarts, checkAddresses, checkSnapshots, checkLearners, checkQuota,
+	checkSettings, checkBackups, checkReports,
 }
 
 func findingsOf(c *Status) []Finding {
@@ -91,7 +91,6 @@ var stateFindings = []struct {
 		advice: "Start each silent server again, and restart no other one meanwhile. " +
 			"If it runs already, check its network and its disk. " +
 			"If its machine or disk is lost for good, or it refuses its directory, start an empty server and run:",
-		command: "driftless cluster replace ID=HOST:PORT",
 	},
 	{
 		state: Stalled, level: Degraded,
@@ -122,7 +121,7 @@ var stateFindings = []struct {
 
 func checkStates(c *Status) (found []Finding) {
 	hasOwnFinding := func(s *Server) bool {
-		return s.State == Silent && (s.isEmptied() || c.unfinishedJoin(s.instead) == "replace")
+		return s.State == Silent && (s.isEmptied() || c.hasFormerDirectory(s) || c.unfinishedJoin(s.instead) == "replace")
 	}
 	for _, about := range stateFindings {
 		ids := c.idsOf(func(s *Server) bool { return s.State == about.state && !hasOwnFinding(s) })
@@ -132,7 +131,9 @@ func checkStates(c *Status) (found []Finding) {
 		f := Finding{Level: about.level, Servers: ids}
 		f.Text = formatServers(ids) + " " + plural(len(ids), about.one, about.many) + "."
 		if c.canChangeMembers() { // Otherwise checkLeader gives the advice.
-			f.Advice, f.Command = about.advice, strings.Replace(about.command, "ID=", fmt.Sprintf("%d=", ids[0]), 1)
+			if f.Advice, f.Command = about.advice, about.command; about.state == Silent {
+				f.Command = c.replacementOf(ids[0])
+			}
 		}
 		found = append(found, f)
 	}
@@ -155,7 +156,10 @@ func checkAddresses(c *Status) (found []Finding) {
 		}
 	}
 	for _, r := range c.formerMembers() {
-		if r.Answer != c.from.Own && c.unfinishedJoin(r.Answer) == "" {
+		// A server at a member's address gets the advice for that member, which may be to start it.
+		isAtMember := !c.Newest.GetRemoved() &&
+			slices.ContainsFunc(c.Servers, func(s Server) bool { return s.ClientAddress == r.Address })
+		if r.Answer != c.from.Own && !isAtMember && c.unfinishedJoin(r.Answer) == "" {
 			add("Server %d at %s was removed or replaced: unless it is just joining, stop it, "+
 				"and name the members with 'driftless context add'.", r.Answer.GetId(), r.Address)
 		}

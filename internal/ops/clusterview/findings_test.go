@@ -133,7 +133,7 @@ var situations = []struct {
 			a.kill(4)
 		},
 		level: Degraded, summary: "Server 4 does not answer. Writes survive the failure of 1 voter.",
-		command: "driftless cluster replace 4=HOST:PORT",
+		command: "driftless cluster remove 4 && driftless cluster add --learner 4=HOST:PORT",
 	},
 	{
 		name: "dead under a leader of 0.6.0", size: 3, change: func(a answers) { a.kill(3); a.each(forgetHeard) },

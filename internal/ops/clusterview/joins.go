@@ -10,18 +10,43 @@ import (
 // isEmptied reports whether a server without a cluster runs at a member's address.
 func (s *Server) isEmptied() bool { return s.instead != nil && s.instead.GetCluster() == 0 }
 
-// checkEmptied finds the members whose servers run without their data.
-func checkEmptied(c *Status) (found []Finding) {
-	for _, id := range c.idsOf(func(s *Server) bool { return s.State == Silent && s.isEmptied() }) {
-		f := Finding{Level: Degraded, Servers: []uint32{id}, Text: fmt.Sprintf("Server %d runs without its data.", id)}
+// hasFormerDirectory reports whether the server at a member's address has the log of one that is no member any more.
+// Only a leader can tell that from the member's successor.
+func (c *Status) hasFormerDirectory(s *Server) bool {
+	return leads(c.Newest) && c.Settled && s.instead.GetCluster() == c.Newest.GetCluster() &&
+		s.instead.GetLast() != 0 && s.instead.GetLeader() == 0 && !c.lists(s.instead)
+}
+
+// checkDirectories finds the members whose servers run without their data.
+func checkDirectories(c *Status) (found []Finding) {
+	for i := range c.Servers {
+		s, remedy := &c.Servers[i], "run:"
+		f := Finding{Level: Degraded, Servers: []uint32{s.ID}}
+		switch {
+		case s.State == Silent && s.isEmptied():
+			f.Text = fmt.Sprintf("Server %d runs without its data.", s.ID)
+		case s.State == Silent && c.hasFormerDirectory(s):
+			f.Text = fmt.Sprintf("Server %d runs with the directory of one that was removed or replaced.", s.ID)
+			remedy = "restart it with an empty directory, and run:"
+		default:
+			continue
+		}
 		if c.canChangeMembers() {
 			f.Advice = "Check that the volume is mounted, and that its network reaches all other servers. " +
-				"Restart none of those meanwhile. If the data is lost for good, run:"
-			f.Command = fmt.Sprintf("driftless cluster replace %d=HOST:PORT", id)
+				"Restart none of those meanwhile. If its data is lost for good, " + remedy
+			f.Command = c.replacementOf(s.ID)
 		}
 		found = append(found, f)
 	}
 	return found
+}
+
+// replacementOf returns the command that gives an empty server a member's place. `replace` would give a learner a vote.
+func (c *Status) replacementOf(id uint32) string {
+	if slices.ContainsFunc(c.Servers, func(s Server) bool { return s.ID == id && s.Part == "learner" }) {
+		return fmt.Sprintf("driftless cluster remove %d && driftless cluster add --learner %[1]d=HOST:PORT", id)
+	}
+	return fmt.Sprintf("driftless cluster replace %d=HOST:PORT", id)
 }
 
 // canChangeMembers reports whether a command that adds, replaces or promotes a server can succeed.
@@ -33,14 +58,11 @@ func (c *Status) unfinishedJoin(server *api.StatusResponse) string {
 	if server.GetCluster() == 0 || server.GetCluster() != c.Newest.GetCluster() || c.lists(server) {
 		return ""
 	}
-	isBlank := server.GetLast() == 0 && !server.GetRemoved()
-	at := slices.IndexFunc(c.Servers, func(s Server) bool { return s.ID == server.GetId() })
-	switch {
-	case at < 0 && isBlank:
+	switch at := slices.IndexFunc(c.Servers, func(s Server) bool { return s.ID == server.GetId() }); {
+	case server.GetLast() != 0 || server.GetRemoved():
+	case at < 0:
 		return "add"
-	case at < 0 || c.Servers[at].Answer != nil:
-		return ""
-	case isBlank || c.Servers[at].instead.GetIncarnation() == server.GetIncarnation():
+	case c.Servers[at].Answer == nil:
 		return "replace"
 	}
 	return ""

@@ -29,7 +29,7 @@ type instruction struct {
 }
 
 var (
-	memberCommand = regexp.MustCompile(`driftless cluster (replace|add|promote)`)
+	memberCommand = regexp.MustCompile(`driftless cluster (replace|add|promote|remove)`)
 	namedServers  = regexp.MustCompile(`[Ss]ervers? (\d+(?:(?:, | and )\d+)*)`)
 	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over.
 	ofTheWorld = regexp.MustCompile(`^The (quota|setting|access rules) |keeps restarting|^The [^.]* is slow`)
@@ -42,6 +42,7 @@ var (
 		{regexp.MustCompile(`their disks hang`), everywhere(mendDisk)},
 		{regexp.MustCompile(`the volume is mounted|have their disks`), atNamedServers(mountVolume)},
 		{regexp.MustCompile(`start an empty server`), atNamedServers(installEmpty)},
+		{regexp.MustCompile(`with an empty directory`), (*wreck).emptyDirectory},
 		{regexp.MustCompile(`stop it`), (*wreck).stopServer},
 		{memberCommand, (*wreck).changeMember},
 		{regexp.MustCompile(`driftless cluster recover`), (*wreck).recoverAsAdvised},
@@ -135,6 +136,17 @@ func (w *wreck) stopServer(line string) bool {
 	return true
 }
 
+func (w *wreck) emptyDirectory(line string) bool {
+	w.Result.Events["advice followed: the operator empties a directory"]++
+	for _, m := range w.machinesIn(line) {
+		if m.CatchUp() == nil {
+			w.Fail(result.Advice, "the advice gives up the data of %s, which is a member: %s", m.Name, line)
+		}
+		m.Wipe()
+	}
+	return true
+}
+
 func (w *wreck) finalizeUpgrade(string) bool {
 	w.finalize()
 	return true
@@ -160,6 +172,11 @@ func (w *wreck) changeMember(line string) bool {
 		switch name {
 		case "add":
 			return errorOf(s.Add(ctx, serversOf(m)[0], false))
+		case "remove": // That is the first step for a lost learner.
+			if _, err := s.Remove(ctx, m.ID); err != nil {
+				return err
+			}
+			return errorOf(s.Add(ctx, serversOf(m)[0], true))
 		case "promote":
 			return errorOf(s.Promote(ctx, m.ID))
 		}

@@ -54,8 +54,11 @@ func (f *fault) neglect() {
 	w := &wreck{fault: f, before: f.figures()}
 	f.AwaitHealth()
 	members, lossOneIn := f.Members(), plan.OneOf(f.random, 1, 2, 2, 4)
-	for _, i := range f.random.Perm(len(members)) {
-		if m := members[i]; m != f.servers[0] && f.oneIn(lossOneIn) {
+	for turn, i := range f.random.Perm(len(members)) {
+		if m := members[i]; m != f.servers[0] && turn == 0 && f.oneIn(6) { // Only the first surely finds a majority.
+			w.losses++
+			w.revertReplacement(m)
+		} else if m != f.servers[0] && f.oneIn(lossOneIn) {
 			w.losses++
 			plan.OneOf(f.random, (*world.Machine).Wipe, w.destroy, w.loseLog, w.beginReplacing, w.beginRemoving)(m)
 		} else if !f.oneIn(3) {
@@ -124,6 +127,14 @@ func (w *wreck) loseLog(m *world.Machine) {
 	m.Disk.RollBack(damaged.Copy())
 	m.BadData = true
 	w.leave(m, installEmpty, m.Wipe)
+}
+
+// revertReplacement replaces a server, and then starts it with its former directory.
+func (w *wreck) revertReplacement(m *world.Machine) {
+	mountFormer := m.Unmount()
+	w.rejoin(m)
+	w.awaitTwins()
+	mountFormer()
 }
 
 func (w *wreck) beginReplacing(m *world.Machine) {
