@@ -13,6 +13,9 @@ import (
 // spoolMarginBytes is what a spool leaves free for the log.
 const spoolMarginBytes = 256 << 20
 
+// errNoSpool has the store exported directly, since a server whose disk fails needs its backup most.
+var errNoSpool = errors.New("the spool can't be written")
+
 // SpoolOf returns [Config.Spool] for a server of this process.
 func SpoolOf(source api.ClusterServer) string {
 	if own, is := source.(interface{ DataDirectory() string }); is && own.DataDirectory() != "" {
@@ -36,7 +39,9 @@ func (c *Config) exportStore(ctx context.Context, receive func(*api.BackupRespon
 		status, _ := c.Source.Status(ctx, &api.StatusRequest{}) // The export reports a server that has stopped.
 		free, _ := c.Environment.Files().FreeBytes(filepath.Dir(c.Spool))
 		if needsSpool(status.GetStoredBytes(), status.GetQuotaBytes(), free) {
-			return c.exportBySpool(ctx, receive)
+			if err := c.exportBySpool(ctx, receive); !errors.Is(err, errNoSpool) {
+				return err
+			}
 		}
 	}
 	return export(ctx, c.Source, receive)
@@ -45,16 +50,20 @@ func (c *Config) exportStore(ctx context.Context, receive func(*api.BackupRespon
 func (c *Config) exportBySpool(ctx context.Context, receive func(*api.BackupResponse) error) error {
 	spool, err := os.OpenFile(c.Spool, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return err
+		return errNoSpool
 	}
 	defer os.Remove(c.Spool) //nolint:errcheck // The next backup or start replaces it.
 	defer spool.Close()      //nolint:errcheck // The backup is verified at its destination.
 	var revision uint64
+	var unwritten error
 	err = export(ctx, c.Source, func(piece *api.BackupResponse) error {
 		revision = piece.GetRevision()
-		_, err := spool.Write(piece.GetPiece())
-		return err
+		_, unwritten = spool.Write(piece.GetPiece())
+		return unwritten
 	})
+	if unwritten != nil {
+		return errNoSpool
+	}
 	if err != nil {
 		return err
 	}

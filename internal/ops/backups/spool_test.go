@@ -77,3 +77,11 @@ func TestASpooledBackupLeavesOnlyItsVerifiedFile(t *testing.T) {
 		t.Errorf("got %q, want the backup of revision 1", got)
 	}
 }
+
+func TestABackupSucceedsWithoutItsSpool(t *testing.T) {
+	config, _ := fullConfig(t)
+	config.Spool = t.TempDir() // A folder can't be opened for writing.
+	if err := New(config).step(t.Context()); err != nil {
+		t.Errorf("got %v, want no error", err)
+	}
+}
