@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 )
@@ -16,8 +17,9 @@ import (
 func (all Set) Mismatches(host, peerName string) (warnings []string) {
 	for _, c := range all {
 		own, _ := c.Reloader.InUse()
+		isReachedByName := net.ParseIP(host) != nil && len(own.IPAddresses) == 0 && len(own.DNSNames) > 0
 		switch {
-		case c.Use == ForClients && host != "" && own.VerifyHostname(host) != nil:
+		case c.Use == ForClients && host != "" && !isReachedByName && own.VerifyHostname(host) != nil:
 			warnings = append(warnings, fmt.Sprintf("the certificate %s is for %s, so clients that connect to %s refuse it: "+
 				"use this server's own certificate, or set advertise to a name in it", c.File, hostsOf(own), host))
 		case c.Use == ForPeers && peerName != "" && own.VerifyHostname(peerName) != nil:

@@ -69,6 +69,7 @@ func TestOnlyCertificatesThatWouldBeRefusedAreMismatches(t *testing.T) {
 		"its own address":   {flags: "--address=127.0.0.2:1"},
 		"no address yet":    {},
 		"the chart":         {flags: "--address=:7400 --advertise=store-1.peers.svc:7400 --peer-name=peers.svc"},
+		"a name for an IP":  {flags: "--address=127.0.0.3:1 --ca=both.pem --certificate=peer.pem"},
 		"two authorities":   {flags: "--ca=both.pem"},
 		"another address":   {"--address=127.0.0.3:1", "is for *.peers.svc, 127.0.0.2, so clients that connect to 127.0.0.3"},
 		"another name":      {"--address=127.0.0.2:1 --advertise=store:1", "connect to store"},
