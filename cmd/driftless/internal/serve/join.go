@@ -15,30 +15,27 @@ import (
 
 // join makes the server a member as its settings say, and returns an error if it should exit.
 //
-// Settings stay in place after they have done their job. If the directory is empty again later, the server must neither
-// replace a member unnoticed, nor exit: it waits for the operator, who may want to replace it or recover into it.
+// With join-once, a server whose directory is empty again neither replaces a member unnoticed, nor exits. It waits for
+// the operator, who may want to replace it or recover into it. Earlier releases have promised both without the setting.
 func (c *Command) join(ctx context.Context, running *service.Service, configuration *service.Config) error {
-	logger := configuration.Server.Logger
-	record := c.joinRecord()
-	isUsed := record != nil && record.exists()
+	logger, record := configuration.Server.Logger, c.joinRecord()
 	joiner := operator.Joiner{
-		Service: running, Self: operator.Server{ID: c.ID, Address: c.clientAddress()}, Through: c.Join,
-		Learner: c.Learner, Replace: c.Replace || c.ReplaceOnce && !isUsed, Wait: c.Wait,
-		TLS: configuration.ForwardTLS, Logger: logger,
+		Service: running, Self: operator.Server{ID: c.ID, Address: c.clientAddress()}, Logger: logger,
+		Learner: c.Learner, Replace: c.Replace, TLS: configuration.ForwardTLS,
 	}
+	if c.JoinOnce && record.exists() {
+		return joiner.Run(ctx)
+	}
+	joiner.Through, joiner.Wait = c.Join, c.Wait
 	err := joiner.Run(ctx)
 	switch {
 	case ctx.Err() != nil:
-	case err != nil && isUsed:
-		logger.Warn("a setting needs attention", "problem", fmt.Sprintf(
-			"this server has joined before, so it replaces no member now, and does not exit: %v", err))
-		joiner.Through = ""
-		return joiner.Run(ctx)
-	case err == nil && record != nil && !isUsed:
+	case err != nil && c.fromFile["join"] != "":
+		return fmt.Errorf("%w; to have this server wait instead, remove join and id from %s", err, c.Config)
+	case err == nil && c.JoinOnce:
 		if err := record.write(); err != nil {
 			logger.Warn("a setting needs attention", "problem", fmt.Sprintf(
-				"join would act again after a lost disk, because its use can't be recorded: %v; "+
-					"set XDG_STATE_HOME to a writable folder, or remove the settings for joining", err))
+				"join-once has no effect, because the join can't be recorded: %v; set XDG_STATE_HOME to a writable folder", err))
 		}
 	}
 	return err
@@ -51,14 +48,10 @@ type joinRecord struct {
 	text string // names the setting, since a server that has only joined may still replace once
 }
 
-// joinRecord returns the record for these settings, or nil if they act at every start. Earlier releases have promised
-// that of replace, and scripts that pass join as a flag rely on its exit code.
 func (c *Command) joinRecord() *joinRecord {
-	setting := "replace-once"
-	if !c.ReplaceOnce {
-		if setting = "join"; c.Replace || c.Wait || c.fromFile[setting] == "" {
-			return nil
-		}
+	setting := "join"
+	if c.Replace {
+		setting = "replace"
 	}
 	directory, _ := filepath.Abs(c.Directory) // The server has opened it.
 	return &joinRecord{

@@ -6,16 +6,15 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 )
 
-func TestOnlySettingsThatActOnceAreUsedUp(t *testing.T) {
+func TestOnlyTheSameJoinCountsAsDone(t *testing.T) {
 	for _, row := range []struct {
 		first, later string
 		want         bool
 	}{
 		{"id: 2", "id: 2", true},
 		{"id: 2", "id: 3", false},
-		{"id: 2", "id: 2\nreplace-once: true", false},
-		{"id: 2\nreplace-once: true", "id: 2\nreplace-once: true", true},
-		{"id: 2\nreplace: true", "id: 2\nreplace: true", false},
+		{"id: 2", "id: 2\nreplace: true", false},
+		{"id: 2\nreplace: true", "id: 2\nreplace: true", true},
 	} {
 		t.Setenv("XDG_STATE_HOME", t.TempDir())
 		directory := t.TempDir()
@@ -23,13 +22,10 @@ func TestOnlySettingsThatActOnceAreUsedUp(t *testing.T) {
 			file := clitest.WriteSettings(t, "join: 127.0.0.1:1\n"+settings)
 			return (&Command{Settings: *parseServe(t, "--directory", directory, "--config", file)}).joinRecord()
 		}
-		if first := recordWith(row.first); first != nil {
-			if err := first.write(); err != nil {
-				t.Fatal(err)
-			}
+		if err := recordWith(row.first).write(); err != nil {
+			t.Fatal(err)
 		}
-		later := recordWith(row.later)
-		if got := later != nil && later.exists(); got != row.want {
+		if got := recordWith(row.later).exists(); got != row.want {
 			t.Errorf("%q after %q: got %v, want %v", row.later, row.first, got, row.want)
 		}
 	}

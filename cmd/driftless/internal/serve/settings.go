@@ -57,12 +57,12 @@ type Settings struct {
 	TrustVMClock    bool          `group:"Time" name:"trust-vm-clock" help:"Use --lease-reads in a virtual machine, too: safe only if its clock never stops while it is paused or migrated."`
 	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Largest clock drift to allow for, in parts per million (${default}). What a time service can slew is added."`
 
-	Join        string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
-	ID          uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: above 0, and no member's unless --replace is set."`
-	Replace     bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk."`
-	ReplaceOnce bool   `group:"Membership" help:"Like --replace, but not again if this server loses its disk later. So it may stay in a settings file."`
-	Learner     bool   `group:"Membership" help:"Join as a learner, without a vote."`
-	Wait        bool   `group:"Membership" help:"Keep trying to join, also when restarted after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
+	Join     string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
+	ID       uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: above 0, and no member's unless --replace is set."`
+	Replace  bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk."`
+	JoinOnce bool   `group:"Membership" help:"Ignore --join and --replace once they have succeeded, even after a lost disk. So they may stay in a settings file."`
+	Learner  bool   `group:"Membership" help:"Join as a learner, without a vote."`
+	Wait     bool   `group:"Membership" help:"Keep trying to join, also when restarted after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
 
 	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (about 40% of the memory), such as 2GiB. A negative number sets no limit."`
 	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`
@@ -89,9 +89,9 @@ func (s *Settings) validate() error {
 		return errors.New("directory is missing: set the data directory, as in --directory data")
 	case s.Join != "" && s.ID == 0:
 		return errors.New("join requires id, a member ID that is not in use: 'driftless cluster status' lists the members")
-	case s.Replace && s.ReplaceOnce:
-		return errors.New("replace acts after every lost disk, and replace-once does not: set only one of them")
-	case s.Join == "" && (s.ID != 0 || s.Replace || s.ReplaceOnce || s.Learner || s.Wait):
+	case s.Join == "" && s.JoinOnce:
+		return errors.New("join-once requires join")
+	case s.Join == "" && (s.ID != 0 || s.Replace || s.Learner || s.Wait):
 		return errors.New("id, replace, learner and wait require join")
 	case (s.Certificate == "") != (s.CA == ""):
 		return errors.New("ca and certificate must be set together")
