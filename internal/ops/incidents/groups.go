@@ -41,8 +41,9 @@ func (i *Incident) section() Section {
 // that was as brief as an election.
 func (i *Incident) rank() int {
 	stopsWrites := i.Effect == NoWrites || i.Effect == RefusedWrites
+	isSparse := i.Refused > 0 && int64(i.Refused)*5*second < i.window.length() // Writes may have passed in between.
 	switch {
-	case stopsWrites && i.window.length() >= lull:
+	case stopsWrites && !isSparse && i.window.length() >= lull:
 		return 0
 	case stopsWrites || i.Effect == RefusedRequests:
 		return 1

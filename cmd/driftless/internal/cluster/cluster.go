@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
@@ -40,6 +39,9 @@ func runProcedure[T any, R interface {
 		if done == nil {
 			return err
 		}
-		return cmp.Or(s.Print(t.JSON, done), err)
+		if unprinted := s.Print(t.JSON, done); unprinted != nil {
+			return unprinted
+		}
+		return s.ReportRequestError(err) // The procedure has ended, so what once delayed it explains no error.
 	})
 }
