@@ -46,8 +46,8 @@ func fullConfig(t *testing.T) (*Config, *fullSource) {
 	config, from := leaderConfig(t, folderAt(t.TempDir()), storeOf("key", strings.Repeat("value", 150_000)))
 	full := &fullSource{source: from}
 	config.Source, config.Spool = full, filepath.Join(t.TempDir(), "spool")
-	if _, known := config.Environment.Files().FreeBytes(filepath.Dir(config.Spool)); !known {
-		t.Skip("this system does not tell the room on a disk")
+	if free, _ := config.Environment.Files().FreeBytes(filepath.Dir(config.Spool)); free < 2*spoolMarginBytes {
+		t.Skip("the disk has no room for a spool, or does not tell")
 	}
 	return config, full
 }

@@ -159,7 +159,11 @@ func checkAddresses(c *Status) (found []Finding) {
 		// A server at a member's address gets the advice for that member, which may be to start it.
 		isAtMember := !c.Newest.GetRemoved() &&
 			slices.ContainsFunc(c.Servers, func(s Server) bool { return s.ClientAddress == r.Address })
-		if r.Answer != c.from.Own && !isAtMember && c.unfinishedJoin(r.Answer) == "" {
+		switch {
+		case r.Answer == c.from.Own || c.unfinishedJoin(r.Answer) != "" || isAtMember && leads(c.Newest):
+		case isAtMember:
+			add("Server %d at %s says that it was removed or replaced.", r.Answer.GetId(), r.Address)
+		default:
 			add("Server %d at %s was removed or replaced: unless it is just joining, stop it, "+
 				"and name the members with 'driftless context add'.", r.Answer.GetId(), r.Address)
 		}

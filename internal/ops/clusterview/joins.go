@@ -79,7 +79,8 @@ func checkJoins(c *Status) (found []Finding) {
 		named[id] = true
 		f := Finding{Level: Degraded, Text: fmt.Sprintf("A new server %d has begun to join.", id)}
 		if c.canChangeMembers() {
-			f.Advice = "Unless that is still under way, check its network and its disk, and finish it:"
+			f.Advice = "Unless that is still under way, check its network and its disk, and repeat its command. " +
+				"For a voter, that is:"
 			f.Command = fmt.Sprintf("driftless cluster %s %d=HOST:PORT", command, id)
 		} else {
 			f.Advice = "It waits for a leader, and can't be part of another cluster until its directory is moved aside."

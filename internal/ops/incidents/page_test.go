@@ -61,7 +61,7 @@ func TestAServerThatStaysStoppedIsNoPlannedRestart(t *testing.T) {
 func TestTheHeadlineIsTheWorstOutage(t *testing.T) {
 	var s scene
 	stalls := []recording.Sign{sign(recording.Stalled, 0, 2, 5), sign(recording.Stalled, 0, 10, 21)}
-	s.steady(stalls, slices.Concat(refusals(recording.NotAllowed, 9, 1, 29), refusals(recording.FullQuota, 2, 1, 29)))
+	s.steady(stalls, refusals(recording.NotAllowed, 9, 1, 29), refusals(recording.FullQuota, 2, 1, 29))
 	if got, want := s.page().Headline, "No writes for 11 s. The cause is unknown."; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -69,7 +69,6 @@ func TestOnlyCertificatesThatWouldBeRefusedAreMismatches(t *testing.T) {
 		"its own address":   {flags: "--address=127.0.0.2:1"},
 		"no address yet":    {},
 		"the chart":         {flags: "--address=:7400 --advertise=store-1.peers.svc:7400 --peer-name=peers.svc"},
-		"a name for an IP":  {flags: "--address=127.0.0.3:1 --ca=both.pem --certificate=peer.pem"},
 		"two authorities":   {flags: "--ca=both.pem"},
 		"another address":   {"--address=127.0.0.3:1", "is for *.peers.svc, 127.0.0.2, so clients that connect to 127.0.0.3"},
 		"another name":      {"--address=127.0.0.2:1 --advertise=store:1", "connect to store"},
@@ -81,9 +80,24 @@ func TestOnlyCertificatesThatWouldBeRefusedAreMismatches(t *testing.T) {
 		if _, err := s.configuration(slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}
-		got := strings.Join(s.certificateMismatches(), "\n")
+		warnings, _ := s.certificateMismatches()
+		got := strings.Join(warnings, "\n")
 		if !strings.Contains(got, row.want) || row.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, row.want)
+		}
+	}
+}
+
+func TestACertificateWithOnlyANameForAnIPAddressIsADoubt(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for host, want := range map[string]bool{"store.example": true, "127.0.0.2": false} {
+		writeCertificate(t, host, host)
+		s := parseServe(t, "--directory=d", "--address=127.0.0.3:1", "--ca="+host+"-ca.pem", "--certificate="+host+".pem")
+		if _, err := s.configuration(slog.New(slog.DiscardHandler)); err != nil {
+			t.Fatal(err)
+		}
+		if warnings, got := s.certificateMismatches(); len(warnings) != 1 || got != want {
+			t.Errorf("%s: got %q and %t, want one warning and %t", host, warnings, got, want)
 		}
 	}
 }

@@ -40,11 +40,12 @@ func (c *configCheck) Run(s cli.Streams) error {
 	if err := c.certificates.Check(time.Now(), certificates.Unusable); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	warnings := slices.Concat(c.certificates.Warnings(), c.certificateMismatches(), c.settingWarnings())
+	mismatches, isDoubt := c.certificateMismatches()
+	warnings := slices.Concat(c.certificates.Warnings(), mismatches, c.settingWarnings())
 	for _, warning := range warnings {
 		fmt.Fprintln(s.Err, "driftless: "+warning)
 	}
-	if c.Strict && len(warnings) > 0 {
+	if c.Strict && (len(warnings) > len(mismatches) || !isDoubt) { // Such a doubt has passed the check of 0.8.0.
 		return cli.ExitError(cli.ExitUsage)
 	}
 	return s.Print(c.JSON, &configCheckResult{string(c.File), warnings})

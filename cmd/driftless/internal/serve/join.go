@@ -31,7 +31,7 @@ func (c *Command) join(ctx context.Context, running *service.Service, configurat
 	switch {
 	case ctx.Err() != nil:
 	case err != nil && c.fromFile["join"] != "":
-		return fmt.Errorf("%w; to have this server wait instead, remove join and id from %s", err, c.Config)
+		return fmt.Errorf("%w; this server waits for an operator if %s has no settings for joining", err, c.Config)
 	case err == nil && c.JoinOnce:
 		if err := record.write(); err != nil {
 			logger.Warn("a setting needs attention", "problem", fmt.Sprintf(

@@ -56,7 +56,8 @@ func (c *Command) Run(s cli.Streams) error {
 	logger = logqueue.Wrap(logger)
 	defer logqueue.Flush(logger)
 	configuration, err := c.configuration(logger)
-	for _, warning := range append(c.settingWarnings(), c.certificateMismatches()...) {
+	mismatches, _ := c.certificateMismatches()
+	for _, warning := range append(c.settingWarnings(), mismatches...) {
 		logger.Warn("a setting needs attention", "problem", warning)
 	}
 	if err == nil {

@@ -240,7 +240,7 @@ func (s *Settings) clientAddress() string { return cmp.Or(s.Advertise, s.Address
 const defaultAddress = "127.0.0.1:7400"
 
 // certificateMismatches returns the warnings about loaded certificates that do not fit the settings.
-func (s *Settings) certificateMismatches() []string {
+func (s *Settings) certificateMismatches() (warnings []string, isDoubt bool) {
 	host, _, _ := net.SplitHostPort(s.clientAddress()) // validate has checked it.
 	host, _, _ = strings.Cut(host, "%")                // Certificates have no IPv6 zones.
 	if s.clientAddress() == defaultAddress && s.fromFile["address"] == "" {
