@@ -297,26 +297,43 @@ func (p *pipeline) fail(number uint64, c *call, why *Error) {
 	close(c.done)
 }
 
-// run opens the stream and sends the queue, until the pipeline breaks.
+// run serves the calls until the pipeline breaks.
 func (p *pipeline) run() {
 	ctx, cancel := context.WithCancel(p.server.servers.context)
 	defer cancel()
 	chosen := p.server.route(ctx)
-	routed, connection := chosen.address(ctx), chosen.via.connection
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
 		p.monitor(ctx, chosen)
 	})
+	// The rules may have changed since a refusal, so it holds only for the calls that began before the server was asked.
+	for asked := uint64(1); asked != 0; {
+		refusal := p.serve(ctx, chosen)
+		if refusal == nil {
+			return
+		}
+		// A new client may have met a stranger first. handleClusterRefusal compares it with the chosen cluster.
+		_ = p.server.acceptCluster(ctx, refusal.cluster)
+		asked = p.refuseUpTo(asked, refusal)
+	}
+}
+
+// serve opens a stream, and sends the queue until the pipeline breaks. If the access rules admit no stream, it returns
+// their refusal instead, and the calls keep waiting.
+func (p *pipeline) serve(ctx context.Context, over route) *Error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	routed, connection := over.address(ctx), over.via.connection
 	stream, err := api.NewKeyValueClient(connection).Pipeline(routed, grpc.ForceCodecV2(codec{}))
 	if err == nil {
 		p.old, err = p.server.servers.identify(routed, connection)
 	}
-	if err != nil && errorOf(err).Reason == protocol.NotAllowed { // A new client may have met a stranger first.
-		_ = p.server.acceptCluster(ctx, errorOf(err).cluster) // handleClusterRefusal compares it with the chosen one.
+	if err != nil && errorOf(err).Reason == protocol.NotAllowed {
+		return errorOf(err)
 	}
 	if err != nil {
 		p.end(err)
-		return
+		return nil
 	}
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
@@ -325,20 +342,37 @@ func (p *pipeline) run() {
 	for {
 		select {
 		case <-ctx.Done():
-			return
+			return nil
 		case <-p.wake:
 		}
 		runtime.Gosched() // let other callers add their requests to this message
 		for message, err := p.next(); message != nil || err != nil; message, err = p.next() {
 			if err != nil {
 				p.end(err)
-				return
+				return nil
 			}
 			if stream.SendMsg(message) != nil {
-				return // receive gets the reason
+				return nil // receive gets the reason
 			}
 		}
 	}
+}
+
+// refuseUpTo ends the calls up to a number, none of which was sent. It returns the number of the last call if some are
+// left. Otherwise it ends the pipeline, and returns 0.
+func (p *pipeline) refuseUpTo(last uint64, why *Error) uint64 {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	for number, c := range p.waiting {
+		if number <= last {
+			p.fail(number, c, why)
+		}
+	}
+	if p.queue = slices.DeleteFunc(p.queue, func(c *call) bool { return c.question == nil }); len(p.queue) == 0 {
+		p.broken = why
+		return 0
+	}
+	return p.number
 }
 
 // next encodes the next message, or returns nil if the queue is empty.

@@ -22,7 +22,9 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/access"
 	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine/session"
@@ -259,5 +261,27 @@ func TestAnUnlistedNameChecksOnlyItsOwnServersHealth(t *testing.T) {
 		health := grpc_health_v1.NewHealthClient(g.dialAs("balancer", g.Follower()))
 		mustSucceed(g, errOf(health.Check(g.Ctx, nil)))
 		expectOutcome(g, errOf(health.Check(g.forLeader(), nil)), protocol.NotAllowed, "")
+	})
+}
+
+func TestALateRefusalDoesNotHitACallThatBeganUnderNewRules(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		leader := g.Leader()
+		config := &client.Config{Proxy: "none", Servers: []string{memcluster.Address(leader)}, TLS: g.settings("new")}
+		environment.Set(config, environment.Environment{Dialer: g.Network.Dialer(memcluster.ClientHost)})
+		c, err := client.New(config)
+		mustSucceed(g, err)
+		defer c.Close()
+		put := func() error { return errOf(c.Put(g.Ctx, "new/a", nil)) }
+		_ = put() // It is refused, and leaves a connection.
+		repair := g.Network.Impair(memcluster.Host(leader), memcluster.ClientHost, memnet.Impairment{Cut: true})
+		earlier := inBackground(put)
+		time.Sleep(time.Millisecond)
+		g.change("new write new/\n")
+		time.AfterFunc(time.Millisecond, repair)
+		if err := put(); err != nil {
+			g.Errorf("got %v, want no error", err)
+		}
+		<-earlier
 	})
 }
