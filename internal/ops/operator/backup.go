@@ -19,9 +19,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
-	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
@@ -62,7 +62,7 @@ type BackupRequest struct {
 	From   string    // the address of a server whose own data is saved, however old; empty: the leader's
 
 	// Received counts the bytes so far, if it is set.
-	Received *progress.Counter
+	Received *meter.Counter
 }
 
 // A backupRun is a backup in progress.

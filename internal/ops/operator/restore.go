@@ -18,7 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
-	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -29,12 +29,12 @@ type RestoreRequest struct {
 	// Servers are the members of a new cluster. Without any, the target gets the keys that it lacks.
 	Servers []Server
 	// Progress is told how far the restore is, if it is set.
-	Progress func(progress.Step)
+	Progress func(meter.Step)
 	// KeyByKey does what commands before 0.8.0 do, so that the simulator covers the servers' side of that.
 	KeyByKey bool
 }
 
-func (r *RestoreRequest) report(step progress.Step) {
+func (r *RestoreRequest) report(step meter.Step) {
 	if r.Progress != nil {
 		r.Progress(step)
 	}
@@ -165,7 +165,7 @@ func (r *restoreRun) stage(ctx context.Context, addresses []string) error {
 		uploads.Go(func() {
 			err := r.stageAt(ctx, address, func(bytes int) {
 				each := sent.Add(uint64(bytes)) / uint64(len(addresses))
-				r.report(progress.Bytes(each, r.backup.Bytes, "sent"))
+				r.report(meter.Bytes(each, r.backup.Bytes, "sent"))
 			})
 			if err != nil {
 				fail(fmt.Errorf("the server at %s has not stored the backup: %s", address, MessageOf(err)))
@@ -227,14 +227,14 @@ func (r *restoreRun) sendPieces(stream api.Recovery_StageClient, sent func(bytes
 
 func (r *restoreRun) send(ctx context.Context, request formation.Request) error {
 	r.Steps.restart()
-	r.report(progress.Step{Text: fmt.Sprintf("server %d becomes a member", request.To.ID)})
+	r.report(meter.Step{Text: fmt.Sprintf("server %d becomes a member", request.To.ID)})
 	return r.Send(ctx, request)
 }
 
 // finish waits until a leader serves the backup. A server that is loading it counts as progress.
 func (r *restoreRun) finish(ctx context.Context, step formation.Step) (*RestoreResult, error) {
 	done := &RestoreResult{Cluster: wording.ClusterName(step.Cluster), Restored: r.backup.Keys, program: !r.backup.OfStore}
-	r.report(progress.Step{Text: "the servers load the backup, and elect a leader"})
+	r.report(meter.Step{Text: "the servers load the backup, and elect a leader"})
 	for r.Steps.restart(); ; {
 		for _, now := range StatusOfEach(ctx, r.Client, r.Target.Servers, nil) {
 			switch {
@@ -308,7 +308,7 @@ func (r *restoreRun) putKeys(ctx context.Context) (*RestoreResult, error) {
 	if r.Steps.restart(); err != nil {
 		return nil, err
 	}
-	stored := func(count uint64) { r.report(progress.Keys(count, uint64(keys.Items()), "stored")) }
+	stored := func(count uint64) { r.report(meter.Keys(count, uint64(keys.Items()), "stored")) }
 	stored(0)
 	r.warnf("the keys are put one by one, so their revisions may be lower than before; " +
 		"empty servers of 0.8.0 or later get higher ones")

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/internal/meter"
 )
 
 // WarnOfContextVariable says so if the environment overrides the context in use: commands would change another cluster.
@@ -46,7 +46,7 @@ const redrawInterval = 300 * time.Millisecond
 
 // ShowProgress shows how far a command is until the returned function is called: in one line on a terminal, and in
 // notices elsewhere. Obstacle may be nil, or says what holds the command up. Both are called concurrently.
-func (s Streams) ShowProgress(step func() progress.Step, obstacle func() string) (stop func()) {
+func (s Streams) ShowProgress(step func() meter.Step, obstacle func() string) (stop func()) {
 	if obstacle == nil {
 		obstacle = func() string { return "" }
 	}
@@ -80,15 +80,15 @@ func (s Streams) WithoutBar() Streams {
 }
 
 // ShowReading shows how many bytes of an input the caller has written to the counter, until it calls stop.
-func (s Streams) ShowReading(purpose, name string) (read *progress.Counter, stop func()) {
-	read, total := new(progress.Counter), uint64(0)
+func (s Streams) ShowReading(purpose, name string) (read *meter.Counter, stop func()) {
+	read, total := new(meter.Counter), uint64(0)
 	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
 		total = uint64(info.Size())
 	} else if name == "-" || err == nil && !info.IsDir() {
 		s = s.WithoutBar()
 	}
-	return read, s.ShowProgress(func() progress.Step {
-		step := progress.Bytes(read.Load(), total, "so far")
+	return read, s.ShowProgress(func() meter.Step {
+		step := meter.Bytes(read.Load(), total, "so far")
 		step.Text = purpose + ": " + step.Text
 		return step
 	}, nil)

@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/progress"
 )
 
-func halfSent() progress.Step { return progress.Bytes(4<<20, 8<<20, "sent") }
+func halfSent() meter.Step { return meter.Bytes(4<<20, 8<<20, "sent") }
 
 func TestProgressInALogIsAFewPlainLines(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 type snapshotCommand struct {
@@ -51,9 +51,9 @@ func (b *backupCommand) Run(s cli.Streams) error {
 	if b.File == "-" && !s.WritesToFile() {
 		s = s.WithoutBar()
 	}
-	var received progress.Counter
-	b.Progress = func(cluster *clusterview.Status) progress.Step {
-		return progress.Bytes(received.Load(), cluster.StoredBytes, "received")
+	var received meter.Counter
+	b.Progress = func(cluster *clusterview.Status) meter.Step {
+		return meter.Bytes(received.Load(), cluster.StoredBytes, "received")
 	}
 	return runProcedure(s, &b.Flags, func(ctx context.Context, o *operator.Session) (*operator.BackupResult, error) {
 		if b.File == "-" { // The result would become part of the backup.

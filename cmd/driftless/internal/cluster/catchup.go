@@ -5,30 +5,30 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
-	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 // followCatchUp has a command show how far the new member is that it waits for.
 func followCatchUp(t *connect.Flags, id uint32) {
 	t.NewVoter = id
-	t.Progress = func(cluster *clusterview.Status) progress.Step { return catchUpOf(cluster, id) }
+	t.Progress = func(cluster *clusterview.Status) meter.Step { return catchUpOf(cluster, id) }
 }
 
 // catchUpOf says how much of the leader's data a member has. No status tells how much of a snapshot has arrived.
-func catchUpOf(cluster *clusterview.Status, id uint32) progress.Step {
+func catchUpOf(cluster *clusterview.Status, id uint32) meter.Step {
 	at := slices.IndexFunc(cluster.Servers, func(s clusterview.Server) bool { return s.ID == id && s.Answer != nil })
 	if at < 0 {
-		return progress.Step{Text: fmt.Sprintf("waiting for the leader to add server %d", id)}
+		return meter.Step{Text: fmt.Sprintf("waiting for the leader to add server %d", id)}
 	}
 	if cluster.Servers[at].Lag != "" {
 		text := fmt.Sprintf("server %d receives a snapshot", id)
 		if size := cluster.StoredBytes >> 20; size > 0 {
 			text += fmt.Sprintf(" of about %d MiB", size)
 		}
-		return progress.Step{Text: text}
+		return meter.Step{Text: text}
 	}
 	done := cluster.Servers[at].Last
 	total := max(done, cluster.Newest.GetLast())
-	return progress.Step{Text: fmt.Sprintf("server %d has %d of %d entries", id, done, total), Done: done, Total: total}
+	return meter.Step{Text: fmt.Sprintf("server %d has %d of %d entries", id, done, total), Done: done, Total: total}
 }

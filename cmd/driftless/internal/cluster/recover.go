@@ -13,8 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -104,10 +104,10 @@ func (r *recoverCommand) Run(s cli.Streams) error {
 // readDirectories returns what the best directory holds.
 func (r *recoverCommand) readDirectories(s cli.Streams) (*operator.Survivor, error) {
 	var read atomic.Uint64
-	defer s.ShowProgress(func() progress.Step {
+	defer s.ShowProgress(func() meter.Step {
 		done, total := read.Load(), uint64(len(r.directories))
 		text := fmt.Sprintf("reading directory %d of %d", min(done+1, total), total)
-		return progress.Step{Text: text, Done: done, Total: total}
+		return meter.Step{Text: text, Done: done, Total: total}
 	}, nil)()
 	return operator.BestSurvivor(r.directories, func(directory string) (*operator.Survivor, error) {
 		defer read.Add(1)
@@ -116,8 +116,8 @@ func (r *recoverCommand) readDirectories(s cli.Streams) (*operator.Survivor, err
 }
 
 func (r *recoverCommand) writeBackup(s cli.Streams, left *operator.Survivor) error {
-	var written progress.Counter
-	defer s.ShowProgress(func() progress.Step { return progress.Bytes(written.Load(), 0, "written") }, nil)()
+	var written meter.Counter
+	defer s.ShowProgress(func() meter.Step { return meter.Bytes(written.Load(), 0, "written") }, nil)()
 	return operator.WriteBackupFile(environment.SystemFiles{}, r.Backup, func(to io.Writer) error {
 		return left.Write(io.MultiWriter(to, &written))
 	})

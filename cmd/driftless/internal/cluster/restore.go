@@ -9,9 +9,9 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 type restoreCommand struct {
@@ -69,9 +69,9 @@ func (r *restoreCommand) warnOfLiveCluster(s cli.Streams) {
 
 // prepareRestore aims a command at the servers of a restore, and has it report the progress of the returned request.
 func prepareRestore(t *connect.Flags, servers []operator.Server) operator.RestoreRequest {
-	var latest atomic.Pointer[progress.Step]
-	latest.Store(&progress.Step{Text: "checking the servers"})
+	var latest atomic.Pointer[meter.Step]
+	latest.Store(&meter.Step{Text: "checking the servers"})
 	t.NamedServers, t.TimeoutPerStep, t.LeavesContext = servers, true, true
-	t.Progress = func(*clusterview.Status) progress.Step { return *latest.Load() }
-	return operator.RestoreRequest{Servers: servers, Progress: func(step progress.Step) { latest.Store(&step) }}
+	t.Progress = func(*clusterview.Status) meter.Step { return *latest.Load() }
+	return operator.RestoreRequest{Servers: servers, Progress: func(step meter.Step) { latest.Store(&step) }}
 }

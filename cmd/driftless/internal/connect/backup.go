@@ -13,9 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/backups"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -48,7 +48,7 @@ func (t *Flags) WithBackup(s cli.Streams, name string, do func(*operator.Backup)
 	return do(backup)
 }
 
-func (t *Flags) chooseBackup(s cli.Streams, location string, read *progress.Counter) (backup *operator.Backup, err error) {
+func (t *Flags) chooseBackup(s cli.Streams, location string, read *meter.Counter) (backup *operator.Backup, err error) {
 	var names []string
 	if folder, name := path.Split(location); backups.IsURL(location) && path.Ext(name) == ".backup" {
 		location, names = folder, []string{name}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -114,7 +114,7 @@ func (t *Flags) showDelay(s cli.Streams, found *delayDiagnosis) (stop func()) {
 	if t.Progress == nil {
 		return s.PrintDelayNotices(notice)
 	}
-	step := func() progress.Step { return t.Progress(cmp.Or(found.status.Load(), &clusterview.Status{})) }
+	step := func() meter.Step { return t.Progress(cmp.Or(found.status.Load(), &clusterview.Status{})) }
 	return s.ShowProgress(step, notice)
 }
 

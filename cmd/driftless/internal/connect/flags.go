@@ -22,9 +22,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 )
 
 // Flags say which cluster a command is for, and how long it may take.
@@ -49,7 +49,7 @@ type Needs struct {
 	OnlyCluster    uint64            // other clusters are refused; 0: any
 	NewVoter       uint32            // the ID of a server that has to catch up before the command ends; 0: none
 	// Progress says how far a slow command is. It is called concurrently, with a status that is empty at first.
-	Progress func(*clusterview.Status) progress.Step
+	Progress func(*clusterview.Status) meter.Step
 	// HasRevision is set if the command has a revision as an argument, which is valid only in the context's cluster.
 	HasRevision bool
 	// Interrupted ends with Ctrl-C. A command that connects twice sets it, so that no signal is lost in between.

@@ -13,9 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
@@ -71,7 +71,7 @@ func (d *deleteCommand) deletePrefix(s cli.Streams) error {
 	}
 	p := &prefixDeletion{command: d}
 	d.TimeoutPerStep = true
-	d.Progress = func(*clusterview.Status) progress.Step { return progress.Keys(p.handled.Load(), 0, "so far") }
+	d.Progress = func(*clusterview.Status) meter.Step { return meter.Keys(p.handled.Load(), 0, "so far") }
 	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		p.store = c
 		if err := p.run(ctx); err != nil {

@@ -15,9 +15,9 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -36,11 +36,11 @@ func (e *exportCommand) Run(s cli.Streams) error {
 	var exported atomic.Uint64
 	e.Paged, e.TimeoutPerStep = true, true
 	if s.WritesToFile() {
-		e.Progress = func(cluster *clusterview.Status) progress.Step {
+		e.Progress = func(cluster *clusterview.Status) meter.Step {
 			if e.Prefix != "" {
-				return progress.Keys(exported.Load(), 0, "exported")
+				return meter.Keys(exported.Load(), 0, "exported")
 			}
-			return progress.Keys(exported.Load(), cluster.Items, "exported")
+			return meter.Keys(exported.Load(), cluster.Items, "exported")
 		}
 	}
 	return e.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
@@ -57,7 +57,7 @@ func (e *exportCommand) Run(s cli.Streams) error {
 func (e *exportCommand) exportBackup(s cli.Streams, backup *operator.Backup) error {
 	var read atomic.Uint64
 	if s.WritesToFile() {
-		defer s.ShowProgress(func() progress.Step { return progress.Keys(read.Load(), backup.Keys, "read") }, nil)()
+		defer s.ShowProgress(func() meter.Step { return meter.Keys(read.Load(), backup.Keys, "read") }, nil)()
 	}
 	out := bufio.NewWriter(s.Out)
 	err := backup.Scan(func(one kv.Item, ttl time.Duration) error {
@@ -129,7 +129,7 @@ func (i *importCommand) Run(s cli.Streams) error {
 	}
 	all := &batch{flags: &i.Flags}
 	i.TimeoutPerStep = true
-	i.Progress = func(*clusterview.Status) progress.Step { return progress.Keys(all.done.Load(), survey.Keys, "stored") }
+	i.Progress = func(*clusterview.Status) meter.Step { return meter.Keys(all.done.Load(), survey.Keys, "stored") }
 	return i.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		all.context, all.client = ctx, c
 		if survey.KeysOnly && !i.EmptyValues {

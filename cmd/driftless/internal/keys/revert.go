@@ -17,9 +17,9 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
+	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
-	"github.com/driftless-raft/driftless/internal/progress"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -179,11 +179,11 @@ func (r *revertCommand) Run(s cli.Streams) error {
 	}
 	all := &batch{flags: &r.Flags}
 	var total atomic.Uint64
-	r.Progress = func(*clusterview.Status) progress.Step {
+	r.Progress = func(*clusterview.Status) meter.Step {
 		if total.Load() == 0 { // The differences are still being printed.
-			return progress.Step{}
+			return meter.Step{}
 		}
-		return progress.Keys(all.done.Load(), total.Load(), "put back")
+		return meter.Keys(all.done.Load(), total.Load(), "put back")
 	}
 	return r.show(s, wants, func(ctx context.Context, c *client.Client) error {
 		if !r.Yes {
