@@ -323,7 +323,7 @@ func TestWithoutAServiceOnlyTheLeaderCallsItsClusterHealthy(t *testing.T) {
 
 func TestAdviceProtectsWhatMayBeTheLastCopyOfTheData(t *testing.T) {
 	for want, change := range map[string]func(answers){
-		"keep the survivors' directories":             func(a answers) { a.kill(1, 3); a.each(loseLeader) },
+		"Keep the survivors' directories":             func(a answers) { a.kill(1, 3); a.each(loseLeader) },
 		"server 3 differs from that of servers 1, 2.": func(a answers) { a.each(func(s *api.StatusResponse) { s.Members[2].Differs = 9 }) },
 		"make a correct one lead":                     func(a answers) { a[2].Members[2].Differs = 9 },
 		"before you replace any":                      func(a answers) { a[2].Members[2].Differs = 9 },

@@ -9,11 +9,11 @@ import (
 )
 
 // recoveryAdvice is the last resort. It has every server emptied, since one that has begun to join belongs to the lost
-// cluster, too.
+// cluster, too. Its second sentence repeats the condition, so that a hurried reader does not take it for an order.
 const (
 	recoveryAdvice = "recover the cluster, which loses the writes that no survivor has. " +
-		"Stop every server, move its directory aside, and start it empty, " +
-		"but keep the survivors' directories: they usually are newer than any backup. Then see:"
+		"Only for a recovery: stop every server, move its directory aside, and start it empty. " +
+		"Keep the survivors' directories, which usually are newer than any backup. Then see:"
 	recoveryCommand = "driftless cluster recover --help"
 )
 
