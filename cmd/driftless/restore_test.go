@@ -69,18 +69,25 @@ func TestASlowRestoreSaysWhatItDoes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer time.AfterFunc(testTimeout, func() { _ = restore.Process.Kill() }).Stop()
-	lines := bufio.NewReader(notices)
-	reading, _ := lines.ReadString('\n')
+	lines := bufio.NewScanner(notices)
+	// A busy machine adds notices, so the test waits for a text, and counts no lines.
+	awaitNotice := func(want string) {
+		var got []string
+		for lines.Scan() {
+			if got = append(got, lines.Text()); strings.Contains(lines.Text(), want) {
+				return
+			}
+		}
+		t.Errorf("got %q, want a line with %q", got, want)
+	}
+	awaitNotice("reading the backup")
 	backup, _ := os.ReadFile(u.backupOf("a", "b"))
 	_, _ = input.Write(backup) // the exit code tells
 	input.Close()
-	for range 3 { // It warns of what it does not undo, and of lower revisions.
-		_, _ = lines.ReadString('\n')
-	}
-	storing, _ := lines.ReadString('\n')
+	awaitNotice("0 of 2 keys stored")
 	release()
-	if err := restore.Wait(); err != nil || !strings.Contains(reading, "reading the backup") || !strings.Contains(storing, "0 of 2 keys stored") {
-		t.Errorf("%v, %s%s", err, reading, storing)
+	if err := restore.Wait(); err != nil {
+		t.Errorf("got %v, want no error", err)
 	}
 }
 
@@ -173,7 +180,7 @@ func TestARestoreIntoALiveClusterFirstSaysWhatItDoesNotUndo(t *testing.T) {
 	u := newUser(t)
 	u.startSingleServer()
 	code, _, said := u.run("cluster restore --timeout 1m --context one " + u.backupOf("a"))
-	want := regexp.MustCompile(`does not undo overwritten.*\n.*kv revert \S+ --all --context one\n.*put one by one`)
+	want := regexp.MustCompile(`does not undo overwritten.*\n.*kv revert \S+ --all --context one\n(?s:.*)put one by one`)
 	if code != cli.ExitOK || !want.MatchString(said) {
 		t.Errorf("got exit code %d and %q, want 0 and %q", code, said, want)
 	}
