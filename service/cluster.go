@@ -215,7 +215,7 @@ func (c *clusterServer) Join(ctx context.Context, r *api.JoinRequest) (*api.Join
 			err = markBegun(err)
 		}
 		begun = begun || reason == "" || reason == protocol.OutcomeUnknown || details[protocol.Begun] != ""
-		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); reason != "" && errorReasonFor(reason).retryDelay == 0 {
+		if at = cmp.Or(details[protocol.LeaderAddress], r.GetThrough()); isFinalRefusal(err) {
 			return nil, err
 		}
 		if late := pause(ctx, shortRetryDelay); late != nil {
@@ -279,13 +279,19 @@ func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) 
 func awaitMajority(ctx context.Context, member api.ClusterClient) error {
 	for {
 		_, err := member.Status(ctx, &api.StatusRequest{NeedsMajority: true})
-		if reason, _ := errorinfo.Reason(err); err == nil || reason != "" && errorReasonFor(reason).retryDelay == 0 {
+		if err == nil || isFinalRefusal(err) {
 			return err
 		}
 		if late := pause(ctx, shortRetryDelay); late != nil {
 			return err
 		}
 	}
+}
+
+// isFinalRefusal reports whether another server has refused a request in a way that no repetition can change.
+func isFinalRefusal(err error) bool {
+	reason, _ := errorinfo.Reason(err)
+	return reason != "" && errorReasonFor(reason).retryDelay == 0
 }
 
 // Transfer implements [api.ClusterServer].
