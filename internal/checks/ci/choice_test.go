@@ -174,6 +174,7 @@ func TestTheTimeThatHasReallyPassedDecidesWhatIsLeftOut(t *testing.T) {
 	for elapsed, want := range map[string]struct{ started, leftOut string }{
 		"0":    {"build longer long quick", "huge"},
 		"1200": {"build long quick", "longer huge"},
+		"3600": {"build", "longer huge long quick"},
 	} {
 		r := newRepository(t, stages)
 		r.commit(0, "raft/a", "cluster/a")
@@ -192,7 +193,7 @@ func TestStagesThatAreAskedForHaveNoTimeLimit(t *testing.T) {
 func TestTheExitCodeTellsFailureFromWrongUsage(t *testing.T) {
 	r := newRepository(t, stages+"broken | heavy:huge | false | 3601\n")
 	for line, want := range map[string]int{
-		"bash .ci/run --all": 1, "env SECONDS=3000 bash .ci/run": 1,
+		"bash .ci/run --all": 1, "bash .ci/run --stage broken": 1,
 		"bash .ci/run --base unknown": 2, "bash .ci/run --base": 2, "bash .ci/run --stage unknown": 2,
 	} {
 		if output, got := r.try(strings.Fields(line)...); got != want {
