@@ -45,6 +45,8 @@ type conditions struct {
 	reserved  bool  // the write acquires a lock that has a place in the [quotaReserve]
 }
 
+var errTooMuchPending = refuse(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending", pendingBytesMax))
+
 // refusalOf returns why a request is refused, or nil. Faults of the request itself come first, so that a client does not
 // wait in vain.
 func refusalOf(d *demand, c *conditions) error {
@@ -68,7 +70,7 @@ func refusalOf(d *demand, c *conditions) error {
 	case c.closing:
 		return cmp.Or(c.notLeader, clientError(&server.Error{Err: server.ErrClosed}))
 	case c.pending+int64(len(d.command)) > pendingBytesMax:
-		return refuse(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending", pendingBytesMax))
+		return errTooMuchPending
 	}
 	return nil
 }
@@ -134,7 +136,6 @@ func (h *host) admit(d *demand) error {
 	err := refusalOf(d, &c)
 	if err != nil {
 		h.removePending(d.command)
-		h.recorder.noteAdmission(err, pending+own)
 	} else {
 		h.noteRelease(d.write)
 	}
@@ -143,8 +144,15 @@ func (h *host) admit(d *demand) error {
 
 func (h *host) removePending(command []byte) { h.pendingBytes.Add(-int64(len(command))) }
 
-// awaitAdmission is admit for a caller that can wait. A server that lags behind may not know yet that a restore has ended.
+// awaitAdmission is admit for a caller that can wait, and that passes a refusal on to its client.
 func (h *host) awaitAdmission(ctx context.Context, d demand) error {
+	err := h.admitWhenCurrent(ctx, d)
+	h.recorder.noteAdmission(err)
+	return err
+}
+
+// admitWhenCurrent may ask twice, because a server that lags behind may not know yet that a restore has ended.
+func (h *host) admitWhenCurrent(ctx context.Context, d demand) error {
 	_, noCluster := h.cluster(ctx)
 	d.invalid = cmp.Or(d.invalid, noCluster)
 	err := h.admit(&d)

@@ -196,6 +196,7 @@ func (p *pipeline) serveUnbatched(ctx context.Context, r *pipelinedRequest, trac
 		_, err = p.host.viewFor(ctx, o)
 	case write:
 		err = r.refusal
+		p.host.recorder.noteAdmission(err)
 	case queryOperation:
 		queried := &api.Answer_Query{}
 		queried.Query, err = p.host.query(ctx, o.QueryRequest, r.begins)

@@ -19,8 +19,11 @@ func (r refusalRecorder) note(why recording.Kind) {
 	}
 }
 
-// noteAdmission takes an error of [refusalOf].
-func (r refusalRecorder) noteAdmission(err error, pendingBytes int64) {
+// noteAdmission takes the result of [refusalOf] that a client gets. A request may be checked several times before that.
+func (r refusalRecorder) noteAdmission(err error) {
+	if err == nil {
+		return
+	}
 	switch reason, _ := errorinfo.Reason(err); {
 	case reason == protocol.QuotaExceeded:
 		r.note(recording.FullQuota)
@@ -28,7 +31,7 @@ func (r refusalRecorder) noteAdmission(err error, pendingBytes int64) {
 		r.note(recording.Restoring)
 	case reason == protocol.Stopped: // The leader of a custom machine saves its state before it hands over.
 		r.note(recording.Transferring)
-	case pendingBytes > pendingBytesMax:
+	case errors.Is(err, errTooMuchPending):
 		r.note(recording.Overload)
 	}
 }

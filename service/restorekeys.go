@@ -152,7 +152,7 @@ func distribute(view kv.View, items chan<- kv.Item, failed <-chan error) error {
 
 // checkExpectedBackup returns an error if the cluster waits for another backup than the one that is being restored.
 func (h *host) checkExpectedBackup(ctx context.Context, backup *api.BackupSummary) error {
-	err := h.awaitAdmission(ctx, demand{})
+	err := h.admitWhenCurrent(ctx, demand{})
 	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring && (err != nil || backup == nil) {
 		return err
 	}

@@ -133,6 +133,14 @@ var scenes = map[string]struct {
 		play: func(s *scene) { s.steady([]recording.Sign{refusals(recording.FullQuota, 9, 5, 20)}) },
 		want: "5: writes were refused for 15 s. The quota was full at server 1.",
 	},
+	"too many clients": {
+		play: func(s *scene) { s.steady(nil, refusals(recording.TooManyClients, 9, 5, 20)) },
+		want: "5: requests were refused for 15 s. Server 2 had too many clients.",
+	},
+	"a restore that has not ended": {
+		play: func(s *scene) { s.steady([]recording.Sign{refusals(recording.Restoring, 9, 5, 20)}) },
+		want: "5: requests were refused for 15 s. A restore had not ended at server 1.",
+	},
 	"one refused certificate": {
 		play: func(s *scene) { s.steady(nil, refusals(recording.ClientCertificate, 1, 5, 6)) },
 		want: "5: a request was refused. A certificate was missing or refused between clients and server 2.",
