@@ -64,18 +64,15 @@ func TestAChangeFailsWithoutADeadlineWhenAllDisksAreFull(t *testing.T) {
 		t.Errorf("a change was answered with %v", err)
 	}
 	for id, s := range cluster.Services {
-		put, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+s.Address()+"/v1/keys/large", bytes.NewReader(large))
-		if err != nil {
-			t.Fatal(err)
-		}
-		answer, err := http.DefaultClient.Do(put)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, _ := io.ReadAll(answer.Body)
-		answer.Body.Close()
-		if answer.StatusCode != http.StatusInsufficientStorage || !strings.Contains(string(body), "LOG_FULL") {
-			t.Errorf("server %d answers with %s, %s", id, answer.Status, body)
+		var status int
+		var body string
+		// Full servers hand the leadership on, which can cost a forwarded request its answer.
+		cluster.Until("a request over HTTP has a known outcome", func() bool {
+			status, body = putOverHTTP(t, "http://"+s.Address()+"/v1/keys/large", large)
+			return !strings.Contains(body, "OUTCOME_UNKNOWN")
+		})
+		if status != http.StatusInsufficientStorage || !strings.Contains(body, "LOG_FULL") {
+			t.Errorf("server %d: got %d and %s, want 507 and LOG_FULL", id, status, body)
 		}
 	}
 	if item, found, err := c.Get(t.Context(), "first", client.Linearizable); err != nil || !found || string(item.Value) != "1" {
@@ -90,6 +87,21 @@ func TestAChangeFailsWithoutADeadlineWhenAllDisksAreFull(t *testing.T) {
 		_, err := c.Put(t.Context(), "large", large)
 		return err == nil
 	})
+}
+
+func putOverHTTP(t *testing.T, url string, value []byte) (status int, body string) {
+	t.Helper()
+	put, err := http.NewRequestWithContext(t.Context(), http.MethodPut, url, bytes.NewReader(value))
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer, err := http.DefaultClient.Do(put)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	text, _ := io.ReadAll(answer.Body)
+	return answer.StatusCode, string(text)
 }
 
 // zeros is an endless reader.
