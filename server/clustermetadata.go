@@ -30,7 +30,7 @@ type proposedMetadata struct {
 // first cluster version.
 func (c *clusterMetadata) propose() {
 	n, p := c.driver.Node(), &c.proposed
-	if n.Role() != raft.Leader || c.state.Applied < n.Commit() || n.Fate(c.state.Applied, n.Term()) != raft.Committed {
+	if n.Role() != raft.Leader || c.state.Applied < n.Commit() || !hasAppliedEarlierTerms(n, c.state.Applied) {
 		return // the proposals of earlier leaders may not be applied yet
 	}
 	if p.term != n.Term() {

@@ -82,11 +82,17 @@ func (m *mainLoop) publishProgress() {
 	case n.Role() != raft.Leader:
 		m.progress.term.set(0)
 	case m.progress.term.value == n.Term():
-	case n.Fate(applied, n.Term()) == raft.Committed:
+	case hasAppliedEarlierTerms(n, applied):
 		m.progress.term.set(n.Term())
 	default:
 		m.progress.term.set(0)
 	}
+}
+
+// hasAppliedEarlierTerms reports whether the last applied entry is of the node's own term. Until then a leader's state
+// may lack what earlier leaders have acknowledged.
+func hasAppliedEarlierTerms(n *raft.Node, applied raft.Index) bool {
+	return n.Fate(applied, n.Term()) == raft.Committed
 }
 
 // An awaitable is a value that the main loop sets, and reads without the lock.

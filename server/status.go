@@ -102,7 +102,7 @@ func (m *mainLoop) status() Status {
 	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.Applied, cut.Snapshot
 	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader &&
 		m.metadata.proposed.term == n.Term()
-	status.Replaying = n.Role() == raft.Leader && n.Fate(m.state.Applied, n.Term()) != raft.Committed
+	status.Replaying = n.Role() == raft.Leader && !hasAppliedEarlierTerms(n, m.state.Applied)
 	status.MachineVersion = m.state.MachineVersion
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
 	for slot := range configuration.Members {

@@ -31,7 +31,11 @@ func countedRefusals(c *VirtualCluster, h *host) map[recording.Kind]uint32 {
 func withRecorder(_ raft.ID, c *Config) { c.Server.JournalBytes = 0 }
 
 func TestWritesBeyondTheQuotaAreCountedInTheSummaries(t *testing.T) {
-	WithServices(t, 1, func(_ raft.ID, c *Config) { c.QuotaBytes, c.Server.JournalBytes = 1000, 0 }, func(c *VirtualCluster) {
+	withQuota := func(id raft.ID, c *Config) {
+		withRecorder(id, c)
+		c.QuotaBytes = 1000
+	}
+	WithServices(t, 1, withQuota, func(c *VirtualCluster) {
 		c.Start()
 		c.Bootstrap(memcluster.ID)
 		h := c.Services[c.Leader()].cluster.host

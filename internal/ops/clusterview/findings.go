@@ -120,11 +120,8 @@ var stateFindings = []struct {
 }
 
 func checkStates(c *Status) (found []Finding) {
-	hasOwnFinding := func(s *Server) bool {
-		return s.State == Silent && (s.isEmptied() || c.hasFormerDirectory(s) || c.unfinishedJoin(s.instead) == "replace")
-	}
 	for _, about := range stateFindings {
-		ids := c.idsOf(func(s *Server) bool { return s.State == about.state && !hasOwnFinding(s) })
+		ids := c.idsOf(func(s *Server) bool { return s.State == about.state && c.standInOf(s) == noStandIn })
 		if len(ids) == 0 {
 			continue
 		}

@@ -17,15 +17,38 @@ func (c *Status) hasFormerDirectory(s *Server) bool {
 		s.instead.GetLast() != 0 && s.instead.GetLeader() == 0 && !c.lists(s.instead)
 }
 
+// A standIn is what runs at the address of a silent member. Each has its own finding, in place of that of the silence.
+type standIn int
+
+const (
+	noStandIn standIn = iota
+	emptyServer
+	formerMember
+	joiningSuccessor
+)
+
+func (c *Status) standInOf(s *Server) standIn {
+	switch {
+	case s.State != Silent:
+	case s.isEmptied():
+		return emptyServer
+	case c.hasFormerDirectory(s):
+		return formerMember
+	case c.unfinishedJoin(s.instead) == "replace":
+		return joiningSuccessor
+	}
+	return noStandIn
+}
+
 // checkDirectories finds the members whose servers run without their data.
 func checkDirectories(c *Status) (found []Finding) {
 	for i := range c.Servers {
 		s, remedy := &c.Servers[i], "run:"
 		f := Finding{Level: Degraded, Servers: []uint32{s.ID}}
-		switch {
-		case s.State == Silent && s.isEmptied():
+		switch c.standInOf(s) {
+		case emptyServer:
 			f.Text = fmt.Sprintf("Server %d runs without its data.", s.ID)
-		case s.State == Silent && c.hasFormerDirectory(s):
+		case formerMember:
 			f.Text = fmt.Sprintf("Server %d runs with the directory of one that was removed or replaced.", s.ID)
 			remedy = "restart it with an empty directory, and run:"
 		default:
