@@ -130,9 +130,7 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 			ofLeader = append(ofLeader, f)
 		}
 	}
-	voters := h.votersAt(window)
-	hit := slices.DeleteFunc(serversOf(all), func(id uint32) bool { return !slices.Contains(voters, id) })
-	if i.faults = ofLeader; 2*len(hit) >= len(voters) {
+	if i.faults = ofLeader; h.leaveNoMajority(all, window) {
 		i.faults = all
 	}
 	if len(i.faults) == 0 && i.Effect != NoWrites {
@@ -144,6 +142,13 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 		}
 	}
 	return i
+}
+
+// leaveNoMajority reports whether some faults leave too few healthy voters for a majority.
+func (h *History) leaveNoMajority(faults []*fault, window span) bool {
+	voters := h.votersAt(window)
+	hit := slices.DeleteFunc(serversOf(faults), func(id uint32) bool { return !slices.Contains(voters, id) })
+	return 2*len(hit) >= len(voters)
 }
 
 func (h *History) votersAt(window span) (voters []uint32) {
@@ -182,29 +187,52 @@ func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 	for _, f := range h.faults {
 		if f.length() >= second || f.isDown && f.cause != Unknown {
 			if len(told[place{f.cause, f.server}].touching(f.span)) == 0 {
-				hidden = append(hidden, incidentOf(f))
+				hidden = append(hidden, h.incidentOf(f))
 			}
 		}
 	}
 	return hidden
 }
 
-// delayedFrom is from when a write counts as slow if its leader is. A client waits several times as long as the leader
-// measures, since it may cross the same slow network, and may first open a session.
+// delayedFrom is from when a write counts as slow if it has met a slow server. A client waits several times as long as
+// the leader measures, since it may cross the same slow network, and may first open a session.
 const delayedFrom = 90
 
 // incidentOf returns that of a fault during which no server has recorded trouble.
-func incidentOf(f *fault) *Incident {
+func (h *History) incidentOf(f *fault) *Incident {
 	i := &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}}
 	if !f.isSlowness() {
 		return i
 	}
-	for _, p := range f.server.during(f.grown(-blur)) {
-		if p.Slowest >= delayedFrom && p.Slowest < 2*blur { // A slower write has a sign, and an incident of its own.
-			i.Effect, i.slowest = SlowWrites, max(i.slowest, p.Slowest)
+	window := f.grown(-blur)
+	for _, leader := range h.servers {
+		// Writes wait for a slow follower only if there is no majority without it.
+		slowest := leader.delayDuring(window)
+		if slowest > i.slowest && (leader == f.server || h.leaveNoMajority(h.faultsDuring(window), window)) {
+			i.Effect, i.slowest = SlowWrites, slowest
 		}
 	}
 	return i
+}
+
+// delayDuring returns the longest of the delayed writes around a window, or 0. A write that is slower still has a
+// sign, and an incident of its own.
+func (s *server) delayDuring(window span) (slowest int64) {
+	for _, p := range s.during(window) {
+		if p.Slowest >= delayedFrom && p.Slowest < 2*blur {
+			slowest = max(slowest, p.Slowest)
+		}
+	}
+	return slowest
+}
+
+func (h *History) faultsDuring(window span) (found []*fault) {
+	for _, f := range h.faults {
+		if f.overlaps(window) {
+			found = append(found, f)
+		}
+	}
+	return found
 }
 
 func serversOf(faults []*fault) []uint32 {

@@ -162,6 +162,22 @@ var scenes = map[string]struct {
 		play: func(s *scene) { s.saw(1, 1, 0, 30, sign(recording.SlowDisk, 0, 5, 9)).Slowest = 190 },
 		want: "5: writes took up to 190 ms for 4.0 s. The disk of server 1 was slow.",
 	},
+	"a follower that is a little slow, and not needed": {
+		play: func(s *scene) {
+			s.saw(1, 1, 0, 30).Slowest = 190
+			s.saw(2, 1, 0, 30, sign(recording.SlowDisk, 0, 5, 9))
+		},
+		want: "5: a fault for 4.0 s that did not stop writes. The disk of server 2 was slow.",
+	},
+	"a follower that is a little slow, while the other is paused": {
+		play: func(s *scene) {
+			s.saw(1, 1, 0, 30).Slowest = 190
+			s.saw(2, 1, 0, 30, sign(recording.SlowDisk, 0, 5, 9))
+			s.saw(3, 1, 0, 30, sign(recording.Paused, 0, 6, 12))
+		},
+		want: "5: writes took up to 190 ms for 4.0 s. The disk of server 2 was slow." +
+			"6: a fault for 6.0 s that did not stop writes. Server 3 was paused.",
+	},
 	"a wrong address for clients": {
 		play: func(s *scene) { s.steady(nil, refusals(recording.NotForwarded, 9, 5, 9)) },
 		want: "5: requests were refused for 4.0 s. Server 1 could not be reached at its address for clients.",
