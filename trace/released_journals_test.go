@@ -32,7 +32,9 @@ func releasedJournals(t *testing.T, release string) []string {
 }
 
 func TestJournalsOfEarlierReleasesAreReplayed(t *testing.T) {
-	cores := map[string]string{"0.6.0": "4fea409e36fa47b4", "0.7.0": "e4ef5496f6ad3c9e", "0.8.0": "88c34c9801544434"}
+	cores := map[string]string{
+		"0.6.0": "4fea409e36fa47b4", "0.7.0": "e4ef5496f6ad3c9e", "0.8.0": "88c34c9801544434", "0.9.0": "65bb14f593fa5952",
+	}
 	released.ForEach(t, func(t *testing.T, release string) {
 		inputs := uint64(0)
 		for _, name := range releasedJournals(t, release) {
@@ -49,6 +51,27 @@ func TestJournalsOfEarlierReleasesAreReplayed(t *testing.T) {
 			t.Errorf("they have %d inputs", inputs)
 		}
 	})
+}
+
+func TestReleasedJournalsKeepTheirHints(t *testing.T) {
+	hints := 0
+	for _, name := range releasedJournals(t, "0.9.0") {
+		file, err := os.ReadFile(name)
+		if err == nil {
+			_, err = ReplayJournal(bytes.NewReader(file), func(_ *Replayed, in *raft.Input, _ *raft.Effects) bool {
+				if in.Kind == raft.PeerLost && in.Peer.ID != 0 {
+					hints++
+				}
+				return true
+			})
+		}
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+	}
+	if hints < 2 {
+		t.Errorf("got %d hints, want one from each follower of the killed leader", hints)
+	}
 }
 
 // merged merges journals, and returns all events.

@@ -94,11 +94,16 @@ func TestReleasedKeysKeepTheirTimeToLive(t *testing.T) {
 func TestReleasedSummariesStillExplainTheirIncident(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	file := filepath.Join(u.home, "incident.tar")
-	clitest.WriteText(t, file, string(released.Read(t, "0.8.0/incident.tar")))
-	const want = "Server 1 had crashed."
-	if got := u.mustRun("explain " + file + " --output " + file + ".html"); !strings.Contains(got, want) {
-		t.Errorf("got %q, want %q in it", got, want)
+	for sample, want := range map[string]string{
+		"0.8.0/incident.tar": "Server 1 had crashed.",
+		"0.9.0/incident.tar": "Server 1 had crashed.",
+		"0.9.0/refusals.tar": "Server 1 refused 3 requests that would have exceeded its quota.",
+	} {
+		file := filepath.Join(t.TempDir(), "incident.tar")
+		clitest.WriteText(t, file, string(released.Read(t, sample)))
+		if got := u.mustRun("explain " + file + " --output " + file + ".html"); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q in it", sample, got, want)
+		}
 	}
 }
 
