@@ -3,8 +3,8 @@
 //	history := incidents.Read(files)
 //	found := history.Incidents(since, until)
 //
-// It takes four steps, each in its file: it aligns the servers' clocks, works out when there was a working leader, turns
-// signs into faults, and gives each time of trouble the faults that can account for it.
+// It takes five steps, each in its file: it aligns the servers' clocks, works out when there was a working leader, turns
+// signs into faults, finds the writes that these have delayed, and gives each time of trouble the faults behind it.
 //
 // Invariants:
 //
@@ -100,6 +100,7 @@ func Read(files []recording.File) *History {
 	h.leaveOutShutdown()
 	h.findTrouble()
 	h.findFaults()
+	h.findDelays()
 	return h
 }
 

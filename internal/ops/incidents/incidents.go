@@ -37,10 +37,9 @@ type Incident struct {
 	Refused  uint64    `json:"refused,omitempty"` // requests or connections, where they are counted
 	Planned  bool      `json:"planned,omitempty"` // a server was stopped and came back, and writes went on
 
-	window  span
-	faults  []*fault
-	why     string // the faults, as a clause
-	slowest int64  // of the writes that have left no sign
+	window span
+	faults []*fault
+	why    string // the faults, as a clause
 }
 
 // A Fault is one of an incident's.
@@ -130,25 +129,20 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 			ofLeader = append(ofLeader, f)
 		}
 	}
-	if i.faults = ofLeader; h.leaveNoMajority(all, window) {
+	if i.faults = ofLeader; h.leavesNoMajority(serversOf(all), window) {
 		i.faults = all
 	}
 	if len(i.faults) == 0 && i.Effect != NoWrites {
 		i.faults = h.overloadDuring(window)
 	}
-	for _, f := range ofLeader { // The last writes behind a slow leader may stay just under the limit of a sign.
-		if effect == SlowWrites && f.isSlowness() && f.to < window.to+lull {
-			i.window.to = max(i.window.to, f.to)
-		}
-	}
 	return i
 }
 
-// leaveNoMajority reports whether some faults leave too few healthy voters for a majority.
-func (h *History) leaveNoMajority(faults []*fault, window span) bool {
+// leavesNoMajority reports whether too few voters remain for a majority if some servers are hit by faults.
+func (h *History) leavesNoMajority(hit []uint32, window span) bool {
 	voters := h.votersAt(window)
-	hit := slices.DeleteFunc(serversOf(faults), func(id uint32) bool { return !slices.Contains(voters, id) })
-	return 2*len(hit) >= len(voters)
+	healthy := slices.DeleteFunc(slices.Clone(voters), func(id uint32) bool { return slices.Contains(hit, id) })
+	return 2*len(healthy) <= len(voters)
 }
 
 func (h *History) votersAt(window span) (voters []uint32) {
@@ -187,52 +181,11 @@ func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 	for _, f := range h.faults {
 		if f.length() >= second || f.isDown && f.cause != Unknown {
 			if len(told[place{f.cause, f.server}].touching(f.span)) == 0 {
-				hidden = append(hidden, h.incidentOf(f))
+				hidden = append(hidden, &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}})
 			}
 		}
 	}
 	return hidden
-}
-
-// delayedFrom is from when a write counts as slow if it has met a slow server. A client waits several times as long as
-// the leader measures, since it may cross the same slow network, and may first open a session.
-const delayedFrom = 90
-
-// incidentOf returns that of a fault during which no server has recorded trouble.
-func (h *History) incidentOf(f *fault) *Incident {
-	i := &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}}
-	if !f.isSlowness() {
-		return i
-	}
-	window := f.grown(-blur)
-	for _, leader := range h.servers {
-		// Writes wait for a slow follower only if there is no majority without it.
-		slowest := leader.delayDuring(window)
-		if slowest > i.slowest && (leader == f.server || h.leaveNoMajority(h.faultsDuring(window), window)) {
-			i.Effect, i.slowest = SlowWrites, slowest
-		}
-	}
-	return i
-}
-
-// delayDuring returns the longest of the delayed writes around a window, or 0. A write that is slower still has a
-// sign, and an incident of its own.
-func (s *server) delayDuring(window span) (slowest int64) {
-	for _, p := range s.during(window) {
-		if p.Slowest >= delayedFrom && p.Slowest < 2*blur {
-			slowest = max(slowest, p.Slowest)
-		}
-	}
-	return slowest
-}
-
-func (h *History) faultsDuring(window span) (found []*fault) {
-	for _, f := range h.faults {
-		if f.overlaps(window) {
-			found = append(found, f)
-		}
-	}
-	return found
 }
 
 func serversOf(faults []*fault) []uint32 {

@@ -175,8 +175,15 @@ var scenes = map[string]struct {
 			s.saw(2, 1, 0, 30, sign(recording.SlowDisk, 0, 5, 9))
 			s.saw(3, 1, 0, 30, sign(recording.Paused, 0, 6, 12))
 		},
-		want: "5: writes took up to 190 ms for 4.0 s. The disk of server 2 was slow." +
-			"6: a fault for 6.0 s that did not stop writes. Server 3 was paused.",
+		want: "6: writes took up to 190 ms for 3.0 s. The disk of server 2 was slow, and server 3 was paused.",
+	},
+	"a leader that stays a little slow after a brief outage": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.SlowDisk, 0, 5, 12), sign(recording.NoMajority, 0, 5, 6)})
+			s.summaries[0].Slowest = 190
+		},
+		want: "5: no writes for 1.0 s. The disk of server 1 was slow." +
+			"7: writes took up to 190 ms for 5.0 s. The disk of server 1 was slow.",
 	},
 	"a wrong address for clients": {
 		play: func(s *scene) { s.steady(nil, refusals(recording.NotForwarded, 9, 5, 9)) },
@@ -241,6 +248,7 @@ var scenes = map[string]struct {
 	"a leader that stays slow after its last slow write": {
 		play: func(s *scene) {
 			s.steady([]recording.Sign{sign(recording.SlowWrites, 0, 5, 8), sign(recording.SlowDisk, 0, 5, 9)})
+			s.summaries[0].Slowest = second
 		},
 		want: "5: writes took up to 1.0 s for 4.0 s. The disk of server 1 was slow.",
 	},
