@@ -86,5 +86,5 @@ func (f *fault) misstateAddress() {
 	_ = f.command("transfer", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Transfer(ctx, f.servers[0].ID))
 	})
-	f.request(func() error { return f.clients.Write(context.Background(), plan.HTTP, 0, witnessTimeout) })
+	f.request(func() error { return f.clients.PutBehindBalancer("balanced", witnessTimeout) })
 }
