@@ -18,11 +18,14 @@ func (l *Workload) Put(name string, valueBytes int, timeout time.Duration) error
 }
 
 // PutBehindBalancer writes over HTTP at any server that runs, and repeats that once, as a change of leader may require.
-// Other callers over HTTP also give up on healthy requests and dial dead servers, so their errors show no outage.
+// Other callers over HTTP also give up on healthy requests and dial stopped servers, so their errors show no outage.
 func (l *Workload) PutBehindBalancer(name string, timeout time.Duration) error {
 	put := func() error {
 		r := l.newPut(prefixes[1]+name, 0)
-		running := slices.DeleteFunc(l.world.Members(), func(m *world.Machine) bool { return m.Process == nil })
+		running := slices.DeleteFunc(l.world.Members(), func(m *world.Machine) bool {
+			_, downOrPaused := m.Metrics()
+			return downOrPaused != nil
+		})
 		if len(running) > 0 {
 			r.at = seeded.OneOf(running...)
 		}
