@@ -2,59 +2,63 @@ package incidents
 
 // A write that is too quick for a sign still counts as slow if it has waited for a slow server. Its client waits
 // several times as long as the leader measures, since it may cross the same slow network, and may first open a session.
-const delayedFrom = 90
+const (
+	delayedFrom = 90
+	signFrom    = 2 * blur
+)
 
-// findDelays adds the times of such writes to the slow ones.
-func (h *History) findDelays() {
-	var delayed, waited spans
-	faulty := map[*server]spans{}
-	for _, f := range h.faults {
-		faulty[f.server] = append(faulty[f.server], f.span)
-	}
-	for _, s := range h.servers {
-		faulty[s] = join(0, faulty[s])
-		for _, p := range s.periods {
-			if p.Slowest >= delayedFrom {
-				delayed = append(delayed, p.span())
-			}
+// incidentOf returns that of a fault during which no server has recorded trouble.
+func (h *History) incidentOf(f *fault) *Incident {
+	i := &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}}
+	for _, slowest := range h.delaysBehind(f, f.span) {
+		if slowest < signFrom { // A slower write has a sign, and an incident of its own.
+			i.Effect, i.slowest = SlowWrites, max(i.slowest, slowest)
 		}
 	}
-	for _, f := range h.faults {
-		if f.isSlowness() && f.length() >= second {
-			waited = append(waited, h.waitedFor(f, faulty)...)
-		}
-	}
-	h.slow = join(0, h.slow, join(0, waited).within(join(0, delayed)...).atLeast(2*blur))
+	return i
 }
 
-// waitedFor returns when writes needed a slow server: it led, or there was no majority without it.
-func (h *History) waitedFor(slow *fault, faulty map[*server]spans) spans {
-	waited := slow.server.leads.within(slow.span)
-	for _, other := range h.servers {
-		if other == slow.server {
-			continue
+// delaysBeside returns the slow writes of a fault before and after the trouble that it has caused. A period records
+// only its slowest write, which may belong to that trouble. Those beside it have left no sign, so they were quicker.
+func (h *History) delaysBeside(f *fault, trouble spans) (all []*Incident) {
+	for _, rest := range (spans{f.span}).minus(trouble.touching(f.span)).atLeast(second) {
+		i := &Incident{window: rest, Effect: SlowWrites, faults: []*fault{f}}
+		for _, slowest := range h.delaysBehind(f, rest) {
+			i.slowest = max(i.slowest, min(slowest, signFrom))
 		}
-		for _, together := range faulty[other].within(slow.span) {
-			var hit []uint32
-			for _, s := range h.servers {
-				if len(faulty[s].touching(together)) > 0 {
-					hit = append(hit, s.id)
-				}
-			}
-			if h.leavesNoMajority(hit, together) {
-				waited = append(waited, together)
-			}
+		if i.slowest > 0 {
+			all = append(all, i)
 		}
 	}
-	return waited
+	return all
 }
 
-// slowestDuring returns the longest write in the periods around a window.
-func (h *History) slowestDuring(window span) (slowest int64) {
-	for _, s := range h.servers {
-		for _, p := range s.during(window) {
-			slowest = max(slowest, p.Slowest)
+// delaysBehind returns the slowest write of each period that may have had to wait for a fault within a window.
+func (h *History) delaysBehind(f *fault, window span) (delays []int64) {
+	if !f.isSlowness() {
+		return nil
+	}
+	leaders := []*server{f.server}
+	if h.isNeeded(f.server, window) {
+		leaders = h.servers
+	}
+	for _, s := range leaders {
+		for _, p := range s.during(window.grown(-blur)) {
+			if p.Leader == s.id && p.Slowest >= delayedFrom {
+				delays = append(delays, p.Slowest)
+			}
 		}
 	}
-	return slowest
+	return delays
+}
+
+// isNeeded reports whether there was no healthy majority without a server.
+func (h *History) isNeeded(slow *server, window span) bool {
+	hit := []uint32{slow.id}
+	for _, s := range h.servers {
+		if s.faulty.fill(window) {
+			hit = append(hit, s.id)
+		}
+	}
+	return h.leavesNoMajority(hit, window)
 }

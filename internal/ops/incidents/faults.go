@@ -73,6 +73,12 @@ func (h *History) findFaults() {
 		h.findReplacements(s)
 	}
 	slices.SortStableFunc(h.faults, func(a, b *fault) int { return cmp.Compare(a.from, b.from) })
+	for _, f := range h.faults {
+		f.server.faulty = append(f.server.faulty, f.span)
+	}
+	for _, s := range h.servers {
+		s.faulty = join(0, s.faulty)
+	}
 }
 
 // forgetRemoved ends the faults of a server with the last period that has begun and ended with it as a voter.

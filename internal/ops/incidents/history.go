@@ -3,8 +3,8 @@
 //	history := incidents.Read(files)
 //	found := history.Incidents(since, until)
 //
-// It takes five steps, each in its file: it aligns the servers' clocks, works out when there was a working leader, turns
-// signs into faults, finds the writes that these have delayed, and gives each time of trouble the faults behind it.
+// It takes four steps, each in its file: it aligns the servers' clocks, works out when there was a working leader, turns
+// signs into faults, and gives each time of trouble the faults that can account for it.
 //
 // Invariants:
 //
@@ -65,6 +65,7 @@ type server struct {
 	working  spans // it led, ran, and heard a majority
 	leads    spans // that, or its followers say so
 	absent   spans // it is known to have been down or paused
+	faulty   spans // it had any fault
 }
 
 func (s *server) own(kind recording.Kind) spans { return s.signs[signKey{kind, 0}] }
@@ -100,7 +101,6 @@ func Read(files []recording.File) *History {
 	h.leaveOutShutdown()
 	h.findTrouble()
 	h.findFaults()
-	h.findDelays()
 	return h
 }
 

@@ -37,9 +37,10 @@ type Incident struct {
 	Refused  uint64    `json:"refused,omitempty"` // requests or connections, where they are counted
 	Planned  bool      `json:"planned,omitempty"` // a server was stopped and came back, and writes went on
 
-	window span
-	faults []*fault
-	why    string // the faults, as a clause
+	window  span
+	faults  []*fault
+	why     string // the faults, as a clause
+	slowest int64  // of the writes that have left no sign
 }
 
 // A Fault is one of an incident's.
@@ -135,6 +136,11 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 	if len(i.faults) == 0 && i.Effect != NoWrites {
 		i.faults = h.overloadDuring(window)
 	}
+	for _, f := range ofLeader { // The last writes behind a slow leader may stay just under the limit of a sign.
+		if effect == SlowWrites && f.isSlowness() && f.to < window.to+lull {
+			i.window.to = max(i.window.to, f.to)
+		}
+	}
 	return i
 }
 
@@ -166,22 +172,28 @@ func (h *History) overloadDuring(window span) (found []*fault) {
 	return found
 }
 
-// hiddenFaults returns the faults that have explained no trouble, unless they were brief.
+// hiddenFaults returns the faults that have explained no trouble, unless they were brief. Of the others it returns the
+// times in which they went on delaying writes.
 func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 	type place struct {
 		cause  Cause
 		server *server
 	}
 	told := map[place]spans{}
+	var windows spans
 	for _, i := range trouble {
+		windows = append(windows, i.window)
 		for _, f := range i.faults {
 			told[place{f.cause, f.server}] = append(told[place{f.cause, f.server}], i.window.grown(2*blur))
 		}
 	}
+	windows = windows.extended(2*blur, 2*blur)
 	for _, f := range h.faults {
 		if f.length() >= second || f.isDown && f.cause != Unknown {
 			if len(told[place{f.cause, f.server}].touching(f.span)) == 0 {
-				hidden = append(hidden, &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}})
+				hidden = append(hidden, h.incidentOf(f))
+			} else {
+				hidden = append(hidden, h.delaysBeside(f, windows)...)
 			}
 		}
 	}

@@ -175,7 +175,42 @@ var scenes = map[string]struct {
 			s.saw(2, 1, 0, 30, sign(recording.SlowDisk, 0, 5, 9))
 			s.saw(3, 1, 0, 30, sign(recording.Paused, 0, 6, 12))
 		},
-		want: "6: writes took up to 190 ms for 3.0 s. The disk of server 2 was slow, and server 3 was paused.",
+		want: "5: writes took up to 190 ms for 4.0 s. The disk of server 2 was slow." +
+			"6: a fault for 6.0 s that did not stop writes. Server 3 was paused.",
+	},
+	"a follower that is a little slow, while the other is paused only briefly": {
+		play: func(s *scene) {
+			s.saw(1, 1, 0, 30).Slowest = 190
+			s.saw(2, 1, 0, 30, sign(recording.SlowDisk, 0, 5, 25))
+			s.saw(3, 1, 0, 30, sign(recording.Paused, 0, 6, 7))
+		},
+		want: "5: a fault for 20 s that did not stop writes. The disk of server 2 was slow." +
+			"6: a fault for 1.0 s that did not stop writes. Server 3 was paused.",
+	},
+	"the only follower is a little slow": {
+		play: func(s *scene) {
+			leader, follower := s.saw(1, 1, 0, 30), s.saw(2, 1, 0, 30, sign(recording.SlowDisk, 0, 5, 9))
+			leader.Slowest, leader.Voters, follower.Voters = 190, []uint32{1, 2}, []uint32{1, 2}
+		},
+		want: "5: writes took up to 190 ms for 4.0 s. The disk of server 2 was slow.",
+	},
+	"refused writes while the leader is a little slow": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{
+				sign(recording.SlowDisk, 0, 5, 10), sign(recording.FullDisk, 0, 8, 10), sign(recording.Refused, 0, 8, 10),
+			})
+			s.summaries[0].Slowest = 95
+		},
+		want: "5: writes took up to 95 ms for 2.7 s. The disk of server 1 was slow." +
+			"8: writes were refused for 2.0 s. The disk of server 1 was slow, and the disk of server 1 was full.",
+	},
+	"a slow write that is long over when the leader's disk gets slow": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.SlowWrites, 0, 5, 6), sign(recording.SlowDisk, 0, 17, 19)})
+			s.summaries[0].Slowest = second
+		},
+		want: "5: writes took up to 1.0 s for 1.0 s. The cause is unknown." +
+			"17: a fault for 2.0 s that did not stop writes. The disk of server 1 was slow.",
 	},
 	"a leader that stays a little slow after a brief outage": {
 		play: func(s *scene) {
@@ -183,7 +218,7 @@ var scenes = map[string]struct {
 			s.summaries[0].Slowest = 190
 		},
 		want: "5: no writes for 1.0 s. The disk of server 1 was slow." +
-			"7: writes took up to 190 ms for 5.0 s. The disk of server 1 was slow.",
+			"6: writes took up to 190 ms for 5.7 s. The disk of server 1 was slow.",
 	},
 	"a wrong address for clients": {
 		play: func(s *scene) { s.steady(nil, refusals(recording.NotForwarded, 9, 5, 9)) },
@@ -248,7 +283,6 @@ var scenes = map[string]struct {
 	"a leader that stays slow after its last slow write": {
 		play: func(s *scene) {
 			s.steady([]recording.Sign{sign(recording.SlowWrites, 0, 5, 8), sign(recording.SlowDisk, 0, 5, 9)})
-			s.summaries[0].Slowest = second
 		},
 		want: "5: writes took up to 1.0 s for 4.0 s. The disk of server 1 was slow.",
 	},

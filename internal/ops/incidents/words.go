@@ -122,7 +122,7 @@ func (h *History) describe(i *Incident) {
 func capitalized(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 func (h *History) effectOf(i *Incident) string {
-	lasted, slowest, witnesses := lengthOf(i.window.length()), int64(0), 0
+	lasted, slowest, witnesses := lengthOf(i.window.length()), i.slowest, 0
 	if i.Ongoing {
 		lasted = "the last " + lasted
 	}
@@ -134,9 +134,6 @@ func (h *History) effectOf(i *Incident) string {
 		if slowest = max(slowest, s.worst(slow, i.window)); s.recorded.hull().overlaps(i.window.grown(minute)) {
 			witnesses++
 		}
-	}
-	if slowest == 0 { // Mere delays leave no sign.
-		slowest = h.slowestDuring(i.window)
 	}
 	switch {
 	case i.window.from >= h.whole.to-1:
