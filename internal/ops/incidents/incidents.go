@@ -172,28 +172,30 @@ func (h *History) overloadDuring(window span) (found []*fault) {
 	return found
 }
 
-// hiddenFaults returns the faults that have explained no trouble, unless they were brief. Of the others it returns the
-// times in which they went on delaying writes.
+// hiddenFaults returns the faults that have explained no trouble, unless they were brief. It also returns those that
+// have delayed writes, and whose trouble was of another kind, as when a slow link begins with a brief outage.
 func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 	type place struct {
 		cause  Cause
 		server *server
 	}
-	told := map[place]spans{}
-	var windows spans
+	told, toldAsSlow := map[place]spans{}, map[place]spans{}
 	for _, i := range trouble {
-		windows = append(windows, i.window)
 		for _, f := range i.faults {
-			told[place{f.cause, f.server}] = append(told[place{f.cause, f.server}], i.window.grown(2*blur))
+			at, window := place{f.cause, f.server}, i.window.grown(2*blur)
+			if told[at] = append(told[at], window); i.Effect == SlowWrites {
+				toldAsSlow[at] = append(toldAsSlow[at], window)
+			}
 		}
 	}
-	windows = windows.extended(2*blur, 2*blur)
 	for _, f := range h.faults {
 		if f.length() >= second || f.isDown && f.cause != Unknown {
-			if len(told[place{f.cause, f.server}].touching(f.span)) == 0 {
-				hidden = append(hidden, h.incidentOf(f))
-			} else {
-				hidden = append(hidden, h.delaysBeside(f, windows)...)
+			i, listed := h.incidentOf(f), told
+			if i.Effect == SlowWrites {
+				listed = toldAsSlow
+			}
+			if len(listed[place{f.cause, f.server}].touching(f.span)) == 0 {
+				hidden = append(hidden, i)
 			}
 		}
 	}

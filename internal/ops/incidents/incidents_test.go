@@ -194,6 +194,22 @@ var scenes = map[string]struct {
 		},
 		want: "5: writes took up to 190 ms for 4.0 s. The disk of server 2 was slow.",
 	},
+	"a learner that is a little slow, like its leader": {
+		play: func(s *scene) {
+			slow := sign(recording.SlowDisk, 0, 5, 9)
+			leader, learner := s.saw(1, 1, 0, 30, slow), s.saw(2, 1, 0, 30, slow)
+			leader.Slowest, leader.Voters, learner.Voters = 190, []uint32{1}, []uint32{1}
+		},
+		want: "5: writes took up to 190 ms for 4.0 s. The disk of server 1 was slow." +
+			"5: a fault for 4.0 s that did not stop writes. The disk of server 2 was slow.",
+	},
+	"one stall of a leader that is slow for long": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.SlowWrites, 0, 10, 12), sign(recording.SlowDisk, 0, 5, 25)})
+			s.summaries[0].Slowest = second
+		},
+		want: "10: writes took up to 1.0 s for 2.0 s. The disk of server 1 was slow.",
+	},
 	"refused writes while the leader is a little slow": {
 		play: func(s *scene) {
 			s.steady([]recording.Sign{
@@ -201,7 +217,7 @@ var scenes = map[string]struct {
 			})
 			s.summaries[0].Slowest = 95
 		},
-		want: "5: writes took up to 95 ms for 2.7 s. The disk of server 1 was slow." +
+		want: "5: writes took up to 95 ms for 5.0 s. The disk of server 1 was slow." +
 			"8: writes were refused for 2.0 s. The disk of server 1 was slow, and the disk of server 1 was full.",
 	},
 	"a slow write that is long over when the leader's disk gets slow": {
@@ -218,7 +234,7 @@ var scenes = map[string]struct {
 			s.summaries[0].Slowest = 190
 		},
 		want: "5: no writes for 1.0 s. The disk of server 1 was slow." +
-			"6: writes took up to 190 ms for 5.7 s. The disk of server 1 was slow.",
+			"5: writes took up to 190 ms for 7.0 s. The disk of server 1 was slow.",
 	},
 	"a wrong address for clients": {
 		play: func(s *scene) { s.steady(nil, refusals(recording.NotForwarded, 9, 5, 9)) },
