@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
@@ -406,5 +408,49 @@ func TestTheReserveOfAFullLogIsUsedOnlyToGetALeader(t *testing.T) {
 		if s.fullLog.allowReserve(); s.log.Room().Entries != reservedEntries {
 			t.Errorf("before the leader has committed in its term: room for %d entries", s.log.Room().Entries)
 		}
+	})
+}
+
+// withoutSpaceForASnapshot gives the leader's log files with space, while only a snapshot can remove any entries.
+func withoutSpaceForASnapshot(t *testing.T, servers int, do func(context.Context, *testCluster, *testServer) error) {
+	t.Helper()
+	withVolumes(t, servers, 100*volumeBytes, func(ctx context.Context, c *testCluster) error {
+		for _, s := range c.servers {
+			s.segmentBytes = 4 * volumeBytes
+			if err := s.restart(false); err != nil {
+				return err
+			}
+		}
+		full := c.leader(ctx)
+		if err := proposeSingly(ctx, full, 100); err != nil { // The log then has a long segment.
+			return err
+		}
+		full.disk.resize(0)
+		if proposeMany(full, 5000) == nil {
+			return errors.New("the log is never full")
+		}
+		return do(ctx, c, full)
+	})
+}
+
+func TestALeaderWithoutSpaceForASnapshotTransfersLeadership(t *testing.T) {
+	withoutSpaceForASnapshot(t, 3, func(ctx context.Context, c *testCluster, full *testServer) error {
+		if time.Sleep(10 * time.Second); c.leader(ctx) == full {
+			return fmt.Errorf("got server %d as the leader, want one with space", full.number)
+		}
+		return nil
+	})
+}
+
+func TestAServerWithoutSpaceForASnapshotReportsAFullDisk(t *testing.T) {
+	withoutSpaceForASnapshot(t, 1, func(ctx context.Context, _ *testCluster, full *testServer) error {
+		if proposeSingly(ctx, full, 64) == nil { // Some single commands fit where a batch did not.
+			return errors.New("the log is never full")
+		}
+		status, err := full.server.Status(ctx)
+		if want := (Impairment{Kind: protocol.FullDisk}); err == nil && !slices.Contains(status.Impairments, want) {
+			return fmt.Errorf("got the impairments %v, want %v", status.Impairments, want)
+		}
+		return err
 	})
 }

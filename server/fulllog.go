@@ -18,7 +18,7 @@ type fullLog struct {
 	wasFull     bool // when last updated
 	updatedAt   time.Time
 
-	refusedBytes uint32 // of the last commands that the disk had no space for, until it has
+	refusedCount, refusedBytes int // of the last commands that the disk had no space for, until it has
 
 	logged     bool
 	transferAt time.Time // no transfer before
@@ -36,9 +36,9 @@ func (f *fullLog) update(full bool, now time.Time) {
 
 // noteRefused has the log count as full until such commands fit.
 func (f *fullLog) noteRefused(entries []raft.Entry) {
-	f.refusedBytes = 0
+	f.refusedCount, f.refusedBytes = len(entries), 0
 	for i := range entries {
-		f.refusedBytes += uint32(len(entries[i].Data))
+		f.refusedBytes += len(entries[i].Data)
 	}
 }
 
@@ -47,10 +47,10 @@ func (f *fullLog) noteRefused(entries []raft.Entry) {
 // be full as well, and do the same, so transfers are rare.
 func (f *fullLog) transferIfFull() {
 	now := time.Now()
-	if f.refusedBytes <= f.log.Room().Bytes {
-		f.refusedBytes = 0
+	if f.logTakes(f.refusedCount, f.refusedBytes) {
+		f.refusedCount, f.refusedBytes = 0, 0
 	}
-	switch f.update(f.isLogFull() || f.refusedBytes > 0, now); {
+	switch f.update(f.isLogFull() || f.refusedCount > 0, now); {
 	case f.netTimeFull == 0:
 		f.transferAt, f.logged = time.Time{}, false
 	case f.netTimeFull < f.config.ElectionTimeout:

@@ -77,9 +77,9 @@ func (h *health) declines(m *raft.Message) bool {
 	return (m.Kind == raft.TimeoutNow || m.Kind == raft.PreVoteReply && !m.Reject) && h.machineHangs()
 }
 
-// diskIsFull reports whether the disk has no space for the longest command, and no snapshot is about to free some.
+// diskIsFull reports whether the disk keeps the log from taking the longest command, and no snapshot is about to help.
 func (h *health) diskIsFull() bool {
-	return h.snapshot.diskFull && int(h.log.Room().Bytes) < h.config.CommandBytes && !h.snapshot.willFreeSpace()
+	return h.snapshot.lacksSpace() && !h.logTakes(1, h.config.CommandBytes) && !h.snapshot.willFreeSpace()
 }
 
 // impairments returns this server's own.

@@ -107,7 +107,7 @@ func (p *proposals) proposeBatch() bool {
 		} else if refusal.Code == raft.NoRoom && !p.fullLog.blockedByFullPeers() && p.snapshot.willFreeSpace() {
 			err.Code, err.Err = raft.TooMuchUncommitted, errSnapshotRunning
 		}
-		if refusal.Code == raft.NoRoom && p.snapshot.diskFull {
+		if refusal.Code == raft.NoRoom && p.snapshot.lacksSpace() {
 			p.fullLog.noteRefused(entries)
 		}
 		for _, r := range p.batch {

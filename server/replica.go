@@ -40,6 +40,12 @@ func (r *replica) isLogFull() bool {
 	return room.Entries == 0 || room.Bytes == 0
 }
 
+// logTakes reports whether the core would append some commands. It keeps the last entries in reserve.
+func (r *replica) logTakes(commands, bytes int) bool {
+	room := r.log.Room()
+	return int(room.Entries) >= reservedEntries+commands && int(room.Bytes) >= bytes
+}
+
 // flushAll returns when the whole log is durable, the disk has failed, or the timeout has expired. nil: no timeout.
 func (r *replica) flushAll(timeout <-chan time.Time) {
 	for r.log.Flush(); r.log.Cause() == nil; r.log.Flush() {

@@ -100,6 +100,10 @@ func (s *snapshotTask) countSent(chunk *raft.Message, whole *raft.Snapshot) {
 	}
 }
 
+// lacksSpace reports whether the disk can't take the log's next segment, or the snapshot without which the log stays
+// at its limit of entries or bytes.
+func (s *snapshotTask) lacksSpace() bool { return s.diskFull || s.noSpace != nil }
+
 // willFreeSpace reports whether a snapshot is being taken, and the last one found space on the disk.
 func (s *snapshotTask) willFreeSpace() bool { return s.active && s.noSpace == nil }
 
