@@ -3,6 +3,7 @@ package clusterview
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
@@ -33,5 +34,16 @@ func TestTheCommandForAServerWithoutDataIsOneThatCanSucceed(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestAJoiningServerAloneLeadsToTheVolumesOfTheMembers(t *testing.T) {
+	empty, joining := &api.StatusResponse{}, &api.StatusResponse{Cluster: 7, Id: 2, Incarnation: 9}
+	view, err := Replies{
+		{Address: "1", Given: true, Answer: empty}, {Address: "2", Given: true, Answer: joining},
+	}.Status()
+	const want = "check that the volume is mounted"
+	if err != nil || len(view.Warnings) == 0 || !strings.Contains(view.Warnings[0], want) {
+		t.Errorf("got %+v and the error %v, want %q in the first warning", view, err, want)
 	}
 }

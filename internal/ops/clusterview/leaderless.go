@@ -20,6 +20,13 @@ const (
 // checkLeader gives all advice for a cluster without a leader, whose members can't be changed.
 func checkLeader(c *Status) []Finding {
 	switch quorum := c.Quorum(); {
+	case c.Leader == 0 && c.from.Own == nil && c.unfinishedJoin(c.Newest) != "":
+		return []Finding{{
+			Level: Failing, Text: "No member answers with its data. Only a server that has begun to join knows the cluster.",
+			Advice: "Ask the members themselves. If you did, check that the volume is mounted at each of them. " +
+				"Nothing acknowledged is lost then. If the data of all is lost for good, restore a backup:",
+			Command: "driftless cluster restore --help",
+		}}
 	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved() || checkWritable(c) != nil:
 		return nil
 	case c.from.Alone:
