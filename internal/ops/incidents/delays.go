@@ -26,7 +26,7 @@ func (h *History) incidentOf(f *fault) *Incident {
 	return i
 }
 
-// isNeeded reports whether a server has voted, and there was no healthy majority without it.
+// isNeeded reports whether a server was a voter, and there was no healthy majority without it.
 func (h *History) isNeeded(slow *server, window span) bool {
 	hit := []uint32{slow.id}
 	for _, s := range h.servers {
