@@ -2,8 +2,8 @@ package clusterview
 
 import (
 	"maps"
+	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
@@ -37,13 +37,13 @@ func TestTheCommandForAServerWithoutDataIsOneThatCanSucceed(t *testing.T) {
 	}
 }
 
-func TestAJoiningServerAloneLeadsToTheVolumesOfTheMembers(t *testing.T) {
+func TestAJoiningServerAloneLeadsToTheHarmlessStepsBeforeARestore(t *testing.T) {
 	empty, joining := &api.StatusResponse{}, &api.StatusResponse{Cluster: 7, Id: 2, Incarnation: 9}
 	view, err := Replies{
 		{Address: "1", Given: true, Answer: empty}, {Address: "2", Given: true, Answer: joining},
 	}.Status()
-	const want = "check that the volume is mounted"
-	if err != nil || len(view.Warnings) == 0 || !strings.Contains(view.Warnings[0], want) {
+	want := regexp.MustCompile(`start each silent server.*the volume is mounted.*restore a backup, which loses`)
+	if err != nil || len(view.Warnings) == 0 || !want.MatchString(view.Warnings[0]) {
 		t.Errorf("got %+v and the error %v, want %q in the first warning", view, err, want)
 	}
 }

@@ -23,8 +23,9 @@ func checkLeader(c *Status) []Finding {
 	case c.Leader == 0 && c.from.Own == nil && c.unfinishedJoin(c.Newest) != "":
 		return []Finding{{
 			Level: Failing, Text: "No member answers with its data. Only a server that has begun to join knows the cluster.",
-			Advice: "Ask the members themselves. If you did, check that the volume is mounted at each of them. " +
-				"Nothing acknowledged is lost then. If the data of all is lost for good, restore a backup:",
+			Advice: "Ask the members themselves. If you did, start each silent server and check its network. " +
+				"At the others, check that the volume is mounted. Nothing acknowledged is lost then. " +
+				"If the data of all is lost for good, restore a backup, which loses the writes since it was made:",
 			Command: "driftless cluster restore --help",
 		}}
 	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved() || checkWritable(c) != nil:
