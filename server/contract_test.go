@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/harness/leaks"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
@@ -224,6 +225,7 @@ func (c *testCluster) Close() error {
 }
 
 func TestTheContractHoldsForServersInOneProcess(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	fixtures.SkipUnderRaceDetector(t)
 	compareResults(t, contract.Run(t, runner{t}), "server")

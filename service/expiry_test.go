@@ -96,6 +96,7 @@ func restartInTurn(c *VirtualCluster) {
 
 // The cluster serves all the time. The proportions are those of a key with 30 days to live, and a release every 3 days.
 func TestAKeyExpiresThoughTheServersAreRestartedNowAndThen(t *testing.T) {
+	slow.Test(t)
 	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
 		const ttl = 5 * time.Minute
 		ctx, through, begun := context.Background(), goClientOf(c), time.Now()

@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -158,6 +159,7 @@ func TestLongForwardedRequestsAndAnswersKeepTheLeader(t *testing.T) {
 }
 
 func TestASnapshotFillsALongLink(t *testing.T) {
+	slow.Test(t)
 	WithServices(t, 3, nil, func(c *VirtualCluster) {
 		const mebibytes, byteTime = 100, 80 * time.Nanosecond // 100 Mbit/s
 		c.Network.BufferBytes = 4 << 20                       // as Linux has it

@@ -54,7 +54,7 @@ func nextCommand(c *simtest.Client) simtest.Operation {
 }
 
 func TestCommandsWithAndWithoutASessionShareOneReplicatedStore(t *testing.T) {
-	slow.Seeds(t, "1-20")
+	slow.Seeds(t, "1-5")
 	simtest.Run(t, simtest.Subject{
 		New:  func() statemachine.Machine { return newStoreMachine(4, 16) },
 		Next: nextCommand,

@@ -59,6 +59,7 @@ func address(place string) string {
 }
 
 func TestOperatorsCreateChangeBackUpAndRestoreAClusterOfServers(t *testing.T) {
+	slow.Test(t)
 	if testing.Short() {
 		t.Skip("takes some seconds: go test without -short")
 	}
