@@ -88,7 +88,7 @@ func (f *fault) outage() {
 	f.inQuiet(func() {
 		d, end := workload.Demand{Within: failoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
 		if f.oneIn(3) {
-			d.Within, end = silenceTime, m.PowerOff
+			d.Within, d.Silent, end = silenceTime, true, m.PowerOff
 		} else if !f.Plan.Cluster.Leases {
 			f.running.Go(f.expectSuccessor)
 		}

@@ -20,6 +20,8 @@ type Demand struct {
 	Within time.Duration
 	// Shaken says that a server has just failed or handed over, so that an attempt may get no answer.
 	Shaken bool
+	// Silent says that a server has lost its power, so that a watch may wait for it.
+	Silent bool
 }
 
 // Hush lets the callers finish their requests, and keeps them from sending more. Watchers go on.
@@ -60,7 +62,7 @@ func (l *Workload) Round(d Demand) {
 	all.Wait()
 	revision := w.Model.Now().Revision
 	for err := l.checkWatchers(revision); err != nil; err = l.checkWatchers(revision) {
-		if isLate() {
+		if isLate() && (!d.Silent || !l.lateWatchesEndForgotten(revision)) {
 			w.Fail(result.WatchTimely, "%v within %v", err, d.Within)
 		}
 		time.Sleep(20 * time.Millisecond)

@@ -29,7 +29,11 @@ type watcher struct {
 	// waiting says that it has a stream which it reads, as far as it can tell.
 	waiting bool
 	began   time.Duration
+	// forgottenAt is when the Go client has last ended its watch, since no server had the next change.
+	forgottenAt time.Duration
 }
+
+func (w *watcher) covers(revision uint64) bool { return w.present != nil && w.present.Covers(revision) }
 
 // A follower delivers the changes of a cluster until the watch ends for good.
 type follower func(ctx context.Context, cluster uint64, w *watcher) error
@@ -103,6 +107,9 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 		}
 		for e, err := range h.client.WatchAfter(ctx, w.present.Prefix, after) {
 			if err != nil {
+				if reasonOf(err) == protocol.Forgotten {
+					w.forgottenAt = h.world.Now()
+				}
 				return err
 			}
 			item := model.Item{Key: e.Key, Value: model.Label(e.Value), Revision: e.Revision}
@@ -196,11 +203,24 @@ func (h *host) startMirror(ctx context.Context, name string) {
 // checkWatchers returns an error unless all have the changes up to a revision.
 func (l *Workload) checkWatchers(revision uint64) error {
 	for _, w := range l.watchers {
-		if w.present == nil || !w.present.Covers(revision) {
+		if !w.covers(revision) {
 			return fmt.Errorf("%s has not reached revision %d", w.name, revision)
 		}
 	}
 	return nil
+}
+
+// forgottenDelay is how much longer than a quiet round a watch may take to end, while a server is silent.
+const forgottenDelay = 10 * time.Second
+
+// lateWatchesEndForgotten waits, and reports whether each watcher that lacks a revision had the manual's reason: only a
+// silent server could still have its next change. Such a watch ends with FORGOTTEN. One that just continues was late.
+func (l *Workload) lateWatchesEndForgotten(revision uint64) bool {
+	late := slices.DeleteFunc(slices.Clone(l.watchers), func(w *watcher) bool { return w.covers(revision) })
+	since := l.world.Now()
+	time.Sleep(forgottenDelay)
+	l.world.Result.Events["watches that wait for a silent server"] += len(late)
+	return !slices.ContainsFunc(late, func(w *watcher) bool { return w.forgottenAt < since || !w.covers(revision) })
 }
 
 // watch follows one stream, at least up to a revision.
