@@ -75,8 +75,10 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 		return len(p.Load.TTLs) > 0
 	case result.OneHolder:
 		return p.Load.Contenders > 0
-	case result.WatchComplete, result.WatchTimely, result.AllOrNothing:
+	case result.WatchComplete, result.AllOrNothing:
 		return p.Load.Watchers > 0
+	case result.WatchTimely: // Only an outage keeps a server away for as long as a watcher stays there.
+		return p.Load.Watchers+p.Load.Mirrors > 0 && p.Has(plan.Outage)
 	case result.SlowServes, result.SlowStable, result.SlowCatchesUp:
 		return p.Has(plan.Degradation)
 	case result.BadDataRefused, result.ReportsTrue:
