@@ -127,7 +127,7 @@ func (c *Client) mirrorOnce(ctx context.Context, prefix string, yield func(Copy)
 	if !yield(Copy{items, last.Revision}) {
 		return nil
 	}
-	for event, err := range c.WatchAfter(ctx, prefix, last) {
+	for event, err := range c.watchAfter(ctx, prefix, last, true) {
 		if err != nil {
 			return err
 		}

@@ -39,6 +39,10 @@ func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Se
 // A page with [Page.After] is refused with BAD_REQUEST: the watch would miss changes of the earlier pages'
 // keys. After stale reads, put the lowest revision of all pages into the first.
 func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.Seq2[Event, error] {
+	return c.watchAfter(ctx, prefix, page, false)
+}
+
+func (c *Client) watchAfter(ctx context.Context, prefix string, page Page, mayReadAgain bool) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		first, err := page, cmp.Or(checkItem(prefix, nil), c.checkWatchedPage(page))
 		if err == nil && page.Revision == Now {
@@ -50,17 +54,17 @@ func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.
 			return
 		}
 		request := &api.WatchRequest{Prefix: prefix, After: &first.Revision, Cluster: cmp.Or(first.Cluster, c.servers.cluster.Load())}
-		w := watch{client: c, request: request, yield: yield}
+		w := watch{client: c, request: request, mayReadAgain: mayReadAgain, yield: yield}
 		if err := w.follow(ctx); err != nil {
 			yield(Event{}, err)
 		}
 	}
 }
 
-// awaitChange waits for the first change of one key after a page.
+// awaitChange waits for the first change of one key after a page. After an error, the caller reads the key again.
 func (c *Client) awaitChange(ctx context.Context, key string, after Page) error {
 	request := &api.WatchRequest{Prefix: key, Exact: true, After: &after.Revision, Cluster: after.Cluster}
-	w := watch{client: c, request: request, yield: func(e Event, _ error) bool { return e.Key != key }}
+	w := watch{client: c, request: request, mayReadAgain: true, yield: func(e Event, _ error) bool { return e.Key != key }}
 	return w.follow(ctx)
 }
 
@@ -84,6 +88,8 @@ type watch struct {
 	yield            func(Event, error) bool
 	forgottenAnswers int // servers in a row that no longer remember the next change
 	silences         int // for which it has left a server since it has last advanced
+	// mayReadAgain says that the caller needs only the present state, and so need not wait for a silent server.
+	mayReadAgain bool
 }
 
 // follow watches at one server after another, and returns nil when the caller stops.
@@ -155,11 +161,14 @@ func (w *watch) noteSilence(s *server) {
 }
 
 // errorOf converts the error of a server. FORGOTTEN is final only if all servers answer with it: after a restart a
-// server remembers less than the others.
+// server remembers less than the others. A caller that may read again does not wait for the answer of a silent one.
 func (w *watch) errorOf(err error) error {
 	failure := errorOf(err)
+	if w.mayReadAgain && w.silences > 0 {
+		return failure // Asking all in turn could lead back to the silent one, if another watch has ended its shunning.
+	}
 	if failure.Reason == protocol.Forgotten {
-		if w.forgottenAnswers == 0 {
+		if w.forgottenAnswers == 0 && !w.mayReadAgain {
 			w.client.servers.stopShunning()
 		}
 		if w.forgottenAnswers++; w.forgottenAnswers <= w.client.servers.count() {

@@ -94,6 +94,11 @@ func TestAListOverHTTPWaitsThroughAnElection(t *testing.T) {
 	})
 }
 
+func silence(c *VirtualCluster, id raft.ID) {
+	c.Isolate(id)
+	c.Network.Cut(memcluster.Host(id), memcluster.ClientHost)
+}
+
 func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing.T) {
 	for silent := raft.ID(1); silent <= 3; silent++ {
 		WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
@@ -117,8 +122,7 @@ func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing
 				})
 			}
 			time.Sleep(time.Minute)
-			c.Isolate(silent)
-			c.Network.Cut(memcluster.Host(silent), memcluster.ClientHost)
+			silence(c, silent)
 			expectWithin(c, 3*time.Second, func() {
 				mustSucceed(c, held.Unlock(c.Ctx))
 				listeners.Wait()
@@ -126,6 +130,80 @@ func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing
 			mustSucceed(c, err)
 		})
 	}
+}
+
+// outrunHistory writes more changes than a server with shortLog keeps.
+func outrunHistory(c *VirtualCluster, through *client.Client) {
+	for range 40 {
+		mustSucceed(c, errOf(through.Put(c.Ctx, "other", nil)))
+	}
+}
+
+func TestAWatchWaitsForASilentServerThatAloneHasItsNextChange(t *testing.T) {
+	longHistoryAt1 := func(id raft.ID, c *Config) {
+		if shortLog(id, c); id == 1 {
+			c.Events = 100
+		}
+	}
+	WithCluster(t, 3, longHistoryAt1, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+		outrunHistory(c, through)
+		expectFirstChange := func() {
+			for _, err := range through.Watch(c.Ctx, "a", 0) {
+				mustSucceed(c, err)
+				break
+			}
+		}
+		expectFirstChange() // It opens the connection that falls silent.
+		c.Network.Cut(memcluster.Host(1), memcluster.ClientHost)
+		defer time.AfterFunc(10*time.Second, c.Network.Heal).Stop()
+		expectFirstChange()
+	})
+}
+
+func TestAMirrorDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		var mirrors sync.WaitGroup
+		for range 3 { // They take the servers in turn.
+			mirrors.Go(func() {
+				for now := range through.Mirror(c.Ctx, "a") {
+					if len(now.Items) > 0 {
+						break
+					}
+				}
+			})
+			time.Sleep(time.Second)
+		}
+		silence(c, c.Follower())
+		expectWithin(c, 3*time.Second, func() {
+			mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+			outrunHistory(c, through)
+			mirrors.Wait()
+		})
+	})
+}
+
+func TestAHolderDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		through, names := goClientOf(c), []string{"a", "b", "c"}
+		var holders sync.WaitGroup
+		for _, name := range names { // Their watches take the servers in turn.
+			held, err := through.Lock(c.Ctx, name, nil, time.Hour)
+			mustSucceed(c, err)
+			holders.Go(func() { <-held.Context().Done() })
+			time.Sleep(time.Second)
+		}
+		silence(c, c.Follower())
+		expectWithin(c, 3*time.Second, func() {
+			for _, name := range names {
+				mustSucceed(c, errOf(through.Transact(c.Ctx, nil, client.Change{Key: name, Delete: true})))
+			}
+			outrunHistory(c, through)
+			holders.Wait()
+		})
+	})
 }
 
 func TestAWatchThatBeginsAtASilentServerMovesOn(t *testing.T) {
