@@ -80,6 +80,7 @@ func (f *fault) outage() {
 		return m.Disk.Resume
 	}
 	m := f.servers[0]
+	defer f.clients.MirrorEverywhere()()
 	if f.oneIn(3) {
 		defer plan.OneOf(f.random, (*world.Machine).PowerOff, f.isolate, hang)(m)()
 		f.clients.AwaitService()
@@ -96,6 +97,9 @@ func (f *fault) outage() {
 		f.Troubles++
 		defer end()()
 		f.Troubles--
+		if !f.oneIn(3) {
+			f.clients.OutrunWatchers(d.Within)
+		}
 		for range 3 {
 			f.clients.Round(d)
 		}

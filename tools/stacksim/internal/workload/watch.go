@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -34,6 +35,10 @@ type watcher struct {
 }
 
 func (w *watcher) covers(revision uint64) bool { return w.present != nil && w.present.Covers(revision) }
+
+func (w *watcher) errorBefore(revision uint64) error {
+	return fmt.Errorf("%s has not reached revision %d", w.name, revision)
+}
 
 // A follower delivers the changes of a cluster until the watch ends for good.
 type follower func(ctx context.Context, cluster uint64, w *watcher) error
@@ -200,11 +205,46 @@ func (h *host) startMirror(ctx context.Context, name string) {
 	})
 }
 
+// MirrorEverywhere adds as many mirrors as there are servers, if the seed watches at all. A client takes the servers in
+// turn, so the failure of any server is likely to meet one.
+func (l *Workload) MirrorEverywhere() (stop func()) {
+	before := len(l.watchers)
+	if before == 0 {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	h := seeded.OneOf(l.hosts...)
+	for n := range l.world.Members() {
+		h.startMirror(ctx, fmt.Sprint("added-mirror-", n+1))
+	}
+	l.AwaitService()
+	return func() {
+		cancel()
+		l.watchers = l.watchers[:before]
+	}
+}
+
+// shortHistoryMax is the most changes that are written before a client has left a silent server.
+const shortHistoryMax = 30
+
+// OutrunWatchers writes more changes than a short history keeps. Then no running server has the next change of a
+// watcher that is held up.
+func (l *Workload) OutrunWatchers(within time.Duration) {
+	kept := l.world.Plan.Cluster.Events
+	if len(l.watchers) == 0 || kept > shortHistoryMax {
+		return
+	}
+	l.world.Result.Events["histories outrun"]++
+	for range kept + 1 {
+		_ = l.Write(context.Background(), plan.GoClient, 0, within) // The model has it.
+	}
+}
+
 // checkWatchers returns an error unless all have the changes up to a revision.
 func (l *Workload) checkWatchers(revision uint64) error {
 	for _, w := range l.watchers {
 		if !w.covers(revision) {
-			return fmt.Errorf("%s has not reached revision %d", w.name, revision)
+			return w.errorBefore(revision)
 		}
 	}
 	return nil
@@ -213,14 +253,19 @@ func (l *Workload) checkWatchers(revision uint64) error {
 // forgottenDelay is how much longer than a quiet round a watch may take to end, while a server is silent.
 const forgottenDelay = 10 * time.Second
 
-// lateWatchesEndForgotten waits, and reports whether each watcher that lacks a revision had the manual's reason: only a
-// silent server could still have its next change. Such a watch ends with FORGOTTEN. One that just continues was late.
-func (l *Workload) lateWatchesEndForgotten(revision uint64) bool {
+// checkLateWatchers waits, and returns an error unless each watcher that lacks a revision had the manual's reason: only
+// a silent server could still have its next change. Such a watch ends with FORGOTTEN. One that just continues was late.
+func (l *Workload) checkLateWatchers(revision uint64) error {
 	late := slices.DeleteFunc(slices.Clone(l.watchers), func(w *watcher) bool { return w.covers(revision) })
 	since := l.world.Now()
 	time.Sleep(forgottenDelay)
 	l.world.Result.Events["watches that wait for a silent server"] += len(late)
-	return !slices.ContainsFunc(late, func(w *watcher) bool { return w.forgottenAt < since || !w.covers(revision) })
+	for _, w := range late {
+		if w.forgottenAt < since || !w.covers(revision) {
+			return w.errorBefore(revision)
+		}
+	}
+	return nil
 }
 
 // watch follows one stream, at least up to a revision.
