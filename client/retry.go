@@ -60,9 +60,16 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 
 // retryAtAnyServer makes attempts at one server after another until one succeeds or no further one can.
 func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*api.Answer, error)) (*api.Answer, *Error) {
+	return c.retryAt(ctx, c.servers.next, attempt)
+}
+
+// retryAt is retryAtAnyServer with the caller's order of the servers.
+func (c *Client) retryAt(
+	ctx context.Context, next func(failed *server) (*server, error), attempt func(*server) (*api.Answer, error),
+) (*api.Answer, *Error) {
 	var bootstrap bootstrapWait
 	for failed := (*server)(nil); ; {
-		s, err := c.servers.next(failed)
+		s, err := next(failed)
 		if err != nil {
 			return nil, gaveUp(err, nil, false)
 		}

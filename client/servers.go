@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -132,6 +133,16 @@ func (s *servers) next(failed *server) (*server, error) {
 		next = s.rotate()
 	}
 	return next, nil
+}
+
+// after returns the server that follows another. Unlike next it skips none, whatever other callers do meanwhile.
+func (s *servers) after(previous *server) (*server, error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.context.Err() != nil {
+		return nil, ErrClosed
+	}
+	return s.known[(slices.Index(s.known, previous)+1)%len(s.known)], nil
 }
 
 // rotate returns the next server whose last connection attempt did not fail and that has not fallen silent, or any.

@@ -102,15 +102,6 @@ func (s *server) probe(ctx context.Context, unsent *atomic.Bool) {
 	}
 }
 
-// stopShunning gives the silent servers their turns again.
-func (s *servers) stopShunning() {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	for _, one := range s.known {
-		one.silence.leftAt.Store(nil)
-	}
-}
-
 // keepListeners ends them unless the server is heard, and reports whether any are left.
 func (s *server) keepListeners(isHeard bool) bool {
 	s.mutex.Lock()

@@ -94,10 +94,19 @@ type watch struct {
 
 // follow watches at one server after another, and returns nil when the caller stops.
 func (w *watch) follow(ctx context.Context) error {
-	if _, err := w.client.retryAtAnyServer(ctx, func(s *server) (*api.Answer, error) { return nil, w.run(ctx, s) }); err != nil {
+	attempt := func(s *server) (*api.Answer, error) { return nil, w.run(ctx, s) }
+	if _, err := w.client.retryAt(ctx, w.nextServer, attempt); err != nil {
 		return err
 	}
 	return nil
+}
+
+// nextServer includes the silent servers while the watch searches for one that remembers. Others still shun them.
+func (w *watch) nextServer(failed *server) (*server, error) {
+	if w.forgottenAnswers > 0 && w.waitsForSilentServers() {
+		return w.client.servers.after(failed)
+	}
+	return w.client.servers.next(failed)
 }
 
 // run watches at one server, and returns nil when the caller stops.
@@ -151,26 +160,22 @@ func (w *watch) clusterOf(ctx context.Context, s *server) (uint64, error) {
 }
 
 // silencesMax gives a silent server about as long as gRPC's keepalive does.
-const silencesMax = 7
+const silencesMax = 8
+
+func (w *watch) waitsForSilentServers() bool { return !w.mayReadAgain && w.silences < silencesMax }
 
 // noteSilence has the answers counted anew if a server was left for its silence. It alone may remember the next change.
 func (w *watch) noteSilence(s *server) {
-	if s.silence.isShunned() && w.silences < silencesMax {
+	if s.silence.isShunned() && w.waitsForSilentServers() {
 		w.forgottenAnswers, w.silences = 0, w.silences+1
 	}
 }
 
 // errorOf converts the error of a server. FORGOTTEN is final only if all servers answer with it: after a restart a
-// server remembers less than the others. A caller that may read again does not wait for the answer of a silent one.
+// server remembers less than the others.
 func (w *watch) errorOf(err error) error {
 	failure := errorOf(err)
-	if w.mayReadAgain && w.silences > 0 {
-		return failure // Asking all in turn could lead back to the silent one, if another watch has ended its shunning.
-	}
 	if failure.Reason == protocol.Forgotten {
-		if w.forgottenAnswers == 0 && !w.mayReadAgain {
-			w.client.servers.stopShunning()
-		}
 		if w.forgottenAnswers++; w.forgottenAnswers <= w.client.servers.count() {
 			failure.retryDelay = retryPause
 		}

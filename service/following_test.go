@@ -139,26 +139,43 @@ func outrunHistory(c *VirtualCluster, through *client.Client) {
 	}
 }
 
-func TestAWatchWaitsForASilentServerThatAloneHasItsNextChange(t *testing.T) {
-	longHistoryAt1 := func(id raft.ID, c *Config) {
-		if shortLog(id, c); id == 1 {
-			c.Events = 100
-		}
+func longHistoryAt1(id raft.ID, c *Config) {
+	if shortLog(id, c); id == 1 {
+		c.Events = 100
 	}
+}
+
+func expectFirstChange(c *VirtualCluster, through *client.Client) {
+	for _, err := range through.Watch(c.Ctx, "a", 0) {
+		if err != nil {
+			c.Errorf("got %v, want the first change", err)
+		}
+		break
+	}
+}
+
+func TestAWatchWaitsForASilentServerThatAloneHasItsNextChange(t *testing.T) {
 	WithCluster(t, 3, longHistoryAt1, func(c *VirtualCluster) {
 		through := goClientOf(c)
 		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
 		outrunHistory(c, through)
-		expectFirstChange := func() {
-			for _, err := range through.Watch(c.Ctx, "a", 0) {
-				mustSucceed(c, err)
-				break
-			}
-		}
-		expectFirstChange() // It opens the connection that falls silent.
+		expectFirstChange(c, through) // It opens the connection that falls silent.
 		c.Network.Cut(memcluster.Host(1), memcluster.ClientHost)
 		defer time.AfterFunc(10*time.Second, c.Network.Heal).Stop()
-		expectFirstChange()
+		expectFirstChange(c, through)
+	})
+}
+
+func TestEachOfManyWatchesFindsTheServerThatAloneHasItsNextChange(t *testing.T) {
+	WithCluster(t, 3, longHistoryAt1, func(c *VirtualCluster) {
+		through := goClientOf(c)
+		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+		outrunHistory(c, through)
+		var watchers sync.WaitGroup
+		for range 200 {
+			watchers.Go(func() { expectFirstChange(c, through) })
+		}
+		watchers.Wait()
 	})
 }
 
