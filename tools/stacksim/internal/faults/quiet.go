@@ -97,8 +97,8 @@ func (f *fault) outage() {
 		f.Troubles++
 		defer end()()
 		f.Troubles--
-		if !f.oneIn(3) {
-			f.clients.OutrunWatchers(d.Within)
+		if d.Silent && !f.oneIn(3) {
+			defer f.clients.OutrunWatchers(d.Within)()
 		}
 		for range 3 {
 			f.clients.Round(d)

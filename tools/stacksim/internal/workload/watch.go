@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -227,17 +228,20 @@ func (l *Workload) MirrorEverywhere() (stop func()) {
 // shortHistoryMax is the most changes that are written before a client has left a silent server.
 const shortHistoryMax = 30
 
-// OutrunWatchers writes more changes than a short history keeps. Then no running server has the next change of a
-// watcher that is held up.
-func (l *Workload) OutrunWatchers(within time.Duration) {
-	kept := l.world.Plan.Cluster.Events
-	if len(l.watchers) == 0 || kept > shortHistoryMax {
-		return
+// OutrunWatchers begins more writes than a short history keeps, so that the running servers forget where a watcher is
+// held up. They run beside the quiet rounds, whose deadlines must count from the fault.
+func (l *Workload) OutrunWatchers(timeout time.Duration) (wait func()) {
+	var writer sync.WaitGroup
+	if kept := l.world.Plan.Cluster.Events; len(l.watchers) > 0 && kept <= shortHistoryMax {
+		l.world.Result.Events["attempts to outrun watchers"]++
+		writer.Go(func() {
+			l.process.Enter()
+			for range kept + 1 {
+				_ = l.Write(context.Background(), plan.GoClient, 0, timeout) // The model has it.
+			}
+		})
 	}
-	l.world.Result.Events["histories outrun"]++
-	for range kept + 1 {
-		_ = l.Write(context.Background(), plan.GoClient, 0, within) // The model has it.
-	}
+	return writer.Wait
 }
 
 // checkWatchers returns an error unless all have the changes up to a revision.
@@ -257,7 +261,7 @@ const forgottenDelay = 10 * time.Second
 // a silent server could still have its next change. Such a watch ends with FORGOTTEN. One that just continues was late.
 func (l *Workload) checkLateWatchers(revision uint64) error {
 	late := slices.DeleteFunc(slices.Clone(l.watchers), func(w *watcher) bool { return w.covers(revision) })
-	since := l.world.Now()
+	since := l.world.Now() - time.Second // One that has just ended may still be reading its keys.
 	time.Sleep(forgottenDelay)
 	l.world.Result.Events["watches that wait for a silent server"] += len(late)
 	for _, w := range late {
