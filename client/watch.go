@@ -86,8 +86,9 @@ type watch struct {
 	client           *Client
 	request          *api.WatchRequest // where to continue
 	yield            func(Event, error) bool
-	forgottenAnswers int // servers in a row that no longer remember the next change
-	silences         int // for which it has left a server since it has last advanced
+	searching        bool // for a server that remembers the next change
+	forgottenAnswers int  // servers in a row that no longer remember the next change
+	silences         int  // for which it has left a server since it has last advanced
 	// mayReadAgain says that the caller needs only the present state, and so need not wait for a silent server.
 	mayReadAgain bool
 }
@@ -103,7 +104,7 @@ func (w *watch) follow(ctx context.Context) error {
 
 // nextServer includes the silent servers while the watch searches for one that remembers. Others still shun them.
 func (w *watch) nextServer(failed *server) (*server, error) {
-	if w.forgottenAnswers > 0 && w.waitsForSilentServers() {
+	if w.searching && w.waitsForSilentServers() {
 		return w.client.servers.after(failed)
 	}
 	return w.client.servers.next(failed)
@@ -136,7 +137,8 @@ func (w *watch) run(ctx context.Context, s *server) error {
 			s.learnMembers(response.GetCluster())
 		}
 		if response.GetRevision() > w.request.GetAfter() {
-			w.forgottenAnswers, w.silences = 0, 0 // this server has the changes that follow, and does not just wait for them
+			// This server has the changes that follow, and does not just wait for them.
+			w.searching, w.forgottenAnswers, w.silences = false, 0, 0
 		}
 		w.client.servers.confirmCluster(response.GetCluster())
 		for _, event := range response.GetEvents() {
@@ -176,6 +178,7 @@ func (w *watch) noteSilence(s *server) {
 func (w *watch) errorOf(err error) error {
 	failure := errorOf(err)
 	if failure.Reason == protocol.Forgotten {
+		w.searching = true
 		if w.forgottenAnswers++; w.forgottenAnswers <= w.client.servers.count() {
 			failure.retryDelay = retryPause
 		}

@@ -167,15 +167,20 @@ func TestAWatchWaitsForASilentServerThatAloneHasItsNextChange(t *testing.T) {
 }
 
 func TestEachOfManyWatchesFindsTheServerThatAloneHasItsNextChange(t *testing.T) {
-	WithCluster(t, 3, longHistoryAt1, func(c *VirtualCluster) {
+	WithCluster(t, 5, longHistoryAt1, func(c *VirtualCluster) {
 		through := goClientOf(c)
 		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
 		outrunHistory(c, through)
-		var watchers sync.WaitGroup
-		for range 200 {
-			watchers.Go(func() { expectFirstChange(c, through) })
+		watchAtOnce := func() {
+			var watchers sync.WaitGroup
+			for range 200 {
+				watchers.Go(func() { expectFirstChange(c, through) })
+			}
+			watchers.Wait()
 		}
-		watchers.Wait()
+		watchAtOnce()
+		c.Network.Cut(memcluster.Host(5), memcluster.ClientHost)
+		expectWithin(c, 5*time.Second, watchAtOnce) // A watch may meet the silent one before its search, and during it.
 	})
 }
 

@@ -62,10 +62,11 @@ func (l *Workload) Round(d Demand) {
 	all.Wait()
 	revision := w.Model.Now().Revision
 	for err := l.checkWatchers(revision); err != nil; err = l.checkWatchers(revision) {
-		if isLate() && d.Silent {
+		late := isLate()
+		if late && d.Silent {
 			err = l.checkLateWatchers(revision)
 		}
-		if isLate() && err != nil {
+		if late && err != nil {
 			w.Fail(result.WatchTimely, "%v within %v", err, d.Within)
 		}
 		time.Sleep(20 * time.Millisecond)
