@@ -140,7 +140,7 @@ func (p Plan) Has(kind Kind) bool {
 
 // KeepsCluster reports whether only one cluster ever answers at the addresses.
 func (p Plan) KeepsCluster() bool {
-	return !slices.ContainsFunc([]Kind{Restore, Recover, Recreate, Stranger}, p.Has)
+	return !slices.ContainsFunc([]Kind{Restore, Recover, Recreate, Stranger, Neglect}, p.Has)
 }
 
 // A Part is something beside the faults that a failure may not need.
