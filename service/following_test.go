@@ -234,12 +234,7 @@ func TestAWatchThatBeginsAtASilentServerMovesOn(t *testing.T) {
 		c.Network.Cut(memcluster.Host(c.Follower()), memcluster.ClientHost)
 		through := goClientOf(c)
 		for range 3 {
-			expectWithin(c, 3*time.Second, func() {
-				for _, err := range through.Watch(c.Ctx, "a", 0) {
-					mustSucceed(c, err)
-					break
-				}
-			})
+			expectWithin(c, 3*time.Second, func() { expectFirstChange(c, through) })
 		}
 	})
 }
