@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -68,7 +68,7 @@ var errNoAnswer = errors.New("no answer")
 // inVirtualTime runs a test with a fakeCluster in a bubble of package synctest.
 func inVirtualTime(t *testing.T, test func(*testing.T, *fakeCluster)) {
 	t.Helper()
-	memcluster.VirtualTime(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		limit := time.AfterFunc(2*time.Minute, func() { panic(t.Name() + " does not end") })
 		t.Cleanup(func() { limit.Stop() })
 		test(t, newFakeCluster(t))

@@ -13,7 +13,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/leaks"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 // A runner starts servers in this process, in virtual time. They have real files, and are connected by pipes.
@@ -227,7 +226,6 @@ func (c *testCluster) Close() error {
 func TestTheContractHoldsForServersInOneProcess(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	fixtures.SkipUnderRaceDetector(t)
 	compareResults(t, contract.Run(t, runner{t}), "server")
 }
 

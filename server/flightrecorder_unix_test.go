@@ -48,7 +48,6 @@ func TestABlockedJournalFileDoesNotBlockTheServer(t *testing.T) {
 }
 
 func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
-	fixtures.SkipUnderRaceDetector(t)
 	const full = "/dev/full"
 	if _, err := os.Stat(full); err != nil {
 		t.Skipf("only a system with %s has a disk that is always full", full)

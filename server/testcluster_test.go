@@ -11,7 +11,6 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 const (
@@ -136,7 +135,6 @@ func withCluster(t *testing.T, servers int, do func(ctx context.Context, c *test
 // withSetup is withCluster for other clusters.
 func withSetup(t *testing.T, setup contract.Setup, do func(ctx context.Context, c *testCluster) error) {
 	t.Helper()
-	fixtures.SkipUnderRaceDetector(t)
 	cluster, err := runner{t}.Start(setup)
 	if err != nil {
 		t.Fatal(err)

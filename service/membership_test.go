@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -52,7 +51,7 @@ func TestARefusedChangeIsRetriedWhileItMayBecomePossible(t *testing.T) {
 		{protocol.NotCaughtUp, []server.MemberStatus{silentLearner, voter}, 10 * time.Second, 30 * time.Second},
 		{protocol.NotCaughtUp, []server.MemberStatus{silentVoter, learner}, 0, never},
 	} {
-		memcluster.VirtualTime(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			var change refusedChange
 			begun, refusal := time.Now(), refuse(c.reason, "refused")
 			for time.Since(begun) < never && change.check(refusal, &server.Status{Members: c.members}, c.members) == nil {

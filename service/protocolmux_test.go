@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 // A lateListener accepts a connection just as the service is closed.
@@ -137,7 +137,7 @@ func TestAConnectionReachesTheServerOfItsProtocolWithAllItsBytes(t *testing.T) {
 		"settings for this client":  {chosen, []string{"h2"}, "", "gRPC"},
 		"no settings for it itself": {declined, []string{"h2"}, "", "gRPC"},
 	} {
-		memcluster.VirtualTime(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			m := startMux(t, c.settings)
 			pipe := m.connect(nil)
 			defer pipe.Close()
@@ -175,7 +175,7 @@ func TestAClientWhoseProtocolStaysUnknownIsDisconnectedAndLogged(t *testing.T) {
 		{selfSignedTLS(t), nil, func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1") }, "does not speak TLS"},
 		{nil, nil, func(c net.Conn) { io.WriteString(c, "P"); c.Close() }, ""}, // as a probe of the port does
 	} {
-		memcluster.VirtualTime(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			m := startMux(t, c.settings)
 			client := m.connect(c.deadlineErr)
 			c.client(client)
@@ -189,7 +189,7 @@ func TestAClientWhoseProtocolStaysUnknownIsDisconnectedAndLogged(t *testing.T) {
 }
 
 func TestTheMuxContinuesAfterAClientCouldNotBeAccepted(t *testing.T) {
-	memcluster.VirtualTime(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		m := startMux(t, nil)
 		m.mux.limit.openMax = 1
 		m.failures <- errors.New("too many open files")
@@ -210,7 +210,7 @@ func TestTheMuxContinuesAfterAClientCouldNotBeAccepted(t *testing.T) {
 }
 
 func TestTheMuxEndsQuietlyOnceItHasClosedAllConnectionsThatWait(t *testing.T) {
-	memcluster.VirtualTime(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		m := startMux(t, nil)
 		silent, detected := m.connect(nil), m.connect(nil)
 		io.WriteString(detected, "GET")
@@ -240,7 +240,7 @@ func (c justDetectedConnection) SetDeadline(at time.Time) error {
 }
 
 func TestAConnectionThatIsDetectedAsTheMuxStopsIsNotServed(t *testing.T) {
-	memcluster.VirtualTime(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		m := startMux(t, nil)
 		accepted, client := net.Pipe()
 		m.deliver(justDetectedConnection{accepted, m.stop})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -30,7 +31,7 @@ func WithCluster(t *testing.T, size int, adapt func(raft.ID, *Config), test func
 // WithServices is WithCluster for a test that starts the services itself.
 func WithServices(t *testing.T, size int, adapt func(raft.ID, *Config), test func(c *VirtualCluster)) {
 	t.Helper()
-	memcluster.VirtualTime(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		test(memcluster.New(t, size, func(id raft.ID, clients net.Listener, own server.Config) (*Service, error) {
 			config := &Config{Listener: clients, Server: own}
 			if adapt != nil {

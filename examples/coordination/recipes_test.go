@@ -11,13 +11,14 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 )
 
 func withClient(t *testing.T, test func(t *testing.T, c *client.Client)) {
-	memcluster.VirtualTime(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		cluster := memcluster.New(t, 3, func(_ raft.ID, clients net.Listener, own server.Config) (*service.Service, error) {
 			return service.New(&service.Config{Listener: clients, Server: own})
 		})

@@ -22,7 +22,6 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
-	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -45,16 +44,6 @@ func Address(id raft.ID) string { return Host(id) + ":7400" }
 
 // PeerAddress returns a server's address for peers.
 func PeerAddress(id raft.ID) string { return Host(id) + ":7300" }
-
-// VirtualTime runs a test in a bubble of package synctest, which fails it if it leaves a goroutine behind. It skips the
-// test if the race detector is on, which sometimes crashes there.
-func VirtualTime(t *testing.T, test func(t *testing.T)) {
-	t.Helper()
-	if raceDetector {
-		t.Skip("the race detector and virtual time don't go together: go.dev/issue/78156")
-	}
-	virtualtime.Test(t, test)
-}
 
 // A Service is a *service.Service.
 type Service interface {
@@ -84,7 +73,7 @@ type Cluster[S Service] struct {
 }
 
 // New returns a cluster whose servers, 1 to size, know each other's addresses for peers. None is started yet. It is
-// called within [VirtualTime].
+// called within virtualtime.Test.
 func New[S Service](t *testing.T, size int, starter Starter[S]) *Cluster[S] {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), Timeout)

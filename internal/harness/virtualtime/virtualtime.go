@@ -1,8 +1,10 @@
-// Package virtualtime runs tests in the virtual time of package synctest, and says so in their output.
+// Package virtualtime runs tests in the virtual time of package synctest, also under the race detector.
 package virtualtime
 
 import (
 	"fmt"
+	"runtime"
+	"sync"
 	"testing"
 	"testing/synctest"
 )
@@ -12,5 +14,36 @@ import (
 func Test(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	fmt.Fprintln(t.Output(), "this test runs in virtual time")
+	if RaceDetector {
+		restore := useOneProcessor()
+		defer restore()
+	}
 	synctest.Test(t, test) //nolint:forbidigo // every other test comes through here
+}
+
+// processors is shared by the tests that run in parallel.
+var processors struct {
+	sync.Mutex
+	bubbles int
+	usual   int
+}
+
+// useOneProcessor limits the program to one processor until the last bubble has ended. The race detector crashes if two
+// processors fire timers of one bubble at once (go.dev/issue/78156). It finds races with one processor too, because it
+// looks for missing synchronization and not for simultaneous access.
+func useOneProcessor() (restore func()) {
+	processors.Lock()
+	defer processors.Unlock()
+	if processors.bubbles == 0 {
+		processors.usual = runtime.GOMAXPROCS(1)
+	}
+	processors.bubbles++
+	return func() {
+		processors.Lock()
+		defer processors.Unlock()
+		processors.bubbles--
+		if processors.bubbles == 0 {
+			runtime.GOMAXPROCS(processors.usual)
+		}
+	}
 }

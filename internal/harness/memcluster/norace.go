@@ -1,5 +1,0 @@
-//go:build !race
-
-package memcluster
-
-const raceDetector = false
