@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -169,34 +170,43 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 	})
 }
 
-// A failingListener fails a number of times before it accepts pipes.
-type failingListener struct {
-	*pipeListener
+// A faultyListener fails a number of times, and then accepts connections that count their calls.
+type faultyListener struct {
+	net.Listener
 	failures int
+	accepted chan *fixtures.FaultyConn
 }
 
-func (f *failingListener) Accept() (net.Conn, error) {
+func (f *faultyListener) Accept() (net.Conn, error) {
 	if f.failures > 0 {
 		f.failures--
 		return nil, fixtures.ErrInjected
 	}
-	return f.pipeListener.Accept()
+	connection, err := f.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	counting := fixtures.NewFaultyConn(connection, "")
+	f.accepted <- counting
+	return counting, nil
 }
 
-// acceptPipes has the server accept connections, and returns a function that opens one.
-func (s *steppedServer) acceptPipes(failures int) func() (net.Conn, *fixtures.FaultyConn) {
-	pipes := &pipeListener{ends: make(chan net.Conn, 1), closed: make(chan struct{})}
-	s.server.listener = &failingListener{pipes, failures}
-	s.T.Cleanup(func() { _ = pipes.Close() })
+// acceptConnections has the server accept connections. It returns a function that opens one, and returns both its ends
+// once it is accepted.
+func (s *steppedServer) acceptConnections(failures int) func() (net.Conn, *fixtures.FaultyConn) {
+	network := memnet.New()
+	listener := &faultyListener{network.Listen("peer-1"), failures, make(chan *fixtures.FaultyConn)}
+	s.server.listener = listener
+	s.T.Cleanup(func() { _ = listener.Close() })
 	go func() {
-		s.acceptor.Accept(s.background.context, s.server.listener)
+		s.acceptor.Accept(s.background.context, listener)
 		s.Note("the end of accept")
 	}()
 	return func() (net.Conn, *fixtures.FaultyConn) {
-		near, far := net.Pipe()
+		near, err := network.Dialer("peer-2")(s.T.Context(), "peer-1")
+		mustSucceed(s.T, err)
 		s.T.Cleanup(func() { _ = near.Close() })
-		accepted := fixtures.NewFaultyConn(far, "")
-		pipes.ends <- accepted
+		accepted := <-listener.accepted
 		s.sleep(0)
 		return near, accepted
 	}
@@ -205,8 +215,7 @@ func (s *steppedServer) acceptPipes(failures int) func() (net.Conn, *fixtures.Fa
 func TestAListenerIsTriedAgainUntilItIsClosed(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.Take("")
-		_, accepted := s.acceptPipes(2)()
-		s.sleep(100 * time.Millisecond)
+		_, accepted := s.acceptConnections(2)()
 		s.Equal("served", accepted.Count("SetDeadline"), 1)
 		_ = s.server.listener.Close()
 		s.Expect("", `0s WARN msg="no connection can be taken" from="" error=injected`, "100ms the end of accept")
@@ -216,7 +225,7 @@ func TestAListenerIsTriedAgainUntilItIsClosed(t *testing.T) {
 func TestConnectionsAreClosedAndOnlyTheirFaultsAreLogged(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.Take("")
-		dial := s.acceptPipes(0)
+		dial := s.acceptConnections(0)
 		_, silent := dial()
 		leaving, left := dial()
 		idle, kept := dial()
@@ -224,7 +233,7 @@ func TestConnectionsAreClosedAndOnlyTheirFaultsAreLogged(t *testing.T) {
 		go io.Copy(io.Discard, idle)
 		_, _ = idle.Write(append(peerHandshake(firstIncarnation(2)).Encode(nil), infoFrame(5, 1, 0)...))
 		s.sleep(time.Minute)
-		s.Expect("", `4s WARN msg="a connection was ended" from="" error="read pipe: i/o timeout"`)
+		s.Expect("", `4s WARN msg="a connection was ended" from=peer-2 error="i/o timeout"`)
 		s.Equal("calls of Close on the silent connection", silent.Count("Close"), 1)
 		s.Equal("calls of Close on the left connection", left.Count("Close"), 1)
 		s.Equal("calls of Close on the kept connection", kept.Count("Close"), 0)
@@ -240,7 +249,7 @@ func TestAServerWithTLSAnswersAPeerWithACertificate(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.acceptor.Config.TLS = fixtures.SelfSignedTLS(s.T)
 		s.acceptor.Config.TLS.ServerName = "peer"
-		near, _ := s.acceptPipes(0)()
+		near, _ := s.acceptConnections(0)()
 		defer near.Close()
 		secured := tls.Client(near, s.acceptor.Config.TLS)
 		s.Equal("TLS", secured.HandshakeContext(context.Background()), nil)

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -42,10 +41,10 @@ func TestARestartedServerReadsMetadataFromUncommittedEntries(t *testing.T) {
 		file, offset, _, _ := s.log.Body(4)
 		s.stop()
 		path := filepath.Join(s.settings.Directory, file.String())
-		segment, err := os.ReadFile(path)
+		segment, err := s.files.read(path)
 		mustSucceed(s.T, err)
 		segment[offset] ^= 1
-		mustSucceed(s.T, os.WriteFile(path, segment, 0o600))
+		mustSucceed(s.T, s.files.write(path, segment))
 		s.restart()
 		s.Equal("the damaged entry", s.log.Room().Damaged, 4)
 		s.Equal("addresses", s.transport.addresses.logged, "map[2:{{b B} 2} 3:{{c C} 5}]")

@@ -96,7 +96,7 @@ func TestAHandshakeOverridesAWrongAddressInTheLog(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader := c.leader(ctx)
 		s, other := c.at(1+leader.number%3), c.at(1+(leader.number+1)%3)
-		if err := leader.server.Introduce(ctx, s.member().ID, fmt.Sprint(other.number), ""); err != nil {
+		if err := leader.server.Introduce(ctx, s.member().ID, other.address(), ""); err != nil {
 			return err
 		}
 		return catchUp(ctx, s, c.leader(ctx))

@@ -3,19 +3,18 @@ package server
 import (
 	"errors"
 	"flag"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
-	"github.com/driftless-raft/driftless/internal/harness/leaks"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A runner starts servers in this process, in virtual time. They have real files, and are connected by pipes.
+// A runner starts servers in this process, on machines in memory and in virtual time.
 type runner struct{ t *testing.T }
 
 // Name implements [contract.Runner].
@@ -28,24 +27,17 @@ func (runner) Version() string { return "core " + raft.Fingerprint }
 func (runner) Lacks(contract.Capability) string { return "" }
 
 // CopyDisk implements [contract.DiskCopier].
-func (runner) CopyDisk(c contract.Cluster, number int) (func() error, error) {
-	return copyDirectory(c.(*testCluster).at(number).directory())
-}
-
-// copyDirectory copies a server's directory, and returns a function that replaces the directory by the copy.
-func copyDirectory(directory string) (putBack func() error, err error) {
-	copied := directory + "-copied"
-	return func() error {
-		return errors.Join(os.RemoveAll(directory), os.Rename(copied, directory))
-	}, os.CopyFS(copied, os.DirFS(directory))
+func (runner) CopyDisk(cluster contract.Cluster, number int) (func() error, error) {
+	c := cluster.(*testCluster)
+	putBack := func() error { return c.do(number, (*testServer).restoreDisk) }
+	return putBack, c.do(number, (*testServer).copyDisk)
 }
 
 // Start implements [contract.Runner].
 func (r runner) Start(setup contract.Setup) (contract.Cluster, error) {
-	leaks.Check(r.t)
 	c := &testCluster{
-		bubble: newBubble(r.t), directory: r.t.TempDir(),
-		network: &network{unit: unit, listeners: map[string]*pipeListener{}, dials: map[string]int{}, cut: map[[2]int]bool{}},
+		bubble: newBubble(r.t), directory: newPath(),
+		network: &network{unit: unit, cut: map[[2]int]bool{}},
 	}
 	var initial []contract.Member
 	for number := 1; number <= setup.Servers; number++ {
@@ -56,6 +48,7 @@ func (r runner) Start(setup contract.Setup) (contract.Cluster, error) {
 	}
 	var failed error
 	c.bubble.do(func() {
+		c.hosts = memhosts.New()
 		for _, s := range c.servers {
 			if s.number <= setup.Founders {
 				failed = errors.Join(failed, s.start(initial))
@@ -91,7 +84,7 @@ func (c *testCluster) Restart(number int) error {
 // Wipe implements [contract.Cluster].
 func (c *testCluster) Wipe(number int) error {
 	return c.do(number, func(s *testServer) error {
-		err := errors.Join(replay(s.directory()), os.RemoveAll(s.directory()))
+		err := errors.Join(s.files.replay(s.directory()), s.files.RemoveAll(s.directory()))
 		s.wipes++
 		return err
 	})
@@ -216,7 +209,7 @@ func (c *testCluster) Close() error {
 			if s.up {
 				s.crash()
 			}
-			err = errors.Join(err, replay(s.directory()))
+			err = errors.Join(err, s.files.replay(s.directory()), s.checkFilesClosed())
 		}
 	})
 	c.bubble.close()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -20,7 +19,7 @@ func cutLog(ctx context.Context, leader *testServer) (string, error) {
 		return "", err
 	}
 	time.Sleep(electionTimeout)
-	names, err := filepath.Glob(filepath.Join(leader.directory(), "snapshot-*"))
+	names, err := leader.files.glob(leader.directory(), "snapshot-*")
 	if len(names) != 1 {
 		return "", errors.Join(err, fmt.Errorf("the snapshots are %q", names))
 	}
@@ -38,13 +37,17 @@ func expectSafeAdvice(ended error, file string) error {
 }
 
 func TestTheAdviceForMissingAndTruncatedFilesWarnsOfOlderCopies(t *testing.T) {
-	for name, damage := range map[string]func(snapshot string) (file string, err error){
-		"the snapshot is missing":   func(snapshot string) (string, error) { return snapshot, os.Remove(snapshot) },
-		"the snapshot is truncated": func(snapshot string) (string, error) { return snapshot, os.Truncate(snapshot, 10) },
-		"the log is missing": func(snapshot string) (string, error) {
-			segments, err := filepath.Glob(filepath.Join(filepath.Dir(snapshot), "log-*"))
+	for name, damage := range map[string]func(files testFiles, snapshot string) (file string, err error){
+		"the snapshot is missing": func(files testFiles, snapshot string) (string, error) {
+			return snapshot, files.Remove(snapshot)
+		},
+		"the snapshot is truncated": func(files testFiles, snapshot string) (string, error) {
+			return snapshot, files.truncate(snapshot, 10)
+		},
+		"the log is missing": func(files testFiles, snapshot string) (string, error) {
+			segments, err := files.glob(filepath.Dir(snapshot), "log-*")
 			for _, segment := range segments {
-				err = errors.Join(err, os.Remove(segment))
+				err = errors.Join(err, files.Remove(segment))
 			}
 			return firstSegmentName, err
 		},
@@ -57,7 +60,7 @@ func TestTheAdviceForMissingAndTruncatedFilesWarnsOfOlderCopies(t *testing.T) {
 					return err
 				}
 				s.crash()
-				file, err := damage(snapshot)
+				file, err := damage(s.files, snapshot)
 				if err != nil {
 					return err
 				}
@@ -75,12 +78,12 @@ func TestALeaderThatFindsItsSnapshotDamagedWhileSendingItWarnsOfOlderCopies(t *t
 		if err != nil {
 			return err
 		}
-		image, err := os.ReadFile(snapshot)
+		image, err := leader.files.read(snapshot)
 		if err != nil {
 			return err
 		}
 		image[len(image)/2]++
-		if err := errors.Join(os.WriteFile(snapshot, image, 0o600), lagging.start(nil)); err != nil {
+		if err := errors.Join(leader.files.write(snapshot, image), lagging.start(nil)); err != nil {
 			return err
 		}
 		select {

@@ -14,13 +14,15 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
+// newDirectory returns the settings of a server with an empty directory.
+func newDirectory() *Config {
+	return inMemory(&Config{JournalBytes: -1, Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+}
+
 // serveAlone starts a server on a directory, and creates a cluster of it by a function, unless that is nil.
-func serveAlone(t *testing.T, directory string, m statemachine.Machine, create func(*Server) error) *Server {
+func serveAlone(t *testing.T, directory *Config, m statemachine.Machine, create func(*Server) error) *Server {
 	t.Helper()
-	s, err := New(&Config{
-		Directory: directory, Listener: &pipeListener{closed: make(chan struct{})}, JournalBytes: -1,
-		Storage: wal.Options{SegmentBytes: builtSegmentBytes},
-	}, m)
+	s, err := New(directory, m)
 	mustSucceed(t, err)
 	t.Cleanup(func() { _ = s.Close(context.Background()) })
 	if create != nil {
@@ -39,9 +41,9 @@ func committingEach(l *counting.Ledger) statemachine.Machine {
 }
 
 // directoryWithConflicts returns one whose commands count 3 if each has its own transaction, and otherwise less.
-func directoryWithConflicts(t *testing.T) string {
+func directoryWithConflicts(t *testing.T) *Config {
 	t.Helper()
-	directory := t.TempDir()
+	directory := newDirectory()
 	s := serveAlone(t, directory, committingEach(new(counting.Ledger)), bootstrapAlone)
 	for _, command := range slices.Repeat([]string{"add", counting.Conflict}, 3) {
 		_, err := s.Propose(t.Context(), []byte(command))
@@ -52,24 +54,24 @@ func directoryWithConflicts(t *testing.T) string {
 }
 
 func TestEachCommandHasItsOwnTransactionWhereverItIsApplied(t *testing.T) {
-	restore := func(t *testing.T, from string, l *counting.Ledger) (directory string) {
+	restore := func(t *testing.T, from *Config, l *counting.Ledger) (directory *Config) {
 		var backup bytes.Buffer
-		_, err := Recover(from, 0, &backup)
+		_, err := from.Recover(0, &backup)
 		mustSucceed(t, err)
-		directory = t.TempDir()
+		directory = newDirectory()
 		serveAlone(t, directory, committingEach(l), func(s *Server) error {
 			return s.Restore(t.Context(), &backup, 100, &identityOfServer1, membersOf("v"))
 		})
 		return directory
 	}
-	for name, apply := range map[string]func(t *testing.T, from string, l *counting.Ledger){
-		"a start": func(t *testing.T, from string, l *counting.Ledger) { serveAlone(t, from, committingEach(l), nil) },
-		"ReadForRecovery": func(t *testing.T, from string, l *counting.Ledger) {
-			_, err := ReadForRecovery(from, committingEach(l), nil)
+	for name, apply := range map[string]func(t *testing.T, from *Config, l *counting.Ledger){
+		"a start": func(t *testing.T, from *Config, l *counting.Ledger) { serveAlone(t, from, committingEach(l), nil) },
+		"ReadForRecovery": func(t *testing.T, from *Config, l *counting.Ledger) {
+			_, err := from.ReadForRecovery(committingEach(l), nil)
 			mustSucceed(t, err)
 		},
-		"a restore": func(t *testing.T, from string, l *counting.Ledger) { restore(t, from, l) },
-		"a restore that fails half way": func(t *testing.T, from string, l *counting.Ledger) {
+		"a restore": func(t *testing.T, from *Config, l *counting.Ledger) { restore(t, from, l) },
+		"a restore that fails half way": func(t *testing.T, from *Config, l *counting.Ledger) {
 			l.BeforeCommit = func(count int) error { return map[int]error{3: fixtures.ErrInjected}[count] }
 			directory := restore(t, from, l)
 			l.BeforeCommit = nil
@@ -88,7 +90,7 @@ func TestEachCommandHasItsOwnTransactionWhereverItIsApplied(t *testing.T) {
 
 func TestAProgramsOwnSessionsAreStoredWithItsDatabase(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		directory, l := t.TempDir(), new(counting.Ledger)
+		directory, l := newDirectory(), new(counting.Ledger)
 		inSessions := func() *session.Machine {
 			m := new(session.Machine)
 			m.Format(&session.Memory{Slots: make([]session.TableEntry, 4), Responses: make([]byte, 64)}, statemachine.Adapt(l))

@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,7 +20,7 @@ func TestARestartedServerContinuesOnceItHasTheDigestOfTheMajority(t *testing.T) 
 		s := b.file(datadir.Mismatch, b.digestFrom(2, 5, divergence.Digest{}).Encode(nil)).startStepped()
 		for _, applied := range []raft.Index{4, 5, 6} {
 			s.commitUpTo(applied)
-			_, err := os.Stat(filepath.Join(b.path, datadir.Mismatch))
+			_, err := b.files.Stat(filepath.Join(b.path, datadir.Mismatch))
 			if waits := applied < 5; s.failure() != nil || (err == nil) != waits || (s.comparison.check.Unverified.Index != 0) != waits {
 				t.Errorf("at %d: failure %v, file %v, unverified %+v", applied, s.failure(), err, s.comparison.check.Unverified)
 			}
@@ -39,7 +38,7 @@ func TestARestartedServerStopsAgainUnlessItHasTheDigestOfTheMajority(t *testing.
 			s := b.startStepped()
 			s.stop()
 			err := s.server.Wait()
-			_, missing := os.Stat(filepath.Join(b.path, datadir.Mismatch))
+			_, missing := b.files.Stat(filepath.Join(b.path, datadir.Mismatch))
 			if !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "at index 5, as before it was started again. To replace it") || missing != nil {
 				t.Errorf("the server ends with %v; its file: %v", err, missing)
 			}
@@ -68,7 +67,7 @@ func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := storeWithDigests(t)
 		s := b.startStepped()
-		mustSucceed(t, os.Mkdir(filepath.Join(b.path, datadir.Mismatch+".part"), 0o700))
+		mustSucceed(t, b.files.MkdirAll(filepath.Join(b.path, datadir.Mismatch+".part"), 0o700))
 		s.comparison.storeMismatch(divergence.IndexDigest{Index: 5})
 		s.ExpectLogged("without the file", `WARN msg="the result of comparing this server's data can't be stored" error=`)
 	})
@@ -76,7 +75,7 @@ func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 
 func TestTheMismatchOfADeletedLogDoesNotStopANewMember(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
-		s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), (&divergence.IndexDigest{Index: 1, Digest: divergence.Digest{Commands: 1}}).Encode(nil), 0o600))
+		s.must(s.files.write(filepath.Join(s.settings.Directory, datadir.Mismatch), (&divergence.IndexDigest{Index: 1, Digest: divergence.Digest{Commands: 1}}).Encode(nil)))
 		s.restart()
 		s.follow("vvv")
 		s.commitEntries(commandEntry("first"), commandEntry("later"))
@@ -99,7 +98,7 @@ func TestAMismatchStaysStoredUntilTheLeadersSnapshotIsDurable(t *testing.T) {
 				}
 			}
 			s.apply()
-			_, missing := os.Stat(filepath.Join(s.config.Directory, datadir.Mismatch))
+			_, missing := s.files.Stat(filepath.Join(s.config.Directory, datadir.Mismatch))
 			s.log.Stored(&s.stored)
 			durable, _ := s.log.Durable()
 			s.Equal("applied, durable, the file is gone", []any{s.state.Applied, durable == s.stored.Written, missing != nil}, []any{20, works, works})
@@ -135,7 +134,7 @@ func TestRecoveryWarnsOfADifferenceUntilAMajorityConfirmsTheData(t *testing.T) {
 			s.commitUpTo(10)
 			s.comparison.receiveDigest(step.digest)
 			s.stop()
-			if found, err := ReadForRecovery(b.path, new(fixtures.Letters), nil); err != nil || (found.Warning != nil) != step.warns {
+			if found, err := b.settings.ReadForRecovery(new(fixtures.Letters), nil); err != nil || (found.Warning != nil) != step.warns {
 				t.Errorf("after %+v: %+v, %v", step.digest, found, err)
 			}
 			s.restart()

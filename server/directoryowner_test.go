@@ -1,7 +1,6 @@
 package server
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -22,7 +21,6 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.stop()
 		config, file := s.settings, filepath.Join(s.settings.Directory, datadir.Owner)
-		config.Listener = &pipeListener{closed: make(chan struct{})}
 		opened, err := New(&config, machineOfKind(hosting.Store))
 		if err == nil {
 			_ = opened.Close(s.T.Context())
@@ -30,17 +28,17 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 		}
 		kinds := []hosting.Kind{"server", "service", "service-machine"}
 		for _, writer := range kinds {
-			mustSucceed(s.T, os.WriteFile(file, []byte(writer), 0o600))
+			mustSucceed(s.T, s.files.write(file, []byte(writer)))
 			for _, reader := range kinds {
-				_, err := ReadForRecovery(config.Directory, machineOfKind(reader), func() {})
+				_, err := config.ReadForRecovery(machineOfKind(reader), func() {})
 				if (err == nil) != (reader == writer) || err != nil && !strings.Contains(err.Error(), "holds the data of "+writer.InWords()) {
 					s.T.Errorf("%s in a directory of %s: %v", reader, writer, err)
 				}
 			}
 		}
-		mustSucceed(s.T, os.Remove(file))
+		mustSucceed(s.T, s.files.Remove(file))
 		for _, reader := range kinds {
-			if _, err := ReadForRecovery(config.Directory, machineOfKind(reader), func() {}); (err != nil) != (reader == hosting.Custom) {
+			if _, err := config.ReadForRecovery(machineOfKind(reader), func() {}); (err != nil) != (reader == hosting.Custom) {
 				s.T.Errorf("%s in a directory of 0.6.0: %v", reader, err)
 			}
 		}
@@ -48,10 +46,11 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 }
 
 func TestACustomMachineThatHasLostItsFileIsNotifiedHowToKeepItsData(t *testing.T) {
-	directory := t.TempDir()
-	if err := checkKind(hosting.Custom, directoryAt(directory)); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
+	config := inMemory(new(Config))
+	files, directory := filesOf(config), config.Directory
+	if err := checkKind(hosting.Custom, files.directoryAt(directory)); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
 		t.Errorf("without the file: %v", err)
 	}
-	mustSucceed(t, os.WriteFile(filepath.Join(directory, datadir.Owner), []byte("service-machine\n"), 0o600))
-	mustSucceed(t, checkKind(hosting.Custom, directoryAt(directory)))
+	mustSucceed(t, files.write(filepath.Join(directory, datadir.Owner), []byte("service-machine\n")))
+	mustSucceed(t, checkKind(hosting.Custom, files.directoryAt(directory)))
 }

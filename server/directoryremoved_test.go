@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -14,15 +13,15 @@ import (
 )
 
 func TestAServerWhoseDirectoryWasRemovedStops(t *testing.T) {
-	expectStopAfter(t, os.RemoveAll)
+	expectStopAfter(t, testFiles.RemoveAll)
 }
 
 // A mount point can be emptied, but not removed.
 func TestAServerWhoseDirectoryWasEmptiedStops(t *testing.T) {
-	expectStopAfter(t, func(directory string) error {
-		files, err := os.ReadDir(directory)
-		for _, file := range files {
-			err = errors.Join(err, os.Remove(filepath.Join(directory, file.Name())))
+	expectStopAfter(t, func(files testFiles, directory string) error {
+		entries, err := files.ReadDir(directory)
+		for _, file := range entries {
+			err = errors.Join(err, files.Remove(filepath.Join(directory, file.Name())))
 		}
 		return err
 	})
@@ -31,20 +30,21 @@ func TestAServerWhoseDirectoryWasEmptiedStops(t *testing.T) {
 func TestAServerWhoseDirectoryWasRenamedContinues(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		s := c.follower(ctx)
-		if err := errors.Join(os.Rename(s.directory(), s.directory()+".moved"), c.proposeFor(ctx, 2*history.GenerationInterval)); err != nil {
+		moved := s.files.Rename(s.directory(), s.directory()+".moved")
+		if err := errors.Join(moved, c.proposeFor(ctx, 2*history.GenerationInterval)); err != nil {
 			return err
 		}
 		_, err := s.server.Status(ctx)
-		return errors.Join(err, os.Rename(s.directory()+".moved", s.directory()))
+		return errors.Join(err, s.files.Rename(s.directory()+".moved", s.directory()))
 	})
 }
 
-func expectStopAfter(t *testing.T, remove func(directory string) error) {
+func expectStopAfter(t *testing.T, remove func(files testFiles, directory string) error) {
 	t.Helper()
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		s, leader := c.follower(ctx), c.leader(ctx)
-		kept := s.directory() + ".kept" // the recording is wanted later
-		if err := errors.Join(os.CopyFS(kept, os.DirFS(s.directory())), remove(s.directory())); err != nil {
+		putBack, err := s.files.copyDirectory(s.directory()) // the recording is wanted later
+		if err := errors.Join(err, remove(s.files, s.directory())); err != nil {
 			return err
 		}
 		if _, err := leader.server.Propose(ctx, []byte{1}); err != nil {
@@ -59,6 +59,6 @@ func expectStopAfter(t *testing.T, remove func(directory string) error) {
 		if err := s.server.Wait(); !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("the server has ended with: %w", err)
 		}
-		return errors.Join(os.RemoveAll(s.directory()), os.Rename(kept, s.directory()))
+		return putBack()
 	})
 }

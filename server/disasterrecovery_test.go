@@ -17,7 +17,6 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 const (
@@ -30,8 +29,8 @@ func (b *storeBuilder) readForRecovery() (*RecoveredData, string, error) {
 	b.t.Helper()
 	b.close()
 	machine := new(fixtures.Letters)
-	found, err := ReadForRecovery(b.path, machine, func() { machine.Text += "|" })
-	directory, locked := osfile.Open(b.path)
+	found, err := b.settings.ReadForRecovery(machine, func() { machine.Text += "|" })
+	directory, locked := b.files.openLog(b.path)
 	mustSucceed(b.t, locked)
 	mustSucceed(b.t, directory.Close())
 	return found, machine.Text, err
@@ -40,7 +39,7 @@ func (b *storeBuilder) readForRecovery() (*RecoveredData, string, error) {
 // overwrite closes the log, and replaces bytes of its first segment.
 func (b *storeBuilder) overwrite(offset uint64, content []byte) *storeBuilder {
 	b.close()
-	segment, err := os.ReadFile(filepath.Join(b.path, firstSegmentName))
+	segment, err := b.files.read(filepath.Join(b.path, firstSegmentName))
 	mustSucceed(b.t, err)
 	copy(segment[offset:], content)
 	return b.file(firstSegmentName, segment)
@@ -62,7 +61,8 @@ func (b *storeBuilder) damageBatch() *storeBuilder {
 
 func (b *storeBuilder) removeSegments() *storeBuilder {
 	b.close()
-	mustSucceed(b.t, os.Remove(filepath.Join(b.path, firstSegmentName)), os.Remove(filepath.Join(b.path, "log-0000000000000002")))
+	mustSucceed(b.t, b.files.Remove(filepath.Join(b.path, firstSegmentName)))
+	mustSucceed(b.t, b.files.Remove(filepath.Join(b.path, "log-0000000000000002")))
 	return b
 }
 
@@ -184,7 +184,7 @@ func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 		{three().clusterVersion(applier.NewestClusterVersion + 1).snapshot(1).removeSegments(), tooNew},
 		{three().letters("?").snapshot(1), "the snapshot at index 1, 29 bytes: " + statemachine.WrongFormat.String()},
 		{three().removeSegments(), "found no segment at all, and there is no undamaged snapshot"},
-		{&storeBuilder{t: t, path: t.TempDir()}, ErrNoStore.Error()},
+		{emptyStore(t, inMemory(new(Config))), ErrNoStore.Error()},
 	} {
 		if found, _, err := c.store.readForRecovery(); (found == nil) == (err == nil) || !strings.HasSuffix(fmt.Sprint(err), c.want) {
 			t.Errorf("case %d: %+v, %v; want %s", i, found, err, c.want)
@@ -193,10 +193,13 @@ func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 	if _, err := ReadForRecovery(filepath.Join(t.TempDir(), "missing"), new(fixtures.Letters), func() {}); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("without a directory: %v", err)
 	}
+	if _, err := Recover(t.TempDir(), 0, nil); !errors.Is(err, ErrNoStore) {
+		t.Errorf("a backup of an empty directory: got %v, want %v", err, ErrNoStore)
+	}
 }
 
 func TestRecoveryDoesNotTakeAFileThatCanNotBeOpenedForDamage(t *testing.T) {
-	b := buildStore(t, membersOf("vvv")).letters("a").snapshot(1).removeSegments()
+	b := buildRealStore(t, membersOf("vvv")).letters("a").snapshot(1).removeSegments()
 	if err := os.Symlink("missing", filepath.Join(b.path, firstSegmentName)); err != nil {
 		t.Skipf("it takes a symbolic link: %v", err)
 	}
@@ -208,11 +211,12 @@ func TestRecoveryDoesNotTakeAFileThatCanNotBeOpenedForDamage(t *testing.T) {
 // A truncatingMachine empties the file of a snapshot while it loads it.
 type truncatingMachine struct {
 	fixtures.Letters
-	path string
+	files testFiles
+	path  string
 }
 
 func (m *truncatingMachine) LoadFrom(from io.Reader) statemachine.Damage {
-	_ = os.Truncate(m.path, 0)
+	_ = m.files.truncate(m.path, 0)
 	return statemachine.LoadState(&m.Letters, from)
 }
 
@@ -222,7 +226,8 @@ func TestRecoveryReportsASnapshotThatBecomesUnreadable(t *testing.T) {
 		b.add(raft.Entry{Data: encodedCommand(strings.Repeat("a", chunkBytes/2))})
 	}
 	b.snapshot(8).close()
-	_, err := ReadForRecovery(b.path, &truncatingMachine{path: filepath.Join(b.path, firstSnapshotName)}, func() {})
+	machine := &truncatingMachine{files: b.files, path: filepath.Join(b.path, firstSnapshotName)}
+	_, err := b.settings.ReadForRecovery(machine, func() {})
 	if _, is := errors.AsType[*wal.DamageError](err); !is || !strings.Contains(err.Error(), "the snapshot at index 8 can't be read") {
 		t.Errorf("got %v", err)
 	}
@@ -231,7 +236,7 @@ func TestRecoveryReportsASnapshotThatBecomesUnreadable(t *testing.T) {
 func TestRecoveryDoesNotDropADamagedLogBecauseAnOlderSnapshotIsLeft(t *testing.T) {
 	b := buildStore(t, membersOf("vvv")).letters("ab").snapshot(2).letters("c")
 	b.close()
-	mustSucceed(t, os.Truncate(filepath.Join(b.path, firstSegmentName), builtSegmentBytes-100)) // only zeros are lost
+	mustSucceed(t, b.files.truncate(filepath.Join(b.path, firstSegmentName), builtSegmentBytes-100)) // only zeros are lost
 	found, state, err := b.file("snapshot-0000000000000001", letterSnapshot("a")).readForRecovery()
 	if err != nil || state != "ab|c" || found.Damage == nil {
 		t.Errorf("%q, %+v, %v", state, found, err)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
@@ -179,8 +178,8 @@ func TestNothingIsComparedBeforeTheClusterVersionIsInForce(t *testing.T) {
 }
 
 // tamper changes what a stopped server has stored, as a software fault might.
-func tamper(folder string, change func(*mainLoop) error) error {
-	directory, err := datadir.Open(environment.Environment{}, folder)
+func tamper(files testFiles, folder string, change func(*mainLoop) error) error {
+	directory, err := datadir.Open(files.environment(), folder)
 	if err != nil {
 		return err
 	}
@@ -200,7 +199,7 @@ func tamper(folder string, change func(*mainLoop) error) error {
 // RewriteSnapshot replaces a value in a stopped server's snapshot by another one of the same length, and corrects the
 // checksums of the nested frames. It is exported for the tests in package server_test.
 func RewriteSnapshot(folder, before, after string, frames ...string) error {
-	return tamper(folder, func(m *mainLoop) error {
+	return tamper(realFiles, folder, func(m *mainLoop) error {
 		snapshot, taken := m.stored.Snapshot, raft.Snapshot{}
 		image := bytes.Replace(m.log.Chunk(0, uint32(snapshot.Size)), []byte(before), []byte(after), 1)
 		for i, frame := range frames {
@@ -235,7 +234,7 @@ func TestAServerWithAnotherEntryInItsLogStopsAtEachStart(t *testing.T) {
 		}
 		time.Sleep(2 * divergence.SendInterval)
 		wrong.crash()
-		if err := errors.Join(tamper(wrong.directory(), rewriteEntry), wrong.start(nil)); err != nil {
+		if err := errors.Join(tamper(wrong.files, wrong.directory(), rewriteEntry), wrong.start(nil)); err != nil {
 			return err
 		}
 		if err := wrong.expectStopped(); err != nil {

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
@@ -92,11 +90,11 @@ func leadersSnapshot(state *applier.State, index raft.Index, term raft.Term) ([]
 // An exactClock shows virtual time, has no jitter, and counts how often it is read. A server that never sleeps
 // would stop virtual time.
 type exactClock struct {
-	bubbleClock
+	*environment.VirtualClock
 	reads atomic.Int64
 }
 
-func newExactClock() *exactClock { return &exactClock{bubbleClock: bubbleClock{time.Now()}} }
+func newExactClock() *exactClock { return &exactClock{VirtualClock: environment.NewVirtualClock()} }
 
 func (*exactClock) Jitter(raft.Duration) raft.Duration { return 0 }
 
@@ -104,20 +102,8 @@ func (c *exactClock) Now() raft.Instant {
 	if c.reads.Add(1) > 100_000 {
 		panic("the server does not sleep")
 	}
-	return c.bubbleClock.Now()
+	return c.VirtualClock.Now()
 }
 
 // localFileSystem keeps what is logged independent of where temporary files are.
 func localFileSystem(string) string { return "" }
-
-// openEmptyDirectory returns an empty directory, and its path.
-func openEmptyDirectory(t *testing.T) (*datadir.Directory, string) {
-	t.Helper()
-	path := t.TempDir()
-	directory, err := datadir.Open(environment.Environment{}, path)
-	mustSucceed(t, err)
-	t.Cleanup(func() { directory.Close() })
-	return directory, path
-}
-
-func directoryAt(path string) *datadir.Directory { return datadir.At(environment.Environment{}, path) }

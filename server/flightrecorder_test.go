@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,6 +23,7 @@ import (
 
 func TestTheJournalsOfAllServersMergeInOrder(t *testing.T) {
 	var journals []string
+	folder := t.TempDir() // Merge reads real files.
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		for range 3 { // each time another leader, whose process ends
 			s := c.leader(ctx)
@@ -40,11 +42,11 @@ func TestTheJournalsOfAllServersMergeInOrder(t *testing.T) {
 		c.leader(ctx)
 		for _, s := range c.servers {
 			s.crash()
-			files, err := filepath.Glob(filepath.Join(s.directory(), datadir.JournalPrefix+"*"))
-			if err != nil {
+			copied := filepath.Join(folder, fmt.Sprint(s.number))
+			if err := s.files.copyMatching(s.directory(), datadir.JournalPrefix+"*", realFiles, copied); err != nil {
 				return err
 			}
-			journals = append(journals, files...)
+			journals = append(journals, Journals(copied)...)
 		}
 		return nil
 	})
@@ -79,8 +81,8 @@ func TestTheJournalsOfAllServersMergeInOrder(t *testing.T) {
 func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		const most = 8 * 64 << 10
-		directory := t.TempDir()
-		s := startSingleServer(t, directory, &Config{JournalBytes: most, ElectionTimeout: time.Second})
+		s := startSingleServer(t, inMemory(&Config{JournalBytes: most, ElectionTimeout: time.Second}))
+		directory := s.server.config.Directory
 		for range 100_000 {
 			if err := s.server.Read(context.Background(), raft.Stale, func() {}); err != nil {
 				t.Fatal(err)
@@ -90,7 +92,7 @@ func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
 			t.Fatal(err)
 		}
 		size, first := int64(0), false
-		entries, err := os.ReadDir(directory)
+		entries, err := s.files.ReadDir(directory)
 		for _, e := range entries {
 			if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), datadir.JournalPrefix) {
 				size += info.Size()
@@ -100,7 +102,7 @@ func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
 		if err != nil || first || size < most/2 || size > most+most/4 {
 			t.Errorf("the journals have %d bytes, of about %d; the first is still there: %v", size, most, first)
 		}
-		if err := replay(directory); err != nil {
+		if err := s.files.replay(directory); err != nil {
 			t.Error(err)
 		}
 	})
@@ -108,8 +110,8 @@ func TestTheFlightRecorderStaysWithinItsSize(t *testing.T) {
 
 func TestANewJournalFileIsNotARestart(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		directory := t.TempDir()
-		s := startSingleServer(t, directory, &Config{JournalBytes: 8 * 64 << 10, ElectionTimeout: time.Second})
+		s := startSingleServer(t, onRealDisk(t, &Config{JournalBytes: 8 * 64 << 10, ElectionTimeout: time.Second}))
+		directory := s.server.config.Directory
 		for range 10_000 {
 			if err := s.server.Read(context.Background(), raft.Stale, func() {}); err != nil {
 				t.Fatal(err)
@@ -136,17 +138,18 @@ func TestANewJournalFileIsNotARestart(t *testing.T) {
 
 func TestTheFlightRecorderKeepsTheJournalsOfEarlierRuns(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		directory := t.TempDir()
+		config := inMemory(&Config{ElectionTimeout: time.Second})
+		files, directory := filesOf(config), config.Directory
 		for range 20 {
-			s := startSingleServer(t, directory, &Config{ElectionTimeout: time.Second})
+			s := startSingleServer(t, config)
 			if err := s.server.Close(context.Background()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if kept := len(Journals(directory)); kept != 20 {
+		if kept := len(files.journals(directory)); kept != 20 {
 			t.Errorf("the journals of %d lives are left of 20", kept)
 		}
-		if err := replay(directory); err != nil {
+		if err := files.replay(directory); err != nil {
 			t.Error(err)
 		}
 	})
@@ -154,7 +157,7 @@ func TestTheFlightRecorderKeepsTheJournalsOfEarlierRuns(t *testing.T) {
 
 func TestAnEmptyJournalLeftByACrashDoesNotHideTheOthers(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
+		s := startRecording(buildRealStore(t, membersOf("vvv")), 1<<20)
 		s.recordInput(0)
 		s.stop()
 		mustSucceed(t, os.WriteFile(s.directory.Path(s.recorder.name(2)), nil, 0o600))
@@ -180,8 +183,8 @@ func (s *steppedServer) recordInput(after time.Duration) {
 
 // replayedJournals returns what each journal holds, as far as it can be read.
 func (s *steppedServer) replayedJournals() (all []*trace.Replayed) {
-	for _, path := range Journals(s.config.Directory) {
-		text, _ := os.ReadFile(path)
+	for _, path := range s.files.journals(s.config.Directory) {
+		text, _ := s.files.read(path)
 		replayed, _ := trace.ReplayJournal(bytes.NewReader(text), nil)
 		all = append(all, replayed)
 	}
@@ -258,7 +261,7 @@ func TestTheRecorderPausesForASecondAfterTheDiskWasTooSlow(t *testing.T) {
 func recorderWithFiles(t *testing.T, sizes ...int) (*flightRecorder, *fixtures.Timeline) {
 	t.Helper()
 	log := fixtures.NewTimeline(t)
-	r := &flightRecorder{directory: directoryAt(t.TempDir()), maxBytes: 800, logger: log.Logger()}
+	r := &flightRecorder{directory: realFiles.directoryAt(t.TempDir()), maxBytes: 800, logger: log.Logger()}
 	for _, size := range sizes {
 		r.number++
 		mustSucceed(t, os.WriteFile(r.directory.Path(r.name(r.number)), make([]byte, size), 0o600))

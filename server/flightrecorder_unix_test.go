@@ -23,7 +23,7 @@ import (
 
 func TestABlockedJournalFileDoesNotBlockTheServer(t *testing.T) {
 	directory := t.TempDir()
-	s := startSingleServer(t, directory, &Config{JournalBytes: 8 * 64 << 10, ElectionTimeout: time.Second})
+	s := startSingleServer(t, &Config{Directory: directory, JournalBytes: 8 * 64 << 10, ElectionTimeout: time.Second})
 	second := filepath.Join(directory, datadir.JournalPrefix+"0000000000000002")
 	if err := syscall.Mkfifo(second, 0o600); err != nil { // it can't be opened before it has a reader
 		t.Fatal(err)
@@ -53,13 +53,9 @@ func TestTheFlightRecorderResumesOnceThereIsSpace(t *testing.T) {
 		t.Skipf("only a system with %s has a disk that is always full", full)
 	}
 	virtualtime.Test(t, func(t *testing.T) {
-		directory := t.TempDir()
 		var log bytes.Buffer
-		config := &Config{
-			Directory: directory, Listener: &pipeListener{closed: make(chan struct{})},
-			JournalBytes: 8 * 64 << 10, Logger: slog.New(slog.NewTextHandler(&log, nil)),
-		}
-		config.host.clock = bubbleClock{time.Now()}
+		config := onRealDisk(t, &Config{JournalBytes: 8 * 64 << 10, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		directory := config.Directory
 		s, err := New(config, contract.NewMachine())
 		if err != nil {
 			t.Fatal(err)
@@ -102,7 +98,7 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 			continue
 		}
 		fixtures.RunInVirtualTime(t, func(t *testing.T) {
-			s := startRecording(buildStore(t, membersOf("vvv")), 1<<20)
+			s := startRecording(buildRealStore(t, membersOf("vvv")), 1<<20)
 			r := s.recorder
 			for _, first := range []uint64{2, 5} {
 				s.recordInput(journalFlush)

@@ -3,8 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -60,11 +58,11 @@ func TestAGenerationThatCouldNotBeWrittenIsTriedAgainWithoutFurtherWrites(t *tes
 		s := b.startStepped()
 		s.commitUpTo(3)
 		file := filepath.Join(b.path, datadir.History)
-		mustSucceed(t, errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "obstacle"), 0o700)))
+		mustSucceed(t, errors.Join(b.files.Remove(file), b.files.MkdirAll(filepath.Join(file, "obstacle"), 0o700)))
 		s.updateHistoryAfter(history.GenerationInterval)
-		mustSucceed(t, os.RemoveAll(file))
+		mustSucceed(t, b.files.RemoveAll(file))
 		s.updateHistoryAfter(history.GenerationInterval)
-		if stored := history.Read(directoryAt(b.path)); stored.Committed != 3 {
+		if stored := history.Read(b.files.directoryAt(b.path)); stored.Committed != 3 {
 			t.Errorf("the history names the committed entry %d", stored.Committed)
 		}
 	})
@@ -83,9 +81,9 @@ func TestRemovedFilesAreNoticedWithTheNextGeneration(t *testing.T) {
 			b := buildStore(t, membersOf("vvv")).letters("a")
 			s := b.startStepped()
 			s.appendToCore()
-			files, _ := fs.Glob(os.DirFS(b.path), pattern)
+			files, _ := b.files.glob(b.path, pattern)
 			for _, file := range files {
-				mustSucceed(t, os.Remove(filepath.Join(b.path, file)))
+				mustSucceed(t, b.files.Remove(file))
 			}
 			b.file("log-of-the-operator", nil)
 			s.updateHistoryAfter(history.GenerationInterval)

@@ -4,43 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
-// A slowClock shows the bubble's time until it is slowed down.
-type slowClock struct {
-	bubbleClock
-	mutex sync.Mutex
-	since raft.Instant
-	ppm   raft.Instant
-}
-
-func (c *slowClock) Now() raft.Instant {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	now := c.bubbleClock.Now()
-	return now - (now-c.since)*c.ppm/1_000_000
-}
-
-func (c *slowClock) slowDown(ppm raft.Instant) {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	c.since, c.ppm = c.bubbleClock.Now(), ppm
-}
-
 // isolateSlowLeader makes server 1 the leader, has it serve a lease read, and then slows its clock and cuts it off.
 func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm raft.Instant) error {
-	s, clock := c.at(1), &slowClock{bubbleClock: bubbleClock{time.Now()}}
+	s, clock := c.at(1), environment.NewVirtualClock()
 	s.crash()
-	config.Listener, config.Peers = c.listen("1"), map[raft.ID]string{2: "2", 3: "3"}
-	config.ElectionTimeout = unit * time.Duration(contract.ElectionTimeout)
-	config.host.clock, config.host.dial = clock, c.dial
+	s.configure(config).host.clock = clock
 	if err := s.run(config); err != nil {
 		return err
 	}
@@ -52,7 +28,7 @@ func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm
 		time.Sleep(unit / 10)
 	}
 	time.Sleep(unit / 10)
-	clock.slowDown(ppm)
+	clock.SetDrift(-int(ppm))
 	return errors.Join(c.Cut(1, 2), c.Cut(1, 3), c.Cut(2, 1), c.Cut(3, 1))
 }
 

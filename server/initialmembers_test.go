@@ -4,23 +4,25 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// initialMembersIn returns a new directory's path, and a function that reads the directory and says what was logged.
-func initialMembersIn(t *testing.T) (string, func() (*initialMembers, string)) {
+// initialMembersIn returns a new directory, and a function that reads it and says what was logged.
+func initialMembersIn(t *testing.T) (*datadir.Directory, func() (*initialMembers, string)) {
 	t.Helper()
-	directory, path := openEmptyDirectory(t)
-	return path, func() (*initialMembers, string) {
+	config := inMemory(new(Config))
+	directory, err := datadir.Open(environment.Of(config), config.Directory)
+	mustSucceed(t, err)
+	t.Cleanup(func() { directory.Close() })
+	return directory, func() (*initialMembers, string) {
 		f, logged := new(initialMembers), new(bytes.Buffer)
-		f.open(directory, &Config{Directory: path, Logger: slog.New(slog.NewTextHandler(logged, nil))})
+		f.open(directory, &Config{Directory: config.Directory, Logger: slog.New(slog.NewTextHandler(logged, nil))})
 		return f, logged.String()
 	}
 }
@@ -48,9 +50,9 @@ func TestAddressesOfInitialMembersAreReadAgainAfterARestart(t *testing.T) {
 }
 
 func TestADamagedFileOfInitialMembersIsReplaced(t *testing.T) {
-	path, open := initialMembersIn(t)
+	directory, open := initialMembersIn(t)
 	for text, reported := range map[string]bool{`{"2":`: true, "null": false} {
-		if err := os.WriteFile(filepath.Join(path, datadir.Founders), []byte(text), 0o600); err != nil {
+		if err := directory.Write(datadir.Founders, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 		f, logged := open()

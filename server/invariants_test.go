@@ -50,6 +50,14 @@ func (q *eventQueue) counted() int {
 	return q.requests
 }
 
+// checkFilesClosed is for a server that has ended. The bubble itself fails if goroutines are left.
+func (s *testServer) checkFilesClosed() error {
+	if open := s.cluster.hosts.Disk(s.member().ID).OpenFiles(); len(open) > 0 {
+		return fmt.Errorf("server %d has left the files %q open, want none", s.number, open)
+	}
+	return nil
+}
+
 // checkEnded checks every run of every server, once all have ended.
 func (c *testCluster) checkEnded() error {
 	var failed error

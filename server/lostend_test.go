@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -72,17 +71,16 @@ func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		path := filepath.Join(s.config.Directory, firstSegmentName)
 		s.replicate(1, []byte{applier.ProgramCommand, 'a'})
-		shorter, err := os.ReadFile(path)
+		shorter, err := s.files.read(path)
 		mustSucceed(t, err)
 		s.replicate(2, []byte{applier.ProgramCommand, 'b'})
 		s.updateHistory()
 		s.restart()
 		s.stop()
 		for last, segment := range [][]byte{make([]byte, len(shorter)), shorter} {
-			mustSucceed(t, os.WriteFile(path, segment, 0o600))
+			mustSucceed(t, s.files.write(path, segment))
 			for range 2 {
 				config := s.settings
-				config.Listener = &pipeListener{closed: make(chan struct{})}
 				again, err := New(&config, new(fixtures.Letters))
 				if err == nil {
 					again.Close(s.T.Context())
@@ -91,7 +89,7 @@ func TestAServerRefusesALogThatLacksWhatItHadCommitted(t *testing.T) {
 					t.Errorf("with %d entries: %v", last, err)
 				}
 			}
-			if now, err := os.ReadFile(path); err != nil || !bytes.Equal(now, segment) {
+			if now, err := s.files.read(path); err != nil || !bytes.Equal(now, segment) {
 				t.Errorf("the refused log of %d entries was changed: %v", last, err)
 			}
 		}
@@ -106,7 +104,7 @@ func TestTheHistoryOfAnIdleServerNamesItsLastEntry(t *testing.T) {
 		s.completeWrites()
 		s.commitUpTo(2)
 		s.updateHistoryAfter(history.GenerationInterval)
-		if stored := history.Read(directoryAt(s.config.Directory)); stored.Committed != 2 {
+		if stored := history.Read(s.files.directoryAt(s.config.Directory)); stored.Committed != 2 {
 			t.Errorf("stored %+v", stored)
 		}
 	})
@@ -115,7 +113,7 @@ func TestTheHistoryOfAnIdleServerNamesItsLastEntry(t *testing.T) {
 func TestADroppedEndOfTheLogIsAWarning(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		b := buildStore(t, membersOf("vvv")).letters("a").overwrite(damagedBatchAt+2*4096, []byte("torn"))
-		s := newSteppedServer(t, Config{Directory: b.path})
+		s := newSteppedServer(t, b.settings)
 		s.restart()
 		s.ExpectCount(1, `WARN msg="the end of the log was dropped" bytes=4`)
 	})

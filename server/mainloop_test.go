@@ -5,21 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/storage/wal"
-	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
 func TestAServerWhoseDiskFailsStopsAndSaysWhy(t *testing.T) {
@@ -83,10 +80,10 @@ func TestDamageToTheLastEntryOfAClosedServerIsLoggedOnceAndNotTakenForATornWrite
 		file, offset, _, _ := s.log.Body(1)
 		s.stop()
 		path := filepath.Join(s.config.Directory, file.String())
-		segment, err := os.ReadFile(path)
+		segment, err := s.files.read(path)
 		mustSucceed(t, err)
 		segment[offset]++
-		mustSucceed(t, os.WriteFile(path, segment, 0o600))
+		mustSucceed(t, s.files.write(path, segment))
 		s.restart()
 		s.Equal("the last entry", s.driver.Node().Last(), 1)
 		s.Equal("the damaged entry", s.log.Room().Damaged, 1)
@@ -102,7 +99,7 @@ func TestTheLastBatchOfADamagedLogIsConfirmedBeforeTheCoreStarts(t *testing.T) {
 		_, last, _, _ := b.log.Body(2)
 		b.damageEntry(1).overwrite(last+2*4096, make([]byte, 2*4096)) // the end marker
 		s := b.startStepped()
-		afterCrash, err := os.ReadFile(filepath.Join(b.path, firstSegmentName))
+		afterCrash, err := b.files.read(filepath.Join(b.path, firstSegmentName))
 		mustSucceed(t, err)
 		s.stop()
 		b.file(firstSegmentName, afterCrash).overwrite(last, []byte{0xff})
@@ -114,7 +111,7 @@ func TestTheLastBatchOfADamagedLogIsConfirmedBeforeTheCoreStarts(t *testing.T) {
 
 func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+		s := newSteppedServer(t, inMemory(&Config{Storage: wal.Options{SegmentBytes: builtSegmentBytes}}))
 		s.launch()
 		mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("v")))
 		time.Sleep(3 * steppedTimeout)
@@ -125,8 +122,8 @@ func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
 		s.restart()
 		file, _, _, _ := s.log.Body(1)
 		path := filepath.Join(s.config.Directory, file.String())
-		segment, err := os.ReadFile(path)
-		mustSucceed(t, err, os.Truncate(path, 0)) // reads fail
+		segment, err := s.files.read(path)
+		mustSucceed(t, err, s.files.truncate(path, 0)) // reads fail
 		for index := range s.driver.Node().Last() {
 			s.log.Entries(index+1, index+1, 0, s.entries[:])
 		}
@@ -134,7 +131,7 @@ func TestALoneServerServesAgainOnceItsEntriesCanBeRead(t *testing.T) {
 		time.Sleep(10 * steppedTimeout)
 		s.holdLoop()
 		s.Equal("applied while reads fail", s.machine.Text, "")
-		mustSucceed(t, os.WriteFile(path, segment, 0o600))
+		mustSucceed(t, s.files.write(path, segment))
 		s.resume()
 		time.Sleep(10 * steppedTimeout)
 		s.holdLoop()
@@ -207,7 +204,7 @@ func TestDiskOperationsThatEndTogetherAreAllTakenIn(t *testing.T) {
 func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.must(os.MkdirAll(filepath.Join(s.settings.Directory, datadir.Mismatch, "can't be written"), 0o700))
+		s.must(s.files.MkdirAll(filepath.Join(s.settings.Directory, datadir.Mismatch, "can't be written"), 0o700))
 		same := s.sendSnapshot(5, raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)}, commandEntry("a"))
 		s.write(2, same.Encode(nil))
 		f := s.currentMetrics()
@@ -243,7 +240,7 @@ func TestACloseRightAfterAStartWritesTheEndMarker(t *testing.T) {
 	b := buildStore(t, membersOf("vvv")).letters("a")
 	b.disk.Stop()
 	mustSucceed(t, b.directory.Close())
-	directory, err := datadir.Open(environment.Environment{}, b.path)
+	directory, err := datadir.Open(b.files.environment(), b.path)
 	mustSucceed(t, err)
 	options := wal.Options{SegmentBytes: builtSegmentBytes}
 	b.log, _, err = wal.Open(options, directory.Log(), b.disk.attach(directory.Log())) // as after a crash: there is no marker
@@ -254,7 +251,7 @@ func TestACloseRightAfterAStartWritesTheEndMarker(t *testing.T) {
 	mustSucceed(t, m.history.Start(0, identityOfServer1, m.driver.Node(), false))
 	mustSucceed(t, m.close())
 
-	b.directory, err = osfile.Open(b.path)
+	b.directory, err = b.files.openLog(b.path)
 	mustSucceed(t, err)
 	b.log, _, err = wal.Open(options, b.directory, b.disk.attach(b.directory))
 	mustSucceed(t, err)

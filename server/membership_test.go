@@ -139,7 +139,7 @@ func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
 		s.restart()
 		file := filepath.Join(s.settings.Directory, datadir.Founders)
 		s.Equal("after a restart", s.currentMetrics().Members[1].Address, "located")
-		s.must(errors.Join(os.Remove(file), os.MkdirAll(filepath.Join(file, "in its place"), 0o700)))
+		s.must(errors.Join(s.files.Remove(file), s.files.MkdirAll(filepath.Join(file, "in its place"), 0o700)))
 		err := s.Locate(s.T.Context(), 2, "lost", "")
 		s.Equal(fmt.Sprint(err), strings.HasPrefix(fmt.Sprint(err), "refused: the address of server 2 can't be stored"), true)
 	})
@@ -149,7 +149,7 @@ func TestARefusedLocateStoresNoAddress(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.must(s.stop())
 		s.begin(func(ctx context.Context) error { return s.Locate(ctx, 2, "late", "") }).is(outcomeClosed)
-		_, err := os.Stat(filepath.Join(s.settings.Directory, datadir.Founders))
+		_, err := s.files.Stat(filepath.Join(s.settings.Directory, datadir.Founders))
 		s.Equal("there is no file", errors.Is(err, os.ErrNotExist), true)
 	})
 }

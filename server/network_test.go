@@ -7,86 +7,21 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
-	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// A network connects servers by pipes in memory, and disturbs their messages as a scenario demands.
+// A network is a proxy that loses, repeats and reorders whole messages as a scenario demands, which neither TCP nor
+// package memnet does.
 type network struct {
 	unit time.Duration // of spans
 
 	mutex       sync.Mutex
-	listeners   map[string]*pipeListener
-	dials       map[string]int // how often
 	cut         map[[2]int]bool
 	disturbance contract.Disturbance
-}
-
-// A pipeListener accepts pipes.
-type pipeListener struct {
-	address string
-	ends    chan net.Conn
-	closed  chan struct{}
-	once    sync.Once
-}
-
-func (p *pipeListener) Accept() (net.Conn, error) {
-	select {
-	case end := <-p.ends:
-		return end, nil
-	case <-p.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipeListener) Close() error {
-	p.once.Do(func() { close(p.closed) })
-	return nil
-}
-
-func (p *pipeListener) Addr() net.Addr { return p }
-
-func (*pipeListener) Network() string { return "pipe" }
-
-func (p *pipeListener) String() string { return p.address }
-
-func (n *network) listen(address string) net.Listener {
-	n.mutex.Lock()
-	defer n.mutex.Unlock()
-	p := &pipeListener{address: address, ends: make(chan net.Conn), closed: make(chan struct{})}
-	n.listeners[address] = p
-	return p
-}
-
-// dial connects to a listener by its address. The last digit of an address is the server's number.
-func (n *network) dial(ctx context.Context, address string) (net.Conn, error) {
-	to, err := strconv.Atoi(address) // its last digit is the server's number
-	if err != nil {
-		return nil, err
-	}
-	n.mutex.Lock()
-	n.dials[address]++
-	listener := n.listeners[address]
-	n.mutex.Unlock()
-	if listener == nil {
-		return nil, fixtures.ErrRefused
-	}
-	own, near := net.Pipe()
-	far, end := net.Pipe()
-	select {
-	case listener.ends <- end:
-	case <-listener.closed:
-		return nil, fixtures.ErrRefused
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	n.proxy(near, far, to%10)
-	return own, nil
 }
 
 // acceptAndProxy passes connections to a listener on to a server, until the listener is closed.
@@ -204,11 +139,4 @@ func (n *network) delays(from, to int) []time.Duration {
 		delays[i] = time.Duration(rand.Int64N(int64(n.unit/4) + int64(n.disturbance.DelayMax)*int64(n.unit)))
 	}
 	return delays
-}
-
-// removeListeners lets every later connection fail, as if no name could be resolved.
-func (n *network) removeListeners() {
-	n.mutex.Lock()
-	defer n.mutex.Unlock()
-	clear(n.listeners)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,15 +17,15 @@ import (
 
 // copyDisk copies the server's directory, whether the server runs or not.
 func (s *testServer) copyDisk() error {
-	if err := os.RemoveAll(s.directory() + "-copy"); err != nil {
+	if err := s.files.RemoveAll(s.directory() + "-copy"); err != nil {
 		return err
 	}
-	return os.CopyFS(s.directory()+"-copy", os.DirFS(s.directory()))
+	return s.files.copyMatching(s.directory(), "*", s.files, s.directory()+"-copy")
 }
 
 // restoreDisk replaces the directory by the copy. The server must be down.
 func (s *testServer) restoreDisk() error {
-	return errors.Join(os.RemoveAll(s.directory()), os.Rename(s.directory()+"-copy", s.directory()))
+	return errors.Join(s.files.RemoveAll(s.directory()), s.files.Rename(s.directory()+"-copy", s.directory()))
 }
 
 // expectOldCopy restarts the server, and expects it to end because its directory is an older copy.
@@ -208,7 +207,7 @@ func TestACopyOfARunningServerIsIgnoredAndEndsOnceItIsOlder(t *testing.T) {
 			return err
 		}
 		clone := &testServer{cluster: c, number: s.number, addressOffset: 10, wipes: 7}
-		if err := os.Rename(s.directory()+"-copy", clone.directory()); err != nil {
+		if err := s.files.Rename(s.directory()+"-copy", clone.directory()); err != nil {
 			return err
 		}
 		if err := clone.open(); err != nil {
@@ -237,7 +236,7 @@ func TestADirectoryWithoutAHistoryIsAcceptedUnlessAPeerRemembersOne(t *testing.T
 		}
 		for _, s := range c.servers {
 			s.crash()
-			if err := os.Remove(filepath.Join(s.directory(), datadir.History)); err != nil {
+			if err := s.files.Remove(filepath.Join(s.directory(), datadir.History)); err != nil {
 				return err
 			}
 		}
@@ -251,7 +250,7 @@ func TestADirectoryWithoutAHistoryIsAcceptedUnlessAPeerRemembersOne(t *testing.T
 		}
 		s := c.follower(ctx)
 		s.crash()
-		if err := os.WriteFile(filepath.Join(s.directory(), datadir.History), []byte("{damaged"), 0o600); err != nil {
+		if err := s.files.write(filepath.Join(s.directory(), datadir.History), []byte("{damaged")); err != nil {
 			return err
 		}
 		return s.expectOldCopy(ctx)
@@ -263,7 +262,7 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 		s := c.follower(ctx)
 		for _, one := range c.servers { // as before the first start of this release
 			one.crash()
-			if err := os.Remove(filepath.Join(one.directory(), datadir.History)); err != nil {
+			if err := one.files.Remove(filepath.Join(one.directory(), datadir.History)); err != nil {
 				return err
 			}
 		}
@@ -277,7 +276,7 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 		for range 2 {
 			s.crash()
 			// A directory in the place of the file that is written first: as good as a full disk.
-			if err := os.MkdirAll(filepath.Join(s.directory(), datadir.History+".part", "full"), 0o700); err != nil {
+			if err := s.files.MkdirAll(filepath.Join(s.directory(), datadir.History+".part", "full"), 0o700); err != nil {
 				return err
 			}
 			if err := errors.Join(s.start(nil), c.proposeFor(ctx, history.GenerationInterval+time.Second)); err != nil {
@@ -285,7 +284,7 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 			}
 		}
 		before := generationOf(s.server.Server)
-		if err := errors.Join(os.RemoveAll(filepath.Join(s.directory(), datadir.History+".part")), c.proposeFor(ctx, 2*history.GenerationInterval)); err != nil {
+		if err := errors.Join(s.files.RemoveAll(filepath.Join(s.directory(), datadir.History+".part")), c.proposeFor(ctx, 2*history.GenerationInterval)); err != nil {
 			return err
 		}
 		if generationOf(s.server.Server) == before {
@@ -348,5 +347,30 @@ func TestWritesResumeAfterARestartWhileAnotherServerIsDown(t *testing.T) {
 			return catchUp(ctx, leader, s)
 		}
 		return catchUp(ctx, s, leader)
+	})
+}
+
+func TestAServerWithAFullDiskRemembersTheMarksOfOthers(t *testing.T) {
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		s, witness := c.at(1), c.at(2)
+		if err := witness.restart(false); err != nil {
+			return err
+		}
+		c.hosts.Disk(witness.member().ID).SetFree(0)
+		s.crash()
+		if err := errors.Join(s.copyDisk(), s.start(nil)); err != nil {
+			return err
+		}
+		for witness.server.loop.history.RecordOf(s.member()).Generation != generationOf(s.server.Server) {
+			time.Sleep(unit)
+		}
+		for _, one := range c.servers {
+			one.crash()
+		}
+		if err := errors.Join(s.restoreDisk(), witness.start(nil)); err != nil {
+			return err
+		}
+		defer witness.crash()
+		return s.expectOldCopy(ctx)
 	})
 }

@@ -74,7 +74,6 @@ func TestAnOldCopyEndsWithWhatThePeerRemembersAndNeverStartsAgain(t *testing.T) 
 			s.stop()
 			s.checkNotOldCopy(oldcopy.Answer{From: 3, Remembered: remembered}) // the first reason stays
 			config := *s.config
-			config.Listener = &pipeListener{closed: make(chan struct{})}
 			again, restarted := New(&config, new(fixtures.Letters))
 			if restarted == nil {
 				again.Close(t.Context())
@@ -226,7 +225,7 @@ func TestALeaderRemembersNothingThatARemovedLearnerAcknowledges(t *testing.T) {
 
 func TestBootstrapOverARefusedHistoryLeavesTheServerEmpty(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		s := newSteppedServer(t, Config{Directory: t.TempDir(), Advertise: "peer-1"})
+		s := newSteppedServer(t, inMemory(&Config{Advertise: "peer-1"}))
 		s.launch()
 		mustSucceed(t, s.directory.Write(datadir.History, []byte(`{"cluster":7,"id":1,"incarnation":1,"refused":"why"}`)))
 		if err := s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")); !errors.Is(err, ErrOldCopy) {

@@ -16,10 +16,7 @@ import (
 
 func TestCloseDoesNotWaitForAHandshake(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		config := &Config{
-			Directory: t.TempDir(), Listener: &pipeListener{closed: make(chan struct{})}, Peers: map[raft.ID]string{2: "2"}, ElectionTimeout: time.Minute,
-		}
-		config.host.clock = bubbleClock{time.Now()}
+		config := inMemory(&Config{Peers: map[raft.ID]string{2: "2"}, ElectionTimeout: time.Minute})
 		config.host.dial = func(context.Context, string) (net.Conn, error) {
 			near, far := net.Pipe()
 			go func() { _, _ = io.Copy(io.Discard, far) }()
@@ -47,7 +44,7 @@ func TestALeaderIsElectedWithoutNewConnections(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader := c.leader(ctx)
 		time.Sleep(time.Second)
-		c.network.removeListeners()
+		c.dialsFail.Store(true)
 		leader.crash()
 		return c.waitForLeader(ctx)
 	})
@@ -65,7 +62,7 @@ func TestANewVoterHelpsToElectWithoutNewConnections(t *testing.T) {
 			return err
 		}
 		time.Sleep(time.Second)
-		c.network.removeListeners()
+		c.dialsFail.Store(true)
 		leader.crash()
 		return c.waitForLeader(ctx)
 	})
@@ -86,11 +83,7 @@ func TestARemovedMemberIsNotDialled(t *testing.T) {
 		}
 		removed.crash()
 		time.Sleep(time.Minute)
-		looks := func() int {
-			c.network.mutex.Lock()
-			defer c.network.mutex.Unlock()
-			return c.network.dials[fmt.Sprint(removed.number)]
-		}
+		looks := func() int { return c.hosts.Network.Dials(removed.address()) }
 		before := looks()
 		time.Sleep(time.Minute)
 		if more := looks() - before; more > 0 {

@@ -143,5 +143,5 @@ func (p *Process) Hold(held bool, _ *struct{}) error {
 
 // ReplayAndRemove replays the recordings of a server that has ended, and deletes its files.
 func (p *Process) ReplayAndRemove(directory string, _ *struct{}) error {
-	return errors.Join(replay(directory), os.RemoveAll(directory))
+	return errors.Join(realFiles.replay(directory), os.RemoveAll(directory))
 }

@@ -57,7 +57,7 @@ func (r processRunner) Start(setup contract.Setup) (contract.Cluster, error) {
 
 // CopyDisk implements [contract.DiskCopier].
 func (processRunner) CopyDisk(c contract.Cluster, server int) (func() error, error) {
-	return copyDirectory(c.(*processCluster).hosts.(*processes).directory(server))
+	return realFiles.copyDirectory(c.(*processCluster).hosts.(*processes).directory(server))
 }
 
 // processes are hosts on this machine. The servers' messages pass through the scenario's network.
@@ -145,7 +145,7 @@ func (p *processes) signal(server int, what syscall.Signal) error {
 }
 
 func (p *processes) wipe(server int) error {
-	return errors.Join(replay(p.directory(server)), os.RemoveAll(p.directory(server)))
+	return errors.Join(realFiles.replay(p.directory(server)), os.RemoveAll(p.directory(server)))
 }
 
 // Close implements [contract.Cluster].
@@ -159,7 +159,7 @@ func (p *processes) Close() error {
 	}
 	p.tasks.Wait()
 	for i := range p.all {
-		err = errors.Join(err, replay(p.directory(i+1)))
+		err = errors.Join(err, realFiles.replay(p.directory(i+1)))
 	}
 	return err
 }

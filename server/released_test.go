@@ -24,7 +24,7 @@ func releasedDirectory(t *testing.T, name string) *Config {
 func TestAReleasedFounderKnowsWhereTheOthersAre(t *testing.T) {
 	var founders initialMembers
 	config := releasedDirectory(t, "0.7.0/founder")
-	founders.open(directoryAt(config.Directory), config)
+	founders.open(realFiles.directoryAt(config.Directory), config)
 	for id, want := range map[raft.ID]string{6: "127.0.0.1:2936", 7: "127.0.0.1:2937"} {
 		if got := founders.addressesOf(id).Peer; got != want {
 			t.Errorf("server %d: got %q, want %q", id, got, want)

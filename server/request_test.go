@@ -134,7 +134,7 @@ func TestASlowCommandIsLoggedAfterTheWallClockWasSetBack(t *testing.T) {
 
 // This test is for the race detector.
 func TestCancellingACommandDoesNotRaceWithItsAnswer(t *testing.T) {
-	s := startSingleServer(t, t.TempDir(), &Config{ElectionTimeout: time.Second})
+	s := startSingleServer(t, inMemory(&Config{ElectionTimeout: time.Second}))
 	until := func(holds func(*Metrics) bool) {
 		for {
 			if f, err := s.server.Metrics(t.Context()); err != nil {

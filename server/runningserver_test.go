@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/leaks"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
@@ -28,6 +27,7 @@ const clusterNumber = 7
 
 // A runningServer is a server that runs the contract's machine, on a disk that tests control.
 type runningServer struct {
+	files   testFiles
 	hosted  *hosting.Descriptor
 	server  auditedServer
 	disk    *testDisk
@@ -41,7 +41,7 @@ var volumes sync.Map
 func startServer(directory string, earlier bool, config *Config) (*runningServer, error) {
 	registers, ledger := contract.NewMachine(), newLedger()
 	s := &runningServer{server: auditedServer{ledger: ledger}, machine: &recordingMachine{Machine: registers, registers: registers, ledger: ledger}}
-	config.Directory = directory
+	config.Directory, s.files = directory, filesOf(config)
 	config.LeaseReads = hasBootTime || config.host.clock != nil
 	config.TrustVMClock = config.TrustVMClock || config.host.clock == nil // processes of tests may run in one
 	config.Storage = wal.Options{SegmentBytes: max(config.Storage.SegmentBytes, 64<<10), Entries: 4096}
@@ -78,10 +78,10 @@ func (s *runningServer) identify(self contract.Member, initial []contract.Member
 }
 
 // startSingleServer starts a server that is a cluster of its own.
-func startSingleServer(t *testing.T, directory string, config *Config) *runningServer {
+func startSingleServer(t *testing.T, config *Config) *runningServer {
 	t.Helper()
 	leaks.Check(t)
-	s, err := startServer(directory, true, config)
+	s, err := startServer(config.Directory, true, config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,12 +116,12 @@ func configuration(voters, learners []contract.Member) *raft.Configuration {
 }
 
 // replay replays the recordings of a server, and expects the same results.
-func replay(directory string) error {
-	if files, err := filepath.Glob(filepath.Join(directory, datadir.JournalPrefix+"*")); len(files) == 0 {
+func (f testFiles) replay(directory string) error {
+	if files, err := f.glob(directory, datadir.JournalPrefix+"*"); len(files) == 0 {
 		return errors.Join(fmt.Errorf("nothing was recorded in %s", directory), err)
 	}
-	for _, name := range Journals(directory) {
-		file, err := os.Open(name)
+	for _, name := range f.journals(directory) {
+		file, err := environment.Open(f, name)
 		if err != nil {
 			return err
 		}

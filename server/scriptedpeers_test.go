@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
@@ -104,8 +105,8 @@ func (s *scriptedServer) connect(id raft.ID) peers.HandshakeReply {
 }
 
 func (s *scriptedServer) connectAs(member raft.Member, address string) (peers.HandshakeReply, error) {
-	near, far := net.Pipe()
-	s.listener.(*pipeListener).ends <- far
+	near, err := environment.Of(&s.settings).Dialer(s.T.Context(), s.Address())
+	s.must(err)
 	s.connections[member.ID], s.members[member.ID] = near, member
 	h := peerHandshake(member)
 	h.Addresses.Peer = address
@@ -155,7 +156,7 @@ func (s *scriptedServer) follow(roles string) {
 // heartbeat has server 2 send one.
 func (s *scriptedServer) heartbeat(commit raft.Index) {
 	s.T.Helper()
-	s.send(2, raft.Message{Kind: raft.Heartbeat, Commit: commit, Stamp: s.clock.bubbleClock.Now()})
+	s.send(2, raft.Message{Kind: raft.Heartbeat, Commit: commit, Stamp: s.clock.VirtualClock.Now()})
 }
 
 // appendEntries has server 2 send entries after those that it has sent before, without committing them.

@@ -3,8 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
@@ -44,6 +43,7 @@ type scriptedServer struct {
 	*fixtures.Timeline
 	scriptedPeers
 	settings Config // for the next start
+	files    testFiles
 	disk     *syncCountingDisk
 	machine  *listMachine
 	clock    *exactClock
@@ -59,10 +59,11 @@ func withScriptedServer(t *testing.T, adapt func(*Config), do func(s *scriptedSe
 		defer time.AfterFunc(20*time.Minute, func() { panic(t.Name() + " hangs") }).Stop()
 		s := &scriptedServer{Timeline: fixtures.NewTimeline(t), scriptedPeers: newScriptedPeers(), clock: newExactClock()}
 		s.settings = Config{
-			Directory: t.TempDir(), ElectionTimeout: scriptedTimeout, ClientAddress: "client-1", Version: "version-1", LeaseReads: true,
+			Address: "peer-1", ElectionTimeout: scriptedTimeout, ClientAddress: "client-1", Version: "version-1", LeaseReads: true,
 			Storage: wal.Options{SegmentBytes: 256 << 10, BlockBytes: 512, Entries: 4096}, Tracer: s, Logger: s.Logger(),
 		}
-		s.settings.host = host{clock: s.clock, dial: s.answerDial, sharedFileSystem: localFileSystem, disk: func(d *osfile.Directory) disk {
+		s.files = filesOf(inMemory(&s.settings))
+		s.settings.host = host{clock: s.clock, dial: s.answerDial, disk: func(d *osfile.Directory) disk {
 			s.disk = newSyncCountingDisk(d)
 			return s.disk
 		}}
@@ -78,9 +79,6 @@ func withScriptedServer(t *testing.T, adapt func(*Config), do func(s *scriptedSe
 // launch starts the server on its directory.
 func (s *scriptedServer) launch(machine *listMachine) error {
 	config := s.settings
-	if config.Listener == nil && config.Address == "" {
-		config.Listener = &pipeListener{address: "peer-1", ends: make(chan net.Conn), closed: make(chan struct{})}
-	}
 	s.machine = machine
 	s.hosted = hosting.Describe(machine)
 	server, err := New(&config, s.hosted)
@@ -223,8 +221,8 @@ func describeSpans(spans []Span, start time.Time) (lines []string) {
 // recorded counts the core's inputs of a kind that are in the journals.
 func (s *scriptedServer) recorded(kind raft.InputKind) (count int) {
 	s.T.Helper()
-	for _, name := range Journals(s.settings.Directory) {
-		file, err := os.Open(name)
+	for _, name := range s.files.journals(s.settings.Directory) {
+		file, err := environment.Open(s.files, name)
 		s.must(err)
 		_, _ = trace.ReplayJournal(file, func(_ *trace.Replayed, in *raft.Input, _ *raft.Effects) bool { // it may lack its end
 			if in.Kind == kind {

@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -123,7 +122,7 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 		},
 		{func(s *scriptedServer) { s.heartbeat(1) }, "this server refuses to go on", "refused: input that no correct peer can have sent"},
 		{func(s *scriptedServer) {
-			s.must(os.Remove(filepath.Join(s.settings.Directory, wal.File{Kind: wal.IdentityFile}.String())))
+			s.must(s.files.Remove(filepath.Join(s.settings.Directory, wal.File{Kind: wal.IdentityFile}.String())))
 			s.Sleep(history.GenerationInterval)
 		}, "this server can store nothing any more, and stops", ErrDirectoryRemoved.Error()},
 	} {

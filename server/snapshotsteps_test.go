@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +36,7 @@ func (s *steppedServer) overflowLog() { s.replicate(0, commandsOf(1, 65<<10)...)
 func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
 	for restarts, want := range map[bool]logCuts{false: {snapshot: 3, base: 3}, true: {}} {
 		fixtures.RunInVirtualTime(t, func(t *testing.T) {
-			s := newSteppedServer(t, Config{Directory: t.TempDir(), Advertise: "peer-1", Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+			s := newSteppedServer(t, inMemory(&Config{Advertise: "peer-1", Storage: wal.Options{SegmentBytes: builtSegmentBytes}}))
 			s.imports = true
 			s.launch()
 			mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")))
@@ -235,7 +234,7 @@ func TestARefusedSnapshotLeavesNoFileThatARecoveryWouldTakeForTheNewest(t *testi
 		s.Equal("compact", s.snapshot.compact(), nil)
 		send(10, length)
 		s.finishSnapshot()
-		files, err := filepath.Glob(filepath.Join(s.config.Directory, "snapshot-*"))
+		files, err := s.files.glob(s.config.Directory, "snapshot-*")
 		s.Equal("the error of the listing", err, nil)
 		s.Equal("snapshot files", len(files), 1)
 		s.Equal("the snapshot's index", s.status().Snapshot, 20)

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -36,14 +36,14 @@ func TestAServerThatDoesNotStartSaysWhyAndReleasesWhatItHolds(t *testing.T) {
 		for want, adapt := range map[string]func(*Config){
 			"server: ElectionTimeout is 2s": func(c *Config) { c.Heartbeat = time.Second },
 			"SegmentBytes":                  func(c *Config) { c.Storage.SegmentBytes = 1 },
-			`server: Advertise is ""`:       func(c *Config) { c.Listener.(*pipeListener).address = "0.0.0.0:7300" },
+			`server: Advertise is ""`:       func(c *Config) { c.Listener = memnet.New().Listen("0.0.0.0:7300") },
 
 			"server: the core does not start: refused: a setting is out of range": func(c *Config) { c.MaxClockErrorPPM = 1_000_000 },
 		} {
-			listener := &pipeListener{address: "peer-1", closed: make(chan struct{})}
 			s.settings = valid
-			s.settings.Listener = listener
+			s.settings.Listener = memnet.New().Listen("peer-1")
 			adapt(&s.settings)
+			listener := s.settings.Listener
 			if err := s.launch(new(listMachine)); err == nil || !strings.Contains(err.Error(), want) {
 				s.T.Fatalf("got %v, want %s", err, want)
 			}
@@ -78,7 +78,7 @@ func TestTheLogsOfTwoServersHaveDifferentSalts(t *testing.T) {
 		withScriptedServer(t, nil, func(s *scriptedServer) {
 			s.bootstrap("v")
 			var err error
-			segments[i], err = os.ReadFile(filepath.Join(s.settings.Directory, wal.File{Kind: wal.SegmentFile, Number: 1}.String()))
+			segments[i], err = s.files.read(filepath.Join(s.settings.Directory, wal.File{Kind: wal.SegmentFile, Number: 1}.String()))
 			s.must(err)
 		})
 	}
@@ -140,11 +140,11 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 		ended := s.ending().outcome
 		s.Equal(ended, strings.HasPrefix(ended, "server: the snapshot at index 5, ") && strings.HasSuffix(ended, statemachine.WrongShape.String()), true)
 
-		names, _ := filepath.Glob(filepath.Join(s.settings.Directory, "snapshot-*"))
-		image, err := os.ReadFile(names[0])
+		names, _ := s.files.glob(s.settings.Directory, "snapshot-*")
+		image, err := s.files.read(names[0])
 		s.must(err)
 		image[len(image)-1]++
-		s.must(os.WriteFile(names[0], image, 0o600))
+		s.must(s.files.write(names[0], image))
 		s.must(s.launch(new(listMachine))) // it is read once, when it is loaded
 		s.Sleep(time.Second)
 		_, damaged := errors.AsType[*wal.DamageError](s.ending().err)
@@ -156,7 +156,7 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 func (s *scriptedServer) restartUnverified(majority divergence.IndexDigest) {
 	s.T.Helper()
 	s.settings.Peers = map[raft.ID]string{2: "peer-2", 3: "peer-3"}
-	s.must(os.WriteFile(filepath.Join(s.settings.Directory, datadir.Mismatch), majority.Encode(nil), 0o600))
+	s.must(s.files.write(filepath.Join(s.settings.Directory, datadir.Mismatch), majority.Encode(nil)))
 	s.restart()
 	s.connect(2)
 	s.read(raft.Stale).is("refused: no leader is known: " + errUnverified.Error())

@@ -220,7 +220,7 @@ func TestTheStatusShowsASnapshotAndACutOnlyOnceTheyAreDurable(t *testing.T) {
 
 func TestAServerWithoutAClusterDoesNotCountTheTimeInWhichItWasFrozen(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+		s := newSteppedServer(t, inMemory(&Config{Storage: wal.Options{SegmentBytes: builtSegmentBytes}}))
 		s.launch()
 		s.acceptor.Refused.Add("client-2")
 		s.holdLoop()
@@ -238,7 +238,7 @@ func TestAServerWithoutAClusterDoesNotCountTheTimeInWhichItWasFrozen(t *testing.
 
 func TestAServerWithoutAClusterDoesNotCountAStallWithinARound(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		s := newSteppedServer(t, Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+		s := newSteppedServer(t, inMemory(&Config{Storage: wal.Options{SegmentBytes: builtSegmentBytes}}))
 		s.launch()
 		s.acceptor.Refused.Add("client-2")
 		var status Status

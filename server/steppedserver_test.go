@@ -31,6 +31,7 @@ type steppedServer struct {
 	*mainLoop
 	server   *Server
 	settings Config // for the next start
+	files    testFiles
 	device   instantDisk
 	machine  *fixtures.Letters
 	hosted   *hosting.Descriptor
@@ -45,11 +46,11 @@ type steppedServer struct {
 func withSteppedServer(t *testing.T, settings Config, do func(*steppedServer)) {
 	t.Helper()
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		settings.Directory, settings.Advertise, settings.ClientAddress, settings.Version = t.TempDir(), "peer-1", "client-1", "v1"
+		settings.Advertise, settings.ClientAddress, settings.Version = "peer-1", "client-1", "v1"
 		if settings.Storage == (wal.Options{}) {
 			settings.Storage = wal.Options{Entries: 256, Bytes: 64 << 10, SegmentBytes: builtSegmentBytes, BlockBytes: 512}
 		}
-		s := newSteppedServer(t, settings)
+		s := newSteppedServer(t, inMemory(&settings))
 		s.launch()
 		mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")))
 		s.holdLoop()
@@ -62,7 +63,8 @@ func withSteppedServer(t *testing.T, settings Config, do func(*steppedServer)) {
 func (b *storeBuilder) startStepped(changes ...func(*steppedServer)) *steppedServer {
 	b.t.Helper()
 	b.close()
-	s := newSteppedServer(b.t, Config{Directory: b.path, Storage: wal.Options{SegmentBytes: builtSegmentBytes}})
+	s := newSteppedServer(b.t, b.settings)
+	s.settings.Storage.SegmentBytes = builtSegmentBytes
 	for _, change := range changes {
 		change(s)
 	}
@@ -71,8 +73,9 @@ func (b *storeBuilder) startStepped(changes ...func(*steppedServer)) *steppedSer
 	return s
 }
 
-func newSteppedServer(t *testing.T, settings Config) *steppedServer {
-	s := &steppedServer{Timeline: fixtures.NewTimeline(t), settings: settings, resume: func() {}, stop: func() {}}
+func newSteppedServer(t *testing.T, settings *Config) *steppedServer {
+	s := &steppedServer{Timeline: fixtures.NewTimeline(t), settings: *settings, files: filesOf(settings)}
+	s.resume, s.stop = func() {}, func() {}
 	s.settings.ElectionTimeout, s.settings.JournalBytes, s.settings.Logger = steppedTimeout, -1, s.Logger()
 	s.settings.host = host{clock: newExactClock(), disk: s.device.attach, sharedFileSystem: localFileSystem}
 	t.Cleanup(func() { s.stop() })
@@ -83,8 +86,6 @@ func newSteppedServer(t *testing.T, settings Config) *steppedServer {
 func (s *steppedServer) launch() {
 	s.T.Helper()
 	config, stopping := s.settings, make(chan struct{})
-	listener := &pipeListener{closed: make(chan struct{})}
-	config.Listener = listener
 	if config.host.dial == nil {
 		config.host.dial = func(_ context.Context, address string) (net.Conn, error) {
 			s.Note("dial %s", address)
@@ -97,6 +98,7 @@ func (s *steppedServer) launch() {
 	server, err := New(&config, s.hosted)
 	mustSucceed(s.T, err)
 	s.server, s.mainLoop = server, server.loop
+	listener := server.listener
 	s.stop = sync.OnceFunc(func() {
 		server.cancel()
 		close(stopping)

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -66,6 +65,8 @@ const builtSegmentBytes = 256 << 10
 // A storeBuilder writes the data directory of server 1, each write in a batch of its own.
 type storeBuilder struct {
 	t         *testing.T
+	settings  *Config // with the directory and its machine
+	files     testFiles
 	path      string
 	directory *osfile.Directory // nil: it is closed
 	disk      instantDisk
@@ -78,13 +79,28 @@ type storeBuilder struct {
 // buildStore begins a directory in term 1.
 func buildStore(t *testing.T, initial *raft.Configuration) *storeBuilder {
 	t.Helper()
-	b := &storeBuilder{t: t, path: t.TempDir(), initial: initial}
+	return emptyStore(t, inMemory(new(Config))).begin(initial)
+}
+
+// buildRealStore is buildStore on a real disk.
+func buildRealStore(t *testing.T, initial *raft.Configuration) *storeBuilder {
+	t.Helper()
+	return emptyStore(t, onRealDisk(t, new(Config))).begin(initial)
+}
+
+func emptyStore(t *testing.T, settings *Config) *storeBuilder {
+	return &storeBuilder{t: t, settings: settings, files: filesOf(settings), path: settings.Directory}
+}
+
+func (b *storeBuilder) begin(initial *raft.Configuration) *storeBuilder {
+	b.t.Helper()
+	b.initial = initial
 	var err error
-	b.directory, err = osfile.Open(b.path)
-	mustSucceed(t, err)
+	b.directory, err = b.files.openLog(b.path)
+	mustSucceed(b.t, err)
 	b.log, _, err = wal.Open(wal.Options{SegmentBytes: builtSegmentBytes}, b.directory, b.disk.attach(b.directory))
-	mustSucceed(t, err)
-	t.Cleanup(b.close)
+	mustSucceed(b.t, err)
+	b.t.Cleanup(b.close)
 	return b.write(raft.Write{Kind: raft.WriteIdentity, Identity: identityOfServer1, Snapshot: &raft.Snapshot{Configuration: *initial}}).hardState(1, 0)
 }
 
@@ -145,7 +161,7 @@ func (b *storeBuilder) snapshot(index raft.Index) *storeBuilder {
 
 // file puts a file beside those of the log, or in place of one.
 func (b *storeBuilder) file(name string, content []byte) *storeBuilder {
-	mustSucceed(b.t, os.WriteFile(filepath.Join(b.path, name), content, 0o600))
+	mustSucceed(b.t, b.files.write(filepath.Join(b.path, name), content))
 	return b
 }
 

@@ -4,13 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"net"
+	"net/netip"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
 const (
@@ -22,6 +27,8 @@ const (
 type testCluster struct {
 	*network
 	bubble    *bubble
+	hosts     *memhosts.Hosts
+	dialsFail atomic.Bool // as if no name could be resolved
 	directory string
 	servers   []*testServer
 	runs      []*runningServer // of all servers, past and present
@@ -57,19 +64,25 @@ func (s *testServer) start(initial []contract.Member) error {
 	return s.identify(contract.Member{Server: s.number, Life: s.wipes}, initial)
 }
 
+// address returns where the server listens for peers.
+func (s *testServer) address() string {
+	return memhosts.PeerAddress(raft.ID(s.number + s.addressOffset))
+}
+
 // open starts the server on its disk.
-func (s *testServer) open() error {
-	config := &Config{
-		Listener: s.cluster.listen(fmt.Sprint(s.number + s.addressOffset)), Peers: map[raft.ID]string{},
-		ElectionTimeout: electionTimeout,
+func (s *testServer) open() error { return s.run(s.configure(new(Config))) }
+
+// configure completes a configuration for a new process on the server's machine.
+func (s *testServer) configure(config *Config) *Config {
+	env := s.cluster.hosts.Environment(s.member().ID)
+	env.Dialer = s.cluster.dialThroughProxy(env.Dialer)
+	setEnvironment(config, env)
+	config.Address, config.Peers = s.address(), map[raft.ID]string{}
+	for _, other := range s.cluster.servers {
+		config.Peers[other.member().ID] = memhosts.PeerAddress(other.member().ID)
 	}
-	for other := 1; other <= len(s.cluster.servers); other++ {
-		config.Peers[raft.ID(other)] = fmt.Sprint(other)
-	}
-	config.host.clock = bubbleClock{time.Now()}
-	config.host.dial = s.cluster.dial
-	config.Storage.SegmentBytes = s.segmentBytes
-	return s.run(config)
+	config.ElectionTimeout, config.Storage.SegmentBytes = electionTimeout, s.segmentBytes
+	return config
 }
 
 // run starts the server with a configuration.
@@ -81,15 +94,21 @@ func (s *testServer) run(config *Config) (err error) {
 	return nil
 }
 
-// A bubbleClock shows the bubble's time.
-type bubbleClock struct{ begun time.Time }
-
-func (c bubbleClock) Now() raft.Instant { return raft.Instant(time.Since(c.begun)) + 1 }
-
-func (bubbleClock) CountsSuspendedTime() bool { return true }
-
-func (bubbleClock) Jitter(limit raft.Duration) raft.Duration {
-	return raft.Duration(rand.Uint64N(uint64(limit)))
+// dialThroughProxy returns a dialer whose connections the test can disturb.
+func (c *testCluster) dialThroughProxy(dial environment.Dialer) environment.Dialer {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		to, err := netip.ParseAddrPort(address)
+		if err != nil || c.dialsFail.Load() {
+			return nil, fixtures.ErrRefused
+		}
+		far, err := dial(ctx, address)
+		if err != nil { // ECONNREFUSED would tell that a leader is gone, and no follower would wait for its timeout.
+			return nil, fixtures.ErrRefused
+		}
+		own, near := net.Pipe()
+		c.proxy(near, far, int(to.Addr().As4()[3]%10)) // The last digit of the host is the server's number.
+		return own, nil
+	}
 }
 
 // at returns a server by its number.
@@ -207,7 +226,7 @@ func (c *testCluster) replace(ctx context.Context, s, leader *testServer, offset
 	if err := s.start(nil); err != nil {
 		return nil, err
 	}
-	if err := leader.server.Introduce(ctx, s.member().ID, fmt.Sprint(s.number+s.addressOffset), ""); err != nil {
+	if err := leader.server.Introduce(ctx, s.member().ID, s.address(), ""); err != nil {
 		return nil, err
 	}
 	var voters []contract.Member

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
 )
@@ -140,8 +140,8 @@ func TestCloseStartsOneTransferAtATime(t *testing.T) {
 		}
 		leader.up = false
 		asked := 0
-		for _, name := range Journals(leader.directory()) {
-			file, err := os.Open(name)
+		for _, name := range leader.files.journals(leader.directory()) {
+			file, err := environment.Open(leader.files, name)
 			if err != nil {
 				return err
 			}

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -137,7 +136,7 @@ func TestAMachineThatWasRolledBackToBeforeAFinalUpgradeElectsNoLeader(t *testing
 			s.crash()
 		}
 		// Without their histories the two can't compare their directories, as if one ran 0.6.0.
-		forget := func(s *testServer) error { return os.Remove(filepath.Join(s.directory(), datadir.History)) }
+		forget := func(s *testServer) error { return s.files.Remove(filepath.Join(s.directory(), datadir.History)) }
 		c.at(3).earlier = true
 		if err := errors.Join(c.at(3).restoreDisk(), forget(c.at(2)), forget(c.at(3)), c.at(2).start(nil), c.at(3).start(nil)); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -16,7 +17,7 @@ func TestAMachineThatHasServedIsRefusedWhereItWouldApplyTheLogAgain(t *testing.T
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		directory, used := t.TempDir(), new(fixtures.Letters)
 		open := func(machine statemachine.Machine) (*Server, error) {
-			return New(&Config{Directory: directory, Listener: &pipeListener{closed: make(chan struct{})}}, machine)
+			return New(&Config{Directory: directory, Listener: memnet.New().Listen("peer-1")}, machine)
 		}
 		s, err := open(used)
 		mustSucceed(t, err)
