@@ -24,6 +24,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -214,7 +215,7 @@ func TestAGoClientWhoseFileIsRenewedKeepsItsLockAndWrites(t *testing.T) {
 	withRules(t, twoApplications, func(g *guardedCluster) {
 		t.Setenv("XDG_STATE_HOME", g.folder)
 		g.save("driftless/contexts/shop.json", fmt.Appendf(nil, `{"servers":[%q],"ca":%q,"certificate":%q}`,
-			memcluster.Address(1), g.save("ca.pem", g.authority.PEM()), g.save("client.pem", g.issue("shop"))))
+			memhosts.Address(1), g.save("ca.pem", g.authority.PEM()), g.save("client.pem", g.issue("shop"))))
 		config, err := client.LoadContext("shop")
 		mustSucceed(g, err)
 		config.Dial, config.Proxy = g.Network.Dialer(memcluster.ClientHost), clientconn.NoProxy
@@ -267,14 +268,14 @@ func TestAnUnlistedNameChecksOnlyItsOwnServersHealth(t *testing.T) {
 func TestALateRefusalDoesNotHitACallThatBeganUnderNewRules(t *testing.T) {
 	withRules(t, twoApplications, func(g *guardedCluster) {
 		leader := g.Leader()
-		config := &client.Config{Proxy: "none", Servers: []string{memcluster.Address(leader)}, TLS: g.settings("new")}
+		config := &client.Config{Proxy: "none", Servers: []string{memhosts.Address(leader)}, TLS: g.settings("new")}
 		environment.Set(config, environment.Environment{Dialer: g.Network.Dialer(memcluster.ClientHost)})
 		c, err := client.New(config)
 		mustSucceed(g, err)
 		defer c.Close()
 		put := func() error { return errOf(c.Put(g.Ctx, "new/a", nil)) }
 		_ = put() // It is refused, and leaves a connection.
-		repair := g.Network.Impair(memcluster.Host(leader), memcluster.ClientHost, memnet.Impairment{Cut: true})
+		repair := g.Network.Impair(memhosts.Host(leader), memcluster.ClientHost, memnet.Impairment{Cut: true})
 		earlier := inBackground(put)
 		time.Sleep(time.Millisecond)
 		g.change("new write new/\n")

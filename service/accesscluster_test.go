@@ -22,6 +22,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -41,14 +42,14 @@ func withRules(t *testing.T, rules string, test func(*guardedCluster)) {
 	g := &guardedCluster{folder: t.TempDir()}
 	WithServices(t, 3, func(id raft.ID, c *Config) {
 		shortLog(id, c)
-		if c.TLS, c.Operators = g.settings("server", memcluster.Host(id)), []string{"server", "admin"}; rules != "" {
-			c.Access = filepath.Join(g.folder, "access.txt")
+		if c.TLS, c.Operators = g.settings("server", memhosts.Host(id)), []string{"server", "admin"}; rules != "" {
+			c.Access = rulesPath
 		}
 	}, func(c *VirtualCluster) {
 		authority, err := certificate.NewAuthority("test")
 		mustSucceed(c, err)
 		g.VirtualCluster, g.authority = c, authority
-		g.save("access.txt", []byte(rules))
+		g.saveRules(rules)
 		c.Start()
 		c.Bootstrap(memcluster.ID)
 		time.Sleep(time.Second)
@@ -56,6 +57,15 @@ func withRules(t *testing.T, rules string, test func(*guardedCluster)) {
 	})
 }
 
+const rulesPath = "/memfs/access.txt"
+
+func (g *guardedCluster) saveRules(rules string) {
+	for id := raft.ID(1); id <= 3; id++ {
+		g.WriteFile(id, rulesPath, []byte(rules))
+	}
+}
+
+// save writes a real file, because a client reads its context from the system's disk.
 func (g *guardedCluster) save(name string, content []byte) string {
 	path := filepath.Join(g.folder, name)
 	mustSucceed(g, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)))
@@ -64,7 +74,7 @@ func (g *guardedCluster) save(name string, content []byte) string {
 
 // change waits for as long as the manual says that new rules take.
 func (g *guardedCluster) change(rules string) {
-	g.save("access.txt", []byte(rules))
+	g.saveRules(rules)
 	time.Sleep(2*time.Second + time.Millisecond)
 }
 
@@ -98,7 +108,7 @@ func (g *guardedCluster) forLeader() context.Context {
 // curl sends a method, a path and perhaps a body. It returns the status and all of the response.
 func (g *guardedCluster) curl(name string, id raft.ID, line string) string {
 	words := strings.SplitN(line+" ", " ", 3)
-	request, err := http.NewRequestWithContext(g.Ctx, words[0], "https://"+memcluster.Address(id)+words[1], strings.NewReader(words[2]))
+	request, err := http.NewRequestWithContext(g.Ctx, words[0], "https://"+memhosts.Address(id)+words[1], strings.NewReader(words[2]))
 	mustSucceed(g, err)
 	response, err := g.HTTP(g.settings(name)).Do(request)
 	if err != nil {

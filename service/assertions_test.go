@@ -2,8 +2,6 @@ package service
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -72,7 +71,7 @@ func expectLogged(c *VirtualCluster, id raft.ID, text string, times int) {
 // expectDataFile compares a file in the directory of server 1. One that is missing counts as empty.
 func expectDataFile(c *VirtualCluster, name, want string) {
 	c.Helper()
-	if got, _ := os.ReadFile(filepath.Join(c.Directory(1), name)); string(got) != want {
+	if got, _ := c.ReadFile(1, memcluster.Path(name)); string(got) != want {
 		c.Errorf("%s holds %q, want %q", name, got, want)
 	}
 }

@@ -3,8 +3,6 @@ package service
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +10,9 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -21,7 +21,7 @@ import (
 
 func addressesUpTo(size raft.ID) (addresses []string) {
 	for id := range size {
-		addresses = append(addresses, memcluster.Address(id+1))
+		addresses = append(addresses, memhosts.Address(id+1))
 	}
 	return addresses
 }
@@ -32,7 +32,7 @@ func withMemberList(size raft.ID) func(raft.ID, *Config) {
 
 // manualAutoJoin returns an autoJoin for a service without one, whose steps the test takes.
 func manualAutoJoin(c *VirtualCluster, id raft.ID, members []string) *autoJoin {
-	return &autoJoin{clusterServer: clusterServerOf(c, id), members: members, ownAddress: memcluster.Address(id)}
+	return &autoJoin{clusterServer: clusterServerOf(c, id), members: members, ownAddress: memhosts.Address(id)}
 }
 
 func TestMembersFormAClusterAndRememberThatItWasComplete(t *testing.T) {
@@ -44,7 +44,7 @@ func TestMembersFormAClusterAndRememberThatItWasComplete(t *testing.T) {
 		for id, s := range c.Services {
 			mustSucceed(c, s.Ready(withTimeout(c, 10*time.Second)))
 			expectLogged(c, id, fmt.Sprintf("level=INFO msg=joined cluster=%016x id=%d", c.Status(1).Identity.Cluster, uint32(id)), 1)
-			mustSucceed(c, errOf(os.Stat(filepath.Join(c.Directory(id), "members-joined"))))
+			mustSucceed(c, errOf(c.Files(id).Stat(memcluster.Path("members-joined"))))
 		}
 		expectLogged(c, 1, fmt.Sprintf(`level=INFO msg="created a cluster, since all members are empty" cluster=%016x`, c.Status(1).Identity.Cluster), 1)
 		expectTransfer(c, c.Leader(), 1, 1)
@@ -114,10 +114,11 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 			own.Members[len(own.Members)-1].Voter = step.learners == 0
 			a.host.awaitsVoters.Store(true)
 			expectOutcome(c, a.step(c.Ctx, own), "", step.want)
-			if marked := os.Remove(a.config.directory().Path(datadir.VotersJoined)) == nil; marked != (step.want == "") || a.host.awaitsVoters.Load() == marked {
+			files := environment.Of(&a.config.Server).Files()
+			if marked := files.Remove(memcluster.Path(datadir.VotersJoined)) == nil; marked != (step.want == "") || a.host.awaitsVoters.Load() == marked {
 				c.Errorf("%+v: marked as complete: %t, refuses writes: %t", step, marked, a.host.awaitsVoters.Load())
 			}
-			if _ = a.step(c.Ctx, own); os.Remove(a.config.directory().Path(datadir.VotersJoined)) == nil {
+			if _ = a.step(c.Ctx, own); files.Remove(memcluster.Path(datadir.VotersJoined)) == nil {
 				c.Errorf("%+v: the next step has written the marker", step)
 			}
 		}
@@ -126,8 +127,7 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 
 func TestTheMarkerOfAnEarlierClusterDoesNotLetASingleVoterTakeWrites(t *testing.T) {
 	WithServices(t, 3, withMemberList(3), func(c *VirtualCluster) {
-		mustSucceed(c, os.MkdirAll(c.Directory(1), 0o750))
-		mustSucceed(c, os.WriteFile(filepath.Join(c.Directory(1), datadir.VotersJoined), nil, 0o600))
+		c.WriteFile(1, memcluster.Path(datadir.VotersJoined), nil)
 		newScriptedMember(c, 2, answeringStatus(&api.StatusResponse{}))
 		newScriptedMember(c, 3, answeringStatus(&api.StatusResponse{}))
 		c.Start(1)
@@ -148,7 +148,7 @@ func TestTheFirstOfThreeEmptyMembersCreatesAClusterOncePeersCanHaveDialled(t *te
 		expectOutcome(c, a.step(c.Ctx, &server.Status{JustStarted: true}), "", "waits whether") // they may be a minority of seven
 		expectOutcome(c, a.step(c.Ctx, &server.Status{}), "", "no leader is known")
 		expectMembers(c, 1, "1 voter")
-		if dials := c.Network.Dials(memcluster.Address(1)); dials != 0 {
+		if dials := c.Network.Dials(memhosts.Address(1)); dials != 0 {
 			c.Errorf("the server has dialled itself %d times", dials)
 		}
 	})
@@ -184,7 +184,7 @@ func TestAServerDoesNotJoinAClusterThatHasTakenTheAddressOfTheCheckedLeader(t *t
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
 		newScriptedMember(c, 2, answeringStatus(changedStatus(statusOfMember(2, 2, 2), func(s *api.StatusResponse) { s.Cluster = 8 })))
-		err := manualAutoJoin(c, 1, addressesUpTo(2)).join(c.Ctx, &api.JoinRequest{Id: 1, Cluster: 7, Through: memcluster.Address(2)})
+		err := manualAutoJoin(c, 1, addressesUpTo(2)).join(c.Ctx, &api.JoinRequest{Id: 1, Cluster: 7, Through: memhosts.Address(2)})
 		expectOutcome(c, err, "", "now belongs to cluster 0000000000000008")
 		if identity := c.Status(1).Identity; identity.Cluster != 0 {
 			c.Errorf("the server has become %+v", identity)

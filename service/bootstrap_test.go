@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -67,7 +68,7 @@ func TestABootstrapStoresTheAddressesOfOthersUntilThereIsALeader(t *testing.T) {
 		c.Start(1, 2)
 		bootstrap := func(cluster uint64, port string) error {
 			r := bootstrapRequest(cluster, 3, nil)
-			r.Members[0].Address, r.Members[2].Address, r.Members[2].ClientAddress = memcluster.PeerAddress(1), memcluster.Host(3)+port, memcluster.Address(3)
+			r.Members[0].Address, r.Members[2].Address, r.Members[2].ClientAddress = memhosts.PeerAddress(1), memhosts.Host(3)+port, memhosts.Address(3)
 			return errOf(clusterServerOf(c, 1).Bootstrap(c.Ctx, r))
 		}
 		mustSucceed(c, bootstrap(7, ":1"))
@@ -117,7 +118,7 @@ func TestOfTwoConcurrentBootstrapsTheSuccessfulOneNamesTheBackup(t *testing.T) {
 func TestAnEmptyServerStaysEmptyIfItCantJoin(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
-		member, through := newScriptedMember(c, 2, nil), memcluster.Address(2)
+		member, through := newScriptedMember(c, 2, nil), memhosts.Address(2)
 		for _, step := range []struct {
 			id              uint32
 			through         string
@@ -145,8 +146,8 @@ func TestAnEmptyServerStaysEmptyIfItCantJoin(t *testing.T) {
 func TestAJoinFollowsTheLeaderAndKeepsItsIdentityWhenRepeated(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start()
-		through, added := memcluster.Address(2), &api.AddRequest{}
-		redirect := refuse(protocol.NotLeader, "server 3 leads", protocol.LeaderAddress, memcluster.Address(3))
+		through, added := memhosts.Address(2), &api.AddRequest{}
+		redirect := refuse(protocol.NotLeader, "server 3 leads", protocol.LeaderAddress, memhosts.Address(3))
 		follower := newScriptedMember(c, 2, answeringStatus(statusOfMember(2, 3), status.Error(codes.Unavailable, "lost"), redirect))
 		newScriptedMember(c, 3, func(_ context.Context, _ string, request proto.Message) (proto.Message, error) {
 			return &api.AddResponse{}, proto.Unmarshal(request.ProtoReflect().GetUnknown(), added)
@@ -156,7 +157,7 @@ func TestAJoinFollowsTheLeaderAndKeepsItsIdentityWhenRepeated(t *testing.T) {
 		}
 		for _, id := range []uint32{5, 5, 0} {
 			joined, err := join(id, through)
-			want := &api.AddRequest{Id: 5, Incarnation: c.Status(1).Identity.Self.Incarnation, Address: memcluster.PeerAddress(1), ClientAddress: memcluster.Address(1), Voter: true}
+			want := &api.AddRequest{Id: 5, Incarnation: c.Status(1).Identity.Self.Incarnation, Address: memhosts.PeerAddress(1), ClientAddress: memhosts.Address(1), Voter: true}
 			if joined.GetCluster() != 7 || joined.GetIncarnation() != want.GetIncarnation() || !proto.Equal(added, want) {
 				c.Errorf("as server %d: %v, %v after the request %v", id, joined, err, added)
 			}
@@ -189,7 +190,7 @@ func TestAJoinHasBegunIfAnEarlierAttemptMayHaveAddedTheServer(t *testing.T) {
 		member := newScriptedMember(c, 2, nil)
 		for _, first := range []error{status.Error(codes.Unavailable, "lost"), markBegun(refuse(protocol.NoLeader, "deposed"))} {
 			member.setScript(answeringStatus(statusOfMember(2, 2), first, refuse(protocol.BadMembers, "refused")))
-			_, err := clusterServerOf(c, 1).Join(c.Ctx, &api.JoinRequest{Id: 5, Through: memcluster.Address(2)})
+			_, err := clusterServerOf(c, 1).Join(c.Ctx, &api.JoinRequest{Id: 5, Through: memhosts.Address(2)})
 			if reason, details := errorinfo.Reason(err); reason != protocol.BadMembers || details[protocol.Begun] == "" {
 				c.Errorf("after %v it ends with %v", first, err)
 			}
@@ -202,7 +203,7 @@ func TestAMemberDoesNotAskAnotherClusterToAddIt(t *testing.T) {
 		c.Start()
 		newScriptedMember(c, 2, answeringStatus(statusOfMember(2, 2))) // it adds any server, as 0.6.0 does
 		join := func(cluster uint64) error {
-			return errOf(clusterServerOf(c, 1).Join(c.Ctx, &api.JoinRequest{Id: 5, Through: memcluster.Address(2), Learner: true, Cluster: cluster}))
+			return errOf(clusterServerOf(c, 1).Join(c.Ctx, &api.JoinRequest{Id: 5, Through: memhosts.Address(2), Learner: true, Cluster: cluster}))
 		}
 		mustSucceed(c, join(7))
 		expectOutcome(c, join(8), protocol.WrongCluster, "belongs to cluster 0000000000000007")
@@ -215,7 +216,7 @@ func TestAServerStaysEmptyIfItsClusterHasJustLostTheMajority(t *testing.T) {
 		leader, follower := c.Leader(), c.Follower()
 		c.Start(3)
 		c.Kill(follower)
-		wanted := &api.JoinRequest{Id: 3, Through: memcluster.Address(leader)}
+		wanted := &api.JoinRequest{Id: 3, Through: memhosts.Address(leader)}
 		_, err := clusterServerOf(c, 3).Join(withTimeout(c, 5*time.Second), wanted)
 		if got := c.Status(3).Identity; err == nil || got.Cluster != 0 {
 			c.Errorf("got the identity %v and %v, want none and an error", got, err)

@@ -12,13 +12,14 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestAKeyExpiresWithinASecondOfItsTime(t *testing.T) {
 	WithCluster(t, 3, nil, func(c *VirtualCluster) {
 		const ttl = 30 * time.Second
-		through, begun := goClientOf(c), time.Now()
+		through, begun := c.NewClient(), time.Now()
 		done, err := through.Transact(c.Ctx, nil, client.Change{Key: "a", TTL: ttl})
 		mustSucceed(c, err)
 		for range through.Watch(c.Ctx, "a", done.Revision) {
@@ -32,11 +33,11 @@ func TestAKeyExpiresWithinASecondOfItsTime(t *testing.T) {
 
 func TestAHolderThatIsCutOffStopsBeforeItsKeyExpires(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		lock, err := goClientOf(c).Lock(c.Ctx, "a", nil, time.Second)
+		lock, err := c.NewClient().Lock(c.Ctx, "a", nil, time.Second)
 		mustSucceed(c, err)
 		time.Sleep(5 * time.Second)
 		mustSucceed(c, lock.Context().Err())
-		c.Network.Cut(memcluster.ClientHost, memcluster.Host(1))
+		c.Network.Cut(memcluster.ClientHost, memhosts.Host(1))
 		<-lock.Context().Done()
 		if got := c.Services[1].cluster.host.machine.view().Items(); got != 1 || !errors.Is(context.Cause(lock.Context()), client.ErrLockLost) {
 			c.Errorf("got %d keys and %v, want the key and a lost lock", got, context.Cause(lock.Context()))
@@ -46,7 +47,7 @@ func TestAHolderThatIsCutOffStopsBeforeItsKeyExpires(t *testing.T) {
 
 func TestAListShowsNoChangeThatIsMadeMeanwhile(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		through, got := goClientOf(c), ""
+		through, got := c.NewClient(), ""
 		mustSucceed(c, errOf(through.Transact(c.Ctx, nil, client.Change{Key: "b"}, client.Change{Key: "c"})))
 		for page, err := range through.List(c.Ctx, client.Range{Limit: 1}) {
 			mustSucceed(c, cmp.Or(err, errOf(through.Transact(c.Ctx, nil, client.Change{Key: "c", Delete: true}, client.Change{Key: "a"}))))
@@ -61,7 +62,7 @@ func TestAListShowsNoChangeThatIsMadeMeanwhile(t *testing.T) {
 func TestAWatchMarksTheLastChangeOfATransactionWithinItsPrefix(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
 		const each, transactions = 99, 7 // They take more than one batch of the history.
-		through, changes, seen := goClientOf(c), []client.Change(nil), 0
+		through, changes, seen := c.NewClient(), []client.Change(nil), 0
 		for i := range each {
 			changes = append(changes, client.Change{Key: fmt.Sprint("a", i)})
 		}

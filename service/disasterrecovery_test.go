@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/checks/released"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -181,8 +182,8 @@ func TestRecoveryFailsInADirectoryWithoutAStore(t *testing.T) {
 	}
 }
 
-// stopWithSnapshot stops a server with one key in a snapshot, and returns its directory.
-func stopWithSnapshot(c *service.VirtualCluster) string {
+// stopWithSnapshot stops a server with one key in a snapshot.
+func stopWithSnapshot(c *service.VirtualCluster) {
 	c.Helper()
 	_, err := api.NewKeyValueClient(c.Dial(1)).Put(c.Ctx, &api.PutRequest{Key: "key"})
 	if err == nil {
@@ -192,19 +193,18 @@ func stopWithSnapshot(c *service.VirtualCluster) string {
 		c.Fatal(err)
 	}
 	c.Kill(1)
-	return c.Directory(1)
 }
 
 func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 	service.WithCluster(t, 1, nil, func(c *service.VirtualCluster) {
-		directory := stopWithSnapshot(c)
+		stopWithSnapshot(c)
 		const incomplete = "it has only 1 of the 2 keys of the backup that its cluster was created for"
 		expect := func(record, doubt string) {
 			c.Helper()
 			if record != "" {
-				os.WriteFile(filepath.Join(directory, "restore.json"), []byte(record), 0o600)
+				c.WriteFile(1, memcluster.Path("restore.json"), []byte(record))
 			}
-			left, err := service.ReadForRecovery(directory)
+			left, err := service.ReadDiskForRecovery(c, 1)
 			if err != nil || fmt.Sprint(left.Warning) != doubt || left.CommittedView.Items() != 1 || left.LatestView.Items() != 1 {
 				c.Errorf("with the record %q: %+v, %v", record, left, err)
 			}
@@ -213,14 +213,16 @@ func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 		expect(`{"cluster": 7, "items": 1}`, "<nil>")
 		expect(`{"cluster": 7, "items": 2}`, incomplete)
 		expect(`{"cluster": 8, "items": 2}`, "<nil>")
-		segments, _ := filepath.Glob(filepath.Join(directory, "log-*"))
-		for _, segment := range segments {
-			os.WriteFile(segment, bytes.Repeat([]byte("garbage!"), 2048), 0o600)
+		files, _ := c.Files(1).ReadDir(memcluster.Directory)
+		for _, file := range files {
+			if strings.HasPrefix(file.Name(), "log-") {
+				c.WriteFile(1, memcluster.Path(file.Name()), bytes.Repeat([]byte("garbage!"), 2048))
+			}
 		}
 		expect(`{"cluster": 8, "items": 2}`, incomplete) // only the log names the cluster
 
-		os.WriteFile(filepath.Join(directory, "restore.json"), nil, 0o600)
-		if _, err := service.ReadForRecovery(directory); err == nil || !strings.Contains(err.Error(), "restore.json") {
+		c.WriteFile(1, memcluster.Path("restore.json"), nil)
+		if _, err := service.ReadDiskForRecovery(c, 1); err == nil || !strings.Contains(err.Error(), "restore.json") {
 			c.Errorf("with an empty restore.json: %v", err)
 		}
 	})

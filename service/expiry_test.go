@@ -19,7 +19,7 @@ func withCommitsOf20ms(t *testing.T, test func(c *VirtualCluster, through *clien
 		for id := range c.Services {
 			impairBothWays(c, id, id%3+1, memnet.Impairment{Delay: 10 * time.Millisecond})
 		}
-		test(c, goClientOf(c))
+		test(c, c.NewClient())
 	})
 }
 
@@ -99,7 +99,7 @@ func TestAKeyExpiresThoughTheServersAreRestartedNowAndThen(t *testing.T) {
 	slow.Test(t)
 	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
 		const ttl = 5 * time.Minute
-		ctx, through, begun := context.Background(), goClientOf(c), time.Now()
+		ctx, through, begun := context.Background(), c.NewClient(), time.Now()
 		mustSucceed(c, errOf(through.Transact(ctx, nil, client.Change{Key: "invitation", TTL: ttl})))
 		rounds := 0
 		for ; time.Since(begun) < 3*ttl; rounds++ {
@@ -119,7 +119,7 @@ func TestAKeyExpiresThoughTheServersAreRestartedNowAndThen(t *testing.T) {
 
 func TestEachServerTellsAKeysRemainingTime(t *testing.T) {
 	WithCluster(t, 3, nil, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		mustSucceed(c, errOf(through.Transact(c.Ctx, nil, client.Change{Key: "a", TTL: time.Hour})))
 		time.Sleep(20 * time.Second)
 		for range c.Services {

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestAWriteAtAFollowerSurvivesAPartitionAndARestart(t *testing.T) {
 	WithCluster(t, 3, nil, func(c *VirtualCluster) {
 		old := c.Leader()
-		request, _ := http.NewRequestWithContext(c.Ctx, http.MethodPut, "http://"+memcluster.Address(c.Follower())+"/v1/keys/k", strings.NewReader("v"))
+		request, _ := http.NewRequestWithContext(c.Ctx, http.MethodPut, "http://"+memhosts.Address(c.Follower())+"/v1/keys/k", strings.NewReader("v"))
 		response, err := c.HTTP(nil).Do(request)
 		if err != nil || response.StatusCode >= 300 {
 			c.Fatal(response, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -16,7 +17,7 @@ import (
 // The round trip rises to 250 ms, which is within the bounds of docs/reference/limits.md. The bandwidth has no limit.
 func TestAFollowerForwardsALongValueAfterTheRoundTripHasRisen(t *testing.T) {
 	WithCluster(t, 3, nil, func(c *VirtualCluster) {
-		web, url := c.HTTP(nil), "http://"+memcluster.Address(c.Follower())+"/v1/keys/a"
+		web, url := c.HTTP(nil), "http://"+memhosts.Address(c.Follower())+"/v1/keys/a"
 		put := func() {
 			begun := time.Now()
 			request, _ := http.NewRequest(http.MethodPut, url, bytes.NewReader(make([]byte, 1<<20)))
@@ -39,7 +40,7 @@ func TestAFollowerForwardsALongValueAfterTheRoundTripHasRisen(t *testing.T) {
 
 func putOverHTTP(c *VirtualCluster, at raft.ID) {
 	c.Helper()
-	request, _ := http.NewRequest(http.MethodPut, "http://"+memcluster.Address(at)+"/v1/keys/a", nil)
+	request, _ := http.NewRequest(http.MethodPut, "http://"+memhosts.Address(at)+"/v1/keys/a", nil)
 	answer, err := c.HTTP(nil).Do(request)
 	mustSucceed(c, err)
 	if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
@@ -58,7 +59,7 @@ func expectWithin(c *VirtualCluster, want time.Duration, do func()) {
 func TestWritesResumeAtOnceWhenTheLeadersProcessEnds(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		WithCluster(t, size, shortLog, func(c *VirtualCluster) {
-			through, follower := goClientOf(c), c.Follower()
+			through, follower := c.NewClient(), c.Follower()
 			mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
 			c.Kill(c.Leader())
 			expectWithin(c, 30*time.Millisecond, func() {
@@ -75,7 +76,7 @@ func TestResettingAllConnectionsCausesNoElection(t *testing.T) {
 		defer expectSameTerm(c)()
 		for i := range 100 {
 			for id := range c.Services {
-				c.Network.Reset(memcluster.Host(id), memcluster.Host(id%3+1))
+				c.Network.Reset(memhosts.Host(id), memhosts.Host(id%3+1))
 			}
 			time.Sleep(time.Duration(150+7*i) * time.Millisecond)
 		}
@@ -86,7 +87,7 @@ func TestAListOverHTTPWaitsThroughAnElection(t *testing.T) {
 	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
 		follower := c.Follower()
 		c.Isolate(c.Leader())
-		answer, err := c.HTTP(nil).Get("http://" + memcluster.Address(follower) + "/v1/list")
+		answer, err := c.HTTP(nil).Get("http://" + memhosts.Address(follower) + "/v1/list")
 		mustSucceed(c, err)
 		if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
 			c.Errorf("got %s, want 200", answer.Status)
@@ -96,14 +97,14 @@ func TestAListOverHTTPWaitsThroughAnElection(t *testing.T) {
 
 func silence(c *VirtualCluster, id raft.ID) {
 	c.Isolate(id)
-	c.Network.Cut(memcluster.Host(id), memcluster.ClientHost)
+	c.Network.Cut(memhosts.Host(id), memcluster.ClientHost)
 }
 
 func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing.T) {
 	for silent := raft.ID(1); silent <= 3; silent++ {
 		WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
-			through := goClientOf(c)
-			held, err := goClientOf(c).Lock(c.Ctx, "lock", nil, time.Minute)
+			through := c.NewClient()
+			held, err := c.NewClient().Lock(c.Ctx, "lock", nil, time.Minute)
 			mustSucceed(c, err)
 			var listeners sync.WaitGroup
 			listeners.Go(func() { _, err = through.Lock(c.Ctx, "lock", nil, time.Minute) })
@@ -156,11 +157,11 @@ func expectFirstChange(c *VirtualCluster, through *client.Client) {
 
 func TestAWatchWaitsForASilentServerThatAloneHasItsNextChange(t *testing.T) {
 	WithCluster(t, 3, longHistoryAt1, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
 		outrunHistory(c, through)
 		expectFirstChange(c, through) // It opens the connection that falls silent.
-		c.Network.Cut(memcluster.Host(1), memcluster.ClientHost)
+		c.Network.Cut(memhosts.Host(1), memcluster.ClientHost)
 		defer time.AfterFunc(10*time.Second, c.Network.Heal).Stop()
 		expectFirstChange(c, through)
 	})
@@ -168,7 +169,7 @@ func TestAWatchWaitsForASilentServerThatAloneHasItsNextChange(t *testing.T) {
 
 func TestEachOfManyWatchesFindsTheServerThatAloneHasItsNextChange(t *testing.T) {
 	WithCluster(t, 5, longHistoryAt1, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
 		outrunHistory(c, through)
 		watchAtOnce := func() {
@@ -179,14 +180,14 @@ func TestEachOfManyWatchesFindsTheServerThatAloneHasItsNextChange(t *testing.T) 
 			watchers.Wait()
 		}
 		watchAtOnce()
-		c.Network.Cut(memcluster.Host(5), memcluster.ClientHost)
+		c.Network.Cut(memhosts.Host(5), memcluster.ClientHost)
 		expectWithin(c, 5*time.Second, watchAtOnce) // A watch may meet the silent one before its search, and during it.
 	})
 }
 
 func TestAMirrorDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing.T) {
 	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		var mirrors sync.WaitGroup
 		for range 3 { // They take the servers in turn.
 			mirrors.Go(func() {
@@ -209,7 +210,7 @@ func TestAMirrorDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing
 
 func TestAHolderDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing.T) {
 	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
-		through, names := goClientOf(c), []string{"a", "b", "c"}
+		through, names := c.NewClient(), []string{"a", "b", "c"}
 		var holders sync.WaitGroup
 		for _, name := range names { // Their watches take the servers in turn.
 			held, err := through.Lock(c.Ctx, name, nil, time.Hour)
@@ -230,9 +231,9 @@ func TestAHolderDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing
 
 func TestAWatchThatBeginsAtASilentServerMovesOn(t *testing.T) {
 	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
-		mustSucceed(c, errOf(goClientOf(c).Put(c.Ctx, "a", nil)))
-		c.Network.Cut(memcluster.Host(c.Follower()), memcluster.ClientHost)
-		through := goClientOf(c)
+		mustSucceed(c, errOf(c.NewClient().Put(c.Ctx, "a", nil)))
+		c.Network.Cut(memhosts.Host(c.Follower()), memcluster.ClientHost)
+		through := c.NewClient()
 		for range 3 {
 			expectWithin(c, 3*time.Second, func() { expectFirstChange(c, through) })
 		}
@@ -241,7 +242,7 @@ func TestAWatchThatBeginsAtASilentServerMovesOn(t *testing.T) {
 
 func TestAWatchSeesAKeyExpireSoonAfterTheLeadersCrash(t *testing.T) {
 	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		mustSucceed(c, errOf(through.Transact(c.Ctx, nil, client.Change{Key: "a", TTL: 2 * time.Second})))
 		c.Kill(c.Leader())
 		expectWithin(c, 3*time.Second, func() {

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -42,30 +42,30 @@ func TestARequestIsAnsweredByTheServerThatItIsFor(t *testing.T) {
 			want    uint32
 		}{
 			{leader, protocol.ForLeader, 1},
-			{leader, memcluster.Address(2), 2},
+			{leader, memhosts.Address(2), 2},
 			{follower, protocol.ForLeader, 1},
-			{follower, memcluster.Address(1), 1},
+			{follower, memhosts.Address(1), 1},
 			{empty, protocol.ForLeader, 0},
-			{empty, memcluster.Address(3), 0},
+			{empty, memhosts.Address(3), 0},
 		} {
 			if got, err := ask.at.Status(forwardedTo(c.Ctx, ask.address), &api.StatusRequest{}); err != nil || got.GetId() != ask.want {
 				c.Errorf("for %s: %v, %v, want server %d", ask.address, got, err, ask.want)
 			}
 		}
-		if open := c.Network.Open(memcluster.Host(1), memcluster.Address(1)); open != 0 {
+		if open := c.Network.Open(memhosts.Host(1), memhosts.Address(1)); open != 0 {
 			c.Errorf("the leader has %d connections to itself", open)
 		}
 		expectRefusal := func(address, reason, message string) {
 			expectOutcome(c, errOf(follower.Status(forwardedTo(c.Ctx, address), &api.StatusRequest{})), reason, message)
 			expectOutcome(c, firstBackupError(forwardedTo(c.Ctx, address), follower), reason, message)
 		}
-		expectRefusal(memcluster.Address(3), protocol.NoLeader, `no member of the cluster serves clients at "192.0.2.3:7400"`)
+		expectRefusal(memhosts.Address(3), protocol.NoLeader, `no member of the cluster serves clients at "192.0.2.3:7400"`)
 		c.Kill(1)
 		time.Sleep(2 * time.Second)
 		expectRefusal(protocol.ForLeader, protocol.NoLeader, "no leader is known")
-		expectRefusal(memcluster.Address(1), protocol.NoLeader, "no server can be reached")
+		expectRefusal(memhosts.Address(1), protocol.NoLeader, "no server can be reached")
 		stopServer(c, 2)
-		expectRefusal(memcluster.Address(1), protocol.Stopped, "")
+		expectRefusal(memhosts.Address(1), protocol.Stopped, "")
 	})
 }
 
@@ -105,7 +105,7 @@ func TestAStreamThatTheMemberCantTakeEndsWithTheCause(t *testing.T) {
 func TestOnlyRequestsThatNeedTheLeaderEndWhenItIsReplaced(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
 		newScriptedMember(c, 1, neverAnswering)
-		operator, ctx := api.NewClusterClient(c.Dial(2)), forwardedTo(withTimeout(c, 4*time.Second), memcluster.Address(1))
+		operator, ctx := api.NewClusterClient(c.Dial(2)), forwardedTo(withTimeout(c, 4*time.Second), memhosts.Address(1))
 		promote := func() error { return errOf(operator.Promote(ctx, &api.PromoteRequest{})) }
 		ofLeader, snapshot := inBackground(promote), inBackground(func() error { return errOf(operator.Snapshot(ctx, &api.SnapshotRequest{})) })
 		expectTransfer(c, 1, 2, 2)
@@ -128,7 +128,7 @@ func TestNeitherALateAnswerNorTheClientsCancellationIsALostAnswer(t *testing.T) 
 			}
 			return nil // the answer has arrived just as the leader was given up
 		}
-		connections := newMemberConnections(nil, grpc.WithContextDialer(c.Network.Dialer(memcluster.Host(2))), grpc.WithUnaryInterceptor(late))
+		connections := newMemberConnections(nil, grpc.WithContextDialer(c.Network.Dialer(memhosts.Host(2))), grpc.WithUnaryInterceptor(late))
 		defer connections.close()
 		forward := func(timeout time.Duration) error {
 			ctx := metadata.NewIncomingContext(withTimeout(c, timeout), metadata.Pairs(protocol.ForMetadata, protocol.ForLeader))

@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
@@ -90,11 +91,11 @@ func TestAFollowerServesAReadByLeaseAsALinearizableOne(t *testing.T) {
 func TestALeaderThatAllowsLeasesServesAReadByLease(t *testing.T) {
 	t.Parallel()
 	network := memnet.New()
-	config := Config{Listener: network.Listen(memcluster.Address(1)), Server: server.Config{
-		Directory: t.TempDir(), Listener: network.Listen(memcluster.PeerAddress(1)), Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14},
+	config := Config{Listener: network.Listen(memhosts.Address(1)), Server: server.Config{
+		Directory: t.TempDir(), Listener: network.Listen(memhosts.PeerAddress(1)), Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14},
 		JournalBytes: -1, ElectionTimeout: 20 * time.Millisecond, LeaseReads: true, TrustVMClock: true,
 	}}
-	env := environment.Environment{Dialer: network.Dialer(memcluster.Host(1)), Clock: environment.NewVirtualClock()}
+	env := environment.Environment{Dialer: network.Dialer(memhosts.Host(1)), Clock: environment.NewVirtualClock()}
 	environment.Set(&config.Server, env)
 	s, err := New(&config)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -73,7 +74,7 @@ func TestTheGatewayRetriesOnlyWhileThatMayHelp(t *testing.T) {
 	WithServices(t, 1, nil, func(c *VirtualCluster) {
 		c.Start()
 		redirect := func(reason, address string) error { return refuse(reason, "", protocol.LeaderAddress, address) }
-		toLeader := redirect(protocol.NotLeader, memcluster.Address(1))
+		toLeader := redirect(protocol.NotLeader, memhosts.Address(1))
 		expectRetries(c, []retryCase{
 			{nil, nil, "", 0},
 			{refuse(protocol.BadKey, ""), nil, "BAD_KEY", 0},
@@ -81,9 +82,9 @@ func TestTheGatewayRetriesOnlyWhileThatMayHelp(t *testing.T) {
 			{refuse(protocol.Restoring, ""), nil, "RESTORING", 0},
 			{refuse(protocol.LogFull, ""), nil, "LOG_FULL", time.Second},
 			{refuse(protocol.NoLeader, ""), nil, "NO_LEADER", leaderSilenceMax},
-			{redirect(protocol.Busy, memcluster.Address(1)), nil, "BUSY", timeout},
+			{redirect(protocol.Busy, memhosts.Address(1)), nil, "BUSY", timeout},
 			{redirect(protocol.NotLeader, ""), nil, "NOT_LEADER", timeout},
-			{redirect(protocol.NotLeader, memcluster.Address(9)), nil, "NO_LEADER: no server can be reached", leaderSilenceMax},
+			{redirect(protocol.NotLeader, memhosts.Address(9)), nil, "NO_LEADER: no server can be reached", leaderSilenceMax},
 			{toLeader, nil, "", 0},
 			{toLeader, errors.New("reset"), "OUTCOME_UNKNOWN: the answer was lost: reset", 0},
 			{toLeader, refuse(protocol.WrongCluster, ""), "NO_LEADER: the leader's client address is", leaderSilenceMax},

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -135,7 +135,7 @@ func TestNoSessionIsOpenedOverHTTPUntilTheUpgradeIsFinal(t *testing.T) {
 		old := grpc.NewServer()
 		defer old.Stop()
 		api.RegisterKeyValueServer(old, leaderOfFirstRelease{})
-		go old.Serve(c.Network.Listen(memcluster.Address(c.Leader())))
+		go old.Serve(c.Network.Listen(memhosts.Address(c.Leader())))
 		expectExchanges(c, c.Follower(), []httpExchange{{"POST /v1/sessions", "", 409, "NOT_UPGRADED|finalize-upgrade"}})
 	})
 }

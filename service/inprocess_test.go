@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/harness/ledger"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -35,7 +36,7 @@ func TestAFollowerAppliesOnceThoughTheLeadersAnswerIsLost(t *testing.T) {
 	withLedgers(t, func(c *VirtualCluster, ledgers map[raft.ID]*ledger.Ledger) {
 		leader, follower := c.Leader(), c.Follower()
 		mustSucceed(c, errOf(c.Services[follower].Apply(c.Ctx, nil)))
-		c.Network.Impair(memcluster.Host(leader), memcluster.Host(follower), memnet.Impairment{Cut: true})
+		c.Network.Impair(memhosts.Host(leader), memhosts.Host(follower), memnet.Impairment{Cut: true})
 		applied := inBackground(func() error { return errOf(c.Services[follower].Apply(c.Ctx, nil)) })
 		c.Until("the second command", func() bool { return ledgers[leader].Count() == 2 })
 		c.Kill(leader)
@@ -104,7 +105,7 @@ func TestAddVoterReplacesOnlyAMemberThatIsSilent(t *testing.T) {
 			}
 			self := raft.Member{ID: 3, Incarnation: 2}
 			mustSucceed(c, c.Services[4].Server().Join(c.Ctx, &raft.Identity{Cluster: memcluster.ID, Self: self}))
-			err := c.Services[1].Server().AddVoter(c.Ctx, self, memcluster.PeerAddress(4))
+			err := c.Services[1].Server().AddVoter(c.Ctx, self, memhosts.PeerAddress(4))
 			if got := voter(new(c.Status(1)), 3) == self; got != isLost || (err == nil) != isLost {
 				c.Errorf("got replaced %t and %v, want %t", got, err, isLost)
 			}
@@ -116,7 +117,7 @@ func TestAddVoterKeepsASilentMemberIfTheNewOneIsDown(t *testing.T) {
 	withLeader1(t, 3, func(c *VirtualCluster) {
 		want := voter(new(c.Status(1)), 3)
 		c.Kill(3)
-		err := c.Services[1].Server().AddVoter(c.Ctx, raft.Member{ID: 3, Incarnation: 2}, memcluster.PeerAddress(3))
+		err := c.Services[1].Server().AddVoter(c.Ctx, raft.Member{ID: 3, Incarnation: 2}, memhosts.PeerAddress(3))
 		if got := voter(new(c.Status(1)), 3); got != want || err == nil {
 			c.Errorf("got %v and %v, want %v and an error", got, err, want)
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -47,7 +46,7 @@ func TestANewCommandIsRefusedUntilAllMembersHaveItsVersionInForce(t *testing.T) 
 			config.Machine = upgraded{machine}
 		}
 	}, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		for newest = 1; newest <= 3; newest++ {
 			c.Restart(newest)
 			time.Sleep(2 * time.Second)
@@ -80,10 +79,10 @@ func TestVersionsThatWereIgnoredCountOnlyInAClusterThatHasBegunWithThem(t *testi
 	for want, first := range map[bool]*typed.Machine{true: typed.New(&pointedCounter{}), false: typed.New(&unversionedCounter{})} {
 		var machine statemachine.Machine = first
 		WithCluster(t, 1, func(_ raft.ID, config *Config) { config.Machine = machine }, func(c *VirtualCluster) {
-			mustSucceed(c, errOf(typed.Apply[int](c.Ctx, goClientOf(c), 1)))
+			mustSucceed(c, errOf(typed.Apply[int](c.Ctx, c.NewClient(), 1)))
 			machine = upgraded{typed.New(&pointedCounter{})}
 			c.Restart(1)
-			if _, err := typed.Apply[int](c.Ctx, goClientOf(c), -1); (err != nil) != want {
+			if _, err := typed.Apply[int](c.Ctx, c.NewClient(), -1); (err != nil) != want {
 				c.Errorf("got %v, want a refusal: %t", err, want)
 			}
 		})
@@ -184,7 +183,7 @@ func TestADatabaseContinuesAfterEachRestartWithItsSessions(t *testing.T) {
 func TestADatabaseIsRefusedWithoutItsDataDirectory(t *testing.T) {
 	withDatabase(t, func(c *VirtualCluster, _ *storedCounter) {
 		c.Kill(1)
-		mustSucceed(c, os.RemoveAll(c.Directory(1)))
+		c.Disk(1).Wipe()
 		if err := c.TryStart(1); !strings.Contains(fmt.Sprint(err), "empty both") {
 			c.Errorf("got %v, want a refusal", err)
 		}

@@ -35,7 +35,7 @@ func withRaisedLimits(t *testing.T, test func(c *VirtualCluster)) {
 
 func TestCommandsAndAnswersReachTheLimitsThatAProgramSets(t *testing.T) {
 	withRaisedLimits(t, func(c *VirtualCluster) {
-		through, longest := goClientOf(c), make([]byte, protocol.CommandLimitMax)
+		through, longest := c.NewClient(), make([]byte, protocol.CommandLimitMax)
 		if got, err := through.Apply(c.Ctx, longest); len(got) != len(longest) {
 			c.Errorf("got a response of %d bytes and %v, want %d", len(got), err, len(longest))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -28,7 +29,7 @@ func TestNoWaiterIsPassedAgainAndAgain(t *testing.T) {
 		var tasks sync.WaitGroup
 		taken, passedMost, turns := 0, 0, make([]int, clients)
 		for i := range clients {
-			through := goClientOf(c)
+			through := c.NewClient()
 			tasks.Go(func() {
 				for {
 					mutex.Lock()
@@ -60,7 +61,7 @@ func TestNoWaiterIsPassedAgainAndAgain(t *testing.T) {
 
 func TestALockIsFreedEvenWithAContextThatHasEnded(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		lock, err := through.Lock(c.Ctx, "a", nil, time.Hour)
 		mustSucceed(c, err)
 		mustSucceed(c, lock.Unlock(lock.Context()))
@@ -77,7 +78,7 @@ func mustLock(c *VirtualCluster, through *client.Client) *client.Lock {
 }
 
 func expectFreeLock(c *VirtualCluster) {
-	if item, held, err := goClientOf(c).Get(c.Ctx, "job", client.Linearizable); held || err != nil {
+	if item, held, err := c.NewClient().Get(c.Ctx, "job", client.Linearizable); held || err != nil {
 		c.Fatalf("got %+v (%v), want a free lock", item, err)
 	}
 }
@@ -113,9 +114,9 @@ func TestACallerOverHTTPThatGoesAwayOwnsNothing(t *testing.T) {
 func TestCloseFreesALockThatWasGivenUpOrSaysThatItCannot(t *testing.T) {
 	for outage, wantError := range map[time.Duration]bool{5 * time.Second: false, 20 * time.Second: true} {
 		WithCluster(t, 1, nil, func(c *VirtualCluster) {
-			through := goClientOf(c)
+			through := c.NewClient()
 			mustSucceed(c, errOf(through.Put(c.Ctx, "other", nil)))
-			repair := c.Network.Impair(memcluster.Host(1), memcluster.ClientHost, memnet.Impairment{Cut: true})
+			repair := c.Network.Impair(memhosts.Host(1), memcluster.ClientHost, memnet.Impairment{Cut: true})
 			time.AfterFunc(outage, repair)
 			_, _ = through.TryLock(withTimeout(c, time.Second), "job", nil, time.Hour)
 			err := through.Close()
@@ -130,8 +131,8 @@ func TestCloseFreesALockThatWasGivenUpOrSaysThatItCannot(t *testing.T) {
 func TestAHolderLearnsAtOnceOfAChangeOfItsKeyAndOfNoOther(t *testing.T) {
 	for _, change := range []client.Change{{Key: "job", Delete: true}, {Key: "job"}, {Key: "job/result"}} {
 		WithCluster(t, 3, nil, func(c *VirtualCluster) {
-			lock := mustLock(c, goClientOf(c))
-			mustSucceed(c, errOf(goClientOf(c).Transact(c.Ctx, nil, change)))
+			lock := mustLock(c, c.NewClient())
+			mustSucceed(c, errOf(c.NewClient().Transact(c.Ctx, nil, change)))
 			time.Sleep(200 * time.Millisecond)
 			if got, want := errors.Is(context.Cause(lock.Context()), client.ErrLockLost), change.Key == "job"; got != want {
 				c.Errorf("after %+v: got lost = %t, want %t", change, got, want)
@@ -142,7 +143,7 @@ func TestAHolderLearnsAtOnceOfAChangeOfItsKeyAndOfNoOther(t *testing.T) {
 
 func TestAFormerHolderDoesNotFreeTheLockOfTheNext(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		former := mustLock(c, through)
 		mustSucceed(c, former.Unlock(c.Ctx))
 		next := mustLock(c, through)
@@ -155,7 +156,7 @@ func TestAFormerHolderDoesNotFreeTheLockOfTheNext(t *testing.T) {
 
 func TestAHolderAndAWaiterOutliveTheHistoryAndTheServer(t *testing.T) {
 	WithCluster(t, 1, func(_ raft.ID, c *Config) { c.Events = 2 }, func(c *VirtualCluster) {
-		through, got := goClientOf(c), make(chan error)
+		through, got := c.NewClient(), make(chan error)
 		first := mustLock(c, through)
 		go func() { got <- errOf(through.Lock(c.Ctx, "job", nil, time.Hour)) }()
 		putExpiring(c, through, 0, time.Second)
@@ -167,9 +168,9 @@ func TestAHolderAndAWaiterOutliveTheHistoryAndTheServer(t *testing.T) {
 
 func TestAWaitEndsWithItsContextWhileAllServersAreDown(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		mustLock(c, through)
-		time.AfterFunc(time.Second, func() { c.Network.Cut(memcluster.ClientHost, memcluster.Host(1)) })
+		time.AfterFunc(time.Second, func() { c.Network.Cut(memcluster.ClientHost, memhosts.Host(1)) })
 		begun := time.Now()
 		_, err := through.Lock(withTimeout(c, 8*time.Second), "job", nil, time.Hour)
 		if took := time.Since(begun); !errors.Is(err, context.DeadlineExceeded) || took != 8*time.Second {
@@ -180,7 +181,7 @@ func TestAWaitEndsWithItsContextWhileAllServersAreDown(t *testing.T) {
 
 func TestAWaiterThatLetsItsTurnPassHoldsUpTheOthersOnlyOnce(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		mustSucceed(c, mustLock(c, through).Unlock(c.Ctx))
 		paused, err := api.NewLocksClient(c.Dial(1)).Wait(withTimeout(c, 3*time.Second))
 		mustSucceed(c, err)
@@ -198,7 +199,7 @@ func TestAWaiterThatLetsItsTurnPassHoldsUpTheOthersOnlyOnce(t *testing.T) {
 
 func TestAWaitOverHTTPOutlastsItsLeader(t *testing.T) {
 	WithCluster(t, 3, nil, func(c *VirtualCluster) {
-		first, follower, answer := mustLock(c, goClientOf(c)), c.Services[c.Follower()], make(chan string)
+		first, follower, answer := mustLock(c, c.NewClient()), c.Services[c.Follower()], make(chan string)
 		go func() { answer <- postLock(c.Ctx, follower, `{"key":"job","ttl":"1m"}`) }()
 		time.Sleep(12 * time.Second)
 		mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{})))
@@ -212,7 +213,7 @@ func TestAWaitOverHTTPOutlastsItsLeader(t *testing.T) {
 
 func TestALockOverHTTPIsRefusedWithTheCause(t *testing.T) {
 	WithCluster(t, 3, nil, func(c *VirtualCluster) {
-		mustLock(c, goClientOf(c))
+		mustLock(c, c.NewClient())
 		for body, want := range map[string]string{
 			`{"key":"job","ttl":"1m","wait":"0s"}`: "412 .*not free",
 			`{"key":"job","ttl":"1m","wait":"2s"}`: "412 .*not free",
@@ -230,7 +231,7 @@ func TestALockOverHTTPIsRefusedWithTheCause(t *testing.T) {
 
 func TestAnExactWatchLeavesOutLongerKeys(t *testing.T) {
 	WithCluster(t, 1, nil, func(c *VirtualCluster) {
-		mustSucceed(c, errOf(goClientOf(c).Transact(c.Ctx, nil, client.Change{Key: "job/result"}, client.Change{Key: "job"})))
+		mustSucceed(c, errOf(c.NewClient().Transact(c.Ctx, nil, client.Change{Key: "job/result"}, client.Change{Key: "job"})))
 		wanted := &api.WatchRequest{Prefix: "job", Exact: true, After: new(uint64)}
 		stream, err := api.NewKeyValueClient(c.Dial(1)).Watch(c.Ctx, wanted)
 		mustSucceed(c, err)

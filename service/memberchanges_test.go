@@ -8,13 +8,14 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 )
 
 func TestAnInvalidChangeOfMembersIsRefusedAndChangesNothing(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
-		leader, address := clusterServerOf(c, 1), memcluster.PeerAddress(2)
+		leader, address := clusterServerOf(c, 1), memhosts.PeerAddress(2)
 		for _, r := range []*api.AddRequest{{Incarnation: 1, Address: address}, {Id: 2, Address: address}, {Id: 2, Incarnation: 1}} {
 			expectOutcome(c, errOf(leader.Add(c.Ctx, r)), protocol.BadRequest, "a member needs an id, an incarnation and an address")
 		}
@@ -32,10 +33,10 @@ func TestAChangeThatWasMadeAlreadySucceedsAtOnce(t *testing.T) {
 		expectDuration(c, pollInterval, func() { mustSucceed(c, errOf(leader.Add(c.Ctx, absentLearner(2)))) })
 		expectDuration(c, 0, func() {
 			added, err := leader.Add(c.Ctx, absentLearner(2))
-			if m := added.GetMembers(); err != nil || added.GetCluster() != memcluster.ID || len(m) != 2 || m[1].GetAddress() != memcluster.PeerAddress(2) {
+			if m := added.GetMembers(); err != nil || added.GetCluster() != memcluster.ID || len(m) != 2 || m[1].GetAddress() != memhosts.PeerAddress(2) {
 				c.Errorf("%v, %v", added, err)
 			}
-			mustSucceed(c, errOf(leader.Add(c.Ctx, &api.AddRequest{Id: 1, Incarnation: 101, Address: memcluster.PeerAddress(1)})))
+			mustSucceed(c, errOf(leader.Add(c.Ctx, &api.AddRequest{Id: 1, Incarnation: 101, Address: memhosts.PeerAddress(1)})))
 			mustSucceed(c, errOf(leader.Promote(c.Ctx, &api.PromoteRequest{Id: 1})))
 			mustSucceed(c, errOf(leader.Remove(c.Ctx, &api.RemoveRequest{Id: 3})))
 		})
@@ -152,7 +153,7 @@ func TestALeaderIsRemovedByItsSuccessorAndANewVoterTakesItsPlace(t *testing.T) {
 		})
 		expectMembers(c, 2, "2 voter")
 		c.Start(3)
-		mustSucceed(c, errOf(clusterServerOf(c, 3).Join(c.Ctx, &api.JoinRequest{Id: 3, Through: memcluster.Address(2)})))
+		mustSucceed(c, errOf(clusterServerOf(c, 3).Join(c.Ctx, &api.JoinRequest{Id: 3, Through: memhosts.Address(2)})))
 		expectMembers(c, 2, "3 voter, 2 voter")
 	})
 }
@@ -160,7 +161,7 @@ func TestALeaderIsRemovedByItsSuccessorAndANewVoterTakesItsPlace(t *testing.T) {
 func TestALearnerIsPromotedAndLeadsOnlyThen(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
 		c.Start(2)
-		mustSucceed(c, errOf(clusterServerOf(c, 2).Join(c.Ctx, &api.JoinRequest{Id: 2, Through: memcluster.Address(1), Learner: true})))
+		mustSucceed(c, errOf(clusterServerOf(c, 2).Join(c.Ctx, &api.JoinRequest{Id: 2, Through: memhosts.Address(1), Learner: true})))
 		expectMembers(c, 1, "1 voter, 2 learner")
 		for _, to := range []uint32{0, 2, 3} {
 			expectOutcome(c, errOf(clusterServerOf(c, 1).Transfer(c.Ctx, &api.TransferRequest{To: to})), protocol.NoSuchMember, "there is no such voter")
@@ -211,7 +212,7 @@ func TestAVoterIsNotRemovedIfTheOthersWouldHaveNoQuorum(t *testing.T) {
 
 // absentLearner returns the request to add a server as a learner. None runs with its incarnation.
 func absentLearner(id raft.ID) *api.AddRequest {
-	return &api.AddRequest{Id: uint32(id), Incarnation: 1, Address: memcluster.PeerAddress(id)}
+	return &api.AddRequest{Id: uint32(id), Incarnation: 1, Address: memhosts.PeerAddress(id)}
 }
 
 func TestAReplacedServerThatReturnsDoesNotPassForItsSuccessor(t *testing.T) {
@@ -219,7 +220,7 @@ func TestAReplacedServerThatReturnsDoesNotPassForItsSuccessor(t *testing.T) {
 		leader, replaced := c.Leader(), c.Follower()
 		c.Kill(replaced)
 		c.Start(4)
-		wanted := &api.JoinRequest{Id: uint32(replaced), Through: memcluster.Address(leader)}
+		wanted := &api.JoinRequest{Id: uint32(replaced), Through: memhosts.Address(leader)}
 		mustSucceed(c, errOf(clusterServerOf(c, 4).Join(c.Ctx, wanted)))
 		c.Kill(4)
 		c.Start(replaced)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -133,7 +134,7 @@ func TestASilentMemberIsGivenUpWhileThereIsTimeToTryAnother(t *testing.T) {
 func TestConnectionsAreKeptUpToALimitAndUntilTheyAreClosed(t *testing.T) {
 	m := newMemberConnections(nil, grpc.WithContextDialer(memnet.New().Dialer(memcluster.ClientHost)))
 	at := func(id raft.ID) *grpc.ClientConn {
-		connection, err := m.at(memcluster.Address(id))
+		connection, err := m.at(memhosts.Address(id))
 		mustSucceed(t, err)
 		return connection
 	}
@@ -150,18 +151,18 @@ func TestConnectionsAreKeptUpToALimitAndUntilTheyAreClosed(t *testing.T) {
 		t.Errorf("beyond the limit the old connection is %v, and the new one %v", first.GetState(), second.GetState())
 	}
 	var users sync.WaitGroup
-	users.Go(func() { _, _ = m.at(memcluster.Address(2)) })
+	users.Go(func() { _, _ = m.at(memhosts.Address(2)) })
 	users.Go(m.close)
 	if users.Wait(); second.GetState() != connectivity.Shutdown {
 		t.Errorf("at the end a connection is %v", second.GetState())
 	}
-	expectOutcome(t, errOf(m.connect(t.Context(), memcluster.Address(1))), protocol.Stopped, "this server is about to stop")
+	expectOutcome(t, errOf(m.connect(t.Context(), memhosts.Address(1))), protocol.Stopped, "this server is about to stop")
 }
 
 func TestAServiceTellsTheStatusOfAnyAddress(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
 		s, other := c.Services[1], newScriptedMember(c, 2, answeringStatus(statusOfMember(2, 0)))
-		for address, want := range map[string]uint32{"": 1, memcluster.Address(2): 2} {
+		for address, want := range map[string]uint32{"": 1, memhosts.Address(2): 2} {
 			if got, err := s.StatusAt(c.Ctx, address); got.GetId() != want {
 				c.Errorf("at %q: %v, %v", address, got, err)
 			}
@@ -171,9 +172,9 @@ func TestAServiceTellsTheStatusOfAnyAddress(t *testing.T) {
 		}
 		expectOutcome(c, errOf(s.StatusAt(c.Ctx, "%zz")), protocol.BadRequest, "%zz")
 		expectDuration(c, 0, func() {
-			expectOutcome(c, errOf(s.connections.connect(c.Ctx, memcluster.Address(3))), protocol.NoLeader, "no server can be reached at "+memcluster.Address(3))
+			expectOutcome(c, errOf(s.connections.connect(c.Ctx, memhosts.Address(3))), protocol.NoLeader, "no server can be reached at "+memhosts.Address(3))
 		})
 		c.Kill(1)
-		expectOutcome(c, errOf(s.StatusAt(c.Ctx, memcluster.Address(2))), protocol.Stopped, "about to stop")
+		expectOutcome(c, errOf(s.StatusAt(c.Ctx, memhosts.Address(2))), protocol.Stopped, "about to stop")
 	})
 }

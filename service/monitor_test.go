@@ -1,7 +1,6 @@
 package service
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -51,9 +50,9 @@ func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
 			if got, err := clusterServerOf(c, 2).Status(c.Ctx, nil); err != nil || got.GetRemoved() != want {
 				c.Errorf("%v, %v, want removed: %t", got, err, want)
 			}
-			copied := t.TempDir()
-			mustSucceed(c, os.CopyFS(copied, os.DirFS(c.Directory(2))))
-			if left, err := ReadForRecovery(copied); err != nil || (left.Warning != nil) != want {
+			const spare = 9 // the running server has locked its own directory
+			c.Disk(spare).RollBack(c.Disk(2).Copy())
+			if left, err := ReadDiskForRecovery(c, spare); err != nil || (left.Warning != nil) != want {
 				c.Errorf("its directory: %v, %v", left, err)
 			}
 			expectLogged(c, 2, `level=WARN msg="this server was removed from its cluster, or replaced`, warnings)
@@ -70,16 +69,16 @@ func TestAServerReportsItsRemovalUntilItHasALeaderAgain(t *testing.T) {
 
 func TestARemovalIsStoredOnceTheDiskTakesIt(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
-		leader, marker := newScriptedMember(c, 1, answeringStatus(statusOfMember(1, 1, 1, 2))), filepath.Join(c.Directory(2), datadir.Removed)
+		leader, marker := newScriptedMember(c, 1, answeringStatus(statusOfMember(1, 1, 1, 2))), memcluster.Path(datadir.Removed)
 		c.Kill(1)
 		time.Sleep(2 * monitorInterval)
-		mustSucceed(c, os.MkdirAll(filepath.Join(marker, "obstacle"), 0o700))
+		mustSucceed(c, c.Files(2).MkdirAll(filepath.Join(marker, "obstacle"), 0o700))
 		leader.setScript(answeringStatus(statusOfMember(1, 1, 1)))
 		time.Sleep(2 * monitorInterval)
 		synctest.Wait()
-		mustSucceed(c, os.RemoveAll(marker))
+		mustSucceed(c, c.Files(2).RemoveAll(marker))
 		time.Sleep(2 * monitorInterval)
-		if marked, err := os.ReadFile(marker); len(marked) == 0 {
+		if marked, err := c.ReadFile(2, marker); len(marked) == 0 {
 			c.Errorf("the removal is not stored: %v", err)
 		}
 	})

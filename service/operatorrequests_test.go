@@ -10,7 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -45,7 +45,7 @@ func TestTheStatusOfAMemberDescribesItsStoreAndItsBuild(t *testing.T) {
 		putKeys(c.T, c.Services[1], "a", "b", "a")
 		build, _ := debug.ReadBuildInfo()
 		if s, err := clusterServerOf(c, 1).Status(c.Ctx, nil); s.GetRevision() != 3 || s.GetItems() != 2 || s.GetStoredBytes() == 0 || s.GetRestoring() ||
-			s.GetVersion() != build.Main.Version || s.GetAddress() != memcluster.PeerAddress(1) {
+			s.GetVersion() != build.Main.Version || s.GetAddress() != memhosts.PeerAddress(1) {
 			c.Errorf("%v, %v", s, err)
 		}
 	})
@@ -108,7 +108,7 @@ func TestATransferReturnsOnceAnotherServerLeads(t *testing.T) {
 	withLeader1(t, 2, func(c *VirtualCluster) {
 		expectTransfer(c, 1, 1, 1)
 		expectTransfer(c, 2, 1, 1)
-		if _, details := errorinfo.Reason(errOf(clusterServerOf(c, 2).Transfer(c.Ctx, &api.TransferRequest{To: 2}))); details[protocol.LeaderAddress] != memcluster.Address(1) {
+		if _, details := errorinfo.Reason(errOf(clusterServerOf(c, 2).Transfer(c.Ctx, &api.TransferRequest{To: 2}))); details[protocol.LeaderAddress] != memhosts.Address(1) {
 			c.Errorf("a follower refuses with %v", details)
 		}
 		c.Cut(1, 2)
@@ -239,7 +239,7 @@ func TestPeersCountTheRecentRestartsOfAServer(t *testing.T) {
 			c.Restart(follower)
 		}
 		time.Sleep(2 * time.Second)
-		c.Network.Reset(memcluster.Host(leader), memcluster.Host(follower)) // A new connection is no restart.
+		c.Network.Reset(memhosts.Host(leader), memhosts.Host(follower)) // A new connection is no restart.
 		time.Sleep(2 * time.Second)
 		if got := c.Status(leader).Members[follower-1].Restarts; got != 3 {
 			c.Errorf("got %d restarts, want 3", got)

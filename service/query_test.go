@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/ledger"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -24,7 +25,7 @@ import (
 func TestTwoCallsWithinTheBoundKeepTheLeader(t *testing.T) {
 	WithCluster(t, 3, sleepy, func(c *VirtualCluster) {
 		defer expectSameTerm(c)()
-		through := goClientOf(c)
+		through := c.NewClient()
 		var callers sync.WaitGroup
 		callers.Go(func() { _, _ = typed.Apply[int](c.Ctx, through, 6*time.Second) })
 		time.Sleep(time.Second)
@@ -65,7 +66,7 @@ func withReporters(t *testing.T, beside bool, test func(c *VirtualCluster, repor
 func TestALongQueryRunsAtOneServerUntilItEnds(t *testing.T) {
 	for _, freshness := range []client.Freshness{client.Linearizable, client.Stale(0)} {
 		withReporters(t, false, func(c *VirtualCluster, reports *atomic.Int32) {
-			if _, err := goClientOf(c).Query(c.Ctx, []byte("90s"), freshness); err != nil || reports.Load() != 1 {
+			if _, err := c.NewClient().Query(c.Ctx, []byte("90s"), freshness); err != nil || reports.Load() != 1 {
 				c.Errorf("got %d runs and %v, want one", reports.Load(), err)
 			}
 		})
@@ -74,7 +75,7 @@ func TestALongQueryRunsAtOneServerUntilItEnds(t *testing.T) {
 
 func TestAQueryBehindALongOneIsAnsweredElsewhereAndRunsOnce(t *testing.T) {
 	withReporters(t, false, func(c *VirtualCluster, reports *atomic.Int32) {
-		through := goClientOf(c)
+		through := c.NewClient()
 		mustSucceed(c, errOf(through.Apply(c.Ctx, nil)))
 		long := inBackground(func() error { return errOf(through.Query(c.Ctx, []byte("1m"), client.Linearizable)) })
 		mustSucceed(c, errOf(through.Query(withTimeout(c, 15*time.Second), []byte("1s"), client.Linearizable)))
@@ -87,7 +88,7 @@ func TestAQueryBehindALongOneIsAnsweredElsewhereAndRunsOnce(t *testing.T) {
 
 func TestAQueryBesideTheMachineDelaysNoWriteOfItsClient(t *testing.T) {
 	withReporters(t, true, func(c *VirtualCluster, _ *atomic.Int32) {
-		through := goClientOf(c) // The query is its first request, and so searches for the leader.
+		through := c.NewClient() // The query is its first request, and so searches for the leader.
 		long := inBackground(func() error { return errOf(through.Query(c.Ctx, []byte("20s"), client.Linearizable)) })
 		for ; len(long) == 0; time.Sleep(time.Second) {
 			mustSucceed(c, errOf(through.Apply(withTimeout(c, 200*time.Millisecond), nil)))
@@ -98,7 +99,7 @@ func TestAQueryBesideTheMachineDelaysNoWriteOfItsClient(t *testing.T) {
 
 func TestAQueryBesideTheMachineEndsWhenItsCallerGivesUp(t *testing.T) {
 	withReporters(t, true, func(c *VirtualCluster, _ *atomic.Int32) {
-		_, _ = goClientOf(c).Query(withTimeout(c, 5*time.Second), []byte("1h"), client.Linearizable)
+		_, _ = c.NewClient().Query(withTimeout(c, 5*time.Second), []byte("1h"), client.Linearizable)
 		time.Sleep(time.Second)
 		for id, s := range c.Services {
 			if got := len(s.cluster.host.beside.running); got != 0 {
@@ -110,7 +111,7 @@ func TestAQueryBesideTheMachineEndsWhenItsCallerGivesUp(t *testing.T) {
 
 func TestAQueryOverHTTPOutlastsTheGatewaysTimeLimit(t *testing.T) {
 	withReporters(t, true, func(c *VirtualCluster, _ *atomic.Int32) {
-		answer, err := c.HTTP(nil).Post("http://"+memcluster.Address(1)+"/v1/query", "", strings.NewReader("20s"))
+		answer, err := c.HTTP(nil).Post("http://"+memhosts.Address(1)+"/v1/query", "", strings.NewReader("20s"))
 		mustSucceed(c, err)
 		if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
 			c.Errorf("got %s, want 200", answer.Status)

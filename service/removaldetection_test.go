@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -16,9 +17,9 @@ import (
 func localStatusWith(others ...raft.ID) *server.Status {
 	self := raft.Member{ID: 1, Incarnation: 101}
 	own := &server.Status{Identity: raft.Identity{Cluster: memcluster.ID, Self: self}, Commit: 100}
-	own.Members = []server.MemberStatus{{Member: self, ClientAddress: memcluster.Address(1), Voter: true}}
+	own.Members = []server.MemberStatus{{Member: self, ClientAddress: memhosts.Address(1), Voter: true}}
 	for _, id := range others {
-		own.Members = append(own.Members, server.MemberStatus{Member: raft.Member{ID: id, Incarnation: 100 + uint32(id)}, ClientAddress: memcluster.Address(id), Voter: true})
+		own.Members = append(own.Members, server.MemberStatus{Member: raft.Member{ID: id, Incarnation: 100 + uint32(id)}, ClientAddress: memhosts.Address(id), Voter: true})
 	}
 	return own
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/typed"
 )
 
@@ -23,7 +21,7 @@ func restoreAll(c *VirtualCluster, backup []byte) {
 	first, initial := raft.Index(time.Now().UnixMicro()), raft.Configuration{Voters: 1<<len(c.Services) - 1}
 	for id := range c.Services {
 		c.Kill(id)
-		mustSucceed(c, os.RemoveAll(c.Directory(id)))
+		c.Disk(id).Wipe()
 		initial.Members[id-1] = raft.Member{ID: id, Incarnation: 1}
 	}
 	c.Start()
@@ -40,7 +38,7 @@ func backupFrom(c *VirtualCluster, id raft.ID) []byte {
 }
 
 func count(c *VirtualCluster, times int) {
-	through := goClientOf(c)
+	through := c.NewClient()
 	for range times {
 		mustSucceed(c, errOf(typed.Apply[int](c.Ctx, through, 0)))
 	}
@@ -48,19 +46,19 @@ func count(c *VirtualCluster, times int) {
 
 func expectCount(c *VirtualCluster, want int) {
 	c.Helper()
-	if got, err := typed.Query[int](c.Ctx, goClientOf(c), 0, client.Linearizable); got != want {
+	if got, err := typed.Query[int](c.Ctx, c.NewClient(), 0, client.Linearizable); got != want {
 		c.Errorf("got %d and %v, want %d", got, err, want)
 	}
 }
 
 func TestRevisionsRiseWhenOneBackupIsRestoredTwice(t *testing.T) {
 	WithCluster(t, 3, nil, func(c *VirtualCluster) {
-		mustSucceed(c, errOf(goClientOf(c).Put(c.Ctx, "a", nil)))
+		mustSucceed(c, errOf(c.NewClient().Put(c.Ctx, "a", nil)))
 		backup := backupFrom(c, c.Follower())
 		for range 2 {
-			reached, _ := goClientOf(c).Put(c.Ctx, "a", nil)
+			reached, _ := c.NewClient().Put(c.Ctx, "a", nil)
 			restoreAll(c, backup)
-			if got, _, err := goClientOf(c).Get(c.Ctx, "a", client.Linearizable); got.Revision <= reached {
+			if got, _, err := c.NewClient().Get(c.Ctx, "a", client.Linearizable); got.Revision <= reached {
 				c.Errorf("got revision %d and %v, want one above %d", got.Revision, err, reached)
 			}
 		}
@@ -75,7 +73,7 @@ func TestACustomMachineIsRecoveredWithoutItsLastEntryAndThenAgain(t *testing.T) 
 			last := c.Status(survivor).Last
 			c.Kill(survivor)
 			var backup bytes.Buffer
-			mustSucceed(c, errOf(server.Recover(c.Directory(survivor), last, &backup)))
+			mustSucceed(c, errOf(c.ServerConfig(survivor).Recover(last, &backup)))
 			restoreAll(c, backup.Bytes())
 			expectCount(c, want)
 		}
@@ -106,7 +104,7 @@ func TestALoneSurvivorDoesNotPassOffItsFirstStateAsItsData(t *testing.T) {
 			c.Kill(id)
 		}
 		c.Start(1)
-		if got, err := typed.Query[int](withTimeout(c, 10*time.Second), goClientOf(c), 0, client.Stale(0)); err == nil && got != 5 {
+		if got, err := typed.Query[int](withTimeout(c, 10*time.Second), c.NewClient(), 0, client.Stale(0)); err == nil && got != 5 {
 			c.Errorf("got %d, want 5 or an error", got)
 		}
 	})
@@ -135,7 +133,7 @@ func TestAServerThatHasLostItsMajorityAnswersStaleQueries(t *testing.T) {
 		c.Kill(c.Follower())
 		leader.Propose(withTimeout(c, 5*time.Second), nil)
 		time.Sleep(5 * time.Second)
-		if got, err := typed.Query[int](c.Ctx, goClientOf(c), 0, client.Stale(0)); got != 5 {
+		if got, err := typed.Query[int](c.Ctx, c.NewClient(), 0, client.Stale(0)); got != 5 {
 			c.Errorf("got %d and %v, want 5", got, err)
 		}
 	})

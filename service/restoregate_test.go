@@ -4,8 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -177,7 +175,7 @@ func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testin
 			`{"cluster":8,"items":1}`: "", `{"cluster":7,"items":1,"complete":true}`: "",
 			`{"cluster":7,"items":1}`: protocol.NoLeader, // the restore may have ended at the others
 		} {
-			mustSucceed(c, os.WriteFile(filepath.Join(c.Directory(1), datadir.Restore), []byte(record), 0o600))
+			c.WriteFile(1, memcluster.Path(datadir.Restore), []byte(record))
 			c.Restart(1)
 			expectOutcome(c, staleReadAt1(c), reason, "")
 		}
@@ -186,13 +184,13 @@ func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testin
 
 func TestARecordOfARestoreThatCantBeReadOrWrittenIsAnError(t *testing.T) {
 	WithServices(t, 1, shortLog, func(c *VirtualCluster) {
-		name := filepath.Join(c.Directory(1), datadir.Restore)
-		mustSucceed(c, os.MkdirAll(name, 0o700))
+		name := memcluster.Path(datadir.Restore)
+		mustSucceed(c, c.Files(1).MkdirAll(name, 0o700))
 		expectOutcome(c, c.TryStart(1), "", datadir.Restore+" can't be read: read ")
-		mustSucceed(c, os.Rename(name, name+".part"))
-		mustSucceed(c, os.WriteFile(name, []byte("{"), 0o600))
+		mustSucceed(c, c.Files(1).Rename(name, name+".part"))
+		c.WriteFile(1, name, []byte("{"))
 		expectOutcome(c, c.TryStart(1), "", datadir.Restore+" can't be read: unexpected EOF; delete it if")
-		mustSucceed(c, os.Remove(name))
+		mustSucceed(c, c.Files(1).Remove(name))
 		c.Start()
 		expectOutcome(c, errOf(clusterServerOf(c, 1).Bootstrap(c.Ctx, bootstrapRequest(memcluster.ID, 1, &api.BackupSummary{}))), protocol.Internal, datadir.Restore+" can't be written")
 		if time.Sleep(time.Second); c.Status(1).Identity.Cluster != 0 {

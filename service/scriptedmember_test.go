@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -30,7 +31,7 @@ type scriptedMember struct {
 
 func newScriptedMember(c *VirtualCluster, id raft.ID, script memberScript, options ...grpc.ServerOption) *scriptedMember {
 	m := &scriptedMember{script: script, requests: map[string]int{}, metadata: map[string]metadata.MD{}}
-	s, listener := grpc.NewServer(append(options, grpc.UnknownServiceHandler(m.handle))...), c.Network.Listen(memcluster.Address(id))
+	s, listener := grpc.NewServer(append(options, grpc.UnknownServiceHandler(m.handle))...), c.Network.Listen(memhosts.Address(id))
 	go s.Serve(listener)
 	c.Cleanup(s.Stop)
 	return m
@@ -95,7 +96,7 @@ func neverAnswering(ctx context.Context, _ string, _ proto.Message) (proto.Messa
 func statusOfMember(id, leader raft.ID, members ...raft.ID) *api.StatusResponse {
 	s := &api.StatusResponse{Cluster: memcluster.ID, Id: uint32(id), Leader: uint32(leader), Settled: true, Term: 100, Commit: 100}
 	for _, m := range members {
-		s.Members = append(s.Members, &api.Member{Id: uint32(m), Incarnation: 100 + uint32(m), ClientAddress: memcluster.Address(m)})
+		s.Members = append(s.Members, &api.Member{Id: uint32(m), Incarnation: 100 + uint32(m), ClientAddress: memhosts.Address(m)})
 	}
 	return s
 }

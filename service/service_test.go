@@ -8,8 +8,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,6 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -73,7 +72,7 @@ func TestAServiceThatCantStartSaysWhyAndClosesItsListener(t *testing.T) {
 		{Config{Members: []string{"a"}}, "must be a host and a port"},
 		{Config{Machine: kv.New(1)}, `Directory is ""`},
 	} {
-		listener := &closeRecorder{Listener: memnet.New().Listen(memcluster.Address(1))}
+		listener := &closeRecorder{Listener: memnet.New().Listen(memhosts.Address(1))}
 		c.config.Listener = listener
 		if expectOutcome(t, errOf(New(&c.config)), "", c.want); !listener.closed {
 			t.Errorf("after %q the listener is open", c.want)
@@ -117,7 +116,7 @@ func TestACustomMachineIsReplicatedInPlaceOfTheStore(t *testing.T) {
 		if hash, err := s.StateHash(c.Ctx); !errors.Is(err, server.ErrClosed) {
 			c.Errorf("a stopped server has the hash %q, %v", hash, err)
 		}
-		expectOutcome(c, errOf(ReadForRecovery(c.Directory(1))), "", "holds the data of a program's own state machine")
+		expectOutcome(c, errOf(ReadDiskForRecovery(c, 1)), "", "holds the data of a program's own state machine")
 	})
 }
 
@@ -134,7 +133,7 @@ func TestTheServersSpansReachTheTracerOfTheService(t *testing.T) {
 // no session tickets, which would block on a pipe that the client does not read.
 func selfSignedTLS(t *testing.T) *tls.Config {
 	public, private, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{IPAddresses: []net.IP{net.ParseIP(memcluster.Host(1))}, NotAfter: time.Now().Add(time.Hour)}
+	template := &x509.Certificate{IPAddresses: []net.IP{net.ParseIP(memhosts.Host(1))}, NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(strings.NewReader(strings.Repeat("serial", 10)), template, template, public, private)
 	mustSucceed(t, err)
 	certificate, _ := x509.ParseCertificate(der)
@@ -148,7 +147,7 @@ func TestOtherMembersAreDialledWithForwardTLSOrElseWithTLS(t *testing.T) {
 	for want, forward := range map[string]func() *tls.Config{"": nil, "unknown authority": func() *tls.Config { return distrusting }} {
 		WithServices(t, 1, shortLogAnd(func(config *Config) { config.TLS, config.ForwardTLS = settings, forward }), func(c *VirtualCluster) {
 			c.Start()
-			expectOutcome(c, errOf(c.Services[1].StatusAt(c.Ctx, memcluster.Address(1))), "", want)
+			expectOutcome(c, errOf(c.Services[1].StatusAt(c.Ctx, memhosts.Address(1))), "", want)
 		})
 	}
 }
@@ -183,7 +182,7 @@ func TestCloseTransfersLeadershipUnlessAnyCallsContextEnds(t *testing.T) {
 
 // sendRawTo1 opens a connection to server 1, and sends a text.
 func sendRawTo1(c *VirtualCluster, text string) net.Conn {
-	connection, err := c.Network.Dialer(memcluster.ClientHost)(c.Ctx, memcluster.Address(1))
+	connection, err := c.Network.Dialer(memcluster.ClientHost)(c.Ctx, memhosts.Address(1))
 	mustSucceed(c, err)
 	c.Cleanup(func() { _ = connection.Close() })
 	mustSucceed(c, errors.Join(errOf(io.WriteString(connection, text)), connection.SetDeadline(time.Now().Add(3*time.Second))))
@@ -251,7 +250,7 @@ func TestOnlyAnOrderlyCloseSavesTheChangesForWatchers(t *testing.T) {
 		if keys, reason := watchedKeys(c.T, c.Services[1], "", 0); len(keys) != 4 {
 			c.Errorf("after a restart a watcher sees %q, %s", keys, reason)
 		}
-		mustSucceed(c, os.Mkdir(filepath.Join(c.Directory(1), datadir.Events+".part"), 0o700))
+		mustSucceed(c, c.Files(1).MkdirAll(memcluster.Path(datadir.Events+".part"), 0o700))
 		mustSucceed(c, c.Services[1].Close(c.Ctx))
 		expectLogged(c, 1, `level=WARN msg="recent changes can't be saved for watchers" error=`, 1)
 	})

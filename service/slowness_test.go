@@ -11,9 +11,9 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -30,21 +30,6 @@ func (s *sleepyCounter) Query(d time.Duration) (int, error) { time.Sleep(d); ret
 
 func sleepy(_ raft.ID, c *Config) { c.Machine = typed.New(&sleepyCounter{}) }
 
-// goClientOf returns a Go client of all services.
-func goClientOf(c *VirtualCluster) *client.Client {
-	config := &client.Config{Proxy: "none"}
-	for id := range c.Services {
-		config.Servers = append(config.Servers, memcluster.Address(id))
-	}
-	environment.Set(config, environment.Environment{Dialer: c.Network.Dialer(memcluster.ClientHost)})
-	made, err := client.New(config)
-	if err != nil {
-		c.Fatal(err)
-	}
-	c.Cleanup(func() { made.Close() })
-	return made
-}
-
 // expectSameTerm returns a function that fails the test if there was an election meanwhile.
 func expectSameTerm(c *VirtualCluster) func() {
 	want := c.Status(c.Leader()).Term
@@ -56,8 +41,8 @@ func expectSameTerm(c *VirtualCluster) func() {
 }
 
 func impairBothWays(c *VirtualCluster, a, b raft.ID, how memnet.Impairment) {
-	c.Network.Impair(memcluster.Host(a), memcluster.Host(b), how)
-	c.Network.Impair(memcluster.Host(b), memcluster.Host(a), how)
+	c.Network.Impair(memhosts.Host(a), memhosts.Host(b), how)
+	c.Network.Impair(memhosts.Host(b), memhosts.Host(a), how)
 }
 
 func reports(c *VirtualCluster, id raft.ID, kind string) bool {
@@ -67,7 +52,7 @@ func reports(c *VirtualCluster, id raft.ID, kind string) bool {
 func TestASlowMachineDelaysItsCallersAndKeepsTheLeader(t *testing.T) {
 	WithCluster(t, 3, sleepy, func(c *VirtualCluster) {
 		defer expectSameTerm(c)()
-		through := goClientOf(c)
+		through := c.NewClient()
 		var callers sync.WaitGroup
 		for range 256 {
 			callers.Go(func() { typed.Apply[int](c.Ctx, through, 20*time.Millisecond) })
@@ -122,7 +107,7 @@ func TestTheLongestValueOnNarrowLinksKeepsTheLeader(t *testing.T) {
 		for id := range c.Services {
 			impairBothWays(c, id, id%3+1, memnet.Impairment{Delay: 150 * time.Millisecond, ByteTime: 4 * time.Microsecond})
 		}
-		if _, err := goClientOf(c).Put(c.Ctx, "key", make([]byte, protocol.ValueBytesMax)); err != nil {
+		if _, err := c.NewClient().Put(c.Ctx, "key", make([]byte, protocol.ValueBytesMax)); err != nil {
 			c.Error(err)
 		}
 	})
@@ -131,7 +116,7 @@ func TestTheLongestValueOnNarrowLinksKeepsTheLeader(t *testing.T) {
 func TestLongForwardedRequestsAndAnswersKeepTheLeader(t *testing.T) {
 	WithCluster(t, 2, nil, func(c *VirtualCluster) {
 		defer expectSameTerm(c)()
-		connection, err := c.Services[c.Follower()].connections.connect(c.Ctx, memcluster.Address(c.Leader()))
+		connection, err := c.Services[c.Follower()].connections.connect(c.Ctx, memhosts.Address(c.Leader()))
 		if err != nil {
 			c.Fatal(err)
 		}
@@ -165,7 +150,7 @@ func TestASnapshotFillsALongLink(t *testing.T) {
 		c.Network.BufferBytes = 4 << 20                       // as Linux has it
 		c.Start()
 		c.Bootstrap(memcluster.ID)
-		leader, far, through := c.Leader(), c.Follower(), goClientOf(c)
+		leader, far, through := c.Leader(), c.Follower(), c.NewClient()
 		c.Kill(far)
 		for n := range mebibytes {
 			through.Put(c.Ctx, fmt.Sprint(n), make([]byte, 1<<20))
@@ -190,7 +175,7 @@ func TestALinkThatStaysSilentIsDialledAgain(t *testing.T) {
 	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
 		restarted := c.Follower()
 		for id := range c.Services {
-			c.Network.Silence(memcluster.Host(id), memcluster.Host(restarted))
+			c.Network.Silence(memhosts.Host(id), memhosts.Host(restarted))
 		}
 		c.Restart(restarted)
 		c.Until("it follows again", func() bool { return c.Status(restarted).Leader.ID != 0 })

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
@@ -27,7 +27,7 @@ func putWithTrailers(t *testing.T, to *grpc.ClientConn, pairs ...string) (reason
 func TestOnlyARefusalHasTrailersWithTheReasonAndTheLeader(t *testing.T) {
 	service.WithCluster(t, 2, nil, func(c *service.VirtualCluster) {
 		follower := c.Dial(c.Follower())
-		if reason, leader := putWithTrailers(c.T, follower); reason != "NOT_LEADER" || leader != memcluster.Address(c.Leader()) {
+		if reason, leader := putWithTrailers(c.T, follower); reason != "NOT_LEADER" || leader != memhosts.Address(c.Leader()) {
 			c.Errorf("a follower refuses with %q and names %q", reason, leader)
 		}
 		watch, err := api.NewKeyValueClient(follower).Watch(c.Ctx, &api.WatchRequest{Cluster: 99})

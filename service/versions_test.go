@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/typed"
 )
@@ -30,7 +31,7 @@ func TestANewClusterGetsItsReleaseThoughItsFirstLeaderChanges(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		found(3)
 		time.Sleep(time.Minute)
-		_, err := goClientOf(c).Transact(withTimeout(c, 10*time.Second), nil, client.Change{Key: "a"})
+		_, err := c.NewClient().Transact(withTimeout(c, 10*time.Second), nil, client.Change{Key: "a"})
 		if now := c.Status(c.Leader()); err != nil || now.Release != now.NewestRelease {
 			c.Errorf("release %d of %d is in force, and a transaction gets: %v", now.Release, now.NewestRelease, err)
 		}
@@ -40,7 +41,7 @@ func TestANewClusterGetsItsReleaseThoughItsFirstLeaderChanges(t *testing.T) {
 func TestAClusterOfMembersBeginsWithTheVersionThatAllHave(t *testing.T) {
 	for older, want := range map[raft.ID]uint32{0: 2, 1: 1, 3: 1} {
 		WithServices(t, 3, func(id raft.ID, c *Config) {
-			c.Members = []string{memcluster.Address(1), memcluster.Address(2), memcluster.Address(3)}
+			c.Members = []string{memhosts.Address(1), memhosts.Address(2), memhosts.Address(3)}
 			if c.Machine = typed.New(&secondLedger{}); id == older {
 				c.Machine = typed.New(&firstLedger{})
 			}
@@ -122,7 +123,7 @@ func expectRefusedOrKept(t *testing.T, second *typed.Machine, command string) {
 		mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: uint32(upgraded)})))
 		time.Sleep(time.Second)
 
-		answer, err := c.HTTP(nil).Post("http://"+memcluster.Address(upgraded)+"/v1/apply", "application/json", strings.NewReader(command))
+		answer, err := c.HTTP(nil).Post("http://"+memhosts.Address(upgraded)+"/v1/apply", "application/json", strings.NewReader(command))
 		mustSucceed(c, err)
 		body, _ := io.ReadAll(answer.Body)
 		_ = answer.Body.Close()
@@ -133,7 +134,7 @@ func expectRefusedOrKept(t *testing.T, second *typed.Machine, command string) {
 		}
 
 		time.Sleep(10 * time.Second)
-		if got, err := typed.Query[int](c.Ctx, goClientOf(c), 0, client.Linearizable); got != want || err != nil {
+		if got, err := typed.Query[int](c.Ctx, c.NewClient(), 0, client.Linearizable); got != want || err != nil {
 			c.Errorf("a linearizable read gives %d and %v, want %d", got, err, want)
 		}
 		if c.Status(upgraded).Identity.Cluster == 0 {

@@ -62,6 +62,11 @@ func withLeader1(t *testing.T, size int, test func(c *VirtualCluster)) {
 	})
 }
 
+// ReadDiskForRecovery is [ReadForRecovery] for the directory of a server.
+func ReadDiskForRecovery(c *VirtualCluster, id raft.ID) (*RecoveredData, error) {
+	return (&Config{Server: *c.ServerConfig(id)}).ReadForRecovery(0)
+}
+
 // stopServer ends the server of a service, which continues to answer.
 func stopServer(c *VirtualCluster, id raft.ID) {
 	ended, cancel := context.WithCancel(c.Ctx)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -89,16 +88,15 @@ func TestAWatchOfARevisionThatAFollowerLacksWaitsUntilItArrives(t *testing.T) {
 // The cluster keeps its number, so only the revision shows that the watcher has seen changes which the store lacks.
 func TestAWatchThatResumesAfterTheStoreWasRolledBackIsRefused(t *testing.T) {
 	WithCluster(t, 1, shortLog, func(c *VirtualCluster) {
-		directory, copied := c.Directory(1), c.TempDir()
 		putKeys(c.T, c.Services[c.Leader()], "a")
 		c.Kill(1)
-		mustSucceed(c, os.CopyFS(copied, os.DirFS(directory)))
+		copied := c.Disk(1).Copy()
 		c.Start(1)
 		putKeys(c.T, c.Services[c.Leader()], "b", "c")
 		resume := &api.WatchRequest{After: new(uint64(3)), Cluster: memcluster.ID}
 		expectWatch(c, recordWatch(c, 1, resume, false), "@3 running")
 		c.Kill(1)
-		mustSucceed(c, errors.Join(os.RemoveAll(directory), os.CopyFS(directory, os.DirFS(copied))))
+		c.Disk(1).RollBack(copied)
 		c.Start(1)
 		putKeys(c.T, c.Services[c.Leader()], "d")
 		expectWatch(c, recordWatch(c, 1, resume, false), "FORGOTTEN")

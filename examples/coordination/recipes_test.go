@@ -24,14 +24,7 @@ func withClient(t *testing.T, test func(t *testing.T, c *client.Client)) {
 		})
 		cluster.Start()
 		cluster.Bootstrap(memcluster.ID)
-		c, err := client.New(&client.Config{
-			Servers: []string{memcluster.Address(1)}, Proxy: "none", Dial: cluster.Network.Dialer(memcluster.ClientHost),
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		test(t, c)
+		test(t, cluster.NewClient(1))
 	})
 }
 

@@ -1,17 +1,16 @@
-// Package memcluster runs services in virtual time on a network in memory, for tests. It does not import package service,
-// so that the tests within that package can use it.
+// Package memcluster runs services in virtual time on the machines of package memhosts, for tests. It does not import
+// package service, so that the tests within that package can use it.
 package memcluster
 
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net"
 	"net/http"
-	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,8 +19,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -35,15 +36,6 @@ const (
 	// Timeout is the virtual time after which a test's context ends, and waiting for a condition fails.
 	Timeout = 5 * time.Minute
 )
-
-// Host returns the host of a server. It is reserved for documentation (RFC 5737).
-func Host(id raft.ID) string { return fmt.Sprint("192.0.2.", uint32(id)) }
-
-// Address returns a server's address for clients.
-func Address(id raft.ID) string { return Host(id) + ":7400" }
-
-// PeerAddress returns a server's address for peers.
-func PeerAddress(id raft.ID) string { return Host(id) + ":7300" }
 
 // A Service is a *service.Service.
 type Service interface {
@@ -59,16 +51,17 @@ type Starter[S Service] func(id raft.ID, clients net.Listener, config server.Con
 // have applied the same entries must have equal states.
 type Cluster[S Service] struct {
 	*testing.T
+	*memhosts.Hosts
 
 	Ctx      context.Context // ends with the test, or after Timeout
-	Network  *memnet.Network
-	Services map[raft.ID]S // also those that were killed
+	Services map[raft.ID]S   // also those that were killed
 	Starter  Starter[S]
 
 	size    int
-	folder  string
 	logs    map[raft.ID]*Log
 	started []S
+
+	mutex   sync.Mutex // of clients, because any goroutine may connect
 	clients []func()
 }
 
@@ -78,19 +71,14 @@ func New[S Service](t *testing.T, size int, starter Starter[S]) *Cluster[S] {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	c := &Cluster[S]{
-		T: t, Ctx: ctx, Network: memnet.New(), Services: map[raft.ID]S{}, Starter: starter,
-		size: size, folder: t.TempDir(), logs: map[raft.ID]*Log{},
+		T: t, Ctx: ctx, Hosts: memhosts.New(), Services: map[raft.ID]S{}, Starter: starter,
+		size: size, logs: map[raft.ID]*Log{},
 	}
 	t.Cleanup(func() {
 		cancel()
 		c.end()
 	})
 	return c
-}
-
-// Directory returns a server's data directory.
-func (c *Cluster[S]) Directory(id raft.ID) string {
-	return filepath.Join(c.folder, fmt.Sprint(uint32(id)))
 }
 
 // Logged returns what a server has logged in all its runs.
@@ -103,16 +91,14 @@ func (c *Cluster[S]) Logged(id raft.ID) *Log {
 
 // TryStart starts a service on its directory. Its ID may be beyond the cluster's size.
 func (c *Cluster[S]) TryStart(id raft.ID) error {
-	config := server.Config{
-		Directory: c.Directory(id), Listener: c.Network.Listen(PeerAddress(id)), Peers: map[raft.ID]string{},
-		Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14}, JournalBytes: -1, Logger: slog.New(c.Logged(id).Handler()),
-	}
-	env := environment.Environment{Dialer: c.Network.Dialer(Host(id)), Clock: environment.NewVirtualClock()}
-	environment.Set(&config, env)
+	config := c.ServerConfig(id)
+	config.Listener, config.Peers = c.Network.Listen(memhosts.PeerAddress(id)), map[raft.ID]string{}
+	config.Storage, config.JournalBytes = wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14}, -1
+	config.Logger = slog.New(c.Logged(id).Handler())
 	for peer := raft.ID(1); int(peer) <= c.size; peer++ {
-		config.Peers[peer] = PeerAddress(peer)
+		config.Peers[peer] = memhosts.PeerAddress(peer)
 	}
-	s, err := c.Starter(id, c.Network.Listen(Address(id)), config)
+	s, err := c.Starter(id, c.Network.Listen(memhosts.Address(id)), *config)
 	if err != nil {
 		_ = config.Listener.Close() // it may be closed already
 		return err
@@ -182,8 +168,19 @@ func (c *Cluster[S]) Restart(id raft.ID) {
 	c.Start(id)
 }
 
+// Replace kills servers 1 to size, empties their disks, and creates another cluster at the same addresses.
+func (c *Cluster[S]) Replace(cluster uint64) {
+	c.Helper()
+	for _, id := range c.orAll(nil) {
+		c.Kill(id)
+		c.Disk(id).Wipe()
+	}
+	c.Start()
+	c.Bootstrap(cluster)
+}
+
 // Cut lets nothing pass between two servers until Network.Heal. The test still reaches both.
-func (c *Cluster[S]) Cut(a, b raft.ID) { c.Network.Cut(Host(a), Host(b)) }
+func (c *Cluster[S]) Cut(a, b raft.ID) { c.Network.Cut(memhosts.Host(a), memhosts.Host(b)) }
 
 // Isolate cuts the links between a server and all others.
 func (c *Cluster[S]) Isolate(id raft.ID) {
@@ -197,14 +194,35 @@ func (c *Cluster[S]) Isolate(id raft.ID) {
 // Dial connects to a service until the test ends, in plaintext unless an option says otherwise.
 func (c *Cluster[S]) Dial(id raft.ID, options ...grpc.DialOption) *grpc.ClientConn {
 	c.Helper()
-	connection, err := grpc.NewClient("passthrough:///"+Address(id), append([]grpc.DialOption{
+	connection, err := grpc.NewClient("passthrough:///"+memhosts.Address(id), append([]grpc.DialOption{
 		grpc.WithContextDialer(c.Network.Dialer(ClientHost)), grpc.WithTransportCredentials(insecure.NewCredentials()),
 	}, options...)...)
 	if err != nil {
 		c.Fatal(err)
 	}
-	c.clients = append(c.clients, func() { _ = connection.Close() })
+	c.closeAtEnd(func() { _ = connection.Close() })
 	return connection
+}
+
+// ClientConfig returns the configuration for a Go client of some services, by default all.
+func (c *Cluster[S]) ClientConfig(ids ...raft.ID) *client.Config {
+	config := &client.Config{Proxy: clientconn.NoProxy}
+	for _, id := range c.orAll(ids) {
+		config.Servers = append(config.Servers, memhosts.Address(id))
+	}
+	environment.Set(config, environment.Environment{Dialer: c.Network.Dialer(ClientHost)})
+	return config
+}
+
+// NewClient returns a Go client of some services, by default all. It is closed when the test ends.
+func (c *Cluster[S]) NewClient(ids ...raft.ID) *client.Client {
+	c.Helper()
+	made, err := client.New(c.ClientConfig(ids...))
+	if err != nil {
+		c.Fatal(err)
+	}
+	c.Cleanup(func() { _ = made.Close() })
+	return made
 }
 
 // HTTP returns a client that reaches all services. The settings are for https, and may be nil.
@@ -214,8 +232,14 @@ func (c *Cluster[S]) HTTP(settings *tls.Config) *http.Client {
 		TLSClientConfig: settings,
 		DialContext:     func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) },
 	}
-	c.clients = append(c.clients, transport.CloseIdleConnections)
+	c.closeAtEnd(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport, Timeout: Timeout}
+}
+
+func (c *Cluster[S]) closeAtEnd(closeClient func()) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.clients = append(c.clients, closeClient)
 }
 
 // Until waits for a condition, and fails the test after [Timeout].
@@ -264,7 +288,10 @@ func (c *Cluster[S]) one(what string, is func(*server.Status) bool) (found raft.
 func (c *Cluster[S]) end() {
 	c.Network.Heal()
 	ExpectIdleAndEqual(c.T, c.Services)
-	for _, closeClient := range c.clients {
+	c.mutex.Lock()
+	clients := c.clients
+	c.mutex.Unlock()
+	for _, closeClient := range clients {
 		closeClient()
 	}
 	for _, s := range c.started {

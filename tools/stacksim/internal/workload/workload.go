@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
@@ -25,7 +25,7 @@ import (
 )
 
 // Hosts are those of the clients.
-var Hosts = []string{memcluster.Host(201), memcluster.Host(202)}
+var Hosts = []string{memhosts.Host(201), memhosts.Host(202)}
 
 const (
 	// Requests cost processor time, and most of them find nothing. So they come in bursts, when something happens.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/raft"
@@ -84,7 +84,7 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 		w.authority = Must(certificate.NewAuthority("stacksim"))
 	}
 	for id := range raft.ID(p.Cluster.Servers + 1) {
-		w.Machines = append(w.Machines, w.newMachine(fmt.Sprint("machine-", uint32(id+1)), memcluster.Host(id+1)))
+		w.Machines = append(w.Machines, w.newMachine(fmt.Sprint("machine-", uint32(id+1)), memhosts.Host(id+1)))
 		w.Machines[id].Held = p.Cluster.Held>>id&1 == 1
 	}
 	if p.Cluster.Access {
