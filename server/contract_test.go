@@ -15,7 +15,10 @@ import (
 )
 
 // A runner starts servers in this process, on machines in memory and in virtual time.
-type runner struct{ t *testing.T }
+type runner struct {
+	t       *testing.T
+	program program
+}
 
 // Name implements [contract.Runner].
 func (runner) Name() string { return "server, one process" }
@@ -36,7 +39,7 @@ func (runner) CopyDisk(cluster contract.Cluster, number int) (func() error, erro
 // Start implements [contract.Runner].
 func (r runner) Start(setup contract.Setup) (contract.Cluster, error) {
 	c := &testCluster{
-		bubble: newBubble(r.t), directory: newPath(),
+		bubble: newBubble(r.t), directory: newPath(), program: r.program,
 		network: &network{unit: unit, cut: map[[2]int]bool{}},
 	}
 	var initial []contract.Member
@@ -219,7 +222,7 @@ func (c *testCluster) Close() error {
 func TestTheContractHoldsForServersInOneProcess(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	compareResults(t, contract.Run(t, runner{t}), "server")
+	compareResults(t, contract.Run(t, runner{t: t}), "server")
 }
 
 var update = flag.Bool("update", false, "write what the contract's scenarios come to into contract/results")

@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 // A divergedMachine is in a wrong state, which its responses show.
@@ -196,10 +197,10 @@ func tamper(files testFiles, folder string, change func(*mainLoop) error) error 
 	return errors.Join(err, m.close())
 }
 
-// RewriteSnapshot replaces a value in a stopped server's snapshot by another one of the same length, and corrects the
-// checksums of the nested frames. It is exported for the tests in package server_test.
-func RewriteSnapshot(folder, before, after string, frames ...string) error {
-	return tamper(realFiles, folder, func(m *mainLoop) error {
+// rewriteSnapshot replaces a value in a stopped server's snapshot by another one of the same length, and corrects the
+// checksums of the nested frames.
+func (s *testServer) rewriteSnapshot(before, after string, frames ...string) error {
+	return tamper(s.files, s.directory(), func(m *mainLoop) error {
 		snapshot, taken := m.stored.Snapshot, raft.Snapshot{}
 		image := bytes.Replace(m.log.Chunk(0, uint32(snapshot.Size)), []byte(before), []byte(after), 1)
 		for i, frame := range frames {
@@ -211,6 +212,32 @@ func RewriteSnapshot(folder, before, after string, frames ...string) error {
 		snapshot.Digest = taken.Digest
 		m.log.Write(&raft.Write{Number: m.stored.Written + 1, Kind: raft.WriteSnapshot, Snapshot: &snapshot})
 		return nil
+	})
+}
+
+func TestAServerWithAnotherValueInItsSnapshotStops(t *testing.T) {
+	put, err := kv.Put("key", []byte("right"))
+	mustSucceed(t, err)
+	store := program{newMachine: func() statemachine.Machine { return kv.New(1) }}
+	withProgram(t, 3, store, func(ctx context.Context, c *testCluster) error {
+		leader, wrong := c.leader(ctx), c.follower(ctx)
+		if _, err := leader.server.Propose(ctx, put); err != nil {
+			return err
+		}
+		time.Sleep(time.Second)
+		if err := wrong.server.Compact(ctx); err != nil {
+			return err
+		}
+		time.Sleep(time.Second) // Until the log is cut, a restart would apply the entries again.
+		err := errors.Join(wrong.server.Close(ctx), wrong.rewriteSnapshot("right", "wrong", "kvst", "rost"), wrong.open())
+		if err != nil {
+			return err
+		}
+		if err := wrong.expectStopped(); err != nil {
+			return err
+		}
+		_, err = leader.server.Propose(ctx, put)
+		return err
 	})
 }
 

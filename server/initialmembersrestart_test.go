@@ -1,41 +1,34 @@
-package server_test
+package server
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
-
-	"github.com/driftless-raft/driftless/server"
 )
 
 func TestInitialMembersThatRestartBeforeTheFirstElectionFindEachOther(t *testing.T) {
-	t.Parallel()
-	noElection := true // until they restart
-	c := startClusterWith(t, 3, func(config *server.Config) {
-		config.Peers = nil
-		if noElection {
-			config.ElectionTimeout = time.Hour
-		}
-	})
-	for id, s := range c.servers {
-		for other, address := range c.addresses {
-			if other != id {
-				if err := s.Locate(t.Context(), other, address, ""); err != nil {
-					t.Fatal(err)
+	timeout := time.Hour // until they restart
+	adapt := func(config *Config) { config.Peers, config.ElectionTimeout = nil, timeout }
+	withProgram(t, 3, program{adapt: adapt}, func(ctx context.Context, c *testCluster) error {
+		var err error
+		for _, s := range c.servers {
+			for _, other := range c.servers {
+				if other != s {
+					err = errors.Join(err, s.server.Locate(ctx, other.member().ID, other.address(), ""))
 				}
 			}
 		}
-	}
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	for _, s := range c.servers {
-		if err := s.Close(ended); err != nil {
-			t.Fatal(err)
+		for _, s := range c.servers {
+			err = errors.Join(err, s.server.Close(ctx))
 		}
-	}
-	noElection = false
-	for id := range c.addresses {
-		c.start(id, nil)
-	}
-	c.leader()
+		timeout = electionTimeout
+		for _, s := range c.servers {
+			err = errors.Join(err, s.open())
+		}
+		if err != nil {
+			return err
+		}
+		return c.waitForLeader(ctx)
+	})
 }

@@ -18,7 +18,10 @@ const heavyBytes = 64 << 20
 
 func (*heavyMachine) SnapshotBytes() int { return heavyBytes }
 
-func (*heavyMachine) Save(into []byte) int { return copy(into, make([]byte, heavyBytes)) }
+func (*heavyMachine) Save(into []byte) int {
+	clear(into[:heavyBytes])
+	return heavyBytes
+}
 
 func (*heavyMachine) Load([]byte) statemachine.Damage { return statemachine.Intact }
 
@@ -31,7 +34,7 @@ func heap() uint64 {
 }
 
 func TestAServerKeepsNoCopyOfTheSnapshotItHasLoaded(t *testing.T) {
-	config := &server.Config{Directory: t.TempDir()}
+	config := &server.Config{Directory: t.TempDir(), ElectionTimeout: 50 * time.Millisecond}
 	first, err := server.New(config, new(heavyMachine))
 	if err != nil {
 		t.Fatal(err)

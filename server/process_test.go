@@ -101,7 +101,7 @@ func (p *Process) Start(o *StartRequest, address *string) error {
 		config.Tracer = machine
 	}
 	var err error
-	if p.server, err = startServer(o.Directory, o.Earlier, config); err == nil && o.Slow {
+	if p.server, err = startServer(o.Directory, o.Earlier, config, nil); err == nil && o.Slow {
 		err = machine.wrap(p.server)
 	}
 	if err != nil {

@@ -1,39 +1,30 @@
-package server_test
+package server
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
-
-	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/statemachine/register"
+	"time"
 )
 
 func TestAProposalIsAnsweredWithoutAMajority(t *testing.T) {
-	c := startCluster(t, 3)
-	leader := c.leader()
-	var command [register.CommandBytes]byte
-	put := command[:register.PutWrite(command[:], 3, 7)]
-	c.propose(put)
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	for _, s := range c.servers {
-		if s != leader {
-			if err := s.Close(ended); err != nil {
-				t.Fatal(err)
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		leader := c.leader(ctx)
+		if _, err := leader.server.Propose(ctx, []byte{1}); err != nil {
+			return err
+		}
+		for _, s := range c.servers {
+			if s != leader {
+				s.crash()
 			}
 		}
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	var refused *server.Error
-	for { // it may take a moment until the leader has noticed
-		_, err := leader.Propose(ctx, put)
-		if !errors.As(err, &refused) || ctx.Err() != nil {
-			t.Fatalf("without a majority: %v", err)
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		_, err := leader.server.Propose(ctx, []byte{1})
+		if refused, is := errors.AsType[*Error](err); !is || !refused.Unknown || ctx.Err() != nil {
+			return fmt.Errorf("got %w, want an unknown outcome within a minute", err)
 		}
-		if refused.Unknown {
-			return
-		}
-	}
+		return nil
+	})
 }

@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -178,5 +180,15 @@ func TestACallWithANegativeStalenessIsNotServedAtAnyAge(t *testing.T) {
 		}
 		s.processPending()
 		s.Equal("refused", call.Err != nil, true)
+	})
+}
+
+func TestAnUnknownReadModeIsRefused(t *testing.T) {
+	withCluster(t, 1, func(ctx context.Context, c *testCluster) error {
+		err := c.leader(ctx).server.Read(ctx, raft.Stale+1, func() { t.Error("it was served") })
+		if want := "unknown read mode"; !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		return nil
 	})
 }

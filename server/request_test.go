@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
@@ -134,9 +135,13 @@ func TestASlowCommandIsLoggedAfterTheWallClockWasSetBack(t *testing.T) {
 
 // This test is for the race detector.
 func TestCancellingACommandDoesNotRaceWithItsAnswer(t *testing.T) {
+	fixtures.RunInVirtualTime(t, cancelACommandThatIsBeingAnswered)
+}
+
+func cancelACommandThatIsBeingAnswered(t *testing.T) {
 	s := startSingleServer(t, inMemory(&Config{ElectionTimeout: time.Second}))
 	until := func(holds func(*Metrics) bool) {
-		for {
+		for ; ; time.Sleep(unit) {
 			if f, err := s.server.Metrics(t.Context()); err != nil {
 				t.Fatal(err)
 			} else if holds(f) {

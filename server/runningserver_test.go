@@ -38,8 +38,14 @@ type runningServer struct {
 var volumes sync.Map
 
 // startServer starts a server on a directory. earlier: it supports only the previous cluster version.
-func startServer(directory string, earlier bool, config *Config) (*runningServer, error) {
+// Without newMachine it runs the contract's machine.
+func startServer(
+	directory string, earlier bool, config *Config, newMachine func() statemachine.Machine,
+) (*runningServer, error) {
 	registers, ledger := contract.NewMachine(), newLedger()
+	if newMachine != nil {
+		registers = newMachine()
+	}
 	s := &runningServer{server: auditedServer{ledger: ledger}, machine: &recordingMachine{Machine: registers, registers: registers, ledger: ledger}}
 	config.Directory, s.files = directory, filesOf(config)
 	config.LeaseReads = hasBootTime || config.host.clock != nil
@@ -61,6 +67,9 @@ func startServer(directory string, earlier bool, config *Config) (*runningServer
 	}
 	var err error
 	s.hosted = hosting.Describe(s.machine)
+	if digester, is := registers.(statemachine.Digester); is && newMachine != nil {
+		s.hosted = hosting.Describe(digestingMachine{s.machine, digester})
+	}
 	s.server.Server, err = New(config, s.hosted)
 	return s, err
 }
@@ -81,7 +90,7 @@ func (s *runningServer) identify(self contract.Member, initial []contract.Member
 func startSingleServer(t *testing.T, config *Config) *runningServer {
 	t.Helper()
 	leaks.Check(t)
-	s, err := startServer(config.Directory, true, config)
+	s, err := startServer(config.Directory, true, config, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,6 +174,15 @@ func (r *recordingMachine) state() []byte {
 	saved := make([]byte, r.registers.SnapshotBytes())
 	return saved[:r.registers.Save(saved)]
 }
+
+// A digestingMachine is a recordingMachine that does not hide the digest of the machine within.
+type digestingMachine struct {
+	*recordingMachine
+	digester statemachine.Digester
+}
+
+// Digest implements [statemachine.Digester].
+func (m digestingMachine) Digest() uint64 { return m.digester.Digest() }
 
 // A logWatcher is a log handler that notes which snapshot a server has loaded, and whether its log was full for long.
 type logWatcher struct{ machine *recordingMachine }

@@ -128,30 +128,40 @@ func (s *scriptedServer) together(do func()) {
 
 // A startedCall is a call of the server's that may not have returned yet.
 type startedCall struct {
-	s       *scriptedServer
-	outcome string // "pending", "ok", or the error
-	err     error
-	cancel  func()
+	s      *scriptedServer
+	ended  chan struct{}
+	err    error // is set before ended is closed
+	cancel func()
 }
 
 // begin makes a call in a goroutine of its own.
 func (s *scriptedServer) begin(call func(context.Context) error) *startedCall {
 	ctx, cancel := context.WithCancel(s.T.Context())
-	r := &startedCall{s: s, outcome: "pending", cancel: func() { cancel(); synctest.Wait() }}
+	r := &startedCall{s: s, ended: make(chan struct{}), cancel: func() { cancel(); synctest.Wait() }}
 	go func() {
-		if r.err = call(ctx); r.err != nil {
-			r.outcome = r.err.Error()
-		} else {
-			r.outcome = "ok"
-		}
+		defer close(r.ended)
+		r.err = call(ctx)
 	}()
 	synctest.Wait()
 	return r
 }
 
+// outcome returns "pending", "ok", or the error.
+func (r *startedCall) outcome() string {
+	select {
+	case <-r.ended:
+	default:
+		return "pending"
+	}
+	if r.err != nil {
+		return r.err.Error()
+	}
+	return "ok"
+}
+
 func (r *startedCall) is(outcome string) *startedCall {
 	r.s.T.Helper()
-	r.s.Equal("the outcome", r.outcome, outcome)
+	r.s.Equal("the outcome", r.outcome(), outcome)
 	return r
 }
 

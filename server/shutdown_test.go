@@ -130,7 +130,7 @@ func TestAServerThatCannotContinueSaysWhy(t *testing.T) {
 			s.follow("lvv")
 			c.cause(s)
 			s.Sleep(time.Second)
-			ended := s.ending().outcome
+			ended := s.ending().outcome()
 			s.Equal(ended, strings.Contains(ended, c.text), true)
 			s.ExpectCount(1, fmt.Sprintf("ERROR msg=%q error=%q", c.event, ended))
 		})

@@ -137,7 +137,7 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 		s.sendSnapshot(5, commandEntry("a"))
 		s.must(s.stop())
 		s.must(s.launch(&listMachine{damage: statemachine.WrongShape}))
-		ended := s.ending().outcome
+		ended := s.ending().outcome()
 		s.Equal(ended, strings.HasPrefix(ended, "server: the snapshot at index 5, ") && strings.HasSuffix(ended, statemachine.WrongShape.String()), true)
 
 		names, _ := s.files.glob(s.settings.Directory, "snapshot-*")
@@ -148,7 +148,7 @@ func TestASnapshotThatCannotBeLoadedEndsTheServer(t *testing.T) {
 		s.must(s.launch(new(listMachine))) // it is read once, when it is loaded
 		s.Sleep(time.Second)
 		_, damaged := errors.AsType[*wal.DamageError](s.ending().err)
-		s.Equal(s.ending().outcome, damaged, true)
+		s.Equal(s.ending().outcome(), damaged, true)
 	})
 }
 

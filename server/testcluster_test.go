@@ -16,6 +16,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
+	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
 const (
@@ -30,9 +32,18 @@ type testCluster struct {
 	hosts     *memhosts.Hosts
 	dialsFail atomic.Bool // as if no name could be resolved
 	directory string
+	program   program
 	servers   []*testServer
 	runs      []*runningServer // of all servers, past and present
 }
+
+// A program is what the servers of a testCluster run. Both fields may be nil.
+type program struct {
+	newMachine func() statemachine.Machine // by default the contract's
+	adapt      func(*Config)               // is called before each start
+}
+
+func newRegisters() statemachine.Machine { return new(register.Machine) }
 
 // A testServer is a server of a testCluster, up or down.
 type testServer struct {
@@ -82,12 +93,16 @@ func (s *testServer) configure(config *Config) *Config {
 		config.Peers[other.member().ID] = memhosts.PeerAddress(other.member().ID)
 	}
 	config.ElectionTimeout, config.Storage.SegmentBytes = electionTimeout, s.segmentBytes
+	if adapt := s.cluster.program.adapt; adapt != nil {
+		adapt(config)
+	}
 	return config
 }
 
 // run starts the server with a configuration.
 func (s *testServer) run(config *Config) (err error) {
-	if s.runningServer, err = startServer(s.directory(), s.earlier, config); err != nil {
+	s.runningServer, err = startServer(s.directory(), s.earlier, config, s.cluster.program.newMachine)
+	if err != nil {
 		return err
 	}
 	s.up, s.cluster.runs = true, append(s.cluster.runs, s.runningServer)
@@ -154,14 +169,25 @@ func withCluster(t *testing.T, servers int, do func(ctx context.Context, c *test
 // withSetup is withCluster for other clusters.
 func withSetup(t *testing.T, setup contract.Setup, do func(ctx context.Context, c *testCluster) error) {
 	t.Helper()
-	cluster, err := runner{t}.Start(setup)
+	runner{t: t}.run(setup, do)
+}
+
+// withProgram is withCluster for another machine or other settings.
+func withProgram(t *testing.T, servers int, p program, do func(ctx context.Context, c *testCluster) error) {
+	t.Helper()
+	runner{t, p}.run(contract.Setup{Servers: servers, Founders: servers}, do)
+}
+
+func (r runner) run(setup contract.Setup, do func(ctx context.Context, c *testCluster) error) {
+	r.t.Helper()
+	cluster, err := r.Start(setup)
 	if err != nil {
-		t.Fatal(err)
+		r.t.Fatal(err)
 	}
 	c, _ := cluster.(*testCluster)
 	c.bubble.do(func() { err = do(context.Background(), c) })
 	if err := errors.Join(err, c.Close()); err != nil {
-		t.Error(err)
+		r.t.Error(err)
 	}
 }
 

@@ -174,8 +174,11 @@ func TestTLSWithoutClientCertificatesIsRefused(t *testing.T) {
 }
 
 func TestAMemberOfAnotherClusterLearnsWhyItIsRefused(t *testing.T) {
+	t.Parallel()
 	s, _ := startSingleServer(t, &server.Config{})
-	other, log := startSingleServer(t, &server.Config{Peers: map[raft.ID]string{2: s.Address()}})
+	other, log := startSingleServer(t, &server.Config{
+		Peers: map[raft.ID]string{2: s.Address()}, ElectionTimeout: 100 * time.Millisecond,
+	})
 	stranger := raft.Configuration{Voters: 1, Learners: 2, Members: [raft.MaxMembers]raft.Member{{ID: 1, Incarnation: 1}, {ID: 2, Incarnation: 1}}}
 	for other.Change(t.Context(), &stranger) != nil { // until it leads and has committed something
 		time.Sleep(time.Millisecond)
