@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/linearizability"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
@@ -62,31 +63,32 @@ func (c *counter) get() int {
 
 func TestEachChangeIsAppliedOnceWhileLeadersFail(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	var puts counter
-	var tasks sync.WaitGroup
-	for caller := range 16 {
-		tasks.Go(func() {
-			for last := uint64(0); ctx.Err() == nil; {
-				revision, err := c.Put(t.Context(), fmt.Sprint(caller), nil)
-				if err != nil || revision <= last {
-					t.Errorf("caller %d: revision %d after %d, %v", caller, revision, last, err)
-					return
+	withCluster(t, nil, func(t *testing.T, c *cluster) {
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		var puts counter
+		var tasks sync.WaitGroup
+		for caller := range 16 {
+			tasks.Go(func() {
+				for last := uint64(0); ctx.Err() == nil; {
+					revision, err := c.Put(t.Context(), fmt.Sprint(caller), nil)
+					if err != nil || revision <= last {
+						t.Errorf("caller %d: revision %d after %d, %v", caller, revision, last, err)
+						return
+					}
+					last = revision
+					puts.add()
 				}
-				last = revision
-				puts.add()
-			}
-		})
-	}
-	c.disturb(4, puts.get)
-	stop()
-	tasks.Wait()
-	page, err := c.Range(t.Context(), client.Range{})
-	if err != nil || page.Revision != uint64(puts.get()) {
-		t.Errorf("%d puts have made %d changes, %v", puts.get(), page.Revision, err)
-	}
+			})
+		}
+		c.disturb(4, puts.get)
+		stop()
+		tasks.Wait()
+		page, err := c.Range(t.Context(), client.Range{})
+		if err != nil || page.Revision != uint64(puts.get()) {
+			t.Errorf("%d puts have made %d changes, %v", puts.get(), page.Revision, err)
+		}
+	})
 }
 
 // A history is the operations of all clients on one key.
@@ -134,78 +136,80 @@ func operate(ctx context.Context, c *client.Client, key string, random *rand.Ran
 
 func TestWhatClientsSeeIsLinearizableWhileLeadersChange(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
-	began := time.Now()
-	var seen history
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	var tasks sync.WaitGroup
-	for caller := range 4 {
-		own := c.newClient()
-		tasks.Go(func() {
-			random := rand.New(rand.NewPCG(1, uint64(caller)))
-			for ctx.Err() == nil {
-				limited, cancel := context.WithTimeout(t.Context(), time.Duration(1+random.IntN(3000))*time.Millisecond)
-				invoked := time.Since(began)
-				in, out, err := operate(limited, own, "key", random)
-				cancel()
-				o := linearizability.KeyOperation{Client: caller, Invoked: int64(invoked), Returned: int64(time.Since(began)), Input: in, Output: out}
-				if failure, failed := errors.AsType[*client.Error](err); failed {
-					if !failure.Unknown {
-						continue // it has no effect, now or later
+	withCluster(t, nil, func(t *testing.T, c *cluster) {
+		began := time.Now()
+		var seen history
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		var tasks sync.WaitGroup
+		for caller := range 4 {
+			own := c.newClient()
+			tasks.Go(func() {
+				random := rand.New(rand.NewPCG(1, uint64(caller)))
+				for ctx.Err() == nil {
+					limited, cancel := context.WithTimeout(t.Context(), time.Duration(1+random.IntN(3000))*time.Millisecond)
+					invoked := time.Since(began)
+					in, out, err := operate(limited, own, "key", random)
+					cancel()
+					o := linearizability.KeyOperation{Client: caller, Invoked: int64(invoked), Returned: int64(time.Since(began)), Input: in, Output: out}
+					if failure, failed := errors.AsType[*client.Error](err); failed {
+						if !failure.Unknown {
+							continue // it has no effect, now or later
+						}
+						o.Unknown, o.Returned = true, linearizability.Open
 					}
-					o.Unknown, o.Returned = true, linearizability.Open
+					seen.mutex.Lock()
+					seen.operations = append(seen.operations, o)
+					seen.mutex.Unlock()
 				}
-				seen.mutex.Lock()
-				seen.operations = append(seen.operations, o)
-				seen.mutex.Unlock()
-			}
-		})
-	}
-	c.disturb(4, seen.length)
-	stop()
-	tasks.Wait()
-	report := linearizability.Check(&linearizability.Key, seen.operations)
-	if report.Verdict != linearizability.Linearizable {
-		t.Errorf("%d operations: %+v", len(seen.operations), report)
-	}
+			})
+		}
+		c.disturb(4, seen.length)
+		stop()
+		tasks.Wait()
+		report := linearizability.Check(&linearizability.Key, seen.operations)
+		if report.Verdict != linearizability.Linearizable {
+			t.Errorf("%d operations: %+v", len(seen.operations), report)
+		}
+	})
 }
 
 func TestAWatchMissesNothingWhileLeadersFail(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	var events counter
-	var tasks sync.WaitGroup
-	tasks.Go(func() {
-		next := uint64(1)
-		for event, err := range c.Watch(t.Context(), "watched/", 0) {
-			if err != nil || event.Revision != next {
-				t.Errorf("revision %d after %d, %v", event.Revision, next-1, err)
-				return
+	withCluster(t, nil, func(t *testing.T, c *cluster) {
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		var events counter
+		var tasks sync.WaitGroup
+		tasks.Go(func() {
+			next := uint64(1)
+			for event, err := range c.Watch(t.Context(), "watched/", 0) {
+				if err != nil || event.Revision != next {
+					t.Errorf("revision %d after %d, %v", event.Revision, next-1, err)
+					return
+				}
+				next++
+				events.add()
+				if string(event.Value) == "last" {
+					return
+				}
 			}
-			next++
-			events.add()
-			if string(event.Value) == "last" {
-				return
+		})
+		tasks.Go(func() {
+			for value := "more"; value != "last"; {
+				if ctx.Err() != nil {
+					value = "last"
+				}
+				if _, err := c.Put(t.Context(), "watched/key", []byte(value)); err != nil {
+					t.Error(err)
+					return
+				}
 			}
-		}
+		})
+		c.disturb(4, events.get)
+		stop()
+		tasks.Wait()
 	})
-	tasks.Go(func() {
-		for value := "more"; value != "last"; {
-			if ctx.Err() != nil {
-				value = "last"
-			}
-			if _, err := c.Put(t.Context(), "watched/key", []byte(value)); err != nil {
-				t.Error(err)
-				return
-			}
-		}
-	})
-	c.disturb(4, events.get)
-	stop()
-	tasks.Wait()
 }
 
 func TestAClientKeepsDeadlinesAndLeavesNoGoroutines(t *testing.T) {
@@ -251,52 +255,54 @@ func TestAClientKeepsDeadlinesAndLeavesNoGoroutines(t *testing.T) {
 
 func TestAMembershipChangeThatIsCancelledHasAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
-	ctx, cutOff := context.WithCancel(t.Context())
-	ended := make(chan error)
-	go func() {
-		ended <- c.Client.Cluster(ctx, func(leader api.ClusterClient) error { // it waits for the new member, which does not exist
-			_, err := leader.Add(ctx, &api.AddRequest{Id: 4, Incarnation: 1, Address: "127.0.0.1:1", Voter: true})
-			return err
+	withCluster(t, nil, func(t *testing.T, c *cluster) {
+		ctx, cutOff := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() {
+			ended <- c.Client.Cluster(ctx, func(leader api.ClusterClient) error { // it waits for the new member, which does not exist
+				_, err := leader.Add(ctx, &api.AddRequest{Id: 4, Incarnation: 1, Address: memhosts.PeerAddress(4), Voter: true})
+				return err
+			})
+		}()
+		c.Until("the leader has begun", func() bool {
+			now, err := c.Services[c.Leader()].Server().Status(t.Context())
+			return err == nil && len(now.Members) == 4
 		})
-	}()
-	c.Until("the leader has begun", func() bool {
-		now, err := c.Services[c.Leader()].Server().Status(t.Context())
-		return err == nil && len(now.Members) == 4
+		cutOff()
+		if failure, is := errors.AsType[*client.Error](<-ended); !is || !failure.Unknown {
+			t.Errorf("it ended with %v", failure)
+		}
 	})
-	cutOff()
-	if failure, is := errors.AsType[*client.Error](<-ended); !is || !failure.Unknown {
-		t.Errorf("it ended with %v", failure)
-	}
 }
 
 func TestAnInvalidRequestDoesNotAffectOtherCallers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
-	var tasks sync.WaitGroup
-	for _, bad := range []struct {
-		key    string
-		value  []byte
-		reason string
-	}{
-		{"", nil, "BAD_KEY"},
-		{"\xff", nil, "BAD_KEY"},
-		{strings.Repeat("k", 1025), nil, "BAD_KEY"},
-		{"key", make([]byte, 1<<20+1), "VALUE_TOO_LONG"},
-	} {
-		tasks.Go(func() {
-			var failure *client.Error
-			if _, err := c.Put(t.Context(), bad.key, bad.value); !errors.As(err, &failure) || failure.Reason != bad.reason || failure.Unknown {
-				t.Errorf("a key of %d and a value of %d bytes: %v, want %s", len(bad.key), len(bad.value), err, bad.reason)
-			}
-		})
-	}
-	for i := range 8 {
-		tasks.Go(func() {
-			if _, err := c.Put(t.Context(), strings.Repeat("k", 1000+i), make([]byte, 1<<20)); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	tasks.Wait()
+	withCluster(t, nil, func(t *testing.T, c *cluster) {
+		var tasks sync.WaitGroup
+		for _, bad := range []struct {
+			key    string
+			value  []byte
+			reason string
+		}{
+			{"", nil, "BAD_KEY"},
+			{"\xff", nil, "BAD_KEY"},
+			{strings.Repeat("k", 1025), nil, "BAD_KEY"},
+			{"key", make([]byte, 1<<20+1), "VALUE_TOO_LONG"},
+		} {
+			tasks.Go(func() {
+				var failure *client.Error
+				if _, err := c.Put(t.Context(), bad.key, bad.value); !errors.As(err, &failure) || failure.Reason != bad.reason || failure.Unknown {
+					t.Errorf("a key of %d and a value of %d bytes: %v, want %s", len(bad.key), len(bad.value), err, bad.reason)
+				}
+			})
+		}
+		for i := range 8 {
+			tasks.Go(func() {
+				if _, err := c.Put(t.Context(), strings.Repeat("k", 1000+i), make([]byte, 1<<20)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		tasks.Wait()
+	})
 }

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -15,16 +16,16 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 // A remoteCluster advertises addresses that only its own servers can reach, as pods do. Clients outside reach the
 // servers at other addresses, as with `kubectl port-forward`.
 type remoteCluster struct {
-	*servicetest.Cluster
+	*cluster
 	outside *tls.Config
 	inside  atomic.Bool                // clients reach the advertised addresses, too
 	reads   map[raft.ID]*atomic.Uint64 // reads from clients' connections, by server
@@ -56,27 +57,25 @@ func (c countingConnection) Read(into []byte) (int, error) {
 	return n, err
 }
 
-func startRemote(t *testing.T) *remoteCluster {
+func withRemote(t *testing.T, test func(*testing.T, *remoteCluster)) {
 	t.Helper()
-	settings := tlsFor(t, "127.0.0.1", "localhost")
-	r := &remoteCluster{outside: settings.Clone(), reads: map[raft.ID]*atomic.Uint64{}}
-	r.outside.VerifyConnection = func(s tls.ConnectionState) error {
-		if s.ServerName == "localhost" && !r.inside.Load() {
-			return errOutside
-		}
-		return nil
-	}
-	r.Cluster = servicetest.StartCluster(t, settings, func(id raft.ID, config *service.Config) {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.reads[id] = new(atomic.Uint64)
-		config.Listener = countingListener{listener, r.reads[id]}
-		_, port, _ := net.SplitHostPort(listener.Addr().String())
-		config.Server.ClientAddress = net.JoinHostPort("localhost", port)
+	r := &remoteCluster{reads: map[raft.ID]*atomic.Uint64{}}
+	settings := sync.OnceValue(func() *tls.Config { // the certificate must be issued in virtual time
+		return tlsFor(t, "localhost", memhosts.Host(1), memhosts.Host(2), memhosts.Host(3))
 	})
-	return r
+	withCluster(t, func(id raft.ID, config *service.Config) {
+		r.reads[id] = new(atomic.Uint64)
+		config.TLS, config.Listener = settings(), countingListener{config.Listener, r.reads[id]}
+	}, func(t *testing.T, c *cluster) {
+		r.cluster, r.outside = c, settings().Clone()
+		r.outside.VerifyConnection = func(s tls.ConnectionState) error {
+			if s.ServerName != "localhost" && !r.inside.Load() {
+				return errOutside
+			}
+			return nil
+		}
+		test(t, r)
+	})
 }
 
 // tlsFor returns settings for both sides, with a certificate for hosts.
@@ -106,11 +105,17 @@ func tlsFor(t *testing.T, hosts ...string) *tls.Config {
 // through returns a client outside that can reach some of the servers.
 func (r *remoteCluster) through(servers ...raft.ID) *client.Client {
 	r.Helper()
-	config := &client.Config{TLS: r.outside}
-	for _, id := range servers {
-		config.Servers = append(config.Servers, r.Services[id].Address())
+	config, forwarded := r.ClientConfig(servers...), map[string]string{}
+	for i, id := range servers {
+		config.Servers[i] = fmt.Sprint("localhost:", 7400+int(id))
+		forwarded[config.Servers[i]] = memhosts.Address(id)
 	}
-	return newClient(r.TB, config)
+	dial := r.Network.Dialer(memcluster.ClientHost)
+	config.TLS = r.outside
+	config.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+		return dial(ctx, cmp.Or(forwarded[address], address))
+	}
+	return newCheckedClient(r.T, config)
 }
 
 // bypasses reports whether a client can put a key without a server.
@@ -125,44 +130,45 @@ func (r *remoteCluster) bypasses(c *client.Client, by raft.ID) bool {
 
 func TestAClientOfOneReachableServerReachesTheLeader(t *testing.T) {
 	t.Parallel()
-	r := startRemote(t)
-	ctx, cancel := context.WithTimeout(t.Context(), servicetest.Timeout)
-	defer cancel()
-	r.Leader()
-	for id := range r.Services {
-		c := r.through(id)
-		if _, err := c.Put(ctx, "key", []byte("value")); err != nil {
-			t.Errorf("through server %d: %v", id, err)
+	withRemote(t, func(t *testing.T, r *remoteCluster) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		r.Leader()
+		for id := range r.Services {
+			c := r.through(id)
+			if _, err := c.Put(ctx, "key", []byte("value")); err != nil {
+				t.Errorf("through server %d: %v", id, err)
+			}
+			if item, found, err := c.Get(ctx, "key", client.Lease); err != nil || !found || string(item.Value) != "value" {
+				t.Errorf("through server %d: %v, %v, %v", id, item, found, err)
+			}
+			err := c.Cluster(ctx, func(leader api.ClusterClient) error {
+				_, err := leader.Promote(ctx, &api.PromoteRequest{Id: uint32(id)})
+				return err
+			})
+			if err != nil {
+				t.Errorf("through server %d: %v", id, err)
+			}
 		}
-		if item, found, err := c.Get(ctx, "key", client.Lease); err != nil || !found || string(item.Value) != "value" {
-			t.Errorf("through server %d: %v, %v, %v", id, item, found, err)
-		}
-		err := c.Cluster(ctx, func(leader api.ClusterClient) error {
-			_, err := leader.Promote(ctx, &api.PromoteRequest{Id: uint32(id)})
-			return err
-		})
-		if err != nil {
-			t.Errorf("through server %d: %v", id, err)
-		}
-	}
+	})
 }
 
 func TestAClientThatReachesTheLeaderNeedsNoForwarding(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	r := startRemote(t)
-	leader, follower := r.Leader(), r.Follower()
-	all := r.through(leader, follower, 1+2+3-leader-follower) // the first is tried last
-	r.Until("a client that reaches all servers bypasses the follower", func() bool { return r.bypasses(all, follower) })
+	withRemote(t, func(t *testing.T, r *remoteCluster) {
+		leader, follower := r.Leader(), r.Follower()
+		all := r.through(leader, follower, 1+2+3-leader-follower) // the first is tried last
+		r.Until("a client that reaches all servers bypasses the follower", func() bool { return r.bypasses(all, follower) })
 
-	one := r.through(follower)
-	for range 2 { // the first request finds the leader
-		if r.bypasses(one, follower) {
-			t.Fatal("the client bypassed the only server that it reaches")
+		one := r.through(follower)
+		for range 2 { // the first request finds the leader
+			if r.bypasses(one, follower) {
+				t.Fatal("the client bypassed the only server that it reaches")
+			}
 		}
-	}
-	r.inside.Store(true)
-	r.Until("a client that now reaches the leader bypasses the follower", func() bool { return r.bypasses(one, follower) })
+		r.inside.Store(true)
+		r.Until("a client that now reaches the leader bypasses the follower", func() bool { return r.bypasses(one, follower) })
+	})
 }
 
 func TestARequestToAMemberEndsWhenTheClientIsClosed(t *testing.T) {
@@ -186,52 +192,52 @@ func TestARequestToAMemberEndsWhenTheClientIsClosed(t *testing.T) {
 }
 
 func TestForwardedChangesAreAppliedOnceWhileTheLeaderChanges(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	r := startRemote(t)
-	c := r.through(r.Follower())
-	const callers, puts = 8, 50
-	var tasks sync.WaitGroup
-	for caller := range callers {
-		tasks.Go(func() {
-			for range puts {
-				if _, err := c.Put(t.Context(), fmt.Sprint(caller), nil); err != nil {
-					t.Error(err)
+	withRemote(t, func(t *testing.T, r *remoteCluster) {
+		c := r.through(r.Follower())
+		const callers, puts = 8, 50
+		var tasks sync.WaitGroup
+		for caller := range callers {
+			tasks.Go(func() {
+				for range puts {
+					if _, err := c.Put(t.Context(), fmt.Sprint(caller), nil); err != nil {
+						t.Error(err)
+					}
 				}
-			}
-		})
-	}
-	for to := range r.Services {
-		err := c.Cluster(t.Context(), func(leader api.ClusterClient) error {
-			_, err := leader.Transfer(t.Context(), &api.TransferRequest{To: uint32(to)})
-			return err
-		})
-		if err != nil {
-			t.Error(err)
+			})
 		}
-	}
-	tasks.Wait()
-	if page, err := c.Range(t.Context(), client.Range{}); err != nil || page.Revision != callers*puts {
-		t.Errorf("%d puts have made %d changes, %v", callers*puts, page.Revision, err)
-	}
+		for to := range r.Services {
+			err := c.Cluster(t.Context(), func(leader api.ClusterClient) error {
+				_, err := leader.Transfer(t.Context(), &api.TransferRequest{To: uint32(to)})
+				return err
+			})
+			if err != nil {
+				t.Error(err)
+			}
+		}
+		tasks.Wait()
+		if page, err := c.Range(t.Context(), client.Range{}); err != nil || page.Revision != callers*puts {
+			t.Errorf("%d puts have made %d changes, %v", callers*puts, page.Revision, err)
+		}
+	})
 }
 
 func TestAClientWithForwardedRequestsFindsTheNextLeaderAfterTheOldOneWasRemoved(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	r := startRemote(t)
-	old, other := r.Leader(), r.Follower()
-	c := r.through(other)
-	if _, err := c.Put(t.Context(), "key", nil); err != nil {
-		t.Fatal(err)
-	}
-	r.Kill(old)
-	r.Until("the failed leader is no longer a member", func() bool {
-		_, err := api.NewClusterClient(r.Dial(r.Leader())).Remove(t.Context(), &api.RemoveRequest{Id: uint32(old)})
-		now, unknown := r.Services[other].Server().Status(t.Context())
-		return err == nil && unknown == nil && len(now.Members) == 2
+	withRemote(t, func(t *testing.T, r *remoteCluster) {
+		old, other := r.Leader(), r.Follower()
+		c := r.through(other)
+		if _, err := c.Put(t.Context(), "key", nil); err != nil {
+			t.Fatal(err)
+		}
+		r.Kill(old)
+		r.Until("the failed leader is no longer a member", func() bool {
+			_, err := r.Services[r.Leader()].Cluster().Remove(t.Context(), &api.RemoveRequest{Id: uint32(old)})
+			now, unknown := r.Services[other].Server().Status(t.Context())
+			return err == nil && unknown == nil && len(now.Members) == 2
+		})
+		if _, found, err := c.Get(t.Context(), "key", client.Linearizable); err != nil || !found {
+			t.Errorf("%v, %v", found, err)
+		}
 	})
-	if _, found, err := c.Get(t.Context(), "key", client.Linearizable); err != nil || !found {
-		t.Errorf("%v, %v", found, err)
-	}
 }

@@ -7,26 +7,32 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 func TestWhatIsPutCanBeRead(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
-	for i := range uint64(10) {
-		if revision, err := c.Put(t.Context(), "name", []byte{byte(i)}); err != nil || revision != i+1 {
-			t.Fatal(revision, err)
+	withCluster(t, nil, func(t *testing.T, c *cluster) {
+		for i := range uint64(10) {
+			if revision, err := c.Put(t.Context(), "name", []byte{byte(i)}); err != nil || revision != i+1 {
+				t.Fatal(revision, err)
+			}
+			item, found, err := c.Get(t.Context(), "name", client.Linearizable)
+			if err != nil || !found || item.Revision != i+1 || item.Value[0] != byte(i) {
+				t.Fatal(item, found, err)
+			}
 		}
-		item, found, err := c.Get(t.Context(), "name", client.Linearizable)
-		if err != nil || !found || item.Revision != i+1 || item.Value[0] != byte(i) {
-			t.Fatal(item, found, err)
-		}
-	}
+	})
 }
 
 func BenchmarkPut(b *testing.B) {
 	for _, load := range []struct{ callers, bytes int }{{1, 128}, {64, 128}, {1024, 128}, {64, 4096}, {1024, 4096}} {
 		b.Run(fmt.Sprintf("callers=%d/bytes=%d", load.callers, load.bytes), func(b *testing.B) {
-			c := startCluster(b, 0)
+			config := &client.Config{}
+			for _, s := range servicetest.StartCluster(b, nil, nil).Services {
+				config.Servers = append(config.Servers, s.Address())
+			}
+			c := newClient(b, config)
 			value := make([]byte, load.bytes)
 			if _, err := c.Put(b.Context(), "key", value); err != nil {
 				b.Fatal(err)

@@ -102,20 +102,21 @@ func TestAChangeThatIsCancelledAfterItWasSentHasAnUnknownOutcome(t *testing.T) {
 
 func TestConcurrentCallersGetTheirOwnAnswers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 0)
-	var callers sync.WaitGroup
-	for caller := range 32 {
-		callers.Go(func() {
-			for i := range 10 {
-				key := fmt.Sprint(caller, "/", i)
-				revision, err := c.Put(t.Context(), key, []byte(key))
-				item, _, getErr := c.Get(t.Context(), key, client.Linearizable)
-				if err := errors.Join(err, getErr); err != nil || string(item.Value) != key || item.Revision != revision {
-					t.Errorf("%s was put at revision %d, and is read as %q at %d, %v", key, revision, item.Value, item.Revision, err)
-					return
+	withCluster(t, nil, func(t *testing.T, c *cluster) {
+		var callers sync.WaitGroup
+		for caller := range 32 {
+			callers.Go(func() {
+				for i := range 10 {
+					key := fmt.Sprint(caller, "/", i)
+					revision, err := c.Put(t.Context(), key, []byte(key))
+					item, _, getErr := c.Get(t.Context(), key, client.Linearizable)
+					if err := errors.Join(err, getErr); err != nil || string(item.Value) != key || item.Revision != revision {
+						t.Errorf("%s was put at revision %d, and is read as %q at %d, %v", key, revision, item.Value, item.Revision, err)
+						return
+					}
 				}
-			}
-		})
-	}
-	callers.Wait()
+			})
+		}
+		callers.Wait()
+	})
 }

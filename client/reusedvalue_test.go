@@ -14,6 +14,7 @@ import (
 
 // Whether a put that was cut off has taken effect is unknown. If it has, the store holds the value that was given, and not
 // what the caller has written into the buffer since. The race detector sees every use of the buffer, too.
+// It needs real time, because in virtual time no deadline passes while a request is being encoded.
 func TestACallersBufferIsNotReadAfterThePutHasReturned(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -3,55 +3,51 @@ package service_test
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"net"
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/service/servicetest"
-	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// members are servers that know each other's addresses, and have no operator.
+// members are servers that know each other's addresses for clients, and have no operator.
 type members struct {
-	*servicetest.Cluster
-	addresses, directories []string
+	*service.VirtualCluster
+	addresses []string
+	starts    int
 }
 
-// newMembers chooses addresses and directories for servers 1, 2, …, and starts none.
-func newMembers(t *testing.T, count int) *members {
+// withMembers runs a test with servers 1, 2, …, and starts none.
+func withMembers(t *testing.T, count raft.ID, test func(*members)) {
 	t.Helper()
-	m := &members{Cluster: servicetest.Open(t, nil, nil, nil)}
-	for range count {
-		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer listener.Close() // after all are chosen
-		m.addresses, m.directories = append(m.addresses, listener.Addr().String()), append(m.directories, t.TempDir())
+	m := &members{}
+	for id := range count {
+		m.addresses = append(m.addresses, memhosts.Address(id+1))
 	}
-	slices.Sort(m.addresses)
-	return m
+	service.WithServices(t, int(count), m.configure, func(c *service.VirtualCluster) {
+		m.VirtualCluster = c
+		test(m)
+	})
 }
 
-func (m *members) start(ids ...raft.ID) {
-	m.Helper()
-	for _, id := range ids {
-		m.Start(id, service.Config{Address: m.addresses[id-1], Members: m.addresses, Server: server.Config{
-			Directory: m.directories[id-1], Address: "127.0.0.1:0", Storage: wal.Options{SegmentBytes: 1 << 22},
-			Logger: slog.New(slog.NewTextHandler(m.Output(), nil)).With("server", id),
-		}})
-	}
+// configure gives a server a new address for peers at each start, which the others have to learn.
+func (m *members) configure(id raft.ID, config *service.Config) {
+	m.starts++
+	config.Members = m.addresses
+	m.listenForPeers(config, fmt.Sprint(memhosts.Host(id), ":", 8000+m.starts))
+}
+
+func (m *members) listenForPeers(config *service.Config, address string) {
+	_ = config.Server.Listener.Close()
+	config.Server.Listener, config.Server.Peers = m.Network.Listen(address), nil
 }
 
 func (m *members) ready(id raft.ID, timeout time.Duration) error {
@@ -63,7 +59,7 @@ func (m *members) ready(id raft.ID, timeout time.Duration) error {
 func (m *members) awaitReady(ids ...raft.ID) {
 	m.Helper()
 	for _, id := range ids {
-		if err := m.ready(id, servicetest.Timeout); err != nil {
+		if err := m.ready(id, time.Minute); err != nil {
 			m.Fatalf("server %d: %v", id, err)
 		}
 	}
@@ -87,35 +83,20 @@ func (m *members) identity(id raft.ID) raft.Identity {
 	return status.Identity
 }
 
-// clientOf returns a client of servers, and a context for its requests.
-func clientOf(t testing.TB, addresses ...string) (context.Context, *client.Client) {
-	t.Helper()
-	c, err := client.New(&client.Config{Servers: addresses})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), servicetest.Timeout)
-	t.Cleanup(func() { cancel(); c.Close() })
-	return ctx, c
-}
-
 // startWithKey starts three members, and stores a key.
-func startWithKey(t *testing.T) *members {
-	t.Helper()
-	m := newMembers(t, 3)
-	m.start(3, 2, 1)
+func (m *members) startWithKey() {
+	m.Helper()
+	m.Start(3, 2, 1)
 	m.awaitReady(1, 2, 3)
-	ctx, c := clientOf(t, m.addresses...)
-	if _, err := c.Put(ctx, "key", []byte("value")); err != nil {
-		t.Fatal(err)
+	if _, err := m.NewClient().Put(m.Ctx, "key", []byte("value")); err != nil {
+		m.Fatal(err)
 	}
-	return m
 }
 
 func (m *members) expectKey(id raft.ID) {
 	m.Helper()
 	m.Until("the key is read", func() bool {
-		status, body := curl(m.TB.(*testing.T), "GET", "http://"+m.addresses[id-1]+"/v1/keys/key?raw", "")
+		status, body := curl(m.VirtualCluster, "GET", "http://"+m.addresses[id-1]+"/v1/keys/key?raw", "")
 		if status == 404 {
 			m.Fatalf("server %d has lost the key", id)
 		}
@@ -125,175 +106,184 @@ func (m *members) expectKey(id raft.ID) {
 
 func TestMembersCreateOneClusterOnceAllAnswer(t *testing.T) {
 	t.Parallel()
-	m := newMembers(t, 3)
-	m.start(1, 2)
-	m.awaitObstacle(1, m.addresses[2]+" does not answer")
-	if got := m.identity(1); got.Cluster != 0 {
-		t.Fatalf("two of three members have created %+v", got)
-	}
-	for _, metadata := range [][]string{nil, {"driftless-for", "leader"}} {
-		if reason, _ := putWithTrailers(t, m.Dial(1), metadata...); reason != "NO_LEADER" {
-			t.Errorf("a write ended with reason %q, which clients do not retry", reason)
+	withMembers(t, 3, func(m *members) {
+		m.Start(1, 2)
+		m.awaitObstacle(1, m.addresses[2]+" does not answer")
+		if got := m.identity(1); got.Cluster != 0 {
+			m.Fatalf("two of three members have created %+v", got)
 		}
-	}
-	m.start(3)
-	m.awaitReady(1, 2, 3)
-	for id := raft.ID(1); id <= 3; id++ {
-		if got := m.identity(id); got.Cluster != m.identity(1).Cluster || got.Self.ID != id {
-			t.Errorf("server %d is %+v, and server 1 is %+v", id, got, m.identity(1))
+		for _, metadata := range [][]string{nil, {"driftless-for", "leader"}} {
+			if reason, _ := putWithTrailers(m.T, m.Dial(1), metadata...); reason != "NO_LEADER" {
+				m.Errorf("a write ended with reason %q, which clients do not retry", reason)
+			}
 		}
-	}
+		m.Start(3)
+		m.awaitReady(1, 2, 3)
+		for id := raft.ID(1); id <= 3; id++ {
+			if got := m.identity(id); got.Cluster != m.identity(1).Cluster || got.Self.ID != id {
+				m.Errorf("server %d is %+v, and server 1 is %+v", id, got, m.identity(1))
+			}
+		}
+	})
 }
 
 func TestASingleMemberIsAClusterAndKeepsItOverARestart(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	m := newMembers(t, 1)
-	m.start(1)
-	m.awaitReady(1)
-	before := m.identity(1)
-	m.Restart(1)
-	m.awaitReady(1)
-	if after := m.identity(1); after != before {
-		t.Errorf("%+v has become %+v", before, after)
-	}
+	withMembers(t, 1, func(m *members) {
+		m.Start(1)
+		m.awaitReady(1)
+		before := m.identity(1)
+		m.Restart(1)
+		m.awaitReady(1)
+		if after := m.identity(1); after != before {
+			m.Errorf("%+v has become %+v", before, after)
+		}
+	})
 }
 
 func TestAMemberThatHasLostItsDiskJoinsAsANewIncarnation(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	m := startWithKey(t)
-	for id := raft.ID(1); id <= 3; id++ {
-		before := m.identity(id)
-		m.Kill(id)
-		m.directories[id-1] = t.TempDir()
-		m.start(id)
-		m.awaitReady(id)
-		m.expectKey(id)
-		// The next server then replays a log in which the leader has an earlier incarnation, at another address.
-		ctx, c := clientOf(t, m.addresses...)
-		if err := c.Cluster(ctx, func(leader api.ClusterClient) error {
-			_, err := leader.Transfer(ctx, &api.TransferRequest{To: uint32(id)})
-			return err
-		}); err != nil {
-			t.Fatal(err)
+	withMembers(t, 3, func(m *members) {
+		m.startWithKey()
+		for id := raft.ID(1); id <= 3; id++ {
+			before := m.identity(id)
+			m.Kill(id)
+			m.Disk(id).Wipe()
+			m.Start(id)
+			m.awaitReady(id)
+			m.expectKey(id)
+			// The next server then replays a log in which the leader has an earlier incarnation, at another address.
+			ctx, c := m.Ctx, m.NewClient()
+			if err := c.Cluster(ctx, func(leader api.ClusterClient) error {
+				_, err := leader.Transfer(ctx, &api.TransferRequest{To: uint32(id)})
+				return err
+			}); err != nil {
+				m.Fatal(err)
+			}
+			if after := m.identity(id); after.Cluster != before.Cluster || after.Self.ID != id || after.Self == before.Self {
+				m.Errorf("%+v has become %+v", before, after)
+			}
 		}
-		if after := m.identity(id); after.Cluster != before.Cluster || after.Self.ID != id || after.Self == before.Self {
-			t.Errorf("%+v has become %+v", before, after)
-		}
-	}
+	})
 }
 
 func TestEmptyMembersCreateNoClusterWhileOneWithDataIsDownOrAlone(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	m := startWithKey(t)
-	for id := range m.Services {
-		m.Kill(id)
-	}
-	m.directories[0], m.directories[1] = t.TempDir(), t.TempDir()
-	m.start(1, 2)
-	m.awaitObstacle(1, "does not answer")
-	m.start(3)
-	m.awaitObstacle(1, "no leader is known")
-	if first, second := m.identity(1), m.identity(2); first.Cluster != 0 || second.Cluster != 0 {
-		t.Errorf("the empty servers have become %+v and %+v", first, second)
-	}
+	withMembers(t, 3, func(m *members) {
+		m.startWithKey()
+		for id := range m.Services {
+			m.Kill(id)
+		}
+		m.Disk(1).Wipe()
+		m.Disk(2).Wipe()
+		m.Start(1, 2)
+		m.awaitObstacle(1, "does not answer")
+		m.Start(3)
+		m.awaitObstacle(1, "no leader is known")
+		if first, second := m.identity(1), m.identity(2); first.Cluster != 0 || second.Cluster != 0 {
+			m.Errorf("the empty servers have become %+v and %+v", first, second)
+		}
+	})
 }
 
 func TestAFirstMemberWithAnOldListCreatesNoSecondCluster(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	m := startWithKey(t)
-	peerAddress := m.Services[1].Server().Address()
-	m.Kill(1)
-	m.Until("another leader", func() bool {
-		status, err := m.Services[2].Server().Status(t.Context())
-		return err == nil && status.Leader.ID > 1
+	withMembers(t, 3, func(m *members) {
+		m.startWithKey()
+		peerAddress := m.Services[1].Server().Address()
+		m.Kill(1)
+		m.Disk(1).Wipe()
+		m.Until("another leader", func() bool {
+			status, err := m.Services[2].Server().Status(m.Ctx)
+			return err == nil && status.Leader.ID > 1
+		})
+		service.StartWith(m.VirtualCluster, 1, func(config *service.Config) {
+			config.Members, config.Server.ElectionTimeout = m.addresses[:1], time.Minute
+			m.listenForPeers(config, peerAddress)
+		})
+		m.awaitObstacle(1, "another cluster takes the server")
+		if identity := m.identity(1); identity.Cluster != 0 {
+			m.Errorf("the empty server has become %+v", identity)
+		}
 	})
-	m.Start(1, service.Config{Address: m.addresses[0], Members: m.addresses[:1], Server: server.Config{
-		Directory: t.TempDir(), Address: peerAddress, Storage: wal.Options{SegmentBytes: 1 << 22}, ElectionTimeout: servicetest.Timeout,
-	}})
-	m.awaitObstacle(1, "another cluster takes the server")
-	if identity := m.identity(1); identity.Cluster != 0 {
-		t.Errorf("the empty server has become %+v", identity)
-	}
 }
 
 func TestAReplacedDirectoryIsRefused(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	m := startWithKey(t)
-	old := m.directories[2]
-	m.Kill(3)
-	m.directories[2] = t.TempDir()
-	m.start(3)
-	m.awaitReady(3)
-	m.Kill(3)
-	m.directories[2] = old
-	m.start(3)
-	if err := m.ready(3, servicetest.Timeout); err == nil || !strings.Contains(err.Error(), "was replaced") {
-		t.Errorf("got %v, want an error that says that it was replaced", err)
-	}
+	withMembers(t, 3, func(m *members) {
+		m.startWithKey()
+		m.Kill(3)
+		old := m.Disk(3).Copy()
+		m.Disk(3).Wipe()
+		m.Start(3)
+		m.awaitReady(3)
+		m.Kill(3)
+		m.Disk(3).RollBack(old)
+		m.Start(3)
+		if err := m.ready(3, time.Minute); err == nil || !strings.Contains(err.Error(), "was replaced") {
+			m.Errorf("got %v, want an error that says that it was replaced", err)
+		}
+	})
 }
 
 func TestANewClusterTakesNoWriteBeforeItSurvivesALostDisk(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	m := newMembers(t, 3)
-	for id := raft.ID(2); id <= 3; id++ { // they answer, and never join
-		m.Start(id, service.Config{Address: m.addresses[id-1], Server: server.Config{Directory: m.directories[id-1], Storage: wal.Options{SegmentBytes: 1 << 22}}})
-	}
-	m.start(1)
-	m.awaitObstacle(1, "only 1 of the 3 members are voters")
-	m.Kill(2)
-	m.start(2)
-	m.awaitObstacle(1, "only 2 of the 3 members are voters")
-	if reason, _ := putWithTrailers(t, m.Dial(1)); reason != "NO_LEADER" {
-		t.Errorf("a write ended with reason %q", reason)
-	}
-	m.Kill(3)
-	m.start(3)
-	m.awaitReady(1, 2, 3)
+	withMembers(t, 3, func(m *members) {
+		for id := raft.ID(2); id <= 3; id++ { // they answer, and never join
+			newServer(m.VirtualCluster, id)
+		}
+		m.Start(1)
+		m.awaitObstacle(1, "only 1 of the 3 members are voters")
+		m.Kill(2)
+		m.Start(2)
+		m.awaitObstacle(1, "only 2 of the 3 members are voters")
+		if reason, _ := putWithTrailers(m.T, m.Dial(1)); reason != "NO_LEADER" {
+			m.Errorf("a write ended with reason %q", reason)
+		}
+		m.Kill(3)
+		m.Start(3)
+		m.awaitReady(1, 2, 3)
+	})
 }
 
 func TestAClusterThatWasCompleteRestartsWithFewerVoters(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	m := startWithKey(t)
-	m.Kill(3)
-	ctx, c := clientOf(t, m.addresses[:2]...)
-	if err := c.Cluster(ctx, func(leader api.ClusterClient) error {
-		_, err := leader.Remove(ctx, &api.RemoveRequest{Id: 3})
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
-	m.Restart(1)
-	m.awaitReady(1)
+	withMembers(t, 3, func(m *members) {
+		m.startWithKey()
+		m.Kill(3)
+		ctx, c := m.Ctx, m.NewClient(1, 2)
+		if err := c.Cluster(ctx, func(leader api.ClusterClient) error {
+			_, err := leader.Remove(ctx, &api.RemoveRequest{Id: 3})
+			return err
+		}); err != nil {
+			m.Fatal(err)
+		}
+		m.Restart(1)
+		m.awaitReady(1)
+	})
 }
 
 func TestAnEmptyMemberDoesNotJoinAnotherKindOfMachine(t *testing.T) {
 	t.Parallel()
-	m := newMembers(t, 1)
-	m.addresses = append(m.addresses, startCustomCluster(t).addresses[0])
-	m.start(1)
-	m.awaitObstacle(1, "another kind of state machine")
+	withMembers(t, 2, func(m *members) {
+		service.StartWith(m.VirtualCluster, 2, func(config *service.Config) { withTally(2, config) })
+		m.Bootstrap(memcluster.ID, 2)
+		m.Start(1)
+		m.awaitObstacle(1, "another kind of state machine")
+	})
 }
 
 func TestAnEmptyMemberDoesNotJoinAnotherClusterAtAMistypedAddress(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	other := servicetest.StartCluster(t, nil, nil)
-	leader := other.Services[other.Leader()]
-	other.Until("the leader knows all addresses", func() bool {
-		status, _ := leader.Server().Status(t.Context())
-		return !slices.ContainsFunc(status.Members, func(m server.MemberStatus) bool { return m.ClientAddress == "" })
+	withMembers(t, 4, func(m *members) {
+		for id := raft.ID(2); id <= 4; id++ {
+			service.StartWith(m.VirtualCluster, id, func(*service.Config) {})
+		}
+		m.Bootstrap(memcluster.ID, 2, 3, 4)
+		m.addresses = []string{memhosts.Address(1), memhosts.Address(m.Leader())}
+		m.Start(1)
+		m.awaitObstacle(1, "not that of these members")
 	})
-	m := newMembers(t, 1)
-	m.addresses = append(m.addresses, leader.Address())
-	m.start(1)
-	m.awaitObstacle(1, "not that of these members")
 }
 
 func TestInvalidMembersAreRefusedBeforeADirectoryIsMade(t *testing.T) {

@@ -3,6 +3,7 @@ package service_test
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
@@ -11,11 +12,11 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/service/servicetest"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/typed"
 )
@@ -35,116 +36,94 @@ func (t *Tally) Query(padding int) (Tally, error) {
 	return Tally{t.Count, strings.Repeat("x", padding)}, nil
 }
 
-// A customCluster runs a Tally.
-type customCluster struct {
-	*servicetest.Cluster
-	configs   map[raft.ID]service.Config
-	addresses []string
-}
-
-func startCustomCluster(t *testing.T) *customCluster {
-	t.Helper()
-	c := &customCluster{configs: map[raft.ID]service.Config{}}
-	c.Cluster = servicetest.StartCluster(t, nil, func(id raft.ID, config *service.Config) {
-		config.Machine = typed.New(&Tally{})
-		c.configs[id] = *config
-	})
-	for _, s := range c.Services {
-		c.addresses = append(c.addresses, s.Address())
-	}
-	return c
-}
-
-// restart kills a server and starts it with a new machine.
-func (c *customCluster) restart(id raft.ID) {
-	c.Helper()
-	c.Kill(id)
-	config := c.configs[id]
-	config.Address, config.Server.Listener, config.Machine = c.Services[id].Address(), nil, typed.New(&Tally{})
-	c.Start(id, config)
-}
+func withTally(_ raft.ID, config *service.Config) { config.Machine = typed.New(&Tally{}) }
 
 func TestACustomMachinesCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
 	const callers, commands = 8, 60
-	c := startCustomCluster(t)
-	ctx, from := clientOf(t, c.addresses...)
-	counts := make(chan int)
-	var tasks sync.WaitGroup
-	for range callers {
-		tasks.Go(func() {
-			for range commands {
-				tally, err := typed.Apply[Tally](ctx, from, 0)
-				if err != nil {
-					t.Error(err)
+	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+		ctx, from := c.Ctx, c.NewClient()
+		counts := make(chan int)
+		var tasks sync.WaitGroup
+		for range callers {
+			tasks.Go(func() {
+				for range commands {
+					tally, err := typed.Apply[Tally](ctx, from, 0)
+					if err != nil {
+						c.Error(err)
+					}
+					counts <- tally.Count
 				}
-				counts <- tally.Count
-			}
-		})
-	}
-	seen := map[int]bool{}
-	for n := 1; n <= callers*commands; n++ {
-		seen[<-counts] = true
-		if n%200 == 0 {
-			c.restart(c.Leader())
+			})
 		}
-	}
-	tasks.Wait()
-	for _, freshness := range []client.Freshness{client.Linearizable, client.Lease, client.Stale(time.Millisecond)} {
-		c.Until("all commands are read", func() bool {
-			tally, err := typed.Query[Tally](ctx, from, 0, freshness)
-			if err != nil || tally.Count > callers*commands || len(seen) != callers*commands {
-				t.Fatalf("%+v, %v, and %d different responses to %d commands", tally, err, len(seen), callers*commands)
+		seen := map[int]bool{}
+		for n := 1; n <= callers*commands; n++ {
+			seen[<-counts] = true
+			if n%200 == 0 {
+				c.Restart(c.Leader())
 			}
-			return tally.Count == callers*commands
-		})
-	}
+		}
+		tasks.Wait()
+		for _, freshness := range []client.Freshness{client.Linearizable, client.Lease, client.Stale(time.Millisecond)} {
+			c.Until("all commands are read", func() bool {
+				tally, err := typed.Query[Tally](ctx, from, 0, freshness)
+				if err != nil || tally.Count > callers*commands || len(seen) != callers*commands {
+					c.Fatalf("%+v, %v, and %d different responses to %d commands", tally, err, len(seen), callers*commands)
+				}
+				return tally.Count == callers*commands
+			})
+		}
+	})
 }
 
 func TestMoreQueriesThanAPipelineRunsAtATimeAreAllAnswered(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	ctx, from := clientOf(t, startCustomCluster(t).addresses...)
-	var tasks sync.WaitGroup
-	for padding := range 500 {
-		tasks.Go(func() {
-			if tally, err := typed.Query[Tally](ctx, from, padding, client.Linearizable); err != nil || len(tally.Padding) != padding {
-				t.Errorf("a question for %d bytes was answered with %d, %v", padding, len(tally.Padding), err)
-			}
-		})
-	}
-	tasks.Wait()
+	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+		ctx, from := c.Ctx, c.NewClient()
+		var tasks sync.WaitGroup
+		for padding := range 500 {
+			tasks.Go(func() {
+				if tally, err := typed.Query[Tally](ctx, from, padding, client.Linearizable); err != nil || len(tally.Padding) != padding {
+					c.Errorf("a question for %d bytes was answered with %d, %v", padding, len(tally.Padding), err)
+				}
+			})
+		}
+		tasks.Wait()
+	})
 }
 
 func TestACustomMachinesStateAndSessionsAreRestoredFromASnapshot(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	c := startCustomCluster(t)
-	at := "http://" + c.Services[c.Follower()].Address()
-	_, opened := curl(t, "POST", at+"/v1/sessions", "")
-	apply := at + "/v1/apply?sequence=5&session=" + strings.Trim(strings.TrimPrefix(opened, `{"session":`), "}")
-	const want = `{"result":{"Count":1,"Padding":"xx"}}`
-	if status, got := curl(t, "POST", apply, "2"); got != want {
-		t.Fatalf("%d %s, want %s", status, got, want)
-	}
-	for id, s := range c.Services {
-		curl(t, "POST", "http://"+s.Address()+"/v1/query", "0") // it has applied the command then
-		if _, err := s.Cluster().Snapshot(t.Context(), &api.SnapshotRequest{}); err != nil {
-			t.Fatal(err)
+	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+		at := "http://" + c.Services[c.Follower()].Address()
+		_, opened := curl(c, "POST", at+"/v1/sessions", "")
+		apply := at + "/v1/apply?sequence=5&session=" + strings.Trim(strings.TrimPrefix(opened, `{"session":`), "}")
+		const want = `{"result":{"Count":1,"Padding":"xx"}}`
+		if status, got := curl(c, "POST", apply, "2"); got != want {
+			c.Fatalf("%d %s, want %s", status, got, want)
 		}
-		c.restart(id)
-		if err := c.Services[id].Ready(t.Context()); err != nil {
-			t.Fatal(err)
+		for id, s := range c.Services {
+			curl(c, "POST", "http://"+s.Address()+"/v1/query", "0") // it has applied the command then
+			if _, err := s.Cluster().Snapshot(c.Ctx, &api.SnapshotRequest{}); err != nil {
+				c.Fatal(err)
+			}
+			c.Restart(id)
+			if err := c.Services[id].Ready(c.Ctx); err != nil {
+				c.Fatal(err)
+			}
 		}
-	}
-	own := httptest.NewServer(c.Services[c.Follower()].Handler())
-	defer own.Close()
-	for _, url := range []string{apply, own.URL + "/v1/query", own.URL + "/v1/query?stale"} {
-		if status, got := curl(t, "POST", url, "2"); got != want {
-			t.Errorf("%s: %d %s, want %s", url, status, got, want)
+		own := &httptest.Server{
+			Listener: c.Network.Listen(memhosts.Address(9)),
+			Config:   &http.Server{Handler: c.Services[c.Follower()].Handler()},
 		}
-	}
+		own.Start()
+		defer own.Close()
+		for _, url := range []string{apply, own.URL + "/v1/query", own.URL + "/v1/query?stale"} {
+			if status, got := curl(c, "POST", url, "2"); got != want {
+				c.Errorf("%s: %d %s, want %s", url, status, got, want)
+			}
+		}
+	})
 }
 
 func reasonFor(err error) string {
@@ -157,53 +136,58 @@ func reasonFor(err error) string {
 func TestLongCommandsAndResultsAreRefusedByTheirCause(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	c := startCustomCluster(t)
-	ctx, from := clientOf(t, c.addresses...)
-	if _, err := typed.Apply[Tally](ctx, from, 8<<10); !errors.Is(err, client.ErrResponseTooLong) {
-		t.Errorf("a long response: %v", err)
-	}
-	if status, body := curl(t, "POST", "http://"+c.addresses[0]+"/v1/apply", "9000"); !strings.Contains(body, "RESPONSE_TOO_LONG") {
-		t.Errorf("a long response without a session: %d %.100s", status, body)
-	}
-	if _, err := typed.Query[Tally](ctx, from, 1<<20, client.Linearizable); reasonFor(err) != "RESPONSE_TOO_LONG" {
-		t.Errorf("a long answer: %v", err)
-	}
-	if _, err := from.Apply(ctx, make([]byte, 1<<20+1)); reasonFor(err) != "VALUE_TOO_LONG" {
-		t.Errorf("a long command: %v", err)
-	}
-	if _, err := from.Apply(ctx, make([]byte, 1<<20)); err != nil {
-		t.Errorf("the longest command: %v", err)
-	}
-	if tally, err := typed.Query[Tally](ctx, from, 1<<19, client.Linearizable); err != nil || tally.Count != 2 {
-		t.Errorf("%d commands were applied, want 2; %v", tally.Count, err)
-	}
+	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+		ctx, from := c.Ctx, c.NewClient()
+		if _, err := typed.Apply[Tally](ctx, from, 8<<10); !errors.Is(err, client.ErrResponseTooLong) {
+			c.Errorf("a long response: %v", err)
+		}
+		if status, body := curl(c, "POST", "http://"+memhosts.Address(1)+"/v1/apply", "9000"); !strings.Contains(body, "RESPONSE_TOO_LONG") {
+			c.Errorf("a long response without a session: %d %.100s", status, body)
+		}
+		if _, err := typed.Query[Tally](ctx, from, 1<<20, client.Linearizable); reasonFor(err) != "RESPONSE_TOO_LONG" {
+			c.Errorf("a long answer: %v", err)
+		}
+		if _, err := from.Apply(ctx, make([]byte, 1<<20+1)); reasonFor(err) != "VALUE_TOO_LONG" {
+			c.Errorf("a long command: %v", err)
+		}
+		if _, err := from.Apply(ctx, make([]byte, 1<<20)); err != nil {
+			c.Errorf("the longest command: %v", err)
+		}
+		if tally, err := typed.Query[Tally](ctx, from, 1<<19, client.Linearizable); err != nil || tally.Count != 2 {
+			c.Errorf("%d commands were applied, want 2; %v", tally.Count, err)
+		}
+	})
 }
 
 func TestRequestsForTheOtherKindOfMachineAreRefused(t *testing.T) {
 	t.Parallel()
-	program, store := startCustomCluster(t), servicetest.StartCluster(t, nil, nil)
-	ctx, ofCustom := clientOf(t, program.addresses...)
-	_, ofStore := clientOf(t, store.Services[store.Leader()].Address())
-	errs := map[string]error{}
-	_, errs["put"] = ofCustom.Put(ctx, "key", nil)
-	_, _, errs["get"] = ofCustom.Get(ctx, "key", client.Linearizable)
-	_, errs["range"] = ofCustom.Range(ctx, client.Range{})
-	_, errs["apply"] = ofStore.Apply(ctx, []byte("0"))
-	_, errs["query"] = ofStore.Query(ctx, []byte("0"), client.Linearizable)
-	empty := servicetest.Open(t, map[raft.ID]string{4: t.TempDir()}, nil, nil)
-	_, ofEmpty := clientOf(t, empty.Services[4].Address())
-	errs["join"] = ofEmpty.Cluster(ctx, func(c api.ClusterClient) error {
-		_, err := c.Join(ctx, &api.JoinRequest{Through: program.addresses[0], Id: 4})
-		return err
-	})
-	for name, err := range errs {
-		if reasonFor(err) != "WRONG_MACHINE" {
-			t.Errorf("%s: %v", name, err)
+	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+		const empty, store = 4, 5
+		newServer(c, store)
+		c.Bootstrap(8, store)
+		ctx, ofCustom := c.Ctx, c.NewClient()
+		ofStore := c.NewClient(store)
+		errs := map[string]error{}
+		_, errs["put"] = ofCustom.Put(ctx, "key", nil)
+		_, _, errs["get"] = ofCustom.Get(ctx, "key", client.Linearizable)
+		_, errs["range"] = ofCustom.Range(ctx, client.Range{})
+		_, errs["apply"] = ofStore.Apply(ctx, []byte("0"))
+		_, errs["query"] = ofStore.Query(ctx, []byte("0"), client.Linearizable)
+		newServer(c, empty)
+		ofEmpty := c.NewClient(empty)
+		errs["join"] = ofEmpty.Cluster(ctx, func(c api.ClusterClient) error {
+			_, err := c.Join(ctx, &api.JoinRequest{Through: memhosts.Address(1), Id: 4})
+			return err
+		})
+		for name, err := range errs {
+			if reasonFor(err) != "WRONG_MACHINE" {
+				c.Errorf("%s: %v", name, err)
+			}
 		}
-	}
-	if status, body := curl(t, "GET", "http://"+program.addresses[0]+"/v1/watch", ""); !strings.Contains(body, "WRONG_MACHINE") {
-		t.Errorf("watch: %d %s", status, body)
-	}
+		if status, body := curl(c, "GET", "http://"+memhosts.Address(1)+"/v1/watch", ""); !strings.Contains(body, "WRONG_MACHINE") {
+			c.Errorf("watch: %d %s", status, body)
+		}
+	})
 }
 
 func TestTheDirectoryOfTheOtherKindOfMachineIsRefused(t *testing.T) {
@@ -238,15 +222,16 @@ type importingMachine struct{ *typed.Machine }
 func (importingMachine) StartsFromImport() bool { return true }
 
 func TestANewServiceSavesTheImportOfItsMachine(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) {
+	adapt := func(_ raft.ID, config *service.Config) {
 		config.Machine = importingMachine{typed.New(&Tally{Count: 100})}
-	})
-	for _, s := range c.Services {
-		c.Until("the log is cut", func() bool {
-			status, err := s.Server().Status(t.Context())
-			return err == nil && status.First > 1
-		})
 	}
+	service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+		for _, s := range c.Services {
+			c.Until("the log is cut", func() bool {
+				status, err := s.Server().Status(c.Ctx)
+				return err == nil && status.First > 1
+			})
+		}
+	})
 }

@@ -26,7 +26,8 @@ func TestAProxyForTheInternetKeepsNeitherServersNorClientsApart(t *testing.T) {
 		}
 		return
 	}
-	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
+	s := startEmptyService(t)
+	mustSucceed(t, errOf(s.cluster.Bootstrap(t.Context(), bootstrapRequest(1, 1, nil))))
 	address := strings.Replace(s.Address(), "127.0.0.1", "0.0.0.0", 1) // reaches the same port, but is not exempt from proxies
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -15,24 +15,21 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 func TestARequestRightAfterABootstrapWaitsForTheFirstElection(t *testing.T) {
 	t.Parallel()
-	s, err := New(&Config{Server: server.Config{Directory: t.TempDir(), Storage: wal.Options{SegmentBytes: 1 << 22}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close(context.Background())
-	s.gateway.started = time.Now().Add(-time.Hour)
-	if _, err := s.cluster.Bootstrap(t.Context(), &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}}); err != nil {
-		t.Fatal(err)
-	}
-	if status, body := serveHTTP(t, s, http.MethodPut, "/v1/keys/key", ""); status != http.StatusOK {
-		t.Errorf("%d %s", status, body)
-	}
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		c.Start()
+		s := c.Services[1]
+		s.gateway.started = time.Now().Add(-time.Hour)
+		if _, err := s.cluster.Bootstrap(c.Ctx, &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}}); err != nil {
+			c.Fatal(err)
+		}
+		if status, body := serveHTTP(c.T, s, http.MethodPut, "/v1/keys/key", ""); status != http.StatusOK {
+			c.Errorf("%d %s", status, body)
+		}
+	})
 }
 
 // A retryCase says how this server and the leader answer each attempt, and how the request ends.

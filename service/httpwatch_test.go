@@ -7,50 +7,49 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/service/servicetest"
+	"github.com/driftless-raft/driftless/service"
 )
 
 // watchLines starts a watch over HTTP.
-func watchLines(t *testing.T, url string) *bufio.Scanner {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+func watchLines(c *service.VirtualCluster, url string) *bufio.Scanner {
+	c.Helper()
+	request, err := http.NewRequestWithContext(c.Ctx, http.MethodGet, url, nil)
 	if err != nil {
-		t.Fatal(err)
+		c.Fatal(err)
 	}
-	response, err := (&http.Client{Timeout: servicetest.Timeout}).Do(request)
+	response, err := c.HTTP(nil).Do(request)
 	if err != nil {
-		t.Fatal(err)
+		c.Fatal(err)
 	}
-	t.Cleanup(func() { response.Body.Close() })
+	c.Cleanup(func() { response.Body.Close() })
 	return bufio.NewScanner(response.Body)
 }
 
 func TestAWatchOfAQuietPrefixSaysHowFarItIsOnlyOnRequest(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, nil)
-	leader := c.Services[c.Leader()].Address()
-	with, without := watchLines(t, "http://"+leader+"/v1/watch?prefix=quiet&progress"), watchLines(t, "http://"+leader+"/v1/watch?prefix=quiet")
-	ctx, from := clientOf(t, leader)
-	put := func(key string) {
-		if _, err := from.Put(ctx, key, nil); err != nil {
-			t.Error(err)
+	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+		leader := c.Services[c.Leader()].Address()
+		with, without := watchLines(c, "http://"+leader+"/v1/watch?prefix=quiet&progress"), watchLines(c, "http://"+leader+"/v1/watch?prefix=quiet")
+		ctx, from := c.Ctx, c.NewClient(c.Leader())
+		put := func(key string) {
+			if _, err := from.Put(ctx, key, nil); err != nil {
+				c.Error(err)
+			}
 		}
-	}
-	var tasks sync.WaitGroup
-	for range 1000 {
-		tasks.Go(func() { put("loud") })
-	}
-	tasks.Wait()
-	for revision := 0; revision < 1000; {
-		with.Scan()
-		if _, err := fmt.Sscanf(with.Text(), `{"revision":%d,"progress":true}`, &revision); err != nil {
-			t.Fatalf("the line %q tells no progress: %v", with.Text(), err)
+		var tasks sync.WaitGroup
+		for range 1000 {
+			tasks.Go(func() { put("loud") })
 		}
-	}
-	put("quiet")
-	if want := `{"key":"quiet","value":"","revision":1001}`; !without.Scan() || without.Text() != want {
-		t.Errorf("without progress the first line is %s, want %s", without.Text(), want)
-	}
+		tasks.Wait()
+		for revision := 0; revision < 1000; {
+			with.Scan()
+			if _, err := fmt.Sscanf(with.Text(), `{"revision":%d,"progress":true}`, &revision); err != nil {
+				c.Fatalf("the line %q tells no progress: %v", with.Text(), err)
+			}
+		}
+		put("quiet")
+		if want := `{"key":"quiet","value":"","revision":1001}`; !without.Scan() || without.Text() != want {
+			c.Errorf("without progress the first line is %s, want %s", without.Text(), want)
+		}
+	})
 }

@@ -18,35 +18,37 @@ import (
 func TestAWatcherThatReadsNothingGetsAnError(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.Events = 50 })
-	values := api.NewKeyValueClient(c.Dial(c.Leader()))
-	from := uint64(0)
-	idle, err := values.Watch(t.Context(), &api.WatchRequest{After: &from})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if first, err := idle.Recv(); err != nil || len(first.GetEvents()) != 0 {
-		t.Fatal(first, err)
-	}
-	for range 400 {
-		if _, err := values.Put(t.Context(), &api.PutRequest{Key: "key", Value: make([]byte, 64<<10)}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for told := from; ; {
-		response, err := idle.Recv()
+	adapt := func(_ raft.ID, config *service.Config) { config.Events = 50 }
+	service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+		values := api.NewKeyValueClient(c.Dial(c.Leader()))
+		from := uint64(0)
+		idle, err := values.Watch(c.Ctx, &api.WatchRequest{After: &from})
 		if err != nil {
-			if reason := reasonIn(err); reason != "TOO_SLOW" && reason != "FORGOTTEN" {
-				t.Errorf("it ended with %v", err)
-			}
-			break
+			c.Fatal(err)
 		}
-		for _, event := range response.GetEvents() {
-			if told++; event.GetItem().GetRevision() != told {
-				t.Fatalf("revision %d after %d", event.GetItem().GetRevision(), told-1)
+		if first, err := idle.Recv(); err != nil || len(first.GetEvents()) != 0 {
+			c.Fatal(first, err)
+		}
+		for range 400 {
+			if _, err := values.Put(c.Ctx, &api.PutRequest{Key: "key", Value: make([]byte, 64<<10)}); err != nil {
+				c.Fatal(err)
 			}
 		}
-	}
+		for told := from; ; {
+			response, err := idle.Recv()
+			if err != nil {
+				if reason := reasonIn(err); reason != "TOO_SLOW" && reason != "FORGOTTEN" {
+					c.Errorf("it ended with %v", err)
+				}
+				break
+			}
+			for _, event := range response.GetEvents() {
+				if told++; event.GetItem().GetRevision() != told {
+					c.Fatalf("revision %d after %d", event.GetItem().GetRevision(), told-1)
+				}
+			}
+		}
+	})
 }
 
 // heapMost is what three servers and their clients may take in a test.

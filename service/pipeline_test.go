@@ -7,12 +7,11 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/service/servicetest"
+	"github.com/driftless-raft/driftless/service"
 )
 
 // askAll sends requests numbered from 1, ends its side of the stream at once, and expects one answer to each.
-func askAll(c *servicetest.Cluster, questions []*api.Question) map[uint64]*api.Answer {
+func askAll(c *service.VirtualCluster, questions []*api.Question) map[uint64]*api.Answer {
 	c.Helper()
 	for i, q := range questions {
 		q.Number = uint64(i + 1)
@@ -38,47 +37,48 @@ func askAll(c *servicetest.Cluster, questions []*api.Question) map[uint64]*api.A
 
 func TestAHalfClosedPipelineAnswersEachRequestWithItsOwnResult(t *testing.T) {
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, nil)
-	const keys = 500
-	var puts, gets []*api.Question
-	for i := range keys {
-		key := fmt.Sprint(i)
-		puts = append(puts, &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: key}}})
-		gets = append(gets, &api.Question{Request: &api.Question_Get{Get: &api.GetRequest{Key: key}}})
-	}
-	askLeader(c, gets[0]) // the leader is ready
-	written, read := askAll(c, puts), askAll(c, gets)
-	for i := range uint64(keys) {
-		put, item := written[i+1].GetPut(), read[i+1].GetGet().GetItem()
-		if item.GetKey() != fmt.Sprint(i) || item.GetRevision() != put.GetRevision() {
-			t.Fatalf("key %d was put at revision %d, and is read as %q at %d", i, put.GetRevision(), item.GetKey(), item.GetRevision())
+	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+		const keys = 500
+		var puts, gets []*api.Question
+		for i := range keys {
+			key := fmt.Sprint(i)
+			puts = append(puts, &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: key}}})
+			gets = append(gets, &api.Question{Request: &api.Question_Get{Get: &api.GetRequest{Key: key}}})
 		}
-	}
+		askLeader(c, gets[0]) // the leader is ready
+		written, read := askAll(c, puts), askAll(c, gets)
+		for i := range uint64(keys) {
+			put, item := written[i+1].GetPut(), read[i+1].GetGet().GetItem()
+			if item.GetKey() != fmt.Sprint(i) || item.GetRevision() != put.GetRevision() {
+				c.Fatalf("key %d was put at revision %d, and is read as %q at %d", i, put.GetRevision(), item.GetKey(), item.GetRevision())
+			}
+		}
+	})
 }
 
 func TestAServerWithoutALeaderRefusesPipelinedReadsThatMustBeFresh(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, nil)
-	c.Leader()
-	survivor := c.Follower()
-	for id := range c.Services {
-		if id != survivor {
-			c.Kill(id)
+	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+		c.Leader()
+		survivor := c.Follower()
+		for id := range c.Services {
+			if id != survivor {
+				c.Kill(id)
+			}
 		}
-	}
-	c.Until("it has given up its leader", func() bool {
-		status, err := c.Services[survivor].Server().Status(t.Context())
-		return err == nil && status.Leader.ID == 0
+		c.Until("it has given up its leader", func() bool {
+			status, err := c.Services[survivor].Server().Status(c.Ctx)
+			return err == nil && status.Leader.ID == 0
+		})
+		for get, served := range map[*api.GetRequest]bool{
+			{Key: "key", Freshness: api.Freshness_STALE}:                      true,
+			{Key: "key", Freshness: api.Freshness_STALE, StalenessMaxMs: 100}: false,
+			{Key: "key", Freshness: api.Freshness_LEASE}:                      false,
+			{Key: "key", Freshness: api.Freshness_LINEARIZABLE}:               false,
+		} {
+			if answer := ask(c, survivor, &api.Question{Request: &api.Question_Get{Get: get}}); (answer.GetGet() != nil) != served {
+				c.Errorf("%v was answered with %v", get, answer)
+			}
+		}
 	})
-	for get, served := range map[*api.GetRequest]bool{
-		{Key: "key", Freshness: api.Freshness_STALE}:                      true,
-		{Key: "key", Freshness: api.Freshness_STALE, StalenessMaxMs: 100}: false,
-		{Key: "key", Freshness: api.Freshness_LEASE}:                      false,
-		{Key: "key", Freshness: api.Freshness_LINEARIZABLE}:               false,
-	} {
-		if answer := ask(c, survivor, &api.Question{Request: &api.Question_Get{Get: get}}); (answer.GetGet() != nil) != served {
-			t.Errorf("%v was answered with %v", get, answer)
-		}
-	}
 }

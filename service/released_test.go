@@ -2,9 +2,11 @@ package service_test
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"testing"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
@@ -15,8 +17,16 @@ import (
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
+// An anyCluster is a cluster in memory, or one on the real files of a release.
+type anyCluster interface {
+	testing.TB
+	Leader() raft.ID
+	Until(what string, holds func() bool)
+	Dial(id raft.ID) *grpc.ClientConn
+}
+
 // ask sends one request to a server.
-func ask(c *servicetest.Cluster, id raft.ID, q *api.Question) *api.Answer {
+func ask(c anyCluster, id raft.ID, q *api.Question) *api.Answer {
 	c.Helper()
 	stream, err := api.NewKeyValueClient(c.Dial(id)).Pipeline(c.Context())
 	if err == nil {
@@ -37,7 +47,7 @@ func ask(c *servicetest.Cluster, id raft.ID, q *api.Question) *api.Answer {
 }
 
 // askLeader sends a request to the leader until one answers: on a busy machine the leader may change.
-func askLeader(c *servicetest.Cluster, q *api.Question) (answer *api.Answer) {
+func askLeader(c anyCluster, q *api.Question) (answer *api.Answer) {
 	c.Helper()
 	c.Until("a leader answers", func() bool {
 		answer = ask(c, c.Leader(), q)
@@ -73,7 +83,7 @@ func TestAClusterOfAnEarlierReleaseKeepsItsData(t *testing.T) {
 		if release == "0.6.0" {
 			want = 409
 		}
-		if got, answer := curl(t, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", ""); got != want {
+		if got, answer := curlWith(t, http.DefaultClient, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", ""); got != want {
 			t.Errorf("a session over HTTP: got %d %s, want %d", got, answer, want)
 		}
 

@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -91,7 +92,7 @@ func TestReleasedServersOfATypedMachineKeepTheirState(t *testing.T) {
 			return s.Server().Read(t.Context(), raft.Linearizable, func() {}) == nil
 		})
 		const want = `{"result":42}`
-		if _, got := curl(t, "POST", "http://"+s.Address()+"/v1/query", "{}"); strings.TrimSpace(got) != want {
+		if _, got := curlWith(t, http.DefaultClient, "POST", "http://"+s.Address()+"/v1/query", "{}"); strings.TrimSpace(got) != want {
 			t.Errorf("server %d: got %s, want %s", id, got, want)
 		}
 	}

@@ -11,15 +11,13 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/service/servicetest"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// backup returns a whole backup.
-func (c cluster) backup(from api.ClusterClient) []byte {
+// downloadBackup returns a whole backup.
+func downloadBackup(c *service.VirtualCluster, from api.ClusterClient) []byte {
 	c.Helper()
 	stream, err := from.Backup(c.Context(), &api.BackupRequest{})
 	if err != nil {
@@ -68,100 +66,99 @@ func restore(stream grpc.ClientStreamingClient[api.RestoreRequest, api.RestoreRe
 
 func TestABackupIsRestoredToAnotherCluster(t *testing.T) {
 	t.Parallel()
-	old := cluster{servicetest.StartCluster(t, nil, nil)}
-	values := api.NewKeyValueClient(old.Dial(old.Leader()))
-	for i := range 300 {
-		if _, err := values.Put(t.Context(), &api.PutRequest{Key: fmt.Sprintf("key %03d", i), Value: bytes.Repeat([]byte{byte(i)}, i)}); err != nil {
-			t.Fatal(err)
+	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+		values := api.NewKeyValueClient(c.Dial(c.Leader()))
+		for i := range 300 {
+			if _, err := values.Put(c.Ctx, &api.PutRequest{Key: fmt.Sprintf("key %03d", i), Value: bytes.Repeat([]byte{byte(i)}, i)}); err != nil {
+				c.Fatal(err)
+			}
 		}
-	}
-	backup := old.backup(api.NewClusterClient(old.Dial(old.Follower())))
+		backup := downloadBackup(c, api.NewClusterClient(c.Dial(c.Follower())))
 
-	c := cluster{servicetest.StartCluster(t, nil, nil)}
-	leader := c.Dial(c.Leader())
-	if _, err := api.NewKeyValueClient(leader).Put(t.Context(), &api.PutRequest{Key: "key 007", Value: []byte("newer")}); err != nil {
-		t.Fatal(err)
-	}
-	damaged := bytes.Clone(backup)
-	damaged[len(damaged)/2]++
-	for _, attempt := range []struct {
-		backup            []byte
-		reason            string
-		restored, present uint64
-	}{{damaged, "BAD_BACKUP", 0, 0}, {backup, "", 299, 1}, {backup, "", 0, 300}} {
-		stream, err := api.NewClusterClient(leader).Restore(t.Context())
-		if err != nil {
-			t.Fatal(err)
+		c.Replace(8)
+		leader := c.Dial(c.Leader())
+		if _, err := api.NewKeyValueClient(leader).Put(c.Ctx, &api.PutRequest{Key: "key 007", Value: []byte("newer")}); err != nil {
+			c.Fatal(err)
 		}
-		r, err := restore(stream, attempt.backup)
-		if reasonIn(err) != attempt.reason || r.GetRestored() != attempt.restored || r.GetPresent() != attempt.present {
-			t.Errorf("%d restored, %d present, %v; want %+v", r.GetRestored(), r.GetPresent(), err, attempt.reason)
+		damaged := bytes.Clone(backup)
+		damaged[len(damaged)/2]++
+		for _, attempt := range []struct {
+			backup            []byte
+			reason            string
+			restored, present uint64
+		}{{damaged, "BAD_BACKUP", 0, 0}, {backup, "", 299, 1}, {backup, "", 0, 300}} {
+			stream, err := api.NewClusterClient(leader).Restore(c.Ctx)
+			if err != nil {
+				c.Fatal(err)
+			}
+			r, err := restore(stream, attempt.backup)
+			if reasonIn(err) != attempt.reason || r.GetRestored() != attempt.restored || r.GetPresent() != attempt.present {
+				c.Errorf("%d restored, %d present, %v; want %+v", r.GetRestored(), r.GetPresent(), err, attempt.reason)
+			}
 		}
-	}
-	read, err := api.NewKeyValueClient(leader).Range(t.Context(), &api.RangeRequest{})
-	if err != nil || len(read.GetItems()) != 300 {
-		t.Fatalf("%d items, %v", len(read.GetItems()), err)
-	}
-	for i, item := range read.GetItems() {
-		want := bytes.Repeat([]byte{byte(i)}, i)
-		if i == 7 {
-			want = []byte("newer")
+		read, err := api.NewKeyValueClient(leader).Range(c.Ctx, &api.RangeRequest{})
+		if err != nil || len(read.GetItems()) != 300 {
+			c.Fatalf("%d items, %v", len(read.GetItems()), err)
 		}
-		if item.GetKey() != fmt.Sprintf("key %03d", i) || !bytes.Equal(item.GetValue(), want) {
-			t.Errorf("item %d is %q: %q", i, item.GetKey(), item.GetValue())
+		for i, item := range read.GetItems() {
+			want := bytes.Repeat([]byte{byte(i)}, i)
+			if i == 7 {
+				want = []byte("newer")
+			}
+			if item.GetKey() != fmt.Sprintf("key %03d", i) || !bytes.Equal(item.GetValue(), want) {
+				c.Errorf("item %d is %q: %q", i, item.GetKey(), item.GetValue())
+			}
 		}
-	}
+	})
 }
 
 func TestARestoreHasAnUnknownOutcomeIfAnyPutHas(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	c := cluster{servicetest.StartCluster(t, nil, nil)}
-	backup := backupOf(t, "key", "no UTF-8: \xff") // the second is refused while the first waits for a majority
-	leader := c.Leader()
-	stream, err := api.NewClusterClient(c.Dial(leader)).Restore(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.Kill(leader%3 + 1)
-	c.Kill((leader+1)%3 + 1)
-	_, err = restore(stream, backup)
-	if reasonIn(err) == "NO_LEADER" {
-		t.Skip("the leader has stepped down before the restore began")
-	}
-	if reasonIn(err) != "OUTCOME_UNKNOWN" {
-		t.Error(err)
-	}
+	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+		backup := backupOf(c.T, "key", "no UTF-8: \xff") // the second is refused while the first waits for a majority
+		leader := c.Leader()
+		stream, err := api.NewClusterClient(c.Dial(leader)).Restore(c.Ctx)
+		if err != nil {
+			c.Fatal(err)
+		}
+		c.Kill(leader%3 + 1)
+		c.Kill((leader+1)%3 + 1)
+		_, err = restore(stream, backup)
+		if reasonIn(err) != "OUTCOME_UNKNOWN" {
+			c.Error(err)
+		}
+	})
 }
 
 func TestARestoreThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	c := cluster{servicetest.StartCluster(t, nil, nil)}
-	backup := backupOf(t, "key", "no UTF-8: \xff") // which the service refuses
-	stream, err := api.NewClusterClient(c.Dial(c.Leader())).Restore(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := restore(stream, backup); reasonIn(err) != "OUTCOME_UNKNOWN" || !strings.Contains(err.Error(), "1 of 2 keys were put") {
-		t.Error(err)
-	}
+	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+		backup := backupOf(c.T, "key", "no UTF-8: \xff") // which the service refuses
+		stream, err := api.NewClusterClient(c.Dial(c.Leader())).Restore(c.Ctx)
+		if err != nil {
+			c.Fatal(err)
+		}
+		if _, err := restore(stream, backup); reasonIn(err) != "OUTCOME_UNKNOWN" || !strings.Contains(err.Error(), "1 of 2 keys were put") {
+			c.Error(err)
+		}
+	})
 }
 
 func TestAnUploadIsRefusedOnceItExceedsTheQuota(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.QuotaBytes = 1 << 20 })
-	stream, err := api.NewClusterClient(c.Dial(c.Leader())).Restore(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range 64 {
-		if stream.Send(&api.RestoreRequest{Piece: make([]byte, 1<<20)}) != nil {
-			break // the answer says why
+	adapt := func(_ raft.ID, config *service.Config) { config.QuotaBytes = 1 << 20 }
+	service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+		stream, err := api.NewClusterClient(c.Dial(c.Leader())).Restore(c.Ctx)
+		if err != nil {
+			c.Fatal(err)
 		}
-	}
-	if _, err := stream.CloseAndRecv(); !strings.Contains(fmt.Sprint(err), "larger than the quota") {
-		t.Error(err)
-	}
+		for range 64 {
+			if stream.Send(&api.RestoreRequest{Piece: make([]byte, 1<<20)}) != nil {
+				break // the answer says why
+			}
+		}
+		if _, err := stream.CloseAndRecv(); !strings.Contains(fmt.Sprint(err), "larger than the quota") {
+			c.Error(err)
+		}
+	})
 }

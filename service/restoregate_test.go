@@ -13,35 +13,23 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
-	"github.com/driftless-raft/driftless/internal/harness/leaks"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
-	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// startSingleLeader starts a service on a directory, and waits until it leads a cluster of its own.
-func startSingleLeader(t *testing.T, directory string, config Config, backup *api.BackupSummary) *Service {
-	t.Helper()
-	leaks.Check(t)
-	config.Server = server.Config{Directory: directory, Storage: wal.Options{SegmentBytes: 1 << 22}, Logger: config.Server.Logger}
-	s, err := New(&config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.Close(context.Background()) })
-	if _, err := s.cluster.Bootstrap(t.Context(), &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}, Restore: backup}); err != nil {
-		t.Fatal(err)
-	}
-	for {
-		if _, err := s.cluster.host.view(t.Context(), api.Freshness_LINEARIZABLE, 0); err == nil {
-			return s
-		} else if pause(t.Context(), pollInterval) != nil {
-			t.Fatal(err)
-		}
-	}
+// startSingleLeader starts server 1 with the events and the quota of a configuration, and waits until it leads a cluster
+// of its own.
+func startSingleLeader(c *VirtualCluster, limits Config, backup *api.BackupSummary) *Service {
+	c.Helper()
+	s := StartWith(c, 1, func(config *Config) {
+		config.Events, config.QuotaBytes = limits.Events, limits.QuotaBytes
+		config.Server.JournalBytes = 0 // saved events must stay valid although the journal is written
+	})
+	request := &api.BootstrapRequest{Cluster: 1, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}, Restore: backup}
+	mustSucceed(c, errOf(s.cluster.Bootstrap(c.Ctx, request)))
+	c.Until("it leads", func() bool { return errOf(s.cluster.host.view(c.Ctx, api.Freshness_LINEARIZABLE, 0)) == nil })
+	return s
 }
 
 func restoreKey(t *testing.T, s *Service, summary *api.BackupSummary, key string) *api.RestoreResponse {
@@ -65,70 +53,69 @@ func serveHTTP(t *testing.T, s *Service, method, path, body string) (int, string
 }
 
 func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	directory, summary := t.TempDir(), &api.BackupSummary{Items: 2, Digest: []byte{1}}
-	s := startSingleLeader(t, directory, Config{}, summary)
-	restoreKey(t, s, summary, "a")
-	if err := s.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if left, err := ReadForRecovery(directory); err != nil || left.Warning == nil {
-		t.Errorf("half a restore is recovered without a warning: %v", err)
-	}
-	s = startSingleLeader(t, directory, Config{}, nil)
-	for _, request := range []string{"GET /v1/keys/b", "GET /v1/keys/b?stale", "GET /v1/keys", "PUT /v1/keys/b", "DELETE /v1/keys/a", "GET /v1/watch", "POST /v1/sessions"} {
-		method, path, _ := strings.Cut(request, " ")
-		if status, body := serveHTTP(t, s, method, path, ""); status != http.StatusServiceUnavailable || !strings.Contains(body, protocol.Restoring) {
-			t.Errorf("%s: %d %s", request, status, body)
+	summary := &api.BackupSummary{Items: 2, Digest: []byte{1}}
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{}, summary)
+		restoreKey(c.T, s, summary, "a")
+		if err := s.Close(c.Ctx); err != nil {
+			c.Fatal(err)
 		}
-	}
-	_, err := s.cluster.Add(t.Context(), &api.AddRequest{Id: 2, Incarnation: 1, Address: "127.0.0.1:1"})
-	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring {
-		t.Errorf("a new member: %v", err)
-	}
-	for _, other := range []*api.BackupSummary{nil, {Items: 2, Digest: []byte{2}}} {
-		if reason, _ := errorinfo.Reason(s.cluster.host.checkExpectedBackup(t.Context(), other)); reason != protocol.BadBackup {
-			t.Errorf("the backup %v is refused with %q", other, reason)
+		if left, err := ReadDiskForRecovery(c, 1); err != nil || left.Warning == nil {
+			c.Errorf("half a restore is recovered without a warning: %v", err)
 		}
-	}
+		s = startSingleLeader(c, Config{}, nil)
+		for _, request := range []string{"GET /v1/keys/b", "GET /v1/keys/b?stale", "GET /v1/keys", "PUT /v1/keys/b", "DELETE /v1/keys/a", "GET /v1/watch", "POST /v1/sessions"} {
+			method, path, _ := strings.Cut(request, " ")
+			if status, body := serveHTTP(c.T, s, method, path, ""); status != http.StatusServiceUnavailable || !strings.Contains(body, protocol.Restoring) {
+				c.Errorf("%s: %d %s", request, status, body)
+			}
+		}
+		_, err := s.cluster.Add(c.Ctx, &api.AddRequest{Id: 2, Incarnation: 1, Address: "127.0.0.1:1"})
+		if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring {
+			c.Errorf("a new member: %v", err)
+		}
+		for _, other := range []*api.BackupSummary{nil, {Items: 2, Digest: []byte{2}}} {
+			if reason, _ := errorinfo.Reason(s.cluster.host.checkExpectedBackup(c.Ctx, other)); reason != protocol.BadBackup {
+				c.Errorf("the backup %v is refused with %q", other, reason)
+			}
+		}
 
-	c, err := client.New(&client.Config{Servers: []string{s.Address()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	found := make(chan bool)
-	go func() {
-		_, is, _ := c.Get(t.Context(), "b", client.Linearizable)
-		found <- is
-	}()
-	restoreKey(t, s, summary, "b")
-	if !<-found {
-		t.Error("a client that waited has not found the last key")
-	}
-	if _, _, err := c.Delete(t.Context(), "b"); err != nil {
-		t.Fatal(err)
-	}
-	if again := restoreKey(t, s, summary, "b"); again.GetRestored() != 0 {
-		t.Error("a part that was sent again has brought a deleted key back")
-	}
+		caller := c.NewClient()
+		found := make(chan bool)
+		go func() {
+			_, is, _ := caller.Get(c.Ctx, "b", client.Linearizable)
+			found <- is
+		}()
+		restoreKey(c.T, s, summary, "b")
+		if !<-found {
+			c.Error("a client that waited has not found the last key")
+		}
+		if _, _, err := caller.Delete(c.Ctx, "b"); err != nil {
+			c.Fatal(err)
+		}
+		if again := restoreKey(c.T, s, summary, "b"); again.GetRestored() != 0 {
+			c.Error("a part that was sent again has brought a deleted key back")
+		}
+	})
 }
 
 func TestARestoredClusterRefusesUnencodedSessionNumbers(t *testing.T) {
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{}, &api.BackupSummary{})
-	opened, err := s.cluster.host.OpenSession(t.Context(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	index, _, _ := sessionCodecOf(1).decode(&api.Session{Id: opened.GetId(), Sequence: 1})
-	if _, why := sendPutInSession(t, s, "foreign", index, 1); why != protocol.SessionEnded {
-		t.Errorf("a command of the original cluster is refused with %q", why)
-	}
-	if _, why := sendPutInSession(t, s, "own", opened.GetId(), 1); why != "" {
-		t.Error(why)
-	}
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{}, &api.BackupSummary{})
+		opened, err := s.cluster.host.OpenSession(c.Ctx, nil)
+		if err != nil {
+			c.Fatal(err)
+		}
+		index, _, _ := sessionCodecOf(1).decode(&api.Session{Id: opened.GetId(), Sequence: 1})
+		if _, why := sendPutInSession(c.T, s, "foreign", index, 1); why != protocol.SessionEnded {
+			c.Errorf("a command of the original cluster is refused with %q", why)
+		}
+		if _, why := sendPutInSession(c.T, s, "own", opened.GetId(), 1); why != "" {
+			c.Error(why)
+		}
+	})
 }
 
 func staleReadAt1(c *VirtualCluster) error {

@@ -65,57 +65,61 @@ func sendPutInSession(t *testing.T, s *Service, key string, number, sequence uin
 
 func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
-	response, err := s.cluster.host.propose(t.Context(), demand{command: []byte{0, sessionCommand, 1}}, 0) // as 0.6.0 does
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, index, _ := session.ParseResponse(response)
-	for range 2 {
-		if revision, why := sendPutInSession(t, s, "key", index, 1); revision != 1 || why != "" {
-			t.Errorf("the first command: revision %d, %s", revision, why)
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{}, nil)
+		response, err := s.cluster.host.propose(c.Ctx, demand{command: []byte{0, sessionCommand, 1}}, 0) // as 0.6.0 does
+		if err != nil {
+			c.Fatal(err)
 		}
-	}
-	if revision, why := sendPutInSession(t, s, "key", index, 2); revision != 2 || why != "" {
-		t.Errorf("the second command: revision %d, %s", revision, why)
-	}
+		_, index, _ := session.ParseResponse(response)
+		for range 2 {
+			if revision, why := sendPutInSession(c.T, s, "key", index, 1); revision != 1 || why != "" {
+				c.Errorf("the first command: revision %d, %s", revision, why)
+			}
+		}
+		if revision, why := sendPutInSession(c.T, s, "key", index, 2); revision != 2 || why != "" {
+			c.Errorf("the second command: revision %d, %s", revision, why)
+		}
+	})
 }
 
 func TestAnUnencodedSessionNumberReachesNoEncodedSession(t *testing.T) {
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
-	opened, err := s.cluster.host.OpenSession(t.Context(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	own := opened.GetId()
-	index, _, _ := sessionCodecOf(1).decode(&api.Session{Id: own, Sequence: 1})
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{}, nil)
+		opened, err := s.cluster.host.OpenSession(c.Ctx, nil)
+		if err != nil {
+			c.Fatal(err)
+		}
+		own := opened.GetId()
+		index, _, _ := sessionCodecOf(1).decode(&api.Session{Id: own, Sequence: 1})
 
-	// Another cluster's client may use the session first. Its command is applied, and it gets its own answer.
-	if revision, why := sendPutInSession(t, s, "foreign", index, 1); revision != 1 || why != "" {
-		t.Errorf("before the session's first command: revision %d, %s", revision, why)
-	}
-	for sequence := uint64(1); sequence <= 3; sequence++ {
-		if revision, why := sendPutInSession(t, s, "own", own, sequence); revision != 1+sequence || why != "" {
-			t.Errorf("command %d: revision %d, %s", sequence, revision, why)
+		// Another cluster's client may use the session first. Its command is applied, and it gets its own answer.
+		if revision, why := sendPutInSession(c.T, s, "foreign", index, 1); revision != 1 || why != "" {
+			c.Errorf("before the session's first command: revision %d, %s", revision, why)
 		}
-	}
-	for sequence := uint64(1); sequence <= 5; sequence++ {
-		if _, why := sendPutInSession(t, s, "foreign", index, sequence); why != protocol.SessionEnded {
-			t.Errorf("another cluster's command %d is refused with %q", sequence, why)
+		for sequence := uint64(1); sequence <= 3; sequence++ {
+			if revision, why := sendPutInSession(c.T, s, "own", own, sequence); revision != 1+sequence || why != "" {
+				c.Errorf("command %d: revision %d, %s", sequence, revision, why)
+			}
 		}
-	}
-	if revision, why := sendPutInSession(t, s, "own", own, 3); revision != 4 || why != "" {
-		t.Errorf("command 3 again: revision %d, %s", revision, why)
-	}
-	if _, why := sendPutInSession(t, s, "own", own, 2); why != protocol.SessionOvertaken {
-		t.Errorf("command 2 after command 3 is refused with %q", why)
-	}
-	for _, sequence := range []uint64{0, encodedSequence} {
-		if _, why := sendPutInSession(t, s, "own", own, sequence); why != protocol.BadRequest {
-			t.Errorf("command %d is refused with %q", sequence, why)
+		for sequence := uint64(1); sequence <= 5; sequence++ {
+			if _, why := sendPutInSession(c.T, s, "foreign", index, sequence); why != protocol.SessionEnded {
+				c.Errorf("another cluster's command %d is refused with %q", sequence, why)
+			}
 		}
-	}
+		if revision, why := sendPutInSession(c.T, s, "own", own, 3); revision != 4 || why != "" {
+			c.Errorf("command 3 again: revision %d, %s", revision, why)
+		}
+		if _, why := sendPutInSession(c.T, s, "own", own, 2); why != protocol.SessionOvertaken {
+			c.Errorf("command 2 after command 3 is refused with %q", why)
+		}
+		for _, sequence := range []uint64{0, encodedSequence} {
+			if _, why := sendPutInSession(c.T, s, "own", own, sequence); why != protocol.BadRequest {
+				c.Errorf("command %d is refused with %q", sequence, why)
+			}
+		}
+	})
 }
 
 // Members of different releases must agree on them.

@@ -7,36 +7,41 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/service/servicetest"
+	"github.com/driftless-raft/driftless/service"
 )
 
 // The cluster's invariants compare the stores and their sessions at the end.
 func TestStoresAreEqualAfterASnapshotUnderLoadAndARestart(t *testing.T) {
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, nil)
-	session := askLeader(c, &api.Question{Request: &api.Question_OpenSession{OpenSession: &api.OpenSessionRequest{}}}).GetOpenSession().GetId()
-	askLeader(c, &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key", Session: &api.Session{Id: session, Sequence: 1}}}})
-	values, restarted := api.NewKeyValueClient(c.Dial(c.Leader())), c.Follower()
-	ctx, stop := context.WithCancel(t.Context())
-	var writers sync.WaitGroup
-	defer writers.Wait()
-	defer stop()
-	for writer := range 8 {
-		writers.Go(func() {
-			for i := 0; ctx.Err() == nil; i++ {
-				_, _ = values.Put(ctx, &api.PutRequest{Key: fmt.Sprint(writer, "/", i)}) // any outcome will do
-			}
+	service.WithServices(t, 3, nil, func(c *service.VirtualCluster) {
+		c.DelayMessages()
+		c.Start()
+		c.Bootstrap(memcluster.ID)
+		session := askLeader(c, &api.Question{Request: &api.Question_OpenSession{OpenSession: &api.OpenSessionRequest{}}}).GetOpenSession().GetId()
+		askLeader(c, &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key", Session: &api.Session{Id: session, Sequence: 1}}}})
+		values, restarted := api.NewKeyValueClient(c.Dial(c.Leader())), c.Follower()
+		ctx, stop := context.WithCancel(c.Ctx)
+		var writers sync.WaitGroup
+		defer writers.Wait()
+		defer stop()
+		for writer := range 8 {
+			writers.Go(func() {
+				for i := 0; ctx.Err() == nil; i++ {
+					_, _ = values.Put(ctx, &api.PutRequest{Key: fmt.Sprint(writer, "/", i)}) // any outcome will do
+				}
+			})
+		}
+		c.Until("it has taken a snapshot under load", func() bool {
+			snapshot, err := c.Services[restarted].Cluster().Snapshot(c.Ctx, &api.SnapshotRequest{})
+			return err == nil && snapshot.GetIndex() > 200
 		})
-	}
-	c.Until("it has taken a snapshot under load", func() bool {
-		snapshot, err := c.Services[restarted].Cluster().Snapshot(t.Context(), &api.SnapshotRequest{})
-		return err == nil && snapshot.GetIndex() > 200
-	})
-	stop()
-	writers.Wait()
-	c.Restart(restarted)
-	c.Until("it has caught up", func() bool {
-		return c.Services[restarted].Server().Read(t.Context(), raft.Linearizable, func() {}) == nil
+		stop()
+		writers.Wait()
+		c.Restart(restarted)
+		c.Until("it has caught up", func() bool {
+			return c.Services[restarted].Server().Read(c.Ctx, raft.Linearizable, func() {}) == nil
+		})
 	})
 }

@@ -11,10 +11,8 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 // A suspendableListener can keep its connections open and drop what clients send.
@@ -50,47 +48,44 @@ func (c suspendableConnection) Read(into []byte) (int, error) {
 }
 
 func TestAWriteForwardedToASuspendedLeaderIsAnsweredWhenAnotherServerLeads(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	for way, ask := range map[string]func(c cluster, leader, follower raft.ID) string{
-		"PUT": func(c cluster, _, follower raft.ID) string {
-			_, answer := curl(t, "PUT", "http://"+c.Services[follower].Address()+"/v1/keys/key", "value")
+	for way, ask := range map[string]func(c *service.VirtualCluster, leader, follower raft.ID) string{
+		"PUT": func(c *service.VirtualCluster, _, follower raft.ID) string {
+			_, answer := curl(c, "PUT", "http://"+c.Services[follower].Address()+"/v1/keys/key", "value")
 			return answer
 		},
-		"PUT on a condition": func(c cluster, _, follower raft.ID) string {
-			_, answer := curl(t, "PUT", "http://"+c.Services[follower].Address()+"/v1/keys/new?revision=0", "value")
+		"PUT on a condition": func(c *service.VirtualCluster, _, follower raft.ID) string {
+			_, answer := curl(c, "PUT", "http://"+c.Services[follower].Address()+"/v1/keys/new?revision=0", "value")
 			return answer
 		},
-		"gRPC": func(c cluster, leader, follower raft.ID) string {
-			_, err := api.NewKeyValueClient(c.Dial(follower)).Put(c.requestFor(leader), &api.PutRequest{Key: "key", Value: []byte("value")})
+		"gRPC": func(c *service.VirtualCluster, leader, follower raft.ID) string {
+			_, err := api.NewKeyValueClient(c.Dial(follower)).Put(requestFor(c, c.Services[leader]), &api.PutRequest{Key: "key", Value: []byte("value")})
 			return reasonIn(err) + " " + fmt.Sprint(err)
 		},
 	} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
 			listeners := map[raft.ID]*suspendableListener{}
-			c := cluster{servicetest.StartCluster(t, nil, func(id raft.ID, config *service.Config) {
-				listener, err := net.Listen("tcp", "127.0.0.1:0")
-				if err != nil {
-					t.Fatal(err)
-				}
-				listeners[id] = &suspendableListener{Listener: listener}
+			adapt := func(id raft.ID, config *service.Config) {
+				listeners[id] = &suspendableListener{Listener: config.Listener}
 				config.Listener = listeners[id]
-			})}
-			leader, follower := c.Leader(), c.Follower()
-			if answer := ask(c, leader, follower); strings.Contains(answer, "OUTCOME_UNKNOWN") { // it connects them
-				t.Fatal(answer)
 			}
-			listeners[leader].suspended.Store(true)
-			answers := make(chan string, 1)
-			go func() { answers <- ask(c, leader, follower) }()
-			c.Until("the write is lost", listeners[leader].dropped.Load)
-			if err := c.Services[leader].Server().Transfer(t.Context(), raft.Member{ID: follower, Incarnation: 100 + uint32(follower)}); err != nil {
-				t.Fatal(err)
-			}
-			if answer := <-answers; !strings.Contains(answer, "OUTCOME_UNKNOWN") || !strings.Contains(answer, "leads now") {
-				t.Errorf("it is answered with %s", answer)
-			}
+			service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+				leader, follower := c.Leader(), c.Follower()
+				if answer := ask(c, leader, follower); strings.Contains(answer, "OUTCOME_UNKNOWN") { // it connects them
+					c.Fatal(answer)
+				}
+				listeners[leader].suspended.Store(true)
+				answers := make(chan string, 1)
+				go func() { answers <- ask(c, leader, follower) }()
+				c.Until("the write is lost", listeners[leader].dropped.Load)
+				if err := c.Services[leader].Server().Transfer(c.Ctx, raft.Member{ID: follower, Incarnation: 100 + uint32(follower)}); err != nil {
+					c.Fatal(err)
+				}
+				if answer := <-answers; !strings.Contains(answer, "OUTCOME_UNKNOWN") || !strings.Contains(answer, "leads now") {
+					c.Errorf("it is answered with %s", answer)
+				}
+			})
 		})
 	}
 }

@@ -159,11 +159,11 @@ func TestAServerThatCantForwardARequestReturnsTheCause(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	own, other := selfSigned(t), selfSigned(t)
-	c := cluster{servicetest.StartCluster(t, own, func(_ raft.ID, config *service.Config) {
+	c := servicetest.StartCluster(t, own, func(_ raft.ID, config *service.Config) {
 		config.ForwardTLS = func() *tls.Config { return other }
-	})}
+	})
 	leader, follower := c.Leader(), c.Follower()
-	_, err := api.NewKeyValueClient(c.Dial(follower)).Put(c.requestFor(leader), &api.PutRequest{Key: "key"})
+	_, err := api.NewKeyValueClient(c.Dial(follower)).Put(requestFor(c, c.Services[leader]), &api.PutRequest{Key: "key"})
 	if reasonIn(err) != "NO_LEADER" || !strings.Contains(err.Error(), "failed to verify certificate") {
 		t.Error(err)
 	}
@@ -194,9 +194,9 @@ func newIssuer(t *testing.T) func(name string, hosts ...string) *tls.Config {
 func TestOnlyOperatorsMayChangeTheCluster(t *testing.T) {
 	t.Parallel()
 	issue := newIssuer(t)
-	c := cluster{servicetest.StartCluster(t, issue("server", "127.0.0.1"), func(_ raft.ID, config *service.Config) {
+	c := servicetest.StartCluster(t, issue("server", "127.0.0.1"), func(_ raft.ID, config *service.Config) {
 		config.Operators = []string{"server", "operator.example"}
-	})}
+	})
 	leader := c.Services[c.Leader()].Address()
 	dial := func(security credentials.TransportCredentials, options ...grpc.DialOption) *grpc.ClientConn {
 		connection, err := grpc.NewClient("passthrough:///"+leader, append(options, grpc.WithTransportCredentials(security))...)
@@ -225,7 +225,7 @@ func TestOnlyOperatorsMayChangeTheCluster(t *testing.T) {
 		t.Errorf("a client asks for the leader: %v", err)
 	}
 	_, removed := api.NewClusterClient(other).Remove(t.Context(), &api.RemoveRequest{Id: 1})
-	_, passed := api.NewClusterClient(other).Remove(c.requestFor(c.Follower()), &api.RemoveRequest{Id: 1})
+	_, passed := api.NewClusterClient(other).Remove(requestFor(c, c.Services[c.Follower()]), &api.RemoveRequest{Id: 1})
 	backup, err := api.NewClusterClient(other).Backup(t.Context(), &api.BackupRequest{})
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,6 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
 // putWithTrailers puts a key as a client does that knows only gRPC, and returns the trailers.
@@ -50,12 +49,13 @@ func TestOnlyARefusalHasTrailersWithTheReasonAndTheLeader(t *testing.T) {
 
 func TestEveryServerTakesARequestForTheLeader(t *testing.T) {
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, nil)
-	for id := range c.Services {
-		to := c.Dial(id)
-		c.Until("a write succeeds", func() bool {
-			reason, _ := putWithTrailers(t, to, "driftless-for", "leader")
-			return reason == ""
-		})
-	}
+	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+		for id := range c.Services {
+			to := c.Dial(id)
+			c.Until("a write succeeds", func() bool {
+				reason, _ := putWithTrailers(c.T, to, "driftless-for", "leader")
+				return reason == ""
+			})
+		}
+	})
 }

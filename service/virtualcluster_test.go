@@ -32,14 +32,28 @@ func WithCluster(t *testing.T, size int, adapt func(raft.ID, *Config), test func
 func WithServices(t *testing.T, size int, adapt func(raft.ID, *Config), test func(c *VirtualCluster)) {
 	t.Helper()
 	virtualtime.Test(t, func(t *testing.T) {
-		test(memcluster.New(t, size, func(id raft.ID, clients net.Listener, own server.Config) (*Service, error) {
-			config := &Config{Listener: clients, Server: own}
-			if adapt != nil {
-				adapt(id, config)
-			}
-			return New(config)
-		}))
+		test(memcluster.New(t, size, starterWith(adapt)))
 	})
+}
+
+func starterWith(adapt func(raft.ID, *Config)) memcluster.Starter[*Service] {
+	return func(id raft.ID, clients net.Listener, own server.Config) (*Service, error) {
+		config := &Config{Listener: clients, Server: own}
+		if adapt != nil {
+			adapt(id, config)
+		}
+		return New(config)
+	}
+}
+
+// StartWith starts a service once with other changes to its configuration than those of its cluster.
+func StartWith(c *VirtualCluster, id raft.ID, adapt func(*Config)) *Service {
+	c.Helper()
+	usual := c.Starter
+	defer func() { c.Starter = usual }()
+	c.Starter = starterWith(func(_ raft.ID, config *Config) { adapt(config) })
+	c.Start(id)
+	return c.Services[id]
 }
 
 // shortLog makes a service cheaper to start. Its commands must be short.

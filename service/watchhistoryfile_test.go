@@ -19,7 +19,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -56,121 +56,131 @@ func watchedKeys(t *testing.T, s *Service, prefix string, after uint64) (keys []
 }
 
 // restartAfterSnapshot returns the service after a restart that replays no entry.
-func restartAfterSnapshot(t *testing.T, s *Service, whileStopped func(file string)) *Service {
-	t.Helper()
-	_, err := s.cluster.Snapshot(t.Context(), nil)
+func restartAfterSnapshot(c *VirtualCluster, s *Service, whileStopped func(file string)) *Service {
+	c.Helper()
+	_, err := s.cluster.Snapshot(c.Ctx, nil)
 	if err == nil { // the log is cut a moment later
-		_, err = s.cluster.pollStatus(t.Context(), func(status *server.Status) (bool, error) { return status.First > status.Snapshot, nil })
+		_, err = s.cluster.pollStatus(c.Ctx, func(status *server.Status) (bool, error) { return status.First > status.Snapshot, nil })
 	}
 	if err := errors.Join(err, s.Close(context.Background())); err != nil {
-		t.Fatal(err)
+		c.Fatal(err)
 	}
-	directory := s.cluster.config.Server.Directory
-	whileStopped(filepath.Join(directory, datadir.Events))
-	return startSingleLeader(t, directory, Config{Events: s.cluster.config.Events}, nil)
+	whileStopped(memcluster.Path(datadir.Events))
+	return startSingleLeader(c, Config{Events: s.cluster.config.Events}, nil)
 }
 
 func TestAServiceWithANegativeNumberOfEventsClosesDespiteSavedOnes(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
-	putKeys(t, s, "a", "b")
-	s = restartAfterSnapshot(t, s, func(string) { s.cluster.config.Events = -1 })
-	if err := s.Close(t.Context()); err != nil {
-		t.Error(err)
-	}
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{}, nil)
+		putKeys(c.T, s, "a", "b")
+		s = restartAfterSnapshot(c, s, func(string) { s.cluster.config.Events = -1 })
+		if err := s.Close(c.Ctx); err != nil {
+			c.Error(err)
+		}
+	})
 }
 
 func TestAWatchResumesAfterRestarts(t *testing.T) {
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{Events: 4}, nil)
-	putKeys(t, s, "a", "b", "c")
-	s = restartAfterSnapshot(t, s, func(string) {})
-	putKeys(t, s, "d", "e")
-	s = restartAfterSnapshot(t, s, func(string) {})
-	putKeys(t, s, "f")
-	if keys, reason := watchedKeys(t, s, "", 1); !slices.Equal(keys, []string{"b", "c", "d", "e", "f"}) {
-		t.Errorf("%q, %s", keys, reason)
-	}
-	if keys, reason := watchedKeys(t, s, "", 0); reason != protocol.Forgotten {
-		t.Errorf("before the saved changes: %q, %s", keys, reason)
-	}
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{Events: 4}, nil)
+		putKeys(c.T, s, "a", "b", "c")
+		s = restartAfterSnapshot(c, s, func(string) {})
+		putKeys(c.T, s, "d", "e")
+		s = restartAfterSnapshot(c, s, func(string) {})
+		putKeys(c.T, s, "f")
+		if keys, reason := watchedKeys(c.T, s, "", 1); !slices.Equal(keys, []string{"b", "c", "d", "e", "f"}) {
+			c.Errorf("%q, %s", keys, reason)
+		}
+		if keys, reason := watchedKeys(c.T, s, "", 0); reason != protocol.Forgotten {
+			c.Errorf("before the saved changes: %q, %s", keys, reason)
+		}
+	})
 }
 
 func TestSavedEventsThatDoNotFitAreNotServed(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
-	putKeys(t, s, "a", "b")
-	var older []byte
-	s = restartAfterSnapshot(t, s, func(file string) { older, _ = os.ReadFile(file) })
-	putKeys(t, s, "c")
-	damaged := slices.Clone(older)
-	damaged[len(damaged)/2]++
-	for name, content := range map[string][]byte{"older": older, "damaged": damaged, "empty": nil} {
-		s = restartAfterSnapshot(t, s, func(file string) { _ = os.WriteFile(file, content, 0o600) })
-		if keys, reason := watchedKeys(t, s, "", 1); len(keys) > 0 || reason != protocol.Forgotten {
-			t.Errorf("with the %s file: %q, %s", name, keys, reason)
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{}, nil)
+		putKeys(c.T, s, "a", "b")
+		var older []byte
+		s = restartAfterSnapshot(c, s, func(file string) { older, _ = c.ReadFile(1, file) })
+		putKeys(c.T, s, "c")
+		damaged := slices.Clone(older)
+		damaged[len(damaged)/2]++
+		for name, content := range map[string][]byte{"older": older, "damaged": damaged, "empty": nil} {
+			s = restartAfterSnapshot(c, s, func(file string) { c.WriteFile(1, file, content) })
+			if keys, reason := watchedKeys(c.T, s, "", 1); len(keys) > 0 || reason != protocol.Forgotten {
+				c.Errorf("with the %s file: %q, %s", name, keys, reason)
+			}
 		}
-	}
+	})
 }
 
 func TestSavedEventsOfAnAbandonedHistoryAreNotServed(t *testing.T) {
-	slow.Test(t)
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
-	putKeys(t, s, "abandoned")
-	var abandoned []byte
-	restartAfterSnapshot(t, s, func(file string) { abandoned, _ = os.ReadFile(file) })
-	s = startSingleLeader(t, t.TempDir(), Config{}, nil) // the same cluster, after its disks were put back
-	putKeys(t, s, "real")
-	s = restartAfterSnapshot(t, s, func(file string) { _ = os.WriteFile(file, abandoned, 0o600) })
-	if keys, reason := watchedKeys(t, s, "", 0); len(abandoned) == 0 || reason != protocol.Forgotten {
-		t.Errorf("%q, %s", keys, reason)
-	}
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{}, nil)
+		putKeys(c.T, s, "abandoned")
+		var abandoned []byte
+		restartAfterSnapshot(c, s, func(file string) { abandoned, _ = c.ReadFile(1, file) })
+		c.Kill(1)
+		c.Disk(1).Wipe()
+		s = startSingleLeader(c, Config{}, nil) // the same cluster, after its disks were put back
+		putKeys(c.T, s, "real")
+		s = restartAfterSnapshot(c, s, func(file string) { c.WriteFile(1, file, abandoned) })
+		if keys, reason := watchedKeys(c.T, s, "", 0); len(abandoned) == 0 || reason != protocol.Forgotten {
+			c.Errorf("%q, %s", keys, reason)
+		}
+	})
 }
 
 func TestAWatcherCatchesUpWithoutWaitingForFurtherChanges(t *testing.T) {
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{}, nil)
-	var writers sync.WaitGroup
-	for range 2*watchBatchEvents + 1 {
-		writers.Go(func() { _, _ = s.cluster.host.Put(t.Context(), &api.PutRequest{Key: "other"}) })
-	}
-	writers.Wait()
-	putKeys(t, s, "mine")
-	w, responses := watcher{host: s.cluster.host, prefix: "mine"}, make(chan *api.WatchResponse, 2)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	writers.Go(func() { _ = w.run(ctx, responses, nil); close(responses) })
-	for response := range responses {
-		if len(response.GetEvents()) > 0 {
-			cancel()
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{}, nil)
+		var writers sync.WaitGroup
+		for range 2*watchBatchEvents + 1 {
+			writers.Go(func() { _, _ = s.cluster.host.Put(c.Ctx, &api.PutRequest{Key: "other"}) })
 		}
-	}
-	if cancel(); w.matched == 0 {
-		t.Errorf("the watcher waits at revision %d", w.after)
-	}
+		writers.Wait()
+		putKeys(c.T, s, "mine")
+		w, responses := watcher{host: s.cluster.host, prefix: "mine"}, make(chan *api.WatchResponse, 2)
+		ctx, cancel := context.WithTimeout(c.Ctx, time.Minute)
+		writers.Go(func() { _ = w.run(ctx, responses, nil); close(responses) })
+		for response := range responses {
+			if len(response.GetEvents()) > 0 {
+				cancel()
+			}
+		}
+		if cancel(); w.matched == 0 {
+			c.Errorf("the watcher waits at revision %d", w.after)
+		}
+	})
 }
 
 func TestAWatcherOfAQuietPrefixResumesAfterItsLastChange(t *testing.T) {
 	t.Parallel()
-	s := startSingleLeader(t, t.TempDir(), Config{Events: 4}, nil)
-	putKeys(t, s, "quiet")
-	for i := range 3 {
-		putKeys(t, s, fmt.Sprint("loud", i), "loud", "loud")
-		if keys, reason := watchedKeys(t, s, "quiet", 1); len(keys) > 0 || reason != "" {
-			t.Fatalf("%q, %s", keys, reason)
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{Events: 4}, nil)
+		putKeys(c.T, s, "quiet")
+		for i := range 3 {
+			putKeys(c.T, s, fmt.Sprint("loud", i), "loud", "loud")
+			if keys, reason := watchedKeys(c.T, s, "quiet", 1); len(keys) > 0 || reason != "" {
+				c.Fatalf("%q, %s", keys, reason)
+			}
 		}
-	}
-	putKeys(t, s, "quiet again")
-	if keys, reason := watchedKeys(t, s, "quiet", 1); !slices.Equal(keys, []string{"quiet again"}) {
-		t.Errorf("%q, %s", keys, reason)
-	}
-	for prefix, after := range map[string]uint64{"quiet": 0, "loud": 1} {
-		if keys, reason := watchedKeys(t, s, prefix, after); reason != protocol.Forgotten {
-			t.Errorf("%s after %d: %q, %s", prefix, after, keys, reason)
+		putKeys(c.T, s, "quiet again")
+		if keys, reason := watchedKeys(c.T, s, "quiet", 1); !slices.Equal(keys, []string{"quiet again"}) {
+			c.Errorf("%q, %s", keys, reason)
 		}
-	}
+		for prefix, after := range map[string]uint64{"quiet": 0, "loud": 1} {
+			if keys, reason := watchedKeys(c.T, s, prefix, after); reason != protocol.Forgotten {
+				c.Errorf("%s after %d: %q, %s", prefix, after, keys, reason)
+			}
+		}
+	})
 }
 
 // savedRevisions returns a saved history of a cluster, with the revisions from first to last.

@@ -179,6 +179,12 @@ func (c *Cluster[S]) Replace(cluster uint64) {
 	c.Bootstrap(cluster)
 }
 
+// DelayMessages has each message take a millisecond. Without that, virtual time stands still while a caller sends one
+// request after another. It is called before any service starts.
+func (c *Cluster[S]) DelayMessages() {
+	c.Network.Latency = func(_, _ string, _ []byte) time.Duration { return time.Millisecond }
+}
+
 // Cut lets nothing pass between two servers until Network.Heal. The test still reaches both.
 func (c *Cluster[S]) Cut(a, b raft.ID) { c.Network.Cut(memhosts.Host(a), memhosts.Host(b)) }
 
@@ -191,8 +197,14 @@ func (c *Cluster[S]) Isolate(id raft.ID) {
 	}
 }
 
-// Dial connects to a service until the test ends, in plaintext unless an option says otherwise.
-func (c *Cluster[S]) Dial(id raft.ID, options ...grpc.DialOption) *grpc.ClientConn {
+// Dial connects to a service in plaintext until the test ends.
+func (c *Cluster[S]) Dial(id raft.ID) *grpc.ClientConn {
+	c.Helper()
+	return c.DialWith(id)
+}
+
+// DialWith is Dial with options, such as for TLS.
+func (c *Cluster[S]) DialWith(id raft.ID, options ...grpc.DialOption) *grpc.ClientConn {
 	c.Helper()
 	connection, err := grpc.NewClient("passthrough:///"+memhosts.Address(id), append([]grpc.DialOption{
 		grpc.WithContextDialer(c.Network.Dialer(ClientHost)), grpc.WithTransportCredentials(insecure.NewCredentials()),
