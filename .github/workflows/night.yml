@@ -10,7 +10,7 @@ permissions:
 
 jobs:
   ci:
-    # CONTRIBUTING.md says which stages need a runner of your own.
+    # On GitHub's own runner, the stages that need root are left out.
     runs-on: ${{ vars.CI_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 360
     steps:
@@ -22,4 +22,4 @@ jobs:
         with:
           go-version: "1.26"
       - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run --all
+      - run: .ci/run --night

@@ -14,7 +14,10 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-var unstableSeeds = flag.Int("unstable-seeds", 100, "how many histories run on an unstable disk")
+var (
+	unstableSeeds     = flag.Int("unstable-seeds", 100, "how many histories run on an unstable disk")
+	firstUnstableSeed = flag.Int("first-seed", 0, "the seed of the first history on an unstable disk")
+)
 
 // An unstableHistory is a random one on an unstableDisk, with the states that a restart may find.
 type unstableHistory struct {
@@ -197,7 +200,7 @@ func (h *unstableHistory) next() bool {
 
 func TestOnAnUnstableDiskADurableWriteIsKeptOrItsLossIsReported(t *testing.T) {
 	histories, starts := 0, 0
-	for seed := range *unstableSeeds {
+	for seed := *firstUnstableSeed; seed < *firstUnstableSeed+*unstableSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			choices := random(seed)
 			h := &unstableHistory{history: history{rig: &rig{tb: t, options: small()}, choices: &choices}}

@@ -15,20 +15,19 @@ import (
 
 const root = "../../.."
 
-// stages has a group that never fits, so that its turn passes to the group first.
-const stages = `@prose docs
-@core raft wire
-build | always | true | 1000
-compat | usual | true | 100
+const stages = `@core raft wire
+build | | true | 1000
+    always
+compat | | true | 100
     api
-huge | heavy:huge | true | 3601
-    cluster
-long | heavy:first | true | 2000
-    @core
-longer | heavy:second | true | 2500
-    raft
-quick | heavy:second | true tools/quick | 10
+quick | | true tools/quick | 10
     deploy *_windows.go
+huge | | true | 3601
+    cluster
+long | | true | 2000
+    @core
+longer | | true | 2500
+    raft
 `
 
 // A repository has .ci/run, and a first commit that is long past.
@@ -42,7 +41,9 @@ func newRepository(t *testing.T, table string) *repository {
 	t.Helper()
 	r := &repository{t, t.TempDir(), []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}}
 	r.run("git", "init")
-	r.write(".ci/run", read(t, ".ci/run"))
+	for _, script := range []string{".ci/run", ".ci/needs", ".ci/lengths"} {
+		r.write(script, read(t, script))
+	}
 	r.write(".ci/stages", table)
 	r.commit(-1000, "tools/quick", "deploy/old")
 	return r
@@ -96,10 +97,10 @@ func (r *repository) run(words ...string) string {
 
 // Patterns for the names of stages in the output.
 const (
-	byPath     = `^(\w+) +\S+ +\d+  \S*[./]`
-	byRotation = `^(\w+) .* rotation$`
-	started    = `^=== (\w+):`
-	leftOut    = `^ci: left out for lack of time: (.*)`
+	planned = `^(\w+) +\d+  `
+	byPath  = planned + `\S*[./]`
+	started = `^=== (\w+):`
+	leftOut = `^(\w+) +-  left out: `
 )
 
 // ci runs .ci/run, and returns the stages that a pattern finds in its output.
@@ -116,14 +117,14 @@ func (r *repository) ci(pattern string, flags ...string) string {
 func expect(t *testing.T, got, want string) {
 	t.Helper()
 	if got != want {
-		t.Errorf("got the stages %q, want %q", got, want)
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestAPathChoosesItsStages(t *testing.T) {
 	for path, want := range map[string]string{
 		"docs/README.md": "", "api/a.go": "compat", "wire/deep/ü b.go": "long", "a/b_windows.go": "quick",
-		"deployment/unlisted": "compat", "tools/quick": "compat quick",
+		"deployment/unlisted": "", "tools/quick": "quick",
 	} {
 		t.Run(path, func(t *testing.T) {
 			r := newRepository(t, stages)
@@ -158,12 +159,66 @@ func TestWhatIsNotCommittedIsPartOfTheChange(t *testing.T) {
 	expect(t, r.ci(byPath, "--plan"), "quick long")
 }
 
-func TestEachCommitGivesAnotherGroupItsTurn(t *testing.T) {
-	r := newRepository(t, stages)
-	for _, want := range []string{"longer quick", "huge long", "long", "longer quick"} {
-		r.commit(0)
-		expect(t, r.ci(byRotation, "--plan"), want)
+func TestProseChoosesOnlyBuildLintAndTest(t *testing.T) {
+	r := newRepository(t, read(t, ".ci/stages"))
+	r.commit(0, "docs/concepts/glossary.md", "CHANGELOG.md")
+	expect(t, r.ci(planned, "--plan"), "build lint test")
+}
+
+// withoutRoot has the scripts take the user for an ordinary one.
+func (r *repository) withoutRoot() *repository {
+	r.environment = append(r.environment, "BASH_FUNC_id%%=() { echo 1000; }")
+	return r
+}
+
+func TestAStageIsLeftOutWithTheNameOfWhatItLacks(t *testing.T) {
+	r := newRepository(t, "mounts | root | false | 1\n").withoutRoot()
+	expect(t, r.ci(leftOut+"it needs root", "--all"), "mounts")
+}
+
+func TestEveryNeedOfAStageIsKnown(t *testing.T) {
+	output, exit := newRepository(t, read(t, ".ci/stages")).try("bash", ".ci/run", "--plan", "--all")
+	if exit != 0 {
+		t.Errorf("got exit %d, want 0\n%s", exit, output)
 	}
+}
+
+func TestOnlyAStageWithNeedsForbidsSkipping(t *testing.T) {
+	r := newRepository(t, "plain | | echo plain=$CI | 1\nneedy | history | echo needy=$CI | 1\n")
+	r.environment = append(r.environment, "CI=true")
+	expect(t, r.ci(`^(\w+)=true`, "--all"), "needy")
+}
+
+func TestOnlyANightContinuesAfterAFailure(t *testing.T) {
+	r := newRepository(t, "broken | | false | 1\n always\n"+stages)
+	for line, want := range map[string]bool{"bash .ci/run": false, "bash .ci/run --night": true} {
+		output, _ := r.try(strings.Fields(line)...)
+		if got := strings.Contains(output, "=== build"); got != want {
+			t.Errorf("%s: got continued %v, want %v\n%s", line, got, want, output)
+		}
+	}
+}
+
+const (
+	seededStage = "sim | | echo ran $(seeds 10 100) | 1\n always\n"
+	seedsRun    = `^ran (.*)`
+)
+
+func TestAChangeHasFixedSeeds(t *testing.T) {
+	expect(t, newRepository(t, seededStage).ci(seedsRun), "1-10")
+}
+
+func TestEachNightHasOtherSeeds(t *testing.T) {
+	r := newRepository(t, seededStage)
+	if first, second := r.ci(seedsRun, "--night"), r.ci(seedsRun, "--night"); first == second {
+		t.Errorf("got the seeds %q twice, want different ones", first)
+	}
+}
+
+func TestThePrintedSeedRepeatsANight(t *testing.T) {
+	r := newRepository(t, seededStage)
+	printed, ran, _ := strings.Cut(r.ci(`^(?:ci: the first seed is|ran) (.*)`, "--night"), " ")
+	expect(t, r.ci(seedsRun, "--stage", "sim", "--night", printed), ran)
 }
 
 func TestAPlanStartsNothing(t *testing.T) {
@@ -172,9 +227,9 @@ func TestAPlanStartsNothing(t *testing.T) {
 
 func TestTheTimeThatHasReallyPassedDecidesWhatIsLeftOut(t *testing.T) {
 	for elapsed, want := range map[string]struct{ started, leftOut string }{
-		"0":    {"build longer long quick", "huge"},
-		"1200": {"build long quick", "longer huge"},
-		"3600": {"build", "longer huge long quick"},
+		"0":    {"build long longer", "huge"},
+		"1200": {"build long", "huge longer"},
+		"3600": {"build", "huge long longer"},
 	} {
 		r := newRepository(t, stages)
 		r.commit(0, "raft/a", "cluster/a")
@@ -187,13 +242,13 @@ func TestTheTimeThatHasReallyPassedDecidesWhatIsLeftOut(t *testing.T) {
 func TestStagesThatAreAskedForHaveNoTimeLimit(t *testing.T) {
 	r := newRepository(t, stages)
 	expect(t, r.ci(started, "--stage", "huge"), "huge")
-	expect(t, r.ci(started, "--all"), "build compat huge long longer quick")
+	expect(t, r.ci(started, "--all"), "build compat quick huge long longer")
 }
 
 func TestTheExitCodeTellsFailureFromWrongUsage(t *testing.T) {
-	r := newRepository(t, stages+"broken | heavy:huge | false | 3601\n")
+	r := newRepository(t, stages+"broken | | false | 1\nmounts | root | true | 1\n").withoutRoot()
 	for line, want := range map[string]int{
-		"bash .ci/run --all": 1, "bash .ci/run --stage broken": 1,
+		"bash .ci/run --all": 1, "bash .ci/run --stage broken": 1, "bash .ci/run --stage mounts": 1,
 		"bash .ci/run --base unknown": 2, "bash .ci/run --base": 2, "bash .ci/run --stage unknown": 2,
 	} {
 		if output, got := r.try(strings.Fields(line)...); got != want {
@@ -222,7 +277,8 @@ func TestTheCoreAndTheChartChooseTheirChecks(t *testing.T) {
 func TestEveryPathOfAStageExists(t *testing.T) {
 	for _, line := range regexp.MustCompile(`(?m)^[ @].*`).FindAllString(read(t, ".ci/stages"), -1) {
 		for path := range strings.FieldsSeq(line) {
-			if _, err := os.Stat(filepath.Join(root, path)); err != nil && !strings.ContainsAny(path, "@*") {
+			_, err := os.Stat(filepath.Join(root, path))
+			if err != nil && path != "always" && !strings.ContainsAny(path, "@*") {
 				t.Errorf(".ci/stages: %v", err)
 			}
 		}
