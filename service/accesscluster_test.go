@@ -98,7 +98,7 @@ func (g *guardedCluster) settings(name string, hosts ...string) *tls.Config {
 }
 
 func (g *guardedCluster) dialAs(name string, id raft.ID) *grpc.ClientConn {
-	return g.DialWith(id, grpc.WithTransportCredentials(clientconn.Credentials(g.settings(name))))
+	return g.Dial(id, grpc.WithTransportCredentials(clientconn.Credentials(g.settings(name))))
 }
 
 func (g *guardedCluster) forLeader() context.Context {

@@ -5,15 +5,26 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
+// electSoon is for a single server in real time, which can't lose its leadership however busy the machine is.
+func electSoon(_ raft.ID, config *service.Config) { config.Server.ElectionTimeout = 0 }
+
 func TestAPlaintextLoopbackPortServesNoForeignHost(t *testing.T) {
 	t.Parallel()
-	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.Hosts = []string{"proxy.example"} })
+	c := servicetest.Open(t, map[raft.ID]string{1: t.TempDir()}, nil, func(id raft.ID, config *service.Config) {
+		electSoon(id, config)
+		config.Hosts = []string{"proxy.example"}
+	})
+	alone := &api.BootstrapRequest{Cluster: 7, Id: 1, Members: []*api.Member{{Id: 1, Incarnation: 1}}}
+	if _, err := c.Services[1].Cluster().Bootstrap(t.Context(), alone); err != nil {
+		t.Fatal(err)
+	}
 	at := c.Services[c.Leader()].Address()
 	for host, status := range map[string]int{at: 200, "localhost": 200, "proxy.example": 200, "site.example": 403} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+at+"/v1/keys/key", nil)

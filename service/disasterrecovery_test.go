@@ -156,14 +156,18 @@ func TestRecoveryReportsAnOverwrittenEndOfTheLog(t *testing.T) {
 
 func TestRecoverySurvivesTheLossOfEachFile(t *testing.T) {
 	t.Parallel()
-	for name := range digests(t, released.Unpack(t, "0.6.0/server1")) {
-		directory, whole, _, _ := releasedLog(t)
-		if err := os.Remove(filepath.Join(directory, name)); err != nil {
+	directory, whole, _, _ := releasedLog(t)
+	aside := filepath.Join(t.TempDir(), "aside")
+	for name := range digests(t, directory) {
+		if err := os.Rename(filepath.Join(directory, name), aside); err != nil {
 			t.Fatal(err)
 		}
 		left, err := service.ReadForRecovery(directory)
 		if err == nil && left.Damage == nil && left.LatestView.Revision() != whole.LatestView.Revision() {
 			t.Errorf("without %s, revision %d of %d is read, and no damage", name, left.LatestView.Revision(), whole.LatestView.Revision())
+		}
+		if err := os.Rename(aside, filepath.Join(directory, name)); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -2,11 +2,10 @@ package service_test
 
 import (
 	"cmp"
-	"net/http"
+	"fmt"
 	"slices"
 	"testing"
 
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
@@ -14,19 +13,16 @@ import (
 	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/service/servicetest"
+	"github.com/driftless-raft/driftless/service"
 )
 
-// An anyCluster is a cluster in memory, or one on the real files of a release.
-type anyCluster interface {
-	testing.TB
-	Leader() raft.ID
-	Until(what string, holds func() bool)
-	Dial(id raft.ID) *grpc.ClientConn
+// withJournal has a server continue the journal that a release has left.
+func withJournal(_ raft.ID, config *service.Config) {
+	config.Server.JournalBytes = 0
 }
 
 // ask sends one request to a server.
-func ask(c anyCluster, id raft.ID, q *api.Question) *api.Answer {
+func ask(c *service.VirtualCluster, id raft.ID, q *api.Question) *api.Answer {
 	c.Helper()
 	stream, err := api.NewKeyValueClient(c.Dial(id)).Pipeline(c.Context())
 	if err == nil {
@@ -46,8 +42,8 @@ func ask(c anyCluster, id raft.ID, q *api.Question) *api.Answer {
 	return answer
 }
 
-// askLeader sends a request to the leader until one answers: on a busy machine the leader may change.
-func askLeader(c anyCluster, q *api.Question) (answer *api.Answer) {
+// askLeader sends a request to the leader until one answers.
+func askLeader(c *service.VirtualCluster, q *api.Question) (answer *api.Answer) {
 	c.Helper()
 	c.Until("a leader answers", func() bool {
 		answer = ask(c, c.Leader(), q)
@@ -69,42 +65,43 @@ func TestAClusterOfAnEarlierReleaseKeepsItsData(t *testing.T) {
 	t.Parallel()
 	released.ForEach(t, func(t *testing.T, release string) {
 		t.Parallel()
-		directories := map[raft.ID]string{}
-		for id, name := range map[raft.ID]string{1: "server1", 2: "server2", 4: "server4"} {
-			directories[id] = released.Unpack(t, release+"/"+name)
-		}
 		var before released.Cluster
 		released.Expect(t, release+"/cluster", &before)
-		c := servicetest.Open(t, directories, nil, nil)
-		all := compare(c, &before, nil)
-
-		// A member may go back to 0.6.0, which ignores sessions over HTTP.
-		want := 200
-		if release == "0.6.0" {
-			want = 409
-		}
-		if got, answer := curlWith(t, http.DefaultClient, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", ""); got != want {
-			t.Errorf("a session over HTTP: got %d %s, want %d", got, answer, want)
-		}
-
-		// A session without a command so far applies its first one once.
-		put := &api.PutRequest{Key: "later", Value: []byte("1"), Session: &api.Session{Id: before.Opened, Sequence: 1}}
-		for range 2 {
-			answer := askLeader(c, &api.Question{Request: &api.Question_Put{Put: put}})
-			if revision := answer.GetPut().GetRevision(); revision != all.GetRevision()+1 {
-				t.Errorf("the next put has revision %d, and the store had %d: %v", revision, all.GetRevision(), answer)
+		service.WithServices(t, 4, withJournal, func(c *service.VirtualCluster) {
+			for _, id := range []raft.ID{1, 2, 4} {
+				c.CopyIn(id, released.Unpack(c, fmt.Sprintf("%s/server%d", release, id)))
 			}
-		}
-		for id := range directories {
-			c.Restart(id)
-		}
-		compare(c, &before, &api.Item{Key: put.GetKey(), Value: put.GetValue(), Revision: all.GetRevision() + 1})
+			c.Start(1, 2, 4)
+			all := compare(c, &before, nil)
+
+			// A member may go back to 0.6.0, which ignores sessions over HTTP.
+			want := 200
+			if release == "0.6.0" {
+				want = 409
+			}
+			if got, answer := curl(c, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", ""); got != want {
+				c.Errorf("a session over HTTP: got %d %s, want %d", got, answer, want)
+			}
+
+			// A session without a command so far applies its first one once.
+			put := &api.PutRequest{Key: "later", Value: []byte("1"), Session: &api.Session{Id: before.Opened, Sequence: 1}}
+			for range 2 {
+				answer := askLeader(c, &api.Question{Request: &api.Question_Put{Put: put}})
+				if revision := answer.GetPut().GetRevision(); revision != all.GetRevision()+1 {
+					c.Errorf("the next put has revision %d, and the store had %d: %v", revision, all.GetRevision(), answer)
+				}
+			}
+			for id := range c.Services {
+				c.Restart(id)
+			}
+			compare(c, &before, &api.Item{Key: put.GetKey(), Value: put.GetValue(), Revision: all.GetRevision() + 1})
+		})
 	})
 }
 
 // compare repeats the recorded requests and compares the answers. One item may have been added since. It returns all
 // items.
-func compare(c *servicetest.Cluster, before *released.Cluster, later *api.Item) *api.RangeResponse {
+func compare(c *service.VirtualCluster, before *released.Cluster, later *api.Item) *api.RangeResponse {
 	c.Helper()
 	was := parsed(c, before.Status, &api.StatusResponse{})
 	now, err := api.NewClusterClient(c.Dial(c.Leader())).Status(c.Context(), &api.StatusRequest{})
@@ -144,21 +141,24 @@ func TestAFirstMemberOfAnEarlierReleaseFormsAClusterWithNewServers(t *testing.T)
 	t.Parallel()
 	released.ForEach(t, func(t *testing.T, release string) {
 		t.Parallel()
-		directories := map[raft.ID]string{5: released.Unpack(t, release+"/founder"), 6: released.Unpack(t, release+"/waiting"), 7: t.TempDir()}
-		c := servicetest.Open(t, directories, nil, nil)
-		founders := []*api.Member{{Id: 5, Incarnation: 105}, {Id: 6, Incarnation: 106}, {Id: 7, Incarnation: 107}}
-		for _, id := range []raft.ID{6, 7} {
-			if _, err := api.NewClusterClient(c.Dial(id)).Bootstrap(t.Context(), &api.BootstrapRequest{Cluster: 77, Id: uint32(id), Members: founders}); err != nil {
-				t.Fatal(err)
+		service.WithServices(t, 7, withJournal, func(c *service.VirtualCluster) {
+			c.CopyIn(5, released.Unpack(c, release+"/founder"))
+			c.CopyIn(6, released.Unpack(c, release+"/waiting"))
+			c.Start(5, 6, 7)
+			founders := []*api.Member{{Id: 5, Incarnation: 105}, {Id: 6, Incarnation: 106}, {Id: 7, Incarnation: 107}}
+			for _, id := range []raft.ID{6, 7} {
+				if _, err := api.NewClusterClient(c.Dial(id)).Bootstrap(c.Ctx, &api.BootstrapRequest{Cluster: 77, Id: uint32(id), Members: founders}); err != nil {
+					c.Fatal(err)
+				}
 			}
-		}
-		put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "first"}}}
-		if answer := askLeader(c, put); answer.GetPut().GetRevision() == 0 {
-			t.Errorf("the first put is answered by %v", answer)
-		}
-		now, err := c.Services[5].Server().Status(t.Context())
-		if err != nil || now.Identity.Cluster != 77 || now.Identity.Self != (raft.Member{ID: 5, Incarnation: 105}) {
-			t.Errorf("the founder is %+v, %v", now.Identity, err)
-		}
+			put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "first"}}}
+			if answer := askLeader(c, put); answer.GetPut().GetRevision() == 0 {
+				c.Errorf("the first put is answered by %v", answer)
+			}
+			now, err := c.Services[5].Server().Status(c.Ctx)
+			if err != nil || now.Identity.Cluster != 77 || now.Identity.Self != (raft.Member{ID: 5, Incarnation: 105}) {
+				c.Errorf("the founder is %+v, %v", now.Identity, err)
+			}
+		})
 	})
 }

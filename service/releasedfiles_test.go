@@ -2,7 +2,6 @@ package service_test
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -46,8 +45,12 @@ func TestAWatchResumesWithTheEventsThatAReleaseSaved(t *testing.T) {
 		t.Skip("the checksum of the events covers the nanoseconds of file times, which Windows rounds")
 	}
 	t.Parallel()
-	c := servicetest.Open(t, map[raft.ID]string{1: released.Unpack(t, "0.7.0/restored")}, nil, nil)
-	all := askLeader(c, &api.Question{Request: &api.Question_Range{Range: &api.RangeRequest{}}}).GetRange()
+	// The saved events are valid only with the times of the real files.
+	c := servicetest.Open(t, map[raft.ID]string{1: released.Unpack(t, "0.7.0/restored")}, nil, electSoon)
+	all, err := api.NewKeyValueClient(c.Dial(c.Leader())).Range(t.Context(), &api.RangeRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
 	stream, err := api.NewKeyValueClient(c.Dial(1)).Watch(t.Context(), &api.WatchRequest{After: new(uint64(0))})
 	if err != nil {
 		t.Fatal(err)
@@ -80,20 +83,24 @@ func (s *releasedSum) Query(struct{}) (int, error) { return s.Total, nil }
 // Server 3 had miscounted. It answers only if today's digest of its data is the one that the release has stored.
 func TestReleasedServersOfATypedMachineKeepTheirState(t *testing.T) {
 	t.Parallel()
-	folder, directories := released.Unpack(t, "0.7.0/custom"), map[raft.ID]string{}
-	for id := raft.ID(1); id <= 3; id++ {
-		directories[id] = filepath.Join(folder, fmt.Sprint(id))
-	}
-	c := servicetest.Open(t, directories, nil, func(_ raft.ID, config *service.Config) {
+	adapt := func(id raft.ID, config *service.Config) {
+		withJournal(id, config)
 		config.Machine, config.Server.StableResponses = typed.New(&releasedSum{}), true
-	})
-	for id, s := range c.Services {
-		c.Until(fmt.Sprintf("server %d serves reads", id), func() bool {
-			return s.Server().Read(t.Context(), raft.Linearizable, func() {}) == nil
-		})
-		const want = `{"result":42}`
-		if _, got := curlWith(t, http.DefaultClient, "POST", "http://"+s.Address()+"/v1/query", "{}"); strings.TrimSpace(got) != want {
-			t.Errorf("server %d: got %s, want %s", id, got, want)
-		}
 	}
+	service.WithServices(t, 3, adapt, func(c *service.VirtualCluster) {
+		folder := released.Unpack(c, "0.7.0/custom")
+		for id := raft.ID(1); id <= 3; id++ {
+			c.CopyIn(id, filepath.Join(folder, fmt.Sprint(id)))
+		}
+		c.Start()
+		for id, s := range c.Services {
+			c.Until(fmt.Sprintf("server %d serves reads", id), func() bool {
+				return s.Server().Read(c.Ctx, raft.Linearizable, func() {}) == nil
+			})
+			const want = `{"result":42}`
+			if _, got := curl(c, "POST", "http://"+s.Address()+"/v1/query", "{}"); strings.TrimSpace(got) != want {
+				c.Errorf("server %d: got %s, want %s", id, got, want)
+			}
+		}
+	})
 }

@@ -55,11 +55,11 @@ type Cluster[S Service] struct {
 
 	Ctx      context.Context // ends with the test, or after Timeout
 	Services map[raft.ID]S   // also those that were killed
+	Started  []S             // also those that a restart has replaced
 	Starter  Starter[S]
 
-	size    int
-	logs    map[raft.ID]*Log
-	started []S
+	size int
+	logs map[raft.ID]*Log
 
 	mutex   sync.Mutex // of clients, because any goroutine may connect
 	clients []func()
@@ -103,7 +103,7 @@ func (c *Cluster[S]) TryStart(id raft.ID) error {
 		_ = config.Listener.Close() // it may be closed already
 		return err
 	}
-	c.Services[id], c.started = s, append(c.started, s)
+	c.Services[id], c.Started = s, append(c.Started, s)
 	return nil
 }
 
@@ -197,14 +197,8 @@ func (c *Cluster[S]) Isolate(id raft.ID) {
 	}
 }
 
-// Dial connects to a service in plaintext until the test ends.
-func (c *Cluster[S]) Dial(id raft.ID) *grpc.ClientConn {
-	c.Helper()
-	return c.DialWith(id)
-}
-
-// DialWith is Dial with options, such as for TLS.
-func (c *Cluster[S]) DialWith(id raft.ID, options ...grpc.DialOption) *grpc.ClientConn {
+// Dial connects to a service until the test ends, in plaintext unless an option says otherwise.
+func (c *Cluster[S]) Dial(id raft.ID, options ...grpc.DialOption) *grpc.ClientConn {
 	c.Helper()
 	connection, err := grpc.NewClient("passthrough:///"+memhosts.Address(id), append([]grpc.DialOption{
 		grpc.WithContextDialer(c.Network.Dialer(ClientHost)), grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -306,7 +300,7 @@ func (c *Cluster[S]) end() {
 	for _, closeClient := range clients {
 		closeClient()
 	}
-	for _, s := range c.started {
+	for _, s := range c.Started {
 		_ = kill(s) // a test may have made it fail
 		ExpectNoConnections(c.T, s)
 	}

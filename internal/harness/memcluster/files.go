@@ -2,6 +2,7 @@ package memcluster
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -44,6 +45,25 @@ func (c *Cluster[S]) WriteFile(id raft.ID, path string, content []byte) {
 	}
 	_, err = file.Write(content)
 	if err := errors.Join(err, file.Close(), files.Rename(written, path)); err != nil {
+		c.Fatal(err)
+	}
+}
+
+// CopyIn copies the files of a real directory to a server's data directory, without their times.
+func (c *Cluster[S]) CopyIn(id raft.ID, directory string) {
+	c.Helper()
+	from := os.DirFS(directory)
+	err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(from, name)
+		if err == nil {
+			c.WriteFile(id, Path(name), content)
+		}
+		return err
+	})
+	if err != nil {
 		c.Fatal(err)
 	}
 }
