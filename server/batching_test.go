@@ -79,7 +79,7 @@ func TestNewCommandsAreWrittenWhileEarlierOnesAreApplied(t *testing.T) {
 			s.acknowledge(2)
 			s.propose("b")
 		})
-		s.Equal("applied, and syncs", []int{len(s.machine.commands), s.disk.syncs() - syncs}, []int{0, 1})
+		s.Equal("applied, and syncs", []int{int(s.machine.applied.Load()), s.disk.syncs() - syncs}, []int{0, 1})
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	counting "github.com/driftless-raft/driftless/internal/harness/ledger"
@@ -29,6 +30,7 @@ func serveAlone(t *testing.T, directory *Config, m statemachine.Machine, create 
 		mustSucceed(t, create(s))
 	}
 	time.Sleep(5 * time.Second)
+	synctest.Wait() // Unlike a sleep, this orders what the server has done before what the test does next.
 	return s
 }
 

@@ -75,7 +75,8 @@ func TestAMismatchThatCanNotBeStoredIsLogged(t *testing.T) {
 
 func TestTheMismatchOfADeletedLogDoesNotStopANewMember(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
-		s.must(s.files.write(filepath.Join(s.settings.Directory, datadir.Mismatch), (&divergence.IndexDigest{Index: 1, Digest: divergence.Digest{Commands: 1}}).Encode(nil)))
+		majority := divergence.IndexDigest{Index: 1, Digest: divergence.Digest{Commands: 1}}
+		s.must(s.files.write(filepath.Join(s.settings.Directory, datadir.Mismatch), majority.Encode(nil)))
 		s.restart()
 		s.follow("vvv")
 		s.commitEntries(commandEntry("first"), commandEntry("later"))
@@ -134,7 +135,8 @@ func TestRecoveryWarnsOfADifferenceUntilAMajorityConfirmsTheData(t *testing.T) {
 			s.commitUpTo(10)
 			s.comparison.receiveDigest(step.digest)
 			s.stop()
-			if found, err := b.settings.ReadForRecovery(new(fixtures.Letters), nil); err != nil || (found.Warning != nil) != step.warns {
+			found, err := b.settings.ReadForRecovery(new(fixtures.Letters), nil)
+			if err != nil || (found.Warning != nil) != step.warns {
 				t.Errorf("after %+v: %+v, %v", step.digest, found, err)
 			}
 			s.restart()

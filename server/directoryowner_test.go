@@ -48,7 +48,8 @@ func TestADirectoryIsRefusedByEveryKindOfMachineThatHasNotWrittenIt(t *testing.T
 func TestACustomMachineThatHasLostItsFileIsNotifiedHowToKeepItsData(t *testing.T) {
 	config := inMemory(new(Config))
 	files, directory := filesOf(config), config.Directory
-	if err := checkKind(hosting.Custom, files.directoryAt(directory)); err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
+	err := checkKind(hosting.Custom, files.directoryAt(directory))
+	if err == nil || !strings.Contains(err.Error(), `write "service-machine" into that file`) {
 		t.Errorf("without the file: %v", err)
 	}
 	mustSucceed(t, files.write(filepath.Join(directory, datadir.Owner), []byte("service-machine\n")))

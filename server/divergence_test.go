@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 // A divergedMachine is in a wrong state, which its responses show.
@@ -184,7 +185,7 @@ func tamper(files testFiles, folder string, change func(*mainLoop) error) error 
 	if err != nil {
 		return err
 	}
-	config := &Config{Directory: folder}
+	config := &Config{Directory: folder, Storage: wal.Options{SegmentBytes: builtSegmentBytes}}
 	if err := config.setDefaultsAndCheck(); err != nil {
 		return errors.Join(err, directory.Close())
 	}

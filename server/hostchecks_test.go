@@ -13,7 +13,7 @@ import (
 )
 
 // isolateSlowLeader makes server 1 the leader, has it serve a lease read, and then slows its clock and cuts it off.
-func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm raft.Instant) error {
+func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm int) error {
 	s, clock := c.at(1), environment.NewVirtualClock()
 	s.crash()
 	s.configure(config).host.clock = clock
@@ -28,7 +28,7 @@ func (c *testCluster) isolateSlowLeader(ctx context.Context, config *Config, ppm
 		time.Sleep(unit / 10)
 	}
 	time.Sleep(unit / 10)
-	clock.SetDrift(-int(ppm))
+	clock.SetDrift(-ppm)
 	return errors.Join(c.Cut(1, 2), c.Cut(1, 3), c.Cut(2, 1), c.Cut(3, 1))
 }
 

@@ -154,9 +154,9 @@ func TestAnIdleServerReportsItsDurableIndexAfterASecond(t *testing.T) {
 		s.follow("lvv")
 		s.commitEntries(commandEntry("a"))
 		s.commitEntries(commandEntry("b"))
-		s.Equal("at first", s.reported, 1)
+		s.Equal("at first", s.reportedIndex(), 1)
 		s.Sleep(history.ReportInterval)
-		s.Equal("then", s.reported, 2)
+		s.Equal("then", s.reportedIndex(), 2)
 	})
 }
 
@@ -166,9 +166,9 @@ func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
 		s.disk.hold() // so that there is nothing else to report
 		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)})
 		s.commitEntries(commandEntry("a"))
-		s.Equal("at first", len(s.digests), 1)
+		s.Equal("at first", s.digestsSent(), 1)
 		s.Sleep(divergence.SendInterval)
-		s.Equal("then", len(s.digests), 2)
+		s.Equal("then", s.digestsSent(), 2)
 	})
 }
 

@@ -132,7 +132,7 @@ func TestTheCoresRefusalsReachTheCaller(t *testing.T) {
 func TestALocatedAddressOverridesTheSettingsIfItCanBeStored(t *testing.T) {
 	withScriptedServer(t, func(c *Config) { c.Peers = map[raft.ID]string{2: "configured"} }, func(s *scriptedServer) {
 		s.must(s.Bootstrap(s.T.Context(), &identityOfServer1, membersOf("vv")))
-		s.Equal("dialled without a message to send", s.dialled, []string{"configured"})
+		s.Equal("dialled without a message to send", s.dialledAddresses(), []string{"configured"})
 		s.must(s.Locate(s.T.Context(), 2, "located", ""))
 		s.Equal("the address", s.currentMetrics().Members[1].Address, "located")
 		s.settings.Peers = nil
@@ -186,7 +186,7 @@ func TestAPeerThatIsNoMemberHereIsDialledBack(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.connect(9)
-		s.Equal(fmt.Sprint(s.dialled), slices.Contains(s.dialled, "peer-9"), true)
+		s.Equal(fmt.Sprint(s.dialledAddresses()), slices.Contains(s.dialledAddresses(), "peer-9"), true)
 	})
 }
 

@@ -284,7 +284,8 @@ func TestAServerStartsWhereItsHistoryCanNotBeWritten(t *testing.T) {
 			}
 		}
 		before := generationOf(s.server.Server)
-		if err := errors.Join(s.files.RemoveAll(filepath.Join(s.directory(), datadir.History+".part")), c.proposeFor(ctx, 2*history.GenerationInterval)); err != nil {
+		removed := s.files.RemoveAll(filepath.Join(s.directory(), datadir.History+".part"))
+		if err := errors.Join(removed, c.proposeFor(ctx, 2*history.GenerationInterval)); err != nil {
 			return err
 		}
 		if generationOf(s.server.Server) == before {

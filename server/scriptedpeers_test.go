@@ -27,7 +27,7 @@ type scriptedPeers struct {
 	timeouts   map[raft.ID]peers.LeaseTimeouts // by default the server's own
 	remembered oldcopy.PeerRecord
 
-	// What they have got.
+	// What they have got. Tests read it under the mutex, because a timer of the server's may add to it afterwards.
 	dialled  []string
 	messages []raft.Message
 	digests  []divergence.IndexDigest
@@ -82,8 +82,29 @@ func (s *scriptedServer) noteFrame(in *peers.Inbound) {
 	}
 }
 
+// reportedIndex returns what the server has last reported as durable.
+func (s *scriptedServer) reportedIndex() raft.Index {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return s.reported
+}
+
+func (s *scriptedServer) digestsSent() int {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return len(s.digests)
+}
+
+func (s *scriptedServer) dialledAddresses() []string {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return slices.Clone(s.dialled)
+}
+
 // sentTo returns the messages of a kind that a peer has got.
 func (s *scriptedServer) sentTo(id raft.ID, kind raft.MessageKind) []raft.Message {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
 	return slices.DeleteFunc(slices.Clone(s.messages), func(m raft.Message) bool { return m.To.ID != id || m.Kind != kind })
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,7 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// Three helpers run a server in virtual time. Copy a test that uses the first one that fits:
+// Three helpers run a server in virtual time, on a machine in memory. Copy a test that uses the first one that fits:
 //
 //   - withScriptedServer, here: one running server. The test calls its exported methods, and plays its peers on the wire.
 //   - withSteppedServer (steppedserver_test.go): one server whose main loop stands still. The test calls the loop's
@@ -59,7 +60,8 @@ func withScriptedServer(t *testing.T, adapt func(*Config), do func(s *scriptedSe
 		defer time.AfterFunc(20*time.Minute, func() { panic(t.Name() + " hangs") }).Stop()
 		s := &scriptedServer{Timeline: fixtures.NewTimeline(t), scriptedPeers: newScriptedPeers(), clock: newExactClock()}
 		s.settings = Config{
-			Address: "peer-1", ElectionTimeout: scriptedTimeout, ClientAddress: "client-1", Version: "version-1", LeaseReads: true,
+			Address: "peer-1", ElectionTimeout: scriptedTimeout, LeaseReads: true,
+			ClientAddress: "client-1", Version: "version-1",
 			Storage: wal.Options{SegmentBytes: 256 << 10, BlockBytes: 512, Entries: 4096}, Tracer: s, Logger: s.Logger(),
 		}
 		s.files = filesOf(inMemory(&s.settings))
@@ -295,10 +297,12 @@ type listMachine struct {
 	delay    time.Duration // of each command
 	damage   statemachine.Damage
 	loads    int
+	applied  atomic.Int64 // counts commands, for a test that looks during a delay
 }
 
 func (m *listMachine) Apply(_ raft.Index, command []byte) []byte {
 	time.Sleep(m.delay)
+	m.applied.Add(1)
 	m.commands = append(m.commands, string(command))
 	m.response = append(append(m.response[:0], "did "...), command...)
 	return m.response

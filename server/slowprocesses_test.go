@@ -79,7 +79,7 @@ func (m *delayingMachine) Ended(span *Span) {
 	}
 }
 
-// The race detector skips the tests in virtual time, so this one shows it the stand-in under faults.
+// This test shows the race detector the stand-in under faults, in real time and with several processors.
 func TestProcessesWithSlowMachinesLoadSnapshotsUnderFaults(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

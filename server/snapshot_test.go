@@ -72,13 +72,15 @@ func (l *largeMachine) Load(from []byte) statemachine.Damage {
 	return l.Machine.Load(from[largeBytes:])
 }
 
-// startWithoutSnapshot restarts a server that needs a snapshot of the leader's, and limits the rate to a chunk a second.
-// It returns the leader's machine.
+// slowSnapshots limits the rate to a chunk a second.
+var slowSnapshots = program{adapt: func(config *Config) { config.SnapshotRate = chunkBytes }}
+
+// startWithoutSnapshot restarts a server that needs a snapshot of the leader's. It returns the leader's machine.
 func (c *testCluster) startWithoutSnapshot(ctx context.Context, s, leader *testServer) (*largeMachine, error) {
 	grow := func(s *testServer) (machine *largeMachine, err error) {
-		return machine, s.server.inLoop(ctx, func(m *mainLoop) {
+		return machine, s.server.inLoop(ctx, func(*mainLoop) {
 			machine = &largeMachine{Machine: s.machine.Machine}
-			s.machine.Machine, m.transport.settings.SnapshotRate = machine, chunkBytes
+			s.machine.Machine = machine
 		})
 	}
 	s.crash()
@@ -103,7 +105,7 @@ func (c *testCluster) startWithoutSnapshot(ctx context.Context, s, leader *testS
 }
 
 func TestASnapshotArrivesWithFewerChunksThanHeartbeats(t *testing.T) {
-	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+	withProgram(t, 3, slowSnapshots, func(ctx context.Context, c *testCluster) error {
 		leader := c.leader(ctx)
 		s := c.at(1 + leader.number%3)
 		if _, err := c.startWithoutSnapshot(ctx, s, leader); err != nil {
@@ -126,7 +128,7 @@ func TestASnapshotIsTakenBeforeTheLogIsFull(t *testing.T) {
 }
 
 func TestAStateIsSavedOnceWhileAPeerReceivesTheEarlierSnapshot(t *testing.T) {
-	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+	withProgram(t, 3, slowSnapshots, func(ctx context.Context, c *testCluster) error {
 		leader := c.leader(ctx)
 		leader.crash()
 		leader.segmentBytes = 4 << 20 // so that there is room for the longest message

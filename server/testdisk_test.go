@@ -10,7 +10,8 @@ import (
 
 var errPower = errors.New("the power has failed")
 
-// A testDisk is a real disk that tests can block, fill and break.
+// A testDisk carries out the log's operations, which tests can hold, refuse for want of space, and fail. Unlike the
+// faults of package memfs, that spares the server's other files, and works on the real disks of processes too.
 type testDisk struct {
 	worker *osfile.Worker
 	done   chan osfile.Completion

@@ -11,13 +11,17 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
+	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 func TestAMachineThatHasServedIsRefusedWhereItWouldApplyTheLogAgain(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
 		directory, used := t.TempDir(), new(fixtures.Letters)
 		open := func(machine statemachine.Machine) (*Server, error) {
-			return New(&Config{Directory: directory, Listener: memnet.New().Listen("peer-1")}, machine)
+			return New(&Config{
+				Directory: directory, Listener: memnet.New().Listen("peer-1"),
+				Storage: wal.Options{SegmentBytes: builtSegmentBytes},
+			}, machine)
 		}
 		s, err := open(used)
 		mustSucceed(t, err)

@@ -45,13 +45,17 @@ type scriptedLink struct {
 	*fixtures.Timeline
 	*Link
 	peers   map[string]func(net.Conn) // by address; others refuse connections
-	failing string                    // for near
-	near    *fixtures.FaultyConn      // the link's end of the last connection
-	far     net.Conn
+	failing string                    // for the link's end
+	last    atomic.Pointer[connectionEnds]
 	dialled context.Context // of the last dial
 	process atomic.Uint64   // that was reported last
 	context *countingContext
 	cancel  context.CancelFunc
+}
+
+type connectionEnds struct {
+	near *fixtures.FaultyConn // the link's
+	far  net.Conn
 }
 
 func withScriptedLink(t *testing.T, do func(*scriptedLink)) {
@@ -67,10 +71,10 @@ func withScriptedLink(t *testing.T, do func(*scriptedLink)) {
 				return nil, fixtures.ErrRefused
 			}
 			near, far := net.Pipe()
-			p.near, p.far = fixtures.NewFaultyConn(near, p.failing), far
+			p.last.Store(&connectionEnds{fixtures.NewFaultyConn(near, p.failing), far})
 			l.T.Cleanup(func() { _ = far.Close() })
 			go play(far)
-			return p.near, nil
+			return p.last.Load().near, nil
 		}
 		p.Link = NewLink(2, config, handshakeOf(1), "a")
 		p.CheckPeerRecord = func(context.Context, raft.ID, *HandshakeReply) (Info, error) {
@@ -159,15 +163,15 @@ func TestALinkIsDialledAgainSoonOnlyIfItsConnectionHasLasted(t *testing.T) {
 		for _, step := range []struct{ lastedMs, waitMs int }{{0, 110}, {63, 220}, {64, 110}} {
 			p.Sleep(time.Duration(step.lastedMs) * time.Millisecond)
 			p.Equal("the process", p.process.Load(), 9)
-			_ = p.far.Close()
+			_ = p.last.Load().far.Close()
 			p.Sleep(0)
-			p.Equal("the process, and calls of Close", []any{p.process.Load(), p.near.Count("Close") > 0}, "[0 true]")
+			p.Equal("the process, and calls of Close", []any{p.process.Load(), p.last.Load().near.Count("Close") > 0}, "[0 true]")
 			p.Sleep(time.Duration(step.waitMs) * time.Millisecond)
 		}
 		p.cancel()
 		p.Expect("", "0s dial a", linkedAt("0s", "a"), noLinkAt("0s", "a", "EOF"), "110ms dial a", linkedAt("110ms", "a"), noLinkAt("173ms", "a", "EOF"),
 			"393ms dial a", linkedAt("393ms", "a"), noLinkAt("457ms", "a", "EOF"), "567ms dial a", linkedAt("567ms", "a"))
-		p.Equal("closed at the end", p.near.Count("Close") > 0, true)
+		p.Equal("closed at the end", p.last.Load().near.Count("Close") > 0, true)
 	})
 }
 
@@ -185,12 +189,12 @@ func TestALinkTriesItsOtherAddressUntilThePeerNamesOne(t *testing.T) {
 		dials("b", "0s dial a", "0s dial b")
 		p.peers["b"] = p.receiver(OldestProtocol)
 		dials(p.FallbackAddress, "0s dial a", "0s dial b")
-		_ = p.far.Close()
+		_ = p.last.Load().far.Close()
 		p.Sleep(time.Second)
 		dials(p.FallbackAddress, "0s dial b")
 		p.SetAddress("b")
 		p.Sleep(time.Second)
-		p.Equal("calls of Close", p.near.Count("Close"), 0)
+		p.Equal("calls of Close", p.last.Load().near.Count("Close"), 0)
 		p.SetAddress("c")
 		p.Sleep(0)
 		dials(p.FallbackAddress, "0s dial c")
@@ -213,7 +217,7 @@ func TestAConnectionBeginsWithWhatThePeersProtocolHas(t *testing.T) {
 			p.Equal("frames that wait", len(p.frames), 0)
 			p.SendDigest(divergence.IndexDigest{Index: 5})
 			p.Sleep(0)
-			_ = p.far.Close()
+			_ = p.last.Load().far.Close()
 			p.Sleep(time.Second)
 			p.Signal()
 			p.Expect("got", want...)
@@ -246,7 +250,7 @@ func TestWhatIsQueuedDuringAWriteFollowsIt(t *testing.T) {
 		queueHeartbeat(p.Link, 1)
 		p.Sleep(0)
 		p.SendTraced(&TracedEntry{Index: 2})
-		go io.Copy(io.Discard, p.far)
+		go io.Copy(io.Discard, p.last.Load().far)
 		p.Sleep(0)
 		p.Equal("bytes that wait, and lost messages", fmt.Sprint(p.QueueMetrics()), "0 0")
 	})
@@ -278,7 +282,7 @@ func TestALinkEndsWithTheReasonWhenItsConnectionFails(t *testing.T) {
 			if got := p.Take("no link"); len(got) != 1 || !strings.HasPrefix(got[0], test.at) || !strings.Contains(got[0], test.reason) {
 				p.T.Errorf("got %q, want %s after %s", got, test.reason, test.at)
 			}
-			p.Equal("closed", p.near.Count("Close") > 0, true)
+			p.Equal("closed", p.last.Load().near.Count("Close") > 0, true)
 		})
 	}
 }
@@ -317,7 +321,7 @@ func TestAFailedHandshakeClosesItsConnection(t *testing.T) {
 			prepare(p)
 			_, err := p.connect(p.context)
 			p.Equal("the result", fmt.Sprint(time.Since(p.Begun), " ", p.failing, " ", err), want)
-			p.Equal("closed", p.near.Count("Close") > 0, true)
+			p.Equal("closed", p.last.Load().near.Count("Close") > 0, true)
 		})
 	}
 }
@@ -331,11 +335,11 @@ func TestASecuredLinkVerifiesTheHostAndJoinsFramesInOneRecord(t *testing.T) {
 			p.Signal()
 			p.Sleep(0)
 			p.Expect("link", linkedAt("0s", address))
-			before := p.near.Count("Write")
+			before := p.last.Load().near.Count("Write")
 			p.SendTraced(&TracedEntry{Index: 1})
 			queueHeartbeat(p.Link, 2)
 			p.Expect("", "0s got traced 1", "0s got heartbeat 2")
-			p.Equal("writes", p.near.Count("Write")-before, 1)
+			p.Equal("writes", p.last.Load().near.Count("Write")-before, 1)
 		})
 	}
 }
