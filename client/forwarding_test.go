@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -192,6 +193,7 @@ func TestARequestToAMemberEndsWhenTheClientIsClosed(t *testing.T) {
 }
 
 func TestForwardedChangesAreAppliedOnceWhileTheLeaderChanges(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withRemote(t, func(t *testing.T, r *remoteCluster) {
 		c := r.through(r.Follower())

@@ -119,7 +119,11 @@ func TestASilentLeaderIsLeftAsSoonAsAnotherServerNamesANewOne(t *testing.T) {
 		b := f.start("b")
 		f.start("c")
 		b.leader = "a"
-		time.AfterFunc(450*time.Millisecond, func() { b.leader = "c" })
+		time.AfterFunc(450*time.Millisecond, func() {
+			f.mutex.Lock()
+			defer f.mutex.Unlock()
+			b.leader = "c"
+		})
 		f.get(f.client("a", "b"))
 		f.expectRequests("0s a get, 300ms b status, 400ms b status, 500ms b status, 500ms c get")
 	})
@@ -185,6 +189,7 @@ func TestABrokenPipelineReportsWhyAndLeavesNoGoroutines(t *testing.T) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 			client.tasks.Wait()
+			synctest.Wait() // the server has begun to serve the broken pipeline
 			a.pipeline = nil
 			f.start("down")
 			time.Sleep(time.Second)

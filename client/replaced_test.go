@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -56,6 +57,7 @@ func (c *cluster) burst(by *client.Client, name string) (acknowledged []string) 
 }
 
 func TestPutsOfOldAndNewClientsAreStoredAfterTheClusterWasReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withCluster(t, nil, func(t *testing.T, c *cluster) {
 		old := c.newClient()
@@ -106,6 +108,7 @@ func TestALockFromTheReplacedClusterIsNotHeldInTheNewOne(t *testing.T) {
 }
 
 func TestClientsUnderLoadLoseNoChangeThatBeginsAfterTheClusterWasReplaced(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withCluster(t, nil, func(t *testing.T, c *cluster) {
 		ctx, stop := context.WithCancel(t.Context())

@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
 
 // Servers accept copies of their directories if all were taken at the same moment, as when all virtual machines are
 // rolled back. The cluster keeps its number, and assigns the same sessions again.
 func TestPutsAreStoredAfterAllServersWereRolledBack(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withCluster(t, nil, func(t *testing.T, c *cluster) {
 		c.burst(c.newClient(), "first")

@@ -53,7 +53,8 @@ func TestRequestsAreForwardedOverIPv6(t *testing.T) {
 	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.Address = "[::1]:0" })
 	c.Leader()
 	at := c.Services[c.Follower()].Address()
-	if status, answer := curlWith(t, http.DefaultClient, http.MethodPut, "http://"+at+"/v1/keys/key", "value"); status != http.StatusOK || at[0] != '[' {
+	status, answer := curlWith(t, http.DefaultClient, http.MethodPut, "http://"+at+"/v1/keys/key", "value")
+	if status != http.StatusOK || at[0] != '[' {
 		t.Errorf("at %s: %d %s", at, status, answer)
 	}
 }

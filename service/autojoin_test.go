@@ -13,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -142,6 +143,7 @@ func TestASingleMemberIsAClusterAndKeepsItOverARestart(t *testing.T) {
 }
 
 func TestAMemberThatHasLostItsDiskJoinsAsANewIncarnation(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withMembers(t, 3, func(m *members) {
 		m.startWithKey()
@@ -168,6 +170,7 @@ func TestAMemberThatHasLostItsDiskJoinsAsANewIncarnation(t *testing.T) {
 }
 
 func TestEmptyMembersCreateNoClusterWhileOneWithDataIsDownOrAlone(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withMembers(t, 3, func(m *members) {
 		m.startWithKey()
@@ -187,6 +190,7 @@ func TestEmptyMembersCreateNoClusterWhileOneWithDataIsDownOrAlone(t *testing.T) 
 }
 
 func TestAFirstMemberWithAnOldListCreatesNoSecondCluster(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withMembers(t, 3, func(m *members) {
 		m.startWithKey()
@@ -209,6 +213,7 @@ func TestAFirstMemberWithAnOldListCreatesNoSecondCluster(t *testing.T) {
 }
 
 func TestAReplacedDirectoryIsRefused(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withMembers(t, 3, func(m *members) {
 		m.startWithKey()
@@ -247,6 +252,7 @@ func TestANewClusterTakesNoWriteBeforeItSurvivesALostDisk(t *testing.T) {
 }
 
 func TestAClusterThatWasCompleteRestartsWithFewerVoters(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	withMembers(t, 3, func(m *members) {
 		m.startWithKey()

@@ -115,10 +115,12 @@ func TestANewClusterIsReadyWithThreeCommittedVotersOrAll(t *testing.T) {
 			a.host.awaitsVoters.Store(true)
 			expectOutcome(c, a.step(c.Ctx, own), "", step.want)
 			files := environment.Of(&a.config.Server).Files()
-			if marked := files.Remove(memcluster.Path(datadir.VotersJoined)) == nil; marked != (step.want == "") || a.host.awaitsVoters.Load() == marked {
+			marked := files.Remove(memcluster.Path(datadir.VotersJoined)) == nil
+			if marked != (step.want == "") || a.host.awaitsVoters.Load() == marked {
 				c.Errorf("%+v: marked as complete: %t, refuses writes: %t", step, marked, a.host.awaitsVoters.Load())
 			}
-			if _ = a.step(c.Ctx, own); files.Remove(memcluster.Path(datadir.VotersJoined)) == nil {
+			_ = a.step(c.Ctx, own)
+			if files.Remove(memcluster.Path(datadir.VotersJoined)) == nil {
 				c.Errorf("%+v: the next step has written the marker", step)
 			}
 		}

@@ -23,22 +23,22 @@ import (
 
 func TestARestoreWaitsWhileTooManyCommandsArePending(t *testing.T) {
 	t.Parallel()
-	s := startUnelected(t)
-	values := s.cluster.host
-	if _, err := serveOrForward(t.Context(), &httpGateway{host: values, connections: s.connections, started: time.Now()}, &api.PutRequest{Key: "key"}, values.Put, memberClient.Put); err != nil {
-		t.Fatal(err)
-	}
-	backup := kv.New(1)
-	put, err := kv.Put("another key", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	backup.Apply(1, put)
-	values.pendingBytes.Add(pendingBytesMax)
-	time.AfterFunc(500*time.Millisecond, func() { values.pendingBytes.Add(-pendingBytesMax) })
-	if r, err := s.cluster.restore(t.Context(), backup.View(), nil, 0); err != nil || r.GetRestored() != 1 {
-		t.Errorf("%v, %v", r, err)
-	}
+	WithServices(t, 1, nil, func(c *VirtualCluster) {
+		s := startSingleLeader(c, Config{Events: 1}, nil)
+		values := s.cluster.host
+		putKeys(c.T, s, "key")
+		backup := kv.New(1)
+		put, err := kv.Put("another key", nil)
+		if err != nil {
+			c.Fatal(err)
+		}
+		backup.Apply(1, put)
+		values.pendingBytes.Add(pendingBytesMax)
+		time.AfterFunc(500*time.Millisecond, func() { values.pendingBytes.Add(-pendingBytesMax) })
+		if r, err := s.cluster.restore(c.Ctx, backup.View(), nil, 0); err != nil || r.GetRestored() != 1 {
+			c.Errorf("%v, %v", r, err)
+		}
+	})
 }
 
 // A scriptedUpload is the stream of a restore. It ends with its error after the last request.

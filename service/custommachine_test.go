@@ -39,6 +39,7 @@ func (t *Tally) Query(padding int) (Tally, error) {
 func withTally(_ raft.ID, config *service.Config) { config.Machine = typed.New(&Tally{}) }
 
 func TestACustomMachinesCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	const callers, commands = 8, 60
 	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
@@ -93,6 +94,7 @@ func TestMoreQueriesThanAPipelineRunsAtATimeAreAllAnswered(t *testing.T) {
 }
 
 func TestACustomMachinesStateAndSessionsAreRestoredFromASnapshot(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
 		at := "http://" + c.Services[c.Follower()].Address()
@@ -222,6 +224,7 @@ type importingMachine struct{ *typed.Machine }
 func (importingMachine) StartsFromImport() bool { return true }
 
 func TestANewServiceSavesTheImportOfItsMachine(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	adapt := func(_ raft.ID, config *service.Config) {
 		config.Machine = importingMachine{typed.New(&Tally{Count: 100})}

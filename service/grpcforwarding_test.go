@@ -24,6 +24,7 @@ func TestAFollowerForwardsRequestsForAnotherServerOnce(t *testing.T) {
 		leader, follower := c.Leader(), c.Follower()
 		other := 1 + 2 + 3 - leader - follower
 		values, operators := api.NewKeyValueClient(c.Dial(follower)), api.NewClusterClient(c.Dial(follower))
+		forUnknown := metadata.AppendToOutgoingContext(c.Ctx, "driftless-for", memhosts.PeerAddress(99))
 		for _, ask := range []struct {
 			what   string
 			ctx    context.Context
@@ -35,7 +36,7 @@ func TestAFollowerForwardsRequestsForAnotherServerOnce(t *testing.T) {
 			{"for another follower", requestFor(c, c.Services[other]), "key", "NOT_LEADER"},
 			{"for the leader", requestFor(c, c.Services[leader]), "key", ""},
 			{"that the leader refuses", requestFor(c, c.Services[leader]), strings.Repeat("k", 2000), "BAD_KEY"},
-			{"for an unknown address", metadata.AppendToOutgoingContext(c.Ctx, "driftless-for", memhosts.PeerAddress(99)), "key", "NO_LEADER"},
+			{"for an unknown address", forUnknown, "key", "NO_LEADER"},
 		} {
 			if _, err := values.Put(ask.ctx, &api.PutRequest{Key: ask.key, Value: []byte("value")}); reasonIn(err) != ask.reason {
 				c.Errorf("a put %s: %v, want %q", ask.what, err, ask.reason)
@@ -55,7 +56,8 @@ func TestAForwardedRequestWhoseAnswerIsLostHasAnUnknownOutcome(t *testing.T) {
 		leader, follower := c.Leader(), c.Follower()
 		lost := make(chan error)
 		go func() { // it waits for the new member, which does not exist
-			_, err := api.NewClusterClient(c.Dial(follower)).Add(requestFor(c, c.Services[leader]), &api.AddRequest{Id: 4, Incarnation: 1, Address: memhosts.PeerAddress(99), Voter: true})
+			add := &api.AddRequest{Id: 4, Incarnation: 1, Address: memhosts.PeerAddress(99), Voter: true}
+			_, err := api.NewClusterClient(c.Dial(follower)).Add(requestFor(c, c.Services[leader]), add)
 			lost <- err
 		}()
 		c.Until("the leader has begun", func() bool { return partsOfMembers(c)[4] == api.Member_LEARNER })
@@ -71,11 +73,13 @@ func TestStreamsAreForwardedInBothDirections(t *testing.T) {
 	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
 		leader, follower := c.Leader(), c.Follower()
 		connection := c.Dial(follower)
-		if _, err := api.NewKeyValueClient(connection).Put(requestFor(c, c.Services[leader]), &api.PutRequest{Key: "key", Value: bytes.Repeat([]byte("value"), 100_000)}); err != nil {
+		values := api.NewKeyValueClient(connection)
+		put := &api.PutRequest{Key: "key", Value: bytes.Repeat([]byte("value"), 100_000)}
+		if _, err := values.Put(requestFor(c, c.Services[leader]), put); err != nil {
 			c.Fatal(err)
 		}
 		after := uint64(0)
-		watch, err := api.NewKeyValueClient(connection).Watch(requestFor(c, c.Services[leader]), &api.WatchRequest{After: &after})
+		watch, err := values.Watch(requestFor(c, c.Services[leader]), &api.WatchRequest{After: &after})
 		if err != nil {
 			c.Fatal(err)
 		}

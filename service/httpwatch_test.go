@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/service"
 )
 
@@ -26,6 +27,7 @@ func watchLines(c *service.VirtualCluster, url string) *bufio.Scanner {
 }
 
 func TestAWatchOfAQuietPrefixSaysHowFarItIsOnlyOnRequest(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
 		leader := c.Services[c.Leader()].Address()

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,7 +57,7 @@ type runningMux struct {
 	closeErr error      // what Accept returns after Close
 	log      bytes.Buffer
 	stop     context.CancelFunc
-	ended    bool
+	ended    atomic.Bool
 }
 
 func startMux(t *testing.T, settings *tls.Config) *runningMux {
@@ -64,7 +65,7 @@ func startMux(t *testing.T, settings *tls.Config) *runningMux {
 	m.mux = newProtocolMux(m, settings, slog.New(slog.NewTextHandler(&m.log, nil)))
 	ctx, stop := context.WithCancel(t.Context())
 	m.stop = stop
-	go func() { m.mux.run(ctx); m.ended = true }()
+	go func() { m.mux.run(ctx); m.ended.Store(true) }()
 	t.Cleanup(func() { m.mux.grpc.Close(); m.mux.http.Close() })
 	return m
 }
@@ -203,7 +204,7 @@ func TestTheMuxContinuesAfterAClientCouldNotBeAccepted(t *testing.T) {
 		}
 		m.closeErr = net.ErrClosed
 		m.Close()
-		if time.Sleep(time.Second); !m.ended {
+		if time.Sleep(time.Second); !m.ended.Load() {
 			t.Error("the mux continues with a closed listener")
 		}
 	})
@@ -216,12 +217,12 @@ func TestTheMuxEndsQuietlyOnceItHasClosedAllConnectionsThatWait(t *testing.T) {
 		io.WriteString(detected, "GET")
 		synctest.Wait()
 		m.stop()
-		if !pipeIsClosed(silent) || pipeIsClosed(detected) || m.ended {
-			t.Errorf("closed: %v and %v; ended: %v", pipeIsClosed(silent), pipeIsClosed(detected), m.ended)
+		if !pipeIsClosed(silent) || pipeIsClosed(detected) || m.ended.Load() {
+			t.Errorf("closed: %v and %v; ended: %v", pipeIsClosed(silent), pipeIsClosed(detected), m.ended.Load())
 		}
 		m.mux.http.Close()
-		if !pipeIsClosed(detected) || !m.ended || m.log.Len() > 0 {
-			t.Errorf("closed: %v; ended: %v; the log: %s", pipeIsClosed(detected), m.ended, &m.log)
+		if !pipeIsClosed(detected) || !m.ended.Load() || m.log.Len() > 0 {
+			t.Errorf("closed: %v; ended: %v; the log: %s", pipeIsClosed(detected), m.ended.Load(), &m.log)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -145,6 +146,7 @@ func TestARestoreThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {
 }
 
 func TestAnUploadIsRefusedOnceItExceedsTheQuota(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	adapt := func(_ raft.ID, config *service.Config) { config.QuotaBytes = 1 << 20 }
 	service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {

@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -71,7 +72,7 @@ func TestAClusterServesNoClientUntilItsBackupIsRestored(t *testing.T) {
 				c.Errorf("%s: %d %s", request, status, body)
 			}
 		}
-		_, err := s.cluster.Add(c.Ctx, &api.AddRequest{Id: 2, Incarnation: 1, Address: "127.0.0.1:1"})
+		_, err := s.cluster.Add(c.Ctx, &api.AddRequest{Id: 2, Incarnation: 1, Address: memhosts.PeerAddress(2)})
 		if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring {
 			c.Errorf("a new member: %v", err)
 		}

@@ -145,6 +145,9 @@ func TestLongForwardedRequestsAndAnswersKeepTheLeader(t *testing.T) {
 
 func TestASnapshotFillsALongLink(t *testing.T) {
 	slow.Test(t)
+	if testing.Short() {
+		t.Skip("it copies too many bytes for the race detector: go test without -short")
+	}
 	WithServices(t, 3, nil, func(c *VirtualCluster) {
 		const mebibytes, byteTime = 100, 80 * time.Nanosecond // 100 Mbit/s
 		c.Network.BufferBytes = 4 << 20                       // as Linux has it

@@ -59,7 +59,8 @@ func TestAWriteForwardedToASuspendedLeaderIsAnsweredWhenAnotherServerLeads(t *te
 			return answer
 		},
 		"gRPC": func(c *service.VirtualCluster, leader, follower raft.ID) string {
-			_, err := api.NewKeyValueClient(c.Dial(follower)).Put(requestFor(c, c.Services[leader]), &api.PutRequest{Key: "key", Value: []byte("value")})
+			put := &api.PutRequest{Key: "key", Value: []byte("value")}
+			_, err := api.NewKeyValueClient(c.Dial(follower)).Put(requestFor(c, c.Services[leader]), put)
 			return reasonIn(err) + " " + fmt.Sprint(err)
 		},
 	} {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -44,6 +45,7 @@ func TestAWatchAfterARevisionThatTheStoreHasNotReachedIsRefused(t *testing.T) {
 }
 
 func TestAWatchAtALaggingFollowerWaitsUntilItHasCaughtUp(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
 		c.Leader()
