@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
@@ -90,5 +92,22 @@ func TestARemovedMemberIsNotDialled(t *testing.T) {
 			return fmt.Errorf("it was looked for %d times within a minute", more)
 		}
 		return nil
+	})
+}
+
+func TestALeaderRecordsThatAFollowersPortIsClosed(t *testing.T) {
+	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+		c.showsClosedPorts.Store(true)
+		leader, gone := c.leader(ctx), c.follower(ctx)
+		gone.crash()
+		isWanted := func(s recording.Sign) bool { return s.Kind == recording.PortClosed && int(s.Peer) == gone.number }
+		var signs []recording.Sign
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(unit) {
+			err := leader.server.inLoop(ctx, func(m *mainLoop) { signs = slices.Clone(m.summaries.period.Signs) })
+			if err != nil || slices.ContainsFunc(signs, isWanted) {
+				return err
+			}
+		}
+		return fmt.Errorf("got the signs %+v, want a closed port of server %d", signs, gone.number)
 	})
 }

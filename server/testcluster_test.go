@@ -35,6 +35,10 @@ type testCluster struct {
 	program   program
 	servers   []*testServer
 	runs      []*runningServer // of all servers, past and present
+
+	// showsClosedPorts lets dials fail with ECONNREFUSED. By default they don't, since that tells followers that their
+	// leader is gone, and elections by timeout would go untested.
+	showsClosedPorts atomic.Bool
 }
 
 // A program is what the servers of a testCluster run. Both fields may be nil.
@@ -117,7 +121,10 @@ func (c *testCluster) dialThroughProxy(dial environment.Dialer) environment.Dial
 			return nil, fixtures.ErrRefused
 		}
 		far, err := dial(ctx, address)
-		if err != nil { // ECONNREFUSED would tell that a leader is gone, and no follower would wait for its timeout.
+		if err != nil && c.showsClosedPorts.Load() {
+			return nil, err
+		}
+		if err != nil {
 			return nil, fixtures.ErrRefused
 		}
 		own, near := net.Pipe()
