@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"sync"
 	"testing/synctest"
 
 	"google.golang.org/grpc"
@@ -15,18 +16,25 @@ type recordedStream[Q, A any] struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	requests chan *Q
-	sent     []*A
 	sendErr  error
 	stalled  bool // the client reads nothing, so Send waits for the end
-	ended    bool
-	err      error // of the handler
+
+	mutex sync.Mutex // a timer may wake the handler, and nothing else orders that after the test's last look
+	sent  []*A
+	ended bool
+	err   error // of the handler
 }
 
 // recordStream runs a handler until it waits.
 func recordStream[Q, A any](c *VirtualCluster, handle func(*recordedStream[Q, A]) error) *recordedStream[Q, A] {
 	s := &recordedStream[Q, A]{requests: make(chan *Q, 1)}
 	s.ctx, s.cancel = context.WithCancel(c.Ctx)
-	go func() { s.err = handle(s); s.ended = true }()
+	go func() {
+		err := handle(s)
+		s.mutex.Lock()
+		defer s.mutex.Unlock()
+		s.err, s.ended = err, true
+	}()
 	synctest.Wait()
 	return s
 }
@@ -46,16 +54,31 @@ func (s *recordedStream[Q, A]) Recv() (*Q, error) {
 }
 
 func (s *recordedStream[Q, A]) Send(response *A) error {
-	if s.sent = append(s.sent, response); s.stalled || len(s.sent) > 10_000 {
+	s.mutex.Lock()
+	s.sent = append(s.sent, response)
+	count := len(s.sent)
+	s.mutex.Unlock()
+	if s.stalled || count > 10_000 {
 		<-s.ctx.Done()
 		return s.ctx.Err()
 	}
 	return s.sendErr
 }
 
+// takeSent returns what was sent since the last call.
+func (s *recordedStream[Q, A]) takeSent() []*A {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	sent := s.sent
+	s.sent = nil
+	return sent
+}
+
 // outcome returns how the handler has ended once all goroutines wait: with a reason, another error, or OK.
 func (s *recordedStream[Q, A]) outcome() string {
 	synctest.Wait()
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
 	reason, text, _ := strings.Cut(reasonAndText(s.err), ": ")
 	switch {
 	case !s.ended:

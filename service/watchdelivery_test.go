@@ -28,13 +28,13 @@ func expectWatch(c *VirtualCluster, s *watchStream, want string) {
 	c.Helper()
 	var got strings.Builder
 	outcome := s.outcome()
-	for _, response := range s.sent {
+	for _, response := range s.takeSent() {
 		for _, event := range response.GetEvents() {
 			got.WriteString(event.GetItem().GetKey())
 		}
 		fmt.Fprintf(&got, "@%d ", response.GetRevision())
 	}
-	if s.sent = nil; got.String()+outcome != want {
+	if got.String()+outcome != want {
 		c.Errorf("got %.200s%s, want %s", &got, outcome, want)
 	}
 }
