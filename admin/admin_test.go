@@ -21,8 +21,8 @@ import (
 )
 
 func TestWhatAServerExposesIsWhatThePageOfMetricsSays(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	if _, err := c.Put(t.Context(), "key", []byte("value")); err != nil {
 		t.Fatal(err)
 	}
@@ -96,8 +96,8 @@ func TestAServerIsReadyOnceItHasALeaderAndLivesWithoutOne(t *testing.T) {
 }
 
 func TestTheLevelOfALogChangesWhileItIsWritten(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	if status, answer := c.request(1, http.MethodPut, "/log/level", "debug"); status != http.StatusOK || answer != "debug\n" || c.level.Level() != slog.LevelDebug {
 		t.Errorf("got %d %q, and the level %v", status, answer, c.level.Level())
 	}
@@ -107,8 +107,8 @@ func TestTheLevelOfALogChangesWhileItIsWritten(t *testing.T) {
 }
 
 func TestTheFlightRecorderIsSavedAsJournalsThatReplay(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	c.Leader()
 	files := 0
 	c.Until("something was recorded", func() bool {
@@ -135,8 +135,8 @@ func TestTheFlightRecorderIsSavedAsJournalsThatReplay(t *testing.T) {
 }
 
 func TestAnUnknownPathIsAnsweredWithTheKnownOnes(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
 		if status, answer := c.request(1, method, "/health", ""); status != http.StatusNotFound || !strings.Contains(answer, "/readyz") {
 			t.Errorf("%s: %d %s", method, status, answer)
@@ -145,8 +145,8 @@ func TestAnUnknownPathIsAnsweredWithTheKnownOnes(t *testing.T) {
 }
 
 func TestProfilesAreServedHereOnly(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	if status, _ := c.request(1, http.MethodGet, "/debug/pprof/goroutine?debug=1", ""); status != http.StatusOK {
 		t.Errorf("got %d", status)
 	}
@@ -161,8 +161,8 @@ func TestProfilesAreServedHereOnly(t *testing.T) {
 }
 
 func TestAForeignHostNameIsRefusedOnTheLoopbackInterface(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	for host, want := range map[string]int{"site.example": http.StatusForbidden, "localhost:7500": http.StatusOK, "proxy.example:443": http.StatusOK} {
 		for _, path := range []string{"/metrics", "/console/", "/debug/pprof/cmdline"} {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+c.admins[1].Address()+path, nil)
@@ -181,8 +181,8 @@ func TestAForeignHostNameIsRefusedOnTheLoopbackInterface(t *testing.T) {
 }
 
 func TestHeadIsServedAndAWrongMethodNamesTheRightOnes(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	for path, allowed := range map[string]string{
 		"/": "GET, HEAD", "/livez": "GET, HEAD", "/metrics": "GET, HEAD", "/console/": "GET, HEAD", "/console/cluster.json": "GET, HEAD", "/log/level": "GET, HEAD, PUT",
 	} {
@@ -201,8 +201,8 @@ func TestHeadIsServedAndAWrongMethodNamesTheRightOnes(t *testing.T) {
 }
 
 func TestFurtherMetricsAreServedUnlessTheirNamesAreTaken(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	config := &admin.Config{Server: c.Services[1].Server(), Collectors: []metrics.Collector{metrics.NewGauge(metrics.GaugeOpts{Name: "jobs"})}}
 	c.admins[1] = startAdmin(t, config)
 	if _, exposed := c.request(1, http.MethodGet, "/metrics", ""); !strings.Contains(exposed, "\njobs 0\n") {

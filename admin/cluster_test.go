@@ -30,6 +30,8 @@ type cluster struct {
 
 // startCluster starts a cluster. There is a tracer provider for each server, and the client's at 0. The rate is the client's
 // sampling rate.
+//
+// A test calls it before t.Parallel, so that all clusters wait for their first election at the same time.
 func startCluster(t testing.TB, tracing map[raft.ID]trace.TracerProvider, rate float64) *cluster {
 	t.Helper()
 	c := &cluster{admins: map[raft.ID]*admin.Admin{}}

@@ -57,8 +57,8 @@ func (c *cluster) console(id raft.ID) consoleView {
 }
 
 func TestTheConsoleGetsTheStateOfTheCluster(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	if _, err := c.Put(t.Context(), "key", []byte("value")); err != nil {
 		t.Fatal(err)
 	}
@@ -82,8 +82,8 @@ func TestTheConsoleGetsTheStateOfTheCluster(t *testing.T) {
 }
 
 func TestTheConsoleSaysWhyThereIsAnotherLeader(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	before := c.Leader()
 	for id := range c.Services {
 		c.Until("each server knows the first leader", func() bool { return len(c.console(id).Leaderships) > 0 })
@@ -104,8 +104,8 @@ func TestTheConsoleSaysWhyThereIsAnotherLeader(t *testing.T) {
 }
 
 func TestTheConsoleLoadsNothingFromElsewhereAndChangesNothing(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	response, err := http.Get("http://" + c.admins[1].Address() + "/console/")
 	if err != nil {
 		t.Fatal(err)
@@ -122,8 +122,8 @@ func TestTheConsoleLoadsNothingFromElsewhereAndChangesNothing(t *testing.T) {
 }
 
 func TestTheLatestStepsAreATrace(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, nil, 0)
+	t.Parallel()
 	c.Leader()
 	c.Until("steps were recorded", func() bool {
 		status, text := c.request(1, http.MethodGet, "/console/recording", "")

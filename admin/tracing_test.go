@@ -135,9 +135,9 @@ func (c *cluster) putHops(leader raft.ID) []string {
 }
 
 func TestOneTraceFollowsAWriteFromTheClientThroughEveryServerAndBack(t *testing.T) {
-	t.Parallel()
 	r := receive(t)
 	c, flush := traced(t, r.address, sampleAll)
+	t.Parallel()
 	c.Leader()
 	var leader raft.ID
 	var hops map[string]exportedSpan
@@ -170,9 +170,9 @@ func TestOneTraceFollowsAWriteFromTheClientThroughEveryServerAndBack(t *testing.
 }
 
 func TestElectionsAreTracesOfTheirOwnHoweverFewRequestsAreSampled(t *testing.T) {
-	t.Parallel()
 	r := receive(t)
 	c, flush := traced(t, r.address, 0)
+	t.Parallel()
 	leader := c.Leader()
 	if _, err := c.Put(t.Context(), "key", nil); err != nil {
 		t.Fatal(err)
@@ -187,9 +187,9 @@ func TestElectionsAreTracesOfTheirOwnHoweverFewRequestsAreSampled(t *testing.T) 
 }
 
 func TestACallersOwnTraceIsFollowedThroughTheServersHoweverFewOthersAre(t *testing.T) {
-	t.Parallel()
 	r := receive(t)
 	c, flush := traced(t, r.address, 0)
+	t.Parallel()
 	const caller = "0af7651916cd43dd8448eb211c80319c"
 	c.Until("a caller's trace reached the leader, by way of another server", func() bool {
 		leader := c.Leader()
@@ -240,13 +240,13 @@ func TestTheEnvironmentNamesTheService(t *testing.T) {
 }
 
 func TestTheConsolesRequestsAreNotTraced(t *testing.T) {
-	t.Parallel()
 	r := receive(t)
 	provider, err := admin.Traces(t.Context(), &admin.TracesConfig{Collector: r.address})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := servicetest.StartCluster(t, nil, func(_ raft.ID, config *service.Config) { config.Tracing, config.TraceRate = provider, sampleAll })
+	t.Parallel()
 	c.Leader()
 	for range 10 {
 		if _, err := c.Services[1].StatusAt(t.Context(), c.Services[2].Address()); err != nil {

@@ -24,12 +24,9 @@ func comparedHash(t *testing.T) string {
 }
 
 func TestThisMachineComesToTheHashOfAnother(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes a while: go test without -short")
-	}
 	want := os.Getenv(expected)
-	if want == "" { // the other is this one: see TestWebAssemblyComesToTheSameHash
-		want = comparedHash(t)
+	if want == "" {
+		t.Skip("there is no other machine: TestWebAssemblyComesToTheSameHash runs this test on one")
 	}
 	if found := comparedHash(t); found != want {
 		t.Errorf("seeds %d to %d come to %s, elsewhere to %s", comparedFirst, comparedLast, found, want)

@@ -38,7 +38,13 @@ func (n *notes) body() []byte {
 	return body
 }
 
-func (n *notes) SnapshotBytes() int { return statemachine.FrameBytes + len(n.body()) }
+func (n *notes) SnapshotBytes() int {
+	size := statemachine.FrameBytes
+	for name, text := range n.texts {
+		size += len(name) + len(text) + len("=\n")
+	}
+	return size
+}
 
 func (n *notes) Save(into []byte) int { return seal(into, n.body()) }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -61,7 +62,7 @@ func main() {
 // run parses and runs a command line and returns the exit code.
 func run(arguments []string, s cli.Streams) int {
 	s = s.ForPeople()
-	parser, err := commandLine(s)
+	parser, err := commandLine(s, withoutOtherCommands(arguments))
 	if err != nil {
 		panic(err) // the command line above is malformed
 	}
@@ -69,11 +70,30 @@ func run(arguments []string, s cli.Streams) int {
 }
 
 // commandLine returns the parser.
-func commandLine(s cli.Streams) (*kong.Kong, error) {
-	return cli.NewParser(&commands{}, s,
+func commandLine(s cli.Streams, options ...kong.Option) (*kong.Kong, error) {
+	return cli.NewParser(&commands{}, s, append(options,
 		kong.Description("A Raft that doesn't drift.\n\nThe commands of kv also work without 'kv', and 'status' is 'cluster status'."),
 		kong.PostBuild(serve.NameVariables),
-	)
+	)...)
+}
+
+// withoutOtherCommands limits the parser to the command that the first argument names, if it names one. Building the
+// parser for all commands would be most of the work of a short command.
+func withoutOtherCommands(arguments []string) kong.Option {
+	var others []string
+	named := false
+	for command := range reflect.TypeFor[commands]().Fields() {
+		if len(arguments) > 0 && arguments[0] == strings.ToLower(command.Name) {
+			named = true
+		} else {
+			others = append(others, command.Name)
+		}
+	}
+	// These two look at the flags of other commands.
+	if !named || arguments[0] == "complete" || arguments[0] == "config" {
+		return kong.IgnoreFields()
+	}
+	return kong.IgnoreFields(`^commands\.(` + strings.Join(others, "|") + `)$`)
 }
 
 // runCommand parses the arguments, runs the command and returns the exit code, also for kong's own exits (--help).

@@ -170,7 +170,7 @@ func TestCommandLinesOfEarlierReleasesMakeSense(t *testing.T) {
 	}
 	t.Chdir(released) // some name its file of settings
 	for line := range strings.Lines(string(lines)) {
-		k, err := commandLine(cli.Streams{Out: io.Discard, Err: os.Stderr})
+		k, err := commandLine(cli.Streams{Out: io.Discard, Err: os.Stderr}, withoutOtherCommands(strings.Fields(line)))
 		if err != nil {
 			t.Fatal(err)
 		}

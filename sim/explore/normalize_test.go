@@ -145,6 +145,9 @@ func walkWithRawServers(t *testing.T, u *stateSpace, first state, r *random) (co
 		w.take(&a)
 		at, into = into, at
 		for server := range u.nodes {
+			if compared >= u.nodes && server != int(a.server) && at[server] == into[server] {
+				continue // Neither twin has changed since the two were last compared.
+			}
 			u.server.decode(u.servers.of(at[server]))
 			round := *u.server.fields.at(fieldRound)
 			if compared++; w.normal(server, round) != at[server] {

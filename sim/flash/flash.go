@@ -17,6 +17,7 @@
 package flash
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -56,6 +57,7 @@ type Device struct {
 	cells      []byte
 	programmed []bool         // by block, since it was last erased
 	weak       map[int64]byte // bits that read at random, by offset
+	weakBytes  []int64        // the offsets that ever had such a bit, sorted, so that a read need not try each byte
 	low        map[int64]byte // bits that no erase sets
 	high       map[int64]byte // bits that no programming clears
 	erases     []uint32       // by sector
@@ -67,19 +69,15 @@ type Device struct {
 
 // New makes an erased device.
 func New(o Options, c Choices) *Device {
-	d := &Device{
+	return &Device{
 		options: o, choices: c,
-		cells:      make([]byte, o.Sectors*o.SectorBytes),
+		cells:      bytes.Repeat([]byte{0xff}, int(o.Sectors*o.SectorBytes)),
 		programmed: make([]bool, o.Sectors*o.SectorBytes/o.BlockBytes),
 		erases:     make([]uint32, o.Sectors),
 		weak:       map[int64]byte{},
 		low:        map[int64]byte{},
 		high:       map[int64]byte{},
 	}
-	for i := range d.cells {
-		d.cells[i] = 0xff
-	}
-	return d
 }
 
 // Clone returns a copy that draws from c.
@@ -88,7 +86,7 @@ func (d *Device) Clone(c Choices) *Device {
 	e.choices = c
 	e.cells, e.programmed, e.erases = slices.Clone(d.cells), slices.Clone(d.programmed), slices.Clone(d.erases)
 	e.weak, e.low, e.high = maps.Clone(d.weak), maps.Clone(d.low), maps.Clone(d.high)
-	e.faults = slices.Clone(d.faults)
+	e.weakBytes, e.faults = slices.Clone(d.weakBytes), slices.Clone(d.faults)
 	return &e
 }
 
@@ -142,11 +140,13 @@ func (d *Device) ReadAt(p []byte, off int64) (int, error) {
 		return 0, d.fault("a read of %d bytes at %d, outside of the device", len(p), off)
 	}
 	copy(p, d.cells[off:])
-	if len(d.weak) > 0 {
-		for i := range p {
-			if weak := d.weak[off+int64(i)]; weak != 0 {
-				p[i] = p[i]&^weak | byte(d.choices.Draw(256))&weak
-			}
+	first, _ := slices.BinarySearch(d.weakBytes, off)
+	for _, at := range d.weakBytes[first:] {
+		if at >= off+int64(len(p)) {
+			break
+		}
+		if weak := d.weak[at]; weak != 0 {
+			p[at-off] = p[at-off]&^weak | byte(d.choices.Draw(256))&weak
 		}
 	}
 	return len(p), nil
@@ -161,19 +161,21 @@ func (d *Device) WriteAt(p []byte, off int64) (int, error) {
 	case off < 0 || off+size > d.Size() || off%block != 0 || size%block != 0:
 		return 0, d.fault("programming %d bytes at %d, which are no blocks of the device", size, off)
 	}
-	for i := off / block; i < (off+size)/block; i++ {
-		if d.programmed[i] {
-			return 0, d.fault("the block at %d was programmed a second time", i*block)
-		}
+	if i := slices.Index(d.programmed[off/block:(off+size)/block], true); i >= 0 {
+		return 0, d.fault("the block at %d was programmed a second time", off+int64(i)*block)
 	}
-	for i, b := range p {
-		at := off + int64(i)
-		d.programmed[at/block] = true
-		if d.step() {
-			d.tear(at, p[i:])
-			return i, ErrOff
-		}
-		d.program(at, b)
+	whole := size // the bytes before the one in which the power fails
+	if d.cut > d.steps {
+		whole = int64(min(uint64(size), d.cut-d.steps-1))
+	}
+	d.steps += uint64(whole)
+	d.programAll(off, p[:whole])
+	fill(d.programmed[off/block:(off+whole)/block], true)
+	if whole < size {
+		d.step()
+		d.programmed[(off+whole)/block] = true
+		d.tear(off+whole, p[whole:])
+		return int(whole), ErrOff
 	}
 	if sector := off / d.options.SectorBytes; d.worn(sector) && d.choices.Draw(64) == 63 {
 		at := off + int64(d.choices.Draw(uint64(size)))
@@ -225,6 +227,27 @@ func (d *Device) program(at int64, b byte) {
 	}
 }
 
+// programAll programs consecutive bytes. Most devices have no flawed bit, and need no look-up for each byte.
+func (d *Device) programAll(off int64, p []byte) {
+	if len(d.high) == 0 && len(d.weak) == 0 {
+		cells := d.cells[off:][:len(p)]
+		for i, b := range p {
+			cells[i] &= b
+		}
+		return
+	}
+	for i, b := range p {
+		d.program(off+int64(i), b)
+	}
+}
+
+// fill sets all elements to a value. Copying ever longer parts is many times quicker than setting each element.
+func fill[T any](all []T, value T) {
+	for done := copy(all, []T{value}); done < len(all); done *= 2 {
+		copy(all[done:], all[:done])
+	}
+}
+
 // bounds are where a sector begins and ends.
 func (d *Device) bounds(sector int64) (from, to int64) {
 	return sector * d.options.SectorBytes, (sector + 1) * d.options.SectorBytes
@@ -233,12 +256,8 @@ func (d *Device) bounds(sector int64) (from, to int64) {
 func (d *Device) erase(sector int64) {
 	from, to := d.bounds(sector)
 	d.erases[sector]++
-	for at := from; at < to; at++ {
-		d.cells[at] = 0xff
-	}
-	for i := from / d.options.BlockBytes; i < to/d.options.BlockBytes; i++ {
-		d.programmed[i] = false
-	}
+	fill(d.cells[from:to], 0xff)
+	clear(d.programmed[from/d.options.BlockBytes : to/d.options.BlockBytes])
 	maps.DeleteFunc(d.weak, func(at int64, _ byte) bool { return from <= at && at < to })
 	if d.worn(sector) && d.choices.Draw(8) == 7 {
 		d.low[from+int64(d.choices.Draw(uint64(to-from)))] |= 1 << d.choices.Draw(8)
@@ -272,8 +291,16 @@ func (d *Device) tearByte(at int64, b byte) {
 	d.program(at, ^(byte(d.choices.Draw(256)) & clears))
 	if d.choices.Draw(2) == 1 {
 		if weak := byte(d.choices.Draw(256)) & clears & d.cells[at]; weak != 0 {
-			d.weak[at] |= weak
+			d.weaken(at, weak)
 		}
+	}
+}
+
+// weaken has some bits of a byte read at random.
+func (d *Device) weaken(at int64, bits byte) {
+	d.weak[at] |= bits
+	if i, found := slices.BinarySearch(d.weakBytes, at); !found {
+		d.weakBytes = slices.Insert(d.weakBytes, i, at)
 	}
 }
 
@@ -281,15 +308,11 @@ func (d *Device) tearByte(at int64, b byte) {
 // set, with random bits cleared (as chips do before erasing), or erased with weak bits.
 func (d *Device) tearErase(sector int64) {
 	from, to := d.bounds(sector)
-	for i := from / d.options.BlockBytes; i < to/d.options.BlockBytes; i++ {
-		d.programmed[i] = true
-	}
+	fill(d.programmed[from/d.options.BlockBytes:to/d.options.BlockBytes], true)
 	switch d.choices.Draw(5) {
 	case 1:
 		part := from + int64(d.choices.Draw(uint64(to-from)+1))
-		for at := from; at < part; at++ {
-			d.cells[at] = 0xff
-		}
+		fill(d.cells[from:part], 0xff)
 	case 2:
 		for at := from; at < to; at++ {
 			d.cells[at] |= byte(d.choices.Draw(256))
@@ -301,11 +324,9 @@ func (d *Device) tearErase(sector int64) {
 			d.cells[at] &= few
 		}
 	case 4:
-		for at := from; at < to; at++ {
-			d.cells[at] = 0xff
-		}
+		fill(d.cells[from:to], 0xff)
 		for range 4 {
-			d.weak[from+int64(d.choices.Draw(uint64(to-from)))] |= byte(d.choices.Draw(256))
+			d.weaken(from+int64(d.choices.Draw(uint64(to-from))), byte(d.choices.Draw(256)))
 		}
 	}
 }

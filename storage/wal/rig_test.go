@@ -163,7 +163,10 @@ func (r *rig) describe() string {
 		term, kind, size, ok := r.Header(index)
 		configured := r.Configuration(index, &c)
 		n := r.Entries(index, index, 1<<32-1, into[:])
-		fmt.Fprintln(&text, index, term, kind, size, ok, configured, c, n, string(into[0].Data))
+		fmt.Fprintln(&text, index, term, kind, size, ok, configured, n, string(into[0].Data))
+		if c != (raft.Configuration{}) {
+			fmt.Fprintln(&text, c)
+		}
 	}
 	return text.String()
 }

@@ -18,7 +18,7 @@ const (
 func (r *run) writeBallast(ctx context.Context) error {
 	attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	_, _, err := r.clients.store().CompareAndSwap(attempt, ballastKey, 1, make([]byte, ballastBytes))
+	_, _, err := r.clients.store().CompareAndSwap(attempt, ballastKey, 1, ballast[:])
 	if err != nil {
 		r.clients.countError(ctx, "", err)
 	}
@@ -72,3 +72,6 @@ func (r *run) fillAll(ctx context.Context, _ *node) error {
 		return err
 	})
 }
+
+// ballast is the value of every write that only takes space. Nothing changes it.
+var ballast [ballastBytes]byte

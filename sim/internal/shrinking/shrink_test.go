@@ -42,6 +42,21 @@ func aFailure(t *testing.T, seed uint64) *simulation.Result {
 	return &r
 }
 
+var shrunkFailures = map[uint64]*ShrunkFailure{}
+
+// shrunkFailure shrinks the failure of a seed, once for all tests.
+func shrunkFailure(t *testing.T, seed uint64) *ShrunkFailure {
+	t.Helper()
+	if shrunkFailures[seed] == nil {
+		s, err := shrink(t.Context(), planted(), aFailure(t, seed))
+		if err != nil {
+			t.Fatal(err)
+		}
+		shrunkFailures[seed] = s
+	}
+	return shrunkFailures[seed]
+}
+
 func TestAFailureShrinksToAFewStepsThatBreakTheSameRule(t *testing.T) {
 	slow.Test(t)
 	if testing.Short() {
@@ -77,10 +92,7 @@ func TestNoStepOfAShrunkFailureCanBeLeftOut(t *testing.T) {
 		t.Skip("shrinking takes a while")
 	}
 	for seed := uint64(1); seed <= 3; seed++ {
-		s, err := shrink(t.Context(), planted(), aFailure(t, seed))
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := shrunkFailure(t, seed)
 		for i := 1; i < len(s.Actions); i++ {
 			shorter := slices.Delete(slices.Clone(s.Actions), i, i+1)
 			if again := planted().RunActions(seed, options.Internal(&s.Options), shorter); again.Failure != nil {
@@ -117,11 +129,7 @@ func TestATapeReplaysToTheSameHashFromItsFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("shrinking takes a while")
 	}
-	failed := aFailure(t, 2)
-	s, err := shrink(t.Context(), planted(), failed)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := shrunkFailure(t, 2)
 	for _, tape := range []*trace.Tape{s.Whole(), s.Tape()} {
 		var file bytes.Buffer
 		if err := tape.Write(&file); err != nil {
@@ -160,10 +168,7 @@ func TestAPlayedSessionIsNotCalledNondeterministic(t *testing.T) {
 }
 
 func TestARegressionTestIsGoSource(t *testing.T) {
-	s, err := shrink(t.Context(), planted(), aFailure(t, 3))
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := shrunkFailure(t, 3)
 	for _, of := range []*ShrunkFailure{s, {Seed: 3, Options: s.Options, Failure: s.Failure}} {
 		if _, err := format.Source([]byte(of.Regression())); err != nil {
 			t.Errorf("%v in\n%s", err, of.Regression())

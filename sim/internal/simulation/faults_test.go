@@ -44,23 +44,31 @@ var switches = []faultSwitch{
 
 func TestEveryFaultCanBeSwitchedOnByItself(t *testing.T) {
 	skipShort(t)
-	for _, s := range switches {
-		t.Run(s.name, func(t *testing.T) { s.check(t, calmOptions(), 5, 5) })
+	checkSwitches(t, switches, calmOptions(), 5, 5)
+}
+
+// checkSwitches tries each fault in some seeds. In the first seeds without any fault, none must occur.
+func checkSwitches(t *testing.T, all []faultSwitch, calm options.Options, seeds, without uint64) {
+	t.Helper()
+	for seed := uint64(1); seed <= without; seed++ {
+		off := Run(seed, calm)
+		for _, s := range all {
+			if got := off.Coverage[s.count]; got != 0 {
+				t.Errorf("seed %d: %d %s although nothing is switched on", seed, got, coverage.Names[s.count])
+			}
+		}
+	}
+	for _, s := range all {
+		t.Run(s.name, func(t *testing.T) { s.check(t, calm, seeds) })
 	}
 }
 
-// check enables a fault in some seeds: it must occur and break no rule. In the first seeds
-// without it, it must not occur.
-func (s *faultSwitch) check(t *testing.T, calm options.Options, seeds, without uint64) {
+// check enables a fault in some seeds: it must occur and break no rule.
+func (s *faultSwitch) check(t *testing.T, calm options.Options, seeds uint64) {
 	t.Helper()
 	total := uint64(0)
 	for seed := uint64(1); seed <= seeds; seed++ {
 		options := calm
-		if seed <= without {
-			if off := Run(seed, options); off.Coverage[s.count] != 0 {
-				t.Errorf("seed %d: %d %s although nothing is switched on", seed, off.Coverage[s.count], coverage.Names[s.count])
-			}
-		}
 		s.on(&options)
 		result := Run(seed, options)
 		if result.Failure != nil {

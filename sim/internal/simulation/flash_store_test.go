@@ -27,9 +27,7 @@ var flashSwitches = []faultSwitch{
 }
 
 func TestEveryFaultOfABoardsFlashCanBeSwitchedOnByItselfAndIsSurvived(t *testing.T) {
-	for _, s := range flashSwitches {
-		t.Run(s.name, func(t *testing.T) { s.check(t, flashOptions(), 10, 1) })
-	}
+	checkSwitches(t, flashSwitches, flashOptions(), 10, 1)
 }
 
 func TestASeedInAboutSixRunsOnABoardsFlash(t *testing.T) {

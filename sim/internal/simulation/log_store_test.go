@@ -50,9 +50,7 @@ var diskSwitches = []faultSwitch{
 
 func TestEveryFaultOfALogsDiskCanBeSwitchedOnByItselfAndIsSurvived(t *testing.T) {
 	skipShort(t)
-	for _, s := range diskSwitches {
-		t.Run(s.name, func(t *testing.T) { s.check(t, logOptions(), 10, 1) })
-	}
+	checkSwitches(t, diskSwitches, logOptions(), 10, 1)
 }
 
 func TestADiskFailureIsTracedWhereItHappens(t *testing.T) {

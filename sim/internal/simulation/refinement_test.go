@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"context"
 	"strings"
 	"testing"
 
@@ -9,19 +8,12 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/invariants"
-	"github.com/driftless-raft/driftless/sim/internal/options"
 )
 
 func TestFollowingTheSpecificationChangesNothingElse(t *testing.T) {
 	skipShort(t)
-	for seed := uint64(1); seed <= 20; seed++ {
-		options := options.FromSeed(seed, 0)
-		plain := Run(seed, options)
-		options.Spec = true
-		followed := Run(seed, options)
-		if followed.Failure != nil {
-			t.Errorf("seed %d: %s: %s", seed, followed.Failure.Rule, followed.Failure.What)
-		}
+	for i, followed := range specSweep().results {
+		plain, seed := plainSweep().results[i], followed.Seed
 		if plain.Hash != followed.Hash || plain.Coverage != followed.Coverage {
 			t.Errorf("seed %d: hash %016x without the specification, %016x with it", seed, plain.Hash, followed.Hash)
 		}
@@ -30,11 +22,7 @@ func TestFollowingTheSpecificationChangesNothingElse(t *testing.T) {
 
 func TestEveryStepIsExplained(t *testing.T) {
 	skipShort(t)
-	sum := Sweep(context.Background(), 1, slow.Pick[uint64](40, 200), func(seed uint64) options.Options {
-		o := options.FromSeed(seed, 0)
-		o.Spec = true
-		return o
-	}, nil)
+	sum := slow.Pick(specSweep, func() *keptSweep { return sweepWith(200, followSpec) })()
 	if sum.First != nil {
 		t.Errorf("seed %d breaks %s: %s", sum.First.Seed, sum.First.Failure.Rule, sum.First.Failure.What)
 	}

@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"context"
 	"slices"
 	"testing"
 
@@ -161,12 +160,7 @@ func TestAScanSeesWhatTheOtherOraclesDoNotLookAt(t *testing.T) {
 }
 
 func TestScansChangeNothingElseAndFollowOneEventOfAHundred(t *testing.T) {
-	scanned := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
-	left := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options {
-		o := options.FromSeed(seed, 0)
-		o.ScanStores = false
-		return o
-	}, nil)
+	scanned, left := plainSweep(), sweepWith(sharedSeeds, func(o *options.Options) { o.ScanStores = false })
 	if scanned.Hash != left.Hash || left.Scans != 0 {
 		t.Errorf("hash %016x, without scans %016x and %d of them", scanned.Hash, left.Hash, left.Scans)
 	}

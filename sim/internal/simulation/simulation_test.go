@@ -32,16 +32,14 @@ func skipShort(t *testing.T) {
 	}
 }
 
+// A sweep uses one Simulation for many seeds, and Run a new one.
 func TestTheSameSeedGivesTheSameHash(t *testing.T) {
 	skipShort(t)
-	var again Simulation // used before, unlike the one in Run
-	for seed := uint64(1); seed <= 20; seed++ {
-		options := options.FromSeed(seed, 0)
-		first := Run(seed, options)
-		second := again.Run(seed, &options, decisions.Random(seed))
+	for _, first := range plainSweep().results[:20] {
+		second := Run(first.Seed, options.FromSeed(first.Seed, 0))
 		if first.Hash != second.Hash || first.Messages != second.Messages {
 			t.Errorf("seed %d: hash %016x with %d messages, then %016x with %d",
-				seed, first.Hash, first.Messages, second.Hash, second.Messages)
+				first.Seed, first.Hash, first.Messages, second.Hash, second.Messages)
 		}
 	}
 }
@@ -52,13 +50,15 @@ func TestDifferentSeedsGiveDifferentHashes(t *testing.T) {
 	}
 }
 
+// The other tests already compare the shared seeds on four processors and on this machine's number of them.
 func TestTheHashOfASweepDoesNotDependOnTheNumberOfProcessors(t *testing.T) {
+	const first, last = sharedSeeds + 1, sharedSeeds + 20
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	one := Sweep(context.Background(), 1, 40, expand(0), nil)
+	one := Sweep(context.Background(), first, last, expand(0), nil)
 	runtime.GOMAXPROCS(4)
-	four := Sweep(context.Background(), 1, 40, expand(0), nil)
-	if one.Hash != four.Hash || one.Messages != four.Messages {
-		t.Errorf("hash %016x on one processor, %016x on four", one.Hash, four.Hash)
+	four := Sweep(context.Background(), first, last, expand(0), nil)
+	if one.Hash != four.Hash || one.Messages != four.Messages || one.Failed != 0 {
+		t.Errorf("hash %016x on one processor, %016x on four; %d seeds failed", one.Hash, four.Hash, one.Failed)
 	}
 }
 
@@ -108,12 +108,7 @@ func TestWhatTheOraclesWatchDoesHappen(t *testing.T) {
 }
 
 func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
-	judged := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
-	left := Sweep(context.Background(), 1, 40, func(seed uint64) options.Options {
-		o := options.FromSeed(seed, 0)
-		o.CheckHistories = false
-		return o
-	}, nil)
+	judged, left := plainSweep(), sweepWith(sharedSeeds, func(o *options.Options) { o.CheckHistories = false })
 	if judged.Hash != left.Hash || left.Searches != 0 || judged.Searches == 0 {
 		t.Errorf("%d searches and hash %016x, without %d and %016x", judged.Searches, judged.Hash, left.Searches, left.Hash)
 	}
@@ -121,9 +116,8 @@ func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
 
 func TestNoSearchOfAHistoryIsGivenUp(t *testing.T) {
 	skipShort(t)
-	seeds := slow.Pick[uint64](30, 300)
-	sum := Sweep(context.Background(), 1, seeds, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
-	if sum.Undecided != 0 || sum.Searches < seeds {
+	sum := slow.Pick(plainSweep, func() *keptSweep { return sweepWith(300, unchanged) })()
+	if sum.Undecided != 0 || sum.Searches < sum.Seeds {
 		t.Errorf("%d of %d searches were given up", sum.Undecided, sum.Searches)
 	}
 }
