@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/local"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/localstate"
+	"github.com/driftless-raft/driftless/internal/harness/heapfloor"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
@@ -30,6 +32,9 @@ func TestMain(m *testing.M) {
 		main()
 	}
 	lastPortRange.Store(rand.Uint32N(portRanges))
+	heapfloor.Raise()
+	// These tests mostly wait for other processes, so more run at once than a small machine has processors.
+	_ = flag.Set("test.parallel", fmt.Sprint(max(6, runtime.GOMAXPROCS(0)))) // The command line overrides it.
 	os.Exit(m.Run())
 }
 

@@ -51,12 +51,12 @@ func TestAClockShowsAnInstantNotBeforeTheTimeThatWasWorkedOut(t *testing.T) {
 
 func TestTheRatesOfTwoClocksDifferByNoMoreThanTheNodesAreTold(t *testing.T) {
 	skipShort(t)
+	var w Simulation
 	for seed := uint64(1); seed <= 50; seed++ {
 		options := options.FromSeed(seed, 0)
 		if !options.ClocksWithinBound() {
 			continue
 		}
-		var w Simulation
 		w.Run(seed, &options, decisions.Random(seed))
 		for i := range w.Count {
 			if rate := w.Servers[i].Clock.RatePPM; rate < -int64(options.ClockErrorPPM) || rate > int64(options.ClockErrorPPM) {

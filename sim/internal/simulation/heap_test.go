@@ -1,0 +1,5 @@
+package simulation
+
+import "github.com/driftless-raft/driftless/internal/harness/heapfloor"
+
+func init() { heapfloor.Raise() }

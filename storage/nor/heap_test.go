@@ -1,0 +1,5 @@
+package nor
+
+import "github.com/driftless-raft/driftless/internal/harness/heapfloor"
+
+func init() { heapfloor.Raise() }

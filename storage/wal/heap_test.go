@@ -1,0 +1,5 @@
+package wal
+
+import "github.com/driftless-raft/driftless/internal/harness/heapfloor"
+
+func init() { heapfloor.Raise() }
