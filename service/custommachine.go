@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/api"
@@ -20,25 +19,10 @@ import (
 // [sessionsMax], it must be the same on all servers.
 const customSessionsMax = 1 << 13
 
-// responseMemory holds the last response of each session. It need not begin as zeros.
-type responseMemory struct{ cells []byte }
-
-// spareResponseMemory is filled only by tests, which start many machines in one process. The first machine gets untouched
-// pages from the system for free, but the runtime would clear all 64 MiB for each later one.
-var spareResponseMemory sync.Pool
-
-func newResponseMemory() *responseMemory {
-	if spare, is := spareResponseMemory.Get().(*responseMemory); is {
-		return spare
-	}
-	return &responseMemory{make([]byte, customSessionsMax*session.CellBytes(protocol.ResponseBytesMax))}
-}
-
 // A customMachine is the hosted [Config.Machine]. In a status, the field "program" reports it.
 type customMachine struct {
 	sessionMachine
 
-	responses   *responseMemory
 	tap         responseTap
 	lastCommand atomic.Uint64 // the index of the last one that was applied
 }
@@ -46,10 +30,9 @@ type customMachine struct {
 func newCustomMachine(inner statemachine.Machine) *customMachine {
 	program := hosting.ProgramOf(inner)
 	m := &customMachine{sessionMachine: sessionMachine{inner: program.Machine}, tap: responseTap{Machine: program.Machine}}
-	m.responses = newResponseMemory()
 	m.Format(&session.Memory{
 		Slots:     make([]session.TableEntry, customSessionsMax),
-		Responses: m.responses.cells,
+		Responses: make([]byte, customSessionsMax*session.CellBytes(protocol.ResponseBytesMax)),
 	}, &m.tap)
 	m.descriptor = hosting.Descriptor{
 		Machine: m, Kind: hosting.Custom, Program: program, Sessions: m, HeaderBytes: headerBytes, Reply: m.tap.reply,

@@ -31,17 +31,7 @@ func WithCluster(t *testing.T, size int, adapt func(raft.ID, *Config), test func
 // WithServices is WithCluster for a test that starts the services itself.
 func WithServices(t *testing.T, size int, adapt func(raft.ID, *Config), test func(c *VirtualCluster)) {
 	t.Helper()
-	var c *VirtualCluster
-	virtualtime.Test(t, func(t *testing.T) {
-		c = memcluster.New(t, size, starterWith(adapt))
-		test(c)
-	})
-	// All goroutines have ended with the bubble, so nothing uses the machines any more.
-	for _, s := range c.Started {
-		if m, is := s.cluster.host.machine.(*customMachine); is {
-			spareResponseMemory.Put(m.responses)
-		}
-	}
+	virtualtime.Test(t, func(t *testing.T) { test(memcluster.New(t, size, starterWith(adapt))) })
 }
 
 func starterWith(adapt func(raft.ID, *Config)) memcluster.Starter[*Service] {

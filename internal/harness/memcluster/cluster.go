@@ -55,7 +55,7 @@ type Cluster[S Service] struct {
 
 	Ctx      context.Context // ends with the test, or after Timeout
 	Services map[raft.ID]S   // also those that were killed
-	Started  []S             // also those that a restart has replaced
+	started  []S             // also those that a restart has replaced
 	Starter  Starter[S]
 
 	size int
@@ -103,7 +103,7 @@ func (c *Cluster[S]) TryStart(id raft.ID) error {
 		_ = config.Listener.Close() // it may be closed already
 		return err
 	}
-	c.Services[id], c.Started = s, append(c.Started, s)
+	c.Services[id], c.started = s, append(c.started, s)
 	return nil
 }
 
@@ -300,7 +300,7 @@ func (c *Cluster[S]) end() {
 	for _, closeClient := range clients {
 		closeClient()
 	}
-	for _, s := range c.Started {
+	for _, s := range c.started {
 		_ = kill(s) // a test may have made it fail
 		ExpectNoConnections(c.T, s)
 	}
