@@ -56,8 +56,11 @@ func TestACallThatIsStartedAgainDoesWhatItSaysNow(t *testing.T) {
 			value   uint64
 			err     error
 		}{
-			{nil, func() {}, 0, nil}, {add, nil, 1, nil}, {nil, nil, 0, nil},
-			{make([]byte, 2<<20), nil, 0, ErrTooLarge}, {add, nil, 2, nil},
+			{nil, func() {}, 0, nil},
+			{add, nil, 1, nil},
+			{nil, nil, 0, nil},
+			{make([]byte, 2<<20), nil, 0, ErrTooLarge},
+			{add, nil, 2, nil},
 		} {
 			call.Command, call.Look = step.command, step.look
 			all.Start([]*Call{call})
