@@ -68,16 +68,33 @@ type check struct {
 	programs bool // it needs the binaries
 }
 
+// testsCheck keeps all processors busy, so it has the machine to itself. The other checks share it.
+const testsCheck = "tests"
+
+var machine sync.RWMutex
+
+func (c check) runInTurn(ctx context.Context, t *comparison) error {
+	turn := machine.RLocker()
+	if c.name == testsCheck {
+		turn = &machine
+	}
+	turn.Lock()
+	defer turn.Unlock()
+	return c.run(t, ctx)
+}
+
 var checks = []check{
 	{"sessions", (*comparison).sessions, true},
 	{"settings", (*comparison).configure, true},
 	{"local", (*comparison).local, true},
 	{"manual", (*comparison).manual, true},
+	{"shapes", (*comparison).shapes, true},
 	{"api", (*comparison).api, false},
 	{"manifests", (*comparison).manifests, true},
 	{"chart", (*comparison).chart, false},
 	{"upgrade", (*comparison).upgrade, true},
 	{"finalize", (*comparison).finalize, true},
+	{testsCheck, (*comparison).oldTests, false},
 }
 
 func checkNames() string {
@@ -182,7 +199,7 @@ func (t *comparison) run(ctx context.Context, repository string) error {
 			}
 		}
 		if err == nil {
-			err = c.run(t, ctx)
+			err = c.runInTurn(ctx, t)
 		}
 		var finding verdict.FindingError
 		switch {

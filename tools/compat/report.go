@@ -24,7 +24,7 @@ type result struct {
 	Differences []string `json:"differences,omitempty"` // none: it passed
 	Elsewhere   string   `json:"elsewhere,omitempty"`   // what makes this comparison instead
 
-	// NotRun has the command lines that can't run here, by the reason.
+	// NotRun has the command lines or tests that can't run here, by the reason.
 	NotRun map[string][]string `json:"not_run,omitempty"`
 }
 

@@ -23,6 +23,9 @@ type session struct {
 // second cluster.
 const emptyServers = 8
 
+// Few clients would take seconds to delete the benchmark's 1,000 keys.
+var benchCommand = command{line: "bench --clients=64 --for=200ms --reads=50 --bytes=16 --json", loose: true, retry: true}
+
 // runSession starts servers of one release and runs all commands, requests and
 // calls of another. On error it returns the outcomes so far.
 func runSession(ctx context.Context, folder string, programs, serving *release) (s *session, err error) {
@@ -58,8 +61,8 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 	if s.calls, err = u.call(ctx, programs.caller); err != nil {
 		return s, err
 	}
-	// The benchmark's writes vary, so it runs last. Few clients would take seconds to delete its 1,000 keys.
-	measured, err := u.runAll(ctx, []command{{line: "bench --clients=64 --for=200ms --reads=50 --bytes=16 --json", loose: true, retry: true}})
+	// The benchmark's writes vary, so it runs last.
+	measured, err := u.runAll(ctx, []command{benchCommand})
 	if err != nil {
 		return s, err
 	}
