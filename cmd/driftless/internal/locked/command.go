@@ -8,8 +8,8 @@
 //	   ├─ first process  gives the job its exit code
 //	   └─ orphans
 //
-// The lock is released only after the whole job has ended. If the supervisor dies, the holder inherits the job and
-// stops it. Other systems have no supervisor: docs/program/jobs.md says what they lack.
+// The lock is released only after the whole job has ended, unless the user asks otherwise. If the supervisor dies, the
+// holder inherits the job and stops it. Other systems have no supervisor: docs/program/jobs.md says what they lack.
 package locked
 
 import (
@@ -41,6 +41,8 @@ type Command struct {
 	Timeout time.Duration `placeholder:"TIME" help:"Time to wait for the lock (for ever)."`
 	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
 	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
+
+	KeepDaemons bool `help:"If the command exits by itself, let the processes that it has started continue without the lock."`
 }
 
 // Help returns the long description for `driftless lock --help`.
@@ -48,6 +50,7 @@ func (Command) Help() string {
 	return `The command gets the fencing token in DRIFTLESS_LOCK_TOKEN. Signals are passed on to it, and its exit
 code is returned. If the lock is lost, it gets SIGTERM, and SIGKILL after a fifth of the time to live.
 The exit code is then 5. On Linux, all its descendants are stopped with it, and before the lock is released.
+Each one that outlives the command is named, and --keep-daemons spares them.
 A job that Ctrl-Z has suspended does not renew its lock. See docs/program/jobs.md.
 
 A command that is paused can't be stopped in time, so let its writes depend on the
@@ -108,17 +111,25 @@ func (l *Command) lockAndRun(ctx context.Context, s cli.Streams, c *client.Clien
 	defer l.release(ctx, s, lock)
 	notify(signals, forwarded...)
 	h := holder{lock: lock, share: l.TTL / ttlShares}
-	j := job{Arguments: l.Command, Environment: l.jobEnvironment(lock, contextName), AtTerminal: hasTerminal()}
+	j := job{
+		Arguments: l.Command, Environment: l.jobEnvironment(s, lock, contextName),
+		AtTerminal: hasTerminal(), KeepsDaemons: l.KeepDaemons,
+	}
 	r := h.run(j, s, signals)
 	return reportResult(s, r, lock.Context().Err() == nil), nil
 }
 
 // jobEnvironment leads the job's commands to the lock's cluster. It names no context if they get there by default,
 // because the variable would override a 'driftless context use' in the job.
-func (l *Command) jobEnvironment(lock *client.Lock, contextName string) []string {
+func (l *Command) jobEnvironment(s cli.Streams, lock *client.Lock, contextName string) []string {
 	variables := append(os.Environ(), fmt.Sprint("DRIFTLESS_LOCK_TOKEN=", lock.Token()))
 	current, _ := contexts.Current() // If it can't be read, the context is named.
-	if l.Context != "" || cmp.Or(os.Getenv("DRIFTLESS_CONTEXT"), current) != contextName {
+	current = cmp.Or(os.Getenv("DRIFTLESS_CONTEXT"), current)
+	if current != contextName && current != "" {
+		fmt.Fprintf(s.Err, "driftless: the job's driftless commands use the lock's context %q, and not the current one, %q\n",
+			contextName, current)
+	}
+	if l.Context != "" || current != contextName {
 		variables = append(variables, "DRIFTLESS_CONTEXT="+contextName)
 	}
 	if l.Proxy != "" {
@@ -139,6 +150,12 @@ func reportResult(s cli.Streams, r result, isHeld bool) ending {
 	switch {
 	case r.StartError != "":
 		return ending{err: s.Fail(cli.ExitUsage, errors.New(r.StartError))}
+	case r.GivenUpBy != 0:
+		code := cli.ExitError(128 + r.GivenUpBy)
+		if r.Lost || r.SupervisorDied {
+			code = cli.ExitUnknown
+		}
+		return ending{err: s.Fail(code, errors.New("gave up the lock, although a process of the job still runs"))}
 	case r.Lost:
 		return ending{err: s.Fail(cli.ExitUnknown, errors.New("the lock was lost, so the command was stopped"))}
 	case !isHeld:

@@ -20,7 +20,7 @@ import (
 const searchPause = 20 * time.Millisecond
 
 // runDirectly runs a job where its descendants can't be found. A process group of its own stands in for them.
-func (j job) runDirectly(s cli.Streams, updates <-chan update) result {
+func (j job) runDirectly(s cli.Streams, updates <-chan update) (r result) {
 	command := j.command(s)
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	// A terminal must not stop one of the two processes: the command would run without the lock, or block it for ever.
@@ -34,9 +34,14 @@ func (j job) runDirectly(s cli.Streams, updates <-chan update) result {
 	guard := exec.Command("/bin/sh", "-c", fmt.Sprintf("read line; kill -s KILL -- -%d", command.Process.Pid))
 	guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if input, err := guard.StdinPipe(); err == nil && guard.Start() == nil {
-		defer func() { _, _ = input.Close(), guard.Wait() }()
+		defer func() {
+			if r.HasSurvivors {
+				_ = guard.Process.Kill()
+			}
+			_, _ = input.Close(), guard.Wait()
+		}()
 	}
-	return supervise(&group{leader: command}, newPolicy(j.Grace, j.TrustedUntil), updates)
+	return supervise(&group{leader: command}, newPolicy(j), updates, s.Err)
 }
 
 // A group is the process group of a job's first process.
@@ -46,7 +51,7 @@ type group struct {
 }
 
 func (g *group) send(d delivery) {
-	if d.to == firstProcess {
+	if d.onlyFirst {
 		_ = g.leader.Process.Signal(d.signal) // It may have ended.
 		return
 	}
@@ -54,6 +59,8 @@ func (g *group) send(d delivery) {
 		g.wasKilled.Store(true)
 	}
 }
+
+func (g *group) names() []string { return []string{fmt.Sprint("process group ", g.leader.Process.Pid)} }
 
 func (g *group) waitForFirst() syscall.WaitStatus { return waitFor(g.leader) }
 

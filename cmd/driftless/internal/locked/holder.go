@@ -39,7 +39,7 @@ func (h *holder) run(j job, s cli.Streams, signals <-chan os.Signal) result {
 	}
 	j.Grace, j.TrustedUntil = h.share, h.trustedUntil()
 	updates := make(chan update)
-	tasks.Go(func() { reportSignals(ctx, signals, updates) })
+	tasks.Go(func() { reportSignals(ctx, signals, updates, update{}) })
 	tasks.Go(func() {
 		for h.awaitRenewal(held) {
 			report(ctx, updates, update{TrustedUntil: h.trustedUntil()})
@@ -64,11 +64,13 @@ func report(ctx context.Context, updates chan<- update, u update) {
 	}
 }
 
-func reportSignals(ctx context.Context, signals <-chan os.Signal, updates chan<- update) {
+// reportSignals reports each signal in a copy of an update.
+func reportSignals(ctx context.Context, signals <-chan os.Signal, updates chan<- update, u update) {
 	for {
 		select {
 		case received := <-signals:
-			report(ctx, updates, update{Signal: numberOf(received)})
+			u.Signal = numberOf(received)
+			report(ctx, updates, u)
 		case <-ctx.Done():
 			return
 		}

@@ -1,6 +1,7 @@
 package locked
 
 import (
+	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -17,6 +18,7 @@ type job struct {
 	Grace        time.Duration // between SIGTERM and SIGKILL
 	TrustedUntil instant       // unless an update extends it
 	AtTerminal   bool
+	KeepsDaemons bool // after a normal end
 }
 
 func (j job) command(s cli.Streams) *exec.Cmd {
@@ -29,8 +31,10 @@ func (j job) command(s cli.Streams) *exec.Cmd {
 type result struct {
 	Status         syscall.WaitStatus // of the first process
 	StartError     string
-	Lost           bool // the job was stopped because the lock was lost
-	SupervisorDied bool // the job was stopped because of that, and Status is the supervisor's
+	Lost           bool           // the job was stopped because the lock was lost
+	SupervisorDied bool           // the job was stopped because of that, and Status is the supervisor's
+	HasSurvivors   bool           // they were spared, or could not be stopped
+	GivenUpBy      syscall.Signal // has ended the wait for processes that could not be stopped
 }
 
 // exitCode follows the shells for a command that a signal has ended.
@@ -44,37 +48,47 @@ func (r result) exitCode() int {
 // processes are those of a running job, as far as the system can find them.
 type processes interface {
 	send(delivery)
+	names() []string // of those that live, for messages
 	waitForFirst() syscall.WaitStatus
 	waitForRest()
 }
 
-// supervise carries out a policy until all processes have ended.
-func supervise(running processes, p *policy, updates <-chan update) (r result) {
-	ended := make(chan syscall.WaitStatus)
+// supervise carries out a policy until all processes have ended, or the policy leaves them. Then the wait for them ends
+// only with this program, which exits next.
+func supervise(running processes, p *policy, updates <-chan update, messages io.Writer) (r result) {
+	ended := make(chan syscall.WaitStatus, 1)
 	go func() {
 		defer close(ended)
 		ended <- running.waitForFirst()
 		running.waitForRest()
 	}()
+	notify(make(chan os.Signal, 1), syscall.SIGPIPE) // A message to a closed pipe must not end the supervision.
+	leftovers := leftoverReport{to: messages, named: map[string]bool{}}
+	defer leftovers.flush()
 	send := func(d delivery) {
 		if d.signal != 0 {
 			running.send(d)
 		}
 	}
 	for {
-		d, next := p.due(now())
-		send(d)
+		s := p.due(now())
+		leftovers.note(s, p, running)
+		send(s.delivery)
+		r.Lost = p.isLost
+		if s.leaves {
+			r.HasSurvivors, r.GivenUpBy = true, p.givesUpBy
+			return r
+		}
 		select {
-		case <-time.After(next - now()):
+		case <-time.After(s.next - now()):
 		case u := <-updates:
 			send(p.apply(u, now()))
 		case status, isFirst := <-ended:
 			if !isFirst {
-				r.Lost = p.isLost
 				return r
 			}
 			r.Status = status
-			p.firstEnded(now())
+			p.firstEnded(now(), status.Signaled())
 		}
 	}
 }

@@ -2,6 +2,7 @@ package locked
 
 import (
 	"math"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -16,29 +17,18 @@ const (
 	lingerMax = time.Second
 	// SIGKILL is repeated, because a process may fork while it is searched for. The pause grows in case one can't die.
 	shortestKillPause, killPauseMax = 5 * time.Millisecond, time.Second
+	// dyingMax is how long after the first SIGKILL a living process counts as one that can't be stopped.
+	dyingMax = time.Second
 )
 
-// An update is what the holder reports to the job's supervision: a renewal, a loss or a signal.
+// An update is news for the job's supervision: a renewal, a loss or a signal.
 type update struct {
 	TrustedUntil instant
 	Lost         bool
 	Signal       syscall.Signal
-	SentToGroup  bool // the signal went to the caller's whole process group, as Ctrl-C does
-}
-
-// An audience is a part of the job.
-type audience int
-
-const (
-	firstProcess audience = iota
-	allProcesses
-	otherGroups // all processes outside of the caller's process group
-)
-
-// A delivery is a signal to be sent. The zero value sends none.
-type delivery struct {
-	signal syscall.Signal
-	to     audience
+	Witness      testimony
+	IsHangUp     bool
+	AtSupervisor bool // the supervisor has received the signal, and not the holder
 }
 
 // A policy decides which processes of a job get which signal, and when. It does no I/O and reads no clock.
@@ -48,38 +38,71 @@ type delivery struct {
 //	0 renewed      3 SIGTERM      4 SIGKILL      5 another can have the lock
 type policy struct {
 	grace                             time.Duration
+	atTerminal, keepsDaemons          bool
 	trustedUntil, terminateAt, killAt instant
+	firstKilledAt                     instant
 
-	hasFirstEnded bool
-	wasTerminated bool // a SIGTERM has been passed on
-	isLost        bool
+	unreported     []supervisorSignal // the oldest first
+	wasTerminated  bool               // the job has had a SIGTERM from outside
+	wasInterrupted bool               // a signal has ended the first process, or has asked the job to end
+	hasFirstEnded  bool
+	isStuck        bool // the remaining processes have survived SIGKILL
+	isLost         bool
+	givesUpBy      syscall.Signal // ends the wait for processes that can't be stopped
 }
 
-func newPolicy(grace time.Duration, trustedUntil instant) *policy {
-	return &policy{grace: grace, trustedUntil: trustedUntil, terminateAt: never, killAt: never}
+// A supervisorSignal is one that the supervisor has received, and that the holder may yet report.
+type supervisorSignal struct {
+	signal   syscall.Signal
+	passOnAt instant
+}
+
+func newPolicy(j job) *policy {
+	return &policy{
+		grace: j.Grace, atTerminal: j.AtTerminal, keepsDaemons: j.KeepsDaemons, trustedUntil: j.TrustedUntil,
+		terminateAt: never, killAt: never, firstKilledAt: never,
+	}
 }
 
 // apply takes in an update, and returns the signal to pass on.
 func (p *policy) apply(u update, now instant) delivery {
+	isSame := func(s supervisorSignal) bool { return s.signal == u.Signal }
 	switch {
 	case u.Lost:
 		p.lose(now)
 	case u.Signal == 0:
 		p.trustedUntil = u.TrustedUntil
-	case u.Signal == syscall.SIGTERM:
-		p.wasTerminated = true
-		if u.SentToGroup {
-			return delivery{u.Signal, otherGroups}
-		}
-		return delivery{u.Signal, allProcesses}
-	case u.SentToGroup: // Many programs take a second Ctrl-C as the order to skip their cleanup.
-	case u.Signal == syscall.SIGINT, u.Signal == syscall.SIGQUIT:
-		return delivery{u.Signal, allProcesses}
-	case !p.hasFirstEnded: // A signal that reloads a server would kill its workers.
-		return delivery{u.Signal, firstProcess}
+	case u.AtSupervisor:
+		p.unreported = append(p.unreported, supervisorSignal{u.Signal, now + reportPatience})
+	default:
+		a := arrival{signal: u.Signal, witness: u.Witness, isHangUp: u.IsHangUp}
+		a.hitSupervisor = slices.ContainsFunc(p.unreported, isSame)
+		p.unreported = slices.DeleteFunc(p.unreported, isSame)
+		return p.receive(a, now)
 	}
 	return delivery{}
 }
+
+// receive takes in a signal from outside.
+func (p *policy) receive(a arrival, now instant) delivery {
+	a.atTerminal = p.atTerminal
+	if p.isStuck && (!a.isReload() || a.signal == syscall.SIGHUP) {
+		p.givesUpBy = a.signal
+	}
+	p.wasInterrupted = p.wasInterrupted || !a.isReload()
+	p.wasTerminated = p.wasTerminated || a.signal == syscall.SIGTERM
+	switch {
+	case !p.hasFirstEnded:
+	case a.isReload():
+		return delivery{}
+	case a.signal == syscall.SIGTERM:
+		p.beginGrace(now)
+	}
+	return a.delivery()
+}
+
+// hasEndedNormally reports whether the first process has exited by itself under the lock, with any exit code.
+func (p *policy) hasEndedNormally() bool { return p.hasFirstEnded && !p.wasInterrupted && !p.isLost }
 
 // lose counts the grace from the end of the trust at the latest, since a pause does not postpone the key's expiry.
 func (p *policy) lose(now instant) {
@@ -88,13 +111,18 @@ func (p *policy) lose(now instant) {
 }
 
 // firstEnded limits the time of the remaining processes.
-func (p *policy) firstEnded(now instant) {
-	p.hasFirstEnded = true
-	if p.wasTerminated { // Another SIGTERM would hit the commands that they clean up with.
-		p.killAt = min(p.killAt, now+p.grace)
+func (p *policy) firstEnded(now instant, bySignal bool) {
+	p.hasFirstEnded, p.wasInterrupted = true, p.wasInterrupted || bySignal
+	if p.wasTerminated {
+		p.beginGrace(now)
 		return
 	}
 	p.stopAt(now + min(p.grace, lingerMax))
+}
+
+// beginGrace is for a job that has had its SIGTERM. Another one would hit the commands that it cleans up with.
+func (p *policy) beginGrace(now instant) {
+	p.terminateAt, p.killAt = never, min(p.killAt, now+p.grace)
 }
 
 // stopAt schedules the job's end. It never postpones that, and does not repeat the SIGTERM of a grace that has begun.
@@ -105,19 +133,39 @@ func (p *policy) stopAt(at instant) {
 	p.killAt = min(p.killAt, at+p.grace)
 }
 
-// due returns the signal that is due, and when to ask again.
-func (p *policy) due(now instant) (d delivery, next instant) {
+// A step is what the supervision has to do now.
+type step struct {
+	delivery
+	leaves bool    // the supervision ends, and the remaining processes continue
+	next   instant // when to ask again
+}
+
+// due returns the step that is due.
+func (p *policy) due(now instant) (s step) {
 	if now >= p.trustedUntil {
 		p.lose(now)
 	}
-	if now >= p.killAt {
-		return delivery{syscall.SIGKILL, allProcesses}, now + min(max((now-p.killAt)/8, shortestKillPause), killPauseMax)
+	switch {
+	case len(p.unreported) > 0 && now >= p.unreported[0].passOnAt:
+		s.delivery = p.receive(arrival{signal: p.unreported[0].signal, hitSupervisor: true}, now)
+		p.unreported = p.unreported[1:]
+	case now >= p.terminateAt && p.keepsDaemons && p.hasEndedNormally():
+		return step{leaves: true}
+	case now >= p.killAt:
+		p.firstKilledAt = min(p.firstKilledAt, now)
+		p.isStuck = now-p.firstKilledAt >= dyingMax
+		s.signal, s.leaves = syscall.SIGKILL, p.givesUpBy != 0
+		s.next = now + min(max((now-p.firstKilledAt)/8, shortestKillPause), killPauseMax)
+		return s
+	case now >= p.terminateAt:
+		s.signal, p.terminateAt = syscall.SIGTERM, never
 	}
-	if now >= p.terminateAt {
-		d, p.terminateAt = delivery{syscall.SIGTERM, allProcesses}, never
+	s.next = min(p.terminateAt, p.killAt)
+	if !p.isLost {
+		s.next = min(s.next, p.trustedUntil)
 	}
-	if p.isLost {
-		return d, p.killAt
+	if len(p.unreported) > 0 {
+		s.next = min(s.next, p.unreported[0].passOnAt)
 	}
-	return d, min(p.trustedUntil, p.terminateAt, p.killAt)
+	return s
 }

@@ -21,7 +21,7 @@ func (j job) runDirectly(s cli.Streams, updates <-chan update) result {
 	if err := command.Start(); err != nil {
 		return result{StartError: err.Error()}
 	}
-	return supervise(singleProcess{command}, newPolicy(j.Grace, j.TrustedUntil), updates)
+	return supervise(singleProcess{command}, newPolicy(j), updates, s.Err)
 }
 
 type singleProcess struct{ command *exec.Cmd }
@@ -31,6 +31,8 @@ func (p singleProcess) send(d delivery) {
 }
 
 func (p singleProcess) waitForFirst() syscall.WaitStatus { return waitFor(p.command) }
+
+func (singleProcess) names() []string { return nil } // No process is known to outlive the first one.
 
 func (singleProcess) waitForRest() {}
 

@@ -9,17 +9,18 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 )
 
-// The supervisor's command line names neither this program nor the job, so that a pkill of either spares it.
-const supervisorName, supervisorFlag = "job-supervisor", "--holder-socket"
+const supervisorFlag = "--holder-socket"
 
 // now also counts the time for which the system was suspended.
 func now() instant {
@@ -34,10 +35,9 @@ func (j job) run(s cli.Streams, updates <-chan update) result {
 		return j.runDirectly(s, updates)
 	}
 	var witness groupWitness
-	if j.AtTerminal {
-		witness.start()
-		defer witness.stop()
-	} else {
+	witness.start()
+	defer witness.stop()
+	if !j.AtTerminal {
 		signal.Ignore(suspending...) // No shell would resume the job, which inherits this.
 	}
 	// A script that ends in "exec driftless lock" may have left children that are no part of the job.
@@ -58,20 +58,48 @@ func (j job) run(s cli.Streams, updates <-chan update) result {
 	}()
 	encoder := gob.NewEncoder(socket)
 	_ = encoder.Encode(j) // A write fails only if the supervisor has ended, which the reader reports.
+	r := j.relay(updates, &witness, ended, func(u update) {
+		_ = encoder.Encode(u)
+		_ = supervisor.Process.Signal(syscall.SIGCONT) // A paused supervisor could not stop the job.
+	})
+	if r.SupervisorDied {
+		witness.stop()
+		p := newPolicy(j)
+		p.lose(now())
+		r.GivenUpBy = supervise(left, p, updates, s.Err).GivenUpBy
+	}
+	return r
+}
+
+// relay sends updates to the supervisor until that has ended. Signals wait for [gatherTime], in which repetitions count
+// once, and then get the witness's testimony.
+func (j *job) relay(updates <-chan update, witness *groupWitness, ended <-chan result, send func(update)) result {
+	var gathered []syscall.Signal
+	var gatheringEnds <-chan time.Time
+	// The kernel tells only the leader of a session of a hang-up. Under "ssh -t" that is this process, and not a shell.
+	session, _ := unix.Getsid(0)
+	mayHangUp := j.AtTerminal && session == os.Getpid()
 	for {
 		select {
 		case u := <-updates:
-			j.TrustedUntil = max(j.TrustedUntil, u.TrustedUntil)
-			u.SentToGroup = j.AtTerminal && u.Signal != 0 && witness.received(u.Signal)
-			_ = encoder.Encode(u)
-			_ = supervisor.Process.Signal(syscall.SIGCONT) // A paused supervisor could not stop the job.
-		case r := <-ended:
-			if r.SupervisorDied {
-				witness.stop()
-				p := newPolicy(j.Grace, j.TrustedUntil)
-				p.stopAt(now())
-				supervise(left, p, updates)
+			switch {
+			case u.Signal == 0:
+				j.TrustedUntil = max(j.TrustedUntil, u.TrustedUntil)
+				send(u)
+			case len(gathered) == 0:
+				gathered, gatheringEnds = append(gathered, u.Signal), time.After(gatherTime)
+			case !slices.Contains(gathered, u.Signal):
+				gathered = append(gathered, u.Signal)
 			}
+		case <-gatheringEnds:
+			seen := witness.testify(gathered)
+			for _, number := range gathered {
+				isHangUp := mayHangUp && number == syscall.SIGHUP && !hasTerminal()
+				mayHangUp = mayHangUp && !isHangUp
+				send(update{Signal: number, Witness: seen, IsHangUp: isHangUp})
+			}
+			gathered = nil
+		case r := <-ended:
 			return r
 		}
 	}
@@ -121,7 +149,7 @@ func RunAsSupervisor(arguments []string, s cli.Streams) bool {
 	}
 	ctx, end := context.WithCancel(context.Background())
 	var tasks sync.WaitGroup
-	tasks.Go(func() { reportSignals(ctx, signals, updates) })
+	tasks.Go(func() { reportSignals(ctx, signals, updates, update{AtSupervisor: true}) })
 	tasks.Go(func() {
 		for u := (update{}); decoder.Decode(&u) == nil; u = (update{}) {
 			report(ctx, updates, u)
@@ -158,5 +186,5 @@ func (j job) runAsSubreaper(s cli.Streams, updates <-chan update) result {
 		// like a shell with job control, and Ctrl-Z would suspend a job that no shell can resume.
 		_, _ = syscall.Setsid() // It fails only for the leader of a group.
 	}
-	return supervise(running, newPolicy(j.Grace, j.TrustedUntil), updates)
+	return supervise(running, newPolicy(j), updates, s.Err)
 }

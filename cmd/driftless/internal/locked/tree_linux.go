@@ -2,9 +2,12 @@ package locked
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -50,25 +53,61 @@ func (t tree) list() []procfs.ProcStat {
 }
 
 func (t tree) send(d delivery) {
-	if d.to == firstProcess {
-		if t.first != nil {
-			_ = t.first.Signal(d.signal) // It may have ended.
-		}
+	if d.onlyFirst {
+		t.sendToFirst(d)
 		return
 	}
-	sent := map[int]bool{}
-	for _, process := range t.list() {
-		target := process.PID
-		if process.PGRP != t.callerGroup && process.PGRP > 1 {
-			target = -process.PGRP // That includes the children that were forked since the search.
-		} else if d.to == otherGroups {
-			continue
-		}
-		if !sent[target] {
-			sent[target] = true
-			kill(target, d.signal)
+	var job []process
+	for _, p := range t.list() {
+		job = append(job, process{
+			id: p.PID, parent: p.PPID, group: p.PGRP, name: p.Comm,
+			hasLeftUnit: d.skipsUnit && hasLeftUnit(p.PID), relaysToGroup: d.isPassedOn && relaysToGroup(p, d.signal),
+		})
+	}
+	for _, target := range d.targets(job, t.callerGroup) {
+		kill(target, d.signal)
+	}
+}
+
+func (t tree) sendToFirst(d delivery) {
+	if t.first == nil {
+		return
+	}
+	group, _ := syscall.Getpgid(t.first.Pid)
+	if !d.skips(process{group: group, hasLeftUnit: hasLeftUnit(t.first.Pid)}, t.callerGroup) {
+		_ = t.first.Signal(d.signal) // It may have ended.
+	}
+}
+
+func hasLeftUnit(pid int) bool {
+	own, _ := os.ReadFile("/proc/self/cgroup") // Without cgroups, both are empty.
+	other, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	return !slices.Equal(own, other)
+}
+
+// relaysToGroup recognizes the program timeout. It relays each kind of signal only once, and then no longer catches it.
+func relaysToGroup(p procfs.ProcStat, number syscall.Signal) bool {
+	if p.Comm != "timeout" || p.PID != p.PGRP || p.State == "Z" {
+		return false
+	}
+	line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.PID))
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID)) // A process that has ended catches nothing.
+	_, mask, _ := strings.Cut(string(status), "SigCgt:")
+	var caught uint64
+	_, _ = fmt.Sscanf(mask, "%x", &caught)
+	return caught&(1<<(number-1)) != 0 && !foregroundFlag.Match(line)
+}
+
+// foregroundFlag matches the flag with which timeout relays only to its child. Flags and times precede the command.
+var foregroundFlag = regexp.MustCompile(`^[^\x00]*(\x00[-.0-9A-Z][^\x00]*)*\x00-(-|[pv]*)f`)
+
+func (t tree) names() (names []string) {
+	for _, p := range t.list() {
+		if p.State != "Z" {
+			names = append(names, fmt.Sprintf("process %d (%q)", p.PID, p.Comm))
 		}
 	}
+	return names
 }
 
 func (t tree) waitForFirst() syscall.WaitStatus { return reapUntil(t.first.Pid) }

@@ -1,0 +1,70 @@
+package locked
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+)
+
+// A leftoverReport names the processes that are stopped after the command's end, and those that can't be stopped.
+type leftoverReport struct {
+	to      io.Writer
+	named   map[string]bool
+	isStuck bool
+	written []chan struct{} // each is closed when its lines are out
+}
+
+// note is called before a step is carried out, while its processes still live.
+func (r *leftoverReport) note(s step, p *policy, running processes) {
+	switch {
+	case s.signal == 0 || s.isPassedOn || r.isStuck:
+	case p.isStuck:
+		r.isStuck = true
+		r.print("can't stop %s, perhaps because of its user. Waiting for its end: Ctrl-C or SIGTERM gives up the lock",
+			running.names())
+	case p.hasEndedNormally():
+		r.print("stopping %s, which the command has left running: --keep-daemons would spare it", r.unnamed(running))
+	case p.hasFirstEnded:
+		r.print("stopping %s, which the command has left running", r.unnamed(running))
+	}
+}
+
+func (r *leftoverReport) unnamed(running processes) (names []string) {
+	for _, name := range running.names() {
+		if !r.named[name] {
+			r.named[name] = true
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// print writes a line for each process. It does not wait, because a full pipe must not delay the job's end.
+func (r *leftoverReport) print(format string, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	var lines strings.Builder
+	for _, name := range names {
+		fmt.Fprintf(&lines, "driftless: "+format+"\n", name)
+	}
+	done := make(chan struct{})
+	r.written = append(r.written, done)
+	go func() {
+		defer close(done)
+		fmt.Fprint(r.to, lines.String())
+	}()
+}
+
+// flush waits a second for the lines. If their reader takes longer, they end with the program instead of keeping the lock.
+func (r *leftoverReport) flush() {
+	late := time.After(time.Second)
+	for _, done := range r.written {
+		select {
+		case <-done:
+		case <-late:
+			return
+		}
+	}
+}
