@@ -6,46 +6,12 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
-	"unicode/utf8"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
-
-// An item in JSON. A value that is not UTF-8 is in base64.
-type item struct {
-	Key      string  `json:"key"`
-	Value    *string `json:"value,omitempty"`
-	Base64   []byte  `json:"base64,omitempty"`
-	Revision uint64  `json:"revision"`
-	Deleted  bool    `json:"deleted,omitempty"`
-	TTL      string  `json:"ttl,omitempty"`
-	More     bool    `json:"more,omitempty"`
-}
-
-func itemJSON(from *api.Item, withValue bool) item {
-	converted := item{Key: from.GetKey(), Revision: from.GetRevision(), TTL: kvjson.FormatTTL(from.GetTtlMs())}
-	switch {
-	case !withValue:
-	case utf8.Valid(from.GetValue()):
-		text := string(from.GetValue())
-		converted.Value = &text
-	default:
-		converted.Base64 = from.GetValue()
-	}
-	return converted
-}
-
-// A readResult is the answer to a GET of one key.
-type readResult struct {
-	item
-	Remaining string `json:"remaining,omitempty"` // of a key that expires
-	// Unapplied is set in a stale read without a leader: this many entries of the log are not applied, and acknowledged
-	// changes may be among them.
-	Unapplied uint64 `json:"unapplied,omitempty"`
-}
 
 func (g *httpGateway) get(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	request := &api.GetRequest{Key: key}
@@ -73,7 +39,9 @@ func (g *httpGateway) get(ctx context.Context, w http.ResponseWriter, r *http.Re
 		respondBytes(w, answer.GetItem().GetValue())
 		return nil, nil
 	}
-	return readResult{itemJSON(answer.GetItem(), true), kvjson.FormatTTL(answer.GetRemainingMs()), unapplied}, nil
+	return kvjson.Reading{
+		Item: kvjson.ItemOf(answer.GetItem(), true), Remaining: kvjson.FormatTTL(answer.GetRemainingMs()), Unapplied: unapplied,
+	}, nil
 }
 
 // A changeResult is the answer to a PUT or DELETE.
@@ -138,9 +106,9 @@ func (g *httpGateway) delete(ctx context.Context, w http.ResponseWriter, r *http
 
 // A page is a part of a list. If there is more, the next page comes with ?after= and the last key.
 type page struct {
-	Items    []item `json:"items"`
-	Revision uint64 `json:"revision"`
-	More     bool   `json:"more"`
+	Items    []kvjson.Item `json:"items"`
+	Revision uint64        `json:"revision"`
+	More     bool          `json:"more"`
 	// Unapplied is how many log entries are missing because there is no leader: acknowledged changes may be among
 	// them.
 	Unapplied uint64 `json:"unapplied,omitempty"`
@@ -164,9 +132,9 @@ func (g *httpGateway) list(ctx context.Context, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := page{Items: []item{}, Revision: answer.GetRevision(), More: answer.GetMore(), Unapplied: g.unapplied(ctx, request.GetFreshness())}
+	result := page{Items: []kvjson.Item{}, Revision: answer.GetRevision(), More: answer.GetMore(), Unapplied: g.unapplied(ctx, request.GetFreshness())}
 	for _, i := range answer.GetItems() {
-		result.Items = append(result.Items, itemJSON(i, !request.GetKeysOnly()))
+		result.Items = append(result.Items, kvjson.ItemOf(i, !request.GetKeysOnly()))
 	}
 	return result, nil
 }

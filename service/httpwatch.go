@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -80,7 +81,7 @@ func (l *jsonLines) send(response *api.WatchResponse) error {
 	}
 	l.begun = true
 	for _, event := range response.GetEvents() {
-		line := itemJSON(event.GetItem(), !event.GetDeleted())
+		line := kvjson.ItemOf(event.GetItem(), !event.GetDeleted())
 		line.Deleted, line.More = event.GetDeleted(), event.GetMore()
 		if err := l.encoder.Encode(line); err != nil {
 			return err

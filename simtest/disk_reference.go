@@ -19,6 +19,10 @@ type diskRun struct {
 	replicas       map[int]*diskReplica
 	open           []*diskMachine
 	commands       int
+
+	disputed          raft.Index // the last command that only the old version calls new
+	unexplained       raft.Index // the first one after which the two versions' snapshots differ
+	versionsMayDiffer bool       // in data that no question shows
 }
 
 const (

@@ -8,6 +8,7 @@ import (
 
 // End implements [sim.Workload].
 func (v *subjectRun) End() {
+	v.endUpgradeOnDisk()
 	if v.subject.History == nil || v.failed {
 		return
 	}

@@ -39,9 +39,6 @@ func Run(t *testing.T, s Subject) {
 	for _, warning := range sum.warnings {
 		t.Log("warning:", warning)
 	}
-	if !sum.comparesStates {
-		t.Log("warning: databases are compared by their answers, and Next has asked no question")
-	}
 	t.Logf("seeds %d to %d: %v", first, last, &sum)
 }
 
@@ -81,8 +78,8 @@ type summary struct {
 	answers  int        // received by clients
 	coverage sim.Coverage
 
-	warnings       []string // about the machine's abilities
-	comparesStates bool
+	warnings                          []string // about the machine's abilities
+	comparesStates, versionsMayDiffer bool
 }
 
 // String formats the counts.
@@ -132,6 +129,10 @@ func sweep(s Subject, first, last uint64) summary {
 		sum.failure = s.simplifyFailure(seed)
 	case sum.commands == 0:
 		sum.failure = &RuleError{Seed: first, Rule: vacuityRule, What: "no command was ever applied, so that nothing was tested"}
+	case !sum.comparesStates: // The log of a test that passes is not shown, and Check has none.
+		fmt.Fprintln(os.Stderr, "simtest: warning: databases are compared by their answers, and Next has asked no question")
+	case sum.versionsMayDiffer:
+		fmt.Fprintln(os.Stderr, "simtest: warning: the two versions answer alike, but save different data: let Next ask about all of it")
 	}
 	return sum
 }
@@ -140,6 +141,7 @@ func (s *summary) add(r *seedResult) {
 	s.commands += r.commands
 	s.answers += r.answers
 	s.warnings, s.comparesStates = r.warnings, s.comparesStates || r.comparesStates
+	s.versionsMayDiffer = s.versionsMayDiffer || r.versionsMayDiffer
 	for i, count := range r.Coverage {
 		s.coverage[i] += count
 	}
@@ -152,8 +154,8 @@ type seedResult struct {
 	answers  int
 	story    string
 
-	warnings       []string
-	comparesStates bool
+	warnings                          []string
+	comparesStates, versionsMayDiffer bool
 }
 
 // run runs a seed with given options.
@@ -168,6 +170,7 @@ func (s *Subject) run(seed uint64, options *sim.Options) seedResult {
 	}
 	r.answers, r.warnings = v.answers, v.warnings
 	r.comparesStates = v.disk == nil || len(v.latestQuestions()) > 0
+	r.versionsMayDiffer = v.disk != nil && v.disk.versionsMayDiffer
 	if r.Failure != nil {
 		r.story = v.formatEvents()
 	}

@@ -44,14 +44,17 @@ func (v *subjectRun) applyToOld(index raft.Index, command []byte, s *step) {
 		case upgraded.Load(v.saveOnce("the old version", v.old)) != statemachine.Intact:
 			fail("the new version refuses the old one's snapshot")
 		case !bytes.Equal(v.saveOnce("the new version", upgraded), s.state):
-			fail("the two versions have different states")
+			fail(statesDiffer)
 		case v.old.Load(slices.Clone(s.state)) != statemachine.Intact:
 			fail("the old version refuses the new one's snapshot")
 		}
 	})
 }
 
-const answersDiffer = "the old version answers %s, and the new one %s: does Needs know the command?"
+const (
+	answersDiffer = "the old version answers %s, and the new one %s: does Needs know the command?"
+	statesDiffer  = "the two versions have different states"
+)
 
 func (v *subjectRun) failUpgrade(index raft.Index, format string, values ...any) {
 	v.fail(upgradeRule, fmt.Sprintf("command %d, %s: ", index, quoteBytes(v.applied[index].command))+fmt.Sprintf(format, values...))
@@ -76,6 +79,11 @@ func (v *subjectRun) applyToOldOnDisk(index raft.Index, s *step) {
 	if !v.oldTakes(index, s.command) {
 		return
 	}
+	v.catchPanic("the old version", func() {
+		if v.isNew(v.old, s.command) {
+			v.disk.disputed = index
+		}
+	})
 	if response := v.disk.old.apply(index, s.command); !bytes.Equal(response, s.response) {
 		v.failUpgrade(index, answersDiffer, quoteBytes(response), quoteBytes(s.response))
 	}
@@ -98,5 +106,42 @@ func (v *subjectRun) exchangeSnapshotsWithOld(index raft.Index) {
 		v.failUpgrade(index, "with the old version's state, %s", found)
 	} else if err := v.disk.old.restore(index, bytes.NewReader(s.state)); err != nil {
 		v.failUpgrade(index, "the old version refuses the new one's snapshot: %v", err)
+	} else if !bytes.Equal(upgraded.snapshot(func() {}), s.state) {
+		v.judgeDifferentSnapshots(index)
 	}
+}
+
+// judgeDifferentSnapshots is called if the two versions' states after a command are saved as different bytes. That alone
+// proves nothing, because equal databases may differ in their files. It takes a second sign.
+func (v *subjectRun) judgeDifferentSnapshots(index raft.Index) {
+	switch d := v.disk; {
+	case d.disputed != 0:
+		v.failUpgrade(d.disputed, statesDiffer+", and only the old one's Needs calls this command new")
+	case d.unexplained == 0:
+		d.unexplained = index
+	}
+}
+
+// endUpgradeOnDisk lets the snapshots decide if no question has compared the two versions. Otherwise they only warn, since
+// a version may store the same data in another form.
+func (v *subjectRun) endUpgradeOnDisk() {
+	switch {
+	case v.disk == nil || v.failed || v.disk.unexplained == 0 || !v.savesOnlyItsData(v.disk.unexplained):
+	case len(v.latestQuestions()) == 0:
+		v.failUpgrade(v.disk.unexplained, statesDiffer+" after this command or a few before it")
+	default:
+		v.disk.versionsMayDiffer = true
+	}
+}
+
+// savesOnlyItsData reports whether the snapshot after a command stays the same through restores and commits.
+func (v *subjectRun) savesOnlyItsData(index raft.Index) bool {
+	m, want := v.open("a restored machine"), v.applied[index].state
+	defer m.close()
+	for range repeatedSaves {
+		if m.restore(index, bytes.NewReader(want)) != nil || !bytes.Equal(m.snapshot(func() {}), want) {
+			return false
+		}
+	}
+	return true
 }

@@ -42,11 +42,53 @@ func (c *resettingCounter) Needs(command []byte) uint32 {
 	return 1
 }
 
+// A resettingDatabase is the same on disk. If it has noise, that is in its snapshots beside the data, as in a real file.
+type resettingDatabase struct {
+	resettingCounter
+	records               map[string][]byte
+	noise, noisePerCommit int
+}
+
+func (d *resettingDatabase) Record(key string) ([]byte, error) { return d.records[key], nil }
+
+func (d *resettingDatabase) Commit(key string, record []byte) error {
+	d.records[key], d.noise = record, d.noise+d.noisePerCommit
+	return nil
+}
+
+func (d *resettingDatabase) Snapshot() (func(io.Writer) error, func(), error) {
+	text := fmt.Sprint(d.count, d.noise)
+	return func(to io.Writer) error { _, err := io.WriteString(to, text); return err }, nil, nil
+}
+
+func (d *resettingDatabase) Restore(from io.Reader) error {
+	_, err := fmt.Fscan(from, &d.count, new(int))
+	return err
+}
+
 func TestAnUpgradeFailsUnlessBothVersionsHoldTheNewCommandBack(t *testing.T) {
-	for needs, want := range map[[2]uint32]string{{2, 2}: "", {1, 2}: upgradeRule, {2, 1}: upgradeRule} {
+	type upgrade struct {
+		form  string
+		needs [2]uint32
+	}
+	wanted := map[upgrade]string{{"memory", [2]uint32{1, 1}}: upgradeRule, {"database", [2]uint32{1, 1}}: upgradeRule}
+	for _, form := range []string{"memory", "database", "noisy database"} {
+		for needs, want := range map[[2]uint32]string{{2, 2}: "", {1, 2}: upgradeRule, {2, 1}: upgradeRule} {
+			wanted[upgrade{form, needs}] = want
+		}
+	}
+	for u, want := range wanted {
 		version := func(n uint32) func() statemachine.Machine {
 			return func() statemachine.Machine {
-				return statemachine.Adapt(&resettingCounter{version: n, resetNeeds: needs[n-1]})
+				d := &resettingDatabase{records: map[string][]byte{}}
+				d.version, d.resetNeeds = n, u.needs[n-1]
+				switch u.form {
+				case "memory":
+					return statemachine.Adapt(&d.resettingCounter)
+				case "noisy database":
+					d.noisePerCommit = 1
+				}
+				return statemachine.Adapt(d)
 			}
 		}
 		s := Subject{Old: version(1), New: version(2), Next: func(c *Client) Operation {
@@ -59,7 +101,7 @@ func TestAnUpgradeFailsUnlessBothVersionsHoldTheNewCommandBack(t *testing.T) {
 			}
 		}
 		if got != want {
-			t.Errorf("needs %v: got %q, want %q", needs, got, want)
+			t.Errorf("%+v: got %q, want %q", u, got, want)
 		}
 	}
 }

@@ -30,7 +30,7 @@ var update = flag.Bool("update", false, "write docs/reference/commands.md anew")
 var printed = map[string]string{
 	"bench": "BenchResult", "soak": "Report", "certificates": "certificatesResult",
 	"up": "ReadyCluster", "version": "versionReport", "sim": "SimReport", "replay": "ReplayResult", "explain": "ExplainResult", "explore": "exploreResult",
-	"kv put": "writeResult", "kv get": "getResult", "kv del": "deleteResult", "kv cas": "writeResult", "kv list": "item", "kv watch": "item",
+	"kv put": "writeResult", "kv get": "Reading", "kv del": "deleteResult", "kv cas": "writeResult", "kv list": "item", "kv watch": "item",
 	"cluster status": "Status", "cluster bootstrap": "MembershipResult", "cluster add": "MembershipResult", "cluster replace": "MembershipResult",
 	"cluster finalize-upgrade": "FinalizeResult", "cluster promote": "MembershipResult", "cluster remove": "MembershipResult", "cluster transfer": "MembershipResult", "cluster snapshot": "SnapshotResult",
 	"cluster backup": "BackupResult", "cluster restore": "RestoreResult", "cluster recover": "RecoverResult", "config check": "configCheckResult", "context list": "contextListResult", "context use": "contextResult", "context add": "contextResult",
@@ -53,6 +53,7 @@ func readSource(t *testing.T) *source {
 	}
 	procedures, _ := filepath.Glob("../../internal/ops/operator/*.go")                       // The pattern is valid.
 	files = append(append(files, procedures...), "../../internal/ops/clusterview/status.go") // Of equal names, the last counts.
+	files = append(files, "../../internal/kvjson/item.go")
 	s := &source{structs: map[string]*ast.StructType{}}
 	for _, name := range append(files, "version.go", "../../internal/contexts/contexts.go", "../../internal/harness/soak/report.go") {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
@@ -145,7 +146,7 @@ func (s *source) kind(of ast.Expr) (kind, inner string) {
 		}
 		return "number", ""
 	case *ast.SelectorExpr:
-		if is.Sel.Name == "ID" || is.Sel.Name == "Context" {
+		if is.Sel.Name == "ID" || is.Sel.Name == "Context" || is.Sel.Name == "Item" {
 			return s.kind(is.Sel)
 		}
 	}

@@ -146,21 +146,6 @@ func (r *exportReader) readList(parse entryParser) error {
 	return err
 }
 
-func ownEntry(text []byte) (*api.Change, error) {
-	var line struct {
-		Change
-		Revision uint64 `json:"revision"`
-	}
-	if err := Decode(text, &line); err != nil {
-		return nil, err
-	}
-	line.TTL = cmp.Or(line.TTL, new("forever"))
-	if line.Delete {
-		return nil, fmt.Errorf("an import can't delete %q", line.Key)
-	}
-	return line.message()
-}
-
 // listEntry reads an entry of Consul, or one of an export that jq has made a list of. The value alone can't tell them
 // apart, because a plain one may happen to be base64.
 func (r *exportReader) listEntry(text []byte) (*api.Change, error) {

@@ -10,8 +10,8 @@ import (
 	"os"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
@@ -35,28 +35,12 @@ type Command struct {
 	Revert   revertCommand   `cmd:"" help:"Put a key or a prefix back as it is in a backup, after a preview."`
 }
 
-// An item is a key with its value and revision. A value that is not UTF-8 is in base64, as over HTTP.
-type item struct {
-	Key      string  `json:"key"`               // the key
-	Value    *string `json:"value,omitempty"`   // the value, if it is UTF-8
-	Base64   []byte  `json:"base64,omitempty"`  // the value, if it is not
-	Revision uint64  `json:"revision"`          // of its last change
-	Deleted  bool    `json:"deleted,omitempty"` // only in a watch: it was removed
-	More     bool    `json:"more,omitempty"`    // only in a watch: its transaction has another change
-	TTL      string  `json:"ttl,omitempty"`     // the whole time to live of a key that expires
-}
+// An item is a key that can also be printed as text.
+type item struct{ kvjson.Item }
 
 func itemOf(from *client.Item, withValue bool) *item {
-	i := &item{Key: from.Key, Revision: from.Revision, TTL: kvjson.FormatTTL(uint64(from.TTL.Milliseconds()))}
-	switch {
-	case !withValue:
-	case utf8.Valid(from.Value):
-		text := string(from.Value)
-		i.Value = &text
-	default:
-		i.Base64 = from.Value
-	}
-	return i
+	message := &api.Item{Key: from.Key, Value: from.Value, Revision: from.Revision, TtlMs: uint64(from.TTL.Milliseconds())}
+	return &item{kvjson.ItemOf(message, withValue)}
 }
 
 // WriteText writes an item on a line of its own, whatever its value holds.
@@ -164,12 +148,6 @@ func (g *getCommand) Run(s cli.Streams) error {
 	})
 }
 
-// A getResult is the output of `kv get`.
-type getResult struct {
-	item
-	Remaining string `json:"remaining,omitempty"` // about how long it has until it expires, if the server says so
-}
-
 // timeLeftTimeout limits how long a value that was read waits for its remaining time.
 const timeLeftTimeout = 2 * time.Second
 
@@ -190,10 +168,12 @@ func (g *getCommand) show(ctx context.Context, s cli.Streams, c *client.Client, 
 	if found.TTL != 0 && (g.JSON || atTerminal) { // A script may read standard error together with the value.
 		left = g.timeLeft(ctx, c)
 	}
-	if g.JSON {
-		return s.Print(true, &getResult{*itemOf(found, true), kvjson.FormatTTL(uint64(left.Milliseconds()))})
-	}
 	out := bufio.NewWriter(s.Out)
+	if g.JSON {
+		remaining := kvjson.FormatTTL(uint64(left.Milliseconds()))
+		cli.WriteJSON(out, kvjson.Reading{Item: itemOf(found, true).Item, Remaining: remaining})
+		return cli.Flush(out)
+	}
 	_, _ = out.Write(found.Value) // flush returns its error
 	if atTerminal {
 		fmt.Fprintln(out)

@@ -102,7 +102,8 @@ func (e *explanation) noteUnreplayed(err error) {
 // explainIncidents fills the report with the incidents, the first steps of the gravest, and the latest steps.
 func (e *explanation) explainIncidents() {
 	history, since, until := e.recorders.history, e.command.Since.Time, e.command.Until.Time
-	e.incidents = history.Incidents(since, until)
+	// The list is in the JSON even if it is empty, since scripts iterate over it.
+	e.incidents = append([]*incidents.Incident{}, history.Incidents(since, until)...)
 	e.page = history.Page(e.incidents, since, until)
 	if to := time.UnixMilli(e.page.Timeline.To); !e.isShownWhole() {
 		e.addExcerpt("", "The last seconds", to.Add(-3*time.Second), to, excerptSteps)

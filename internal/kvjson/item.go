@@ -1,0 +1,58 @@
+package kvjson
+
+import (
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+// An Item is a key as the commands print it, as HTTP answers it, and as an import reads it. All three use these types, so
+// an import knows every field that a script may have saved.
+type Item struct {
+	Key      string  `json:"key"`               // the key
+	Value    *string `json:"value,omitempty"`   // the value, if it is UTF-8
+	Base64   []byte  `json:"base64,omitempty"`  // the value, if it is not
+	Revision uint64  `json:"revision"`          // of its last change
+	Deleted  bool    `json:"deleted,omitempty"` // only in a watch: it was removed
+	TTL      string  `json:"ttl,omitempty"`     // the whole time to live of a key that expires
+	More     bool    `json:"more,omitempty"`    // only in a watch: its transaction has another change
+}
+
+// A Reading is the answer to a read of one key.
+type Reading struct {
+	Item
+	Remaining string `json:"remaining,omitempty"` // about how long it has until it expires, if the server says so
+	// only over HTTP, in a stale read without a leader: the entries of the log that are not applied
+	Unapplied uint64 `json:"unapplied,omitempty"`
+}
+
+// ItemOf returns the JSON of a key, with or without its value.
+func ItemOf(from *api.Item, withValue bool) Item {
+	item := Item{Key: from.GetKey(), Revision: from.GetRevision(), TTL: FormatTTL(from.GetTtlMs())}
+	switch {
+	case !withValue:
+	case utf8.Valid(from.GetValue()):
+		item.Value = new(string(from.GetValue()))
+	default:
+		item.Base64 = from.GetValue()
+	}
+	return item
+}
+
+// ownEntry reads a key that Driftless has written. A key that expires gets its whole time to live again.
+func ownEntry(text []byte) (*api.Change, error) {
+	var line struct {
+		Reading
+		Delete bool `json:"delete"` // The line may be a change of a transaction.
+	}
+	line.TTL = "forever"
+	if err := Decode(text, &line); err != nil {
+		return nil, err
+	}
+	if line.Delete || line.Deleted {
+		return nil, fmt.Errorf("an import can't delete %q", line.Key)
+	}
+	change := Change{Key: line.Key, Value: line.Value, Base64: line.Base64, TTL: &line.TTL}
+	return change.message()
+}
