@@ -63,7 +63,7 @@ var plans = []plan{
 	{pattern: `^driftless kv diff (\S+)`, members: []int{1}, before: "cluster backup $1"},
 	{pattern: `^driftless kv revert (\S+)`, members: []int{1}, before: "kv put db/a 1; cluster backup $1; kv del db/a"},
 	{pattern: `^driftless kv get (\S+) --context (\w+)$`, members: []int{1}, before: "kv put $1 1; context add $2 {1}"},
-	{pattern: `^driftless kv del --prefix (\S+) --yes`, members: []int{1}, before: "kv put ${1}a 1"},
+	{pattern: `^driftless kv del --prefix (\S+)`, members: []int{1}, before: "kv put ${1}a 1", flags: "--yes"},
 	{pattern: `^driftless kv renew (\S+)`, members: []int{1}, before: "kv put $1 1 --ttl 1h"},
 	{pattern: `^driftless kv (?:get|del|cas) (db/\w+|hello|primary|KEY)`, members: []int{1}, before: "kv put $1 1"},
 	{pattern: `^driftless kv transact --if ([\w/]+)`, members: []int{1}, before: "kv put $1 1"},

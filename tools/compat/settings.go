@@ -39,17 +39,20 @@ func settingsOf(c *cluster) []settings {
 		"hosts": "store.example", "origins": "https://page.example", "quota-bytes": "67108864", "trust-vm-clock": "true",
 	})
 	maps.Copy(all[1], settings{"join": c.Address(1, clientPort), "id": "2", "learner": "true", "wait": "true"})
-	maps.Copy(all[2], settings{"join": c.Address(1, clientPort), "id": "2", "replace": "true"})
+	maps.Copy(all[2], settings{"join": c.Address(1, clientPort), "id": "2", "replace": "true", "join-once": "true"})
 	maps.Copy(all[3], settings{
 		"ca": certificateFile(c, "ca"), "certificate": certificateFile(c, "server"), "key": certificateFile(c, "server"), "operators": "alice,driftless server",
 		"peer-ca": certificateFile(c, "peer-ca"), "peer-certificate": certificateFile(c, "peer"), "peer-key": certificateFile(c, "peer"), "peer-name": "peers.driftless",
+		"access": rulesFile(c),
 	})
 	return all
 }
 
 func certificateFile(c *cluster, name string) string { return filepath.Join(c.Folder, name+".pem") }
 
-// writeCertificates writes certificates of two authorities.
+func rulesFile(c *cluster) string { return filepath.Join(c.Folder, "access.txt") }
+
+// writeCertificates writes certificates of two authorities, and access rules.
 func writeCertificates(c *cluster) error {
 	for authority, owner := range map[string]string{"ca": "server", "peer-ca": "peer"} {
 		signing, err := certificate.NewAuthority(authority)
@@ -61,7 +64,7 @@ func writeCertificates(c *cluster) error {
 			return err
 		}
 	}
-	return nil
+	return os.WriteFile(rulesFile(c), []byte("shop write shop/\n"), 0o600)
 }
 
 // ways maps each source of settings to a function that builds the server's
@@ -140,6 +143,7 @@ func (t *comparison) startWith(ctx context.Context, c *cluster, given []settings
 		if err != nil {
 			return err
 		}
+		environment = append(environment, "XDG_STATE_HOME="+c.Folder) // for the record of a join
 		before := c.Logs.Length()
 		if i == 2 { // which replaces it
 			if err := c.members[1].Kill(); err != nil {
