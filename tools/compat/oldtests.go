@@ -151,12 +151,6 @@ func (t *comparison) addPackage(ctx context.Context, s *suite, today *compiler, 
 	}
 	all := testsIn(folder, slices.Collect(maps.Values(files))...)
 	s.count += len(all)
-	changed, err := output(ctx, t.new.source, nil, "git", "diff", "--name-only", "--no-renames", "--diff-filter=a",
-		t.old.commit, "--", ":(glob)"+folder+"/*_test.go", folder+"/testdata")
-	if err != nil || changed == "" {
-		s.notRun[unchangedTest] = append(s.notRun[unchangedTest], all...)
-		return err
-	}
 	isExcepted := func(function string) bool { return slices.Contains(s.excepted, folder+"."+function) }
 	if err := today.prune(p, files, isExcepted); err != nil {
 		return err
@@ -171,6 +165,12 @@ func (t *comparison) addPackage(ctx context.Context, s *suite, today *compiler, 
 	}
 	if len(left) == 0 {
 		return nil
+	}
+	changed, err := output(ctx, t.new.source, nil, "git", "diff", "--name-only", "--no-renames", "--diff-filter=a",
+		t.old.commit, "--", ":(glob)"+folder+"/*_test.go", folder+"/testdata")
+	if err != nil || changed == "" {
+		s.notRun[unchangedTest] = append(s.notRun[unchangedTest], left...)
+		return err
 	}
 	s.folders = append(s.folders, "./"+folder)
 	present, err := filepath.Glob(filepath.Join(t.new.source, folder, "*_test.go"))
@@ -195,10 +195,12 @@ func (t *comparison) runSuite(ctx context.Context, s *suite) (map[string]*testRe
 	if err := writeFile(overlay, text); err != nil || len(s.folders) == 0 {
 		return nil, err
 	}
-	// Tests that compare a page with the product get today's page, since both may grow. No later check reads the old one.
-	manual := filepath.Join(t.old.source, "docs")
-	if err := errors.Join(os.RemoveAll(manual), os.Symlink(filepath.Join(t.new.source, "docs"), manual)); err != nil {
-		return nil, err
+	// Tests compare these pages with lists in the product, which may grow.
+	for _, page := range []string{"docs/reference/errors.md", "docs/reference/metrics.md"} {
+		text, err := os.ReadFile(filepath.Join(t.new.source, page))
+		if err := errors.Join(err, writeFile(filepath.Join(t.old.source, page), text)); err != nil {
+			return nil, err
+		}
 	}
 	environment := append([]string{"CI=", "OLD=" + t.old.source, "NEW=" + t.new.source}, withoutWorkspace...)
 	said, err := output(ctx, t.new.source, environment, append([]string{
