@@ -15,9 +15,13 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("first-seed", 1, "the first seed of the simulated boards")
-	seedCount = flag.Uint64("seeds", 40, "how many seeds to run")
+	firstSeed   = flag.Uint64("first-seed", 1, "the first seed of the simulated boards")
+	seedCount   = flag.Uint64("seeds", 40, "how many seeds to run")
+	checksKnown = flag.Bool("known", false, "also check what the boards are known to get wrong")
 )
+
+// longSweep is how many seeds must evaluate every counted rule.
+const longSweep = 200
 
 // Each seed draws boards, sizes, requests and faults, and runs twice. docs/embed/firmware.md lists what is checked.
 func TestBoardsKeepTheirPromisesUnderSeededFaults(t *testing.T) {
@@ -30,6 +34,11 @@ func TestBoardsKeepTheirPromisesUnderSeededFaults(t *testing.T) {
 		if err != nil {
 			failures++
 			t.Errorf("-first-seed=%d -seeds=1: %v", seed, err)
+		}
+	}
+	for _, rule := range countedRules {
+		if *seedCount >= longSweep && failures == 0 && events[rule] == 0 {
+			t.Errorf("got no evaluation of %q in %d seeds, want at least one", rule, *seedCount)
 		}
 	}
 	t.Log(events)
@@ -50,9 +59,13 @@ type world struct {
 	founders   raft.Configuration
 	boards     []*seededBoard
 
-	owners map[raft.Member]int // the life of a board in which it had an identity
-	late   []lateFrame
-	twin   *seededBoard // also gets the frames for its ID, or nil
+	owners  map[raft.Member]int // the life of a board in which it had an identity
+	late    []lateFrame
+	startOf map[uint32]int // which start of its board had a boot ID
+
+	members   raft.Configuration // the latest that was seen committed
+	membersAt raft.Index
+	gone      map[raft.Member]bool // removed by an operator
 }
 
 // A lateFrame is a copy that arrives much later.
@@ -90,8 +103,9 @@ func runSeed(seed uint64, events map[string]int) (hash uint64, err error) {
 	}()
 	w.must(w.Found(0))
 	w.pass(oneOf(w, 0, 3*timeout, 3*timeout))
-	faults := someOf(w, w.cutPower, w.cutPowerInFlash, w.cutLinks, w.disturb, w.pause, w.erase, w.replaceAny, w.transfer, w.replay)
-	for range 16 {
+	faults := someOf(w, w.cutPower, w.cutPowerInFlash, w.cutLinks, w.disturb, w.pause, w.erase, w.replaceAny, w.transfer,
+		w.replay, w.putBackOldCopy, w.remove, w.plugInSpare, w.wearOut)
+	for range 20 {
 		b := oneOf(w, w.boards...)
 		if leader := w.leader(); leader != nil && w.Draw(3) == 0 {
 			b = leader
@@ -101,11 +115,13 @@ func runSeed(seed uint64, events map[string]int) (hash uint64, err error) {
 			w.repair()
 			w.pass(raft.Instant(w.Draw(uint64(3 * timeout))))
 		}
+		for _, harmed := range w.boards {
+			if harmed.fate != unharmed && w.Draw(5) == 0 {
+				w.erase(harmed)
+			}
+		}
 	}
-	if w.settle(); w.Draw(2) == 0 && len(w.boards) > 1 {
-		oneOf(w, w.putBackOldCopy, w.removeAndAskBack, w.plugInTwin)(oneOf(w, w.boards...))
-		w.settle()
-	}
+	w.settle()
 	return w.hash, nil
 }
 
@@ -114,6 +130,7 @@ func newWorld(seed uint64, events map[string]int) *world {
 	w.model = model{states: []tally{{}}, indexes: []raft.Index{0}, fail: func(format string, values ...any) {
 		panic(fmt.Sprintf(format, values...))
 	}}
+	w.startOf, w.gone = map[uint32]int{}, map[raft.Member]bool{}
 	s := &w.settings
 	s.Reserve, s.StallTimeout, s.MaxUncommittedBytes = 28, 20*s.ElectionTimeout, 1024
 	s.ChunkBytes, s.Keep, s.MaxClockErrorPPM = oneOf[uint32](w, 64, 256), oneOf[raft.Index](w, 0, 16), 500
@@ -134,7 +151,9 @@ func newWorld(seed uint64, events map[string]int) *world {
 
 func (w *world) describe() (text string) {
 	for _, b := range w.boards {
-		if text += fmt.Sprintf("\nboard %d, lost %v, calls %v, open %d", b.number, b.lost, b.onCall != nil, len(b.open)); b.hasPower() {
+		text += fmt.Sprintf("\nboard %d %s, lost %v, calls %v, open %d, commands %d of %d, drives %v",
+			b.number, b.fate, b.lost, b.onCall != nil, len(b.open), b.state.count, w.count(), b.drivesUntil > b.Now())
+		if b.hasPower() {
 			s := b.status()
 			text += fmt.Sprintf(": %v %v", s, *s.Configuration)
 		}
@@ -149,8 +168,9 @@ func (w *world) carry(from int, to raft.ID, frame []byte) {
 		w.late = append(w.late, lateFrame{from, to, slices.Clone(frame)})
 	}
 	w.Send(from, to, frame)
-	if w.twin != nil && int(to) == w.twin.number {
-		w.twin.Receive(frame)
+	if int(to) != from && int(to) <= len(w.boards) && w.boards[to-1].spare != nil {
+		spare := w.boards[to-1].spare
+		spare.inbox = append(spare.inbox, slices.Clone(frame))
 	}
 }
 
@@ -175,22 +195,9 @@ func (w *world) step(length raft.Instant) {
 		if b.on && !b.flash.Off() {
 			w.check(b)
 		}
-	}
-}
-
-func (w *world) check(b *seededBoard) {
-	s := b.status()
-	switch life, isKnown := w.owners[s.Identity.Self]; {
-	case len(b.flash.Faults()) > 0 || b.Counts().Unsent > 0:
-		w.fail("board %d misuses its flash or its frames: %v, %+v", b.number, b.flash.Faults(), b.Counts())
-	case b.lost && s.Reason == embedded.Reason(raft.EmptyStore), b.isOldCopy:
-	case s.Reason != embedded.OK:
-		w.fail("board %d has stopped: %v", b.number, s.Reason)
-	case isKnown && life != b.life:
-		w.fail("board %d has returned as its old self", b.number)
-	case !isKnown:
-		w.owners[s.Identity.Self] = b.life
-		b.lost = b.lost && s.Identity.Self.Incarnation != 1
+		if b.spare != nil {
+			b.spare.runAsSpare()
+		}
 	}
 }
 
@@ -217,7 +224,11 @@ func (w *world) await(what string, holds func() bool) {
 // settle ends all faults. One command must then replace each lost board, and all requests must be answered.
 func (w *world) settle() {
 	w.repair()
+	for _, b := range w.boards {
+		b.spare = nil
+	}
 	w.await("a leader", func() bool { return w.leader() != nil })
+	w.endFates()
 	for _, b := range w.boards {
 		for b.lost {
 			if b.mustBeErased {
@@ -232,7 +243,7 @@ func (w *world) settle() {
 	w.pass(timeout)
 	w.await("answers, equal voters and a driven output", func() bool {
 		leader := w.leader()
-		return leader != nil && leader.drivesUntil > leader.Now() && !slices.ContainsFunc(w.boards, func(b *seededBoard) bool {
+		return leader != nil && leader.drivesIfItMust() && !slices.ContainsFunc(w.boards, func(b *seededBoard) bool {
 			s := b.status()
 			return b.onCall != nil || len(b.open) > 0 || b.state.count != w.count() || s.Applied != leader.status().Last ||
 				s.Configuration.Find(s.Identity.Self)&s.Configuration.Voters == 0 ||

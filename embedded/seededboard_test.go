@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/statemachine/session"
 	"github.com/driftless-raft/driftless/storage/nor"
+	"github.com/driftless-raft/driftless/wire"
 )
 
 // A seededBoard is wired as package application wires one, with a flash that may lose power within any step.
@@ -17,18 +18,31 @@ type seededBoard struct {
 	world *world
 	on    bool
 	life  int  // how often it was erased
-	lost  bool // it is not known to be a voter
+	lost  bool // the cluster can't count on it as a voter
 
-	starts                  int // since it was erased
-	isOldCopy, mustBeErased bool
-	outlivesFlash           bool // as the voltage falls, the processor runs on for a moment
+	starts        int // since it was erased
+	mustBeErased  bool
+	outlivesFlash bool // as the voltage falls, the processor runs on for a moment
 
-	state       *tallyMachine
-	caller      embedded.Caller
-	shell       embedded.Shell
-	output      embedded.Output
-	driveAt     raft.Instant
-	drivesUntil raft.Instant // by its own clock
+	fate       fate
+	hasStopped bool         // a check has seen that since its start
+	copied     *flashCopy   // or nil
+	stopsBy    raft.Instant // if it is an old copy
+	spare      *seededBoard // also gets the frames for its ID, or nil
+	inbox      [][]byte     // if it is a spare
+
+	received    wire.Frame
+	knownStarts map[raft.Member]int          // the latest of each peer that it has accepted
+	heardAt     map[raft.Member]raft.Instant // by its own clock
+	followedAt  raft.Instant                 // when it last ran without leading
+
+	state        *tallyMachine
+	caller       embedded.Caller
+	shell        embedded.Shell
+	output       embedded.Output
+	handedOverIn raft.Term // the last in which it told a peer to campaign
+	driveAt      raft.Instant
+	drivesUntil  raft.Instant // by its own clock
 
 	tags    uint32
 	open    map[uint32]func(*embedded.Answer)
@@ -52,6 +66,7 @@ func (b *seededBoard) status() (s embedded.Status) {
 // Wipe implements [lockstep.Server].
 func (b *seededBoard) Wipe() error {
 	b.flash = flash.New(flash.Options{Sectors: 16, SectorBytes: 4096, BlockBytes: 4, PageBytes: 256}, b.world)
+	b.knownStarts, b.heardAt = map[raft.Member]int{}, map[raft.Member]raft.Instant{}
 	return nil
 }
 
@@ -59,7 +74,7 @@ func (b *seededBoard) Wipe() error {
 func (b *seededBoard) Start(*raft.Identity, *raft.Configuration) error {
 	const pieces = seededSnapshotBytes/64 + 1
 	w := b.world
-	b.starts, b.outlivesFlash = b.starts+1, false
+	b.starts, b.outlivesFlash, b.hasStopped = b.starts+1, false, false
 	b.on, b.open, b.onCall, b.deadline = true, map[uint32]func(*embedded.Answer){}, nil, embedded.Never
 	b.node, b.log, b.state, b.output = embedded.Node{}, nor.Log{}, &tallyMachine{board: b}, embedded.Output{Hold: w.hold}
 	refusal := b.log.Open(b.flash, &nor.Memory{
@@ -70,7 +85,7 @@ func (b *seededBoard) Start(*raft.Identity, *raft.Configuration) error {
 	if !b.hasPower() {
 		return nil
 	}
-	if refusal.Reason != nor.Opened {
+	if refusal.Reason != nor.Opened && b.fate != wornOut {
 		return errors.New(refusal.Reason.String())
 	}
 	b.outlivesFlash = w.Draw(2) == 0
@@ -96,7 +111,7 @@ func (b *seededBoard) Start(*raft.Identity, *raft.Configuration) error {
 // Receive implements [lockstep.Server].
 func (b *seededBoard) Receive(frame []byte) {
 	if b.hasPower() {
-		b.node.Receive(frame)
+		b.world.deliver(b, frame)
 	}
 }
 
@@ -110,6 +125,10 @@ func (b *seededBoard) Wake() error {
 	}
 	now := b.Now()
 	b.deadline = min(b.drive(now), b.caller.Poll(now), b.Poll(now))
+	_, leads := b.Leads()
+	if !leads {
+		b.followedAt = now
+	}
 	if a := b.caller.Answer(); a != nil && b.hasPower() {
 		judge := b.onCall
 		b.onCall = nil
@@ -188,7 +207,7 @@ func (b *seededBoard) request() {
 	w.must(b.Wake())
 }
 
-// call makes a request of the caller, which must be Done in the end. The command is nil for a question.
+// call makes a request of the caller, which must be Done on a member. The command is nil for a question.
 func (b *seededBoard) call(begin func([]byte) bool, request []byte, judge func(*embedded.Answer), c *command) {
 	w, given := b.world, slices.Clone(request)
 	if begin(given) != (b.onCall == nil) {
@@ -201,7 +220,11 @@ func (b *seededBoard) call(begin func([]byte) bool, request []byte, judge func(*
 		b.earlier = append(b.earlier, c)
 	}
 	b.onCall = func(a *embedded.Answer) {
-		if w.events["calls answered"]++; a.Outcome != embedded.Done {
+		w.events["calls answered"]++
+		if a.Outcome == embedded.Unknown && b.mayBeOut() {
+			return
+		}
+		if a.Outcome != embedded.Done {
 			w.fail("board %d: got %+v, want Done", b.number, a)
 		}
 		if judge(a); c == nil {
@@ -220,6 +243,7 @@ type seededCable struct{ *seededBoard }
 // Send implements [embedded.Link].
 func (c seededCable) Send(to raft.ID, frame []byte) {
 	if c.hasPower() {
+		c.world.checkSent(c.seededBoard, frame)
 		c.world.carry(c.number, to, frame)
 	}
 }

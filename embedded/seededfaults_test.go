@@ -1,7 +1,6 @@
 package embedded_test
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/driftless-raft/driftless/contract"
@@ -18,6 +17,7 @@ func (w *world) cutPower(b *seededBoard) {
 
 func (w *world) switchOff(b *seededBoard) {
 	if b.on {
+		w.copyFlash(b)
 		b.on = false
 		w.events["power cuts"]++
 		w.must(w.Crash(b.number))
@@ -91,19 +91,13 @@ func (w *world) replay(*seededBoard) {
 
 // erase takes a board's flash, as long as a majority keeps theirs. Its replacement mostly begins at once.
 func (w *world) erase(b *seededBoard) {
-	kept := 0
-	for _, other := range w.boards {
-		if other != b && !other.lost {
-			kept++
-		}
-	}
-	if 2*kept <= len(w.boards) || w.count() == 0 {
+	if !w.canLose(b) {
 		return
 	}
 	w.switchOff(b)
 	w.must(b.Wipe())
-	b.life, b.lost, b.isOldCopy, b.earlier = b.life+1, true, false, nil
-	b.starts, b.mustBeErased = 0, false
+	b.life, b.lost, b.fate, b.earlier = b.life+1, true, unharmed, nil
+	b.starts, b.mustBeErased, b.copied, b.spare = 0, false, nil, nil
 	if w.switchOn(b, w.Draw(3) == 0); w.Draw(4) > 0 {
 		w.replaceAny(b)
 	}
@@ -120,13 +114,15 @@ func (w *world) replace(b, console *seededBoard) {
 	life := b.life
 	tag := console.expect(func(a *embedded.Answer) {
 		// A board can't tell a removal from an addition that was undone, if it has lost power since.
-		if a.Reason == embedded.NotErased && b.lost && b.starts > 1 && life == b.life {
+		isUsed := a.Reason == embedded.NotErased && (b.mayBeOut() || b.fate == unharmed && b.lost && b.starts > 1)
+		isOutdated := a.Reason == embedded.StoreOutdated && b.fate == setBack
+		if a.Outcome == embedded.Refused && (isUsed || isOutdated) && life == b.life {
 			w.events["boards erased again"]++
 			b.mustBeErased = true
 		} else if a.Outcome == embedded.Refused && life == b.life {
 			w.fail("the replacement of board %d is refused: %v", b.number, a.Reason)
 		}
-		if a.Outcome == embedded.Done && life == b.life && b.lost {
+		if a.Outcome == embedded.Done && life == b.life && b.lost && b.fate == unharmed {
 			w.events["replacements"]++
 			b.lost = false
 		}
@@ -137,53 +133,7 @@ func (w *world) replace(b, console *seededBoard) {
 	w.must(console.Wake())
 }
 
-// putBackOldCopy gives a board of a healthy cluster a copy of its flash from before a restart. It must stop.
-func (w *world) putBackOldCopy(b *seededBoard) {
-	copied := b.flash.Clone(w)
-	w.switchOff(b)
-	w.settle()
-	w.switchOff(b)
-	b.flash, b.isOldCopy = copied, true
-	w.switchOn(b, false)
-	w.await("the old copy to stop", func() bool { return b.status().Reason == embedded.StoreOutdated })
-	w.events["old copies"]++
-	w.erase(b)
-}
-
-// removeAndAskBack removes a running board of a healthy cluster. It must not return with its store.
-func (w *world) removeAndAskBack(b *seededBoard) {
-	self := b.status().Identity.Self
-	w.await("the removal", func() bool {
-		leader := w.leader()
-		if leader == nil {
-			return false
-		}
-		rest := *leader.status().Configuration
-		if rest.Find(self) == 0 {
-			return leader != b && leader.status().Settled
-		}
-		rest.Voters &^= rest.Find(self)
-		leader.Change(leader.expect(func(*embedded.Answer) {}), &rest)
-		w.must(leader.Wake())
-		return false
-	})
-	b.lost, b.starts = true, 2
-	w.replaceAny(b)
-	w.await("the refusal", func() bool { return b.mustBeErased })
-	w.erase(b)
-}
-
-// plugInTwin adds an erased board with the ID of a healthy one, which must stay a voter.
-func (w *world) plugInTwin(b *seededBoard) {
-	twin := &seededBoard{world: w, board: &board{cluster: w.Cluster, number: b.number, random: w.random}}
-	w.must(errors.Join(twin.Wipe(), twin.Start(nil, nil)))
-	w.twin = twin
-	w.replaceAny(b)
-	w.pass(3 * timeout)
-	w.twin = nil
-}
-
-// repair ends all faults but lost flashes.
+// repair ends all faults but lost flashes and fates.
 func (w *world) repair() {
 	w.must(w.Disturb(contract.Disturbance{}))
 	for _, b := range w.boards {
