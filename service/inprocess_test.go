@@ -63,7 +63,8 @@ func TestApplyTellsWhetherAFailedCommandMayBeApplied(t *testing.T) {
 		mustSucceed(c, errOf(s.Apply(c.Ctx, nil)))
 		c.Isolate(c.Leader())
 		for _, want := range []bool{true, false} { // The second finds no leader.
-			_, err := s.Apply(withTimeout(c, 20*time.Second), nil)
+			// A deadline at the very instant of an attempt would rightly leave its outcome unknown.
+			_, err := s.Apply(withTimeout(c, 20*time.Second+time.Microsecond), nil)
 			if got, is := errors.AsType[*server.Error](err); !is || got.Unknown != want || !errors.Is(err, context.DeadlineExceeded) {
 				c.Errorf("got %v, want a deadline with Unknown %t", err, want)
 			}
