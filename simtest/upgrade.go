@@ -108,6 +108,8 @@ func (v *subjectRun) exchangeSnapshotsWithOld(index raft.Index) {
 		v.failUpgrade(index, "the old version refuses the new one's snapshot: %v", err)
 	} else if !bytes.Equal(upgraded.snapshot(func() {}), s.state) {
 		v.judgeDifferentSnapshots(index)
+	} else {
+		v.disk.disputed = 0
 	}
 }
 
@@ -115,7 +117,7 @@ func (v *subjectRun) exchangeSnapshotsWithOld(index raft.Index) {
 // proves nothing, because equal databases may differ in their files. It takes a second sign.
 func (v *subjectRun) judgeDifferentSnapshots(index raft.Index) {
 	switch d := v.disk; {
-	case d.disputed != 0:
+	case d.disputed != 0 && v.savesOnlyItsData(index):
 		v.failUpgrade(d.disputed, statesDiffer+", and only the old one's Needs calls this command new")
 	case d.unexplained == 0:
 		d.unexplained = index

@@ -77,6 +77,8 @@ func TestAnUpgradeFailsUnlessBothVersionsHoldTheNewCommandBack(t *testing.T) {
 			wanted[upgrade{form, needs}] = want
 		}
 	}
+	// Noise hides whether the states differ, and the versions may well dispute a command that both reject.
+	wanted[upgrade{"noisy database", [2]uint32{2, 1}}] = ""
 	for u, want := range wanted {
 		version := func(n uint32) func() statemachine.Machine {
 			return func() statemachine.Machine {
