@@ -98,8 +98,9 @@ func relaysToGroup(p procfs.ProcStat, number syscall.Signal) bool {
 	return caught&(1<<(number-1)) != 0 && !foregroundFlag.Match(line)
 }
 
-// foregroundFlag matches the flag with which timeout relays only to its child. Flags and times precede the command.
-var foregroundFlag = regexp.MustCompile(`^[^\x00]*(\x00[-.0-9A-Z][^\x00]*)*\x00-(-|[pv]*)f`)
+// foregroundFlag matches the flag with which timeout relays only to its child. Its flags end at the duration.
+var foregroundFlag = regexp.MustCompile(
+	`^[^\x00]*(\x00(-[pv]*[ks]|--kill-after|--signal)\x00[^\x00]*|\x00-[^\x00]*)*\x00-(-|[pv]*)f`)
 
 func (t tree) names() (names []string) {
 	for _, p := range t.list() {
