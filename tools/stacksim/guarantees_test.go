@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
@@ -106,6 +108,19 @@ func TestEachRuleHasABugThatBreaksIt(t *testing.T) {
 	diffs, _ := filepath.Glob("bugs/*.diff")
 	if got, want := matches(`bugs.([a-z-]+)`, strings.Join(diffs, " ")), declared(t, "Rule"); !slices.Equal(got, want) {
 		t.Errorf("got bugs for %q, want %q", got, want)
+	}
+}
+
+func TestEveryRuleIsCounted(t *testing.T) {
+	if got, want := fmt.Sprint(slices.Sorted(slices.Values(result.Rules))), fmt.Sprint(declared(t, "Rule")); got != want {
+		t.Errorf("got the rules %s, want %s", got, want)
+	}
+}
+
+func TestTheReadmeExplainsEachKnownFinding(t *testing.T) {
+	got, want := fmt.Sprint(firstCells(t, "../tools/stacksim/README.md", "Known findings")), fmt.Sprint(plan.Findings())
+	if got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -18,6 +18,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -35,7 +36,7 @@ import (
 
 // The exit codes, beside kong's for bad usage.
 const (
-	exitFailed = 1 // a seed has broken a rule
+	exitFailed = 1 // a seed has broken a rule, or no seed has evaluated one
 	exitBroken = 3 // the simulator could not be built, or was interrupted
 )
 
@@ -45,6 +46,7 @@ type options struct {
 	With      []plan.Kind   `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault, or 'access' rules."`
 	Diagnose  bool          `xor:"draw" help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
 	Advice    bool          `xor:"draw" help:"Leave damage in every seed, for an operator who does what the status says."`
+	Known     plan.Finding  `placeholder:"FINDING" help:"Also draw what shows this known fault, in the seeds that can."`
 	Twice     uint64        `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
 	Stop      bool          `help:"Start no further seed after a failure."`
 	Budget    time.Duration `help:"Start no further seed after this much processor time."`
@@ -57,6 +59,7 @@ type options struct {
 	Logs      bool          `help:"Print the whole log of each seed, to the error output."`
 	Patch     string        `xor:"build" placeholder:"FILE" help:"Build with this unified diff applied."`
 	Score     string        `xor:"build" placeholder:"GLOB" help:"Search for the bug of each diff, and count the finds."`
+	Switches  int           `placeholder:"N" help:"With --patch: search for each of N bugs that STACKSIM_BUG=1…N switches on."`
 	Cover     bool          `help:"Print the share of the guards' outcomes that the seeds have reached."`
 	Profile   string        `placeholder:"FILE" help:"Write those outcomes as a profile for go tool cover."`
 	Unreached bool          `help:"List the guards of which the seeds have not reached both outcomes."`
@@ -73,6 +76,14 @@ func (s *seeds) UnmarshalText(text []byte) (err error) {
 	return nil
 }
 
+// Validate is called by kong.
+func (o *options) Validate() error {
+	if o.Switches != 0 && o.Patch == "" {
+		return errors.New("--switches needs --patch, with the diff that has the bugs")
+	}
+	return nil
+}
+
 func main() {
 	var o options
 	kong.Parse(&o, kong.Name("stacksim"), kong.Description("Run real servers and clients from a seed, under faults."))
@@ -83,7 +94,7 @@ func main() {
 	case err != nil:
 		fmt.Fprintln(os.Stderr, "stacksim:", err)
 		os.Exit(exitBroken)
-	case found.Failed > 0 || !isGoodDiagnosis(found.Diagnoses):
+	case found.Failed > 0 || len(found.Sleeping) > 0 || !isGoodDiagnosis(found.Diagnoses):
 		os.Exit(exitFailed)
 	}
 }
@@ -102,6 +113,9 @@ func (o *options) run(ctx context.Context, out io.Writer) (*summary, error) {
 	w := &worker{timeout: o.Timeout}
 	if w.program, err = b.build(ctx, o.Patch); err != nil {
 		return nil, err
+	}
+	if o.Switches > 0 {
+		return &summary{}, o.scoreSwitches(ctx, *w, out)
 	}
 	if o.Score != "" {
 		return &summary{}, o.score(ctx, b, *w, out)
@@ -138,7 +152,8 @@ func (o *options) draw(seed uint64) plan.Plan {
 // plan returns that of a seed, as the options change it.
 func (o *options) plan(seed uint64) plan.Plan {
 	p := o.draw(seed).Without(o.Without...)
-	if p.Schedule = o.Schedule; o.Faults != nil {
+	p.Schedule, p.Known = o.Schedule, o.Known
+	if o.Faults != nil {
 		return p.Only(o.Faults)
 	}
 	return p
@@ -158,6 +173,9 @@ func (o *options) replay(p plan.Plan, rule result.Rule) string {
 	}
 	if p.Diagnose {
 		command += " --diagnose"
+	}
+	if p.Known != "" {
+		command += " --known " + string(p.Known)
 	}
 	if p.Schedule != 0 {
 		command += fmt.Sprint(" --schedule ", p.Schedule)

@@ -27,6 +27,8 @@ type summary struct {
 	Faults           result.Counts      `json:"faults"`
 	Events           result.Counts      `json:"events"`
 	Exemptions       result.Counts      `json:"exemptions"`
+	Evaluations      result.Counts      `json:"evaluations"`
+	Sleeping         []result.Rule      `json:"sleeping,omitempty"` // rules that a whole sweep has never evaluated
 	Unreached        []string           `json:"unreached,omitempty"`
 	Diagnoses        result.Counts      `json:"diagnoses,omitempty"`
 	Coverage         map[string]float64 `json:"coverage,omitempty"` // in percent
@@ -54,7 +56,10 @@ type report struct {
 }
 
 func newReport(o *options, out io.Writer) *report {
-	empty := summary{Faults: result.Counts{}, Events: result.Counts{}, Exemptions: result.Counts{}, Diagnoses: result.Counts{}}
+	empty := summary{
+		Faults: result.Counts{}, Events: result.Counts{}, Exemptions: result.Counts{}, Evaluations: result.Counts{},
+		Diagnoses: result.Counts{},
+	}
 	return &report{summary: empty, probes: probes{}, options: o, out: out, hash: fnv.New64a()}
 }
 
@@ -65,6 +70,8 @@ func (r *report) add(one *run) {
 	r.Events.Add(one.Events)
 	r.probes.add(one.Guards)
 	r.Exemptions.Add(one.Exemptions)
+	r.Evaluations.Add(one.Evaluations)
+	r.Evaluations.Add(result.Counts{string(result.NoPanic): 1, string(result.NoSpin): 1}) // The worker can't count these.
 	fmt.Fprintln(r.hash, one.Hash)
 	for _, injected := range one.Injections {
 		r.Faults[injected.Kind]++
@@ -80,6 +87,7 @@ func (r *report) add(one *run) {
 	}
 	if one.repeated {
 		r.Reruns++
+		r.Evaluations[string(result.Deterministic)]++
 	}
 	if r.options.Logs {
 		fmt.Fprintf(os.Stderr, "Seed %d: %s\n%s", one.plan.Seed, settingsOf(one.plan), one.log)
@@ -97,7 +105,7 @@ func (r *report) add(one *run) {
 }
 
 func settingsOf(p plan.Plan) string {
-	return fmt.Sprintf("%+v %+v %+v %v", p.Cluster, p.Load, p.Timing, p.Limits)
+	return fmt.Sprintf("%+v, by %s, %+v %+v %v", p.Cluster, p.Entry, p.Load, p.Timing, p.Limits)
 }
 
 func (r *report) failureOf(one *run) *failure {
@@ -122,6 +130,7 @@ func (f *failure) sentence() string {
 // finish explains the first failure, and prints the summary.
 func (r *report) finish() {
 	r.Hash = fmt.Sprintf("%016x", r.hash.Sum64())
+	r.Sleeping = r.sleepingRules()
 	if r.options.Cover {
 		r.Coverage = r.probes.percentages()
 	}
@@ -140,6 +149,10 @@ func (r *report) finish() {
 	}
 	printTable(r.out, "Events", r.Events)
 	printTable(r.out, "Exemptions", r.Exemptions)
+	printTable(r.out, "Evaluations of rules", r.Evaluations)
+	for _, rule := range r.Sleeping {
+		fmt.Fprintf(r.out, "No seed has evaluated the rule %s.\n", rule)
+	}
 	printTable(r.out, "Diagnoses", r.Diagnoses)
 	printTable(r.out, "Outcomes of guards reached, in percent", r.Coverage)
 	if r.first != nil {
@@ -148,6 +161,20 @@ func (r *report) finish() {
 	fmt.Fprintf(r.out, "\n%d seeds, %d run twice, %d failed, hash %s\n", r.Seeds, r.Reruns, r.Failed, r.Hash)
 	fmt.Fprintf(r.out, "%.0f simulated seconds in %.1f processor seconds, %.0f in each\n",
 		r.SimulatedSeconds, r.CPUSeconds, r.SimulatedSeconds/r.CPUSeconds)
+}
+
+// wholeSweep is the number of seeds in which every rule must be evaluated.
+const wholeSweep = 100
+
+// sleepingRules returns those that a sweep has not put to the test, unless its options leave something out.
+func (r *report) sleepingRules() []result.Rule {
+	o := r.options
+	if r.Seeds < wholeSweep || o.Diagnose || o.Advice || o.Known != "" || len(o.With)+len(o.Faults)+len(o.Without) > 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(result.Rules), func(rule result.Rule) bool {
+		return r.Evaluations[string(rule)] > 0 || rule == result.Deterministic && r.Reruns == 0
+	})
 }
 
 func (r *report) explain() {

@@ -40,16 +40,36 @@ func (o *options) score(ctx context.Context, b *builder, unpatched worker, out i
 	if err := os.Rename(patched.program, unpatched.program); err != nil {
 		return err
 	}
+	return o.scoreEach(ctx, len(diffs), unpatched, out, func(i int) (name string, _ worker, err error) {
+		patched.program, err = b.build(ctx, diffs[i])
+		return filepath.Base(diffs[i]), patched, err
+	})
+}
+
+// scoreSwitches is score for bugs that share one build.
+func (o *options) scoreSwitches(ctx context.Context, sound worker, out io.Writer) error {
+	return o.scoreEach(ctx, o.Switches, sound, out, func(i int) (string, worker, error) {
+		broken := sound
+		broken.bug = i + 1
+		return fmt.Sprint("bug ", broken.bug), broken, nil
+	})
+}
+
+func (o *options) scoreEach(
+	ctx context.Context, count int, sound worker, out io.Writer, withBug func(int) (name string, _ worker, _ error),
+) error {
 	found := 0
-	for _, diff := range diffs {
-		if patched.program, err = b.build(ctx, diff); err != nil {
-			return err
-		}
-		t, err := o.search(ctx, patched.run, unpatched.run)
+	for i := range count {
+		name, broken, err := withBug(i)
 		if err != nil {
 			return err
 		}
-		if t.Diff = filepath.Base(diff); t.Rule != "" {
+		t, err := o.search(ctx, broken.run, sound.run)
+		if err != nil {
+			return err
+		}
+		t.Diff = name
+		if t.Rule != "" {
 			found++
 		}
 		if !o.JSON {
@@ -59,7 +79,7 @@ func (o *options) score(ctx context.Context, b *builder, unpatched worker, out i
 		}
 	}
 	if !o.JSON {
-		fmt.Fprintf(out, "%d of %d found\n", found, len(diffs))
+		fmt.Fprintf(out, "%d of %d found\n", found, count)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -160,5 +161,23 @@ func TestAWorkerThatNeverEndsIsStoppedAndReported(t *testing.T) {
 	}
 	if r, err := w.run(t.Context(), plan.Plan{}); err != nil || r.Violation.Rule != result.NoSpin {
 		t.Errorf("got %+v and %v, want the rule %s", r, err, result.NoSpin)
+	}
+}
+
+func TestAWholeSweepNamesTheRulesThatItNeverEvaluated(t *testing.T) {
+	evaluated := result.Counts{}
+	for _, rule := range result.Rules {
+		evaluated[string(rule)] = 1
+	}
+	delete(evaluated, string(result.Fenced))
+	for count, want := range map[int][]result.Rule{wholeSweep - 1: nil, wholeSweep: {result.Fenced}} {
+		r := newReport(&options{}, io.Discard)
+		for range count {
+			r.add(&run{Result: result.Result{Evaluations: evaluated}})
+		}
+		r.finish()
+		if !slices.Equal(r.Sleeping, want) {
+			t.Errorf("%d seeds: got %v, want %v", count, r.Sleeping, want)
+		}
 	}
 }

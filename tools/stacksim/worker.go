@@ -34,6 +34,7 @@ type runner func(context.Context, plan.Plan) (*run, error)
 // A worker is the built program.
 type worker struct {
 	program string
+	bug     int // that is switched on, in a build with several
 
 	timeout time.Duration
 }
@@ -53,6 +54,7 @@ func (w *worker) run(ctx context.Context, p plan.Plan) (*run, error) {
 	command.Stdin, command.Stderr = bytes.NewReader(input), &log
 	// It inherits no variable, since Go, gRPC and OpenTelemetry read many that would change the run.
 	command.Env = []string{"GOMAXPROCS=1", "GOGC=off", "GODEBUG=gcshrinkstackoff=1", "TZ=UTC"}
+	command.Env = append(command.Env, fmt.Sprint("STACKSIM_BUG=", w.bug))
 	for _, name := range slices.Sorted(maps.Keys(p.Limits)) {
 		command.Env = append(command.Env, fmt.Sprint(instrument.LimitPrefix, name, "=", p.Limits[name]))
 	}

@@ -99,6 +99,16 @@ func (n *Network) Silence(a, b string) {
 	n.between(a, b, func(c *connection) { c.silenced = true })
 }
 
+// SilenceOne is Silence for one connection, which a number chooses.
+func (n *Network) SilenceOne(a, b string, number int) {
+	var all []*connection
+	n.between(a, b, func(c *connection) { all = append(all, c) })
+	if len(all) > 0 {
+		chosen := all[number%len(all)]
+		n.change(func() { chosen.silenced, chosen.other.silenced = true, true })
+	}
+}
+
 // Reset ends the present connections between two hosts with an error. What was not read yet is lost.
 func (n *Network) Reset(a, b string) {
 	n.between(a, b, func(c *connection) { c.fail(syscall.ECONNRESET) })

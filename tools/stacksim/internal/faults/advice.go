@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
@@ -82,14 +81,6 @@ func (w *wreck) followAdvice() {
 		}
 		return fmt.Errorf("the status says %q", lines)
 	})
-}
-
-func (w *wreck) status() (*clusterview.Status, error) {
-	target := w.target(w.Members(), w.Cluster)
-	target.Environment = environment.Environment{Dialer: w.Connect(operatorHost).Dial}
-	session := world.Must(operator.Open(target))
-	defer session.Close()
-	return target.StatusIn(operator.Poll(context.Background(), session.Client, target.Servers, false))
 }
 
 // followLine tries the steps of a line in their order, until there is something to do.

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"slices"
+	"syscall"
+	"testing/iotest"
 	"time"
 
 	"google.golang.org/grpc/test/bufconn"
@@ -61,7 +63,7 @@ func (f *fault) load(write func(io.Writer) error) (b backup) {
 	err := write(&content)
 	if err == nil {
 		b.Backup, err = operator.OpenBackup("the backup", func() (io.ReadCloser, error) {
-			return io.NopCloser(bytes.NewReader(content.Bytes())), nil
+			return io.NopCloser(f.download(content.Bytes())), nil
 		})
 	}
 	switch b.content = content.Bytes(); {
@@ -79,6 +81,17 @@ func (f *fault) load(write func(io.Writer) error) (b backup) {
 	return b
 }
 
+// download returns a backup as it comes from a bucket. During a command it may break, with or without an error.
+func (f *fault) download(content []byte) io.Reader {
+	if !f.isInCommand || f.mishaps >= mishapsMax || !f.oneIn(3) {
+		return bytes.NewReader(content)
+	}
+	f.mishaps++
+	f.Result.Events["downloads broken"]++
+	end := plan.OneOf[error](f.random, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET)
+	return io.MultiReader(bytes.NewReader(content[:f.random.IntN(len(content))]), iotest.ErrReader(end))
+}
+
 // emptyBackup returns the oldest backup that a store can have.
 func (f *fault) emptyBackup() backup {
 	return f.load(func(to io.Writer) error { return errorOf(kv.New(1).View().WriteTo(to)) })
@@ -87,7 +100,8 @@ func (f *fault) emptyBackup() backup {
 // restoreAlone has a program create a cluster of itself from the backup of a custom machine, far from all faults.
 func (f *fault) restoreAlone(content []byte) (keys model.Page, err error) {
 	const address, file = "10.9.9.9:7400", "/backup"
-	ctx, files, program := context.Background(), memfs.New(0).Mount(), f.NewProgram()
+	disk := memfs.New(0)
+	ctx, files, program := context.Background(), disk.Mount(), f.NewProgram(disk)
 	if err := operator.WriteBackupFile(files, file, func(to io.Writer) error { return errorOf(to.Write(content)) }); err != nil {
 		return keys, err
 	}
@@ -127,6 +141,17 @@ func (f *fault) takeBackup(from string) backup {
 }
 
 func (f *fault) backUp() { f.takeBackup(plan.OneOf(f.random, "", f.servers[0].Address())) }
+
+// backUpOnce may fail, but a backup that it reports must be right.
+func (f *fault) backUpOnce() {
+	end, file := f.beginRead("a second operator's backup", 0), fmt.Sprintf("/second-%d.backup", f.Now())
+	err := f.command("backup", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Backup(ctx, operator.BackupRequest{File: file}))
+	})
+	if err == nil {
+		end(f.readBackup(f.operatorDisk, file).keys)
+	}
+}
 
 func (f *fault) tryBackup(from string) error {
 	return f.command("backup", func(ctx context.Context, s *operator.Session) error {

@@ -180,6 +180,7 @@ func (f *fault) bootstrapAgain() {
 }
 
 func (f *fault) expectNoOtherCluster(m *world.Machine) {
+	f.Evaluate(result.OneCluster)
 	if now, _ := m.Status(); now.GetCluster() != 0 && now.GetCluster() != f.Cluster {
 		f.Fail(result.OneCluster, "%s has become cluster %016x, beside %016x", m.Name, now.GetCluster(), f.Cluster)
 	}

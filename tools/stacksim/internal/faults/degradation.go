@@ -122,6 +122,7 @@ func (f *fault) expectSteadyService(s slowness) {
 	now, leader := f.highestTerm(), f.Leader()
 	// Over a long link, a slow leader may learn only late that another voter has a much faster disk.
 	hasYielded := now == before+1 && s.Sync > 0 && wasSlow && leader != nil && !slices.Contains(f.servers, leader)
+	f.Evaluate(result.SlowStable)
 	if now != before && !hasYielded {
 		f.Fail(result.SlowStable, "the term has risen from %d to %d, with slowness %+v", before, now, s)
 	}
@@ -139,7 +140,7 @@ func (f *fault) expectSlowDisksNamed(s slowness) {
 }
 
 func (f *fault) highestTerm() (term raft.Term) {
-	f.Await(result.SlowServes, "a server that tells its term", func() (err error) {
+	f.Await(result.Recovers, "a server that tells its term", func() (err error) {
 		for _, m := range f.Members() {
 			if now, failure := m.Metrics(); failure == nil {
 				term = max(term, now.Term)

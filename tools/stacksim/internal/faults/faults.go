@@ -70,6 +70,13 @@ var kinds = map[plan.Kind]struct {
 	plan.DeadLinks:   {(*fault).silenceLinks, withAll},
 	plan.ResetLinks:  {(*fault).resetLinks, withAll},
 
+	plan.LastingCut:     {(*fault).cutPair, alone},
+	plan.DeadConnection: {(*fault).forgetConnections, alone},
+	plan.SlowNames:      {(*fault).slowNames, alone},
+	plan.Renumber:       {(*fault).renumber, alone},
+	plan.LostFile:       {(*fault).removeFile, alone},
+	plan.SlowCall:       {(*fault).slowCalls, alone},
+
 	plan.SlowDisk:    {(*fault).slowDisks, withAll},
 	plan.HungDisk:    {(*fault).hangDisks, withAll},
 	plan.FullDisk:    {(*fault).fillDisks, withAll},
@@ -145,12 +152,22 @@ func Run(w *world.World, clients *workload.Workload) {
 	}
 	in.settle()
 	if !w.Plan.Diagnose {
-		last := in.newFault(plan.Fault{Details: w.Plan.Seed})
-		last.quiet()
-		in.settle()
-		clients.Hush()
-		last.checkRecovery(plan.OneOf(last.random, w.Members()...))
+		in.newFault(plan.Fault{Details: w.Plan.Seed, Target: plan.Leader}).examine()
 	}
+}
+
+// examine ends a run with the checks that any healthy cluster must pass, whatever its faults were.
+func (f *fault) examine() {
+	f.overlap = alone
+	f.quiet()
+	f.settle()
+	f.clients.Hush()
+	f.resolveTarget()
+	f.Troubles++
+	plan.OneOf(f.random, f.backUp, f.testClaims, f.restartAll)()
+	f.Troubles--
+	f.settle()
+	f.checkRecovery(plan.OneOf(f.random, f.Members()...))
 }
 
 // settle waits until all faults have ended, and the cluster is healthy.
@@ -197,14 +214,16 @@ func (in *injector) start(f *fault) {
 type fault struct {
 	*injector
 	plan.Fault
-	random    *rand.Rand       // for its details
-	servers   []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
-	host      string           // of the first of them, or of the client
-	alsoHit   []string         // hosts that are as much affected as that
-	mishaps   int              // of its commands so far
-	powerCuts int              // during them
-	overlap   overlap
-	isTwin    bool // its commands are those of a second operator
+	random      *rand.Rand       // for its details
+	servers     []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
+	host        string           // of the first of them, or of the client
+	alsoHit     []string         // hosts that are as much affected as that
+	mishaps     int              // of its commands so far
+	powerCuts   int              // during them
+	overlap     overlap
+	isInCommand bool
+	hasCompany  bool // a second operator has begun another procedure beside its own
+	isTwin      bool // its commands are those of a second operator
 }
 
 func (in *injector) newFault(planned plan.Fault) *fault {

@@ -88,11 +88,15 @@ func (f *fault) narrowLinks() {
 	f.last()
 }
 
-// silenceLinks lets nothing pass on the present connections, for good. The product has to notice that.
+// silenceLinks lets nothing pass on the present connections, or on one of them, for good. The product has to notice that.
 func (f *fault) silenceLinks() {
 	for _, d := range f.directions() {
 		f.Logf("fault", "SILENCED %v", d)
-		f.Network.Silence(d.from, d.to)
+		if !f.Plan.Diagnose && f.oneIn(2) {
+			f.Network.SilenceOne(d.from, d.to, f.random.Int())
+		} else {
+			f.Network.Silence(d.from, d.to)
+		}
 	}
 	f.last()
 }
@@ -116,5 +120,15 @@ func (f *fault) resetLinks() {
 		time.Sleep(f.Lasts / times)
 		f.clients.Burst()
 		time.Sleep(f.upTo(40 * time.Millisecond))
+	}
+}
+
+// resetAll breaks the connections of all servers and clients.
+func (f *fault) resetAll() {
+	hosts := slices.Concat(hostsOf(f.Machines), workload.Hosts)
+	for i, host := range hosts {
+		for _, other := range hosts[:i] {
+			f.Network.Reset(host, other)
+		}
 	}
 }

@@ -31,6 +31,9 @@ func (f *fault) rejoin(m *world.Machine) {
 	if f.Plan.Cluster.AutoJoin {
 		return
 	}
+	if f.Plan.Cluster.Access && f.Plan.Tries(plan.MemberWithoutRules) && f.oneIn(2) {
+		f.forgetRules(m)
+	}
 	byProgram := false
 	if f.oneIn(4) {
 		f.joinBySettings(m, true)
@@ -44,6 +47,15 @@ func (f *fault) rejoin(m *world.Machine) {
 		}
 		return err
 	})
+}
+
+// forgetRules has the operator try a new server whose settings lack the access rules, and correct them a while later.
+func (f *fault) forgetRules(m *world.Machine) {
+	defer misconfigure(m, func(c *service.Config) { c.Access = "" })()
+	_ = f.command("replace", func(ctx context.Context, s *operator.Session) error {
+		return errorOf(s.Replace(ctx, serversOf(m)[0]))
+	})
+	f.last()
 }
 
 // admit repeats a command until it reports that a server has a part, and checks that.

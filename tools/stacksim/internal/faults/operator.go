@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
@@ -82,6 +83,18 @@ func (f *fault) twin(run func(*fault) error) {
 	time.Sleep(f.upTo(time.Millisecond, 100*time.Millisecond))
 }
 
+// planCompany sometimes has a second operator run a procedure of another kind, beside one that repairs the cluster.
+func (f *fault) planCompany() {
+	if f.overlap != withOperator || f.hasCompany || f.Kind == plan.Neglect {
+		return
+	}
+	f.twin(func(second *fault) error {
+		f.hasCompany, second.servers = true, []*world.Machine{plan.OneOf(second.random, f.Members()...)}
+		plan.OneOf(second.random, second.transfer, second.snapshot, second.finalize, second.promote, second.backUpOnce)()
+		return nil
+	})
+}
+
 // awaitTwins precedes what an operator may not do while an earlier command could still rightly undo it.
 func (in *injector) awaitTwins() {
 	in.Await(result.Recovers, "the second operator", func() error {
@@ -94,8 +107,10 @@ func (in *injector) awaitTwins() {
 
 // commandAt runs a procedure once, as a process of its own, which may be killed or stalled on its way.
 func (f *fault) commandAt(target operator.Target, name string, do procedure) error {
+	f.planCompany()
 	process, network := &seeded.Process{}, f.Connect(operatorHost)
-	target.Environment = environment.Environment{FileSystem: f.operatorDisk.Mount(), Dialer: network.Dial}
+	process.AtSite = func(site *probe.Site, outcome *probe.Outcome) { f.AtSite(nil, site, outcome) }
+	target.Environment = environment.Environment{FileSystem: f.operatorDisk.Mount(), Dialer: f.Dialer(network)}
 	running, end := context.WithCancel(context.Background())
 	defer end()
 	f.planMishap(running, process, func() {
@@ -103,6 +118,7 @@ func (f *fault) commandAt(target operator.Target, name string, do procedure) err
 		end()
 	})
 	f.planPowerCut(running)
+	f.isInCommand = true
 	f.Logf("operator", "RUNS %s at %v", name, target.Servers)
 	f.Result.Events["commands"]++
 	process.Enter()
@@ -116,6 +132,7 @@ func (f *fault) commandAt(target operator.Target, name string, do procedure) err
 		session.Close()
 	}
 	seeded.Leave()
+	f.isInCommand = false
 	f.Logf("operator", "%s HAS ENDED: %v", name, err)
 	return err
 }
@@ -185,6 +202,11 @@ func (f *fault) transfer() {
 	_ = f.command("transfer", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Transfer(ctx, to))
 	})
+}
+
+func (f *fault) promote() {
+	id := f.servers[0].ID
+	_ = f.command("promote", func(ctx context.Context, s *operator.Session) error { return errorOf(s.Promote(ctx, id)) })
 }
 
 func (f *fault) snapshot() {

@@ -136,6 +136,7 @@ func (f *fault) lendAddress() {
 	if p := stranger.Process.Program; p.Machine != nil {
 		now.Revision = p.Keys(true).Revision
 	}
+	f.Evaluate(result.OneCluster)
 	if now.GetRevision() > 0 {
 		f.Fail(result.OneCluster, "another cluster at %s has taken %d writes", m.Address(), now.GetRevision())
 	}
@@ -144,6 +145,10 @@ func (f *fault) lendAddress() {
 func (f *fault) slowMachines() {
 	delay := 50*time.Millisecond + f.upTo(time.Second)
 	f.during(func(m *world.Machine) func() {
+		if !f.Plan.Diagnose && f.oneIn(2) {
+			m.SlowCalls = f.drawSlowCalls(delay)
+			return func() { m.SlowCalls = nil }
+		}
 		m.ApplyDelay += delay
 		return func() { m.ApplyDelay -= delay }
 	})

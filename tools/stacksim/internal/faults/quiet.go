@@ -2,7 +2,6 @@ package faults
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
@@ -28,12 +27,7 @@ const (
 func (f *fault) inQuiet(do func()) {
 	defer f.clients.Hush()()
 	f.clients.AwaitService()
-	hosts := slices.Concat(hostsOf(f.Machines), workload.Hosts)
-	for i, host := range hosts {
-		for _, other := range hosts[:i] {
-			f.Network.Reset(host, other)
-		}
-	}
+	f.resetAll()
 	troubles := f.Troubles
 	f.Troubles, f.Quiet = 0, true
 	time.Sleep(reportTime)
@@ -57,9 +51,15 @@ func (f *fault) demandService() {
 	if len(f.Plan.Load.TTLs) > 0 { // The model sees whether keys expire without traffic.
 		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
 	}
+	if form := f.Plan.Cluster.Machine; form == plan.Typed || form != plan.Store && f.Plan.Tries(plan.QueryPanicSpreads) {
+		f.clients.AskForPanic()
+	}
 	f.misleadMinority()
 	if now := f.highestTerm(); now != term {
 		f.Fail(result.SlowStable, "the term has risen from %d to %d without any fault", term, now)
+	}
+	if leader := f.Leader(); leader != nil && len(f.Members()) >= 3 && f.oneIn(2) {
+		f.failOver(leader)
 	}
 }
 
@@ -83,28 +83,31 @@ func (f *fault) outage() {
 	defer f.clients.MirrorEverywhere()()
 	if f.oneIn(3) {
 		defer plan.OneOf(f.random, (*world.Machine).PowerOff, f.isolate, hang)(m)()
-		f.clients.AwaitService()
+		f.endure()
 		return
 	}
-	f.inQuiet(func() {
-		d, end := workload.Demand{Within: failoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
-		if f.oneIn(3) {
-			d.Within, d.Silent, end = silenceTime, true, m.PowerOff
-		} else if !f.Plan.Cluster.Leases {
-			f.running.Go(f.expectSuccessor)
-		}
-		f.setTraps(false)
-		f.Troubles++
-		defer end()()
-		f.Troubles--
-		if d.Silent && !f.oneIn(3) {
-			defer f.clients.OutrunWatchers(d.Within)()
-		}
-		for range 3 {
-			f.clients.Round(d)
-		}
-		f.clients.AwaitService()
-	})
+	f.inQuiet(func() { f.failOver(m) })
+}
+
+// failOver takes a server out of a quiet cluster, and demands that clients are served in time without it.
+func (f *fault) failOver(m *world.Machine) {
+	d, end := workload.Demand{Within: failoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
+	if f.oneIn(3) {
+		d.Within, d.Silent, end = silenceTime, true, m.PowerOff
+	} else if !f.Plan.Cluster.Leases {
+		f.running.Go(f.expectSuccessor)
+	}
+	f.setTraps(false)
+	f.Troubles++
+	defer end()()
+	f.Troubles--
+	if d.Silent && !f.oneIn(3) {
+		defer f.clients.OutrunWatchers(d.Within)()
+	}
+	for range 3 {
+		f.clients.Round(d)
+	}
+	f.clients.AwaitService()
 }
 
 // expectSuccessor demands that a cluster is never long without a leader, just after a server's process has ended.

@@ -39,6 +39,7 @@ func (f *fault) survivor(m *world.Machine) *operator.Survivor {
 
 // expectDoubt checks that a recovery warns of a directory that is damaged or outdated.
 func (f *fault) expectDoubt(m *world.Machine, reason string) {
+	f.Evaluate(result.ReportsTrue)
 	if f.survivor(m).Doubt() == nil {
 		f.Fail(result.ReportsTrue, "a recovery has no doubt of %s, whose server %s", m.Name, reason)
 	}

@@ -53,8 +53,7 @@ func (f *fault) readAs(settings *tls.Config) {
 }
 
 // misconfigure restarts a server with other settings, and then with the right ones.
-func (f *fault) misconfigure(change func(*service.Config)) (correct func()) {
-	m := f.servers[0]
+func misconfigure(m *world.Machine, change func(*service.Config)) (correct func()) {
 	m.Misconfigure = change
 	m.Stop()()
 	time.Sleep(2 * time.Second) // Until then, a server that is not heard may just be starting.
@@ -65,7 +64,7 @@ func (f *fault) misconfigure(change func(*service.Config)) (correct func()) {
 }
 
 func (f *fault) swapPeerCertificate() {
-	defer f.misconfigure(func(c *service.Config) { c.Server.TLS = f.TLS(world.OperatorName, f.Spare().Host) })()
+	defer misconfigure(f.servers[0], func(c *service.Config) { c.Server.TLS = f.TLS(world.OperatorName, f.Spare().Host) })()
 	f.last()
 }
 
@@ -76,13 +75,17 @@ func (f *fault) misstatePeerAddress() {
 		host, f.Lasts = f.Spare().Host, f.Lasts+20*time.Second
 		defer f.Spare().PowerOff()()
 	}
-	defer f.misconfigure(func(c *service.Config) { c.Server.Advertise = host + ":1" })()
+	defer misconfigure(f.servers[0], func(c *service.Config) { c.Server.Advertise = host + ":1" })()
 	f.last()
 }
 
 // misstateAddress has the server lead, since only the leader's address for clients matters to requests.
 func (f *fault) misstateAddress() {
-	defer f.misconfigure(func(c *service.Config) { c.Server.ClientAddress = f.host + ":1" })()
+	wrong := f.host + ":1"
+	if f.Plan.Tries(plan.FailedForwardingDenied) { // The address leads to a server, but to another one.
+		wrong = plan.OneOf(f.random, f.Entrances(plan.Balancer)[0], without(f.Members(), f.servers[0])[0].Address())
+	}
+	defer misconfigure(f.servers[0], func(c *service.Config) { c.Server.ClientAddress = wrong })()
 	_ = f.command("transfer", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Transfer(ctx, f.servers[0].ID))
 	})

@@ -2,12 +2,14 @@ package faults
 
 import (
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
@@ -15,6 +17,7 @@ import (
 type sites struct {
 	// These are how many may still begin before the next planned fault.
 	strikes, longStalls, followUps int
+	failures                       int // of callers and of the operator, likewise
 	running                        sync.WaitGroup
 	salt                           uint64 // new with each choice of traps
 }
@@ -29,7 +32,7 @@ func (s *sites) lot(site *probe.Site, decision, limit int) int {
 // likely to be chosen as any other.
 func (in *injector) setTraps(severe bool) {
 	if severe {
-		in.sites.strikes, in.sites.longStalls, in.sites.followUps = 1, 2, 2
+		in.sites.strikes, in.sites.longStalls, in.sites.followUps, in.sites.failures = 1, 2, 2, 12
 	}
 	in.sites.salt = rand.Uint64()
 	oneIn := in.Plan.Timing.TrapOneIn
@@ -51,7 +54,7 @@ func (in *injector) setTraps(severe bool) {
 
 // closeSites leaves only stalls that are too short to matter to any timeout.
 func (in *injector) closeSites() {
-	in.sites.strikes, in.sites.longStalls, in.sites.followUps = 0, 0, 0
+	in.sites.strikes, in.sites.longStalls, in.sites.followUps, in.sites.failures = 0, 0, 0, 0
 	in.sites.running.Wait()
 }
 
@@ -68,6 +71,9 @@ func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome)
 		in.Logf(who, "REACHES %s:%d", site.File, site.Line)
 		lasts := in.strike(m, true)
 		in.stall(seeded.OneOf(time.Microsecond, rand.N(lasts)))
+	case s.failures > 0 && oneIn > 0 && facesCaller(m, site) && s.lot(site, 100+o.Visits, failureOneIn) == 0:
+		s.failures--
+		in.failCaller(site)
 	case trapped && s.longStalls > 0 && rand.N(16) == 0:
 		s.longStalls--
 		duration := rand.N(seeded.OneOf(300*time.Millisecond, 2*time.Second))
@@ -80,6 +86,35 @@ func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome)
 		in.Stalled += duration
 		time.Sleep(duration)
 	}
+}
+
+// failureOneIn is far below the chance of a strike, because the failure of a caller restarts no server and so costs little.
+const failureOneIn = 16
+
+// facesCaller reports whether a site's code goes on with a request that its other end may abandon.
+func facesCaller(m *world.Machine, site *probe.Site) bool {
+	return m == nil || strings.HasPrefix(site.File, "service/")
+}
+
+// failCaller has callers give up, or a client or the operator lose its connections, while a goroutine is at a site.
+func (in *injector) failCaller(site *probe.Site) {
+	host := seeded.OneOf("", "", "", workload.Hosts[0], workload.Hosts[1], operatorHost)
+	if strings.HasPrefix(site.File, "internal/ops/") {
+		host = operatorHost
+	}
+	in.Disturb(0)
+	in.sites.running.Go(func() { // The goroutine at the site may hold a lock that this needs.
+		if host == "" {
+			in.clients.GiveUp()
+			return
+		}
+		in.Logf("fault", "RESETS %s at %s:%d", host, site.File, site.Line)
+		in.Result.Events["connections lost at sites"]++
+		for _, m := range in.Machines {
+			in.Network.Reset(host, m.Host)
+		}
+	})
+	time.Sleep(seeded.OneOf(time.Microsecond, 3*in.Plan.Timing.Network)) // The news may reach the other end first.
 }
 
 func (in *injector) stall(duration time.Duration) {

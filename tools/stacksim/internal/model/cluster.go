@@ -100,6 +100,7 @@ func (m *Model) Loaded(r *Replica) {
 
 func (c *cluster) restore(first uint64) {
 	backup := c.origin.Backup
+	c.judge.Evaluate(result.RevisionsRise)
 	if lost := c.origin.Time.UnixMicro(); int64(first) < lost {
 		c.judge.Fail(result.RevisionsRise, "a cluster that was lost at microsecond %d continues at %d", lost, first)
 	}
@@ -138,6 +139,9 @@ func (m *Model) Applying(r *Replica, e *raft.Entry) {
 func (m *Model) Applied(r *Replica, reply []byte) {
 	c := m.clusterOf(r)
 	s := c.step(r.Index)
+	if s.command != nil {
+		m.judge.Evaluate(s.rule())
+	}
 	if !bytes.Equal(reply, s.reply) {
 		m.judge.Fail(s.rule(), "%s answers entry %d, %v, with %.40q, and the model with %.40q",
 			r.Name, s.index, s.command, reply, s.reply)
@@ -183,6 +187,9 @@ func (c *cluster) advance(r *Replica, e entry) {
 }
 
 func (c *cluster) compare(r *Replica, s *step, doing string) {
+	if r.Keys != nil {
+		c.judge.Evaluate(result.ReplicasEqual)
+	}
 	if r.Keys != nil && !s.store.shows(Range{}, r.Keys) {
 		c.judge.Fail(result.ReplicasEqual, "%s is wrong after %s entry %d, %v: %s",
 			r.Name, doing, s.index, s.command, difference(*r.Keys, s.store.Read(Range{})))

@@ -27,6 +27,7 @@ func (m *Model) Acts(name string, self raft.Member, disk int) {
 // Leads checks a server that has become the leader.
 func (m *Model) Leads(self raft.Member, term raft.Term) {
 	c := m.present()
+	m.judge.Evaluate(result.Members)
 	if known, is := c.leaders[term]; is && known != self {
 		m.judge.Fail(result.Members, "%v and %v both lead in term %d", known, self, term)
 	}

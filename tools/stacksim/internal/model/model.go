@@ -24,6 +24,8 @@ type Judge interface {
 	Now() time.Duration
 	// Fail does not return.
 	Fail(rule result.Rule, format string, values ...any)
+	// Evaluate says that the conditions of some rules hold, so that the check that follows could break them.
+	Evaluate(rules ...result.Rule)
 	Exempt(exemption result.Exemption)
 }
 
@@ -92,6 +94,9 @@ func (m *Model) Replace(origin Origin) {
 	}
 	m.clusters = append(m.clusters, c)
 }
+
+// BeginWith says that the machines of the first cluster hold some keys before its first entry.
+func (m *Model) BeginWith(keys Page) { m.present().begin(0, StoreOf(keys)) }
 
 func (m *Model) present() *cluster { return m.clusters[len(m.clusters)-1] }
 

@@ -23,6 +23,7 @@ func (t *trial) Now() time.Duration {
 }
 
 func (*trial) Fail(rule result.Rule, _ string, _ ...any) { panic(rule) }
+func (*trial) Evaluate(...result.Rule)                   {}
 func (*trial) Exempt(result.Exemption)                   {}
 
 func (t *trial) invokePut(value string) *Request {

@@ -161,6 +161,7 @@ func (m *Model) Return(r *Request, outcome Outcome, err error) {
 	case outcome == Answered:
 		m.checkWrite(r)
 	case outcome == Refused && r.Command != nil:
+		m.judge.Evaluate(result.RefusedNever)
 		r.account.open--
 		r.account.refusal = fmt.Sprintf("%v: %v", r, err)
 		m.balance(r.account)
@@ -208,6 +209,9 @@ func (m *Model) shown(r *Request) (_ *cluster, _ *step, until time.Duration) {
 
 func (m *Model) checkRead(r *Request) {
 	c, s, until := m.shown(r)
+	if until < r.Began && r.Staleness > 0 && r.Staleness != AnyAge {
+		m.judge.Evaluate(result.StaleBound)
+	}
 	switch age := r.Began - until; {
 	case s == nil:
 		m.failView(r.String(), r.Range, r.Page)

@@ -56,12 +56,16 @@ func (w *Watch) settle(revision uint64) {
 // Deliver checks an event.
 func (w *Watch) Deliver(got Event) {
 	w.settle(got.Revision - 1)
+	w.cluster.judge.Evaluate(result.WatchComplete)
 	if want := w.next(); got != want {
 		rule := result.WatchComplete
 		if got.Item == want.Item && got.More != want.More {
 			rule = result.AllOrNothing
 		}
 		w.cluster.judge.Fail(rule, "%s, for %q after revision %d, got %+v instead of %+v", w.Name, w.Prefix, w.Reached, got, want)
+	}
+	if got.More {
+		w.cluster.judge.Evaluate(result.AllOrNothing)
 	}
 	w.Reached = got.Revision
 }

@@ -25,6 +25,7 @@ var diagnosisKinds = []Kind{
 func DrawDiagnosis(seed uint64) Plan {
 	random, p := rand.New(rand.NewPCG(seed, 2)), Draw(seed)
 	p.Diagnose, p.Faults, p.Timing.FaultsAtOnce = true, nil, false
+	p.Entry = AllAddresses
 	p.Timing.DelayMax = min(p.Timing.DelayMax, 5*time.Millisecond) // Longer delays add up to incidents of their own.
 	p.Limits, p.Timing.TrapOneIn, p.Timing.StrikeOneIn, p.Timing.FollowUpOneIn = ampleLimits(), 0, 0, nil
 	p.Load = Load{

@@ -11,15 +11,28 @@ var machines = []Machine{
 	Custom, Store, Durable, Store, Store, Streaming, Store, Typed, Store, Durable, Store, Streaming, Store, Store,
 }
 
+// Other features take turns too. Their periods share no factor with each other or with that of the machines, so that
+// all combinations occur.
+const (
+	accessEvery      = 5
+	autoJoinEvery    = 11
+	neglectEvery     = 13
+	tlsEvery         = 23
+	degradationEvery = 29
+)
+
+var entries = []Entry{AllAddresses, Names, Balancer, AllAddresses, SomeAddresses, Names, Balancer, AllAddresses, Names}
+
 // Draw returns the plan of a seed.
 func Draw(seed uint64) Plan {
 	random := rand.New(rand.NewPCG(seed, 0))
-	p := Plan{Seed: seed, Limits: ampleLimits()}
+	p := Plan{Seed: seed, Entry: entries[seed%uint64(len(entries))], Limits: ampleLimits()}
 	p.Cluster = Cluster{
 		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
 		Machine:    machines[seed%uint64(len(machines))],
-		AutoJoin:   random.IntN(5) == 0,
-		TLS:        random.IntN(25) == 0,
+		AutoJoin:   seed%autoJoinEvery == 2 || seed%autoJoinEvery == 6,
+		TLS:        seed%tlsEvery == 0,
+		Access:     seed%accessEvery == 3,
 		Tracing:    random.IntN(16) == 0,
 		Journal:    random.IntN(8) == 0,
 		Leases:     random.IntN(3) > 0,
@@ -30,7 +43,7 @@ func Draw(seed uint64) Plan {
 		SnapshotEvery: OneOf[uint32](random, 0, 4, 16, 64),
 	}
 	p.Cluster.drawPrograms(random)
-	p.Load = drawLoad(random, p.Cluster.Machine)
+	p.Load = drawLoad(random, seed, &p.Cluster)
 	p.Timing = Timing{
 		Network:       time.Duration(OneOf(random, 200, 1000, 5000)) * time.Microsecond,
 		Sync:          time.Duration(OneOf(random, 200, 2000, 8000)) * time.Microsecond,
@@ -38,12 +51,10 @@ func Draw(seed uint64) Plan {
 		DelayMax:      time.Duration(OneOf(random, 1, 5, 20)) * time.Millisecond,
 		FaultsAtOnce:  random.IntN(3) == 0,
 		TrapOneIn:     OneOf(random, 0, 30, 80, 200),
-		StrikeOneIn:   OneOf(random, 0, 100, 300),
+		StrikeOneIn:   OneOf(random, 0, 100, 100, 300, 300, 3000),
 		FollowUpOneIn: drawMilestones(random),
 	}
-	mix := drawMix(random, &p.Cluster)
-	for range 2 + random.IntN(5) {
-		c := OneOf(random, mix...)
+	for _, c := range p.drawKinds(random) {
 		p.Faults = append(p.Faults, Fault{
 			Kind: c.kind, Target: OneOf(random, c.targets...),
 			After: drawDuration(random, 50, 500, 1000, 3000), Lasts: drawDuration(random, 200, 2000, 3000, 6000),
@@ -51,15 +62,14 @@ func Draw(seed uint64) Plan {
 		})
 	}
 	p.addFailovers(random)
-	if random.IntN(25) == 0 {
+	if seed%degradationEvery == 19 {
 		p.addDegradation(random)
 	} else {
 		p.drawLimits(random)
 	}
 	p.drawAbilities(random)
 	p.Cluster.UnequalLeases = random.IntN(2) == 0
-	p.Cluster.Access = random.IntN(6) == 0 && !p.Has(Degradation)
-	if random.IntN(10) == 0 && operated(&p.Cluster) && !p.Has(Degradation) {
+	if seed%neglectEvery == 4 && operated(&p.Cluster) && !p.Has(Degradation) {
 		p.addNeglect(random)
 	}
 	return p
@@ -135,7 +145,7 @@ func (p *Plan) numberFaults() {
 // for default settings, under which a log does not fill up during one snapshot.
 func (p *Plan) addDegradation(random *rand.Rand) {
 	p.Cluster.LogEntries, p.Cluster.QuotaBytes, p.Cluster.SnapshotEvery = 1<<14, -1, 0
-	p.Load.Crowd = 0
+	p.Cluster.Access, p.Load.Crowd = false, 0
 	p.Load.Think = max(p.Load.Think, 2*time.Second)
 	p.Faults = append(p.Faults, Fault{
 		Number: len(p.Faults) + 1, Kind: Degradation, Target: OneOf(random, All, All, Leader, Follower),
@@ -143,13 +153,31 @@ func (p *Plan) addDegradation(random *rand.Rand) {
 	})
 }
 
+// drawKinds returns those of the seed's faults. Some are drawn from its mix, and two have their turn, so that a short
+// sweep meets even the rare ones.
+func (p *Plan) drawKinds(random *rand.Rand) (kinds []choice) {
+	for _, turn := range []uint64{p.Seed, p.Seed + uint64(len(choices))/2} {
+		// Each round is shifted by one, so that a kind does not always meet the same machines.
+		count := uint64(len(choices))
+		for turn += turn / count; !choices[turn%count].suits(&p.Cluster); {
+			turn++
+		}
+		kinds = append(kinds, choices[turn%count])
+	}
+	mix := drawMix(random, &p.Cluster)
+	for range 1 + random.IntN(4) {
+		kinds = append(kinds, OneOf(random, mix...))
+	}
+	random.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
+	return kinds
+}
+
 // drawMix returns the kinds of one seed, each as often as its weight says. Most kinds are left out, so that the others
 // recur and meet each other.
 func drawMix(random *rand.Rand, cluster *Cluster) (mix []choice) {
 	for len(mix) == 0 {
 		for _, c := range choices {
-			unmet := slices.ContainsFunc(c.needs, func(met need) bool { return !met(cluster) })
-			if (random.IntN(3) == 0 || c.kind == Upgrade) && !unmet {
+			if (random.IntN(3) == 0 || c.kind == Upgrade) && c.suits(cluster) {
 				mix = append(mix, slices.Repeat([]choice{c}, c.weight)...)
 			}
 		}

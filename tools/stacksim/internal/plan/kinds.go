@@ -38,6 +38,16 @@ const (
 	ResetLinks  Kind = "reset-links"
 )
 
+// The hardships, which last until the cluster has shown that it serves under them.
+const (
+	LastingCut     Kind = "lasting-cut"
+	DeadConnection Kind = "dead-connection"
+	SlowNames      Kind = "slow-names"
+	Renumber       Kind = "renumber"
+	LostFile       Kind = "lost-file"
+	SlowCall       Kind = "slow-call"
+)
+
 // The faults of disks.
 const (
 	SlowDisk    Kind = "slow-disk"
@@ -76,6 +86,7 @@ func spareVoter(c *Cluster) bool { return c.Servers >= 3 }
 func operated(c *Cluster) bool   { return !c.AutoJoin }
 func store(c *Cluster) bool      { return c.Machine == Store }
 func custom(c *Cluster) bool     { return c.Machine != Store }
+func untyped(c *Cluster) bool    { return c.Machine != Typed }
 func held(c *Cluster) bool       { return c.Held != 0 }
 func digests(c *Cluster) bool    { return c.Machine == Streaming }
 
@@ -92,6 +103,10 @@ type choice struct {
 	weight  int
 	targets []Target
 	needs   []need
+}
+
+func (c choice) suits(cluster *Cluster) bool {
+	return !slices.ContainsFunc(c.needs, func(met need) bool { return !met(cluster) })
 }
 
 var choices = []choice{
@@ -115,6 +130,13 @@ var choices = []choice{
 	{NarrowLinks, 2, anyHost, nil},
 	{DeadLinks, 3, anyHost, nil},
 	{ResetLinks, 5, anyHost, nil},
+
+	{LastingCut, 2, anyHost, []need{spareVoter}},
+	{DeadConnection, 1, oneServer, nil},
+	{SlowNames, 1, oneServer, nil},
+	{Renumber, 1, []Target{All, All, Leader, Followers}, nil},
+	{LostFile, 1, oneServer, []need{spareVoter}},
+	{SlowCall, 6, []Target{Leader, All}, []need{custom, untyped}},
 
 	{SlowDisk, 4, anyServers, nil},
 	{HungDisk, 4, anyServers, nil},

@@ -59,7 +59,8 @@ const (
 )
 
 // drawLoad leaves much of the API out, so that the rest is dense.
-func drawLoad(random *rand.Rand, machine Machine) Load {
+func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
+	machine := cluster.Machine
 	l := Load{
 		Keys:       OneOf(random, 2, 4, 8, 16, 60),
 		ValueBytes: OneOf(random, 100, 100, 600, 600, 600, 5_000, 5_000, 40_000, 400_000),
@@ -68,14 +69,17 @@ func drawLoad(random *rand.Rand, machine Machine) Load {
 		Crowd:      OneOf(random, 0, 0, 10, 30, 100),
 		Duplicates: random.IntN(3) > 0,
 	}
+	if cluster.TLS || cluster.Access { // With long values and large crowds as well, such a seed would cost as much as five.
+		l.ValueBytes, l.Crowd = min(l.ValueBytes, 40_000), min(l.Crowd, 30)
+	}
 	if l.LongOneIn = 10 + l.ValueBytes/5_000; l.ValueBytes <= 5_000 {
 		l.LongOneIn = OneOf(random, 2, 10)
 	}
 	calls, routes := []Call{Get, Page, Put, Swap, Delete, Transact}, []Route{GoClient, GRPC, HTTP}
 	if machine == Store {
 		calls = append(calls, List)
-		l.Watchers, l.Mirrors = OneOf(random, 0, 1, 2, 4), OneOf(random, 0, 0, 1)
-		l.Contenders, l.Meddles = OneOf(random, 0, 0, 2, 3), random.IntN(4) == 0
+		l.Watchers, l.Mirrors = OneOf(random, 0, 1, 2, 4), random.IntN(2)
+		l.Contenders, l.Meddles = []int{0, 2, 3}[seed/2%3], random.IntN(4) == 0
 		if random.IntN(2) == 0 {
 			l.TTLs, l.Calls = someOf(random, 2*time.Second, 10*time.Second, 5*time.Minute), []Call{Transact, Renew}
 		}

@@ -20,6 +20,7 @@ type Plan struct {
 	// goroutines.
 	Schedule uint64
 	Cluster  Cluster
+	Entry    Entry
 	Load     Load
 	Timing   Timing
 	Faults   []Fault
@@ -29,7 +30,20 @@ type Plan struct {
 	Lacks []Part
 	// Diagnose has the servers' recordings explained in the end, and that compared with the faults.
 	Diagnose bool
+	// Known is the finding that the run may show, or empty.
+	Known Finding
 }
+
+// An Entry is how applications are told where the cluster is.
+type Entry string
+
+// The entries.
+const (
+	AllAddresses  Entry = "all addresses"
+	SomeAddresses Entry = "some addresses"
+	Names         Entry = "names"      // one for each server, which follows it when it moves
+	Balancer      Entry = "a balancer" // one address, which leads to any server that is ready
+)
 
 // A Machine is a kind of state machine.
 type Machine string

@@ -25,6 +25,7 @@ const (
 	KeepsRunning   Rule = "keeps-running"
 	Recovers       Rule = "recovers"
 	Advice         Rule = "advice"
+	ClaimsHold     Rule = "claims-hold"
 	SlowServes     Rule = "slow-serves"
 	SlowStable     Rule = "slow-stable"
 	SlowCatchesUp  Rule = "slow-catches-up"
@@ -45,6 +46,14 @@ const (
 	NoSpin         Rule = "no-spin"
 	Deterministic  Rule = "deterministic"
 )
+
+// Rules are all of them.
+var Rules = []Rule{
+	Linearizable, StaleBound, AppliedOnce, RefusedNever, WatchComplete, WatchTimely, ReplicasEqual, OneCluster,
+	BadDataRefused, ReportsTrue, KeepsRunning, Recovers, Advice, ClaimsHold, SlowServes, SlowStable, SlowCatchesUp,
+	RevisionsRise, AllOrNothing, NeverEarly, Expires, OneHolder, Fenced, Durable, Members, RefusalsTrue, Access,
+	Prompt, Invariants, NoLeak, NoPanic, NoSpin, Deterministic,
+}
 
 // An Exemption is a limit of a guarantee. It names a row of the table "What may be lost" in docs/reference/limits.md.
 type Exemption string
@@ -99,13 +108,14 @@ func (c Counts) Add(other Counts) {
 type Result struct {
 	Violation *Violation // nil: the run has passed
 	// Hash covers every byte on the network, every operation of a disk and every line of the logs, each with its time.
-	Hash       uint64
-	Simulated  time.Duration // until the servers were stopped
-	Injections []Injection
-	Events     Counts
-	Exemptions Counts
-	Guards     map[string][]Guard // by file
-	Diagnosis  *Diagnosis         // nil unless the plan asks for one
+	Hash        uint64
+	Simulated   time.Duration // until the servers were stopped
+	Injections  []Injection
+	Events      Counts
+	Exemptions  Counts
+	Evaluations Counts             // by rule: how often its condition held, so that it could have failed
+	Guards      map[string][]Guard // by file
+	Diagnosis   *Diagnosis         // nil unless the plan asks for one
 }
 
 // A Diagnosis says how well the recordings of a run were explained.

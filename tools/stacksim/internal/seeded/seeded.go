@@ -90,7 +90,7 @@ func (s *scheduler) checkpoint(p *Process) {
 		runtime.Gosched()
 	}
 	for time.Now().Before(p.pausedUntil) {
-		time.Sleep(time.Until(p.pausedUntil))
+		time.Sleep(min(time.Until(p.pausedUntil), time.Second))
 	}
 }
 
@@ -118,6 +118,9 @@ func (p *Process) Pause(duration time.Duration) {
 		p.pausedUntil = until
 	}
 }
+
+// Resume ends a pause within a second.
+func (p *Process) Resume() { p.pausedUntil = time.Time{} }
 
 // Sleep waits for a duration, and returns false if the context ends first.
 func Sleep(ctx context.Context, duration time.Duration) bool {

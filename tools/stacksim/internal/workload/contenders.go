@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -25,7 +26,11 @@ type contender struct {
 func (h *host) contend(ctx context.Context) {
 	c := &contender{host: h, self: seeded.Process{AtSite: h.process.AtSite}}
 	c.self.Enter()
-	c.own = h.newClient(h.world.Addresses(), 0)
+	entrances := h.lastingEntrances()
+	if h.world.Plan.Entry == plan.Balancer { // A contender may wait until its server is back.
+		entrances = h.world.Entrances(plan.Balancer)
+	}
+	c.own = h.newClient(entrances, 0)
 	defer c.own.Close() //nolint:errcheck // as in host.close
 	for h.think(ctx) {
 		h.busy++
@@ -66,7 +71,9 @@ func (c *contender) hold(ctx context.Context, wanted *claim) {
 	}
 	limited, cancel := context.WithTimeout(ctx, seeded.OneOf(0, c.drawTimeout()))
 	defer cancel()
-	_ = held.Unlock(limited) // It expires otherwise.
+	if held.Unlock(limited) == nil && c.locks.owns(wanted) { // It expires after an error.
+		c.world.Fail(result.OneHolder, "%s still has the token %d after Unlock has succeeded", wanted.key, wanted.token)
+	}
 }
 
 // newLastingClaim returns one for a new lock, which neither expiry nor renewals will touch during the run.
@@ -78,10 +85,18 @@ func (l *Workload) newLastingClaim() *claim {
 func (c *contender) giveUpEarly(ctx context.Context) {
 	w, wanted := c.world, c.newLastingClaim()
 	patience := rand.N(6*w.Plan.Timing.Network + 2*w.Plan.Timing.Sync)
-	if held, _ := c.claim(ctx, seeded.OneOf(c.own.Lock, c.own.TryLock), wanted, patience); held != nil {
+	own, isScript := c.own, rand.N(3) == 0 && w.Cluster != 0
+	if isScript { // Its program ends at once.
+		own, patience = c.newClient(w.Addresses(), w.Cluster), patience+rand.N(12*w.Plan.Timing.Network)
+		defer func() { c.locks.checkClosed(wanted, own.Close()) }()
+	}
+	if held, _ := c.claim(ctx, seeded.OneOf(own.Lock, own.TryLock), wanted, patience); held != nil {
 		limited, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		_ = held.Unlock(limited) // No other wants it.
+		return
+	}
+	if isScript {
 		return
 	}
 	defer seeded.Outside()()
@@ -105,13 +120,16 @@ type locker = func(context.Context, string, []byte, time.Duration) (*client.Lock
 func (l *Workload) claim(ctx context.Context, take locker, c *claim, timeout time.Duration) (*client.Lock, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	defer l.mayGiveUp(cancel)()
 	c.value = string(l.newValue(0))
 	l.locks.claims[c.value] = c
+	began := l.world.Now()
 	if c.lock, c.failure = take(ctx, c.key, []byte(c.value), c.ttl); c.failure == nil {
 		l.world.Result.Events["locks acquired"]++
 	}
 	defer seeded.Outside()()
 	l.locks.check(c)
+	l.locks.checkWasTaken(c, began)
 	l.tasks.Go(func() { l.locks.checkTrust(c) })
 	return c.lock, c.failure
 }
@@ -124,6 +142,7 @@ func (h *host) claimOverHTTP(c *claim, wait time.Duration) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), wait+time.Second)
 	defer cancel()
+	defer h.mayGiveUp(cancel)()
 	c.value = string(h.newValue(0))
 	h.locks.claims[c.value] = c
 	body := fmt.Appendf(nil, `{"key":%q,"value":%q,"ttl":"%v","wait":"%v"}`, c.key, c.value, c.ttl, wait)
@@ -147,6 +166,9 @@ func (h *host) release(c *claim) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if c.lock != nil {
+		if rand.N(3) == 0 { // As in a deferred call.
+			cancel()
+		}
 		_ = c.lock.Unlock(ctx)
 	} else if h.locks.owns(c) && h.world.Cluster != 0 {
 		deletion := newWrite(model.Transact, model.Condition{Key: c.key, Revision: c.token}).with(c.key, nil, 0)

@@ -25,7 +25,7 @@ func (h *host) viaNewClient(ctx context.Context, r *request) (model.Outcome, err
 	if err != nil {
 		return model.Refused, err
 	}
-	c := h.newClient(seeded.OneOf(h.world.Addresses(), []string{h.anyServer()}), cluster)
+	c := h.newClient(seeded.OneOf(h.world.Entrances(h.world.Plan.Entry), []string{h.anyServer()}), cluster)
 	defer c.Close() //nolint:errcheck // as in host.close
 	defer time.AfterFunc(h.drawTimeout(), func() { _ = c.Close() }).Stop()
 	return h.sendWith(ctx, c, r)

@@ -37,7 +37,7 @@ func (t grpcTransport) withMetadata(ctx context.Context, to destination) context
 }
 
 func (t grpcTransport) openSession(ctx context.Context, to destination) (uint64, error) {
-	store := api.NewKeyValueClient(t.grpc[to.address])
+	store := api.NewKeyValueClient(t.connection(to.address))
 	opened, err := store.OpenSession(t.withMetadata(ctx, to), &api.OpenSessionRequest{})
 	return opened.GetId(), err
 }
@@ -50,7 +50,7 @@ func (t grpcTransport) send(ctx context.Context, to destination, r *request) err
 }
 
 func (t grpcTransport) write(ctx context.Context, to destination, r *request) error {
-	connection, c := t.grpc[to.address], r.Command
+	connection, c := t.connection(to.address), r.Command
 	store, coordination := api.NewKeyValueClient(connection), api.NewCoordinationClient(connection)
 	switch {
 	case t.custom():
@@ -94,7 +94,7 @@ func (t grpcTransport) write(ctx context.Context, to destination, r *request) er
 }
 
 func (t grpcTransport) read(ctx context.Context, to destination, r *request) error {
-	store, machine := api.NewKeyValueClient(t.grpc[to.address]), api.NewMachineClient(t.grpc[to.address])
+	store, machine := api.NewKeyValueClient(t.connection(to.address)), api.NewMachineClient(t.connection(to.address))
 	mode, boundMs := api.Freshness_LINEARIZABLE, uint32(r.bound().Milliseconds())
 	if r.Staleness > 0 {
 		mode = api.Freshness_STALE
@@ -123,7 +123,7 @@ func (t grpcTransport) read(ctx context.Context, to destination, r *request) err
 	case r.pageItems == 0:
 		return r.addPage(store.Range(ctx, wanted))
 	}
-	pages, err := api.NewCoordinationClient(t.grpc[to.address]).List(ctx, wanted)
+	pages, err := api.NewCoordinationClient(t.connection(to.address)).List(ctx, wanted)
 	for err == nil {
 		err = r.addPage(pages.Recv())
 	}

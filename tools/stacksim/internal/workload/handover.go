@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -50,17 +51,89 @@ func (l *Workload) HandOver(within time.Duration) {
 		for hasArrived := l.stopwatch(within / 4); !hasArrived(); {
 			time.Sleep(within / 16)
 		}
+		if rand.N(2) == 0 {
+			seeded.OneOf(l.hosts...).leaveQueue(first.key, within/4)
+		}
 	}
 	close(allWait)
 	all.Wait()
+	if rand.N(2) == 0 {
+		l.handOverPastFailures(within)
+	}
 }
 
-// oust deletes the key of a holder, as an operator may.
+// leaveQueue has a waiter come for a lock that is taken, and give up. It must delay no other.
+func (h *host) leaveQueue(key string, patience time.Duration) {
+	c := &claim{key: key, ttl: time.Hour}
+	if rand.N(2) == 0 {
+		_ = h.claimOverHTTP(c, rand.N(patience)) // The claim has the error.
+	} else {
+		_, _ = h.claim(context.Background(), seeded.OneOf(h.client.Lock, h.client.TryLock), c, rand.N(patience))
+	}
+	if c.failure == nil {
+		h.world.Fail(result.OneHolder, "%s was given to a second holder", key)
+	}
+}
+
+// failedWaitersTime is by how much waiters that have failed may delay a free lock, however many they are.
+const failedWaitersTime = 5 * time.Second
+
+// handOverPastFailures freezes a program that holds a lock, and has further waiters for it. The waiter behind them must
+// get the lock soon after it has expired.
+func (l *Workload) handOverPastFailures(within time.Duration) {
+	const ttl, arrivalTime = 2 * time.Second, 500 * time.Millisecond
+	w, h, key := l.world, seeded.OneOf(l.hosts...), l.newLastingClaim().key
+	waiters := rand.N(3)
+	if w.Plan.Tries(plan.SilentWaiters) {
+		waiters = rand.N(25)
+	}
+	within += ttl + 2*time.Second + min(time.Duration(waiters)*time.Second, failedWaitersTime)
+
+	var failing seeded.Process
+	var program sync.WaitGroup
+	defer program.Wait()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	program.Go(func() {
+		failing.Enter()
+		own := h.newClient(l.lastingEntrances(), w.Cluster)
+		defer own.Close() //nolint:errcheck // as in host.close
+		var calls sync.WaitGroup
+		for range 1 + waiters {
+			calls.Go(func() { _, _ = l.claim(ctx, own.Lock, &claim{key: key, ttl: ttl}, time.Minute) })
+		}
+		calls.Wait()
+		<-ctx.Done()
+	})
+	time.Sleep(2 * arrivalTime)
+	failing.Pause(time.Minute)
+	defer failing.Resume()
+
+	isLate, next := l.stopwatch(within), &claim{key: key, ttl: time.Hour}
+	if rand.N(3) == 0 {
+		_ = h.claimOverHTTP(next, time.Minute) // The claim has the error.
+	} else {
+		_, _ = l.claim(context.Background(), h.client.Lock, next, time.Minute)
+	}
+	if next.failure != nil || isLate() {
+		w.Fail(result.Prompt, "behind a frozen holder and %d frozen waiters, %s takes over %v: %v", waiters, key, within, next.failure)
+	}
+	h.release(next)
+}
+
+// oust deletes or overwrites the key of a holder, as an operator may.
 func (h *host) oust(c *claim, within time.Duration) {
-	deletion := newWrite(model.Delete).with(c.key, nil, 0)
-	err := h.perform(context.Background(), "an operator", h.viaClient, deletion, probeTimeout)
+	send := func(r *request) error {
+		return h.perform(context.Background(), "an operator", h.viaClient, r, probeTimeout)
+	}
+	change := newWrite(model.Delete).with(c.key, nil, 0)
+	if rand.N(2) == 0 && !h.hasSmallQuota() && c.ttl > time.Minute {
+		defer send(change) //nolint:errcheck // The next waiter fails if the lock stays taken.
+		change = h.newPut(c.key, 0)
+	}
+	err := send(change)
 	if err == nil && seeded.Sleep(c.lock.Context(), within/2) {
-		h.world.Fail(result.OneHolder, "the holder of %s is not told of its deletion within %v", c.key, within/2)
+		h.world.Fail(result.OneHolder, "the holder of %s is not told of its loss within %v", c.key, within/2)
 	}
 }
 

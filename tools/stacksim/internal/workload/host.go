@@ -41,28 +41,46 @@ func (l *Workload) newHost(address string, settings *tls.Config) *host {
 	l.process.Enter() // for the goroutines of the connections
 	defer seeded.Leave()
 	h := &host{
-		Workload: l, address: address, dial: l.world.Connect(address).Dial, tls: settings,
+		Workload: l, address: address, dial: l.world.Dialer(l.world.Connect(address)), tls: settings,
 		grpc: map[string]*grpc.ClientConn{},
 	}
-	h.client = h.newClient(l.world.Addresses(), 0)
-	steady := backoff.Config{BaseDelay: time.Second, Multiplier: 1, MaxDelay: time.Second}
-	security := insecure.NewCredentials()
-	if h.tls != nil {
-		security = clientconn.Credentials(h.tls)
-	}
-	for _, m := range l.world.Machines {
-		h.grpc[m.Address()] = world.Must(grpc.NewClient("passthrough:///"+m.Address(),
-			grpc.WithContextDialer(h.dial), grpc.WithTransportCredentials(security),
-			grpc.WithStaticStreamWindowSize(1<<20), // which saves a ping with each answer
-			grpc.WithConnectParams(grpc.ConnectParams{Backoff: steady, MinConnectTimeout: time.Second}),
-			grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: time.Second}),
-		))
-	}
+	h.client = h.newClient(l.lastingEntrances(), 0)
 	h.http = &http.Client{Transport: &http.Transport{
 		TLSClientConfig: h.tls.Clone(), TLSHandshakeTimeout: 5 * time.Second,
 		DialContext: func(ctx context.Context, _, to string) (net.Conn, error) { return h.dial(ctx, to) },
 	}}
 	return h
+}
+
+// lastingEntrances returns the addresses for a client that has to live through all faults.
+func (l *Workload) lastingEntrances() []string {
+	if p := &l.world.Plan; p.Entry == plan.Names || p.Tries(plan.ClientStays) {
+		return l.world.Entrances(p.Entry)
+	}
+	return l.world.Addresses()
+}
+
+// connection returns the plain gRPC connection to an address.
+func (h *host) connection(address string) *grpc.ClientConn {
+	if h.grpc[address] != nil {
+		return h.grpc[address]
+	}
+	steady := backoff.Config{BaseDelay: time.Second, Multiplier: 1, MaxDelay: time.Second}
+	security := insecure.NewCredentials()
+	if h.tls != nil {
+		security = clientconn.Credentials(h.tls)
+	}
+	made := world.Must(grpc.NewClient("passthrough:///"+address,
+		grpc.WithContextDialer(h.dial), grpc.WithTransportCredentials(security),
+		grpc.WithStaticStreamWindowSize(1<<20), // which saves a ping with each answer
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: steady, MinConnectTimeout: time.Second}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: time.Second}),
+	))
+	h.grpc[address] = cmp.Or(h.grpc[address], made)
+	if h.grpc[address] != made { // Another caller was quicker.
+		_ = made.Close()
+	}
+	return h.grpc[address]
 }
 
 func (h *host) newClient(servers []string, cluster uint64) *client.Client {

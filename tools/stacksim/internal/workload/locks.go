@@ -26,6 +26,7 @@ type claim struct {
 	gone              bool         // its key was deleted
 	ousted            bool         // by a caller, or a restore
 	createdAt, goneAt time.Duration
+	isSettled         bool   // its client was closed without an error, after the call had failed
 	taken             func() // called when its key is created; or nil
 }
 
@@ -33,6 +34,9 @@ func (c *claim) trusts() bool { return c.lock != nil && c.lock.Context().Err() =
 
 // isRefused reports whether the caller was told that it owns nothing.
 func (c *claim) isRefused() bool {
+	if c.isSettled {
+		return true
+	}
 	if failure, is := errors.AsType[*client.Error](c.failure); is {
 		return !failure.Unknown
 	}
@@ -84,10 +88,26 @@ func (l *locks) check(c *claim) {
 	}
 }
 
+// checkWasTaken checks that ErrLocked was true at some time of a call.
+func (l *locks) checkWasTaken(c *claim, began time.Duration) {
+	w, last := l.world, l.owners[c.key]
+	if errors.Is(c.failure, client.ErrLocked) && w.Plan.KeepsCluster() && (last == nil || last.gone && last.goneAt < began) {
+		w.Fail(result.RefusalsTrue, "%s is said to be taken, and has been free since before %v", c.key, began)
+	}
+}
+
+// checkClosed checks that a client which reports no error at its end has freed the lock that its caller gave up.
+func (l *locks) checkClosed(c *claim, err error) {
+	defer seeded.Outside()()
+	c.isSettled = c.failure != nil && err == nil && !l.world.Model.HasEndedSessions()
+	l.check(c)
+}
+
 // checkTrust checks that a holder stops three fifths of the time to live after its last renewal, as documented. It
 // needs the rest to end its work.
 func (l *locks) checkTrust(c *claim) {
 	for w := l.world; c.trusts(); {
+		promised := w.Now() + c.lock.TimeLeft()
 		renewed := cmp.Or(c.goneAt, w.Now())
 		if l.owns(c) {
 			renewed = w.Model.RenewedAt(c.key)
@@ -95,7 +115,8 @@ func (l *locks) checkTrust(c *claim) {
 			c.goneAt = renewed
 		}
 		left := renewed + c.ttl*3/5 - w.Now()
-		if left < 0 {
+		w.Evaluate(result.OneHolder)
+		if left < 0 || promised > w.Now()+left {
 			w.Fail(result.OneHolder, "the holder of token %d trusts %s for too long after its last renewal", c.token, c.key)
 		}
 		seeded.Sleep(c.lock.Context(), left+1)

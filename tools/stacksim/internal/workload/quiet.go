@@ -27,7 +27,7 @@ type Demand struct {
 // Hush lets the callers finish their requests, and keeps them from sending more. Watchers go on.
 func (l *Workload) Hush() (resume func()) {
 	l.hushed = true
-	l.world.Await(result.Prompt, "the callers' deadlines", func() error {
+	l.world.Await(result.Recovers, "the callers' deadlines", func() error {
 		if l.busy > 0 {
 			return fmt.Errorf("%d calls have not returned", l.busy)
 		}
@@ -111,6 +111,7 @@ func (h *host) demand(d Demand) {
 	}
 	isLate, inForce := h.stopwatch(d.Within), h.isInForce(r)
 	err := h.perform(context.Background(), "a quiet "+string(name), h.newRoute(name), r, d.Within+probeTimeout)
+	w.Evaluate(result.Prompt)
 	switch reason := reasonOf(err); {
 	case isLate():
 		w.Fail(result.Prompt, "%v has taken more than %v: %v", r, d.Within, err)
@@ -128,4 +129,12 @@ func (l *Workload) Ask(ctx context.Context, via plan.Route, cost time.Duration) 
 	read := newRead(model.Range{Key: world.CostlyKey + cost.String()})
 	read.Staleness = seeded.OneOf(0, 0, model.AnyAge)
 	_ = l.perform(ctx, "a costly caller", l.hosts[1].newRoute(via), read, time.Minute) // The model has the error.
+}
+
+// AskForPanic asks a custom machine a question at which it panics. That may fail, but must harm no server.
+func (l *Workload) AskForPanic() {
+	via := l.hosts[1].newRoute(seeded.OneOf(plan.GoClient, plan.GRPC, plan.HTTP))
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_, _ = via(ctx, newRead(model.Range{Key: world.PanicKey}))
 }

@@ -30,6 +30,9 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 		w.Fail(result.AllOrNothing, "%v has ended without an error before its last page", r)
 	}
 	w.Model.Return(&r.Request, outcome, err)
+	if reasonOf(err) != "" {
+		w.Evaluate(result.RefusalsTrue)
+	}
 	if err != nil && !l.mayFailWith(r, err) {
 		w.Fail(result.RefusalsTrue, "%v has failed with %s: %v", r, reasonOf(err), err)
 	}

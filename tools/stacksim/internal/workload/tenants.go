@@ -98,7 +98,7 @@ func (t *tenant) anyDestination() destination {
 // connect returns the connection to any server, which may be asked to forward.
 func (t *tenant) connect(ctx context.Context) (context.Context, *grpc.ClientConn) {
 	to := t.anyDestination()
-	return grpcTransport{t.host}.withMetadata(ctx, to), t.grpc[to.address]
+	return grpcTransport{t.host}.withMetadata(ctx, to), t.connection(to.address)
 }
 
 // begin returns the judge of a call's answers, which reports whether there was one.

@@ -69,3 +69,10 @@ func (h *host) replayAt(m *world.Machine) {
 		}
 	}
 }
+
+// Replay reads parts of the history at a server of the store, and waits for that.
+func (l *Workload) Replay(at *world.Machine) {
+	if !l.custom() {
+		seeded.OneOf(l.hosts...).replayAt(at)
+	}
+}

@@ -275,7 +275,7 @@ func (l *Workload) checkLateWatchers(revision uint64) error {
 // watch follows one stream, at least up to a revision.
 func (t grpcTransport) watch(ctx context.Context, to destination, w *watcher, until uint64) error {
 	wanted := &api.WatchRequest{Prefix: w.present.Prefix, After: new(w.present.Reached), Cluster: to.cluster}
-	stream, err := api.NewKeyValueClient(t.grpc[to.address]).Watch(ctx, wanted, grpc.WaitForReady(true))
+	stream, err := api.NewKeyValueClient(t.connection(to.address)).Watch(ctx, wanted, grpc.WaitForReady(true))
 	for again := err == nil; again; again = !w.present.Covers(until) {
 		response, err := stream.Recv()
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,7 +49,8 @@ type Workload struct {
 	lastCluster uint64 // the last one of which clients were told
 
 	burstUntil time.Time
-	burst      chan struct{} // closed when the next one begins
+	burst      chan struct{}         // closed when the next one begins
+	impatient  []*context.CancelFunc // end the open calls that need not succeed
 	process    seeded.Process
 	stop       context.CancelFunc
 	tasks      sync.WaitGroup
@@ -120,6 +122,27 @@ func (l *Workload) Burst() {
 	l.burstUntil, l.burst = time.Now().Add(burstTime), make(chan struct{})
 }
 
+// mayGiveUp lets [Workload.GiveUp] end a call, until the result is called.
+func (l *Workload) mayGiveUp(cancel context.CancelFunc) (end func()) {
+	if !l.hushed {
+		l.impatient = append(l.impatient, &cancel)
+	}
+	return func() {
+		l.impatient = slices.DeleteFunc(l.impatient, func(c *context.CancelFunc) bool { return c == &cancel })
+	}
+}
+
+// GiveUp has the callers give up whose calls need not succeed: all of them, or each second one.
+func (l *Workload) GiveUp() {
+	oneIn := 1 + rand.N(2)
+	for _, cancel := range l.impatient {
+		if rand.N(oneIn) == 0 {
+			l.world.Result.Events["callers that give up at sites"]++
+			go (*cancel)() // A paused goroutine may hold a lock of the context.
+		}
+	}
+}
+
 // think waits until a caller's next request, and returns false if the context ends first.
 func (l *Workload) think(ctx context.Context) bool {
 	if time.Now().After(l.burstUntil) {
@@ -175,6 +198,9 @@ func (l *Workload) perform(ctx context.Context, caller string, via route, r *req
 	ctx, cancel := context.WithTimeout(ctx, seeded.OneOf(timeout, timeout, time.Hour))
 	defer cancel()
 	defer time.AfterFunc(timeout+1, cancel).Stop()
+	if r.drawn {
+		defer l.mayGiveUp(cancel)()
+	}
 	back := seeded.Outside()
 	r.Caller = caller
 	l.world.Model.Invoke(&r.Request)
@@ -207,6 +233,20 @@ func (l *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, ti
 	return err
 }
 
+// WriteAfresh writes through a new client that knows all members, and so depends on the servers alone.
+func (l *Workload) WriteAfresh() error {
+	var servers []string
+	for _, m := range l.world.Members() {
+		servers = append(servers, m.Address())
+	}
+	h := seeded.OneOf(l.hosts...)
+	c := h.newClient(servers, l.world.Cluster)
+	defer c.Close() //nolint:errcheck // as in host.close
+	via := func(ctx context.Context, r *request) (model.Outcome, error) { return h.sendWith(ctx, c, r) }
+	deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0) // No quota refuses that.
+	return l.perform(context.Background(), "a new client", via, deletion, 2*probeTimeout)
+}
+
 // probeTimeout is the time for one attempt of a request that must succeed in the end.
 const probeTimeout = 10 * time.Second
 
@@ -221,6 +261,9 @@ func (l *Workload) AwaitService() {
 			}
 			return err
 		})
+	}
+	if len(l.watchers) == 0 {
+		return
 	}
 	revision := l.world.Model.Now().Revision
 	l.world.Await(result.WatchTimely, "the watchers", func() error { return l.checkWatchers(revision) })

@@ -33,7 +33,7 @@ func (p *Process) newConfig() *service.Config {
 		Address: m.Address(), QuotaBytes: cluster.QuotaBytes, Events: cluster.Events,
 		Tracing: w.Tracing(), TraceRate: 5, Origins: []string{"https://example.com"},
 		Server: server.Config{
-			Directory: Directory, Address: m.Host + peerPort, Logger: p.logger(), JournalBytes: -1,
+			Directory: Directory, Address: m.PeerAddress(), Logger: p.logger(), JournalBytes: -1,
 			LeaseReads:   cluster.Leases && (!cluster.UnequalLeases || rand.N(2) == 0),
 			TrustVMClock: true, ElectionTimeout: cluster.ElectionTimeout,
 			SnapshotEvery: cluster.SnapshotEvery, Version: "simulated",
@@ -64,7 +64,13 @@ func (p *Process) newConfig() *service.Config {
 		config.Machine, config.ResponseBytes = p.Program.Machine, cluster.ResponseBytes
 	}
 	if cluster.QueriesBeside {
-		config.Query = p.Program.QueryBeside
+		config.Query = func(ctx context.Context, question []byte) []byte {
+			p.Program.custom.queriesBeside++
+			defer func() { p.Program.custom.queriesBeside-- }()
+			p.Program.custom.enter("Query")
+			panicIfAsked(string(question))
+			return p.Program.QueryBeside(ctx, question)
+		}
 	}
 	if m.Misconfigure != nil {
 		m.Misconfigure(config)
@@ -80,7 +86,7 @@ func (p *Process) dial(ctx context.Context, address string) (net.Conn, error) {
 	if time.Now().Before(p.machine.RefusedUntil) {
 		return nil, syscall.ECONNREFUSED
 	}
-	return p.network.Dial(ctx, address)
+	return p.machine.world.Dialer(p.network)(ctx, address)
 }
 
 // TLS returns settings for both ends of a connection, with a new certificate; or nil if the plan has no TLS.

@@ -18,12 +18,14 @@ import (
 
 // A customMachine is a program's own state machine. It has a store inside, and checks that it is called as documented.
 type customMachine struct {
-	store    *kv.Store
-	host     *Machine
-	held     bool
-	diverged bool
-	called   bool
-	ahead    []batched // the rest of a batch
+	store         *kv.Store
+	host          *Machine
+	held          bool
+	diverged      bool
+	called        bool
+	closed        bool
+	queriesBeside int       // that the service has begun, and that have not returned
+	ahead         []batched // the rest of a batch
 }
 
 type batched struct {
@@ -66,6 +68,7 @@ func (m *customMachine) expectIdle() {
 
 // Apply implements [statemachine.Machine]. It overwrites the command, as a machine of a service may.
 func (m *customMachine) Apply(index raft.Index, command []byte) (response []byte) {
+	m.enter("Apply")
 	defer clear(command)
 	if len(m.ahead) > 0 && m.ahead[0].index == index {
 		response, m.ahead = m.ahead[0].response, m.ahead[1:]
@@ -81,6 +84,7 @@ func (m *customMachine) apply(index raft.Index, command []byte) []byte {
 
 // Version implements [statemachine.Versioned].
 func (m *customMachine) Version() uint32 {
+	m.enter("Version")
 	if m.host.world.Plan.Cluster.Versioned && !m.held {
 		return 2
 	}
@@ -89,12 +93,15 @@ func (m *customMachine) Version() uint32 {
 
 // Needs implements [statemachine.Versioned].
 func (m *customMachine) Needs(command []byte) uint32 {
+	m.enter("Needs")
 	_, version := m.host.world.Needs(new(model.Decode(command)))
 	return max(1, version)
 }
 
 // Query implements [statemachine.Machine].
 func (m *customMachine) Query(question []byte) []byte {
+	m.enter("Query")
+	panicIfAsked(string(question))
 	if m.work(1, m.costOf(question)); m.host.MachineDelay > 0 && rand.N(40) == 0 {
 		m.work(100, 0)
 	}
@@ -112,16 +119,21 @@ func (m *customMachine) costOf(question []byte) time.Duration {
 }
 
 // SnapshotBytes implements [statemachine.Machine].
-func (m *customMachine) SnapshotBytes() int { return m.store.SnapshotBytes() }
+func (m *customMachine) SnapshotBytes() int {
+	m.enter("SnapshotBytes")
+	return m.store.SnapshotBytes()
+}
 
 // Save implements [statemachine.Machine].
 func (m *customMachine) Save(into []byte) int {
+	m.enter("Save")
 	m.work(100, 0)
 	return m.store.Save(into)
 }
 
 // Load implements [statemachine.Machine].
 func (m *customMachine) Load(from []byte) statemachine.Damage {
+	m.enter("Load")
 	m.work(100, 0)
 	return m.store.Load(from)
 }
@@ -139,18 +151,21 @@ type streamingMachine struct{ *customMachine }
 
 // Freeze implements [statemachine.Freezer].
 func (m *streamingMachine) Freeze() statemachine.State {
+	m.enter("Freeze")
 	m.expectIdle()
 	return m.store.Freeze()
 }
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *streamingMachine) LoadFrom(from io.Reader) statemachine.Damage {
+	m.enter("Load")
 	m.work(100, 0)
 	return m.store.LoadStream(from)
 }
 
 // Digest implements [statemachine.Digester].
 func (m *streamingMachine) Digest() uint64 {
+	m.enter("Digest")
 	if m.diverged {
 		return ^m.digest()
 	}
@@ -162,6 +177,7 @@ type batcher struct{ of *customMachine }
 
 // ExpectBatch implements [hosting.Batcher].
 func (b batcher) ExpectBatch(indexes []raft.Index, commands [][]byte) {
+	b.of.enter("ExpectBatch")
 	var ahead []batched
 	for i, index := range indexes {
 		before := b.of.store.Digest()

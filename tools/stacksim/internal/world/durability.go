@@ -72,7 +72,7 @@ func (m *Machine) checkPromises() {
 	if m.BadData || p == (promises{}) {
 		return
 	}
-	w.Result.Events["disks checked after a power cut"]++
+	w.Evaluate(result.Durable)
 	s, entries, err := w.ReadLog(m.Files())
 	if err != nil || !p.areKeptBy(&s) || !w.Model.Holds(uint64(s.Snapshot.Index), entries, uint64(p.committed)) {
 		w.Fail(result.Durable, "%s has promised %+v, and a power cut has left %+v, snapshot %d and %d entries (%v)",

@@ -10,8 +10,10 @@ import (
 	"math/rand/v2"
 	"path"
 	"strconv"
+	"syscall"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -29,10 +31,11 @@ const (
 // only the number of an image in the world's memory.
 type durableMachine struct {
 	*customMachine
-	files     environment.FileSystem
-	records   map[string][]byte // nil until the file is read
-	dirty     bool
-	committed kv.View
+	files       environment.FileSystem
+	records     map[string][]byte // nil until the file is read
+	dirty       bool
+	committed   kv.View
+	transaction transaction
 }
 
 type databaseImage struct {
@@ -112,7 +115,40 @@ func (m *durableMachine) Apply(index raft.Index, command []byte) []byte {
 		m.expectCommitted("Apply")
 	}
 	m.dirty = true
+	m.growTransaction(len(command))
 	return m.customMachine.Apply(index, command)
+}
+
+// A transaction is the commands since the last commit. Those that came after a commit was due are counted.
+type transaction struct{ bytes, lateCommands int }
+
+// batchEntries is how many entries a server may apply before it sees that a commit is due.
+const batchEntries = raft.MaxBatch
+
+// growTransaction enforces the limit that a real database has, where the plan makes that small enough to meet.
+func (m *durableMachine) growTransaction(commandBytes int) {
+	w, t := m.host.world, &m.transaction
+	if limit := w.Plan.Limits["commitBytes"]; limit > 0 && t.bytes >= limit {
+		t.lateCommands++
+	}
+	t.bytes += commandBytes
+	// The operator's machine only replays logs, where no batch keeps a commit waiting.
+	if t.lateCommands > batchEntries || t.lateCommands > 0 && m.host.Name == operatorsMachine {
+		w.Fail(result.Invariants, "a transaction at %s has grown to %d bytes, beyond its database's limit", m.host.Name, t.bytes)
+	}
+}
+
+// copyExistingDatabase gives each first member the data that the program had before it was replicated.
+func (w *World) copyExistingDatabase() {
+	existing := kv.New(1)
+	existing.Apply(1, Must(kv.Put("existing", []byte("row"))))
+	w.Model.BeginWith(PageOf(existing.View()))
+	for _, m := range w.Machines[:w.Plan.Cluster.Servers] {
+		disk := memfs.New(0)
+		copied := durableMachine{customMachine: &customMachine{store: existing, host: m}, files: disk.Mount()}
+		Must(0, errors.Join(copied.files.MkdirAll(databaseFolder, 0o700), copied.write()))
+		m.Disk.RollBack(disk.Copy())
+	}
 }
 
 // Query implements [statemachine.Streaming].
@@ -123,14 +159,33 @@ func (m *durableMachine) Query(question []byte) []byte {
 
 // Snapshot implements [statemachine.Streaming].
 func (m *durableMachine) Snapshot() (write func(io.Writer) error, release func(), err error) {
+	m.enter("Snapshot")
 	m.expectCommitted("Snapshot")
 	folder, err := m.files.OpenDirectory(databaseFolder) // The world notices if it stays open.
 	view := m.store.View()
-	return func(to io.Writer) error { _, err := view.WriteTo(to); return err }, func() { _ = folder.Close() }, err
+	write = func(to io.Writer) error {
+		var saved bytes.Buffer
+		Must(view.WriteTo(&saved))
+		_, err := to.Write(saved.Next(rand.N(saved.Len())))
+		m.enter("write")
+		if m.host.diskFaults > 0 && rand.N(4) == 0 {
+			return syscall.EIO
+		}
+		if err == nil {
+			_, err = saved.WriteTo(to)
+		}
+		return err
+	}
+	release = func() {
+		m.enter("release")
+		_ = folder.Close()
+	}
+	return write, release, err
 }
 
 // Restore implements [statemachine.Streaming].
 func (m *durableMachine) Restore(from io.Reader) error {
+	m.enter("Load")
 	m.expectCommitted("Restore")
 	m.work(100, 0)
 	if damage := m.store.LoadStream(from); damage != statemachine.Intact {
@@ -144,13 +199,15 @@ func (m *durableMachine) Restore(from io.Reader) error {
 
 // Commit implements [statemachine.Durable].
 func (m *durableMachine) Commit(key string, record []byte) error {
+	m.enter("Commit")
 	m.expectIdle()
-	m.records[key], m.dirty = record, false
+	m.records[key], m.dirty, m.transaction = record, false, transaction{}
 	return m.write()
 }
 
 // Record implements [statemachine.Durable].
 func (m *durableMachine) Record(key string) (record []byte, err error) {
+	m.enter("Record")
 	if m.records == nil {
 		err = m.open()
 	}
@@ -158,4 +215,7 @@ func (m *durableMachine) Record(key string) (record []byte, err error) {
 }
 
 // Digest is that of [statemachine.Digester].
-func (m *durableMachine) Digest() uint64 { return m.digest() }
+func (m *durableMachine) Digest() uint64 {
+	m.enter("Digest")
+	return m.digest()
+}

@@ -52,12 +52,15 @@ type Machine struct {
 	MachineDelay time.Duration
 	// ApplyDelay is added to each command of a custom machine.
 	ApplyDelay time.Duration
+	// SlowCalls says how long the next call of some of a custom machine's methods takes.
+	SlowCalls map[string]time.Duration
 	// BadData says that the server's data is wrong, so that it may end. Refusals are the errors with which it has.
 	BadData  bool
 	Refusals []error
 
-	world    *World
-	stranger bool
+	world     *World
+	stranger  bool
+	otherHost string // which it has after it has moved
 
 	tls           *tls.Config
 	settings      environment.FileSystem // has the rules; nil: there are none
@@ -70,8 +73,9 @@ type Machine struct {
 	diskWrite     chan struct{} // closed before the next operation that changes the disk; or nil
 }
 
-func (w *World) newMachine(name, host string) *Machine {
-	m := &Machine{Name: name, Host: host, Disk: memfs.New(rand.Uint64()), world: w, tls: w.TLS(OperatorName, host)}
+func (w *World) newMachine(name, host, otherHost string) *Machine {
+	m := &Machine{Name: name, Host: host, Disk: memfs.New(rand.Uint64()), world: w, otherHost: otherHost}
+	m.tls = w.TLS(OperatorName, host, otherHost, "*"+domain)
 	m.Disk.SetDelay(m.delayOf)
 	if most := w.Plan.Cluster.WrongClocks; most > 0 {
 		m.ClockError = rand.N(2*most) - most
@@ -81,7 +85,7 @@ func (w *World) newMachine(name, host string) *Machine {
 
 // Stranger returns a spare machine at the same addresses, which has nothing to do with the cluster.
 func (m *Machine) Stranger() *Machine {
-	stranger := m.world.newMachine("stranger", m.Host)
+	stranger := m.world.newMachine("stranger", m.Host, m.otherHost)
 	stranger.stranger = true
 	return stranger
 }

@@ -23,12 +23,12 @@ type observer struct {
 	held    bool
 	began   time.Duration // when it has started, or last loaded a snapshot
 
-	applied, last raft.Index
-	term          raft.Term
-	leads         bool
-	started       bool
-	configured    raft.Index
-	kept          keptView
+	applied, last    raft.Index
+	term             raft.Term
+	leads, hasLeader bool
+	started          bool
+	configured       raft.Index
+	kept             keptView
 }
 
 // PageOf returns all keys of a view.
@@ -121,7 +121,7 @@ func (o *observer) Turned(n *raft.Node, snapshot raft.Index) {
 	o.reach(plan.Compacted, snapshot > m.promised.snapshot)
 
 	o.started, o.term, o.last, o.leads, o.configured = true, n.Term(), n.Last(), leads, configured
-	m.Self = n.Self()
+	m.Self, o.hasLeader = n.Self(), n.Leader().ID != 0
 	m.promised.committed = max(m.promised.committed, min(n.Durable(), n.Commit()))
 	m.promised.snapshot = max(m.promised.snapshot, snapshot)
 }
@@ -159,6 +159,7 @@ func (o *observer) Sends(message *raft.Message) {
 
 // Invariant implements [probe.Observer].
 func (o *observer) Invariant(holds bool, statement string) {
+	o.process.machine.world.Evaluate(result.Invariants)
 	if m := o.process.machine; !holds {
 		m.world.Fail(result.Invariants, "at %s it is not true that %s", m.Name, statement)
 	}

@@ -84,14 +84,34 @@ func (p *Process) serve(aborted context.Context) (err error) {
 		p.stop()
 	}()
 	if p.Program.Machine != nil {
-		_ = p.Service.Lead(p.stopped, func(_ context.Context, term server.LeaderTerm) { p.Terms = append(p.Terms, term) })
+		_ = p.Service.Lead(p.stopped, p.lead)
 	}
 	<-p.stopped.Done()
 	p.tasks.Wait()
 	ctx, cancel := context.WithTimeout(aborted, closeTimeout)
 	defer cancel()
 	err = p.Service.Close(ctx)
+	if c := p.Program.custom; c != nil && p.alive() && ctx.Err() == nil {
+		c.close()
+	}
 	return cmp.Or(<-ended, err)
+}
+
+// lead is the program's work as a leader. It checks that it runs once in a term, and is told when that has ended.
+func (p *Process) lead(ctx context.Context, term server.LeaderTerm) {
+	defer seeded.Outside()()
+	m, w := p.machine, p.machine.world
+	if last := len(p.Terms) - 1; last >= 0 && p.Terms[last].Term >= term.Term && p.alive() {
+		w.Fail(result.Members, "%s works as the leader of term %d after term %d", m.Name, term.Term, p.Terms[last].Term)
+	}
+	p.Terms = append(p.Terms, term)
+	for wasOver := false; seeded.Sleep(ctx, 2*time.Second); {
+		isOver := w.Quiet && p.alive() && (!p.observer.leads || p.observer.term != term.Term)
+		if isOver && wasOver {
+			w.Fail(result.Members, "%s still works as the leader of term %d, which has ended", m.Name, term.Term)
+		}
+		wasOver = isOver
+	}
 }
 
 // RunInProcess runs a task beside the machine's service, as `driftless serve` does, until the process ends or a time
@@ -123,6 +143,7 @@ func (p *Process) kill() {
 func (p *Process) exit(err error) {
 	m, w := p.machine, p.machine.world
 	w.Logf(m.Name, "ENDED: %v", err)
+	w.Evaluate(result.KeepsRunning)
 	switch {
 	case err == nil:
 	case m.BadData:

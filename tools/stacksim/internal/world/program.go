@@ -3,6 +3,7 @@ package world
 import (
 	"context"
 
+	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
@@ -20,11 +21,13 @@ type Program struct {
 	custom *customMachine // nil for a typed one
 }
 
+const operatorsMachine = "the operator's machine"
+
 // NewProgram returns one that can read the backups of the cluster's, and that no fault hits.
-func (w *World) NewProgram() Program {
-	host := &Machine{Name: "the operator's machine", world: w}
-	if w.Plan.Cluster.Machine == plan.Typed {
-		return host.newProgram(plan.Typed)
+func (w *World) NewProgram(disk *memfs.Disk) Program {
+	host := &Machine{Name: operatorsMachine, Disk: disk, world: w}
+	if form := w.Plan.Cluster.Machine; form == plan.Typed || w.Plan.Tries(plan.RecoveryIsOneTransaction) {
+		return host.newProgram(form)
 	}
 	return host.newProgram(plan.Custom)
 }

@@ -91,7 +91,8 @@ func (w *World) ChangeRules(ctx context.Context) {
 		}
 		w.Await(result.Access, "the new rules", func() error {
 			for _, m := range w.Machines {
-				if p := m.Process; p != nil && ctx.Err() == nil && !strings.Contains(p.rules, fmt.Sprintf("rules=%d ", count)) {
+				if p := m.Process; p != nil && p.config.Access != "" && ctx.Err() == nil &&
+					!strings.Contains(p.rules, fmt.Sprintf("rules=%d ", count)) {
 					return fmt.Errorf("%s has last logged %q", m.Name, p.rules)
 				}
 			}
@@ -114,3 +115,6 @@ func (w *World) TenantTLS(holder *model.Holder) *tls.Config {
 	}
 	return settings
 }
+
+// HasRules reports whether the process has logged that access rules are in force.
+func (p *Process) HasRules() bool { return p.rules != "" }

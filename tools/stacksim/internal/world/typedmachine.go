@@ -48,7 +48,10 @@ func (s *typedState) Apply(c TypedCommand) (model.Response, error) {
 }
 
 // Query implements [typed.State].
-func (s *typedState) Query(r model.Range) (model.Page, error) { return s.store().Read(r), nil }
+func (s *typedState) Query(r model.Range) (model.Page, error) {
+	panicIfAsked(r.Key)
+	return s.store().Read(r), nil
+}
 
 type firstVersion struct{ typedState }
 

@@ -57,6 +57,8 @@ type World struct {
 	CostlyUntil time.Time
 	// CostlyQueries counts how often machines have worked on such questions.
 	CostlyQueries int
+	// LookupTime is how long any party needs to resolve a name.
+	LookupTime time.Duration
 
 	begun          time.Time
 	disturbedUntil time.Time
@@ -71,7 +73,7 @@ type World struct {
 // New returns a world whose machines are all spare. The function gets the result, and must not return.
 func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 	w := &World{Plan: p, Network: memnet.New(), begun: time.Now(), log: log, end: end}
-	w.Result.Events, w.Result.Exemptions = result.Counts{}, result.Counts{}
+	w.Result.Events, w.Result.Exemptions, w.Result.Evaluations = result.Counts{}, result.Counts{}, result.Counts{}
 	w.Model = model.New(w, w.modelSettings())
 	w.AtSite = func(*Machine, *probe.Site, *probe.Outcome) {}
 	w.Network.MaxSilence = maxSilence
@@ -84,8 +86,12 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 		w.authority = Must(certificate.NewAuthority("stacksim"))
 	}
 	for id := range raft.ID(p.Cluster.Servers + 1) {
-		w.Machines = append(w.Machines, w.newMachine(fmt.Sprint("machine-", uint32(id+1)), memhosts.Host(id+1)))
+		name := fmt.Sprint("machine-", uint32(id+1))
+		w.Machines = append(w.Machines, w.newMachine(name, memhosts.Host(id+1), memhosts.Host(id+101)))
 		w.Machines[id].Held = p.Cluster.Held>>id&1 == 1
+	}
+	if p.Cluster.Machine == plan.Durable && p.Tries(plan.FirstStateAssumed) {
+		w.copyExistingDatabase()
 	}
 	if p.Cluster.Access {
 		w.installFirstRules()
@@ -145,6 +151,13 @@ func (w *World) Fail(rule result.Rule, format string, values ...any) {
 	w.End()
 }
 
+// Evaluate counts that some rules are put to the test.
+func (w *World) Evaluate(rules ...result.Rule) {
+	for _, rule := range rules {
+		w.Result.Evaluations[string(rule)]++
+	}
+}
+
 // Exempt counts the use of an exemption.
 func (w *World) Exempt(exemption result.Exemption) { w.Result.Exemptions[string(exemption)]++ }
 
@@ -168,6 +181,7 @@ func (w *World) Disturb(duration time.Duration) {
 
 // Await repeats an attempt until it succeeds. The run fails if it still does not when it has had recoveryTime.
 func (w *World) Await(rule result.Rule, what string, attempt func() error) {
+	w.Evaluate(rule)
 	for begun := time.Now(); ; time.Sleep(min(50*time.Millisecond+time.Since(begun)/8, time.Second)) {
 		err := attempt()
 		if err == nil {

@@ -1,0 +1,161 @@
+package faults
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// A hardship does not end after a time, so the product can't wait it out. It ends when all clients have been served under
+// it, and what the status claims has been tested.
+
+// endure is the course of a hardship.
+func (f *fault) endure() {
+	f.clients.AwaitService()
+	defer f.clients.Hush()()
+	f.testClaims()
+}
+
+// cutPair parts two parties, and no others: two servers, or a server and a client or the operator.
+func (f *fault) cutPair() {
+	leader, other := f.Leader(), plan.OneOf(f.random, f.Members()...)
+	for other.Host == f.host {
+		other = plan.OneOf(f.random, f.Members()...)
+	}
+	defer f.impair(bothWays([]direction{{f.host, other.Host}}), memnet.Impairment{Cut: true})()
+	f.clients.AwaitService()
+	partsFollowers := f.Target != plan.Client && (leader != f.Leader() || leader != other && leader != f.servers[0])
+	if !partsFollowers || f.Plan.Tries(plan.SpareVotersMiscounted) {
+		f.endure()
+	}
+}
+
+// forgetConnections is a firewall that forgets those of a client to one server. New ones work at once.
+func (f *fault) forgetConnections() {
+	within := 3 * silenceTime
+	if f.Plan.Tries(plan.DeadConnectionKept) {
+		within = silenceTime
+	}
+	f.clients.AwaitService()
+	f.Network.Silence(workload.Hosts[0], f.host)
+	if err := f.clients.Write(context.Background(), plan.GoClient, 0, within); errors.Is(err, context.DeadlineExceeded) {
+		f.Fail(result.Prompt, "one dead connection has held a write up for %v: %v", within, err)
+	}
+	f.clients.AwaitService()
+}
+
+// slowNames has every party connect anew, while the first name server is down.
+func (f *fault) slowNames() {
+	longest := 800 * time.Millisecond
+	if f.Plan.Tries(plan.LookupsRestart) {
+		longest = 5 * time.Second
+	}
+	f.LookupTime = f.upTo(longest)
+	f.Logf("fault", "LOOKUPS take %v", f.LookupTime)
+	f.resetAll()
+	f.endure()
+	f.LookupTime = 0
+}
+
+// renumber restarts servers at new addresses, at once or one by one, and later at their old ones again.
+func (f *fault) renumber() {
+	atOnce := f.oneIn(2) && (!f.Plan.Cluster.AutoJoin || f.Plan.Tries(plan.MovedMembersStayApart))
+	move := func() {
+		size := 1
+		if atOnce {
+			size = len(f.servers)
+		}
+		for some := range slices.Chunk(f.servers, size) {
+			f.moveTogether(some)
+		}
+	}
+	move()
+	if f.Plan.Entry == plan.Names || f.Plan.Tries(plan.ClientStays) && !atOnce && len(f.Members()) > 1 {
+		f.clients.AwaitService()
+	}
+	move()
+}
+
+// moveTogether tells several servers each other's new addresses, as the manual says.
+func (f *fault) moveTogether(servers []*world.Machine) {
+	start, peers := doAll(servers, plan.OneOf(f.random, (*world.Machine).Stop, (*world.Machine).Kill)), map[raft.ID]string{}
+	for _, m := range servers {
+		m.Move()
+		peers[m.Self.ID] = m.PeerAddress()
+		if len(servers) > 1 && !f.Plan.Cluster.AutoJoin {
+			m.Misconfigure = func(c *service.Config) { c.Server.Peers = maps.Clone(peers) }
+			defer func() { m.Misconfigure = nil }()
+		}
+	}
+	start()
+	f.AwaitHealth()
+	time.Sleep(reportTime)
+}
+
+// neededFile matches those without which a server does not start.
+var neededFile = regexp.MustCompile(`^(log-|snapshot-|package)`)
+
+// removeFile is a cleanup job that takes a file from under a running server.
+func (f *fault) removeFile() {
+	m := f.servers[0]
+	files := m.Disk.Mount()
+	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
+	f.Logf(m.Name, "FILE %s REMOVED", name)
+	m.BadData = true
+	world.Must(0, files.RemoveAll(path.Join(world.Directory, name)))
+	f.clients.AwaitService()
+	if !neededFile.MatchString(name) || f.Plan.Tries(plan.LostFileUnreported) {
+		time.Sleep(generationTime)
+		f.endure()
+	}
+	f.replace(m)
+}
+
+// slowCalls has one call each of some of a custom machine's methods take several election timeouts. The leader must stay.
+func (f *fault) slowCalls() {
+	f.inQuiet(func() {
+		term, delay := f.highestTerm(), 1500*time.Millisecond+f.upTo(time.Second)
+		slow := f.drawSlowCalls(delay)
+		if !f.Plan.Tries(plan.CallbackStallsLoop) {
+			delete(slow, "Needs")
+		}
+		for _, m := range f.servers {
+			m.SlowCalls = maps.Clone(slow)
+		}
+		for range 2 {
+			f.clients.AwaitService()
+			f.clients.Ask(context.Background(), plan.GoClient, 0)
+			f.servers[0].Compact()
+			time.Sleep(delay)
+		}
+		for _, m := range f.servers {
+			m.SlowCalls = nil
+		}
+		time.Sleep(delay)
+		f.Evaluate(result.SlowStable)
+		if now := f.highestTerm(); now != term {
+			f.Fail(result.SlowStable, "the term has risen from %d to %d, with the slow calls %v", term, now, slow)
+		}
+	})
+}
+
+// drawSlowCalls chooses so few methods that they stay within the limit of one call together.
+func (f *fault) drawSlowCalls(delay time.Duration) map[string]time.Duration {
+	slow := map[string]time.Duration{}
+	for range 3 {
+		slow[plan.OneOf(f.random, world.Callbacks...)] = delay
+	}
+	return slow
+}

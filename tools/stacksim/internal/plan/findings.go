@@ -1,0 +1,66 @@
+package plan
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// A Finding is a fault of the product that seeds find, and that is not mended yet. A run leaves out the one draw that
+// shows it, unless it is asked to try that. So no rule is loosened, and no other failure hides behind a known one.
+// The repair of a finding removes its constant.
+type Finding string
+
+// The known findings. README.md explains each.
+const (
+	ClientStays              Finding = "client-stays"
+	DeadConnectionKept       Finding = "dead-connection-kept"
+	LookupsRestart           Finding = "lookups-restart"
+	SilentWaiters            Finding = "silent-waiters"
+	FirstStateAssumed        Finding = "first-state-assumed"
+	CallbackStallsLoop       Finding = "callback-stalls-loop"
+	RecoveryIsOneTransaction Finding = "recovery-is-one-transaction"
+	QueryPanicSpreads        Finding = "query-panic-spreads"
+	MovedMembersStayApart    Finding = "moved-members-stay-apart"
+	SpareVotersMiscounted    Finding = "spare-voters-miscounted"
+	LostFileUnreported       Finding = "lost-file-unreported"
+	FailedForwardingDenied   Finding = "failed-forwarding-denied"
+	MemberWithoutRules       Finding = "member-without-rules"
+)
+
+// findings say which seeds can show each finding.
+var findings = map[Finding]func(Plan) bool{
+	ClientStays:              func(p Plan) bool { return p.Entry == Balancer || p.Entry == SomeAddresses || p.Has(Renumber) },
+	DeadConnectionKept:       having(DeadConnection),
+	LookupsRestart:           having(SlowNames),
+	SilentWaiters:            func(p Plan) bool { return p.Load.Contenders > 0 },
+	FirstStateAssumed:        func(p Plan) bool { return p.Cluster.Machine == Durable },
+	CallbackStallsLoop:       having(SlowCall),
+	RecoveryIsOneTransaction: func(p Plan) bool { return p.Cluster.Machine == Durable && p.Limits["commitBytes"] > 0 },
+	QueryPanicSpreads:        func(p Plan) bool { return p.Cluster.Machine != Store },
+	MovedMembersStayApart:    func(p Plan) bool { return p.Cluster.AutoJoin && p.Has(Renumber) },
+	SpareVotersMiscounted:    having(LastingCut),
+	LostFileUnreported:       having(LostFile),
+	FailedForwardingDenied:   having(WrongAddress),
+	MemberWithoutRules:       func(p Plan) bool { return p.Cluster.Access && (p.Has(WipedDisk) || p.Has(Death) || p.Has(Move)) },
+}
+
+func having(kind Kind) func(Plan) bool { return func(p Plan) bool { return p.Has(kind) } }
+
+// Findings returns all that are known.
+func Findings() []Finding { return slices.Sorted(maps.Keys(findings)) }
+
+// Tries reports whether the run draws what shows a known finding.
+func (p Plan) Tries(f Finding) bool { return p.Known == f }
+
+// MayShow reports whether the plan has what a finding needs.
+func (p Plan) MayShow(f Finding) bool { return findings[f](p) }
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (f *Finding) UnmarshalText(text []byte) error {
+	*f = Finding(text)
+	if *f != "" && findings[*f] == nil {
+		return fmt.Errorf("%q is no known finding: there are %s", text, Findings())
+	}
+	return nil
+}
