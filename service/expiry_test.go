@@ -3,11 +3,13 @@ package service
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
@@ -18,6 +20,13 @@ func withCommitsOf20ms(t *testing.T, test func(c *VirtualCluster, through *clien
 	WithCluster(t, 3, nil, func(c *VirtualCluster) {
 		for id := range c.Services {
 			impairBothWays(c, id, id%3+1, memnet.Impairment{Delay: 10 * time.Millisecond})
+			// Proposals gather into batches while the disk works. With a disk that takes no time, they travel one by one.
+			c.Disk(id).SetDelay(func(o memfs.Operation) time.Duration {
+				if o.Kind == memfs.Sync && strings.Contains(o.Path, "log-") {
+					return 100 * time.Microsecond
+				}
+				return 0
+			})
 		}
 		test(c, c.NewClient())
 	})
