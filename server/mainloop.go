@@ -358,6 +358,7 @@ func (m *mainLoop) processPending() {
 
 // submit gives the core everything that callers have asked for.
 func (m *mainLoop) submit() {
+	m.publishLeader()
 	m.reads.start()
 	if m.running {
 		m.driver.Wake()
@@ -371,6 +372,7 @@ func (m *mainLoop) submit() {
 func (m *mainLoop) answer() {
 	m.traced.update(m.driver.Node(), m.log, m.state.Applied)
 	m.proposals.expire()
+	m.publishLeader()
 	m.reads.answer()
 }
 

@@ -69,15 +69,7 @@ func (m *mainLoop) publishProgress() {
 		applied = m.progress.applied.value // A program may read the database directly.
 	}
 	m.progress.applied.set(applied)
-	before := &m.progress.leader.value
-	leader := hosting.Leader{Term: m.driver.Node().Term(), Since: before.Since}
-	if id := m.driver.Node().Leader().ID; id != 0 {
-		leader.Address = m.transport.addresses.of(id).Client
-	}
-	if leader.Address != before.Address {
-		leader.Since = time.Now()
-	}
-	m.progress.leader.set(leader)
+	m.publishLeader()
 	switch n := m.driver.Node(); {
 	case n.Role() != raft.Leader:
 		m.progress.term.set(0)
@@ -87,6 +79,22 @@ func (m *mainLoop) publishProgress() {
 	default:
 		m.progress.term.set(0)
 	}
+}
+
+// publishLeader also precedes each refusal of reads, so that a refused caller finds no older leader than the refusal.
+func (m *mainLoop) publishLeader() {
+	if !m.running {
+		return
+	}
+	before := &m.progress.leader.value
+	leader := hosting.Leader{Term: m.driver.Node().Term(), Since: before.Since}
+	if id := m.driver.Node().Leader().ID; id != 0 {
+		leader.Address = m.transport.addresses.of(id).Client
+	}
+	if leader.Address != before.Address {
+		leader.Since = time.Now()
+	}
+	m.progress.leader.set(leader)
 }
 
 // hasAppliedEarlierTerms reports whether the last applied entry is of the node's own term. Until then a leader's state

@@ -85,15 +85,10 @@ const electionMax = 3 * time.Second
 
 // lacksMajority reports whether there has been no leader for longer than any election takes.
 func (g *httpGateway) lacksMajority(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, healthTimeout) // A stalled main loop must not hold the refusal up.
-	defer cancel()
 	begun := *cmp.Or(g.host.bootstrappedAt.Load(), &g.started)
 	if time.Since(begun) < leaderSilenceMax || g.host.hearsLeader(ctx) {
 		return false
 	}
-	// The main loop refuses that read as soon as it gives up its leader, but publishes the change only at the end of its
-	// turn. A status is answered in a later turn, so the leader below is not older than the refusal.
-	_, _ = g.host.server.Status(ctx)
 	leader, _ := g.host.owned.Leader()
 	return time.Since(leader.Since) >= electionMax
 }

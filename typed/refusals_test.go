@@ -55,6 +55,31 @@ func TestAStateThatItsOwnMethodsWouldChangeIsNotSaved(t *testing.T) {
 	}
 }
 
+// A fickleNumber is decoded only as often as fickleDecodings allows.
+type fickleNumber struct{ Value int }
+
+var fickleDecodings int
+
+func (*fickleNumber) MarshalJSON() ([]byte, error) { return []byte("0"), nil }
+
+func (*fickleNumber) UnmarshalJSON([]byte) error {
+	if fickleDecodings--; fickleDecodings < 0 {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+
+func TestALoadFailsIfTheStateCanBeDecodedOnlyOnTrial(t *testing.T) {
+	fickleDecodings = 100
+	m := New(new(cell[fickleNumber]))
+	saved := make([]byte, m.SnapshotBytes())
+	saved = saved[:m.Save(saved)]
+	fickleDecodings = 1
+	if got := m.Load(saved); got != statemachine.WrongFormat {
+		t.Errorf("got %v, want %v", got, statemachine.WrongFormat)
+	}
+}
+
 func TestAnEmptyListOrMapThatWouldBecomeNilIsNotEncoded(t *testing.T) {
 	for _, value := range []any{&cell[[]int]{[]int{}}, &cell[map[int]int]{map[int]int{}}} {
 		if got, err := encode(value); err == nil {

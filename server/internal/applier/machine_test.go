@@ -55,7 +55,7 @@ func TestAMachineIsNotLoadedWithoutTheSessionsOfItsSnapshot(t *testing.T) {
 }
 
 func TestAStoredSnapshotThatIsNotLoadedIsAnError(t *testing.T) {
-	_, open := storeTwoChunks(t)
+	_, open := storeSnapshot(t, twoChunks())
 	log, state := open().log, NewState(statemachine.Adapt(new(ledger.Ledger)))
 	expectError(t, state.LoadSnapshot(log, &raft.Snapshot{Index: 1, Size: open().bytesLeft}), "the snapshot at index 1, ")
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -45,8 +46,8 @@ func (d *slowDisk) ReadAt(file wal.File, into []byte, offset uint64) (int, error
 	return d.Disk.ReadAt(file, into, offset)
 }
 
-// storeTwoChunks returns a disk whose log has twoChunks as its snapshot, and a function that opens the snapshot.
-func storeTwoChunks(t *testing.T) (*slowDisk, func() *snapshotReader) {
+// storeSnapshot returns a disk whose log has a snapshot, and a function that opens the snapshot.
+func storeSnapshot(t *testing.T, content []byte) (*slowDisk, func() *snapshotReader) {
 	t.Helper()
 	d := new(slowDisk)
 	d.Disk = simdisk.New(simdisk.Options{}, d)
@@ -65,7 +66,7 @@ func storeTwoChunks(t *testing.T) (*slowDisk, func() *snapshotReader) {
 	taken := &raft.Snapshot{Configuration: alone}
 	write(raft.Write{Number: 1, Kind: raft.WriteIdentity, Identity: raft.Identity{Cluster: 7, Self: self}, Snapshot: taken})
 	write(raft.Write{Number: 2, Kind: raft.WriteEntries, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.NoOp}}})
-	log.TakeSnapshot(1, twoChunks(), taken)
+	log.TakeSnapshot(1, content, taken)
 	taken.Term, taken.Configuration = 1, alone
 	write(raft.Write{Number: 3, Kind: raft.WriteSnapshot, Snapshot: taken})
 	if err := log.Cause(); err != nil {
@@ -77,7 +78,7 @@ func storeTwoChunks(t *testing.T) (*slowDisk, func() *snapshotReader) {
 func TestASnapshotIsReadInChunksUntilItOrItsWriterEnds(t *testing.T) {
 	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
 		want := twoChunks()
-		_, open := storeTwoChunks(l.T)
+		_, open := storeSnapshot(l.T, want)
 		to := &chunkWriter{writes: 2}
 		written, err := open().WriteTo(to)
 		l.Equal("written", []any{written, err, bytes.Equal(to.taken, want)}, []any{len(want), nil, true})
@@ -90,9 +91,20 @@ func TestASnapshotIsReadInChunksUntilItOrItsWriterEnds(t *testing.T) {
 	})
 }
 
+func TestASnapshotOfANewerMachineIsRefusedWithTheVersionThatItNeeds(t *testing.T) {
+	newer, older := NewState(new(fixtures.Letters)), NewState(new(fixtures.Letters))
+	newer.HasDigest, newer.ClusterVersion, newer.MachineVersion, older.versionMax = true, 3, 2, 1
+	_, open := storeSnapshot(t, fixtures.SnapshotOf(newer))
+	stored := open()
+	err := older.LoadSnapshot(stored.log, &raft.Snapshot{Index: 1, Size: stored.bytesLeft})
+	if want := "requires version 2 of the state machine"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
 func TestLoadingASnapshotEndsWithItsReaderAndReportsDamage(t *testing.T) {
 	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
-		device, open := storeTwoChunks(l.T)
+		device, open := storeSnapshot(l.T, twoChunks())
 		device.readTime = time.Second
 		damage := open().load(func(io.Reader) statemachine.Damage { return statemachine.WrongFormat })
 		l.Equal("a refused one, after the read that was under way", []any{damage, time.Since(l.Begun)}, []any{statemachine.WrongFormat, time.Second})

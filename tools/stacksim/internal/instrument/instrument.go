@@ -23,7 +23,7 @@ import (
 var Packages = []string{
 	"client", "server", "server/internal/compaction", "server/internal/divergence", "server/internal/history",
 	"server/internal/peers", "service", "statemachine", "statemachine/kv", "statemachine/session", "storage/wal/osfile",
-	"server/internal/applier", "service/internal/keyrestore", "typed", "internal/access", "internal/lock",
+	"server/internal/applier", "service/internal/keyrestore", "typed", "internal/access",
 	"internal/expiry", "internal/formation", "internal/hosting", "internal/oldcopy", "internal/ops/operator",
 }
 
