@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path"
 	"slices"
+	"strings"
 	"syscall"
 	"testing/iotest"
 	"time"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
+	"github.com/driftless-raft/driftless/internal/ops/backups"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -137,7 +140,22 @@ func (f *fault) takeBackup(from string) backup {
 	f.operatorDisk.PowerCut()
 	taken := f.readBackup(f.operatorDisk, done.File)
 	end(taken.keys)
+	if strings.HasPrefix(path.Base(done.File), fmt.Sprintf("%016x-", f.Cluster)) && from == "" {
+		f.expectNewest(f.operatorDisk, "/", taken.keys.Revision)
+	}
 	return taken
+}
+
+// expectNewest checks that a restore from a folder takes no backup before a revision. It may refuse to choose.
+func (f *fault) expectNewest(disk *memfs.Disk, folder string, revision uint64) {
+	names, err := backups.Newest(context.Background(), backups.Folder(disk.Mount(), folder), f.Cluster)
+	if err != nil {
+		return
+	}
+	f.Evaluate(result.ReportsTrue)
+	if got := f.readBackup(disk, path.Join(folder, names[0])).keys.Revision; got < revision {
+		f.Fail(result.ReportsTrue, "a restore would take %s, though there is a backup of revision %d", names[0], revision)
+	}
 }
 
 func (f *fault) backUp() { f.takeBackup(plan.OneOf(f.random, "", f.servers[0].Address())) }
@@ -212,12 +230,11 @@ func (f *fault) placeBackup(m *world.Machine) string {
 	return path
 }
 
-// addKeys restores a backup into the living cluster, which may only add the keys that are missing.
+// addKeys restores a backup into the living cluster, which may only add the missing keys that don't expire.
 func (f *fault) addKeys() {
 	b := f.takeBackup("")
-	if f.last(); b.expires() {
-		return
-	}
+	f.last()
+	b.keys.Items = slices.DeleteFunc(b.keys.Items, func(item model.Item) bool { return item.TTL > 0 })
 	f.Model.MayAdd(b.keys)
 	_ = f.command("restore", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Restore(ctx, b.Backup, operator.RestoreRequest{}))

@@ -100,7 +100,10 @@ func (f *fault) rollBackDisk() {
 	f.Logf(m.Name, "DISK COPIED")
 	f.outdateCopy(m, peers)
 	resume := func() {}
-	switch f.random.IntN(3) {
+	switch f.random.IntN(4) {
+	case 3:
+		// The peers have only their disks to remember it by.
+		f.restartFrom(m, old, func() { doAll(peers, (*world.Machine).Stop)() })
 	case 0:
 		// Only the copy and the peers that lag will run. If it took part, they would lose acknowledged writes.
 		lagging, rest := peers[:len(peers)/2], peers[len(peers)/2:]

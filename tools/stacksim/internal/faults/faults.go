@@ -101,6 +101,8 @@ var kinds = map[plan.Kind]struct {
 	plan.Recover:     {(*fault).recoverCluster, withOperator},
 	plan.Recreate:    {(*fault).recreate, withOperator},
 	plan.Neglect:     {(*fault).neglect, withOperator},
+	plan.Misstep:     {(*fault).misstep, alone},
+	plan.StaleLeader: {(*fault).askStaleLeader, alone},
 }
 
 // An injector is what the faults of a run share.
@@ -113,6 +115,8 @@ type injector struct {
 	twins    int // commands of a second operator that have not ended
 	sites    sites
 	noticed  []trouble // by the clients of a diagnosis
+
+	atNextMilestone func() // or nil
 
 	firstBackup  []byte // from which servers create their cluster by themselves, or nil
 	operatorDisk *memfs.Disk
@@ -142,15 +146,22 @@ func Run(w *world.World, clients *workload.Workload) {
 	if w.Plan.Diagnose {
 		defer in.beginDiagnosis()()
 	}
+	var resume func()
 	for _, planned := range w.Plan.Faults {
 		if planned.AwaitsService {
 			in.running.Wait()
 			_ = clients.Write(context.Background(), plan.GoClient, 0, failoverTime) // A fault at a site may be under way.
 		}
+		if planned.IsDrill && resume == nil {
+			resume = clients.Hush()
+		}
 		time.Sleep(planned.After)
 		in.start(in.newFault(planned))
 	}
 	in.settle()
+	if resume != nil {
+		resume()
+	}
 	if !w.Plan.Diagnose {
 		in.newFault(plan.Fault{Details: w.Plan.Seed, Target: plan.Leader}).examine()
 	}

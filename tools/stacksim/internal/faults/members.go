@@ -38,7 +38,7 @@ func (f *fault) rejoin(m *world.Machine) {
 	if f.oneIn(4) {
 		f.joinBySettings(m, true)
 	} else if byProgram = f.oneIn(4); byProgram {
-		f.addByProgram(m)
+		f.addByProgram(m, m.ID)
 	}
 	f.admit("replace", m, model.Voter, func(ctx context.Context, s *operator.Session) error {
 		_, err := s.Replace(ctx, serversOf(m)[0])
@@ -109,8 +109,8 @@ func (f *fault) joinBySettings(m *world.Machine, replace bool) {
 }
 
 // addByProgram has an empty server join by the methods of package server. The operator finishes that if it fails.
-func (f *fault) addByProgram(m *world.Machine) {
-	self, address := raft.Member{ID: raft.ID(m.ID), Incarnation: 1 + f.random.Uint32N(1<<31)}, ""
+func (f *fault) addByProgram(m *world.Machine, id uint32) {
+	self, address := raft.Member{ID: raft.ID(id), Incarnation: 1 + f.random.Uint32N(1<<31)}, ""
 	m.RunInProcess(time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
 		if f.Cluster != 0 && s.Server().Join(ctx, &raft.Identity{Cluster: f.Cluster, Self: self}) == nil {
 			address = s.Server().Address()

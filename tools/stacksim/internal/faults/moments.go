@@ -39,13 +39,30 @@ func (f *fault) pileUp() {
 // clog holds back a server's entries, their acknowledgements, its answers or its writes, or nothing.
 func (f *fault) clog(m *world.Machine) (release func()) {
 	toPeers := fromOne(m.Host, hostsOf(without(f.Members(), m)))
-	links := plan.OneOf(f.random, nil, nil, toPeers, reversed(toPeers), reversed(toPeers), fromOne(m.Host, workload.Hosts))
+	if f.oneIn(5) {
+		return f.withholdAnswers(m)
+	}
+	links := plan.OneOf(f.random, nil, nil, toPeers, reversed(toPeers), reversed(toPeers))
 	if links == nil && f.oneIn(2) {
 		f.Logf(m.Name, "DISK HANGS")
 		m.Disk.Hang()
 		return m.Disk.Resume
 	}
 	return f.impair(links, memnet.Impairment{Cut: true})
+}
+
+// withholdAnswers keeps a server's answers from the clients. They may be lost in the end, and their sessions too.
+func (f *fault) withholdAnswers(m *world.Machine) (release func()) {
+	repair, areLost := f.impair(fromOne(m.Host, workload.Hosts), memnet.Impairment{Cut: true}), f.oneIn(2)
+	return func() {
+		if areLost {
+			f.clients.CrowdOutSessions(m)
+			for _, host := range workload.Hosts {
+				f.Network.Reset(m.Host, host)
+			}
+		}
+		repair()
+	}
 }
 
 // last waits for as long as the fault lasts. By its end, the other servers may have cut their logs.
@@ -67,6 +84,10 @@ func (f *fault) last() {
 
 // atMilestone puts a server's new state to the test, with requests and with a further fault.
 func (in *injector) atMilestone(m *world.Machine, reached plan.Milestone) {
+	if notify := in.atNextMilestone; notify != nil && reached != plan.Applied {
+		in.atNextMilestone = nil
+		notify()
+	}
 	if reached == plan.Elected {
 		in.clients.Burst()
 	}

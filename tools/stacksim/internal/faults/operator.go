@@ -156,9 +156,10 @@ func (f *fault) planPowerCut(running context.Context) {
 	})
 }
 
-// planMishap has some commands killed or stalled: at a place in their code, or when they have had an effect on a disk.
+// planMishap has some commands killed or stalled: at a place in their code, or when they have had an effect on a server
+// or a disk.
 func (f *fault) planMishap(running context.Context, process *seeded.Process, kill func()) {
-	if !f.isTwin && (f.mishaps == mishapsMax || !f.oneIn(3)) {
+	if !f.isTwin && (f.mishaps == mishapsMax || !f.oneIn(3) && !f.IsDrill) {
 		return
 	}
 	f.mishaps++
@@ -174,6 +175,14 @@ func (f *fault) planMishap(running context.Context, process *seeded.Process, kil
 		f.Result.Events["commands interrupted"]++
 		f.Disturb(0)
 		go kill()
+	}
+	if f.oneIn(3) {
+		f.atNextMilestone = func() {
+			if running.Err() == nil {
+				happen()
+			}
+		}
+		return
 	}
 	if left := 1 + f.random.IntN(plan.OneOf(f.random, 100, 300, 1000, 4000)); f.oneIn(2) {
 		process.AtEachSite = func() {

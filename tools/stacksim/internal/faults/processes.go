@@ -31,12 +31,16 @@ func (f *fault) bringDown(end func(*world.Machine) (release func())) {
 	}
 }
 
-// restart stops servers in good order. Some are killed before they are done.
+// restart stops servers in good order. Some get no time for that, or are killed before they are done.
 func (f *fault) restart() {
 	var all sync.WaitGroup
 	for _, m := range f.servers {
+		stop := m.Stop
+		if !f.Plan.Diagnose && f.oneIn(2) {
+			stop = m.StopInHaste
+		}
 		all.Go(func() {
-			defer m.Stop()()
+			defer stop()()
 			f.last()
 		})
 	}

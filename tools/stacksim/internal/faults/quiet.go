@@ -81,7 +81,7 @@ func (f *fault) outage() {
 	}
 	m := f.servers[0]
 	defer f.clients.MirrorEverywhere()()
-	if f.oneIn(3) {
+	if f.oneIn(3) || f.IsDrill {
 		defer plan.OneOf(f.random, (*world.Machine).PowerOff, f.isolate, hang)(m)()
 		f.endure()
 		return

@@ -85,7 +85,9 @@ func (f *fault) followSchedule(s *schedule, duration time.Duration, meanwhile fu
 	all.Wait()
 	s.disk.PowerCut()
 	if name := f.best(s); name != "" {
-		end(f.readBackup(s.disk, filepath.Join(backupFolder, name)).keys)
+		keys := f.readBackup(s.disk, filepath.Join(backupFolder, name)).keys
+		end(keys)
+		f.expectNewest(s.disk, backupFolder, keys.Revision)
 	}
 }
 

@@ -236,6 +236,14 @@ func (m *Model) Recovered(name string, snapshot uint64, log []raft.Entry, got Pa
 	}
 }
 
+// TermOf returns that of an applied entry, or 0.
+func (m *Model) TermOf(index uint64) uint64 {
+	if s := m.present().step(index); s != nil {
+		return s.term
+	}
+	return 0
+}
+
 // WasRepeated reports whether a session has kept a put from being applied again.
 func (m *Model) WasRepeated(put *Command) bool {
 	return slices.ContainsFunc(m.present().steps, func(s *step) bool {

@@ -72,6 +72,7 @@ func Draw(seed uint64) Plan {
 	if seed%neglectEvery == 4 && operated(&p.Cluster) && !p.Has(Degradation) {
 		p.addNeglect(random)
 	}
+	p.addDrills(random)
 	return p
 }
 
@@ -82,6 +83,29 @@ func DrawAdvice(seed uint64) Plan {
 	p.Faults = p.Faults[:random.IntN(3)]
 	p.addNeglect(random)
 	return p
+}
+
+// drillsPerSeed lets a sweep of 30 seeds run each drill several times.
+const drillsPerSeed = 3
+
+// addDrills ends a plan with some of the faults that have many courses, in turn. Most of a seed's time goes into its
+// callers, and these faults check much without them.
+func (p *Plan) addDrills(random *rand.Rand) {
+	if p.Has(Degradation) {
+		return
+	}
+	for turn, count := p.Seed*drillsPerSeed, 0; count < drillsPerSeed; turn++ {
+		kind := drills[turn%uint64(len(drills))]
+		c := choices[slices.IndexFunc(choices, func(c choice) bool { return c.kind == kind })]
+		if c.suits(&p.Cluster) {
+			p.Faults = append(p.Faults, Fault{
+				Kind: kind, Target: OneOf(random, c.targets...), AwaitsService: true, IsDrill: true,
+				Lasts: drawDuration(random, 200, 1000), Details: random.Uint64(),
+			})
+			count++
+		}
+	}
+	p.numberFaults()
 }
 
 // addNeglect puts lasting damage among the faults, so that those before and after it meet its repair.

@@ -77,6 +77,8 @@ const (
 	Recover     Kind = "recover"
 	Recreate    Kind = "recreate"
 	Neglect     Kind = "neglect"
+	Misstep     Kind = "misstep"
+	StaleLeader Kind = "stale-leader"
 )
 
 // A need is what a kind of fault requires of a cluster.
@@ -161,6 +163,14 @@ var choices = []choice{
 	{Restore, 6, allServers, nil},
 	{Recover, 4, oneServer, []need{operated}},
 	{Recreate, 2, allServers, nil},
+	{Misstep, 1, oneServer, []need{operated}},
+	{StaleLeader, 1, []Target{Leader}, []need{operated, spareVoter}},
+}
+
+// drills are the kinds for [Plan.addDrills]. Their number is prime, so that each meets all features.
+var drills = []Kind{
+	OldDisk, Restore, Outage, Misstep, AddKeys, Move, StaleLeader, Scheduled, LeftBehind, AddRemove, Recover, LastingCut,
+	Backup, DamagedFile, Death, Rebootstrap, WipedDisk,
 }
 
 // successors are the kinds that cover those of earlier releases.

@@ -123,6 +123,8 @@ type Fault struct {
 	Lasts  time.Duration
 	// AwaitsService says that it begins only when the earlier faults have ended, and a write has succeeded.
 	AwaitsService bool
+	// IsDrill says that the callers are silent meanwhile, which makes it cheap.
+	IsDrill bool
 	// Details seeds the choices that are left to the fault, so that they stay the same when other faults are removed.
 	Details uint64
 }

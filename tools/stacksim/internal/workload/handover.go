@@ -78,8 +78,8 @@ func (h *host) leaveQueue(key string, patience time.Duration) {
 // failedWaitersTime is by how much waiters that have failed may delay a free lock, however many they are.
 const failedWaitersTime = 5 * time.Second
 
-// handOverPastFailures freezes a program that holds a lock, and has further waiters for it. The waiter behind them must
-// get the lock soon after it has expired.
+// handOverPastFailures freezes a program that holds a lock, and has further waiters for it. Some of these programs are
+// killed later. The waiter behind them must get the lock soon after it has expired.
 func (l *Workload) handOverPastFailures(within time.Duration) {
 	const ttl, arrivalTime = 2 * time.Second, 500 * time.Millisecond
 	w, h, key := l.world, seeded.OneOf(l.hosts...), l.newLastingClaim().key
@@ -89,6 +89,8 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	}
 	within += ttl + 2*time.Second + min(time.Duration(waiters)*time.Second, failedWaitersTime)
 
+	network := w.Connect(h.address)
+	doomed := &host{Workload: l, dial: w.Dialer(network), tls: h.tls}
 	var failing seeded.Process
 	var program sync.WaitGroup
 	defer program.Wait()
@@ -96,7 +98,7 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	defer cancel()
 	program.Go(func() {
 		failing.Enter()
-		own := h.newClient(l.lastingEntrances(), w.Cluster)
+		own := doomed.newClient(l.lastingEntrances(), w.Cluster)
 		defer own.Close() //nolint:errcheck // as in host.close
 		var calls sync.WaitGroup
 		for range 1 + waiters {
@@ -108,6 +110,9 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	time.Sleep(2 * arrivalTime)
 	failing.Pause(time.Minute)
 	defer failing.Resume()
+	if rand.N(2) == 0 {
+		defer time.AfterFunc(ttl/2+rand.N(ttl), network.Kill).Stop()
+	}
 
 	isLate, next := l.stopwatch(within), &claim{key: key, ttl: time.Hour}
 	if rand.N(3) == 0 {

@@ -26,6 +26,7 @@ type Demand struct {
 
 // Hush lets the callers finish their requests, and keeps them from sending more. Watchers go on.
 func (l *Workload) Hush() (resume func()) {
+	wasHushed := l.hushed
 	l.hushed = true
 	l.world.Await(result.Recovers, "the callers' deadlines", func() error {
 		if l.busy > 0 {
@@ -33,7 +34,7 @@ func (l *Workload) Hush() (resume func()) {
 		}
 		return nil
 	})
-	return func() { l.hushed = false }
+	return func() { l.hushed = wasHushed }
 }
 
 // Round sends a few requests at once, or a crowd. Each must be answered in time, and then be watched in time. No other

@@ -3,6 +3,8 @@ package workload
 import (
 	"context"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"time"
 
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
@@ -39,6 +41,23 @@ func (l *Workload) Volley(at *world.Machine) {
 					_ = l.perform(context.Background(), "a volley", h.newRoute(via), r, volleyTimeout)
 				})
 			}
+		}
+	}
+}
+
+// CrowdOutSessions opens so many at a server that all others end, if its table is tiny.
+func (l *Workload) CrowdOutSessions(at *world.Machine) {
+	const tinyMax = 16
+	count := l.world.Plan.Limits["sessionsMax"]
+	if l.custom() {
+		count = l.world.Plan.Limits["customSessionsMax"]
+	}
+	if p := at.Process; p != nil && p.Service != nil && count <= tinyMax {
+		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+		defer cancel()
+		for range count {
+			request := httptest.NewRequestWithContext(ctx, http.MethodPost, "/v1/sessions", nil)
+			p.Service.Handler().ServeHTTP(httptest.NewRecorder(), request)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"path"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
@@ -69,7 +70,12 @@ func (m *durableMachine) loadCommitted(into *kv.Store) {
 // queryBeside reads as a second connection to a database does.
 func (m *durableMachine) queryBeside(ctx context.Context, question []byte) []byte {
 	store := kv.New(1)
-	if m.loadCommitted(store); !seeded.Sleep(ctx, m.costOf(question)) {
+	m.loadCommitted(store)
+	cost := m.costOf(question)
+	if w := m.host.world; w.Troubles > 0 && !w.Quiet && !w.Plan.Has(plan.Degradation) { // A fault may meet it half way.
+		cost += rand.N(300 * time.Millisecond)
+	}
+	if !seeded.Sleep(ctx, cost) {
 		return nil
 	}
 	return store.Query(question)

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
 const (
@@ -213,6 +214,14 @@ func (m *Machine) Stop() (release func()) {
 		})
 	}
 	return release
+}
+
+// StopInHaste is Stop by a program that gives its service next to no time.
+func (m *Machine) StopInHaste() (release func()) {
+	if m.Process != nil {
+		m.Process.closeWithin = rand.N(seeded.OneOf(time.Microsecond, 20*time.Millisecond))
+	}
+	return m.Stop()
 }
 
 // BeginDiskFault says that the disk returns errors for a while. A server that runs meanwhile may end soon.

@@ -37,6 +37,7 @@ type Process struct {
 	tasks        sync.WaitGroup
 	stopped      context.Context
 	stop, abort  context.CancelFunc
+	closeWithin  time.Duration
 	metDiskFault bool
 	rules        string // the line with which it has last logged that rules are in force
 }
@@ -48,7 +49,7 @@ func (m *Machine) start() {
 	}
 	p := &Process{
 		Clock: environment.NewVirtualClock(), machine: m, network: m.world.Network.Process(m.Host),
-		metDiskFault: m.diskFaults > 0,
+		metDiskFault: m.diskFaults > 0, closeWithin: closeTimeout,
 	}
 	aborted, abort := context.WithCancel(context.Background())
 	stopped, stop := context.WithCancel(aborted)
@@ -88,21 +89,28 @@ func (p *Process) serve(aborted context.Context) (err error) {
 	}
 	<-p.stopped.Done()
 	p.tasks.Wait()
-	ctx, cancel := context.WithTimeout(aborted, closeTimeout)
+	ctx, cancel := context.WithTimeout(aborted, p.closeWithin)
 	defer cancel()
 	err = p.Service.Close(ctx)
+	if p.closeWithin < closeTimeout && errors.Is(err, context.DeadlineExceeded) {
+		err = nil
+	}
 	if c := p.Program.custom; c != nil && p.alive() && ctx.Err() == nil {
 		c.close()
 	}
 	return cmp.Or(<-ended, err)
 }
 
-// lead is the program's work as a leader. It checks that it runs once in a term, and is told when that has ended.
+// lead is the program's work as a leader. It checks that it runs once in a term, with the state of all earlier terms,
+// and is told when its term has ended.
 func (p *Process) lead(ctx context.Context, term server.LeaderTerm) {
 	defer seeded.Outside()()
 	m, w := p.machine, p.machine.world
 	if last := len(p.Terms) - 1; last >= 0 && p.Terms[last].Term >= term.Term && p.alive() {
 		w.Fail(result.Members, "%s works as the leader of term %d after term %d", m.Name, term.Term, p.Terms[last].Term)
+	}
+	if applied := p.observer.applied; p.Observer != nil && w.Model.TermOf(uint64(applied)) < uint64(term.Term) {
+		w.Fail(result.Linearizable, "%s works as the leader of term %d, after only entry %d", m.Name, term.Term, applied)
 	}
 	p.Terms = append(p.Terms, term)
 	for wasOver := false; seeded.Sleep(ctx, 2*time.Second); {

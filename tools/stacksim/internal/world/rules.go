@@ -73,6 +73,24 @@ func (m *Machine) writeRules(text string) {
 	Must(0, errors.Join(file.Close(), m.settings.Rename(file.Name(), rulesPath)))
 }
 
+// rewriteRules changes the file in place under a running server, so that a part of it is there for a moment.
+func (m *Machine) rewriteRules(text string) {
+	if m.Process == nil || !m.Process.HasRules() {
+		m.writeRules(text)
+		return
+	}
+	defer m.hold()()
+	file := Must(m.settings.OpenFile(rulesPath, os.O_WRONLY|os.O_TRUNC, 0o600))
+	part := rand.N(len(text))
+	Must(io.WriteString(file, text[:part]))
+	time.Sleep(rand.N(halfWrittenMax))
+	Must(io.WriteString(file, text[part:]))
+	Must(0, file.Close())
+}
+
+// halfWrittenMax is less than the time between two readings of a server.
+const halfWrittenMax = 900 * time.Millisecond
+
 func (w *World) installFirstRules() {
 	text, _ := w.drawRules()
 	for _, m := range w.Machines {
@@ -86,7 +104,7 @@ func (w *World) ChangeRules(ctx context.Context) {
 	for seeded.Sleep(ctx, time.Second+rand.N(5*time.Second)) {
 		text, count := w.drawRules()
 		for _, m := range w.Machines {
-			m.writeRules(text)
+			seeded.OneOf(m.writeRules, m.writeRules, m.rewriteRules)(text)
 			seeded.Sleep(ctx, rand.N(200*time.Millisecond))
 		}
 		w.Await(result.Access, "the new rules", func() error {

@@ -1,0 +1,78 @@
+package faults
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+// misstep asks for a change of members that must be refused, or do nothing. No member may be lost by it.
+func (f *fault) misstep() {
+	f.awaitTwins()
+	taken, spare := f.servers[0], f.Spare()
+	spare.Employ(taken.ID) // A second server gets the ID of a healthy one.
+	defer spare.Retire()
+	spare.ID, f.mishaps = 0, mishapsMax
+	named, unknown := operator.Server{ID: taken.ID, Address: spare.Address()}, uint32(len(f.Machines)+f.Number)
+	if f.oneIn(2) {
+		f.addByProgram(spare, taken.ID)
+	} else {
+		_ = f.command("a second server with one ID", func(ctx context.Context, s *operator.Session) error {
+			if f.oneIn(2) {
+				return errorOf(s.Replace(ctx, named))
+			}
+			return errorOf(s.Add(ctx, named, f.oneIn(2)))
+		})
+	}
+	_ = f.command("a change of an unknown member", func(ctx context.Context, s *operator.Session) error {
+		if f.oneIn(2) {
+			return errorOf(s.Promote(ctx, unknown))
+		}
+		return errorOf(s.Remove(ctx, unknown))
+	})
+	f.Await(result.Members, taken.Name+" to stay a member", taken.CatchUp)
+}
+
+// askStaleLeader suspends the leader while the others add a member. It wakes up cut off, and is asked to remove that
+// member before it can notice anything. What it reports must be true of the cluster.
+func (f *fault) askStaleLeader() {
+	f.awaitTwins()
+	stale, added := f.servers[0], f.Spare()
+	var suspended sync.WaitGroup
+	f.Lasts = 8 * time.Second
+	suspended.Go(f.suspend)
+	repair := f.isolate(stale)
+	added.Employ(uint32(len(f.Machines) + f.Number))
+	others := f.target(without(f.Members(), stale), f.Cluster)
+	f.Await(result.Recovers, "the addition of "+added.Name, func() error {
+		return f.commandAt(others, "add", func(ctx context.Context, s *operator.Session) error {
+			return errorOf(s.Add(ctx, serversOf(added)[0], true))
+		})
+	})
+	reported := f.Model.ChangeMembers("a removal at a stale leader")
+	suspended.Wait()
+	stale.RunInProcess(2*time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
+		var both sync.WaitGroup
+		for _, remove := range []func() error{
+			func() error { return s.Server().Remove(ctx, raft.ID(added.ID)) },
+			func() error { return errorOf(s.Cluster().Remove(ctx, &api.RemoveRequest{Id: added.ID})) },
+		} {
+			both.Go(func() {
+				if remove() == nil {
+					reported(added.Self, model.Outsider)
+				}
+			})
+		}
+		both.Wait()
+	})
+	repair()
+	f.remove(added)
+	added.Retire()
+}
