@@ -21,8 +21,8 @@ import (
 
 // A Config says how to reach a cluster.
 type Config struct {
-	// Servers are client addresses of members, each a host and a port. One reachable server is
-	// enough: it names the leader.
+	// Servers are client addresses of members, or of a load balancer before them, each a host and a port.
+	// One reachable server is enough: the client learns the other members from it, and follows their changes.
 	Servers []string
 	// Cluster is the number of the cluster to use, such as [Page.Cluster]: other clusters are
 	// refused with reason WRONG_CLUSTER. 0 accepts the cluster of most servers that answer within
@@ -79,17 +79,17 @@ func New(config *Config) (*Client, error) {
 	if config.Dial != nil {
 		env.Dialer = config.Dial
 	}
-	dial, err := dialerFor(env.Dial, config.Proxy)
+	ctx, cancel := context.WithCancel(context.Background())
+	dial, err := dialerFor(environment.NewRedialer(ctx, env.Dial).Dial, config.Proxy)
 	if err != nil {
+		cancel()
 		return nil, err
 	}
-	c := &Client{servers: servers{dial: dial}, sessions: sessionPool{inUse: make(chan struct{}, changesMax)}}
+	c := &Client{servers: servers{dial: dial}, sessions: sessionPool{inUse: make(chan struct{}, changesMax)}, cancel: cancel}
 	if config.Tracing != nil {
 		c.sampler = sampling.New(config.TraceRate)
 		c.tracer = config.Tracing.Tracer("github.com/driftless-raft/driftless/client")
 	}
-	var ctx context.Context
-	ctx, c.cancel = context.WithCancel(context.Background())
 	c.servers.init(ctx, &c.tasks, config)
 	c.acquisitions.closing, c.acquisitions.interrupt = context.WithCancel(ctx)
 	for _, address := range config.Servers {
@@ -118,7 +118,7 @@ func (c *Client) Close() error {
 // At returns the connection to one server, for requests to that server alone, such as its status.
 // The client closes it. [Config.Cluster] does not apply to them.
 func (c *Client) At(address string) (grpc.ClientConnInterface, error) {
-	s, err := c.servers.at(address)
+	s, err := c.servers.lend(address)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (c *Client) At(address string) (grpc.ClientConnInterface, error) {
 // Member is At for the address of a member of the cluster: if the client can't reach it, another
 // member forwards the requests. A member of another cluster refuses them, unless it runs 0.6.0.
 func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
-	s, err := c.servers.at(address)
+	s, err := c.servers.lend(address)
 	if err != nil {
 		return nil, err
 	}
@@ -167,6 +167,7 @@ func (s *server) checkCluster(ctx context.Context) (*observedConnection, error) 
 	ctx, end := context.WithTimeout(ctx, requestTimeout)
 	defer end()
 	chosen := s.route(ctx)
+	defer chosen.via.whileUseful(end)()
 	answer, err := statusOf(ctx, chosen)
 	if err != nil {
 		failure := errorOf(err)

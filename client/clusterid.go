@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/grpc/connectivity"
 
-	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -25,7 +24,10 @@ func (s *servers) confirmCluster(cluster uint64) {
 	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if s.cluster.CompareAndSwap(0, cluster) || s.cluster.Load() == cluster {
+	if s.cluster.CompareAndSwap(0, cluster) {
+		s.adoptMembers()
+	}
+	if s.cluster.Load() == cluster {
 		s.clearRefusals()
 	}
 }
@@ -63,48 +65,18 @@ func (s *servers) handleClusterRefusal(asked *server, failure *Error) {
 	}
 	for _, known := range s.known {
 		gone := known.connection.GetState() == connectivity.TransientFailure && time.Since(s.clusterRefusedSince) > requestTimeout
-		if !known.outsideCluster && !gone {
+		if known.isCandidate() && !known.outsideCluster && !gone {
 			return
 		}
 	}
 	if own == 0 || s.clusterFixed {
 		failure.final = true
 		s.clearRefusals()
-	} else if next := s.successor(); next != 0 && !s.addMembers(own) { // without one, a client that had a cluster waits
+	} else if next := s.successor(); next != 0 { // without one, a client that had a cluster waits
 		s.cluster.CompareAndSwap(own, next)
+		s.adoptMembers()
 		s.clearRefusals()
 	}
-}
-
-// noteMembers keeps the members that a status lists.
-func (s *servers) noteMembers(answer *api.StatusResponse) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	if len(answer.GetMembers()) > 0 {
-		s.members[answer.GetCluster()] = answer.GetMembers()
-	}
-}
-
-// learnMembers asks the server for the members of its cluster unless a status has listed them, and does not wait.
-func (s *server) learnMembers(cluster uint64) {
-	s.servers.mutex.Lock()
-	listed := s.servers.members[cluster] != nil
-	s.servers.mutex.Unlock()
-	if cluster != 0 && !listed {
-		s.servers.start(func() { _, _ = s.servers.identify(s.servers.context, s.connection) }) // the next stream asks again
-	}
-}
-
-// addMembers makes the members of a cluster known, and reports whether any was not. [Config.Servers] may list only some,
-// whose addresses were reused while the cluster continues. The caller holds the mutex.
-func (s *servers) addMembers(cluster uint64) bool {
-	before := len(s.known)
-	for _, m := range s.members[cluster] {
-		if address := m.GetClientAddress(); address != "" {
-			_, _ = s.atLocked(address) // nothing answers at an invalid one
-		}
-	}
-	return len(s.known) > before
 }
 
 // successor returns the other cluster that most of [Config.Servers] belong to, or 0. The caller holds the mutex.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -67,7 +68,7 @@ func (s *server) survey(ctx context.Context, named uint64) map[uint64]int {
 	defer cancel()
 	defer time.AfterFunc(surveyTimeout, cancel).Stop()
 	s.servers.mutex.Lock()
-	known := s.servers.known
+	known := slices.DeleteFunc(slices.Clone(s.servers.known), func(other *server) bool { return !other.configured })
 	s.servers.mutex.Unlock()
 	clusters, asked := make(chan uint64, len(known)), 0
 	for _, other := range known {
@@ -78,7 +79,7 @@ func (s *server) survey(ctx context.Context, named uint64) map[uint64]int {
 		if other == s {
 			ask = func() { clusters <- named }
 		}
-		if other.configured && s.servers.start(ask) {
+		if s.servers.start(ask) {
 			asked++
 		}
 	}

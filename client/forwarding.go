@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -11,8 +12,18 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
+// briefWait is for a member's address if that of the last one was unreachable. Most likely they all are.
+const briefWait = 100 * time.Millisecond
+
 // connect waits for a connection to the server, and returns false if the attempt fails.
-func (s *server) connect(ctx context.Context) bool { return clientconn.Connect(ctx, s.connection) }
+func (s *server) connect(ctx context.Context) bool {
+	if s.servers.isForwarded.Load() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, briefWait)
+		defer cancel()
+	}
+	return clientconn.Connect(ctx, s.connection)
+}
 
 // A route leads to a server over the connection to one: the same, or a member that forwards the requests.
 type route struct{ to, via *server }
@@ -25,6 +36,15 @@ func (s *server) route(ctx context.Context) route {
 		}
 	}
 	return route{s, s}
+}
+
+// noteRoute takes in one that has led to its server.
+func (s *servers) noteRoute(r route) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if r.to.isMember {
+		s.isForwarded.Store(r.via != r.to)
+	}
 }
 
 // address returns the context that requests on the route need.

@@ -2,10 +2,10 @@ package client
 
 import (
 	"context"
-
-	"google.golang.org/grpc/connectivity"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/outcome"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A leaderSearch keeps the leader, or finds it. One caller at a time searches: it sends its own request to one
@@ -19,15 +19,19 @@ type leaderSearch struct {
 	searching chan struct{} // holds an element while a caller searches
 	found     chan struct{} // closed when the leader is found
 
-	leader          *server // nil: unknown
-	redirect        *server // named as the leader by a server that is not; nil: none
-	redirected      bool    // the last candidate was a redirect
-	failedRedirects int     // redirects to unreachable servers since the leader was found last
+	leader     *server       // nil: unknown
+	failed     *server       // the last one that did not answer as the leader, or nil
+	redirect   *server       // named as the leader by a server that is not; nil: none
+	redirected bool          // the last candidate was a redirect
+	pause      time.Duration // after the next failure
 }
 
 func newLeaderSearch() leaderSearch {
-	return leaderSearch{searching: make(chan struct{}, 1), found: make(chan struct{})}
+	return leaderSearch{searching: make(chan struct{}, 1), found: make(chan struct{}), pause: retryPause}
 }
+
+// firstPause is that after the loss of a leader. One that hands over has a successor within a few syncs.
+const firstPause = retryPause / 8
 
 // leader returns the leader if it is known. Otherwise it waits until the search succeeds, or until the caller may
 // search itself: then it returns the next candidate. A caller that searches must then call leaderFound,
@@ -71,7 +75,7 @@ func (s *servers) candidate() *server {
 		candidate = s.search.redirect
 	}
 	if candidate == nil {
-		candidate = s.rotate()
+		candidate = s.nextLocked(s.search.failed)
 	}
 	s.search.redirect = nil
 	return candidate
@@ -93,33 +97,36 @@ func (s *servers) leaderFound(leader *server, searching bool) {
 	if s.search.leader == nil {
 		close(s.search.found)
 	}
-	s.search.leader, s.search.failedRedirects = leader, 0
+	s.search.leader, s.search.failed = leader, nil
 	s.mutex.Unlock()
 	s.endSearch(true)
 }
 
 // attemptFailed notes that a server did not answer as the leader, and pauses before the next attempt unless the server
-// named the leader. If redirects lead to an unreachable server as often as there are servers, others are asked to
-// forward its requests: the leader may have an address that only they can reach.
+// named the leader.
 func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bool, failure *Error) {
+	if failure.Reason != protocol.NotLeader {
+		asked.suspect()
+	}
 	s.mutex.Lock()
+	s.search.failed = asked
 	if s.search.leader == asked {
-		s.search.leader, s.search.found = nil, make(chan struct{})
+		s.search.leader, s.search.found, s.search.pause = nil, make(chan struct{}), firstPause
 	}
 	follow := false
 	if failure.leader != "" && failure.leader != asked.address {
-		if named, err := s.atLocked(failure.leader); err == nil {
+		if named, err := s.memberAt(failure.leader); err == nil {
 			follow, s.search.redirect = !s.search.redirected, named // two servers may name each other for a while
-			if searching && named.connection.GetState() == connectivity.TransientFailure {
-				s.search.failedRedirects++
-				named.allowForwarding.Store(named.allowForwarding.Load() || s.search.failedRedirects >= len(s.known))
-			}
 		}
+	}
+	wait := s.search.pause
+	if searching && !follow {
+		s.search.pause = min(wait*3/2, retryPause)
 	}
 	s.mutex.Unlock()
 	if searching {
 		if !follow {
-			_ = pause(ctx, retryPause)
+			_ = pause(ctx, wait)
 		}
 		s.endSearch(true)
 	}

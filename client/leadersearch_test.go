@@ -66,35 +66,3 @@ func TestCallersWaitForASearchOnlyWhileTheLeaderIsUnknown(t *testing.T) {
 		}
 	})
 }
-
-func TestForwardingBeginsAfterAsManyFailedRedirectsAsThereAreServers(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		c := f.client("a", "b")
-		a, far := f.serverOf(c, "a"), f.serverOf(c, "far")
-		redirect := func(times int, searching, want bool) {
-			t.Helper()
-			for range times {
-				if searching {
-					c.servers.search.searching <- struct{}{}
-				}
-				c.servers.attemptFailed(f.ctx, a, searching, errorOf(redirectTo("far")))
-			}
-			if got := far.allowForwarding.Load(); got != want {
-				t.Fatalf("requests are forwarded: %v", got)
-			}
-		}
-		found := func() {
-			c.servers.search.searching <- struct{}{}
-			c.servers.leaderFound(a, true)
-		}
-		redirect(3, true, false) // it was not tried yet
-		far.connect(f.ctx)
-		redirect(3, false, false) // concurrent requests to the old leader
-		redirect(2, true, false)
-		found()
-		redirect(2, true, false)
-		redirect(1, true, true)
-		found()
-		redirect(1, true, true)
-	})
-}

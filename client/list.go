@@ -60,7 +60,7 @@ func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) 
 	ctx, p.end = context.WithCancel(ctx)
 	chosen := s.route(ctx)
 	p.via = chosen.via
-	defer p.via.onSilence(p.end)()
+	defer p.via.whileUseful(p.end)()
 	if p.stream, err = api.NewCoordinationClient(chosen).List(ctx, r.request()); err == nil {
 		err = p.next()
 	}
@@ -73,7 +73,7 @@ func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) 
 func (p *pageStream) next() (err error) {
 	defer time.AfterFunc(pageTimeout, p.end).Stop()
 	if p.leavesSilence {
-		defer p.via.onSilence(p.end)()
+		defer p.via.whileUseful(p.end)()
 	}
 	if p.page, err = p.stream.Recv(); err != nil {
 		return errorOf(err)

@@ -100,7 +100,7 @@ func (w *lockWaiter) join(ctx context.Context) (err error) {
 	open, end := context.WithCancel(ctx)
 	defer time.AfterFunc(requestTimeout, end).Stop()
 	chosen := w.leader.route(open)
-	stop := chosen.via.onSilence(end)
+	stop := chosen.via.whileUseful(end)
 	w.end = func() { stop(); end() }
 	if w.stream, err = api.NewLocksClient(chosen).Wait(open); err == nil {
 		w.ask()
@@ -141,7 +141,10 @@ func (w *lockWaiter) findLeader(ctx context.Context) (*server, error) {
 // lose gives up a place whose stream has failed.
 func (w *lockWaiter) lose(ctx context.Context, failure *Error) error {
 	if w.leave(); ctx.Err() != nil {
-		return gaveUp(outcome.Cause(ctx), &Error{Message: "it was not this waiter's turn yet"}, false)
+		if w.failedJoins == 0 {
+			failure = &Error{Message: "it was not this waiter's turn yet"}
+		}
+		return gaveUp(outcome.Cause(ctx), failure, false)
 	}
 	switch {
 	case failure.Reason == protocol.TimedOut || failure.Reason == protocol.Cancelled: // That is not the caller's limit.

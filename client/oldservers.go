@@ -20,17 +20,17 @@ import (
 // An oldServer is a server of 0.6.0. Nil stands for a later one, which checks requests itself.
 type oldServer struct{ cluster uint64 }
 
-// identify returns the server behind a connection if it is of 0.6.0. A stream that was opened before, and works
-// afterwards, leads to the same server.
-func (s *servers) identify(ctx context.Context, connection *grpc.ClientConn) (*oldServer, error) {
+// identify returns the status of the server behind a connection, or nil if that can't be asked. A stream that was opened
+// before, and works afterwards, leads to the same server.
+func (s *servers) identify(ctx context.Context, connection *grpc.ClientConn) (*api.StatusResponse, error) {
 	for range 2 { // a connection that has just broken may still look ready
 		answer, err := statusOf(ctx, connection)
 		if status.Code(err) != codes.Unavailable || !errorOf(err).withoutReason() || connection.GetState() != connectivity.Ready {
 			s.noteMembers(answer)
-			return oldServerOf(answer), err
+			return answer, err
 		}
 	}
-	return oldServerOf(nil), nil // a proxy has no route for the status
+	return nil, nil // a proxy has no route for the status
 }
 
 // statusOf returns a server's status, or nil if it offers only the store, as a proxy or a program's test may. Those

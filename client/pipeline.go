@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/status"
@@ -27,7 +27,8 @@ import (
 type pipeline struct {
 	server *server
 	wake   chan struct{}
-	old    *oldServer // set before anything is sent
+	old    *oldServer    // set before anything is sent
+	id     atomic.Uint32 // of the server; 0: unknown
 
 	mutex      sync.Mutex
 	number     uint64 // of the last call
@@ -37,7 +38,8 @@ type pipeline struct {
 	ticks      int              // since the pipeline was opened
 	lastAnswer int              // the tick of the last answer
 	ledAt      int              // the last tick at which the server is known to have led
-	broken     *Error           // why the pipeline has ended; nil: it has not
+	isRetired  bool
+	broken     *Error // why the pipeline has ended; nil: it has not
 
 	// encoding is held while a message is encoded. Until then the message refers to the callers' values.
 	encoding sync.Mutex
@@ -159,10 +161,10 @@ func (s *server) enqueue(question *api.Question, cluster uint64) *call {
 	return c
 }
 
-// add queues a call, or returns false if the pipeline is broken.
+// add queues a call, or returns false if the pipeline takes no more.
 func (p *pipeline) add(c *call) bool {
 	p.mutex.Lock()
-	if p.broken != nil {
+	if p.broken != nil || p.isRetired {
 		p.mutex.Unlock()
 		return false
 	}
@@ -203,15 +205,19 @@ func (p *pipeline) drop(number uint64, c *call) {
 // runs reports whether the server has lately said that it works on a call. That would occupy another server as well.
 func (p *pipeline) runs(c *call) bool { return c.isRunning && p.ticks-c.runningAt <= ticksPerTimeout }
 
-func (p *pipeline) runsAny() bool {
+// retireIf leaves further calls to a new pipeline. It reports whether a retired one has answered its last call.
+func (p *pipeline) retireIf(hasBetterRoute bool) (isDone bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	return slices.ContainsFunc(slices.Collect(maps.Values(p.waiting)), p.runs)
+	p.isRetired = p.isRetired || hasBetterRoute
+	return p.isRetired && len(p.waiting) == 0
 }
 
-// monitor ends calls that time out, or whose server is no longer the leader, until the pipeline breaks. A pipeline
-// through another member ends as soon as the server itself can be reached, and after a timeout.
+// monitor ends calls that time out, or whose server is no longer the leader, until the pipeline breaks. It retires the
+// pipeline when its connection is replaced. One through another member is also retired as soon as the server itself can
+// be reached, and after a timeout.
 func (p *pipeline) monitor(ctx context.Context, over route) {
+	replaced := over.via.watch.replaced.Load()
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
 	for {
@@ -224,17 +230,20 @@ func (p *pipeline) monitor(ctx context.Context, over route) {
 		if slow {
 			p.server.servers.tasks.Go(func() { p.confirmLeader(ctx, over) })
 		}
+		hasBetterRoute := over.via.watch.replaced.Load() != replaced
 		if over.via != over.to {
 			p.server.connection.Connect() // gRPC gives up a connection that is idle for half an hour
-			if (timedOut || p.server.connection.GetState() == connectivity.Ready) && !p.runsAny() {
-				return
-			}
+			hasBetterRoute = hasBetterRoute || timedOut || p.server.connection.GetState() == connectivity.Ready
+		}
+		if p.retireIf(hasBetterRoute) {
+			return
 		}
 		if !suspect {
 			continue
 		}
+		over.via.suspect()
 		asking, cancel := context.WithTimeout(ctx, tickInterval)
-		if leader := p.server.servers.askForNewLeader(asking, p.server); leader != "" {
+		if leader := p.server.servers.askForNewLeader(asking, p.server, p.id.Load()); leader != "" {
 			p.redirect(leader)
 		}
 		cancel()
@@ -325,8 +334,9 @@ func (p *pipeline) serve(ctx context.Context, over route) *Error {
 	defer cancel()
 	routed, connection := over.address(ctx), over.via.connection
 	stream, err := api.NewKeyValueClient(connection).Pipeline(routed, grpc.ForceCodecV2(codec{}))
+	var own *api.StatusResponse
 	if err == nil {
-		p.old, err = p.server.servers.identify(routed, connection)
+		own, err = p.server.servers.identify(routed, connection)
 	}
 	if err != nil && errorOf(err).Reason == protocol.NotAllowed {
 		return errorOf(err)
@@ -335,9 +345,12 @@ func (p *pipeline) serve(ctx context.Context, over route) *Error {
 		p.end(err)
 		return nil
 	}
+	p.old = oldServerOf(own)
+	p.id.Store(own.GetId())
+	p.server.servers.noteRoute(over)
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
-		p.end(p.receive(ctx, stream))
+		p.end(p.receive(ctx, stream, over.via))
 	})
 	for {
 		select {
@@ -420,7 +433,7 @@ func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 }
 
 // receive hands answers to the callers until the stream ends.
-func (p *pipeline) receive(ctx context.Context, stream grpc.BidiStreamingClient[api.PipelineRequest, api.PipelineResponse]) error {
+func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClient, via *server) error {
 	for {
 		response, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -429,6 +442,7 @@ func (p *pipeline) receive(ctx context.Context, stream grpc.BidiStreamingClient[
 		if err != nil {
 			return err
 		}
+		via.watch.noteAnswer()
 		p.old.nameCluster(response)
 		refusal := p.server.acceptCluster(ctx, response.GetCluster())
 		p.mutex.Lock()

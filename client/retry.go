@@ -17,7 +17,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 	var fullSince time.Time // the leader's log; zero: it is not full
 	var bootstrap bootstrapWait
 	unknown := false
-	for overload := retryPause; ; {
+	for overload := time.Duration(0); ; {
 		s, searching, err := c.servers.leader(ctx)
 		if err != nil {
 			return nil, gaveUp(err, last, unknown)
@@ -47,7 +47,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 			}
 		case last.overloaded():
 			c.servers.leaderFound(s, searching)
-			overload = min(2*overload, time.Second)
+			overload = nextBackoff(overload, last)
 			_ = pause(ctx, overload/2+rand.N(overload))
 		default:
 			c.servers.attemptFailed(ctx, s, searching, last)
@@ -58,18 +58,20 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 	}
 }
 
-// retryAtAnyServer makes attempts at one server after another until one succeeds or no further one can.
-func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*api.Answer, error)) (*api.Answer, *Error) {
-	return c.retryAt(ctx, c.servers.next, attempt)
+// nextBackoff returns about how long to pause after a leader's refusal that will pass.
+func nextBackoff(last time.Duration, refusal *Error) time.Duration {
+	least := 2 * retryPause
+	if refusal.Reason == protocol.ChangePending { // It may be a handover, which is over in a moment.
+		least = firstPause
+	}
+	return min(max(2*last, least), time.Second)
 }
 
-// retryAt is retryAtAnyServer with the caller's order of the servers.
-func (c *Client) retryAt(
-	ctx context.Context, next func(failed *server) (*server, error), attempt func(*server) (*api.Answer, error),
-) (*api.Answer, *Error) {
+// retryAtAnyServer makes attempts at one server after another until one succeeds or no further one can.
+func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*api.Answer, error)) (*api.Answer, *Error) {
 	var bootstrap bootstrapWait
 	for failed := (*server)(nil); ; {
-		s, err := next(failed)
+		s, err := c.servers.next(failed)
 		if err != nil {
 			return nil, gaveUp(err, nil, false)
 		}
@@ -83,6 +85,7 @@ func (c *Client) retryAt(
 		if last.permanent() && !bootstrap.pause(ctx, last) {
 			return nil, last
 		}
+		s.suspect()
 		if pause(ctx, max(last.retryDelay, retryPause)) != nil {
 			return nil, gaveUp(outcome.Cause(ctx), last, false)
 		}

@@ -73,6 +73,9 @@ func TestAnOverloadedLeaderIsAskedAgainAfterGrowingPauses(t *testing.T) {
 			}
 			for i := range refusals {
 				mean := min(20*time.Millisecond<<i, time.Second)
+				if reason == protocol.ChangePending {
+					mean = firstPause << i
+				}
 				if got := times[i+1].Sub(times[i]); got < mean/2 || got >= mean*3/2 {
 					t.Errorf("pause %d takes %v, want about %v", i, got, mean)
 				}
@@ -119,7 +122,7 @@ func TestAnOutcomeStaysUnknownWhateverLaterAttemptsSay(t *testing.T) {
 		f.start("a").script = inSequence(nil, unknown, noLeader, serverError(protocol.QuotaExceeded, 0), unknown, noLeader)
 		c := f.client("a")
 		expectFailure(t, errOf(c.Put(f.ctx, "key", nil)), protocol.QuotaExceeded, "it may or may not have happened: quota_exceeded")
-		err := errOf(c.Put(f.withTimeout(15*time.Millisecond), "key", nil))
+		err := errOf(c.Put(f.withTimeout(3*time.Millisecond), "key", nil))
 		expectFailure(t, err, protocol.NoLeader, "it may or may not have happened: no_leader (context deadline exceeded)")
 	})
 }
@@ -169,6 +172,8 @@ func TestAStaleReadPausesAsLongAsTheServerAsks(t *testing.T) {
 
 func TestAStaleReadChangesItsServerAlthoughOtherCallersRotateToo(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a")
+		f.start("b")
 		c := f.client("a", "b")
 		var asked []string
 		_, err := c.retryAtAnyServer(f.ctx, func(s *server) (*api.Answer, error) {

@@ -87,7 +87,9 @@ func TestAForwardedPipelineEndsAfterATimeoutOrOnceItsServerConnects(t *testing.T
 		runInVirtualTime(t, address, func(t *testing.T, f *fakeCluster) {
 			f.start("idle")
 			p := manualPipeline(f.serverOf(f.client(address), address))
-			queueGet(p, "key")
+			if address == "down" {
+				queueGet(p, "key")
+			}
 			p.monitor(f.ctx, route{to: p.server, via: f.serverOf(f.client("down"), "down")})
 			if got := time.Since(f.begun); got <= within[0] || got > within[1] {
 				t.Errorf("it ends after %v", got)

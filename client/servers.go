@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -10,19 +11,17 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/resolver/manual"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// servers are the servers that a client knows: those of its configuration, and those that were named as leaders
-// or members since.
+// servers are the addresses that a client knows: those of its configuration, and those of its cluster's members.
 type servers struct {
 	context  context.Context // ends with the client
 	tasks    *sync.WaitGroup
@@ -38,23 +37,31 @@ type servers struct {
 	known   []*server
 	last    int // index of the server that was chosen last
 	search  leaderSearch
-	members map[uint64][]*api.Member // by cluster, from the last status; they are not known until they are needed
+	members memberLists
+
+	// isForwarded says that the last pipeline to a member has worked only through another.
+	isForwarded atomic.Bool
 }
 
-// A server is one that the client knows.
+// A server is whatever answers at one address.
 type server struct {
 	address         string
 	connection      *grpc.ClientConn
+	resolver        *manual.Resolver
 	servers         *servers
 	connections     atomic.Uint64 // how often it was connected to
 	allowForwarding atomic.Bool   // other members may forward requests that can't reach it
-	configured      bool          // it is one of [Config.Servers]
-	outsideCluster  bool          // it has answered that it does not belong to the client's cluster
-	otherCluster    uint64        // the cluster that it named then; 0: none
+
+	// The mutex of [servers] guards these.
+	configured     bool   // it is one of [Config.Servers]
+	isMember       bool   // by the last list, or since it was named as the leader
+	isLent         bool   // a caller has its connection
+	outsideCluster bool   // it has answered that it does not belong to the client's cluster
+	otherCluster   uint64 // the cluster that it named then; 0: none
 
 	mutex    sync.Mutex
 	pipeline *pipeline // nil: none is open
-	silence  silenceWatch
+	watch    connectionWatch
 }
 
 // messageBytesMax is the size of the longest answer: a page whose last item is the longest response of a machine.
@@ -66,7 +73,7 @@ const windowBytes = 4 << 20
 
 func (s *servers) init(ctx context.Context, tasks *sync.WaitGroup, config *Config) {
 	s.context, s.tasks, s.search = ctx, tasks, newLeaderSearch()
-	s.members = map[uint64][]*api.Member{}
+	s.members.byCluster = map[uint64]*api.StatusResponse{}
 	s.cluster.Store(config.Cluster)
 	s.clusterFixed = config.Cluster != 0
 	s.security = insecure.NewCredentials()
@@ -82,6 +89,17 @@ func (s *servers) at(address string) (*server, error) {
 	return s.atLocked(address)
 }
 
+// lend is at for a connection that the client must keep until it is closed.
+func (s *servers) lend(address string) (*server, error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	lent, err := s.atLocked(address)
+	if err == nil {
+		lent.isLent = true
+	}
+	return lent, err
+}
+
 // atLocked is at, for callers that hold the mutex.
 func (s *servers) atLocked(address string) (*server, error) {
 	for _, known := range s.known {
@@ -92,17 +110,13 @@ func (s *servers) atLocked(address string) (*server, error) {
 	if s.context.Err() != nil {
 		return nil, ErrClosed
 	}
-	added := &server{address: address, servers: s}
-	connection, err := grpc.NewClient("passthrough:///"+address,
-		grpc.WithContextDialer(added.dial), grpc.WithTransportCredentials(s.security), grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},
-			MinConnectTimeout: 2 * time.Second,
-		}),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
+	added := &server{address: address, servers: s, resolver: manual.NewBuilderWithScheme("passthrough")}
+	added.resolver.InitialState(resolved(address, 0))
+	connection, err := grpc.NewClient("passthrough:///"+address, append(clientconn.Options(added.dial),
+		grpc.WithResolvers(added.resolver), grpc.WithTransportCredentials(s.security), grpc.WithDisableRetry(),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMax)),
 		grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
-	)
+	)...)
 	if err != nil {
 		return nil, fmt.Errorf("driftless: %q is not a server's address: %w", address, err)
 	}
@@ -118,60 +132,83 @@ func (s *server) dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, err
 	}
 	s.connections.Add(1)
-	return watchedConnection{connection, &s.silence}, nil
+	watched := &watchedConnection{Conn: connection, watch: &s.watch}
+	s.watch.present.Store(watched)
+	return watched, nil
 }
 
-// next returns the servers in turn. It skips one that has just failed, unless there is no other.
+// next returns the server for a caller's next attempt, after one that has failed or nil.
 func (s *servers) next(failed *server) (*server, error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.context.Err() != nil {
 		return nil, ErrClosed
 	}
-	next := s.rotate()
-	if next == failed {
-		next = s.rotate()
-	}
-	return next, nil
+	return s.nextLocked(failed), nil
 }
 
-// after returns the server that follows another. Unlike next it skips none, whatever other callers do meanwhile.
-func (s *servers) after(previous *server) (*server, error) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	if s.context.Err() != nil {
-		return nil, ErrClosed
+// nextLocked is next, for callers that hold the mutex.
+func (s *servers) nextLocked(failed *server) *server {
+	s.last = choose(len(s.known), s.last, func(index int) addressFacts { return s.known[index].facts(failed) })
+	if failed != nil {
+		s.connectAll()
 	}
-	return s.known[(slices.Index(s.known, previous)+1)%len(s.known)], nil
-}
-
-// rotate returns the next server whose last connection attempt did not fail and that has not fallen silent, or any.
-func (s *servers) rotate() *server {
-	for range s.known {
-		s.last = (s.last + 1) % len(s.known)
-		if next := s.known[s.last]; next.connection.GetState() != connectivity.TransientFailure && !next.silence.isShunned() {
-			return next
-		}
-	}
-	s.last = (s.last + 1) % len(s.known)
 	return s.known[s.last]
 }
 
-// connected returns a server whose connection is open, or nil.
+// facts needs the mutex of [servers].
+func (s *server) facts(failed *server) addressFacts {
+	return addressFacts{
+		isConfigured: s.configured, isMember: s.isMember, state: s.connection.GetState(),
+		lacksLeader: s.watch.lacksLeader(), hasJustFailed: s == failed,
+	}
+}
+
+// connectAll dials in the background, so that slow lookups and dead hosts cost their time once and not each. The caller
+// holds the mutex.
+func (s *servers) connectAll() {
+	for _, known := range s.known {
+		if known.isCandidate() && known.connection.GetState() == connectivity.Idle {
+			known.connection.Connect()
+		}
+	}
+}
+
+// isCandidate reports whether the address may lead to the client's cluster. It needs the mutex of [servers].
+func (s *server) isCandidate() bool { return s.configured || s.isMember }
+
+// candidates returns all such addresses, the most promising first.
+func (s *servers) candidates() []*server {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	ranks := map[*server]rank{}
+	all := slices.DeleteFunc(slices.Clone(s.known), func(known *server) bool {
+		ranks[known] = rankOf(known.facts(nil))
+		return !known.isCandidate()
+	})
+	slices.SortStableFunc(all, func(a, b *server) int { return cmp.Compare(ranks[a], ranks[b]) })
+	s.connectAll()
+	return all
+}
+
+// connected returns the most promising server whose connection is open, or nil.
 func (s *servers) connected() *server {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	for range s.known {
-		if next := s.rotate(); next.connection.GetState() == connectivity.Ready {
-			return next
-		}
+	s.last = choose(len(s.known), s.last, func(index int) addressFacts {
+		facts := s.known[index].facts(nil)
+		facts.isConfigured, facts.isMember = false, s.known[index].isCandidate()
+		return facts
+	})
+	if chosen := s.known[s.last]; chosen.isCandidate() && chosen.connection.GetState() == connectivity.Ready {
+		return chosen
 	}
 	return nil
 }
 
 // askForNewLeader asks another server for the leader, and returns its address unless it is still the server that does
-// not answer.
-func (s *servers) askForNewLeader(ctx context.Context, silent *server) string {
+// not answer. That one may have two addresses, so it is also known by its ID, unless that is 0.
+func (s *servers) askForNewLeader(ctx context.Context, silent *server, silentID uint32) string {
 	other, err := s.next(silent)
 	if err != nil || other == silent {
 		return ""
@@ -181,17 +218,11 @@ func (s *servers) askForNewLeader(ctx context.Context, silent *server) string {
 		return ""
 	}
 	for _, m := range status.GetMembers() {
-		if m.GetId() == status.GetLeader() && m.GetClientAddress() != silent.address {
+		if m.GetId() == status.GetLeader() && m.GetId() != silentID && m.GetClientAddress() != silent.address {
 			return m.GetClientAddress()
 		}
 	}
 	return ""
-}
-
-func (s *servers) count() int {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	return len(s.known)
 }
 
 // start runs a task, or returns false if the client is closed. A WaitGroup may panic if it gets a task while

@@ -7,29 +7,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// Other callers advance the rotation, too, and may bring it back to the same server.
-func TestAServerThatHasJustFailedIsNotTriedNext(t *testing.T) {
-	c, err := New(&Config{Servers: []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	failed, err := c.servers.next(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for others := range 6 {
-		for range others {
-			if _, err := c.servers.next(nil); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if next, err := c.servers.next(failed); next == failed || err != nil {
-			t.Errorf("%s again, %v", next.address, err)
-		}
-	}
-}
-
 func TestAServerThatCannotBeReachedIsSkipped(t *testing.T) {
 	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
 		f.start("a")
@@ -58,11 +35,11 @@ func TestOnlyAnotherServerOfTheSameClusterCanNameANewLeader(t *testing.T) {
 			f.start("a").leader, f.start("b").leader = c.leader, c.leader
 			client := f.clientWith(&c.config)
 			a := f.serverOf(client, "a")
-			if got := client.servers.askForNewLeader(f.ctx, a); got != c.want {
+			if got := client.servers.askForNewLeader(f.ctx, a, 0); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			client.Close()
-			if got := client.servers.askForNewLeader(f.ctx, a); got != "" {
+			if got := client.servers.askForNewLeader(f.ctx, a, 0); got != "" {
 				t.Errorf("a closed client got %q", got)
 			}
 		})
@@ -82,14 +59,14 @@ func TestManyGoroutinesMayUseAndAddServers(t *testing.T) {
 		s.leaderFound(a, true)
 	}
 	fail := func() { s.attemptFailed(t.Context(), a, false, &Error{}) }
-	concurrently(add, func() { s.next(nil) }, func() { s.connected() }, func() { s.count() }, func() { s.candidate() })
+	concurrently(add, func() { s.next(nil) }, func() { s.connected() }, func() { s.candidates() }, func() { s.candidate() })
 	concurrently(find, fail, func() { s.candidate() }, func() {
 		_, searching, _ := s.leader(t.Context())
 		s.endSearch(searching)
 	})
 	concurrently(func() { s.confirmCluster(7) }, func() { s.handleClusterRefusal(a, &Error{Reason: protocol.WrongCluster, cluster: 9}) })
 	concurrently(add, func() { s.close() })
-	if got := s.count(); got != 2+added {
+	if got := len(s.known); got != 2+added {
 		t.Errorf("%d servers are known, want %d", got, 2+added)
 	}
 }

@@ -5,10 +5,13 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -83,38 +86,73 @@ func (c *Client) checkWatchedPage(page Page) error {
 
 // A watch continues at another server when one fails.
 type watch struct {
-	client           *Client
-	request          *api.WatchRequest // where to continue
-	yield            func(Event, error) bool
-	searching        bool // for a server that remembers the next change
-	forgottenAnswers int  // servers in a row that no longer remember the next change
-	silences         int  // for which it has left a server since it has last advanced
+	client  *Client
+	request *api.WatchRequest // where to continue
+	yield   func(Event, error) bool
+	search  *changeSearch // nil unless a server has forgotten the next change
 	// mayReadAgain says that the caller needs only the present state, and so need not wait for a silent server.
 	mayReadAgain bool
 }
 
 // follow watches at one server after another, and returns nil when the caller stops.
 func (w *watch) follow(ctx context.Context) error {
-	attempt := func(s *server) (*api.Answer, error) { return nil, w.run(ctx, s) }
-	if _, err := w.client.retryAt(ctx, w.nextServer, attempt); err != nil {
+	_, err := w.client.retryAtAnyServer(ctx, func(s *server) (*api.Answer, error) {
+		err := w.run(ctx, route{s, s})
+		if err != nil && errorOf(err).Reason == protocol.Forgotten {
+			err = w.searchAfter(ctx, s, errorOf(err))
+		}
+		return nil, err
+	})
+	if err != nil {
 		return err
 	}
 	return nil
 }
 
-// nextServer includes the silent servers while the watch searches for one that remembers. Others still shun them.
-func (w *watch) nextServer(failed *server) (*server, error) {
-	if w.searching && w.waitsForSilentServers() {
-		return w.client.servers.after(failed)
+// searchAfter asks the other servers for the change that one has forgotten, and watches at the first that has it. It
+// returns how that has ended, or else FORGOTTEN.
+func (w *watch) searchAfter(ctx context.Context, first *server, failure *Error) error {
+	search := &changeSearch{begun: time.Now()}
+	w.search = search
+	for asked, isRunning := first, true; ; {
+		w.client.servers.handleClusterRefusal(asked, failure)
+		search.note(asked, failure, isRunning)
+		if asked = search.next(w.client.servers.candidates(), !w.mayReadAgain); asked == nil {
+			return search.refusal
+		}
+		if pause(ctx, max(retryPause, failure.retryDelay)) != nil {
+			return gaveUp(outcome.Cause(ctx), failure, false)
+		}
+		if w.mayReadAgain && asked.connection.GetState() != connectivity.Ready {
+			failure = &Error{}
+			continue
+		}
+		chosen := asked.route(ctx)
+		isRunning = asked.connection.GetState() == connectivity.Ready
+		err := w.run(ctx, chosen)
+		if err == nil {
+			return nil
+		}
+		if failure = errorOf(err); w.search == nil && failure.Reason != protocol.Forgotten {
+			return failure
+		}
+		if w.search == nil { // The watch has advanced, and now lacks a later change.
+			search = &changeSearch{begun: time.Now()}
+			w.search = search
+		}
+		isRunning = isRunning || asked.isRecentlySilent()
 	}
-	return w.client.servers.next(failed)
 }
 
 // run watches at one server, and returns nil when the caller stops.
-func (w *watch) run(ctx context.Context, s *server) error {
-	ctx, cancel := context.WithCancel(ctx)
+func (w *watch) run(ctx context.Context, over route) error {
+	ctx, cancel := context.WithCancel(over.address(ctx))
 	defer cancel()
-	defer s.onSilence(cancel)()
+	s := over.via
+	defer s.whileUseful(cancel)()
+	if over.via != over.to {
+		defer time.AfterFunc(forwardedWatchTimeout, cancel).Stop()
+	}
 	stream, err := api.NewKeyValueClient(s.connection).Watch(ctx, w.request)
 	if err != nil {
 		return err
@@ -125,9 +163,9 @@ func (w *watch) run(ctx context.Context, s *server) error {
 			response.Cluster, err = w.clusterOf(ctx, s)
 		}
 		if err != nil {
-			w.noteSilence(s)
-			return w.errorOf(err)
+			return err
 		}
+		s.watch.noteAnswer()
 		if first && w.request.GetCluster() == 0 { // any cluster has served it
 			if refusal := s.acceptCluster(ctx, response.GetCluster()); refusal != nil {
 				return refusal
@@ -138,7 +176,7 @@ func (w *watch) run(ctx context.Context, s *server) error {
 		}
 		if response.GetRevision() > w.request.GetAfter() {
 			// This server has the changes that follow, and does not just wait for them.
-			w.searching, w.forgottenAnswers, w.silences = false, 0, 0
+			w.search = nil
 		}
 		w.client.servers.confirmCluster(response.GetCluster())
 		for _, event := range response.GetEvents() {
@@ -154,34 +192,10 @@ func (w *watch) run(ctx context.Context, s *server) error {
 
 // clusterOf returns the cluster of a server that has not named it, or an error if the watch belongs to another.
 func (w *watch) clusterOf(ctx context.Context, s *server) (uint64, error) {
-	old, err := s.servers.identify(ctx, s.connection)
+	status, err := s.servers.identify(ctx, s.connection)
+	old := oldServerOf(status)
 	if old == nil {
 		return 0, err
 	}
 	return old.cluster, old.checkWatch(w.request)
-}
-
-// silencesMax gives a silent server about as long as gRPC's keepalive does.
-const silencesMax = 8
-
-func (w *watch) waitsForSilentServers() bool { return !w.mayReadAgain && w.silences < silencesMax }
-
-// noteSilence has the answers counted anew if a server was left for its silence. It alone may remember the next change.
-func (w *watch) noteSilence(s *server) {
-	if s.silence.isShunned() && w.waitsForSilentServers() {
-		w.forgottenAnswers, w.silences = 0, w.silences+1
-	}
-}
-
-// errorOf converts the error of a server. FORGOTTEN is final only if all servers answer with it: after a restart a
-// server remembers less than the others.
-func (w *watch) errorOf(err error) error {
-	failure := errorOf(err)
-	if failure.Reason == protocol.Forgotten {
-		w.searching = true
-		if w.forgottenAnswers++; w.forgottenAnswers <= w.client.servers.count() {
-			failure.retryDelay = retryPause
-		}
-	}
-	return failure
 }

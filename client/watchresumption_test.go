@@ -111,21 +111,22 @@ func TestAWatchAfterAPageOfAnotherClusterThanTheConfiguredOneIsRefused(t *testin
 	})
 }
 
-func TestAWatchEndsOnlyWhenAllServersInARowHaveForgotten(t *testing.T) {
+func TestAWatchEndsOnlyWhenEachServerHasForgottenItsNextChange(t *testing.T) {
 	forgotten := watchStep{nil, serverError(protocol.Forgotten, 0)}
 	reaches := func(revision uint64) watchStep {
 		return watchStep{&api.WatchResponse{Revision: revision, Cluster: 7}, status.Error(codes.Unavailable, "lost")}
 	}
 	for name, c := range map[string]struct {
-		third   watchStep
+		second  watchStep
 		streams int
 	}{
-		"all have forgotten":  {forgotten, 3},
-		"one has the changes": {reaches(6), 6},
-		"one waits for them":  {reaches(5), 4},
+		"all have forgotten":  {forgotten, 2},
+		"one has the changes": {reaches(6), 4},
+		"one waits for them":  {reaches(5), 3},
+		"one has no leader":   {watchStep{nil, serverError(protocol.NoLeader, time.Millisecond)}, 3},
 	} {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
-			f.scriptWatches("a b", forgotten, forgotten, c.third, forgotten, forgotten, forgotten)
+			f.scriptWatches("a b", forgotten, c.second, forgotten, forgotten)
 			_, err := collectEvents(f.clientWith(&Config{Servers: []string{"a", "b"}, Cluster: 7}).Watch(f.ctx, "", 5))
 			expectFailure(t, err, protocol.Forgotten, "forgotten")
 			if got := len(f.received()); got != c.streams {

@@ -151,6 +151,7 @@ func (n *Node) Start() raft.Refusal {
 		n.refusal = raft.Refusal{Code: raft.Code(SnapshotTooLarge)}
 		return n.refusal
 	}
+	n.driver.HintAtSilence()
 	n.refusal = n.driver.Start(&n.settings.Settings, n.deps.Clock, n.deps.Store, n.deps.Transport)
 	if n.refusal.Code != raft.OK {
 		return n.refusal

@@ -19,6 +19,7 @@ type Driver struct {
 	failure       Code // from Storage.Durable
 	wantsSnapshot bool
 	checkOwed     bool   // a received snapshot waits to be checked
+	hintsSilence  bool   // see [Driver.HintAtSilence]
 	jitterDraws   uint32 // since a leader was last known
 	jitter        Duration
 	durable       uint64 // the last durable write, from Storage.Durable
@@ -146,7 +147,7 @@ func (d *Driver) Node() *Node { return &d.node }
 
 // Deadline is the latest time to call Wake. It is the largest Instant if no timer is
 // running.
-func (d *Driver) Deadline() Instant { return d.node.Deadline() }
+func (d *Driver) Deadline() Instant { return min(d.node.Deadline(), d.silenceDeadline()) }
 
 // Wake runs the work that is due. Call it at Deadline, and whenever the result of
 // [Storage.Durable] has changed.
@@ -218,6 +219,20 @@ func (d *Driver) PeerLost(peer Member) {
 	d.input.Kind = PeerLost
 	d.input.Peer = peer
 	d.step(nil)
+}
+
+// HintAtSilence has the driver give the hint of [Driver.PeerLost] by itself, from now on, whenever the leader has been
+// silent for one election timeout. The followers of a leader that has lost its power then take turns at once, instead of
+// each waiting for a random time of up to two timeouts. No lease lasts that long, so it is safe with any leader.
+func (d *Driver) HintAtSilence() { d.hintsSilence = true }
+
+// silenceDeadline is when that hint is due.
+func (d *Driver) silenceDeadline() Instant {
+	n := &d.node
+	if !d.hintsSilence || n.role != Follower || n.leader.ID == 0 || n.election.succession != leaderTrusted || !n.mayCampaign() {
+		return never
+	}
+	return n.election.leaderContact + Instant(n.settings.ElectionTimeout)
 }
 
 // Read starts a read and returns the point it must wait for: see [Driver.Resolve]. It
@@ -318,6 +333,8 @@ func (d *Driver) stepUntilIdle(now Instant) {
 			d.input.Kind, d.input.Intact = SnapshotChecked, d.storage.Intact(&d.input.Snapshot)
 		case d.durable > d.node.writes.persisted:
 			d.input.Kind, d.input.Number = Persisted, d.durable
+		case d.silenceDeadline() <= now:
+			d.input.Kind, d.input.Peer = PeerLost, d.node.leader
 		case d.node.Deadline() > now:
 			return
 		}

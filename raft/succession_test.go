@@ -58,6 +58,19 @@ func TestFollowersTakeTurnsAfterAHint(t *testing.T) {
 	tc.expectSuccessor(1)
 }
 
+func TestASilentLeaderHasASuccessorRightAfterOneElectionTimeout(t *testing.T) {
+	tc := newClusterLedBy(t, 5, 2)
+	for _, s := range tc.servers {
+		s.driver.HintAtSilence()
+	}
+	tc.extendLogs(2)
+	tc.server(2).crash()
+	tc.run(timeout - 1)
+	tc.expectSuccessor(0)
+	tc.run(1 + turn/4)
+	tc.expectSuccessor(1)
+}
+
 func TestOnlyAHintAboutTheLeaderCounts(t *testing.T) {
 	tc := newClusterLedBy(t, 4, 1)
 	tc.server(4).restart()

@@ -149,6 +149,7 @@ func (m *mainLoop) open(hosted *hosting.Descriptor) error {
 // start starts the core, if the log has an identity. isNew: it was written just now.
 func (m *mainLoop) start(isNew bool) error {
 	settings := m.config.settings()
+	m.driver.HintAtSilence()
 	refusal := m.driver.Start(&settings, m.config.host.clock, m.log, m)
 	if refusal.Code == raft.EmptyStore {
 		m.comparison.start()

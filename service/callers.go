@@ -65,7 +65,7 @@ type callerKey struct{}
 
 // withCaller is for [http.Server.ConnContext]. Package http sees no TLS in a [peekedConnection].
 func withCaller(ctx context.Context, connection net.Conn) context.Context {
-	return context.WithValue(ctx, callerKey{}, callerOf(handshakeOf(connection)))
+	return context.WithValue(withProbes(ctx, connection), callerKey{}, callerOf(handshakeOf(connection)))
 }
 
 // httpCaller trusts a certificate at a program's own HTTP server only if that has verified it, and while it is valid.

@@ -39,6 +39,9 @@ type countedConnection struct {
 	closing sync.Once
 }
 
+// NetConn returns the connection below.
+func (c *countedConnection) NetConn() net.Conn { return c.Conn }
+
 // Close implements [net.Conn].
 func (c *countedConnection) Close() error {
 	c.closing.Do(func() { c.limit.open.Add(-1) })

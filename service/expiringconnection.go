@@ -41,6 +41,9 @@ func (c *expiringConnection) Write(data []byte) (int, error) {
 	return c.Conn.Write(data)
 }
 
+// NetConn returns the connection below.
+func (c *expiringConnection) NetConn() net.Conn { return c.Conn }
+
 // Close implements [net.Conn].
 func (c *expiringConnection) Close() error {
 	if c.timer != nil {

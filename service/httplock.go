@@ -59,6 +59,7 @@ func (g *httpGateway) lock(w http.ResponseWriter, r *http.Request) (any, error) 
 		g.host.recorder.note(recording.TooManyClients)
 		return nil, refuse(protocol.Busy, fmt.Sprintf("%d requests wait for locks at this server", httpLockWaitersMax))
 	}
+	defer probeWaiter(r)()
 	ctx, cancel := context.WithTimeout(r.Context(), wait+gatewayTimeout)
 	defer cancel()
 	begun, earlier := time.Now(), time.Duration(0)

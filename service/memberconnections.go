@@ -7,15 +7,12 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
@@ -80,12 +77,7 @@ func (c *memberConnections) at(address string) (*grpc.ClientConn, error) {
 		security = pacedCredentials{security, c.paths, address}
 	}
 	connection, err := grpc.NewClient(addressScheme+address, append(slices.Clip(c.options), grpc.WithTransportCredentials(linkCredentials{security}),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}), // a machine without power does not close its connections
-		grpc.WithConnectParams(grpc.ConnectParams{ // by default gRPC pauses for up to two minutes between attempts
-			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},
-			MinConnectTimeout: 2 * time.Second,
-		}),
-		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytes+protocol.ResponseLimitMax)))...)
+		grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytes+protocol.ResponseLimitMax)))...)
 	if err != nil {
 		return nil, refuse(protocol.BadRequest, err.Error())
 	}

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
@@ -95,7 +97,7 @@ func TestAnUnreachableMemberIsDialledOften(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	m := newMemberConnections(nil)
+	m := newMemberConnections(nil, clientconn.Options(environment.Environment{}.Dial)...)
 	defer m.close()
 	connection, err := m.at(listener.Addr().String())
 	if err != nil {

@@ -23,6 +23,7 @@ type pacedConnection struct {
 	open   context.Context //nolint:containedctx // Write takes none, and Close must end its wait.
 	cancel context.CancelCauseFunc
 	member atomic.Pointer[string] // the client address of the other end; nil: it is no member
+	reads  atomic.Uint64          // that have returned
 
 	// gRPC writes in one goroutine at a time.
 	find pathFinder
@@ -33,6 +34,11 @@ func newPacedConnection(plain net.Conn, find pathFinder) *pacedConnection {
 	c := &pacedConnection{Conn: plain, find: find}
 	c.open, c.cancel = context.WithCancelCause(context.Background())
 	return c
+}
+
+func (c *pacedConnection) Read(into []byte) (int, error) {
+	defer c.reads.Add(1)
+	return c.Conn.Read(into)
 }
 
 func (c *pacedConnection) Write(data []byte) (int, error) {
@@ -109,11 +115,19 @@ func (senderAddress) RequireTransportSecurity() bool { return false }
 // paceAnswers has the connection of a request paced from now on, if a member has sent the request.
 func paceAnswers(ctx context.Context) {
 	from := metadata.ValueFromIncomingContext(ctx, fromMetadata)
-	if sender, known := peer.FromContext(ctx); known && len(from) > 0 {
+	if connection := connectionOf(ctx); connection != nil && len(from) > 0 {
+		connection.member.Store(&from[0])
+	}
+}
+
+// connectionOf returns the one on which a request has arrived, or nil.
+func connectionOf(ctx context.Context) *pacedConnection {
+	if sender, known := peer.FromContext(ctx); known {
 		if local, is := sender.LocalAddr.(pacedAddress); is {
-			local.connection.member.Store(&from[0])
+			return local.connection
 		}
 	}
+	return nil
 }
 
 func unaryPacing(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {

@@ -164,6 +164,9 @@ func (c *peekedConnection) Read(into []byte) (int, error) {
 	return n, nil
 }
 
+// NetConn returns the connection below.
+func (c *peekedConnection) NetConn() net.Conn { return c.Conn }
+
 // A muxListener accepts the connections of one protocol.
 type muxListener struct {
 	address     net.Addr

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -247,8 +248,8 @@ func (s *Service) serve(c *Config, host *host) {
 	if c.Server.Dial != nil {
 		env.Dialer = c.Server.Dial
 	}
-	options := append(check.dialOptions(), clientconn.DialIn(env),
-		grpc.WithPerRPCCredentials(senderAddress(c.Server.ClientAddress)))
+	options := slices.Concat(check.dialOptions(), clientconn.Options(environment.NewRedialer(serving, env.Dial).Dial))
+	options = append(options, grpc.WithPerRPCCredentials(senderAddress(c.Server.ClientAddress)))
 	s.connections = newMemberConnections(c.ForwardTLS, options...)
 	s.connections.paths, s.connections.unreachable = host.owned.PathTo, host.noteUnreachable
 	// Forwarded requests carry this server's certificate, which is an operator's: so the client is authorized first.
@@ -259,10 +260,11 @@ func (s *Service) serve(c *Config, host *host) {
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
 		grpc.Creds(pacedCredentials{muxCredentials{insecure.NewCredentials()}, s.connections.paths, ""}),
 		grpc.ChainUnaryInterceptor(
-			unaryPacing, host.traces.unary, unaryTrailers, authorized.unary, check.unary, forwarded.unary),
-		grpc.ChainStreamInterceptor(streamPacing, streamTrailers, authorized.stream, check.stream, forwarded.stream),
+			unaryPacing, host.traces.unary, unaryTrailers, authorized.unary, check.unary, unaryWaiters, forwarded.unary),
+		grpc.ChainStreamInterceptor(
+			streamPacing, streamTrailers, authorized.stream, check.stream, streamWaiters, forwarded.stream),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingInterval, Timeout: pingTimeout}),
 	)
 	api.RegisterKeyValueServer(s.grpc, host)
 	api.RegisterMachineServer(s.grpc, host)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -59,11 +60,15 @@ func (h *host) watch(ctx context.Context, r *api.WatchRequest, keepAlive bool, s
 		defer store.withSleepers(func(s *sleepers) { s.untrack(r.GetPrefix()) })
 	}
 	after, err := h.firstRevision(ctx, r)
-	if err != nil {
+	isLeaderless := errors.Is(err, errLeaderSilent)
+	if err != nil && !isLeaderless {
 		return err
 	}
 	w := watcher{host: h, prefix: r.GetPrefix(), after: h.progress.skip(r.GetPrefix(), after), matched: after, keepAlive: keepAlive}
 	w.exact = r.GetExact()
+	if isLeaderless {
+		return w.sendRest(ctx, after, send)
+	}
 	responses, failed := make(chan *api.WatchResponse), make(chan error, 1)
 	defer close(responses)
 	go func() {
@@ -106,6 +111,23 @@ func (h *host) firstRevision(ctx context.Context, r *api.WatchRequest) (uint64, 
 			r.GetAfter(), view.Revision()), "oldest", fmt.Sprint(view.Revision()), protocol.ServerCluster, fmt.Sprintf("%016x", own))
 	}
 	return r.GetAfter(), nil
+}
+
+// sendRest sends the changes that a server without a leader has, since it may be the only one that remembers them.
+func (w *watcher) sendRest(ctx context.Context, sent uint64, send func(*api.WatchResponse) error) error {
+	for {
+		response, err := w.next(ctx)
+		if err != nil {
+			return err
+		}
+		if response.GetRevision() <= sent {
+			return errLeaderSilent
+		}
+		if err := send(response); err != nil {
+			return err
+		}
+		sent = response.GetRevision()
+	}
 }
 
 // run hands over one response after another.

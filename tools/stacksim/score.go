@@ -33,7 +33,7 @@ func (t *trial) String() string {
 func (o *options) score(ctx context.Context, b *builder, unpatched worker, out io.Writer) error {
 	diffs, err := filepath.Glob(o.Score)
 	if err != nil || len(diffs) == 0 {
-		return fmt.Errorf("no file matches %q: give a pattern such as 'tools/stacksim/fixes/*.diff'", o.Score)
+		return fmt.Errorf("no file matches %q: give a pattern such as 'tools/stacksim/bugs/*.diff'", o.Score)
 	}
 	patched := unpatched
 	unpatched.program = filepath.Join(b.directory, "unpatched.exe") // each build has the same name

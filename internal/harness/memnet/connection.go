@@ -31,10 +31,11 @@ type connection struct {
 	packets         []packet // of which unread consists
 	readBy, writeBy time.Time
 
-	closed    bool
-	silenced  bool
-	failure   error     // why this end's host has forgotten the connection, without telling the other
-	expiresAt time.Time // when it will, since nothing is acknowledged; or zero
+	closed     bool
+	silenced   bool
+	maxSilence time.Duration // 0: the network's
+	failure    error         // why this end's host has forgotten the connection, without telling the other
+	expiresAt  time.Time     // when it will, since nothing is acknowledged; or zero
 }
 
 type packet struct {
@@ -162,10 +163,20 @@ func (c *connection) noteSilence() {
 	switch {
 	case c.answered() && c.other.failure == nil:
 		c.expiresAt = time.Time{}
+	case c.expiresAt.IsZero() && c.maxSilence != 0:
+		c.expiresAt = time.Now().Add(c.maxSilence)
 	case c.expiresAt.IsZero() && c.network.MaxSilence != nil:
 		c.expiresAt = time.Now().Add(c.network.MaxSilence(c.remote))
 	}
 	c.changed.Broadcast()
+}
+
+// SetKeepAliveConfig is that of [net.TCPConn]. It counts from the next silence on.
+func (c *connection) SetKeepAliveConfig(probes net.KeepAliveConfig) error {
+	c.network.mutex.Lock()
+	defer c.network.mutex.Unlock()
+	c.maxSilence = probes.Idle + time.Duration(probes.Count)*probes.Interval
+	return nil
 }
 
 // Close implements [net.Conn].

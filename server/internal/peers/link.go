@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
@@ -112,6 +113,7 @@ func (l *Link) reconnectTimer(backoff time.Duration) <-chan time.Time {
 // Run connects the link whenever there is something to send, and to a member at once, until the context ends.
 func (l *Link) Run(ctx context.Context) {
 	defer l.endProtocol()
+	dial := environment.NewRedialer(ctx, l.config.Dial).Dial
 	for backoff := time.Duration(0); ; {
 		select {
 		case <-ctx.Done():
@@ -123,9 +125,9 @@ func (l *Link) Run(ctx context.Context) {
 		l.mutex.Lock()
 		l.disconnect = disconnect
 		l.mutex.Unlock()
-		connection, err := l.connect(attempt)
+		connection, err := l.connect(attempt, dial)
 		if err != nil && l.switchAddress() {
-			if connection, err = l.connect(attempt); err != nil {
+			if connection, err = l.connect(attempt, dial); err != nil {
 				l.switchAddress()
 			}
 		}
@@ -236,15 +238,17 @@ func (l *Link) endPause() {
 	}
 }
 
-// connect opens a connection. It gives up after a timeout, since a process that is stopped accepts connections and
-// never answers.
-func (l *Link) connect(parent context.Context) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(parent, l.config.ioTimeout())
-	defer cancel()
-	plain, err := l.config.Dial(ctx, l.CurrentAddress())
+// connect opens a connection. The handshake has a timeout of its own, since a process that is stopped accepts
+// connections and never answers.
+func (l *Link) connect(parent context.Context, dial environment.Dialer) (net.Conn, error) {
+	dialling, end := context.WithTimeout(parent, l.config.ioTimeout())
+	plain, err := dial(dialling, l.CurrentAddress())
+	end()
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(parent, l.config.ioTimeout())
+	defer cancel()
 	defer context.AfterFunc(parent, func() { _ = plain.Close() })()
 	connection := plain
 	if l.config.TLS != nil {
@@ -404,7 +408,7 @@ func (l *Link) AskRecord(ctx context.Context) (remembered oldcopy.PeerRecord, an
 		remembered, answered = reply.Remembered, true
 		return Info{}, io.EOF
 	}
-	_, _ = l.connect(ctx)
+	_, _ = l.connect(ctx, l.config.Dial)
 	return remembered, answered
 }
 

@@ -142,10 +142,11 @@ func TestALeaderDialsWhileAnEmptyServerWaitsForItAndBeforeItIsForgotten(t *testi
 			l, last, longest := idleLink(), time.Now(), time.Duration(0)
 			l.config.Logger, l.config.ElectionTimeout = slog.New(slog.DiscardHandler), c.timeout
 			l.config.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
-				if longest, last = max(longest, time.Since(last)), time.Now(); c.silent {
+				longest, last = max(longest, time.Since(last)), time.Now()
+				l.Signal() // a heartbeat
+				if c.silent {
 					<-ctx.Done()
 				}
-				l.Signal() // a heartbeat
 				return nil, fixtures.ErrRefused
 			}
 			l.Signal()
@@ -319,7 +320,7 @@ func TestAFailedHandshakeClosesItsConnection(t *testing.T) {
 		withScriptedLink(t, func(p *scriptedLink) {
 			p.peers["a"] = answering
 			prepare(p)
-			_, err := p.connect(p.context)
+			_, err := p.connect(p.context, p.config.Dial)
 			p.Equal("the result", fmt.Sprint(time.Since(p.Begun), " ", p.failing, " ", err), want)
 			p.Equal("closed", p.last.Load().near.Count("Close") > 0, true)
 		})

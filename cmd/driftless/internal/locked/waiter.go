@@ -51,16 +51,48 @@ func (l *Command) printNotice(ctx context.Context, s cli.Streams, c *client.Clie
 	if !environment.Sleep(ctx, cli.FirstNoticeAfter) {
 		return
 	}
-	fmt.Fprintf(s.Err, "driftless: waiting for the lock %q: 'driftless kv get' shows its holder\n", l.Name)
-	if item, found, err := c.Get(ctx, l.Name, client.Linearizable); err == nil && found && item.TTL == 0 {
+	item, found, err := l.readKey(ctx, c)
+	switch {
+	case ctx.Err() != nil:
+	case err != nil:
+		fmt.Fprintf(s.Err, "driftless: waiting for the lock %q: %v\n", l.Name, notServed(err))
+	default:
+		fmt.Fprintf(s.Err, "driftless: waiting for the lock %q: 'driftless kv get' shows its holder\n", l.Name)
+	}
+	if found && item.TTL == 0 {
 		fmt.Fprintf(s.Err, "driftless: the key %q has no time to live, so it blocks the lock until it is deleted: "+
 			"choose another name, or use 'driftless kv del'\n", l.Name)
 	}
 }
 
+// readKey tells a lock that is taken from a cluster that can't hand it out.
+func (l *Command) readKey(ctx context.Context, c waitingClient) (client.Item, bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return c.Get(ctx, l.Name, client.Linearizable)
+}
+
+func notServed(cause error) error {
+	text := cause.Error()
+	if failure, is := errors.AsType[*client.Error](cause); is {
+		text = failure.Message
+	}
+	return fmt.Errorf("no majority of the servers answers (%s): see 'driftless cluster status'", text)
+}
+
+// A waitingClient is the part of a [client.Client] that the end of a wait needs.
+type waitingClient interface {
+	Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error)
+	io.Closer
+}
+
 // giveUp ends a wait after a signal or, without one, after the timeout. Closing the client settles an acquisition
 // that is still under way, so only its error says whether the lock may have been taken.
-func (l *Command) giveUp(s cli.Streams, c io.Closer, received syscall.Signal, cause error) ending {
+func (l *Command) giveUp(s cli.Streams, c waitingClient, received syscall.Signal, cause error) ending {
+	var unread error
+	if received == 0 && !l.NoWait {
+		_, _, unread = l.readKey(context.Background(), c)
+	}
 	if failure, is := errors.AsType[*client.Error](c.Close()); is && failure.Unknown {
 		return ending{err: s.Fail(cli.ExitUnknown, fmt.Errorf(
 			"the command was not run, but the lock %q may have been taken: if so, it expires after %v", l.Name, l.TTL))}
@@ -72,6 +104,10 @@ func (l *Command) giveUp(s cli.Streams, c io.Closer, received syscall.Signal, ca
 		settled := *failure
 		settled.Unknown = false
 		return ending{err: s.ReportRequestError(&settled)}
+	}
+	if unread != nil {
+		return ending{err: s.Fail(cli.ExitRefused, fmt.Errorf(
+			"the lock %q could not be taken within %v: %w", l.Name, l.timeout(), notServed(unread)))}
 	}
 	return ending{err: s.Fail(cli.ExitRefused, fmt.Errorf("the lock %q was not free within %v", l.Name, l.timeout()))}
 }

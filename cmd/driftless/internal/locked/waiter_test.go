@@ -3,6 +3,7 @@ package locked
 import (
 	"context"
 	"io"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -13,6 +14,18 @@ import (
 type closesWith struct{ err error }
 
 func (c closesWith) Close() error { return c.err }
+
+func (closesWith) Get(context.Context, string, client.Freshness) (client.Item, bool, error) {
+	return client.Item{}, false, &client.Error{Message: "no leader is known"}
+}
+
+func TestAWaiterWithoutAMajorityIsNotToldThatTheLockIsTaken(t *testing.T) {
+	var printed strings.Builder
+	(&Command{Name: "a"}).giveUp(cli.Streams{Err: &printed}, closesWith{}, 0, context.DeadlineExceeded)
+	if got, want := printed.String(), "no majority of the servers answers (no leader is known)"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
 
 func TestAWaiterExitsWithFiveOnlyIfClosingLeavesItsRequestUnsettled(t *testing.T) {
 	unknown := &client.Error{Unknown: true, Err: context.DeadlineExceeded}

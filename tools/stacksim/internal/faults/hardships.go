@@ -44,10 +44,7 @@ func (f *fault) cutPair() {
 
 // forgetConnections is a firewall that forgets those of a client to one server. New ones work at once.
 func (f *fault) forgetConnections() {
-	within := 3 * silenceTime
-	if f.Plan.Tries(plan.DeadConnectionKept) {
-		within = silenceTime
-	}
+	const within = failoverTime
 	f.clients.AwaitService()
 	f.Network.Silence(workload.Hosts[0], f.host)
 	if err := f.clients.Write(context.Background(), plan.GoClient, 0, within); errors.Is(err, context.DeadlineExceeded) {
@@ -58,11 +55,7 @@ func (f *fault) forgetConnections() {
 
 // slowNames has every party connect anew, while the first name server is down.
 func (f *fault) slowNames() {
-	longest := 800 * time.Millisecond
-	if f.Plan.Tries(plan.LookupsRestart) {
-		longest = 5 * time.Second
-	}
-	f.LookupTime = f.upTo(longest)
+	f.LookupTime = plan.OneOf(f.random, 5*time.Second, f.upTo(5*time.Second))
 	f.Logf("fault", "LOOKUPS take %v", f.LookupTime)
 	f.resetAll()
 	f.endure()
@@ -79,10 +72,11 @@ func (f *fault) renumber() {
 		}
 		for some := range slices.Chunk(f.servers, size) {
 			f.moveTogether(some)
+			time.Sleep(followTime)
 		}
 	}
 	move()
-	if f.Plan.Entry == plan.Names || f.Plan.Tries(plan.ClientStays) && !atOnce && len(f.Members()) > 1 {
+	if f.Plan.Entry == plan.Names || f.Plan.Entry == plan.Balancer || !atOnce && len(f.Members()) > 1 {
 		f.clients.AwaitService()
 	}
 	move()
@@ -101,8 +95,10 @@ func (f *fault) moveTogether(servers []*world.Machine) {
 	}
 	start()
 	f.AwaitHealth()
-	time.Sleep(reportTime)
 }
+
+// followTime is how long clients need to learn of a member's new address, by docs/reference/limits.md.
+const followTime = 7 * time.Second
 
 // neededFile matches those without which a server does not start.
 var neededFile = regexp.MustCompile(`^(log-|snapshot-|package)`)

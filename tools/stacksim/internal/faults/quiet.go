@@ -15,9 +15,11 @@ const (
 	promptTime   = time.Second
 	handOverTime = 2 * time.Second
 	failoverTime = 5 * time.Second
-	silenceTime  = 9 * time.Second
+	silenceTime  = 6 * time.Second
 	// successionTime is less than any election timer, and enough for a split vote.
 	successionTime = 350 * time.Millisecond
+	// electionTimeout is the default.
+	electionTimeout = 500 * time.Millisecond
 	// callTimeMax is how long one call of a custom machine may take until another server takes the lead.
 	callTimeMax = 10 * time.Second
 )
@@ -94,9 +96,12 @@ func (f *fault) failOver(m *world.Machine) {
 	d, end := workload.Demand{Within: failoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
 	if f.oneIn(3) {
 		d.Within, d.Silent, end = silenceTime, true, m.PowerOff
-	} else if !f.Plan.Cluster.Leases {
-		f.running.Go(f.expectSuccessor)
 	}
+	leaderless := successionTime
+	if f.Plan.Cluster.Leases || d.Silent {
+		leaderless += electionTimeout
+	}
+	f.running.Go(func() { f.expectSuccessor(leaderless) })
 	f.setTraps(false)
 	f.Troubles++
 	defer end()()
@@ -110,14 +115,14 @@ func (f *fault) failOver(m *world.Machine) {
 	f.clients.AwaitService()
 }
 
-// expectSuccessor demands that a cluster is never long without a leader, just after a server's process has ended.
-func (f *fault) expectSuccessor() {
+// expectSuccessor demands that a cluster is never long without a leader, just after it has lost a server.
+func (f *fault) expectSuccessor(within time.Duration) {
 	led := f.Now() - f.Stalled
-	for range 50 {
+	for range 100 {
 		if time.Sleep(10 * time.Millisecond); f.HasLeader() || !f.Quiet {
 			led = f.Now() - f.Stalled
-		} else if f.Now()-f.Stalled-led > successionTime {
-			f.Fail(result.Prompt, "no server leads, %v after the leader's process has ended", successionTime)
+		} else if f.Now()-f.Stalled-led > within {
+			f.Fail(result.Prompt, "no server leads, %v after the leader was lost", within)
 		}
 	}
 }

@@ -13,10 +13,6 @@ type Finding string
 
 // The known findings. README.md explains each.
 const (
-	ClientStays              Finding = "client-stays"
-	DeadConnectionKept       Finding = "dead-connection-kept"
-	LookupsRestart           Finding = "lookups-restart"
-	SilentWaiters            Finding = "silent-waiters"
 	FirstStateAssumed        Finding = "first-state-assumed"
 	CallbackStallsLoop       Finding = "callback-stalls-loop"
 	RecoveryIsOneTransaction Finding = "recovery-is-one-transaction"
@@ -30,10 +26,6 @@ const (
 
 // findings say which seeds can show each finding.
 var findings = map[Finding]func(Plan) bool{
-	ClientStays:              func(p Plan) bool { return p.Entry == Balancer || p.Entry == SomeAddresses || p.Has(Renumber) },
-	DeadConnectionKept:       having(DeadConnection),
-	LookupsRestart:           having(SlowNames),
-	SilentWaiters:            func(p Plan) bool { return p.Load.Contenders > 0 },
 	FirstStateAssumed:        func(p Plan) bool { return p.Cluster.Machine == Durable },
 	CallbackStallsLoop:       having(SlowCall),
 	RecoveryIsOneTransaction: func(p Plan) bool { return p.Cluster.Machine == Durable && p.Limits["commitBytes"] > 0 },

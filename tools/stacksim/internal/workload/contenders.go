@@ -11,7 +11,6 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -26,11 +25,7 @@ type contender struct {
 func (h *host) contend(ctx context.Context) {
 	c := &contender{host: h, self: seeded.Process{AtSite: h.process.AtSite}}
 	c.self.Enter()
-	entrances := h.lastingEntrances()
-	if h.world.Plan.Entry == plan.Balancer { // A contender may wait until its server is back.
-		entrances = h.world.Entrances(plan.Balancer)
-	}
-	c.own = h.newClient(entrances, 0)
+	c.own = h.newClient(h.entrances(), 0)
 	defer c.own.Close() //nolint:errcheck // as in host.close
 	for h.think(ctx) {
 		h.busy++

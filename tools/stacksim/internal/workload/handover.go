@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -78,31 +78,35 @@ func (h *host) leaveQueue(key string, patience time.Duration) {
 // failedWaitersTime is by how much waiters that have failed may delay a free lock, however many they are.
 const failedWaitersTime = 5 * time.Second
 
-// handOverPastFailures freezes a program that holds a lock, and has further waiters for it. Some of these programs are
-// killed later. The waiter behind them must get the lock soon after it has expired.
+// doomedHost is that of a program which holds a lock, has further waiters for it, and then fails.
+var doomedHost = memhosts.Host(203)
+
+// handOverPastFailures freezes such a program, kills it, or takes its machine away. The waiter behind it must get the
+// lock soon after that has expired.
 func (l *Workload) handOverPastFailures(within time.Duration) {
 	const ttl, arrivalTime = 2 * time.Second, 500 * time.Millisecond
 	w, h, key := l.world, seeded.OneOf(l.hosts...), l.newLastingClaim().key
-	waiters := rand.N(3)
-	if w.Plan.Tries(plan.SilentWaiters) {
-		waiters = rand.N(25)
-	}
-	within += ttl + 2*time.Second + min(time.Duration(waiters)*time.Second, failedWaitersTime)
-
-	network := w.Connect(h.address)
-	doomed := &host{Workload: l, dial: w.Dialer(network), tls: h.tls}
+	waiters, losesPower := rand.N(seeded.OneOf(3, 25)), rand.N(2) == 0
+	within += ttl + 2*time.Second + min(time.Duration(waiters)*ttl, failedWaitersTime)
+	doomed := l.newHost(doomedHost, h.tls)
 	var failing seeded.Process
 	var program sync.WaitGroup
+	defer doomed.close()
 	defer program.Wait()
+	defer doomed.network.Kill()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	program.Go(func() {
 		failing.Enter()
-		own := doomed.newClient(l.lastingEntrances(), w.Cluster)
+		own := doomed.newClient(l.entrances(), w.Cluster)
 		defer own.Close() //nolint:errcheck // as in host.close
 		var calls sync.WaitGroup
 		for range 1 + waiters {
-			calls.Go(func() { _, _ = l.claim(ctx, own.Lock, &claim{key: key, ttl: ttl}, time.Minute) })
+			if c := (&claim{key: key, ttl: ttl}); losesPower && rand.N(2) == 0 { // Nothing shows a frozen one over HTTP.
+				calls.Go(func() { _ = doomed.claimOverHTTP(c, time.Minute) })
+			} else {
+				calls.Go(func() { _, _ = l.claim(ctx, own.Lock, c, time.Minute) })
+			}
 		}
 		calls.Wait()
 		<-ctx.Done()
@@ -110,10 +114,12 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	time.Sleep(2 * arrivalTime)
 	failing.Pause(time.Minute)
 	defer failing.Resume()
-	if rand.N(2) == 0 {
-		defer time.AfterFunc(ttl/2+rand.N(ttl), network.Kill).Stop()
+	if losesPower {
+		w.Network.PowerOff(doomedHost)
+		defer w.Network.PowerOn(doomedHost)
+	} else if rand.N(2) == 0 {
+		defer time.AfterFunc(ttl/2+rand.N(ttl), doomed.network.Kill).Stop()
 	}
-
 	isLate, next := l.stopwatch(within), &claim{key: key, ttl: time.Hour}
 	if rand.N(3) == 0 {
 		_ = h.claimOverHTTP(next, time.Minute) // The claim has the error.

@@ -29,6 +29,7 @@ import (
 type host struct {
 	*Workload
 	address string
+	network *memnet.Process
 	dial    memnet.Dialer
 	tls     *tls.Config
 	client  *client.Client
@@ -40,11 +41,12 @@ type host struct {
 func (l *Workload) newHost(address string, settings *tls.Config) *host {
 	l.process.Enter() // for the goroutines of the connections
 	defer seeded.Leave()
+	network := l.world.Connect(address)
 	h := &host{
-		Workload: l, address: address, dial: l.world.Dialer(l.world.Connect(address)), tls: settings,
+		Workload: l, address: address, network: network, dial: l.world.Dialer(network), tls: settings,
 		grpc: map[string]*grpc.ClientConn{},
 	}
-	h.client = h.newClient(l.lastingEntrances(), 0)
+	h.client = h.newClient(l.entrances(), 0)
 	h.http = &http.Client{Transport: &http.Transport{
 		TLSClientConfig: h.tls.Clone(), TLSHandshakeTimeout: 5 * time.Second,
 		DialContext: func(ctx context.Context, _, to string) (net.Conn, error) { return h.dial(ctx, to) },
@@ -52,13 +54,8 @@ func (l *Workload) newHost(address string, settings *tls.Config) *host {
 	return h
 }
 
-// lastingEntrances returns the addresses for a client that has to live through all faults.
-func (l *Workload) lastingEntrances() []string {
-	if p := &l.world.Plan; p.Entry == plan.Names || p.Tries(plan.ClientStays) {
-		return l.world.Entrances(p.Entry)
-	}
-	return l.world.Addresses()
-}
+// entrances returns the addresses that a client of this seed is given.
+func (l *Workload) entrances() []string { return l.world.Entrances(l.world.Plan.Entry) }
 
 // connection returns the plain gRPC connection to an address.
 func (h *host) connection(address string) *grpc.ClientConn {

@@ -115,6 +115,7 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 			if err != nil {
 				if reasonOf(err) == protocol.Forgotten {
 					w.forgottenAt = h.world.Now()
+					h.checkNoneRemembers(w, cluster)
 				}
 				return err
 			}
@@ -126,6 +127,29 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 		seeded.Sleep(ctx, rand.N(2*time.Second))
 	}
 	return nil
+}
+
+// checkNoneRemembers asks each running server for the change that the Go client has given up. Under a fault, the client
+// may not have reached the one that has it.
+func (h *host) checkNoneRemembers(w *watcher, cluster uint64) {
+	if !h.world.Quiet || w.present.Latest != 0 {
+		return
+	}
+	wanted := &api.WatchRequest{Prefix: w.present.Prefix, After: new(w.present.Reached), Cluster: cluster}
+	for _, m := range h.world.Members() {
+		if m.Process == nil {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+		stream, err := api.NewKeyValueClient(h.connection(m.Address())).Watch(ctx, wanted)
+		if err == nil {
+			h.world.Evaluate(result.RefusalsTrue)
+			if response, _ := stream.Recv(); len(response.GetEvents()) > 0 {
+				h.world.Fail(result.RefusalsTrue, "%s has ended with FORGOTTEN, and %s has its next change", w.name, m.Name)
+			}
+		}
+		cancel()
+	}
 }
 
 func (l *Workload) deliver(w *watcher, e model.Event) {
@@ -255,7 +279,7 @@ func (l *Workload) checkWatchers(revision uint64) error {
 }
 
 // forgottenDelay is how much longer than a quiet round a watch may take to end, while a server is silent.
-const forgottenDelay = 10 * time.Second
+const forgottenDelay = 13 * time.Second
 
 // checkLateWatchers waits, and returns an error unless each watcher that lacks a revision had the manual's reason: only
 // a silent server could still have its next change. Such a watch ends with FORGOTTEN. One that just continues was late.

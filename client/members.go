@@ -1,0 +1,137 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/connectivity"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// followInterval is how often a client asks for the members, if no status has told it. A client follows any replacement
+// of servers that leaves it one member for so long.
+const followInterval = 5 * time.Second
+
+// memberLists are what statuses have said of the members. The mutex of [servers] guards them.
+type memberLists struct {
+	byCluster   map[uint64]*api.StatusResponse // A status may come before the client has chosen its cluster.
+	confirmedAt time.Time                      // by a server of the client's cluster that has a leader
+	isFollowed  bool
+}
+
+// isBetterInformed reports whether a status replaces an earlier one. A server that lags or is cut off has an old list.
+func isBetterInformed(status, earlier *api.StatusResponse) bool {
+	switch {
+	case len(status.GetMembers()) == 0:
+		return false
+	case earlier == nil:
+		return true
+	}
+	return status.GetLeader() != 0 && (status.GetCommit() >= earlier.GetCommit() || status.GetLeader() == status.GetId())
+}
+
+// noteMembers takes in a status, which may be nil.
+func (s *servers) noteMembers(status *api.StatusResponse) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	cluster := status.GetCluster()
+	if isBetterInformed(status, s.members.byCluster[cluster]) {
+		s.members.byCluster[cluster] = status
+		s.adoptMembers()
+	}
+	if cluster == s.cluster.Load() && status.GetLeader() != 0 {
+		s.members.confirmedAt = time.Now()
+	}
+}
+
+// adoptMembers makes the members of the client's cluster known, and forgets the former ones that are gone. The caller
+// holds the mutex.
+func (s *servers) adoptMembers() {
+	listed := s.members.byCluster[s.cluster.Load()].GetMembers()
+	if len(listed) == 0 || s.context.Err() != nil {
+		return
+	}
+	for _, known := range s.known {
+		known.isMember = false
+	}
+	for _, m := range listed {
+		if address := m.GetClientAddress(); address != "" {
+			_, _ = s.memberAt(address) // Nothing answers at an invalid one.
+		}
+	}
+	s.known = slices.DeleteFunc(slices.Clone(s.known), func(known *server) bool {
+		isInUse := known.isLent || known == s.search.leader || known.connection.GetState() == connectivity.Ready
+		if known.configured || known.isMember || isInUse {
+			return false
+		}
+		_ = known.connection.Close() // Its callers try another.
+		return true
+	})
+	if !s.members.isFollowed {
+		s.members.isFollowed = true
+		s.tasks.Go(s.followMembers)
+	}
+}
+
+// memberAt is atLocked for an address that a server has given as a member's.
+func (s *servers) memberAt(address string) (*server, error) {
+	member, err := s.atLocked(address)
+	if err == nil {
+		member.isMember = true
+		member.allowForwarding.Store(true)
+	}
+	return member, err
+}
+
+// learnMembers asks the server for the members of its cluster unless a status has listed them, and does not wait.
+func (s *server) learnMembers(cluster uint64) {
+	s.servers.mutex.Lock()
+	isListed := s.servers.members.byCluster[cluster] != nil
+	s.servers.mutex.Unlock()
+	if cluster != 0 && !isListed {
+		s.servers.start(func() { _, _ = s.probe(s.servers.context, func() {}) }) // The next look asks again.
+	}
+}
+
+// followMembers keeps the list up to date, also while the client is idle or all its requests succeed.
+func (s *servers) followMembers() {
+	var failed *server
+	for wait := followInterval; pause(s.context, wait) == nil; {
+		if wait = s.untilMembersAreDue(); wait > 0 {
+			failed = nil
+			continue
+		}
+		asked := s.connected()
+		if asked == nil || failed != nil {
+			asked, _ = s.next(failed) // It fails only when the client is closed.
+		}
+		if asked == nil || !asked.askForMembers() {
+			break
+		}
+		failed, wait = asked, time.Second // Unless it has confirmed them.
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.members.isFollowed = false
+}
+
+func (s *servers) untilMembersAreDue() time.Duration {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return followInterval - time.Since(s.members.confirmedAt)
+}
+
+// askForMembers reports whether the client may ask again. Each refusal by the access rules is an incident for operators.
+func (s *server) askForMembers() bool {
+	ctx, cancel := context.WithCancel(s.servers.context)
+	defer cancel()
+	defer s.whileUseful(cancel)()
+	status, err := s.probe(ctx, func() {})
+	if err == nil && status.GetLeader() == 0 {
+		s.suspect()
+	}
+	return err == nil || errorOf(err).Reason != protocol.NotAllowed
+}

@@ -1,0 +1,237 @@
+package client
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/attributes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/resolver"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// A connection is not a server. A firewall may forget it while new ones work, and a balancer may have led it to a server
+// that is now cut off. So a connection that has been useless for two seconds is replaced. It is useless if nothing
+// arrives, or if its server has no leader in the client's cluster.
+//
+// While callers depend on a connection, one goroutine looks at it, and asks for the server's status now and then. Any byte
+// counts as an answer, so a slow link that is busy is not taken for a dead one.
+
+const (
+	lookInterval = 250 * time.Millisecond
+	// These count looks and not time, since the client itself may have been paused.
+	looksPerProbe = 3
+	uselessLooks  = 8
+	// doublingsMax lets a silence last about as long as gRPC's keepalive does.
+	doublingsMax = 3
+)
+
+// A look is what one interval has shown of an open connection.
+type look struct {
+	isHeard     bool // Bytes have arrived.
+	canProbe    bool // It has a stream left for that.
+	lacksLeader bool
+	// silences counts the connections that were closed since the last answer. A long request on a narrow link is silent
+	// too, and must not be restarted for ever.
+	silences int
+}
+
+// A verdict says what becomes of a connection.
+type verdict int
+
+const (
+	keepIt    verdict = iota
+	replaceIt         // Calls under way may end on it, such as the backup of a server without a majority.
+	closeIt
+)
+
+// uselessness counts for how many looks a connection has been useless.
+type uselessness struct{ silent, leaderless int }
+
+func (u *uselessness) judge(l look) verdict {
+	if l.isHeard {
+		u.silent = 0
+	} else if l.canProbe {
+		u.silent++
+	}
+	if l.lacksLeader {
+		u.leaderless++
+	} else {
+		u.leaderless = 0
+	}
+	switch {
+	case u.silent >= uselessLooks<<min(l.silences, doublingsMax):
+		return closeIt
+	case u.leaderless >= uselessLooks:
+		return replaceIt
+	}
+	return keepIt
+}
+
+// A connectionWatch is that of one server's address.
+type connectionWatch struct {
+	present    atomic.Pointer[watchedConnection] // nil before the first
+	replaced   atomic.Uint64                     // how many connections were
+	silences   atomic.Int32                      // see [look]
+	silentFrom atomic.Pointer[time.Time]         // when the last one was closed; nil once a byte has arrived since
+
+	// The server's mutex guards these.
+	streams   map[*context.CancelFunc]struct{} // nil while no goroutine looks
+	looksOwed int                              // even without any streams
+}
+
+// A watchedConnection is one of TCP.
+type watchedConnection struct {
+	net.Conn
+	watch       *connectionWatch
+	isHeard     atomic.Bool // since the last look
+	lacksLeader atomic.Bool
+}
+
+// Read implements [net.Conn].
+func (c *watchedConnection) Read(into []byte) (int, error) {
+	count, err := c.Conn.Read(into)
+	if count > 0 && !c.isHeard.Swap(true) {
+		c.watch.silentFrom.Store(nil)
+	}
+	return count, err
+}
+
+func (w *connectionWatch) lacksLeader() bool {
+	present := w.present.Load()
+	return present != nil && present.lacksLeader.Load()
+}
+
+// noteAnswer takes in that a request or a watch was served.
+func (w *connectionWatch) noteAnswer() {
+	if w.silences.Load() != 0 {
+		w.silences.Store(0)
+	}
+}
+
+// whileUseful has a stream ended if its connection becomes useless, until the returned function is called.
+func (s *server) whileUseful(end context.CancelFunc) (stop func()) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.beginLooking()
+	s.watch.streams[&end] = struct{}{}
+	return func() {
+		s.mutex.Lock()
+		defer s.mutex.Unlock()
+		delete(s.watch.streams, &end)
+	}
+}
+
+// suspect has the connection looked at for a moment, since a request has failed or is late.
+func (s *server) suspect() {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.beginLooking()
+	s.watch.looksOwed = 2 * looksPerProbe
+}
+
+func (s *server) beginLooking() {
+	if s.watch.streams == nil {
+		s.watch.streams = map[*context.CancelFunc]struct{}{}
+		s.servers.start(s.lookWhileWanted)
+	}
+}
+
+// isLookWanted reports whether callers still depend on the connection. If not, the goroutine must return.
+func (s *server) isLookWanted() bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.watch.looksOwed = max(0, s.watch.looksOwed-1)
+	if len(s.watch.streams) > 0 || s.watch.looksOwed > 0 {
+		return true
+	}
+	s.watch.streams = nil
+	if present := s.watch.present.Load(); present != nil {
+		present.lacksLeader.Store(false) // It would never be corrected.
+	}
+	return false
+}
+
+func (s *server) lookWhileWanted() {
+	ctx, cancel := context.WithCancel(s.servers.context)
+	defer cancel()
+	var judged *watchedConnection
+	var useless uselessness
+	var isProbeUnsent atomic.Bool
+	for looks := 0; pause(ctx, lookInterval) == nil && s.isLookWanted(); looks++ {
+		present := s.watch.present.Load()
+		if s.connection.GetState() != connectivity.Ready { // An attempt to connect has its own limits.
+			continue
+		}
+		if present != judged {
+			judged, useless = present, uselessness{}
+		}
+		verdict := useless.judge(look{
+			isHeard: present.isHeard.Swap(false), canProbe: !isProbeUnsent.Load(),
+			lacksLeader: present.lacksLeader.Load(), silences: int(s.watch.silences.Load()),
+		})
+		if verdict != keepIt {
+			s.replace(present, verdict)
+			judged = nil
+		} else if looks%looksPerProbe == 0 && isProbeUnsent.CompareAndSwap(false, true) {
+			s.servers.tasks.Go(func() { s.judgeStatus(ctx, present, func() { isProbeUnsent.Store(false) }) })
+		}
+	}
+}
+
+// judgeStatus asks whether the server at the end of a connection has a leader.
+func (s *server) judgeStatus(ctx context.Context, of *watchedConnection, sent func()) {
+	status, err := s.probe(ctx, sent)
+	switch own := s.servers.cluster.Load(); {
+	case err == nil:
+		of.lacksLeader.Store(status.GetLeader() == 0 || own != 0 && status.GetCluster() != own)
+	case errorOf(err).Reason == protocol.Stopped:
+		of.lacksLeader.Store(true)
+	}
+}
+
+// probe asks for the status, and notes its members. It calls a function once the connection has a stream for that.
+func (s *server) probe(ctx context.Context, sent func()) (*api.StatusResponse, error) {
+	ctx, cancel := context.WithCancel(metadata.AppendToOutgoingContext(ctx, "traceparent", protocol.NotSampled))
+	defer cancel()
+	stream, err := s.connection.NewStream(ctx, new(grpc.StreamDesc), api.Cluster_Status_FullMethodName)
+	sent()
+	if err != nil {
+		return nil, err
+	}
+	defer time.AfterFunc(requestTimeout, cancel).Stop()
+	status := new(api.StatusResponse)
+	_ = stream.SendMsg(new(api.StatusRequest)) // The receive gets the error.
+	if err := stream.RecvMsg(status); err != nil {
+		return nil, err
+	}
+	s.servers.noteMembers(status)
+	return status, nil
+}
+
+// replace dials the address again, and ends the streams that have depended on the old connection.
+func (s *server) replace(old *watchedConnection, v verdict) {
+	s.resolver.UpdateState(resolved(s.address, s.watch.replaced.Add(1)))
+	if v == closeIt {
+		s.watch.silences.Add(1)
+		s.watch.silentFrom.Store(new(time.Now()))
+		_ = old.Close() // gRPC fails its calls.
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for end := range s.watch.streams {
+		(*end)()
+	}
+}
+
+// resolved makes an address look new to gRPC, which then opens another connection, and closes the old one after its last
+// call.
+func resolved(address string, generation uint64) resolver.State {
+	return resolver.State{Addresses: []resolver.Address{{Addr: address, Attributes: attributes.New("generation", generation)}}}
+}

@@ -1,0 +1,59 @@
+package client
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+func TestAServerWithNoStreamLeftForAProbeIsNotTakenForSilent(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		fake := &fakeServer{fake: f, address: "a", listener: bufconn.Listen(16 << 10), watch: quietWatch}
+		f.servers["a"] = fake
+		narrow := grpc.NewServer(grpc.MaxConcurrentStreams(1))
+		api.RegisterKeyValueServer(narrow, fake)
+		go narrow.Serve(fake.listener)
+		defer narrow.Stop()
+
+		s := f.serverOf(f.client("a"), "a")
+		ctx, cancel := context.WithCancel(f.ctx)
+		defer cancel()
+		if _, err := api.NewKeyValueClient(s.connection).Watch(ctx, &api.WatchRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		defer s.whileUseful(cancel)()
+		time.Sleep(2 * uselessLooks * lookInterval)
+		if err := ctx.Err(); err != nil {
+			t.Errorf("got %v, want a watch that goes on", err)
+		}
+	})
+}
+
+func TestAConnectionIsGivenUpAfterTwoUselessSeconds(t *testing.T) {
+	for name, c := range map[string]struct {
+		each  look
+		want  verdict
+		after time.Duration
+	}{
+		"a silent one":                {look{canProbe: true}, closeIt, 2 * time.Second},
+		"after one was closed":        {look{canProbe: true, silences: 1}, closeIt, 4 * time.Second},
+		"after many were":             {look{canProbe: true, silences: 99}, closeIt, 16 * time.Second},
+		"one without a leader":        {look{isHeard: true, lacksLeader: true}, replaceIt, 2 * time.Second},
+		"a busy one":                  {look{isHeard: true, canProbe: true}, keepIt, time.Minute},
+		"one that can't be asked yet": {look{}, keepIt, time.Minute},
+	} {
+		var u uselessness
+		got, after := keepIt, time.Duration(0)
+		for ; got == keepIt && after < time.Minute; after += lookInterval {
+			got = u.judge(c.each)
+		}
+		if got != c.want || after != c.after {
+			t.Errorf("%s: got %d after %v, want %d after %v", name, got, after, c.want, c.after)
+		}
+	}
+}

@@ -1,0 +1,128 @@
+package environment
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"sync"
+	"time"
+)
+
+const (
+	// attemptTimeout allows for a name whose first two name servers are down.
+	attemptTimeout = 15 * time.Second
+	// handOverTimeout is longer than any caller pauses between two dials.
+	handOverTimeout = 3 * time.Second
+)
+
+// A Redialer is for callers that give a dial little time, and then dial again. That suits a host which may be down, but
+// would restart a slow name lookup for ever. So an attempt outlasts its caller, and serves a later one:
+//
+//	callers   |--- 2 s ---|  |--- 2 s ---|  |-- gets the connection
+//	attempts  |------------ lookup of 5 s ----^
+//	                         |---------------- cancelled
+type Redialer struct {
+	owner context.Context //nolint:containedctx // It ends the attempts that have outlasted their callers.
+	dial  Dialer
+
+	mutex     sync.Mutex
+	byAddress map[string]*attempts
+}
+
+// attempts are those that are under way for one address.
+type attempts struct {
+	context   context.Context //nolint:containedctx // It ends when one of them has served a caller.
+	end       context.CancelFunc
+	connected chan net.Conn
+	count     int
+	failure   error // of the last one that has failed, or nil
+}
+
+// NewRedialer returns one whose attempts end with a context.
+func NewRedialer(owner context.Context, dial Dialer) *Redialer {
+	return &Redialer{owner: owner, dial: dial, byAddress: map[string]*attempts{}}
+}
+
+// Dial begins an attempt. It returns the connection of that one or of an earlier one, whichever comes first. An address
+// has one caller at a time.
+func (r *Redialer) Dial(ctx context.Context, address string) (net.Conn, error) {
+	a, failed := r.join(address), make(chan error, 1)
+	select {
+	case connection := <-a.connected:
+		a.end()
+		r.leave(address, a, nil)
+		return connection, nil
+	default:
+	}
+	go func() { // It ends with the owner, at the latest.
+		err := r.attempt(a, address)
+		r.leave(address, a, err)
+		if err != nil {
+			failed <- err
+		}
+	}()
+	select {
+	case connection := <-a.connected:
+		a.end()
+		return connection, nil
+	case err := <-failed:
+		return nil, err
+	case <-ctx.Done():
+		return nil, r.lateError(address, a)
+	}
+}
+
+// attempt connects, and offers the connection to the callers for a while.
+func (r *Redialer) attempt(a *attempts, address string) error {
+	ctx, cancel := context.WithTimeout(a.context, attemptTimeout)
+	defer cancel()
+	connection, err := r.dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	select {
+	case a.connected <- connection:
+		return nil
+	case <-a.context.Done():
+	case <-time.After(handOverTimeout):
+	}
+	_ = connection.Close() // Nothing was written.
+	return a.context.Err()
+}
+
+func (r *Redialer) join(address string) *attempts {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	a := r.byAddress[address]
+	if a == nil || a.context.Err() != nil {
+		a = &attempts{connected: make(chan net.Conn)}
+		a.context, a.end = context.WithCancel(r.owner)
+		r.byAddress[address] = a
+	}
+	a.count++
+	return a
+}
+
+func (r *Redialer) leave(address string, a *attempts, failure error) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	a.failure = failure
+	if a.count--; a.count > 0 {
+		return
+	}
+	a.end()
+	if r.byAddress[address] == a {
+		delete(r.byAddress, address)
+	}
+}
+
+// lateError is that of a caller whose time is up. An earlier attempt may know why, such as that the name is unknown.
+func (r *Redialer) lateError(address string, a *attempts) error {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if a.failure != nil {
+		return a.failure
+	}
+	return fmt.Errorf("dial tcp %s: %w", address, os.ErrDeadlineExceeded)
+}
