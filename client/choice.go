@@ -13,7 +13,7 @@ import "google.golang.org/grpc/connectivity"
 type addressFacts struct {
 	isConfigured, isMember bool
 	state                  connectivity.State
-	lacksLeader            bool // Its server has last said that it has no leader in the client's cluster.
+	isInDoubt              bool // Its server has not answered a probe, or has no leader in the client's cluster.
 	hasJustFailed          bool // The caller's last attempt went there.
 }
 
@@ -22,7 +22,7 @@ type rank int
 
 const (
 	promising rank = iota
-	leaderless
+	inDoubt
 	connecting
 	justFailed
 	unreachable
@@ -39,8 +39,8 @@ func rankOf(f addressFacts) rank {
 		return justFailed
 	case f.state == connectivity.Connecting:
 		return connecting
-	case f.lacksLeader:
-		return leaderless
+	case f.isInDoubt:
+		return inDoubt
 	}
 	return promising
 }

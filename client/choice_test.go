@@ -13,7 +13,7 @@ func TestTheBestAddressIsChosenAndEqualOnesTakeTurns(t *testing.T) {
 	member := func(state connectivity.State) addressFacts { return addressFacts{isMember: true, state: state} }
 	ready, down := given(connectivity.Ready), given(connectivity.TransientFailure)
 	failed, leaderless := ready, ready
-	failed.hasJustFailed, leaderless.lacksLeader = true, true
+	failed.hasJustFailed, leaderless.isInDoubt = true, true
 	for name, c := range map[string]struct {
 		facts []addressFacts // The last choice was the first.
 		want  int

@@ -160,7 +160,7 @@ func (s *servers) nextLocked(failed *server) *server {
 func (s *server) facts(failed *server) addressFacts {
 	return addressFacts{
 		isConfigured: s.configured, isMember: s.isMember, state: s.connection.GetState(),
-		lacksLeader: s.watch.lacksLeader(), hasJustFailed: s == failed,
+		isInDoubt: s.watch.isInDoubt(), hasJustFailed: s == failed,
 	}
 }
 

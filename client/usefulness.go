@@ -34,9 +34,10 @@ const (
 
 // A look is what one interval has shown of an open connection.
 type look struct {
-	isHeard     bool // Bytes have arrived.
-	canProbe    bool // It has a stream left for that.
-	lacksLeader bool
+	isHeard      bool // Bytes have arrived.
+	canProbe     bool // It has a stream left for that.
+	followsProbe bool
+	lacksLeader  bool
 	// silences counts the connections that were closed since the last answer. A long request on a narrow link is silent
 	// too, and must not be restarted for ever.
 	silences int
@@ -52,13 +53,22 @@ const (
 )
 
 // uselessness counts for how many looks a connection has been useless.
-type uselessness struct{ silent, leaderless int }
+type uselessness struct {
+	silent, leaderless int
+	unanswered         int // of the silent ones, those since a probe
+}
+
+// isInDoubt reports whether the connection is about to be found useless.
+func (u *uselessness) isInDoubt() bool { return u.unanswered >= 2 || u.leaderless > 0 }
 
 func (u *uselessness) judge(l look) verdict {
 	if l.isHeard {
-		u.silent = 0
+		u.silent, u.unanswered = 0, 0
 	} else if l.canProbe {
 		u.silent++
+	}
+	if !l.isHeard && (l.followsProbe || u.unanswered > 0) {
+		u.unanswered++
 	}
 	if l.lacksLeader {
 		u.leaderless++
@@ -92,6 +102,7 @@ type watchedConnection struct {
 	watch       *connectionWatch
 	isHeard     atomic.Bool // since the last look
 	lacksLeader atomic.Bool
+	isInDoubt   atomic.Bool
 }
 
 // Read implements [net.Conn].
@@ -103,9 +114,9 @@ func (c *watchedConnection) Read(into []byte) (int, error) {
 	return count, err
 }
 
-func (w *connectionWatch) lacksLeader() bool {
+func (w *connectionWatch) isInDoubt() bool {
 	present := w.present.Load()
-	return present != nil && present.lacksLeader.Load()
+	return present != nil && present.isInDoubt.Load()
 }
 
 // noteAnswer takes in that a request or a watch was served.
@@ -153,9 +164,24 @@ func (s *server) isLookWanted() bool {
 	}
 	s.watch.streams = nil
 	if present := s.watch.present.Load(); present != nil {
-		present.lacksLeader.Store(false) // It would never be corrected.
+		present.lacksLeader.Store(false) // They would never be corrected.
+		present.isInDoubt.Store(false)
 	}
 	return false
+}
+
+func (s *server) hasStreams() bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return len(s.watch.streams) > 0
+}
+
+// prepareOthers dials and probes all addresses, so that streams which are about to move find a good one at once. Two
+// addresses may lead to the same frozen server.
+func (s *servers) prepareOthers() {
+	for _, other := range s.candidates() {
+		other.suspect()
+	}
 }
 
 func (s *server) lookWhileWanted() {
@@ -174,8 +200,12 @@ func (s *server) lookWhileWanted() {
 		}
 		verdict := useless.judge(look{
 			isHeard: present.isHeard.Swap(false), canProbe: !isProbeUnsent.Load(),
-			lacksLeader: present.lacksLeader.Load(), silences: int(s.watch.silences.Load()),
+			followsProbe: looks%looksPerProbe == 1, lacksLeader: present.lacksLeader.Load(),
+			silences: int(s.watch.silences.Load()),
 		})
+		if wasInDoubt := present.isInDoubt.Swap(useless.isInDoubt()); useless.isInDoubt() && !wasInDoubt && s.hasStreams() {
+			s.servers.prepareOthers()
+		}
 		if verdict != keepIt {
 			s.replace(present, verdict)
 			judged = nil
