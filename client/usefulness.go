@@ -203,7 +203,8 @@ func (s *server) lookWhileWanted() {
 			followsProbe: looks%looksPerProbe == 1, lacksLeader: present.lacksLeader.Load(),
 			silences: int(s.watch.silences.Load()),
 		})
-		if wasInDoubt := present.isInDoubt.Swap(useless.isInDoubt()); useless.isInDoubt() && !wasInDoubt && s.hasStreams() {
+		present.isInDoubt.Store(useless.isInDoubt())
+		if useless.isInDoubt() && s.hasStreams() {
 			s.servers.prepareOthers()
 		}
 		if verdict != keepIt {

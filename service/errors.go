@@ -39,7 +39,7 @@ var errorReasons = []errorReason{
 	{protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "Another server leads: the metadata `leader` and, if known, `address` name it."},
 	{protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "An election is in progress, a majority or the requested member is unreachable, or this server is not ready."},
 	{protocol.LeaderChanged, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "The leader changed or was lost, and the request had no effect."},
-	{protocol.Busy, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "The server is overloaded. Back off."},
+	{protocol.Busy, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "The server is overloaded, or a waiter for a lock was silent. Back off."},
 	{protocol.LogFull, codes.ResourceExhausted, http.StatusInsufficientStorage, longRetryDelay, "A log or disk is full. If that persists, check all disks."},
 	{protocol.Stopped, codes.Unavailable, http.StatusServiceUnavailable, shortRetryDelay, "This server is stopping or stopped. Ask another."},
 	{protocol.NoCluster, codes.FailedPrecondition, http.StatusServiceUnavailable, 0, "This server is empty. If it has lost its disk, replace it. Otherwise bootstrap or add it."},

@@ -254,3 +254,58 @@ func TestAWatchSeesAKeyExpireSoonAfterTheLeadersCrash(t *testing.T) {
 		})
 	})
 }
+
+func TestAServerWithoutALeaderStillSendsTheChangesThatOnlyItRemembers(t *testing.T) {
+	WithCluster(t, 3, longHistoryAt1, func(c *VirtualCluster) {
+		through := c.NewClient()
+		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+		outrunHistory(c, through)
+		c.Network.Cut(memhosts.Host(1), memhosts.Host(2))
+		c.Network.Cut(memhosts.Host(1), memhosts.Host(3))
+		time.Sleep(10 * time.Second)
+		expectWithin(c, time.Second, func() { expectFirstChange(c, through) })
+	})
+}
+
+func TestAMirrorLeavesAServerThatIsCutOffFromItsPeers(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		cutOff := c.Follower()
+		config := &client.Config{Servers: []string{memhosts.Address(cutOff)}, Dial: c.Network.Process(memcluster.ClientHost).Dial}
+		through, err := client.New(config)
+		mustSucceed(c, err)
+		defer through.Close()
+		var mirror sync.WaitGroup
+		mirror.Go(func() {
+			for now := range through.Mirror(c.Ctx, "a") {
+				if len(now.Items) > 0 {
+					break
+				}
+			}
+		})
+		time.Sleep(time.Second)
+		c.Network.Cut(memhosts.Host(cutOff), memhosts.Host(cutOff%3+1))
+		c.Network.Cut(memhosts.Host(cutOff), memhosts.Host((cutOff+1)%3+1))
+		mustSucceed(c, errOf(c.NewClient().Put(c.Ctx, "a", nil)))
+		expectWithin(c, 4*time.Second, mirror.Wait)
+	})
+}
+
+func TestWaitersThatFallSilentTogetherLeaveTheQueueTogether(t *testing.T) {
+	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		through, gone := c.NewClient(), memhosts.Host(77)
+		held, err := through.Lock(c.Ctx, "a", nil, time.Hour)
+		mustSucceed(c, err)
+		silent, err := client.New(&client.Config{Servers: []string{memhosts.Address(1)}, Dial: c.Network.Process(gone).Dial})
+		mustSucceed(c, err)
+		var waiters sync.WaitGroup
+		defer waiters.Wait()
+		defer silent.Close()
+		for range 20 {
+			waiters.Go(func() { _, _ = silent.Lock(c.Ctx, "a", nil, time.Hour) })
+		}
+		time.Sleep(time.Second)
+		c.Network.PowerOff(gone)
+		mustSucceed(c, held.Unlock(c.Ctx))
+		expectWithin(c, 5*time.Second, func() { mustSucceed(c, errOf(through.Lock(c.Ctx, "a", nil, time.Hour))) })
+	})
+}

@@ -74,7 +74,7 @@ func (c *memberConnections) at(address string) (*grpc.ClientConn, error) {
 	}
 	security := c.security
 	if c.paths != nil {
-		security = pacedCredentials{security, c.paths, address}
+		security = pacedCredentials{security, c.paths, address, c.closeWhenSilent}
 	}
 	connection, err := grpc.NewClient(addressScheme+address, append(slices.Clip(c.options), grpc.WithTransportCredentials(linkCredentials{security}),
 		grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytes+protocol.ResponseLimitMax)))...)
@@ -102,6 +102,28 @@ func (c *memberConnections) connect(ctx context.Context, address string) (*grpc.
 		}
 	}
 	return connection, nil
+}
+
+// closeWhenSilent ends a connection that a firewall or a partition has left dead, so that the next request dials again.
+// A member pings an idle connection, and one before 0.10.0 answers a probe.
+func (c *memberConnections) closeWhenSilent(watched *pacedConnection) {
+	const longRequestBytes = 64 << 10 // On a narrow link, an answer and a probe may take long after so many.
+	for silent := range watched.silentSeconds(watched.open) {
+		switch {
+		case watched.unanswered.Load() > longRequestBytes:
+		case silent >= silentSecondsMax:
+			_ = watched.Close() // gRPC fails its calls.
+		case silent == silentSecondsMax-1:
+			go c.probe(watched.open, *watched.member.Load()) // It ends with the connection.
+		}
+	}
+}
+
+func (c *memberConnections) probe(ctx context.Context, address string) {
+	if connection, err := c.at(address); err == nil {
+		ctx = metadata.AppendToOutgoingContext(ctx, traceHeader, protocol.NotSampled)
+		_, _ = api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}) // Any byte will do.
+	}
 }
 
 // closeAll closes all connections. The caller holds the mutex.

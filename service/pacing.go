@@ -24,6 +24,8 @@ type pacedConnection struct {
 	cancel context.CancelCauseFunc
 	member atomic.Pointer[string] // the client address of the other end; nil: it is no member
 	reads  atomic.Uint64          // that have returned
+	// unanswered is how many bytes were written since the last of those.
+	unanswered atomic.Int64
 
 	// gRPC writes in one goroutine at a time.
 	find pathFinder
@@ -38,10 +40,12 @@ func newPacedConnection(plain net.Conn, find pathFinder) *pacedConnection {
 
 func (c *pacedConnection) Read(into []byte) (int, error) {
 	defer c.reads.Add(1)
+	defer c.unanswered.Store(0)
 	return c.Conn.Read(into)
 }
 
 func (c *pacedConnection) Write(data []byte) (int, error) {
+	c.unanswered.Add(int64(len(data)))
 	if member := c.member.Load(); member != nil && c.path == nil {
 		c.path = c.find(c.open, *member)
 	}
@@ -71,6 +75,8 @@ type pacedCredentials struct {
 	credentials.TransportCredentials
 	find    pathFinder
 	dialled string // the member's client address; empty at the accepting end
+	// watch runs beside each connection that is dialled, until that is closed.
+	watch func(*pacedConnection)
 }
 
 // ClientHandshake implements [credentials.TransportCredentials].
@@ -83,6 +89,7 @@ func (p pacedCredentials) ClientHandshake(
 	}
 	paced := newPacedConnection(secured, p.find)
 	paced.member.Store(&p.dialled)
+	go p.watch(paced)
 	return paced, info, nil
 }
 

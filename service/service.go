@@ -258,7 +258,7 @@ func (s *Service) serve(c *Config, host *host) {
 	s.grpc = grpc.NewServer(
 		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes+c.CommandBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
-		grpc.Creds(pacedCredentials{muxCredentials{insecure.NewCredentials()}, s.connections.paths, ""}),
+		grpc.Creds(pacedCredentials{muxCredentials{insecure.NewCredentials()}, s.connections.paths, "", nil}),
 		grpc.ChainUnaryInterceptor(
 			unaryPacing, host.traces.unary, unaryTrailers, authorized.unary, check.unary, unaryWaiters, forwarded.unary),
 		grpc.ChainStreamInterceptor(

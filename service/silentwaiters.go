@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"iter"
 	"net"
 	"net/http"
 	"time"
@@ -33,6 +34,21 @@ const (
 var errSilentWaiter = refuse(protocol.Busy,
 	"the waiter's connection was silent for seconds, so others went first: wait for the lock again")
 
+// silentSeconds yields each second for how many in a row nothing has arrived, until the context ends.
+func (c *pacedConnection) silentSeconds(ctx context.Context) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for silent, reads := 0, c.reads.Load(); environment.Sleep(ctx, time.Second); {
+			silent++
+			if now := c.reads.Load(); now != reads {
+				silent, reads = 0, now
+			}
+			if !yield(silent) {
+				return
+			}
+		}
+	}
+}
+
 // whileCallerAnswers calls a handler with a context that ends if the connection of its call falls silent.
 func whileCallerAnswers(ctx context.Context, handle func(context.Context) error) error {
 	connection := connectionOf(ctx)
@@ -42,10 +58,8 @@ func whileCallerAnswers(ctx context.Context, handle func(context.Context) error)
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	go func() { // It ends with the handler.
-		for silent, reads := 0, connection.reads.Load(); environment.Sleep(ctx, time.Second); {
-			if now := connection.reads.Load(); now != reads {
-				silent, reads = 0, now
-			} else if silent++; silent == silentSecondsMax {
+		for silent := range connection.silentSeconds(ctx) {
+			if silent == silentSecondsMax {
 				end(errSilentWaiter)
 			}
 		}

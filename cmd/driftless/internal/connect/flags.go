@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/signal"
 	"slices"
@@ -204,7 +203,7 @@ func (t *Flags) TargetOf(known *Context) (operator.Target, error) {
 	security, err := known.TLS()
 	return operator.Target{
 		Name: known.Name, Servers: known.Servers, Cluster: cmp.Or(t.OnlyCluster, known.Cluster),
-		TLS: security, Proxy: t.proxyFor(known),
+		TLS: security, Proxy: t.proxyFor(known), Environment: environment.Environment{Dialer: dial},
 	}, err
 }
 
@@ -240,10 +239,10 @@ func (c *Context) checkReachable(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	reached := make(chan error, len(c.Servers))
+	reached, begun := make(chan error, len(c.Servers)), time.Now()
 	for _, address := range c.Servers {
 		go func() {
-			connection, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+			connection, err := dial(ctx, address)
 			if err == nil {
 				_ = connection.Close()
 			}
@@ -253,6 +252,9 @@ func (c *Context) checkReachable(ctx context.Context) error {
 	var cause error
 	for range c.Servers {
 		if cause = <-reached; cause == nil {
+			if time.Since(begun) > slowDial { // The other lookups are about to end too.
+				environment.Sleep(ctx, 100*time.Millisecond)
+			}
 			return nil
 		}
 	}

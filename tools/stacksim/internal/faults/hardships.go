@@ -42,15 +42,33 @@ func (f *fault) cutPair() {
 	}
 }
 
-// forgetConnections is a firewall that forgets those of a client to one server. New ones work at once.
+// forgetConnections is a firewall that forgets those of a client or of the other servers to one server. New ones work at
+// once.
 func (f *fault) forgetConnections() {
 	const within = failoverTime
 	f.clients.AwaitService()
+	if f.oneIn(2) {
+		f.forgetForwarding()
+		return
+	}
 	f.Network.Silence(workload.Hosts[0], f.host)
 	if err := f.clients.Write(context.Background(), plan.GoClient, 0, within); errors.Is(err, context.DeadlineExceeded) {
 		f.Fail(result.Prompt, "one dead connection has held a write up for %v: %v", within, err)
 	}
 	f.clients.AwaitService()
+}
+
+func (f *fault) forgetForwarding() {
+	f.inQuiet(func() {
+		f.clients.Round(workload.Demand{Within: promptTime}) // Some of it is forwarded.
+		for _, m := range without(f.Members(), f.servers[0]) {
+			f.Network.Silence(m.Host, f.host)
+		}
+		f.Disturb(silenceTime)
+		time.Sleep(silenceTime)
+		f.AwaitHealth()
+		f.clients.Round(workload.Demand{Within: promptTime, Shaken: true})
+	})
 }
 
 // slowNames has every party connect anew, while the first name server is down.
