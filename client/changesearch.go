@@ -12,6 +12,8 @@ const (
 	searchPatience = 13 * time.Second
 	// forwardedWatchTimeout ends a watch through another member. Nothing would show that its server has fallen silent.
 	forwardedWatchTimeout = uselessLooks * lookInterval
+	// servedTime ends a search without a later change. A server that lacks a leader is left sooner.
+	servedTime = 2 * uselessLooks * lookInterval
 )
 
 // A changeSearch asks each server for the next change of a watch, after one has forgotten it. A server that has

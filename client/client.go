@@ -80,12 +80,8 @@ func New(config *Config) (*Client, error) {
 		env.Dialer = config.Dial
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	dial, err := dialerFor(environment.NewRedialer(ctx, env.Dial).Dial, config.Proxy)
-	if err != nil {
-		cancel()
-		return nil, err
-	}
-	c := &Client{servers: servers{dial: dial}, sessions: sessionPool{inUse: make(chan struct{}, changesMax)}, cancel: cancel}
+	c := &Client{sessions: sessionPool{inUse: make(chan struct{}, changesMax)}, cancel: cancel}
+	c.servers.direct, c.servers.proxy = env.Dial, config.Proxy
 	if config.Tracing != nil {
 		c.sampler = sampling.New(config.TraceRate)
 		c.tracer = config.Tracing.Tracer("github.com/driftless-raft/driftless/client")

@@ -131,7 +131,8 @@ func (f *fakeCluster) clientWith(config *Config) *Client {
 	}
 	unused := c.servers.known
 	c.servers.close()
-	c.servers.dial, c.servers.known, c.servers.last = f.dial, nil, len(unused)-1
+	c.servers.direct, c.servers.proxy = f.dial, "none"
+	c.servers.known, c.servers.last = nil, len(unused)-1
 	for _, s := range unused {
 		f.serverOf(c, s.address).configured = s.configured
 	}

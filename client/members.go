@@ -67,7 +67,7 @@ func (s *servers) adoptMembers() {
 		if known.configured || known.isMember || isInUse {
 			return false
 		}
-		_ = known.connection.Close() // Its callers try another.
+		s.tasks.Go(func() { _ = known.connection.Close() }) // Its callers try another.
 		return true
 	})
 	if !s.members.isFollowed {

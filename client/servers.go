@@ -18,6 +18,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clientconn"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -26,7 +27,8 @@ type servers struct {
 	context  context.Context // ends with the client
 	tasks    *sync.WaitGroup
 	security credentials.TransportCredentials
-	dial     dialer
+	direct   environment.Dialer
+	proxy    string // the setting
 
 	cluster             atomic.Uint64 // the client's cluster; 0: unknown
 	clusterFixed        bool          // the configuration names the cluster: it never changes
@@ -49,6 +51,7 @@ type server struct {
 	connection      *grpc.ClientConn
 	resolver        *manual.Resolver
 	servers         *servers
+	dialer          dialer
 	connections     atomic.Uint64 // how often it was connected to
 	allowForwarding atomic.Bool   // other members may forward requests that can't reach it
 
@@ -110,7 +113,12 @@ func (s *servers) atLocked(address string) (*server, error) {
 	if s.context.Err() != nil {
 		return nil, ErrClosed
 	}
-	added := &server{address: address, servers: s, resolver: manual.NewBuilderWithScheme("passthrough")}
+	// A Redialer has one caller for each address, and all servers may be dialled through that of one proxy.
+	dial, err := dialerFor(environment.NewRedialer(s.context, s.direct).Dial, s.proxy)
+	if err != nil {
+		return nil, err
+	}
+	added := &server{address: address, servers: s, dialer: dial, resolver: manual.NewBuilderWithScheme("passthrough")}
 	added.resolver.InitialState(resolved(address, 0))
 	connection, err := grpc.NewClient("passthrough:///"+address, append(clientconn.Options(added.dial),
 		grpc.WithResolvers(added.resolver), grpc.WithTransportCredentials(s.security), grpc.WithDisableRetry(),
@@ -127,7 +135,7 @@ func (s *servers) atLocked(address string) (*server, error) {
 
 // dial connects to the server, and counts that.
 func (s *server) dial(ctx context.Context, address string) (net.Conn, error) {
-	connection, err := s.servers.dial(ctx, address)
+	connection, err := s.dialer(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -240,9 +248,10 @@ func (s *servers) start(task func()) bool {
 // close ends all connections.
 func (s *servers) close() error {
 	s.mutex.Lock()
-	defer s.mutex.Unlock()
+	all := s.known
+	s.mutex.Unlock() // A close may wait for its connection.
 	var first error
-	for _, known := range s.known {
+	for _, known := range all {
 		if err := known.connection.Close(); err != nil && first == nil {
 			first = err
 		}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/resolver"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -38,6 +39,8 @@ type look struct {
 	canProbe     bool // It has a stream left for that.
 	followsProbe bool
 	lacksLeader  bool
+	// unansweredBytes were written since the last one has arrived. A probe waits behind them.
+	unansweredBytes int64
 	// silences counts the connections that were closed since the last answer. A long request on a narrow link is silent
 	// too, and must not be restarted for ever.
 	silences int
@@ -76,7 +79,7 @@ func (u *uselessness) judge(l look) verdict {
 		u.leaderless = 0
 	}
 	switch {
-	case u.silent >= uselessLooks<<min(l.silences, doublingsMax):
+	case u.silent >= uselessLooks<<min(l.silences, doublingsMax)+int(clientconn.SendingTime(l.unansweredBytes)/lookInterval):
 		return closeIt
 	case u.leaderless >= uselessLooks:
 		return replaceIt
@@ -101,6 +104,8 @@ type watchedConnection struct {
 	net.Conn
 	watch       *connectionWatch
 	isHeard     atomic.Bool // since the last look
+	hasAdvanced atomic.Bool // A watch has got a later revision since the last probe was due.
+	unanswered  atomic.Int64
 	lacksLeader atomic.Bool
 	isInDoubt   atomic.Bool
 }
@@ -108,10 +113,21 @@ type watchedConnection struct {
 // Read implements [net.Conn].
 func (c *watchedConnection) Read(into []byte) (int, error) {
 	count, err := c.Conn.Read(into)
-	if count > 0 && !c.isHeard.Swap(true) {
+	if c.unanswered.Store(0); count > 0 && !c.isHeard.Swap(true) {
 		c.watch.silentFrom.Store(nil)
 	}
 	return count, err
+}
+
+// Write implements [net.Conn].
+func (c *watchedConnection) Write(data []byte) (int, error) {
+	c.unanswered.Add(int64(len(data)))
+	return c.Conn.Write(data)
+}
+
+// showsProgress reports whether no probe is needed, since the server applies what a leader commits.
+func (c *watchedConnection) showsProgress() bool {
+	return c.hasAdvanced.Swap(false) && !c.lacksLeader.Load()
 }
 
 func (w *connectionWatch) isInDoubt() bool {
@@ -191,17 +207,17 @@ func (s *server) lookWhileWanted() {
 	var useless uselessness
 	var isProbeUnsent atomic.Bool
 	for looks := 0; pause(ctx, lookInterval) == nil && s.isLookWanted(); looks++ {
-		present := s.watch.present.Load()
 		if s.connection.GetState() != connectivity.Ready { // An attempt to connect has its own limits.
 			continue
 		}
+		present := s.watch.present.Load() // It was stored before the connection became ready.
 		if present != judged {
 			judged, useless = present, uselessness{}
 		}
 		verdict := useless.judge(look{
 			isHeard: present.isHeard.Swap(false), canProbe: !isProbeUnsent.Load(),
 			followsProbe: looks%looksPerProbe == 1, lacksLeader: present.lacksLeader.Load(),
-			silences: int(s.watch.silences.Load()),
+			silences: int(s.watch.silences.Load()), unansweredBytes: present.unanswered.Load(),
 		})
 		present.isInDoubt.Store(useless.isInDoubt())
 		if useless.isInDoubt() && s.hasStreams() {
@@ -210,7 +226,7 @@ func (s *server) lookWhileWanted() {
 		if verdict != keepIt {
 			s.replace(present, verdict)
 			judged = nil
-		} else if looks%looksPerProbe == 0 && isProbeUnsent.CompareAndSwap(false, true) {
+		} else if looks%looksPerProbe == 0 && !present.showsProgress() && isProbeUnsent.CompareAndSwap(false, true) {
 			s.servers.tasks.Go(func() { s.judgeStatus(ctx, present, func() { isProbeUnsent.Store(false) }) })
 		}
 	}

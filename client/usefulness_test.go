@@ -42,6 +42,7 @@ func TestAConnectionIsGivenUpAfterTwoUselessSeconds(t *testing.T) {
 	}{
 		"a silent one":                {look{canProbe: true}, closeIt, 2 * time.Second},
 		"after one was closed":        {look{canProbe: true, silences: 1}, closeIt, 4 * time.Second},
+		"behind a long request":       {look{canProbe: true, unansweredBytes: 1 << 20}, closeIt, 17750 * time.Millisecond},
 		"after many were":             {look{canProbe: true, silences: 99}, closeIt, 16 * time.Second},
 		"one without a leader":        {look{isHeard: true, lacksLeader: true}, replaceIt, 2 * time.Second},
 		"a busy one":                  {look{isHeard: true, canProbe: true}, keepIt, time.Minute},

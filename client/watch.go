@@ -123,6 +123,9 @@ func (w *watch) searchAfter(ctx context.Context, first *server, failure *Error) 
 		if pause(ctx, max(retryPause, failure.retryDelay)) != nil {
 			return gaveUp(outcome.Cause(ctx), failure, false)
 		}
+		if w.client.servers.context.Err() != nil {
+			return &Error{code: codes.Unavailable} // The next attempt finds the client closed.
+		}
 		if w.mayReadAgain && asked.connection.GetState() != connectivity.Ready {
 			failure = &Error{}
 			continue
@@ -157,6 +160,12 @@ func (w *watch) run(ctx context.Context, over route) error {
 	if err != nil {
 		return err
 	}
+	var accepted time.Time
+	defer func() {
+		if !accepted.IsZero() && time.Since(accepted) > servedTime {
+			w.search = nil
+		}
+	}()
 	for first := true; ; first = false {
 		response, err := stream.Recv()
 		if err == nil && first && response.GetCluster() == 0 {
@@ -173,10 +182,12 @@ func (w *watch) run(ctx context.Context, over route) error {
 		}
 		if first {
 			s.learnMembers(response.GetCluster())
+			accepted = time.Now()
 		}
 		if response.GetRevision() > w.request.GetAfter() {
 			// This server has the changes that follow, and does not just wait for them.
 			w.search = nil
+			s.watch.present.Load().hasAdvanced.Store(true)
 		}
 		w.client.servers.confirmCluster(response.GetCluster())
 		for _, event := range response.GetEvents() {

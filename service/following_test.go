@@ -2,6 +2,8 @@ package service
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"net/http"
 	"sync"
 	"testing"
@@ -307,5 +309,84 @@ func TestWaitersThatFallSilentTogetherLeaveTheQueueTogether(t *testing.T) {
 		c.Network.PowerOff(gone)
 		mustSucceed(c, held.Unlock(c.Ctx))
 		expectWithin(c, 5*time.Second, func() { mustSucceed(c, errOf(through.Lock(c.Ctx, "a", nil, time.Hour))) })
+	})
+}
+
+func TestALongWriteDoesNotKeepADeadConnectionBetweenMembers(t *testing.T) {
+	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+		follower, web := c.Follower(), c.HTTP(nil)
+		isStored := func() bool {
+			url, value := "http://"+memhosts.Address(follower)+"/v1/keys/a", bytes.NewReader(make([]byte, 70<<10))
+			request, err := http.NewRequestWithContext(c.Ctx, http.MethodPut, url, value)
+			mustSucceed(c, err)
+			answer, err := web.Do(request)
+			mustSucceed(c, err)
+			mustSucceed(c, answer.Body.Close())
+			return answer.StatusCode == http.StatusOK
+		}
+		c.Until("a write is forwarded", isStored)
+		c.Network.Silence(memhosts.Host(follower), memhosts.Host(c.Leader()))
+		begun := time.Now()
+		c.Until("another one is", isStored)
+		if got, want := time.Since(begun), 7*time.Second; got > want {
+			c.Errorf("got an outage of %v in virtual time, want at most %v", got, want)
+		}
+	})
+}
+
+func TestAStrangersRefusalDoesNotEndAWatchThatWasServedSince(t *testing.T) {
+	WithServices(t, 2, shortLog, func(c *VirtualCluster) {
+		c.Start()
+		c.Bootstrap(memcluster.ID, 1)
+		c.Bootstrap(memcluster.ID+1, 2)
+		config := c.ClientConfig(1, 2)
+		config.Cluster = memcluster.ID
+		watcher, err := client.New(config)
+		mustSucceed(c, err)
+		defer watcher.Close()
+		revision, err := watcher.Put(c.Ctx, "a", nil)
+		mustSucceed(c, err)
+		ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
+		defer cancel()
+		time.Sleep(3 * time.Second)
+		var watches sync.WaitGroup
+		for range 2 { // One of them begins at the stranger.
+			watches.Go(func() {
+				for _, err := range watcher.Watch(ctx, "a", revision) {
+					if !errors.Is(err, context.DeadlineExceeded) {
+						c.Errorf("got %v, want the end of the context", err)
+					}
+				}
+			})
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		c.Network.Reset(memhosts.Host(1), memcluster.ClientHost)
+		watches.Wait()
+	})
+}
+
+func TestCloseEndsTheSearchOfAWatch(t *testing.T) {
+	remembersMore := func(id raft.ID, c *Config) {
+		if shortLog(id, c); id == 1 {
+			c.Events = 100
+		}
+	}
+	WithCluster(t, 3, remembersMore, func(c *VirtualCluster) {
+		watcher := c.NewClient()
+		for range 40 {
+			mustSucceed(c, errOf(watcher.Put(c.Ctx, "a", nil)))
+		}
+		for range watcher.Watch(c.Ctx, "a", 0) {
+			break
+		}
+		c.Network.Cut(memhosts.Host(1), memcluster.ClientHost)
+		c.Isolate(1)
+		time.AfterFunc(6*time.Second, func() { _ = watcher.Close() })
+		for _, err := range watcher.Watch(c.Ctx, "a", 0) {
+			if !errors.Is(err, client.ErrClosed) {
+				c.Errorf("got %v, want %v", err, client.ErrClosed)
+			}
+		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -107,11 +108,9 @@ func (c *memberConnections) connect(ctx context.Context, address string) (*grpc.
 // closeWhenSilent ends a connection that a firewall or a partition has left dead, so that the next request dials again.
 // A member pings an idle connection, and one before 0.10.0 answers a probe.
 func (c *memberConnections) closeWhenSilent(watched *pacedConnection) {
-	const longRequestBytes = 64 << 10 // On a narrow link, an answer and a probe may take long after so many.
 	for silent := range watched.silentSeconds(watched.open) {
 		switch {
-		case watched.unanswered.Load() > longRequestBytes:
-		case silent >= silentSecondsMax:
+		case silent >= silentSecondsMax+int(clientconn.SendingTime(watched.unanswered.Load())/time.Second):
 			_ = watched.Close() // gRPC fails its calls.
 		case silent == silentSecondsMax-1:
 			go c.probe(watched.open, *watched.member.Load()) // It ends with the connection.

@@ -59,3 +59,9 @@ func (c *newConnection) Read(into []byte) (int, error) {
 }
 
 var errNoAnswer = fmt.Errorf("the server has accepted the connection, and does not answer: %w", os.ErrDeadlineExceeded)
+
+// SendingTime returns how long some bytes may take on a narrow link. No answer is overdue before that.
+func SendingTime(bytes int64) time.Duration {
+	const bytesPerSecond = 64 << 10
+	return time.Duration(bytes) * (time.Second / bytesPerSecond)
+}

@@ -150,9 +150,11 @@ func (f *fault) takeBackup(from string) backup {
 func (f *fault) expectNewest(disk *memfs.Disk, folder string, revision uint64) {
 	names, err := backups.Newest(context.Background(), backups.Folder(disk.Mount(), folder), f.Cluster)
 	if err != nil {
+		f.Logf("operator", "finds no newest backup: %v", err)
 		return
 	}
 	f.Evaluate(result.ReportsTrue)
+	f.Result.Events["newest backups that were chosen"]++
 	if got := f.readBackup(disk, path.Join(folder, names[0])).keys.Revision; got < revision {
 		f.Fail(result.ReportsTrue, "a restore would take %s, though there is a backup of revision %d", names[0], revision)
 	}
