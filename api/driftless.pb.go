@@ -3001,6 +3001,7 @@ type StatusResponse struct {
 	AccessRefusals       uint64            `protobuf:"varint,38,opt,name=access_refusals,json=accessRefusals,proto3" json:"access_refusals,omitempty"`                                        // with NOT_ALLOWED or NOT_OPERATOR, since the asked server has started
 	Replaying            bool              `protobuf:"varint,39,opt,name=replaying,proto3" json:"replaying,omitempty"`                                                                        // it leads, but has not applied all that earlier leaders have committed: its figures may be old
 	UptimeMs             uint64            `protobuf:"varint,40,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`                                                          // of the asked server; 0 before 0.9.0
+	FirstState           []byte            `protobuf:"bytes,41,opt,name=first_state,json=firstState,proto3" json:"first_state,omitempty"`                                                     // of an empty server: a fingerprint of the data in its own state machine; empty before 0.10.0
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -3313,6 +3314,13 @@ func (x *StatusResponse) GetUptimeMs() uint64 {
 		return x.UptimeMs
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetFirstState() []byte {
+	if x != nil {
+		return x.FirstState
+	}
+	return nil
 }
 
 type BackupSchedule struct {
@@ -4646,7 +4654,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\x04peer\x18\x02 \x01(\rR\x04peer\x12\x19\n" +
 	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"6\n" +
 	"\rStatusRequest\x12%\n" +
-	"\x0eneeds_majority\x18\x01 \x01(\bR\rneedsMajority\"\xb5\n" +
+	"\x0eneeds_majority\x18\x01 \x01(\bR\rneedsMajority\"\xd6\n" +
 	"\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
@@ -4692,7 +4700,9 @@ const file_driftless_proto_rawDesc = "" +
 	"\x16newest_machine_version\x18% \x01(\rR\x14newestMachineVersion\x12'\n" +
 	"\x0faccess_refusals\x18& \x01(\x04R\x0eaccessRefusals\x12\x1c\n" +
 	"\treplaying\x18' \x01(\bR\treplaying\x12\x1b\n" +
-	"\tuptime_ms\x18( \x01(\x04R\buptimeMs\x1a;\n" +
+	"\tuptime_ms\x18( \x01(\x04R\buptimeMs\x12\x1f\n" +
+	"\vfirst_state\x18) \x01(\fR\n" +
+	"firstState\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +

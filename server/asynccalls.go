@@ -1,8 +1,6 @@
 package server
 
 import (
-	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -80,7 +78,7 @@ func (c *Calls) Start(calls []*Call) {
 			} else if r.staleness < 0 { // as in ReadWithin
 				r.mode = raft.Linearizable
 			}
-		} else if r.command, call.Err = c.encode(call); call.Err != nil {
+		} else if call.Err = c.setCommand(call); call.Err != nil {
 			refused = append(refused, call)
 			continue
 		}
@@ -97,6 +95,14 @@ func (c *Calls) Start(calls []*Call) {
 	if len(refused) > 0 {
 		c.notify(refused)
 	}
+}
+
+func (c *Calls) setCommand(call *Call) error {
+	encoded, err := c.encode(call)
+	if err != nil {
+		return err
+	}
+	return c.server.setCommand(&call.request, encoded)
 }
 
 // encode returns a call's command as the log holds it.
@@ -123,27 +129,4 @@ func (c *Calls) answered(r *request) {
 		c.server.loop.answeredCalls = append(c.server.loop.answeredCalls, c)
 	}
 	c.ended = append(c.ended, r.call)
-}
-
-// notifyCallers hands answered calls to their callers.
-func (m *mainLoop) notifyCallers() {
-	if len(m.answeredCalls) == 0 {
-		return
-	}
-	now := time.Now()
-	m.answeredCalls = slices.DeleteFunc(m.answeredCalls, func(c *Calls) bool {
-		if !m.applier.IsFree() && !c.owned { // unlike a service's, a program's function may use the machine
-			return false
-		}
-		for _, call := range c.ended {
-			if call.Command != nil {
-				c.server.reportReply(context.Background(), &call.request, call.Err, now)
-			}
-			call.inFlightAt.Store(nil)
-		}
-		ended := c.ended
-		c.ended = nil
-		c.notify(ended)
-		return true
-	})
 }

@@ -20,7 +20,8 @@ import (
 )
 
 // Backup writes the machine's state, with all commands that were acknowledged before the call. Any member can, and
-// continues meanwhile. [Server.Restore] creates a cluster from it. It fails if one write takes five minutes.
+// continues meanwhile. [Server.Restore] creates a cluster from it. It fails if one write takes five minutes, or
+// the server is closed.
 func (s *Server) Backup(ctx context.Context, to io.Writer) error {
 	return ownedServer{s}.Backup(ctx, raft.Linearizable, func(raft.Index) io.Writer { return to })
 }
@@ -32,6 +33,7 @@ func (s ownedServer) Backup(ctx context.Context, mode raft.ReadMode, to func(raf
 	state := s.loop.state
 	err := s.Read(ctx, mode, func() {
 		frozen = s.loop.applier.FreezeProgram()
+		s.tasks.Add(1) // The program may close its database once the server has ended.
 		header = backupfile.Header{MachineVersion: state.MachineVersion, Index: uint64(state.Applied)}
 	})
 	if err != nil {
@@ -54,6 +56,7 @@ func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, to io.Wr
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	tasks.Go(func() {
+		defer s.tasks.Done()
 		defer frozen.Release()
 		out := bufio.NewWriterSize(pipe, streamChunkBytes)
 		_ = pipe.CloseWithError(cmp.Or(frozen.Write(out), out.Flush()))
@@ -62,7 +65,7 @@ func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, to io.Wr
 		select {
 		case <-ctx.Done():
 			_ = pipe.CloseWithError(context.Cause(ctx))
-		case <-s.ended:
+		case <-s.loop.background.context.Done():
 			_ = pipe.CloseWithError(&Error{Err: ErrClosed})
 		}
 	})

@@ -130,7 +130,7 @@ func (l *leaders) trackElection(before, now role) {
 	case raft.Leader:
 		l.counters.Won++
 		if l.config.Tracer != nil {
-			l.config.Tracer.Ended(e.span(now, l.driver.Node().Last(), l.now))
+			l.endSpan(e.span(now, l.driver.Node().Last(), l.now))
 		}
 	}
 	if now.leader != 0 {

@@ -44,6 +44,7 @@ type mainLoop struct {
 	comparison comparison
 
 	// The log.
+	first    firstState
 	snapshot snapshotTask
 	fullLog  fullLog
 	upkeep   logUpkeep
@@ -63,14 +64,17 @@ func newMainLoop(
 ) *mainLoop {
 	m := &mainLoop{
 		replica: replica{config: c, directory: directory, disk: c.host.disk(directory.Log())},
-		traced:  tracedCommands{tracer: c.Tracer},
 		history: history.NewKeeper(directory, c.ElectionTimeout, c.Logger),
+	}
+	if c.Tracer != nil {
+		m.traced.ended = m.endSpan
 	}
 	r, founders := &m.replica, new(initialMembers)
 	founders.open(directory, c)
 	m.applier = applier.New(hosted, &m.driver, &applier.Settings{
 		Heartbeat: c.Heartbeat, SlownessMemory: impairmentMemory, NewestClusterVersion: c.host.newestClusterVersion,
 		Applied: m.applied, Loaded: m.loaded, Diverged: m.comparison.check.Err,
+		MaySnapshot: m.snapshot.startFirst, BeforeLoad: m.first.keep,
 		Flush: func() { m.flushAll(nil) }, Wake: func() { m.background.events.signal() },
 	})
 	m.state, m.diskWatch = m.applier.Metadata(), newDiskWatch(m.disk)
@@ -89,9 +93,10 @@ func newMainLoop(
 	m.comparison = comparison{
 		replica: r, history: m.history, transport: &m.transport, leaders: &m.leaders, warnings: warnings,
 	}
+	m.first = firstState{replica: r}
 	m.snapshot = snapshotTask{
 		replica: r, background: &m.background, leaders: &m.leaders, counters: &m.counters,
-		transport: &m.transport, sent: map[raft.Member]raft.Index{},
+		transport: &m.transport, first: &m.first, sent: map[raft.Member]raft.Index{},
 	}
 	m.fullLog = fullLog{replica: r, leaders: &m.leaders}
 	m.upkeep = logUpkeep{replica: r}
@@ -166,9 +171,8 @@ func (m *mainLoop) start(isNew bool) error {
 	if err := m.history.Start(m.config.host.clock.Now(), m.stored.Identity, m.driver.Node(), isNew); err != nil {
 		return err
 	}
-	m.snapshot.imported = isNew && m.applier.Imports()
 	identity := m.stored.Identity
-	m.transport.present(&identity)
+	m.transport.present(&identity, m.first.start())
 	m.acceptor.Identity.Store(&identity)
 	m.metadata.readLogged()
 	m.comparison.start()
@@ -273,11 +277,12 @@ func (m *mainLoop) takeEvents(queue *eventQueue) {
 func (m *mainLoop) handle(e *event) {
 	switch {
 	case e.message != nil:
-		if m.running {
+		if m.running && m.first.err == nil {
 			m.receive(e.message)
 		}
 		e.message.Release()
 	case e.handshake != nil:
+		m.first.meet(e.handshake)
 		m.transport.addresses.number(e.handshake)
 		m.transport.addHandshake(e.handshake)
 		m.transport.dialBack(e.handshake)
@@ -319,7 +324,7 @@ func (m *mainLoop) enqueue(r *request) {
 }
 
 func (m *mainLoop) enqueueCommand(r *request) {
-	switch refusal := m.metadata.checkVersions(r.command); {
+	switch refusal := m.metadata.checkVersions(r.needs); {
 	case refusal != nil:
 		m.proposals.answer(r, nil, refusal)
 	case m.proposals.throttle.sheds(r, len(m.proposals.queue)):
@@ -402,7 +407,7 @@ func (m *mainLoop) maintain() {
 
 // finish notifies callers, and starts the writes that the other phases have left.
 func (m *mainLoop) finish() {
-	m.notifyCallers()
+	m.callBack()
 	m.upkeep.markLogEnd()
 	m.log.Flush()
 	m.applier.CommitIfDue()
@@ -445,9 +450,9 @@ func (m *mainLoop) failure() error {
 		m.config.Logger.Error("the disk has failed: this server stops, and must be started again", "error", cause)
 		return cause
 	}
-	if m.comparison.check.Err() != nil {
-		m.config.Logger.Error("this server refuses to go on", "error", m.comparison.check.Err())
-		return m.comparison.check.Err()
+	if differs := cmp.Or(m.comparison.check.Err(), m.first.err); differs != nil {
+		m.config.Logger.Error("this server refuses to go on", "error", differs)
+		return differs
 	}
 	if oldCopy := m.history.Refused(); oldCopy != nil {
 		m.config.Logger.Error("the data directory is an older copy", "error", oldCopy)

@@ -8,7 +8,7 @@ import (
 // Send implements [raft.Transport].
 func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 	peer := m.transport.linkTo(message.To.ID)
-	if peer == nil || !m.history.Admitted() || m.comparison.check.Withholds(message) {
+	if peer == nil || !m.history.Admitted() || m.comparison.check.Withholds(message) || m.first.withholds(message) {
 		return
 	}
 	switch message.Kind {

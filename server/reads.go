@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -125,10 +126,11 @@ func (q *reads) serve(r *request, now time.Time) {
 	waited := now.Sub(r.since)
 	q.counters.ReadTimes[r.mode].add(waited)
 	q.slowest = max(q.slowest, waited)
+	var panicked error
 	if r.claim() && r.read != nil {
-		q.applier.Query(r.read)
+		q.applier.Call(func() { panicked = hosting.Shield("the query", r.read) })
 	}
-	r.answer(nil, nil)
+	r.answer(nil, q.reportPanic(panicked))
 }
 
 // resolve finds the reads whose points are reached, and refuses those that can't be served here. Reads that share a

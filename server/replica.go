@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -21,6 +22,8 @@ type replica struct {
 	applier   *applier.Applier
 	state     *applier.Metadata // the applier's
 	diskWatch diskWatch
+	spans     []*Span // for the tracer
+	panics    ratelog.Logger
 
 	running bool                      // it belongs to a cluster and takes part
 	now     time.Time                 // when the loop last woke up

@@ -48,7 +48,8 @@ type request struct {
 	since    time.Time
 	deadline time.Time // when its caller gives up, or zero
 
-	command       []byte // with its header, as in the log; nil: this is a read
+	command       []byte   // with its header, as in the log; nil: this is a read
+	needs         versions // that must be in force for it
 	index         raft.Index
 	term          raft.Term // of the entry
 	requiredTerm  raft.Term // it is refused in any other; 0: none
@@ -155,16 +156,31 @@ func (s ownedServer) Propose(ctx context.Context, command []byte, term raft.Term
 		return nil, err
 	}
 	r := newRequest()
-	r.command, r.requiredTerm = encoded, term
-	if s.config.Tracer != nil {
+	if err := s.setCommand(r, encoded); err != nil {
+		return nil, err
+	}
+	if r.requiredTerm = term; s.config.Tracer != nil {
 		r.trace = s.config.Tracer.Sampled(ctx)
 	}
 	err = s.submit(ctx, r)
-	s.reportReply(ctx, r, err, time.Now())
+	s.reportReply(ctx, r, err, time.Now(), func(reply *Span) { s.config.Tracer.Ended(reply) })
 	if err != nil {
 		return nil, err
 	}
 	return r.response, nil
+}
+
+// setCommand gives a request a program's command, as the log holds it. The caller's goroutine asks the machine for its
+// version, which can take as long as applying it.
+func (s *Server) setCommand(r *request, encoded []byte) error {
+	r.command = encoded
+	err := hosting.Shield("the state machine's Needs", func() {
+		r.needs.release, r.needs.machine = s.loop.applier.Needs(encoded)
+	})
+	if err != nil {
+		return s.loop.reportPanic(err)
+	}
+	return nil
 }
 
 // encodeCommand returns a program's command as the log holds it.
@@ -177,14 +193,14 @@ func (s *Server) encodeCommand(command []byte) ([]byte, error) {
 
 // reportReply ends the trace of a command when its caller continues, and logs a slow command, at most one a second. If
 // the command has failed, only since and command may be read: the main loop may be writing its answer.
-func (s *Server) reportReply(ctx context.Context, r *request, failed error, now time.Time) {
+func (s *Server) reportReply(ctx context.Context, r *request, failed error, now time.Time, endSpan func(*Span)) {
 	if took := now.Sub(r.since); took > s.config.ElectionTimeout {
 		if last, second := s.slowAt.Load(), now.Unix(); second != last && s.slowAt.CompareAndSwap(last, second) {
 			s.config.Logger.WarnContext(ctx, "a command was slow", "took", took, "bytes", len(r.command))
 		}
 	}
 	if failed == nil && r.trace != (Trace{}) {
-		s.config.Tracer.Ended(&Span{
+		endSpan(&Span{
 			Trace: r.trace, Name: "reply", Begin: r.answeredAt, End: now,
 			Server: s.loop.acceptor.Identity.Load().Self.ID, Term: r.term, Index: r.index,
 		})
@@ -193,7 +209,7 @@ func (s *Server) reportReply(ctx context.Context, r *request, failed error, now 
 
 // Read calls a function once it may read the state machine in the given mode. Commands and other reads wait while the
 // function runs: it should copy what it needs and return, and must not call the server. When Read returns, the function
-// has returned, or is never called. A read with a nil function does not wait for the machine to be free.
+// has returned, or is never called. Its panic becomes the error. A read with a nil function does not wait for the machine to be free.
 //
 // [raft.Linearizable] reads see every write that was acknowledged before Read was called, at any member;
 // [raft.Lease] reads the same, at the leader only; [raft.Stale] reads see what this server has applied. A server that

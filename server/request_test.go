@@ -126,7 +126,7 @@ func TestASlowCommandIsLoggedAfterTheWallClockWasSetBack(t *testing.T) {
 	now := time.Now()
 	r := &request{since: now.Add(-time.Minute)}
 	for _, at := range []time.Time{now.AddDate(1, 0, 0), now, now} {
-		s.reportReply(t.Context(), r, nil, at)
+		s.reportReply(t.Context(), r, nil, at, nil)
 	}
 	if said := strings.Count(log.String(), "slow"); said != 2 {
 		t.Errorf("of three slow commands in two seconds %d were logged", said)

@@ -86,9 +86,15 @@ func (s *scriptedServer) launch(machine *listMachine) error {
 	server, err := New(&config, s.hosted)
 	if err == nil {
 		s.Server = server
+		withoutFirstSnapshot(server)
 	}
 	synctest.Wait()
 	return err
+}
+
+// withoutFirstSnapshot lets a test count the entries and snapshots of a server from zero, as with the store.
+func withoutFirstSnapshot(s *Server) {
+	_ = s.inLoop(context.Background(), func(m *mainLoop) { m.first = firstState{replica: m.first.replica} })
 }
 
 // stop ends the server without a leadership transfer, and returns why it has ended.

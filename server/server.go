@@ -101,6 +101,7 @@ func (s *Server) start(hosted *hosting.Descriptor) error {
 	if err := s.listen(); err != nil {
 		return err
 	}
+	s.loop.first.measure()
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())
 	s.loop.background = backgroundTasks{ctx, &s.tasks, s.events}
@@ -144,8 +145,8 @@ func (s *Server) run(ctx context.Context) {
 		s.loop.transport.sendPeerInfo()
 		time.Sleep(min(s.config.Heartbeat, 100*time.Millisecond))
 	}
-	if errors.Is(cause, ErrDiverged) {
-		time.Sleep(s.config.Heartbeat) // the links still have to send the peers this server's digest
+	if errors.Is(cause, ErrDiverged) || s.loop.first.err != nil {
+		time.Sleep(s.config.Heartbeat) // the links still have to tell the peers of this server's data
 	}
 	s.cancel()
 	err := s.listener.Close()

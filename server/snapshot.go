@@ -16,25 +16,25 @@ type snapshotTask struct {
 	background *backgroundTasks
 	leaders    *leaders
 	transport  *transport
+	first      *firstState
 	counters   *Tally
 
 	diskFull  bool // the log's next segment does not fit
 	diskTight bool // it soon will not
 	space     compaction.Space
 	progress  compaction.Progress
+	shown     raft.Index                 // the last snapshot that was asked for, or due
 	sent      map[raft.Member]raft.Index // the last snapshot that each peer was sent completely
 
 	active    bool
 	requested bool            // by Compact: a caller may wait for it
+	isFirst   bool            // it only replicates the first state
+	again     bool            // Compact was called during the first one
 	index     raft.Index      // of the last entry in the snapshot
 	stream    *snapshotStream // nil once the log has all of it
 	result    raft.Snapshot
 	cutAt     raft.Index // up to where the core may cut the log
 	since     time.Time
-
-	// imported: the directory was empty when this server started, and its machine had imported data. After a restart the
-	// import may be missing already, and a snapshot would make that final.
-	imported bool
 
 	retryAt        time.Time // no other snapshot before
 	retryCompactAt time.Time // no other try to have the core accept this one before
@@ -51,11 +51,25 @@ func (s *snapshotTask) advance() {
 		s.storeState()
 	case s.active:
 		s.complete()
-	case s.applier.IsFree() && !time.Now().Before(s.retryAt):
+	case !s.applier.IsFree() || time.Now().Before(s.retryAt):
+	case s.again:
+		s.again = false
+		_ = s.compact() // Its caller is gone.
+	default:
 		log := s.facts()
 		if cutAt, due := log.Due(); due {
 			_ = s.start(cutAt) // it fails if nothing was applied since the last one
+		} else if s.first.needsSnapshot() {
+			s.startFirst()
 		}
+	}
+}
+
+// startFirst starts the snapshot that replicates the first state, unless there is one. It cuts one entry, which is
+// enough for that.
+func (s *snapshotTask) startFirst() {
+	if s.first.isOnlyAssumed() && !time.Now().Before(s.retryAt) && s.start(1) == nil {
+		s.isFirst = true
 	}
 }
 
@@ -79,7 +93,7 @@ func (s *snapshotTask) facts() compaction.Log {
 		Base: s.stored.Base, Last: s.stored.Last, Applied: s.state.Applied,
 		Snapshot: s.stored.Snapshot.Index, SnapshotBytes: s.stored.Snapshot.Size,
 		FreeEntries: uint64(s.log.Room().Entries), Bytes: bytes, MaxBytes: maxBytes,
-		CoreAsks: s.running && s.driver.WantsSnapshot(), Imported: s.imported, Space: s.space,
+		CoreAsks: s.running && s.driver.WantsSnapshot(), Space: s.space,
 		Every: raft.Index(s.config.SnapshotEvery), Replayed: s.state.Replayed != 0 && s.state.Replayed == s.stored.Snapshot.Index,
 	}
 }
@@ -90,6 +104,16 @@ func (s *snapshotTask) updateCompaction() compaction.Cut {
 	durable, _ := s.log.Durable()
 	cut := compaction.Cut{Base: s.stored.Base, Snapshot: s.stored.Snapshot.Index}
 	return s.progress.Update(cut, s.stored.Written, durable)
+}
+
+// shownCompaction is updateCompaction for the status. That leaves out the snapshot of the first state: programs wait for
+// the status to show one that they have asked for. Only a program that imports waits for the first one.
+func (s *snapshotTask) shownCompaction() compaction.Cut {
+	if cut := s.updateCompaction(); cut.Base != 1 || s.shown >= cut.Snapshot || !s.first.replicated ||
+		s.applier.Imports() {
+		return cut
+	}
+	return compaction.Cut{}
 }
 
 // countSent counts a snapshot once, although its last chunk is sent again until the peer has installed it.
@@ -126,7 +150,10 @@ func (s *snapshotTask) start(cutAt raft.Index) error {
 		return &Error{Err: err}
 	}
 	s.log.BeginSnapshot(s.state.Applied, state.Bytes)
-	s.active, s.index, s.cutAt, s.requested = true, s.state.Applied, cutAt, false
+	if s.first.isOnlyAssumed() {
+		cutAt = max(cutAt, 1)
+	}
+	s.active, s.index, s.cutAt, s.requested, s.isFirst = true, s.state.Applied, cutAt, false, false
 	s.stream = s.background.streamState(state)
 	s.retryAt = time.Now().Add(s.config.ElectionTimeout)
 	return nil
@@ -136,7 +163,7 @@ func (s *snapshotTask) start(cutAt raft.Index) error {
 func (s *snapshotTask) storeState() {
 	log := s.facts()
 	// A state of unknown length may hold a transaction open, for which the machine's writes can have to wait.
-	awaited := s.requested || s.stream.length == statemachine.UnknownLength
+	awaited := s.requested || s.isFirst || s.stream.length == statemachine.UnknownLength
 	pause := log.Pause(compaction.Running{Index: s.index, Written: s.stream.progress(), Requested: awaited})
 	ended, complete := s.stream.writeTo(s.log, &s.result, pause)
 	if !ended {
@@ -180,7 +207,12 @@ func (s *snapshotTask) complete() {
 			return
 		}
 		s.active, s.noSpace = false, nil
-		if refusal.Code == raft.OK {
+		if refusal.Code == raft.OK && s.isFirst { // It frees no space, so it must not hold up one that does.
+			s.retryAt = time.Time{}
+			s.background.events.signal()
+			s.config.Logger.Info("saved the first state", "index", uint64(s.result.Index), "bytes", s.result.Size)
+		} else if refusal.Code == raft.OK {
+			s.shown = s.result.Index
 			s.counters.SnapshotsTaken++
 			s.config.Logger.Info("took a snapshot",
 				"index", uint64(s.result.Index), "bytes", s.result.Size, "took", time.Since(s.since))
@@ -228,6 +260,16 @@ func (s *snapshotTask) compact() error {
 	if s.unsaved != nil && !s.active && time.Now().Before(s.retryAt) {
 		return &Error{Err: s.unsaved}
 	}
+	if s.active && s.isFirst {
+		s.again = true
+		return nil
+	}
+	if s.log.Stored(&s.stored); s.stored.Base == 1 && s.stored.Snapshot.Index == s.state.Applied {
+		if s.shown < s.state.Applied { // The first snapshot is the one that was asked for.
+			s.shown = s.state.Applied
+			return nil
+		}
+	}
 	err := s.start(s.state.Applied)
 	s.requested = true // also one that was under way
 	return err
@@ -247,7 +289,7 @@ func (s *snapshotTask) reportInstalled(loaded *raft.Snapshot, begun time.Time) {
 		receive.Name, receive.End = "receive", begun
 		load.Name, load.Begin = "load", begun
 		whole.Parts = []Span{receive, load}
-		s.config.Tracer.Ended(&whole)
+		s.endSpan(&whole)
 	}
 	s.arrivingSince = time.Time{}
 }

@@ -33,29 +33,6 @@ func (s *steppedServer) compactNow() {
 // overflowLog sends the server a command that does not fit, so that its core asks for a snapshot.
 func (s *steppedServer) overflowLog() { s.replicate(0, commandsOf(1, 65<<10)...) }
 
-func TestAnImportIsSavedAtOnceButNotAfterARestart(t *testing.T) {
-	for restarts, want := range map[bool]logCuts{false: {snapshot: 3, base: 3}, true: {}} {
-		fixtures.RunInVirtualTime(t, func(t *testing.T) {
-			s := newSteppedServer(t, inMemory(&Config{Advertise: "peer-1", Storage: wal.Options{SegmentBytes: builtSegmentBytes}}))
-			s.imports = true
-			s.launch()
-			mustSucceed(t, s.server.Bootstrap(t.Context(), &identityOfServer1, membersOf("vvv")))
-			if s.holdLoop(); restarts {
-				s.restart()
-				s.confirm(2, 3) // else it would ignore the leader
-			}
-			for range 2 {
-				s.replicate(s.driver.Node().Last()+3, commandsOf(3, 1)...)
-				s.snapshot.advance()
-				s.finishSnapshot()
-				s.snapshot.updateCompaction()
-				s.Equal("cuts", s.cuts(), want)
-				s.sleep(steppedTimeout)
-			}
-		})
-	}
-}
-
 func TestASnapshotCutsTheLogOnlyOnceItIsDurable(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.Equal("nothing is applied", s.snapshot.compact(), &Error{Err: ErrNothingToCompact})
@@ -211,6 +188,7 @@ func TestTheLeadersSnapshotIsCountedAndTracedAndReplacesTheOwnOne(t *testing.T) 
 		s.sleep(time.Millisecond)
 		s.machine.LoadTime = time.Millisecond
 		send(10, length)
+		s.callBack()
 		const rest = ", trace 0, server 1, term 1, index 20"
 		s.Expect("span", "3ms span install snapshot from 1ms to 3ms"+rest, "3ms span receive from 1ms to 2ms"+rest, "3ms span load from 2ms to 3ms"+rest)
 		s.Equal("the state", s.machine.Text, "the leader's")

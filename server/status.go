@@ -97,7 +97,7 @@ func (m *mainLoop) status() Status {
 	if !m.leaders.lostLeaderContact() {
 		status.Leader = n.Leader()
 	}
-	cut := m.snapshot.updateCompaction()
+	cut := m.snapshot.shownCompaction()
 	status.First, status.Last, status.Durable = cut.Base+1, n.Last(), n.Durable()
 	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.Applied, cut.Snapshot
 	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader &&

@@ -35,7 +35,6 @@ type steppedServer struct {
 	device   instantDisk
 	machine  *fixtures.Letters
 	hosted   *hosting.Descriptor
-	imports  bool                         // the machine of the next start
 	senders  map[raft.ID]*peers.Handshake // the latest of each peer
 	resume   func()                       // lets the main loop continue
 	stop     func()
@@ -93,11 +92,12 @@ func (s *steppedServer) launch() {
 			return nil, net.ErrClosed
 		}
 	}
-	s.machine, s.senders = &fixtures.Letters{Imports: s.imports}, map[raft.ID]*peers.Handshake{}
+	s.machine, s.senders = new(fixtures.Letters), map[raft.ID]*peers.Handshake{}
 	s.hosted = hosting.Describe(s.machine)
 	server, err := New(&config, s.hosted)
 	mustSucceed(s.T, err)
 	s.server, s.mainLoop = server, server.loop
+	withoutFirstSnapshot(server)
 	listener := server.listener
 	s.stop = sync.OnceFunc(func() {
 		server.cancel()

@@ -14,8 +14,7 @@ type Tracer interface {
 	// Sampled returns the trace that a caller's context belongs to, or the zero Trace if it is not
 	// sampled.
 	Sampled(context.Context) Trace
-	// Ended is called when a span has ended. It may keep the span. It must not block, since the
-	// server does nothing else meanwhile.
+	// Ended is called when a span has ended. It may keep the span. Commands and reads wait while it runs.
 	Ended(*Span)
 }
 
@@ -62,7 +61,7 @@ type tracedCommand struct {
 // message with such an entry it sends a [peers.TracedEntry], so that entries and messages stay the
 // same.
 type tracedCommands struct {
-	tracer     Tracer
+	ended      func(*Span) // nil without a tracer
 	current    []tracedCommand
 	recent     [maxRecentCommands]tracedCommand // proposed here, and perhaps not yet sent to a slow peer
 	nextRecent int                              // in recent
@@ -78,7 +77,7 @@ const (
 // addBatch adds the sampled commands of a batch that is about to be proposed. It returns how many were there before.
 func (p *tracedCommands) addBatch(batch []*request, first raft.Index, term raft.Term) int {
 	before := len(p.current)
-	if p.tracer == nil {
+	if p.ended == nil {
 		return before
 	}
 	for i, r := range batch {
@@ -92,7 +91,7 @@ func (p *tracedCommands) addBatch(batch []*request, first raft.Index, term raft.
 
 // addFromLeader adds a command that the leader has named.
 func (p *tracedCommands) addFromLeader(named *tracedCommand) {
-	if p.tracer == nil || len(p.current) == maxTracedCommands {
+	if p.ended == nil || len(p.current) == maxTracedCommands {
 		return
 	}
 	for i := range p.current {
@@ -141,7 +140,7 @@ func (p *tracedCommands) update(n *raft.Node, log *wal.Log, applied raft.Index) 
 
 func (p *tracedCommands) reportProgress(one *tracedCommand, n *raft.Node, applied raft.Index, now time.Time) {
 	ended := func(name string, since time.Time) {
-		p.tracer.Ended(&Span{Trace: one.trace, Name: name, Begin: since, End: now, Server: n.Self().ID, Term: one.term, Index: one.index})
+		p.ended(&Span{Trace: one.trace, Name: name, Begin: since, End: now, Server: n.Self().ID, Term: one.term, Index: one.index})
 	}
 	if one.appended.IsZero() {
 		one.appended = now

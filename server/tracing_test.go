@@ -38,7 +38,7 @@ func (s *steppedServer) updateTraces(after func()) {
 
 func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.traced.tracer = timelineTracer{s.Timeline}
+		s.traced.ended = timelineTracer{s.Timeline}.Ended
 		s.electByTransfer()
 		s.commitAll()
 		takeFrames(s.transport.linkTo(2))
@@ -64,7 +64,7 @@ func TestALeaderReportsEachStepOfASampledCommandWhenItEnds(t *testing.T) {
 
 func TestAFollowerReportsTheStepsOfEntriesThatTheLeaderHasNamed(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.traced.tracer = timelineTracer{s.Timeline}
+		s.traced.ended = timelineTracer{s.Timeline}.Ended
 		for _, named := range []tracedCommand{{index: 1, term: 2}, {index: 1, term: 1}, {index: 1, term: 3}, {index: 2, term: 0}} {
 			named.trace, named.since = sampledTrace, time.Now()
 			s.traced.addFromLeader(&named)
@@ -88,7 +88,7 @@ func TestAFollowerReportsTheStepsOfEntriesThatTheLeaderHasNamed(t *testing.T) {
 
 func TestALeaderNamesTheLast64SampledCommandsToAPeerThatLags(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
-		s.traced.tracer = timelineTracer{s.Timeline}
+		s.traced.ended = timelineTracer{s.Timeline}.Ended
 		s.traced.addBatch(slices.Repeat([]*request{{trace: sampledTrace}}, maxRecentCommands+1), 1, 2)
 		s.traced.update(s.driver.Node(), s.log, 0) // they have expired
 		s.traced.addFromLeader(&tracedCommand{index: 66, term: 2})
@@ -115,7 +115,10 @@ func TestCommandsAreTracedOnceWithATracerAndUpToALimit(t *testing.T) {
 	batch := slices.Repeat([]*request{{trace: sampledTrace}}, maxTracedCommands)
 	type counts struct{ before, after int }
 	for tracer, want := range map[Tracer]counts{nil: {}, timelineTracer{}: {before: 4, after: 1024}} {
-		p := tracedCommands{tracer: tracer}
+		var p tracedCommands
+		if tracer != nil {
+			p.ended = tracer.Ended
+		}
 		for _, named := range []tracedCommand{{index: 1, term: 2}, {index: 1, term: 2}, {index: 1, term: 1}, {index: 1, term: 3}, {index: 2, term: 2}} {
 			p.addFromLeader(&named)
 		}

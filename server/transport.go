@@ -5,6 +5,7 @@ import (
 	"errors"
 	"syscall"
 
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
@@ -35,13 +36,15 @@ type transport struct {
 }
 
 // present has the server present itself to peers from now on.
-func (t *transport) present(identity *raft.Identity) {
+func (t *transport) present(identity *raft.Identity, first firststate.Fingerprint) {
 	own := *identity
 	at := peers.Addresses{Peer: t.config.Advertise, Client: t.config.ClientAddress}
 	t.handshake = &peers.Handshake{
 		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: own,
 		NewestClusterVersion: t.config.host.newestClusterVersion, Addresses: at,
-		Info: peers.Info{Version: t.config.Version, MachineVersion: t.applier.NewestVersion(), FindsVersions: true},
+		Info: peers.Info{
+			Version: t.config.Version, MachineVersion: t.applier.NewestVersion(), FindsVersions: true, FirstState: first,
+		},
 	}
 	t.addresses.handshakes[own.Self.ID], t.addresses.latest[own.Self.ID] = t.handshake, at
 }

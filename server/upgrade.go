@@ -74,8 +74,8 @@ func (s *Status) finalMachineVersion() (uint32, error) {
 }
 
 // checkVersions refuses a command that a member might not be able to apply.
-func (c *clusterMetadata) checkVersions(command []byte) *Error {
-	release, version := c.applier.Needs(command)
+func (c *clusterMetadata) checkVersions(needs versions) *Error {
+	release, version := needs.release, needs.machine
 	if version > c.state.MachineVersion && c.ignoresVersions() && !c.isKnownToLack(version) {
 		c.ignoredVersions.Do(func() {
 			c.config.Logger.Warn("a setting needs attention", "problem", "the state machine's versions do not count yet, "+

@@ -25,6 +25,7 @@ func TestAMachineThatHasServedIsRefusedWhereItWouldApplyTheLogAgain(t *testing.T
 		}
 		s, err := open(used)
 		mustSucceed(t, err)
+		withoutFirstSnapshot(s) // as if it was closed before that was complete
 		mustSucceed(t, s.Bootstrap(t.Context(), &raft.Identity{Cluster: 1, Self: firstIncarnation(1)}, membersOf("v")))
 		time.Sleep(time.Minute) // virtual, for the election
 		_, err = s.Propose(t.Context(), []byte("a"))

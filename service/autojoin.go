@@ -16,6 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/wording"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -119,6 +120,11 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 	}
 	a.seen = a.seen.Then(a.observe(ctx, own), 0)
 	intent := formation.FollowList{Self: slices.Index(a.members, a.ownAddress), Plan: formation.NewPlan(1)}
+	for _, moved := range formation.Moved(a.seen.Servers[intent.Self], a.seen) {
+		if err := a.server.Locate(ctx, raft.ID(moved.Status.GetId()), moved.Status.GetAddress(), moved.Address); err != nil {
+			return err
+		}
+	}
 	switch step := formation.Next(intent, a.seen); {
 	case step.Verdict != formation.Act:
 		return step.Reason

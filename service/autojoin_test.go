@@ -26,13 +26,18 @@ type members struct {
 	starts    int
 }
 
-// withMembers runs a test with servers 1, 2, …, and starts none.
-func withMembers(t *testing.T, count raft.ID, test func(*members)) {
-	t.Helper()
+func newMembers(count raft.ID) *members {
 	m := &members{}
 	for id := range count {
 		m.addresses = append(m.addresses, memhosts.Address(id+1))
 	}
+	return m
+}
+
+// withMembers runs a test with servers 1, 2, …, and starts none.
+func withMembers(t *testing.T, count raft.ID, test func(*members)) {
+	t.Helper()
+	m := newMembers(count)
 	service.WithServices(t, int(count), m.configure, func(c *service.VirtualCluster) {
 		m.VirtualCluster = c
 		test(m)

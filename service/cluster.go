@@ -117,6 +117,9 @@ func (c *clusterServer) standingOf(status *server.Status) *api.StatusResponse {
 	response.Removed = c.removed.Load() && status.Leader.ID == 0 // the monitor notices only later that it was added again
 	response.Restoring = status.Identity.Cluster == 0 && c.config.Restore != ""
 	response.JustStarted, response.NewestMachineVersion = status.JustStarted, c.host.machineVersion
+	if status.Identity.Cluster == 0 {
+		response.FirstState = c.host.owned.FirstState().Encode()
+	}
 	for _, address := range status.DialledBy {
 		response.DialledBy = append(response.DialledBy, strings.ToValidUTF8(address, "?")) // or no status could be sent
 	}

@@ -42,6 +42,7 @@ func TestAnotherServerTakesCommandsWhileTheLeaderTakesItsLastSnapshot(t *testing
 func TestServersThatAreClosedTogetherHaveAPendingCommandInTheirSnapshots(t *testing.T) {
 	withCustomMachines(t, 3, func(c *VirtualCluster) {
 		leader := c.Leader()
+		mustSucceed(c, applyAt(c, leader))
 		k := clusterServerOf(c, leader).host
 		for range requestsMax { // holds the command back
 			k.inProgress <- struct{}{}

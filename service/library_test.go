@@ -192,6 +192,7 @@ func TestADatabaseIsRefusedWithoutItsDataDirectory(t *testing.T) {
 
 func TestASnapshotThatFailsIsReleasedAndCutsNothing(t *testing.T) {
 	withDatabase(t, func(c *VirtualCluster, database *storedCounter) {
+		mustSucceed(c, applyAt(c, 1))
 		database.failure = errors.New("no luck")
 		_, err := clusterServerOf(c, 1).Snapshot(c.Ctx, nil)
 		if open := database.snapshots.Load(); !strings.Contains(fmt.Sprint(err), "no luck") || open != 0 || c.Status(1).Snapshot != 0 {

@@ -3,11 +3,13 @@ package service
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -57,9 +59,11 @@ type besideQueries struct {
 	answer  func(ctx context.Context, question []byte) []byte // or nil
 	running chan struct{}                                     // holds an element for each
 	serving context.Context                                   //nolint:containedctx // It ends with the server, and then ends each query.
+	logger  *slog.Logger
+	panics  ratelog.Logger
 }
 
-func (b *besideQueries) ask(ctx context.Context, question []byte, begins func()) (answer []byte, _ error) {
+func (b *besideQueries) ask(ctx context.Context, question []byte, begins func()) (answer []byte, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(b.serving, func() { cancel(server.ErrClosed) })()
@@ -67,13 +71,14 @@ func (b *besideQueries) ask(ctx context.Context, question []byte, begins func())
 	case b.running <- struct{}{}:
 		defer func() { <-b.running }()
 		begins()
-		answer = b.answer(ctx, question)
+		err = hosting.Shield("Config.Query", func() { answer = b.answer(ctx, question) })
+		hosting.LogPanic(&b.panics, b.logger, err)
 	case <-ctx.Done():
 	}
 	if ctx.Err() != nil { // The program may have given up half way.
 		return nil, clientError(&server.Error{Err: context.Cause(ctx)})
 	}
-	return answer, nil
+	return answer, clientError(err)
 }
 
 // drain returns when no query runs, and none can begin. The program may close its database then.

@@ -207,7 +207,7 @@ func (h *host) startServer(c *Config) (err error) {
 	h.limits = limits{c.CommandBytes, c.ResponseBytes}
 	if c.Machine != nil {
 		h.machine = newCustomMachine(c.Machine)
-		h.beside = besideQueries{answer: c.Query, running: make(chan struct{}, besideQueriesMax)}
+		h.beside = besideQueries{answer: c.Query, logger: c.Server.Logger, running: make(chan struct{}, besideQueriesMax)}
 	} else if err := h.openStore(c); err != nil {
 		return err
 	}

@@ -8,6 +8,9 @@ package statemachine
 // query, read, snapshot or restore. Loading a snapshot must replace the database completely or not at all, even if the
 // power fails.
 //
+// A transaction also ends with its 8,192nd command, and with the command that brings it to 4 MiB. That holds in a
+// restore and a recovery too. Only a batch of adapters/hashicorp is never divided.
+//
 // Each server ends its transactions at other commands. So no command may undo an earlier one, act differently after a
 // Commit, or make Commit fail. [Declared.CommitEachCommand] lifts the first two of these rules.
 //

@@ -10,6 +10,6 @@ type Versioned interface {
 	// Version returns the newest version whose commands this program can apply.
 	Version() uint32
 	// Needs returns the version that has introduced a command, or more than Version if this program does not know the
-	// command. It must not use the state, because it may be called at any time.
+	// command. It must not use the state, because any goroutine may call it at any time.
 	Needs(command []byte) uint32
 }

@@ -34,7 +34,7 @@ type Config struct {
 	// Query answers a client's question from the FSM. By default every answer is empty.
 	Query func(question []byte) []byte
 	// IndexOffset is added to each Log.Index. Only a cluster that was moved with release 0.7.0 needs it, and must keep it
-	// on all servers: a snapshot with another one is refused. If it is above 0, a new server takes a snapshot at once.
+	// on all servers: a snapshot with another one is refused. If it is above 0, the status shows the first snapshot.
 	// A cluster that begins with a backup has high indexes anyway: see package backup.
 	IndexOffset uint64
 	// Logger receives the errors of Snapshot, Persist and Restore. By default it is [slog.Default].
@@ -104,7 +104,7 @@ func (m *machine) Apply(index raft.Index, command []byte) []byte {
 // Digest implements [statemachine.Digester], so that servers compare their offsets. It does not cover the FSM.
 func (m *machine) Digest() uint64 { return m.config.IndexOffset }
 
-// StartsFromImport has a new server take a snapshot at once, since the log lacks what the FSM has restored.
+// StartsFromImport has the status show the first snapshot, for which the manual of 0.7.0 tells programs to wait.
 func (m *machine) StartsFromImport() bool { return m.config.IndexOffset > 0 }
 
 // AdaptedFSM lets a server find the methods of [statemachine.Durable] and [statemachine.Versioned] at the FSM.

@@ -31,6 +31,10 @@ const (
 	// Events holds the changes that a server remembered for watchers when it was closed. Snapshots don't hold them, so
 	// after a rolling restart no server would.
 	Events = "events"
+	// FirstState is a backup of what the machine held at its first start. It is written only if the cluster's snapshot
+	// replaces data that may be different.
+	FirstState = "first-state.backup"
+
 	// JournalPrefix begins the names of the flight recorder's files.
 	JournalPrefix = "journal-"
 	// IncidentPrefix is that of journals that are kept for longer. An empty one marks the journal of its number for that.
@@ -127,6 +131,11 @@ var table = []row{
 		pattern: Events, format: "recent changes for watchers: protobuf with CRC-32", durability: replaced,
 		belongsTo: "the cluster it names, and the other files as they were",
 		ifAbsent:  "watchers may have to read again", ifDamaged: "as if absent",
+	},
+	{
+		pattern: FirstState, format: "a backup of data that the cluster's state has replaced", durability: growing,
+		belongsTo: "the user, who may remove it",
+		ifAbsent:  "normal", ifDamaged: "never read",
 	},
 	{
 		pattern: JournalPrefix + "*", format: "the flight recorder's inputs of the core", durability: unsynced,

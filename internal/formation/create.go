@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
@@ -23,6 +24,9 @@ type Create struct {
 
 func (c Create) next(seen Observations) Step {
 	if err := checkFit(seen); err != nil {
+		return refuse("no cluster was created: %w", err)
+	}
+	if err := checkFirstStates(seen); err != nil && c.Backup == nil {
 		return refuse("no cluster was created: %w", err)
 	}
 	if obstacle := obstacleToCreating(seen); obstacle.Reason != nil {
@@ -53,6 +57,19 @@ func checkFit(seen Observations) error {
 			}
 			if address := one.Status.GetAddress(); address != "" && address == other.Status.GetAddress() {
 				return fmt.Errorf("%d and %d are the same server or share the peer-address %s", other.ID, one.ID, address)
+			}
+		}
+	}
+	return nil
+}
+
+// checkFirstStates returns an error if a cluster would replace the data of one server by that of another.
+func checkFirstStates(seen Observations) error {
+	for i, one := range seen.Servers {
+		for _, other := range seen.Servers[:i] {
+			a, b := firststate.Decode(other.Status.GetFirstState()), firststate.Decode(one.Status.GetFirstState())
+			if firststate.Compare(a, b) == firststate.Different {
+				return firststate.Difference(other.Address, a, one.Address, b)
 			}
 		}
 	}

@@ -48,7 +48,9 @@ func (l FollowList) create(seen Observations) Step {
 	seen.Rounds = min(seen.Rounds, 1) // Unlike a command, a server has the time to wait until all have listened.
 	founder := seen.Servers[0]
 	restores := func(s Observed) bool { return s.Status.GetRestoring() }
-	switch obstacle := obstacleToCreating(seen).Reason; {
+	switch obstacle, differs := obstacleToCreating(seen).Reason, checkFirstStates(seen); {
+	case differs != nil && seen.first(restores) == nil:
+		return Step{Verdict: Wait, Reason: differs}
 	case !restores(founder) && seen.first(restores) != nil:
 		return wait("the member at %s has Config.Restore, but the one at %s creates the cluster, and needs it",
 			seen.first(restores).Address, founder.Address)

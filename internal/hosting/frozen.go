@@ -1,6 +1,7 @@
 package hosting
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -19,6 +20,17 @@ func (p *Program) Freeze() Frozen {
 	if p.Streaming == nil {
 		return FreezeMeasured(p.Machine)
 	}
+	return shielded(p.freezeStream)
+}
+
+// Save writes the machine's present state.
+func (p *Program) Save(to io.Writer) error {
+	state := p.Freeze()
+	defer state.Release()
+	return state.WriteChecked(to)
+}
+
+func (p *Program) freezeStream() Frozen {
 	frozen := Frozen{Bytes: statemachine.UnknownLength, Release: func() {}}
 	write, release, err := p.Streaming.Snapshot()
 	if frozen.Write = write; err != nil {
@@ -31,9 +43,26 @@ func (p *Program) Freeze() Frozen {
 
 // FreezeMeasured is Freeze with a known length, which releases before 0.8.0 need.
 func FreezeMeasured(m statemachine.Machine) Frozen {
-	state := statemachine.Freeze(m)
-	write := func(to io.Writer) error { return statemachine.WriteState(state, to) }
-	return Frozen{Bytes: uint64(state.SnapshotBytes()), Write: write, Release: func() {}}
+	return shielded(func() Frozen {
+		state := statemachine.Freeze(m)
+		write := func(to io.Writer) error { return statemachine.WriteState(state, to) }
+		return Frozen{Bytes: uint64(state.SnapshotBytes()), Write: write, Release: func() {}}
+	})
+}
+
+// shielded freezes a state. A panic while it is captured or written becomes the error of Write.
+func shielded(freeze func() Frozen) Frozen {
+	const function = "the state machine's snapshot"
+	var frozen Frozen
+	if err := Shield(function, func() { frozen = freeze() }); err != nil {
+		return Frozen{Bytes: 1, Write: func(io.Writer) error { return err }, Release: func() {}} // 0 needs no Write
+	}
+	write := frozen.Write
+	frozen.Write = func(to io.Writer) (err error) {
+		panicked := Shield(function, func() { err = write(to) })
+		return cmp.Or(panicked, err)
+	}
+	return frozen
 }
 
 // WriteChecked is Write, and fails if the machine writes another length than it has said.

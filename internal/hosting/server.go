@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -28,6 +29,8 @@ type Server[Call, Calls any] interface {
 	TurnedAway(why recording.Kind)
 	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
 	LimitFirstVersions(ctx context.Context, release, machine uint32) error
+	// FirstState returns the fingerprint of a program's machine that has started in its first state, or zero.
+	FirstState() firststate.Fingerprint
 	// Stage stores a backup at an empty server, in place of an earlier one, and returns its ID.
 	Stage(ctx context.Context, backup io.Reader) (id string, err error)
 	// BootstrapStaged is Bootstrap for a cluster that begins with the staged backup.

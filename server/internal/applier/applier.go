@@ -12,9 +12,12 @@
 package applier
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -27,11 +30,12 @@ type Applier struct {
 	driver   *raft.Driver
 	log      *wal.Log
 
-	state    *State
-	database database
-	standIn  *standIn
-	batch    entryBatch
-	waiting  []func() // for the machine to be free
+	state       *State
+	database    database
+	transaction hosting.Transaction
+	standIn     *standIn
+	batch       entryBatch
+	waiting     []func() // for the machine to be free
 
 	firstDigest uint64     // the program's, before any command
 	loading     raft.Index // of the snapshot that is being loaded, or 0
@@ -47,6 +51,11 @@ type Settings struct {
 	// Applied follows each entry, with the time at which its turn began. Loaded follows each snapshot.
 	Applied func(e *raft.Entry, response []byte, begun time.Time)
 	Loaded  func(s *raft.Snapshot, begun time.Time)
+	// MaySnapshot is called once in a turn: as soon as snapshots are streams, and at the latest before a command of the
+	// program.
+	MaySnapshot func()
+	// BeforeLoad precedes each snapshot, which an error prevents.
+	BeforeLoad func() error
 	// Diverged returns why the state is known to be wrong, or nil.
 	Diverged func() error
 	// Flush makes the whole log durable.
@@ -64,6 +73,7 @@ func New(hosted *hosting.Descriptor, driver *raft.Driver, s *Settings) *Applier 
 	a.standIn.turns.Memory = s.SlownessMemory
 	a.state.standIn, a.state.versionMax = a.standIn, hosted.Program.Version()
 	a.database = database{machine: hosted.Program.Database, state: a.state}
+	a.transaction = hosting.Transaction{Program: hosted.Program, Commit: a.commit}
 	return a
 }
 
@@ -96,7 +106,19 @@ func (a *Applier) NewestVersion() uint32 { return a.state.versionMax }
 // Imports reports whether the machine starts with the data of an earlier cluster.
 func (a *Applier) Imports() bool { return a.state.hosted.Program.Imports }
 
-// Needs returns the versions that must be in force for a command of the log. The machine need not be free.
+// MeasureFirstState returns the fingerprint of the machine, or zero if its database has served before. It is called
+// before the server runs.
+func (a *Applier) MeasureFirstState() (firststate.Fingerprint, error) {
+	if isUsed, err := hasRecords(a.database.machine); isUsed || err != nil {
+		return firststate.Fingerprint{}, nil //nolint:nilerr // Resume reports it.
+	}
+	return firststate.Measure(a.NewestVersion(), a.state.hosted.Program.Digest(), a.SaveProgram)
+}
+
+// SaveProgram writes the state without sessions and metadata. The function of a read calls it.
+func (a *Applier) SaveProgram(to io.Writer) error { return a.state.hosted.Program.Save(to) }
+
+// Needs returns the versions that must be in force for a command of the log. Any goroutine may call it.
 func (a *Applier) Needs(command []byte) (clusterVersion, machineVersion uint32) {
 	if command[0] != ProgramCommand {
 		return 0, 0
@@ -132,14 +154,21 @@ func (a *Applier) IsCommitted() bool { return a.database.isCommitted() }
 
 // Commit makes that so. The machine must be free. After an error the server must end.
 func (a *Applier) Commit() error {
-	a.database.commit()
+	return a.transaction.End()
+}
+
+// commit stores nothing that is known to be wrong, so that a restart can begin before it.
+func (a *Applier) commit() error {
+	if a.settings.Diverged() == nil {
+		a.database.commit()
+	}
 	return a.database.failure
 }
 
 // CommitIfDue commits what has waited until its [Applier.Deadline].
 func (a *Applier) CommitIfDue() {
-	if a.IsFree() {
-		a.database.commitIfDue()
+	if a.IsFree() && a.database.isDue() {
+		_ = a.Commit() // Err returns its failure.
 	}
 }
 
@@ -151,12 +180,13 @@ func (a *Applier) Deadline() time.Time {
 	return a.database.deadline()
 }
 
-// Query calls the function of a read. The machine must be free and committed.
-func (a *Applier) Query(read func()) { a.standIn.call(read) }
+// Call calls a function of the program, while the stand-in can take over. The machine must be free, and for a read
+// committed.
+func (a *Applier) Call(function func()) { a.standIn.call(function) }
 
 // Freeze returns the present state as a snapshot. The machine must be free.
 func (a *Applier) Freeze() (hosting.Frozen, error) {
-	if err := a.Commit(); err != nil {
+	if err := cmp.Or(a.Commit(), a.settings.Diverged()); err != nil {
 		return hosting.Frozen{}, err
 	}
 	return a.state.Freeze(), nil
@@ -170,7 +200,9 @@ func (a *Applier) FreezeProgram() hosting.Frozen { return a.state.hosted.Program
 func (a *Applier) StateBytes(last int) int {
 	bytes := last
 	if a.state.hosted.Program.Streaming == nil {
-		a.standIn.call(func() { bytes = a.state.hosted.SnapshotBytes() })
+		a.standIn.call(func() { // The next snapshot reports a panic.
+			_ = hosting.Shield("SnapshotBytes", func() { bytes = a.state.hosted.SnapshotBytes() })
+		})
 	}
 	return bytes
 }

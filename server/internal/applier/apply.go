@@ -26,7 +26,7 @@ func (b *entryBatch) keep(count int) {
 // Apply applies the committed entries if the machine is free, and returns how many and since when. A slow machine takes
 // turns with the reads.
 func (a *Applier) Apply() (applied int, begun time.Time) {
-	expected := 0
+	expected, hasOffered := 0, false
 	mayContinue := func() bool {
 		return a.Err() == nil && a.settings.Diverged() == nil && (applied == 0 || expected > 0 || !a.HasHadItsTurn(begun))
 	}
@@ -44,14 +44,21 @@ func (a *Applier) Apply() (applied int, begun time.Time) {
 		}
 		a.batch.keep(count)
 		for i := 0; i < count && mayContinue(); i++ {
+			if !hasOffered && (a.state.StreamsSnapshots() || IsForProgram(&a.batch.entries[i])) {
+				hasOffered = true
+				if a.settings.MaySnapshot(); a.Err() != nil {
+					break
+				}
+			}
 			if expected == 0 {
 				expected = a.expectBatch(a.batch.entries[i:count])
 			}
-			a.applyEntry(&a.batch.entries[i], begun)
 			expected, applied = expected-1, applied+1
-		}
-		if a.database.bytes >= commitBytes && a.settings.Diverged() == nil {
-			a.database.commit()
+			if e := &a.batch.entries[i]; IsForProgram(e) { // Err returns the failure of a commit.
+				_ = a.transaction.Apply(e.Data, expected > 0, func() { a.applyEntry(e, begun) })
+			} else {
+				a.applyEntry(e, begun)
+			}
 		}
 	}
 	return applied, begun
@@ -67,9 +74,6 @@ func (a *Applier) applyEntry(e *raft.Entry, begun time.Time) {
 	}
 	a.settings.Applied(e, response, begun)
 	a.driver.Applied(e.Index)
-	if a.state.hosted.Program.CommitsEach && IsForProgram(e) && a.settings.Diverged() == nil {
-		a.database.commit()
-	}
 }
 
 // expectBatch tells a [hosting.Batcher] the commands of the first entries. It returns how many entries must then be
@@ -91,7 +95,7 @@ func (a *Applier) expectBatch(entries []raft.Entry) int {
 		commands[i], _ = a.state.hosted.Sessions.Unwrap(commands[i])
 	}
 	a.state.batchEnd = indexes[count-1]
-	a.state.hosted.Program.Batcher.ExpectBatch(indexes[:count], commands[:count])
+	a.standIn.call(func() { a.state.hosted.Program.Batcher.ExpectBatch(indexes[:count], commands[:count]) })
 	return count
 }
 
@@ -99,6 +103,9 @@ func (a *Applier) expectBatch(entries []raft.Entry) int {
 func (a *Applier) Load(s *raft.Snapshot) {
 	begun := time.Now()
 	a.loading = s.Index
+	if a.unreadable = a.settings.BeforeLoad(); a.unreadable != nil {
+		return
+	}
 	if a.unreadable = a.prepareDatabase(); a.unreadable != nil {
 		return
 	}

@@ -61,9 +61,8 @@ func (s *State) replayBackup(from io.Reader) (statemachine.Damage, error) {
 		if err != nil || unread != nil {
 			return statemachine.Truncated, nil //nolint:nilerr // It is damage, and no error of the machine.
 		}
-		s.execute(index, command)
-		if err := s.commitIfEach(index); err != nil {
-			return statemachine.Contradictory, err
+		if err := s.recovered.Apply(command, false, func() { s.execute(index, command) }); err != nil {
+			return statemachine.Contradictory, uncommitted(index, err)
 		}
 	}
 }

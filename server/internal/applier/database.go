@@ -27,7 +27,6 @@ type database struct {
 	next      int           // the key of the next record
 	spare     int           // bytes of changes after which the whole table is written again
 	changes   []byte        // of sessions, since the last commit
-	bytes     int           // of the commands since then
 	took      time.Duration // by the last commit. Commands get as long, or a slow database would leave them no time
 	changedAt time.Time     // zero: all is committed
 }
@@ -41,9 +40,8 @@ type recordHead struct {
 
 const (
 	recordsMax = 1024
-	// A transaction ends after commitDelay, or commitBytes of commands.
+	// A transaction that does not fill up ends after commitDelay.
 	commitDelay = 10 * time.Millisecond
-	commitBytes = 4 << 20
 )
 
 // note takes in an entry that was applied.
@@ -51,7 +49,7 @@ func (d *database) note(e *raft.Entry, response []byte) {
 	if d.machine == nil {
 		return
 	}
-	if d.bytes += len(e.Data); d.changedAt.IsZero() {
+	if d.changedAt.IsZero() {
 		d.changedAt = time.Now()
 	}
 	if IsForProgram(e) {
@@ -75,11 +73,7 @@ func (d *database) deadline() time.Time {
 	return d.changedAt.Add(max(commitDelay, d.took))
 }
 
-func (d *database) commitIfDue() {
-	if !d.isCommitted() && (d.bytes >= commitBytes || !time.Now().Before(d.deadline())) {
-		d.commit()
-	}
-}
+func (d *database) isDue() bool { return !d.isCommitted() && !time.Now().Before(d.deadline()) }
 
 // commit stores all that is applied. After a failure the server must end.
 func (d *database) commit() {
@@ -101,7 +95,7 @@ func (d *database) commit() {
 		d.failure = fmt.Errorf("server: the state machine can't commit entry %d: %w", d.head.Applied, err)
 		return
 	}
-	d.next, d.changes, d.bytes, d.changedAt = d.next+1, d.changes[:0], 0, time.Time{}
+	d.next, d.changes, d.changedAt = d.next+1, d.changes[:0], time.Time{}
 }
 
 // resume continues from the records if they are this member's. Otherwise the snapshot must replace the database.

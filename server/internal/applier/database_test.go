@@ -31,7 +31,10 @@ func (l *recordedLedger) Record(key string) ([]byte, error) {
 
 // applierOf returns one without a driver and a log.
 func applierOf(m statemachine.Machine) *Applier {
-	return New(hosting.Describe(m), nil, &Settings{NewestClusterVersion: NewestClusterVersion})
+	return New(hosting.Describe(m), nil, &Settings{
+		NewestClusterVersion: NewestClusterVersion,
+		Diverged:             func() error { return nil }, BeforeLoad: func() error { return nil },
+	})
 }
 
 func applierWithRecords(records map[int][]byte) *Applier {

@@ -101,6 +101,6 @@ func TestAPanicOfTheMachineIsPassedOnWithItsEntries(t *testing.T) {
 
 func TestTheStandInCannotUseTheMachineDuringAnotherCall(t *testing.T) {
 	a := applierOf(new(fixtures.Letters))
-	readInATurn := func() { a.standIn.takeTurn(func() { a.Query(func() {}) }) }
-	expectPanic(t, "while it is not free", func() { a.Interruptibly(func() { a.Query(readInATurn) }) })
+	readInATurn := func() { a.standIn.takeTurn(func() { a.Call(func() {}) }) }
+	expectPanic(t, "while it is not free", func() { a.Interruptibly(func() { a.Call(readInATurn) }) })
 }

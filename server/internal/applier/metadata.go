@@ -36,3 +36,6 @@ type Metadata struct {
 	// otherwise. Else it is 0.
 	Replayed raft.Index
 }
+
+// StreamsSnapshots reports whether a snapshot may have an unknown length.
+func (m *Metadata) StreamsSnapshots() bool { return m.format() == &stateFormat }

@@ -20,14 +20,27 @@ const (
 
 // Recover is [State.Apply] for a recovery, which has no server to commit for it.
 func (s *State) Recover(e *raft.Entry) error {
-	if s.Apply(e); IsForProgram(e) {
-		return s.commitIfEach(e.Index)
+	if !IsForProgram(e) {
+		s.Apply(e)
+		return nil
 	}
-	return nil
+	return uncommitted(e.Index, s.recovered.Apply(e.Data, false, func() { s.Apply(e) }))
 }
 
 // CommitRecovered lets queries and snapshots see all that a recovery has applied.
-func (s *State) CommitRecovered() error { return s.commitUpTo(s.Applied) }
+func (s *State) CommitRecovered() error { return uncommitted(s.Applied, s.recovered.End()) }
+
+func (s *State) commitRecovered() error {
+	return s.hosted.Program.Database.Commit(strconv.Itoa(recoveryKey), emptyHead())
+}
+
+// uncommitted explains the error of a commit, unless it is nil.
+func uncommitted(index raft.Index, err error) error {
+	if err != nil {
+		return fmt.Errorf("entry %d can't be committed: %w", index, err)
+	}
+	return nil
+}
 
 // PrepareRecovery deals with a database that a server or a recovery has used. If a snapshot replaces its data, no server
 // must continue from its records. Otherwise it is refused, since it would get its commands twice.
@@ -37,13 +50,8 @@ func (s *State) PrepareRecovery(hasSnapshot bool) error {
 	if database == nil {
 		return nil
 	}
-	_, ofServer, err := readRecord(database, 0)
-	if err != nil {
-		return err
-	}
-	_, ofRecovery, err := readRecord(database, recoveryKey)
-	switch {
-	case err != nil || ofServer == nil && ofRecovery == nil:
+	switch isUsed, err := hasRecords(database); {
+	case err != nil || !isUsed:
 		return err
 	case hasSnapshot:
 		return database.Commit("0", emptyHead())
@@ -51,21 +59,17 @@ func (s *State) PrepareRecovery(hasSnapshot bool) error {
 	return errors.New("the state machine's database was used before: recover into an empty one")
 }
 
-func (s *State) commitIfEach(index raft.Index) error {
-	if !s.hosted.Program.CommitsEach {
-		return nil
+// hasRecords reports whether there is a database that a server or a recovery has used.
+func hasRecords(database statemachine.Durable) (bool, error) {
+	if database == nil {
+		return false, nil
 	}
-	return s.commitUpTo(index)
-}
-
-func (s *State) commitUpTo(index raft.Index) error {
-	if s.hosted.Program.Database == nil {
-		return nil
+	for _, key := range []int{0, recoveryKey} {
+		if _, rest, err := readRecord(database, key); rest != nil || err != nil {
+			return rest != nil, err
+		}
 	}
-	if err := s.hosted.Program.Database.Commit(strconv.Itoa(recoveryKey), emptyHead()); err != nil {
-		return fmt.Errorf("entry %d can't be committed: %w", index, err)
-	}
-	return nil
+	return false, nil
 }
 
 func emptyHead() []byte { return make([]byte, binary.Size(recordHead{})) }
@@ -85,12 +89,8 @@ func (s *State) returnToFirstState() error {
 			return errors.Join(fmt.Errorf("an interrupted recovery can't be undone, so delete the database: %v", damage), err)
 		}
 	}
-	if !p.CommitsEach { // All commands share one transaction.
-		return nil
-	}
-	record, state := bytes.NewBuffer(emptyHead()), p.Freeze()
-	err = state.WriteChecked(record)
-	if state.Release(); err != nil {
+	record := bytes.NewBuffer(emptyHead())
+	if err := p.Save(record); err != nil {
 		return err
 	}
 	return p.Database.Commit(strconv.Itoa(firstStateKey), record.Bytes())

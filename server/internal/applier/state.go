@@ -20,13 +20,16 @@ type State struct {
 	versionMax uint32                                     // the newest version that the program's machine supports; 0 in a recovery
 	batchEnd   raft.Index                                 // the last entry that the machine was told to expect
 	onAddress  func(raft.Index, raft.ID, peers.Addresses) // called before an address changes; or nil
+	recovered  hosting.Transaction                        // of commands that no server commits
 	standIn    *standIn                                   // nil in a recovery
 }
 
 // NewState returns the state before the first entry.
 func NewState(machine statemachine.Machine) *State {
 	first := Metadata{Addresses: map[raft.ID]peers.Addresses{}, ClusterVersion: 1, MachineVersion: 1}
-	return &State{Metadata: first, hosted: hosting.Describe(machine)}
+	s := &State{Metadata: first, hosted: hosting.Describe(machine)}
+	s.recovered = hosting.Transaction{Program: s.hosted.Program, Commit: s.commitRecovered}
+	return s
 }
 
 // Apply applies an entry, and returns the program's response if it was a command for the program.

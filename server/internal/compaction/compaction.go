@@ -34,7 +34,6 @@ type Log struct {
 	FreeEntries     uint64
 	Bytes, MaxBytes uint64     // of the entries' data
 	CoreAsks        bool       // for a snapshot. It does so only when the log is full, and refuses commands meanwhile
-	Imported        bool       // the state began with data that is not in the log
 	Replayed        bool       // the snapshot holds commands, which are applied at each start
 	Every           raft.Index // a snapshot is due after so many entries; 0: only when space is short
 	Space           Space
@@ -45,8 +44,6 @@ func (l *Log) Due() (cutAt raft.Index, due bool) {
 	switch {
 	case l.Space.NoneForSnapshot:
 		return 0, false
-	case l.Imported && l.Snapshot == 0: // a server that starts or joins without the import would lose it unnoticed
-		return l.Applied, true
 	case l.fillsDisk(), l.CoreAsks && l.FreeEntries == 0: // space matters more than peers that lag
 		return l.Applied, true
 	case l.CoreAsks, l.isHalfFull(), l.Replayed, l.Every > 0 && l.Applied >= l.Snapshot+l.Every:

@@ -30,8 +30,6 @@ func TestASnapshotIsDueWhenItFreesEnoughAndCutsWhatPeersCanSpare(t *testing.T) {
 		"the disk fills up":          {log: Log{Last: 10, Applied: 10, Space: filling}, cutAt: 10},
 		"old segments are unapplied": {log: Log{Last: 10, Applied: 9, Space: filling}},
 		"old segments are saved":     {log: Log{Last: 12, Applied: 12, Snapshot: 10, Space: filling}},
-		"an import":                  {log: Log{Last: 3, Applied: 3, Imported: true}, cutAt: 3},
-		"a saved import":             {log: Log{Last: 6, Applied: 6, Snapshot: 3, Imported: true}},
 	} {
 		if cutAt, due := limited(c.log).Due(); cutAt != c.cutAt || due != (c.cutAt != 0) {
 			t.Errorf("%s: got a cut at %d (due: %t), want %d", name, cutAt, due, c.cutAt)

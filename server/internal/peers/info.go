@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -19,6 +20,7 @@ import (
 //	…  the newest version of its state machine (4), since 0.8.0
 //	…  1 if it is stopping because its disk has failed (1), and otherwise 0 or nothing
 //	…  1 if it finds the versions of a machine in all their forms (1), since 0.9.0
+//	…  the fingerprint of a founder's first state (29), since 0.10.0, or nothing
 //	…  fields of newer programs
 //
 // It is sent again when its generation or index has changed.
@@ -27,6 +29,7 @@ type Info struct {
 	MachineVersion uint32
 	DiskFailed     bool
 	FindsVersions  bool
+	FirstState     firststate.Fingerprint // only with FindsVersions
 	oldcopy.Report
 }
 
@@ -47,6 +50,7 @@ func (d *Info) Encode() []byte {
 	}
 	if d.FindsVersions {
 		into, _ = binary.Append(into, binary.LittleEndian, []bool{d.DiskFailed, true}) // Its size is fixed.
+		into = append(into, d.FirstState.Encode()...)
 	} else if d.DiskFailed {
 		into = append(into, 1)
 	}
@@ -76,6 +80,7 @@ func DecodeInfo(frame []byte) (d Info, err error) {
 		}
 		d.DiskFailed = len(rest) > 28 && rest[28] == 1
 		d.FindsVersions = len(rest) > 29 && rest[29] == 1
+		d.FirstState = firststate.Decode(rest[min(30, len(rest)):])
 	}
 	return d, nil
 }

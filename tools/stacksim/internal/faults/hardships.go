@@ -65,6 +65,9 @@ func (f *fault) forgetForwarding() {
 			f.Network.Silence(m.Host, f.host)
 		}
 		f.Disturb(silenceTime)
+		if f.oneIn(2) { // Requests keep going into the dead connections.
+			f.clients.Round(workload.Demand{Within: silenceTime + promptTime, Shaken: true})
+		}
 		time.Sleep(silenceTime)
 		f.AwaitHealth()
 		f.clients.Round(workload.Demand{Within: promptTime, Shaken: true})
@@ -82,7 +85,7 @@ func (f *fault) slowNames() {
 
 // renumber restarts servers at new addresses, at once or one by one, and later at their old ones again.
 func (f *fault) renumber() {
-	atOnce := f.oneIn(2) && (!f.Plan.Cluster.AutoJoin || f.Plan.Tries(plan.MovedMembersStayApart))
+	atOnce := f.oneIn(2)
 	move := func() {
 		size := 1
 		if atOnce {
@@ -142,9 +145,6 @@ func (f *fault) slowCalls() {
 	f.inQuiet(func() {
 		term, delay := f.highestTerm(), 1500*time.Millisecond+f.upTo(time.Second)
 		slow := f.drawSlowCalls(delay)
-		if !f.Plan.Tries(plan.CallbackStallsLoop) {
-			delete(slow, "Needs")
-		}
 		for _, m := range f.servers {
 			m.SlowCalls = maps.Clone(slow)
 		}

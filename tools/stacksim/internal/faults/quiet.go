@@ -53,7 +53,7 @@ func (f *fault) demandService() {
 	if len(f.Plan.Load.TTLs) > 0 { // The model sees whether keys expire without traffic.
 		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
 	}
-	if form := f.Plan.Cluster.Machine; form == plan.Typed || form != plan.Store && f.Plan.Tries(plan.QueryPanicSpreads) {
+	if f.Plan.Cluster.Machine != plan.Store {
 		f.clients.AskForPanic()
 	}
 	f.misleadMinority()

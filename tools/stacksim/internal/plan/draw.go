@@ -73,6 +73,7 @@ func Draw(seed uint64) Plan {
 		p.addNeglect(random)
 	}
 	p.addDrills(random)
+	p.Cluster.ExistingData = p.Cluster.Machine != Store && p.Cluster.Machine != Typed && random.IntN(2) == 0
 	return p
 }
 

@@ -13,28 +13,18 @@ type Finding string
 
 // The known findings. README.md explains each.
 const (
-	FirstStateAssumed        Finding = "first-state-assumed"
-	CallbackStallsLoop       Finding = "callback-stalls-loop"
-	RecoveryIsOneTransaction Finding = "recovery-is-one-transaction"
-	QueryPanicSpreads        Finding = "query-panic-spreads"
-	MovedMembersStayApart    Finding = "moved-members-stay-apart"
-	SpareVotersMiscounted    Finding = "spare-voters-miscounted"
-	LostFileUnreported       Finding = "lost-file-unreported"
-	FailedForwardingDenied   Finding = "failed-forwarding-denied"
-	MemberWithoutRules       Finding = "member-without-rules"
+	SpareVotersMiscounted  Finding = "spare-voters-miscounted"
+	LostFileUnreported     Finding = "lost-file-unreported"
+	FailedForwardingDenied Finding = "failed-forwarding-denied"
+	MemberWithoutRules     Finding = "member-without-rules"
 )
 
 // findings say which seeds can show each finding.
 var findings = map[Finding]func(Plan) bool{
-	FirstStateAssumed:        func(p Plan) bool { return p.Cluster.Machine == Durable },
-	CallbackStallsLoop:       having(SlowCall),
-	RecoveryIsOneTransaction: func(p Plan) bool { return p.Cluster.Machine == Durable && p.Limits["commitBytes"] > 0 },
-	QueryPanicSpreads:        func(p Plan) bool { return p.Cluster.Machine != Store },
-	MovedMembersStayApart:    func(p Plan) bool { return p.Cluster.AutoJoin && p.Has(Renumber) },
-	SpareVotersMiscounted:    having(LastingCut),
-	LostFileUnreported:       having(LostFile),
-	FailedForwardingDenied:   having(WrongAddress),
-	MemberWithoutRules:       func(p Plan) bool { return p.Cluster.Access && (p.Has(WipedDisk) || p.Has(Death) || p.Has(Move)) },
+	SpareVotersMiscounted:  having(LastingCut),
+	LostFileUnreported:     having(LostFile),
+	FailedForwardingDenied: having(WrongAddress),
+	MemberWithoutRules:     func(p Plan) bool { return p.Cluster.Access && (p.Has(WipedDisk) || p.Has(Death) || p.Has(Move)) },
 }
 
 func having(kind Kind) func(Plan) bool { return func(p Plan) bool { return p.Has(kind) } }

@@ -24,7 +24,7 @@ var Limits = []Limit{
 	{"server", "chunkBytes", "uint32", []int{512, 8 << 10}, []string{
 		"setDefaultsAndCheck", "forPeers", "writeBackup",
 	}},
-	{"server/internal/applier", "commitBytes", "int", []int{1, 200}, nil},
+	{"internal/hosting", "commitBytes", "int", []int{1, 200}, nil},
 	{"server/internal/applier", "recordsMax", "int", []int{2, 5}, nil},
 	{"server", "maxQueuedMessages", "int", []int{8, 16}, nil},
 	{"server", "maxWaitingRequests", "int", []int{256}, nil},

@@ -73,6 +73,7 @@ type Cluster struct {
 	QuotaBytes    int64
 
 	SnapshotEvery uint32
+	ExistingData  bool // the first members of a custom machine begin with a copy of earlier data
 	Batching      bool // a custom machine carries out batches of commands at once
 	Versioned     bool // a custom machine's transactions need its version 2
 	// A machine on disk may be Declared behind a wrapper, have a transaction for each command, or answer beside those.

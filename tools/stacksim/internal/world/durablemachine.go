@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -128,7 +127,7 @@ func (m *durableMachine) Apply(index raft.Index, command []byte) []byte {
 // A transaction is the commands since the last commit. Those that came after a commit was due are counted.
 type transaction struct{ bytes, lateCommands int }
 
-// batchEntries is how many entries a server may apply before it sees that a commit is due.
+// batchEntries is the most in a batch, which no commit divides.
 const batchEntries = raft.MaxBatch
 
 // growTransaction enforces the limit that a real database has, where the plan makes that small enough to meet.
@@ -138,22 +137,8 @@ func (m *durableMachine) growTransaction(commandBytes int) {
 		t.lateCommands++
 	}
 	t.bytes += commandBytes
-	// The operator's machine only replays logs, where no batch keeps a commit waiting.
-	if t.lateCommands > batchEntries || t.lateCommands > 0 && m.host.Name == operatorsMachine {
+	if t.lateCommands > batchEntries || t.lateCommands > 0 && !w.Plan.Cluster.Batching {
 		w.Fail(result.Invariants, "a transaction at %s has grown to %d bytes, beyond its database's limit", m.host.Name, t.bytes)
-	}
-}
-
-// copyExistingDatabase gives each first member the data that the program had before it was replicated.
-func (w *World) copyExistingDatabase() {
-	existing := kv.New(1)
-	existing.Apply(1, Must(kv.Put("existing", []byte("row"))))
-	w.Model.BeginWith(PageOf(existing.View()))
-	for _, m := range w.Machines[:w.Plan.Cluster.Servers] {
-		disk := memfs.New(0)
-		copied := durableMachine{customMachine: &customMachine{store: existing, host: m}, files: disk.Mount()}
-		Must(0, errors.Join(copied.files.MkdirAll(databaseFolder, 0o700), copied.write()))
-		m.Disk.RollBack(disk.Copy())
 	}
 }
 

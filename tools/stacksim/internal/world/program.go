@@ -26,7 +26,7 @@ const operatorsMachine = "the operator's machine"
 // NewProgram returns one that can read the backups of the cluster's, and that no fault hits.
 func (w *World) NewProgram(disk *memfs.Disk) Program {
 	host := &Machine{Name: operatorsMachine, Disk: disk, world: w}
-	if form := w.Plan.Cluster.Machine; form == plan.Typed || w.Plan.Tries(plan.RecoveryIsOneTransaction) {
+	if form := w.Plan.Cluster.Machine; form == plan.Typed || form == plan.Durable {
 		return host.newProgram(form)
 	}
 	return host.newProgram(plan.Custom)
@@ -39,6 +39,9 @@ func (m *Machine) newProgram(form plan.Machine) Program {
 	}
 	c := &customMachine{store: kv.New(1), host: m, held: m.Held}
 	p := Program{Machine: c, Keys: func(needed bool) *model.Page { return keysOf(c.store, needed) }, custom: c}
+	if form != plan.Durable && m.hasExistingData() {
+		c.store = existingData()
+	}
 	switch {
 	case form == plan.Durable:
 		d := &durableMachine{customMachine: c, files: m.Disk.Mount()}

@@ -90,8 +90,8 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 		w.Machines = append(w.Machines, w.newMachine(name, memhosts.Host(id+1), memhosts.Host(id+101)))
 		w.Machines[id].Held = p.Cluster.Held>>id&1 == 1
 	}
-	if p.Cluster.Machine == plan.Durable && p.Tries(plan.FirstStateAssumed) {
-		w.copyExistingDatabase()
+	if p.Cluster.ExistingData {
+		w.copyExistingData()
 	}
 	if p.Cluster.Access {
 		w.installFirstRules()

@@ -1,0 +1,37 @@
+package hosting
+
+// A transaction is full at commitBytes of commands. A database limits the number of its changes too, so a command
+// counts as at least commandBytesMin. [statemachine.Durable] states both bounds.
+const (
+	commitBytes     = 4 << 20
+	commandBytesMin = 512
+)
+
+// A Transaction applies commands to a program, and ends the transaction of its database when that is full. Servers,
+// restores, recoveries and package simtest all use it, so that a database meets the same limits everywhere.
+type Transaction struct {
+	Program *Program
+	// Commit stores a record with the changes so far. It is called only for a program with a database.
+	Commit func() error
+
+	bytes int
+}
+
+// Apply has a function apply a command, and commits if that is due. A batch is never divided: inBatch says that
+// another command of it follows.
+func (t *Transaction) Apply(command []byte, inBatch bool, apply func()) error {
+	apply()
+	t.bytes += max(len(command), commandBytesMin)
+	if inBatch || !t.Program.CommitsEach && t.bytes < commitBytes {
+		return nil
+	}
+	return t.End()
+}
+
+// End commits.
+func (t *Transaction) End() error {
+	if t.bytes = 0; t.Program.Database == nil {
+		return nil
+	}
+	return t.Commit()
+}

@@ -1,0 +1,270 @@
+package service_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// A diary appends its commands to a text. Its callbacks call a hook first.
+type diary struct {
+	text string
+	hook func(callback string, argument []byte)
+}
+
+func (d *diary) enter(callback string, argument []byte) {
+	if d.hook != nil {
+		d.hook(callback, argument)
+	}
+}
+
+func (d *diary) Apply(_ raft.Index, command []byte) []byte {
+	d.text += string(command)
+	return nil
+}
+
+func (d *diary) Query(question []byte) []byte {
+	d.enter("Query", question)
+	return []byte(d.text)
+}
+
+func (d *diary) Snapshot() (write func(io.Writer) error, release func(), err error) {
+	d.enter("Snapshot", nil)
+	text := d.text
+	return func(to io.Writer) error {
+		d.enter("write", nil)
+		_, err := io.WriteString(to, text)
+		return err
+	}, nil, nil
+}
+
+func (d *diary) Restore(from io.Reader) error {
+	text, err := io.ReadAll(from)
+	d.text = string(text)
+	return err
+}
+
+func (*diary) Version() uint32 { return 1 }
+
+func (d *diary) Needs(command []byte) uint32 {
+	d.enter("Needs", command)
+	return 1
+}
+
+// diaries are three servers whose machines begin each start with a text.
+type diaries struct {
+	*members
+	texts map[raft.ID]string
+	hook  func(callback string, argument []byte)
+}
+
+// withDiaries runs a test with servers that form their cluster themselves, or else wait to be bootstrapped.
+func withDiaries(t *testing.T, formItself bool, texts [3]string, test func(*diaries)) {
+	t.Helper()
+	d := &diaries{members: newMembers(3), texts: map[raft.ID]string{1: texts[0], 2: texts[1], 3: texts[2]}}
+	service.WithServices(t, 3, func(id raft.ID, config *service.Config) {
+		config.Machine = statemachine.Adapt(&diary{text: d.texts[id], hook: d.hook})
+		if formItself {
+			d.configure(id, config)
+		}
+	}, func(c *service.VirtualCluster) {
+		d.VirtualCluster = c
+		test(d)
+	})
+}
+
+func (d *diaries) startAndApply(command string) {
+	d.Helper()
+	d.Start()
+	d.awaitReady(1, 2, 3)
+	if _, err := d.Services[1].Apply(d.Ctx, []byte(command)); err != nil {
+		d.Fatal(err)
+	}
+}
+
+// expectText checks what a server's own machine holds once it has caught up.
+func (d *diaries) expectText(id raft.ID, want string) {
+	d.Helper()
+	d.awaitReady(id)
+	unconfirmed := d.Services[id].Barrier(d.Ctx)
+	if got, err := d.NewClient(id).Query(d.Ctx, nil, client.Stale(0)); string(got) != want || unconfirmed != nil {
+		d.Errorf("server %d holds %q (%v), want %q", id, got, errors.Join(unconfirmed, err), want)
+	}
+}
+
+func TestExistingDataSurvivesTheLossOfEachDisk(t *testing.T) {
+	withDiaries(t, true, [3]string{"old", "old", "old"}, func(d *diaries) {
+		d.startAndApply(" new")
+		clear(d.texts)
+		for id := raft.ID(1); id <= 3; id++ {
+			d.Kill(id)
+			d.Disk(id).Wipe()
+			d.Start(id)
+			d.expectText(id, "old new")
+		}
+	})
+}
+
+func TestExistingDataSurvivesARestartWithEmptyMachines(t *testing.T) {
+	withDiaries(t, true, [3]string{"old", "old", "old"}, func(d *diaries) {
+		d.startAndApply(" new")
+		clear(d.texts)
+		for id := raft.ID(1); id <= 3; id++ {
+			d.Kill(id)
+		}
+		d.Start() // at new addresses for peers, which only Members can tell
+		for id := raft.ID(1); id <= 3; id++ {
+			d.expectText(id, "old new")
+		}
+	})
+}
+
+func TestANewMemberWaitsForASlowFirstSnapshot(t *testing.T) {
+	withDiaries(t, true, [3]string{"old", "old", "old"}, func(d *diaries) {
+		d.hook = func(callback string, _ []byte) {
+			if callback == "write" {
+				time.Sleep(5 * time.Second)
+			}
+		}
+		d.Start()
+		d.Until("a cluster is created", func() bool { return d.Status(1).Identity.Cluster != 0 })
+		d.texts[2], d.hook = "", nil
+		d.Restart(2)
+		d.expectText(2, "old")
+	})
+}
+
+func TestMembersWithDifferentDataCreateNoClusterUntilThatIsMended(t *testing.T) {
+	withDiaries(t, true, [3]string{"", "old", ""}, func(d *diaries) {
+		d.Start()
+		for id := raft.ID(1); id <= 3; id++ {
+			d.awaitObstacle(id, "begin with different data (0 and 3 bytes)")
+		}
+		for _, id := range []raft.ID{1, 3} {
+			d.texts[id] = "old"
+			d.Restart(id)
+		}
+		d.expectText(1, "old")
+	})
+}
+
+func TestAFounderWithOtherDataEndsBeforeItStoresAnEntry(t *testing.T) {
+	withDiaries(t, false, [3]string{"old", "old", "older"}, func(d *diaries) {
+		d.Start()
+		initial := &raft.Configuration{Voters: 0b111}
+		for slot := range 3 {
+			initial.Members[slot] = raft.Member{ID: raft.ID(slot + 1), Incarnation: 1}
+		}
+		for _, self := range initial.Members[:3] {
+			identity := &raft.Identity{Cluster: memcluster.ID, Self: self}
+			if err := d.Services[self.ID].Server().Bootstrap(d.Ctx, identity, initial); err != nil {
+				d.Fatal(err)
+			}
+			time.Sleep(10 * time.Second) // The first two elect a leader.
+		}
+		const want = "begin with different data (5 and 3 bytes)"
+		if err := d.Services[3].Server().Close(d.Ctx); !strings.Contains(fmt.Sprint(err), want) {
+			d.Fatalf("got %v, want an error with %q", err, want)
+		}
+		d.texts[3] = "old"
+		d.Start(3)
+		d.expectText(3, "old")
+	})
+}
+
+func TestDataThatMayDifferIsKeptBeforeItIsReplaced(t *testing.T) {
+	withDiaries(t, true, [3]string{"alice", "bobby", "alice"}, func(d *diaries) {
+		d.startAndApply("")
+		d.expectText(2, "alice")
+		for id, want := range map[raft.ID]bool{2: true, 3: false} {
+			kept, err := d.ReadFile(id, path.Join(d.ServerConfig(id).Directory, datadir.FirstState))
+			if got := bytes.Contains(kept, []byte(d.texts[id])); got != want {
+				d.Errorf("server %d has kept its data: got %t (%v), want %t", id, got, err, want)
+			}
+		}
+	})
+}
+
+func TestAMachineThatCannotSaveStillFormsACluster(t *testing.T) {
+	withDiaries(t, true, [3]string{}, func(d *diaries) {
+		d.hook = func(callback string, _ []byte) {
+			if callback == "Snapshot" {
+				panic("not implemented")
+			}
+		}
+		d.startAndApply("new")
+		d.expectText(3, "new")
+	})
+}
+
+func TestASlowNeedsDeposesNoLeader(t *testing.T) {
+	withDiaries(t, true, [3]string{}, func(d *diaries) {
+		d.hook = func(callback string, command []byte) {
+			if callback == "Needs" && string(command) == "slow" {
+				time.Sleep(4 * time.Second)
+			}
+		}
+		d.startAndApply("")
+		before := d.Status(1).Term
+		if _, err := d.NewClient().Apply(d.Ctx, []byte("slow")); err != nil || d.Status(1).Term != before {
+			d.Errorf("got %v and term %d, want no error and term %d", err, d.Status(1).Term, before)
+		}
+	})
+}
+
+func TestThePanicOfACallbackThatOnlyReadsIsItsCallersError(t *testing.T) {
+	for callback, call := range map[string]func(context.Context, *client.Client) ([]byte, error){
+		"Query": func(ctx context.Context, c *client.Client) ([]byte, error) {
+			return c.Query(ctx, []byte("bad"), client.Linearizable)
+		},
+		"Needs": func(ctx context.Context, c *client.Client) ([]byte, error) { return c.Apply(ctx, []byte("bad")) },
+	} {
+		withDiaries(t, true, [3]string{}, func(d *diaries) {
+			panics := 0
+			d.hook = func(called string, argument []byte) {
+				if called == callback && string(argument) == "bad" {
+					panics++
+					panic("no luck")
+				}
+			}
+			d.startAndApply("")
+			if _, err := call(d.Ctx, d.NewClient()); !strings.Contains(fmt.Sprint(err), "panicked: no luck") || panics != 1 {
+				d.Errorf("%s: got %v after %d panics, want the first one as the error", callback, err, panics)
+			}
+		})
+	}
+}
+
+func TestCloseWaitsUntilABackupHasLeftTheMachine(t *testing.T) {
+	withDiaries(t, true, [3]string{}, func(d *diaries) {
+		writing, slow := 0, false
+		d.hook = func(callback string, _ []byte) {
+			if callback == "write" && slow {
+				writing, slow = writing+1, false
+				time.Sleep(time.Minute)
+				writing--
+			}
+		}
+		d.startAndApply("new")
+		time.Sleep(time.Second)
+		slow = true
+		go func() { _ = d.Services[2].Server().Backup(context.Background(), io.Discard) }()
+		time.Sleep(time.Second)
+		if _ = d.Services[2].Server().Close(context.Background()); writing != 0 || slow {
+			d.Errorf("got %d backups that read the machine after Close (none began: %t), want 0", writing, slow)
+		}
+	})
+}
