@@ -17,7 +17,7 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 	default:
 		return func() {}
 	}
-	state, digest := v.saveOnce(where, m), v.digest(where, m)
+	state, digest := v.save(where, m), v.digest(where, m)
 	var frozen hosting.Frozen
 	v.catchPanic(where+": Freeze", func() { frozen = hosting.ProgramOf(m).Freeze() })
 	v.streamed = v.receiver(v.streamed)
@@ -27,8 +27,8 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 		if v.failed {
 			return
 		}
-		if loaded := v.saveOnce(where, twin); !v.failed && !bytes.Equal(state, loaded) {
-			v.checkSaveIsStable(where, twin, loaded)
+		if loaded := v.save(where, twin); !v.failed && !bytes.Equal(state, loaded) {
+			v.checkSaveIsStable(where, twin)
 			v.fail(snapshotRule, fmt.Sprintf("%s: a frozen state, written after the command, is loaded as another: %s. "+
 				"Does Freeze share memory that Apply changes, or LoadFrom leave something out or keep earlier state?", where, difference(state, loaded)))
 		}

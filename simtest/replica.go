@@ -25,9 +25,13 @@ func (r *replica) Apply(index raft.Index, command []byte) []byte {
 		return nil
 	}
 	where := fmt.Sprintf("server %d, command %d", r.server, index)
-	step := step{server: r.server}
-	step.response, step.state = v.apply(where, r.machine, index, command)
-	v.noteResponse(r.server, v.stepAt(index).server == 0, command, step.response)
+	step, isFirst := step{server: r.server}, v.stepAt(index).server == 0
+	if isFirst {
+		step.response, step.state = v.apply(where, r.machine, index, command)
+	} else {
+		step.response, step.state = r.applyAgain(where, index, command)
+	}
+	v.noteResponse(r.server, isFirst, command, step.response)
 	if v.failed {
 		return nil
 	}
@@ -43,11 +47,11 @@ func (r *replica) Query(question []byte) []byte {
 		return nil
 	}
 	where := fmt.Sprintf("server %d", r.server)
-	before := v.save(where, r.machine)
+	before := v.snapshotOf(where, r.machine, v.stateOf(where, r.machine))
 	answer := v.query(where, r.machine, question)
-	if after := v.save(where, r.machine); !v.failed && !bytes.Equal(before, after) {
-		v.checkSaveIsStable(where, r.machine, after)
-		v.fail(queryRule, fmt.Sprintf("%s: Query changed the state: %s", where, difference(before, after)))
+	if after := v.stateOf(where, r.machine); !v.failed && !bytes.Equal(before.state, after) {
+		v.checkSaveIsStable(where, r.machine)
+		v.fail(queryRule, fmt.Sprintf("%s: Query changed the state: %s", where, difference(before.state, after)))
 	}
 	v.askAgain(where, r.machine, question, answer)
 	v.asked = v.receiver(v.asked)
@@ -76,24 +80,37 @@ func (r *replica) Load(from []byte) statemachine.Damage {
 	v := r.run
 	v.recent.add(v.host, r.server, loaded, nil)
 	where := fmt.Sprintf("server %d", r.server)
-	v.loadInto(where, r.machine, from)
+	v.loadUnchecked(where, r.machine, from)
+	v.checkLoaded(where, r.machine, from, v.save(where, r.machine))
 	return statemachine.Intact
 }
 
 // apply applies a command, checks that the machine neither changes nor retains its bytes, and
-// saves the machine.
+// returns the machine's state.
 func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Index, command []byte) (response, state []byte) {
 	response, borrowed := v.lend(where, m, index, command)
-	if index%saveInterval == 0 {
+	if v.takesSnapshotAt(index) && !v.comparesJSON { // A typed machine gets decoded commands only.
 		state = v.save(where, m)
+		v.saveAgain(where, m, state)
 	}
 	v.poison(borrowed)
-	after := v.saveOnce(where, m)
+	after := v.stateOf(where, m)
 	if state != nil && !v.failed && !bytes.Equal(state, after) {
-		v.checkSaveIsStable(where, m, after)
+		v.checkSaveIsStable(where, m)
 		v.fail(replicaRule, fmt.Sprintf("%s: Apply keeps bytes of the command that it was lent: %s. It must copy them.", where, difference(state, after)))
 	}
 	return response, after
+}
+
+// applyAgain applies a command that the first server and the shadow have agreed on. It mostly returns no state, since
+// saving takes far longer than applying, and a difference that matters lasts or shows in a response.
+func (r *replica) applyAgain(where string, index raft.Index, command []byte) (response, state []byte) {
+	v := r.run
+	response, borrowed := v.lend(where, r.machine, index, command)
+	if v.poison(borrowed); v.takesSnapshotAt(index) {
+		state = v.stateOf(where, r.machine)
+	}
+	return response, state
 }
 
 // lend applies a copy of a command, checks that the machine does not change that, and returns it.
@@ -143,21 +160,8 @@ func (v *subjectRun) poison(b []byte) {
 	}
 }
 
-// save saves a machine, twice, and returns the state.
+// save returns a snapshot of a machine, and checks its size.
 func (v *subjectRun) save(where string, m statemachine.Machine) []byte {
-	state := v.saveOnce(where, m)
-	v.saveAgain(where, m, state)
-	return state
-}
-
-// saveAgain checks that saving a machine again gives the same bytes.
-func (v *subjectRun) saveAgain(where string, m statemachine.Machine, before []byte) {
-	if again := v.saveOnce(where, m); !v.failed && !bytes.Equal(before, again) {
-		v.fail(snapshotRule, fmt.Sprintf("%s: Save wrote the same state as other bytes the second time: %s. Does it range over a map?", where, difference(before, again)))
-	}
-}
-
-func (v *subjectRun) saveOnce(where string, m statemachine.Machine) []byte {
 	var state []byte
 	size, written := 0, 0
 	v.catchPanic(where+": Save", func() {
@@ -187,28 +191,40 @@ func (v *subjectRun) whyNotSaved(where string, m statemachine.Machine) (reason s
 	return reason
 }
 
-// load creates a new machine from a saved state.
-func (v *subjectRun) load(where string, state []byte) statemachine.Machine {
+// A snapshot is what Save wrote, and the state by which a machine that has loaded it is compared.
+type snapshot struct{ saved, state []byte }
+
+// load creates a new machine from a snapshot that another machine has been checked with.
+func (v *subjectRun) load(where string, saved []byte) statemachine.Machine {
 	var m statemachine.Machine
 	v.catchPanic("New", func() { m = v.subject.New() })
-	v.loadInto(where, m, state)
+	v.loadUnchecked(where, m, saved)
 	return m
 }
 
-// loadInto loads a saved state and checks that saving it gives the same bytes.
-func (v *subjectRun) loadInto(where string, m statemachine.Machine, state []byte) {
+// loadInto loads a snapshot and checks that the machine then has its state.
+func (v *subjectRun) loadInto(where string, m statemachine.Machine, from snapshot) {
+	v.loadUnchecked(where, m, from.saved)
+	v.checkLoaded(where, m, from.state, v.stateOf(where, m))
+}
+
+func (v *subjectRun) loadUnchecked(where string, m statemachine.Machine, saved []byte) {
 	if v.failed {
 		return
 	}
 	damage := statemachine.Intact
-	borrowed := slices.Clone(state)
+	borrowed := slices.Clone(saved)
 	v.catchPanic(where+": Load", func() { damage = m.Load(borrowed) })
 	v.poison(borrowed)
 	if !v.failed && damage != statemachine.Intact {
 		v.fail(snapshotRule, fmt.Sprintf("%s: Load refuses what Save wrote: %v", where, damage))
 	}
-	if again := v.save(where, m); !v.failed && !bytes.Equal(state, again) {
-		v.checkSaveIsStable(where, m, again)
+}
+
+// checkLoaded compares the state that a machine has after Load with the one that was saved.
+func (v *subjectRun) checkLoaded(where string, m statemachine.Machine, state, again []byte) {
+	if !v.failed && !bytes.Equal(state, again) {
+		v.checkSaveIsStable(where, m)
 		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: what was loaded is saved as other bytes: %s. Does Load leave something out, or keep earlier state or bytes that it was lent?", where, difference(state, again)))
 	}
 }

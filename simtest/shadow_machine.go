@@ -14,8 +14,9 @@ import (
 // server, it checks it against the shadow machine.
 func (v *subjectRun) compare(m statemachine.Machine, index raft.Index, command []byte, s *step) {
 	first := v.stepAt(index)
-	if first.server != 0 && !bytes.Equal(first.state, s.state) {
-		v.checkSaveIsStable(fmt.Sprintf("command %d", index), m, s.state)
+	differs := first.server != 0 && v.takesSnapshotAt(index) && !bytes.Equal(first.state, s.state)
+	if differs {
+		v.checkSaveIsStable(fmt.Sprintf("command %d", index), m)
 	}
 	switch {
 	case v.failed:
@@ -27,7 +28,7 @@ func (v *subjectRun) compare(m statemachine.Machine, index raft.Index, command [
 	case !bytes.Equal(first.response, s.response):
 		v.failNamingFields(replicaRule, fmt.Sprintf("the same log made server %d answer command %d with %s, and server %d with %s: %s",
 			first.server, index, quoteBytes(first.response), s.server, quoteBytes(s.response), advice))
-	case !bytes.Equal(first.state, s.state):
+	case differs:
 		v.failNamingFields(replicaRule, fmt.Sprintf("the same log up to command %d made other states on servers %d and %d: %s: %s",
 			index, first.server, s.server, difference(first.state, s.state), advice))
 	}
@@ -39,9 +40,18 @@ const repeatedSaves = 70
 
 // checkSaveIsStable is called when a state differs, to report a nondeterministic Save as the
 // cause.
-func (v *subjectRun) checkSaveIsStable(where string, m statemachine.Machine, state []byte) {
+func (v *subjectRun) checkSaveIsStable(where string, m statemachine.Machine) {
+	state := v.save(where, m)
 	for range repeatedSaves {
 		v.saveAgain(where, m, state)
+	}
+}
+
+// saveAgain checks that saving a machine again gives the same bytes.
+func (v *subjectRun) saveAgain(where string, m statemachine.Machine, before []byte) {
+	if again := v.save(where, m); !v.failed && !bytes.Equal(before, again) {
+		v.fail(snapshotRule, fmt.Sprintf("%s: Save wrote the same state as other bytes the second time: %s. "+
+			"Does it range over a map?", where, difference(before, again)))
 	}
 }
 
@@ -55,7 +65,7 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 		who = fmt.Sprintf("by a machine that was saved and loaded after command %d", v.loaded)
 	}
 	endSnapshot := func() {}
-	if index%reloadInterval == 0 {
+	if v.takesSnapshotAt(index) && !v.comparesJSON { // Save has tried the Freeze of a typed machine.
 		endSnapshot = v.freeze(fmt.Sprintf("before command %d", index), v.shadow)
 	}
 	response, state := v.apply("another machine", v.shadow, index, command)
@@ -63,18 +73,20 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 		v.failNamingFields(rule, fmt.Sprintf("command %d was answered %s by server %d, and %s %s: %s", index, quoteBytes(s.response), s.server, quoteBytes(response), who, question))
 	}
 	if !v.failed && !bytes.Equal(state, s.state) {
-		v.checkSaveIsStable(fmt.Sprintf("command %d", index), v.shadow, state)
+		v.checkSaveIsStable(fmt.Sprintf("command %d", index), v.shadow)
 		v.failNamingFields(rule, fmt.Sprintf("the state after command %d is saved by server %d, and %s, as other bytes: %s: %s", index, s.server, who, difference(s.state, state), question))
 	}
-	if index%reloadInterval == 0 && !v.failed {
-		where, next := fmt.Sprintf("after command %d", index), v.receiver(v.lagging)
-		v.loadInto(where, next, s.state)
-		v.shadow, v.lagging, v.loaded = next, v.shadow, index
-		v.reloads++
+	if !v.takesSnapshotAt(index) || v.failed {
+		endSnapshot()
+		return
 	}
-	endSnapshot()
-	if index%garbageInterval == 0 && !v.failed {
-		v.feedGarbage(index, command, s.state)
+	where, next := fmt.Sprintf("after command %d", index), v.receiver(v.lagging)
+	taken := v.snapshotOf(where, v.shadow, state)
+	v.loadInto(where, next, taken)
+	v.shadow, v.lagging, v.loaded = next, v.shadow, index
+	v.reloads++
+	if endSnapshot(); !v.failed {
+		v.feedGarbage(index, command, taken.saved)
 	}
 }
 
@@ -88,16 +100,31 @@ func (v *subjectRun) receiver(lagging statemachine.Machine) (m statemachine.Mach
 	return m
 }
 
-// feedGarbage passes truncated and corrupted commands and snapshots to a machine, the commands also as
-// questions. It must not panic, nor change its state when it refuses a snapshot.
+// feedGarbage passes truncated and corrupted commands and snapshots to a machine. It must not panic.
 func (v *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
+	if v.comparesJSON {
+		// The former shadow will do, since Load replaces all of it. The checksum keeps garbage away from the user's types.
+		v.feedInvalidCommands(v.lagging, index, command)
+		return
+	}
 	m := v.load("a saved state", state)
+	v.checkLoaded("a saved state", m, state, v.save("a saved state", m))
+	v.feedInvalidCommands(m, index, command)
+	v.feedInvalidSnapshots(index, state)
+}
+
+// feedInvalidCommands passes each also as a question.
+func (v *subjectRun) feedInvalidCommands(m statemachine.Machine, index raft.Index, command []byte) {
 	for _, garbage := range corruptions(uint64(index), command) {
 		where := fmt.Sprintf("an invalid command, %s", quoteBytes(garbage))
 		v.apply(where, m, index+1, garbage)
 		v.query(where, m, garbage)
 	}
-	m = v.load("a saved state", state)
+}
+
+// feedInvalidSnapshots checks that a machine keeps its state when it refuses one.
+func (v *subjectRun) feedInvalidSnapshots(index raft.Index, state []byte) {
+	m := v.load("a saved state", state)
 	for _, garbage := range corruptions(uint64(index), state) {
 		where := fmt.Sprintf("an invalid snapshot, %s", quoteBytes(garbage))
 		damage := statemachine.Intact
@@ -108,7 +135,7 @@ func (v *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
 		if hosting.ProgramOf(m).Streaming != nil || damage == statemachine.Intact {
 			m = v.load("a saved state", state)
 		} else if after := v.save(where, m); !v.failed && !bytes.Equal(state, after) {
-			v.checkSaveIsStable(where, m, after)
+			v.checkSaveIsStable(where, m)
 			v.fail(snapshotRule, fmt.Sprintf("%s: Load refused it, and changed the state: %s", where, difference(state, after)))
 		}
 	}
@@ -122,6 +149,6 @@ func corruptions(choice uint64, b []byte) [][]byte {
 	}
 	at := choice * 0x9e3779b97f4a7c15 >> 32 % uint64(len(b))
 	changed := slices.Clone(b)
-	changed[at] ^= 1 << (choice / garbageInterval % 8)
+	changed[at] ^= 1 << (choice / snapshotInterval % 8)
 	return append(list, b[:at], changed)
 }

@@ -71,6 +71,15 @@ var machines = []struct {
 			return fmt.Append(nil, rand.Uint64())
 		},
 	}},
+	{"is random until the next command", "machine-determinism", "is saved by server", broken{
+		apply: func(n *notes, command []byte) []byte {
+			n.texts["count"] += "."
+			if delete(n.texts, "luck"); len(n.texts["count"]) == 1 {
+				n.texts["luck"] = fmt.Sprint(rand.Uint64())
+			}
+			return n.Apply(0, command)
+		},
+	}},
 	{"saves in the order of a map", "machine-snapshot", "Does it range over a map?", broken{
 		save: func(n *notes, into []byte) int {
 			var body []byte

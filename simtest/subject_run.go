@@ -30,10 +30,10 @@ const (
 	historyRule     = "history"
 	repetitionRule  = "repetition"
 	vacuityRule     = "vacuity"
-	saveInterval    = 4 // every so many commands a machine is saved twice,
-	reloadInterval  = 4 // the shadow is loaded anew,
-	garbageInterval = 4 // and garbage is tried
 )
+
+// snapshotInterval is after how many commands all servers are compared, the shadow is loaded anew, and garbage is tried.
+const snapshotInterval = 4
 
 // A subjectRun runs the subject under one seed. It implements [sim.Workload].
 type subjectRun struct {
@@ -59,6 +59,8 @@ type subjectRun struct {
 	stamps     int64
 	answers    int
 	poisonByte byte // the latest value that poison wrote
+
+	comparesJSON bool // in place of snapshots
 }
 
 // A step is what applying the command at an index did, on the server that was first.
@@ -74,6 +76,14 @@ func (v *subjectRun) stepAt(index raft.Index) *step {
 		v.applied = append(v.applied, step{})
 	}
 	return &v.applied[index]
+}
+
+// takesSnapshotAt reports whether the checks that need several snapshots follow a command.
+func (v *subjectRun) takesSnapshotAt(index raft.Index) bool {
+	if v.comparesJSON { // The seed shifts the longer interval, so that no index is always left out.
+		return (uint64(index)+v.seed)%typedSnapshotInterval == 0
+	}
+	return index%snapshotInterval == 0
 }
 
 // Begin implements [sim.Workload].
@@ -95,6 +105,7 @@ func (v *subjectRun) Begin(host *sim.WorkloadRun) {
 	if hosted.Program.Database != nil {
 		v.beginOnDisk()
 	}
+	v.comparesJSON = v.disk == nil && v.mayCompareJSON()
 	var err error
 	if v.warnings, err = hosted.Check(); err != nil {
 		v.fail(abilitiesRule, "a server would not start: "+err.Error())

@@ -41,9 +41,9 @@ func (v *subjectRun) applyToOld(index raft.Index, command []byte, s *step) {
 			fail(answersDiffer, quoteBytes(response), quoteBytes(s.response))
 		case hosting.ProgramOf(v.old).Digest() != hosting.ProgramOf(v.shadow).Digest():
 			fail("the two versions have different digests")
-		case upgraded.Load(v.saveOnce("the old version", v.old)) != statemachine.Intact:
+		case upgraded.Load(v.save("the old version", v.old)) != statemachine.Intact:
 			fail("the new version refuses the old one's snapshot")
-		case !bytes.Equal(v.saveOnce("the new version", upgraded), s.state):
+		case !bytes.Equal(v.save("the new version", upgraded), s.state):
 			fail(statesDiffer)
 		case v.old.Load(slices.Clone(s.state)) != statemachine.Intact:
 			fail("the old version refuses the new one's snapshot")
