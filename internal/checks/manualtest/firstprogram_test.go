@@ -60,7 +60,8 @@ func TestTheFirstProgramWorksAsThePageSays(t *testing.T) {
 	// The module and its dependencies come from this machine instead of the network.
 	offline := strings.NewReplacer("go get "+module, fmt.Sprintf("go mod edit -require %[1]s@v0.0.0 -replace %[1]s=%[2]q", module, checkout),
 		"go mod tidy && go test && go build", "go mod tidy -e 2>/dev/null; go test >&2; go build", " &\n", " 2>>../log &\n")
-	script := "export GOPROXY=off GOSUMDB=off GOWORK=off DRIFTLESS_SEEDS=1-10\ntrap 'kill $(jobs -p); wait; cat ../log >&2' EXIT\n" +
+	script := "export GOPROXY=off GOSUMDB=off GOWORK=off\nunset DRIFTLESS_SEEDS\n" +
+		"trap 'kill $(jobs -p); wait; cat ../log >&2' EXIT\n" +
 		commands[0] + "mv ../*.go .\n" + commands[1] + awaitJoins(3) + commands[2] + awaitJoins(4)
 	out, err := shell(t, folder, offline.Replace(ports.Replace(script))).Output()
 	var want strings.Builder
