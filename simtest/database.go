@@ -45,6 +45,9 @@ type Database[M DurableMachine] struct {
 // not look into a file, so it can't tell two transactions of one Commit apart if both go to the same file.
 //
 // It also checks that the data is the same as that of a second machine, which commits after each command.
+//
+// Then it applies the same commands to machines that are closed or lose their power on the way. Each is opened again and
+// continues after its record, as a restarted server does, and must come to the same data. One begins with a snapshot.
 func CutPower[M DurableMachine](t testing.TB, d Database[M]) {
 	t.Helper()
 	run := databaseRun[M]{Database: d, root: t.TempDir(), states: map[string]string{}}
@@ -54,8 +57,9 @@ func CutPower[M DurableMachine](t testing.TB, d Database[M]) {
 }
 
 const (
-	databaseCommits = 30
-	recordKey       = "0"
+	databaseCommits   = 30
+	commitsInSnapshot = databaseCommits/2 + 1
+	recordKey         = "0"
 )
 
 type databaseRun[M DurableMachine] struct {
@@ -65,6 +69,7 @@ type databaseRun[M DurableMachine] struct {
 	twin    M // commits after each command
 	index   raft.Index
 	states  map[string]string // by the record that was committed with them
+	log     []transaction
 }
 
 // diskFiles are the contents of a directory, by path.
@@ -83,11 +88,11 @@ func (r *databaseRun[M]) play() (err error) {
 	random := rand.New(rand.NewPCG(1, 1))
 	var saved bytes.Buffer
 	var savedState string
-	for commit := range databaseCommits {
+	for range databaseCommits {
 		if err := r.commit(random); err != nil {
 			return err
 		}
-		if commit == databaseCommits/2 {
+		if len(r.log) == commitsInSnapshot {
 			state := hosting.ProgramOf(statemachine.Adapt(r.machine)).Freeze()
 			savedState, err = r.Read(r.machine), state.Write(&saved)
 			if state.Release(); err != nil {
@@ -98,7 +103,13 @@ func (r *databaseRun[M]) play() (err error) {
 	if len(slices.Compact(slices.Sorted(maps.Values(r.states)))) < 2 {
 		return errors.New("no command changes what Read returns, so nothing was tested")
 	}
-	return r.restore(saved.Bytes(), savedState)
+	if err := r.restore(saved.Bytes(), savedState); err != nil {
+		return err
+	}
+	if err := r.continueAfterRestarts("restarted", nil, 0); err != nil {
+		return err
+	}
+	return r.continueAfterRestarts("restored", saved.Bytes(), commitsInSnapshot)
 }
 
 func (r *databaseRun[M]) create(name string) (none M, _ error) {
@@ -129,6 +140,7 @@ func (r *databaseRun[M]) applySome(random *rand.Rand) (commands [][]byte, err er
 var errShared = errors.New("one of them is not deterministic, or " + strings.TrimSuffix(sharedAdvice, "."))
 
 func (r *databaseRun[M]) commit(random *rand.Rand) error {
+	first := r.index + 1
 	commands, err := r.applySome(random)
 	if err != nil {
 		return err
@@ -139,6 +151,7 @@ func (r *databaseRun[M]) commit(random *rand.Rand) error {
 		return err
 	}
 	r.states[record] = r.Read(r.machine)
+	r.log = append(r.log, transaction{first: first, commands: commands, record: record})
 	if got, want := r.states[record], r.Read(r.twin); got != want {
 		return fmt.Errorf("the commands %.200q leave other data in one transaction than in one each, %s: %w",
 			commands, difference([]byte(got), []byte(want)), errShared)
@@ -177,7 +190,12 @@ func (f readerFunc) Read([]byte) (int, error) {
 
 // cut checks the files as they are now, and returns them.
 func (r *databaseRun[M]) cut(when string) (diskFiles, error) {
-	files, live := diskFiles{}, os.DirFS(filepath.Join(r.root, "live"))
+	files, err := readFiles(filepath.Join(r.root, "live"))
+	return files, cmp.Or(err, r.check(files, when))
+}
+
+func readFiles(directory string) (diskFiles, error) {
+	files, live := diskFiles{}, os.DirFS(directory)
 	err := fs.WalkDir(live, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			files[name] = &fstest.MapFile{}
@@ -185,14 +203,19 @@ func (r *databaseRun[M]) cut(when string) (diskFiles, error) {
 		}
 		return err
 	})
-	return files, cmp.Or(err, r.check(files, when))
+	return files, err
+}
+
+// writeFiles replaces all that a directory holds.
+func writeFiles(directory string, files diskFiles) error {
+	return cmp.Or(os.RemoveAll(directory), os.CopyFS(directory, files))
 }
 
 var errApart = errors.New("store the record and the data in one transaction")
 
 func (r *databaseRun[M]) check(files diskFiles, when string) error {
 	directory := filepath.Join(r.root, "copy")
-	if err := cmp.Or(os.RemoveAll(directory), os.CopyFS(directory, files)); err != nil {
+	if err := writeFiles(directory, files); err != nil {
 		return err
 	}
 	m, err := r.Open(directory)

@@ -1,0 +1,149 @@
+package simtest
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// A transaction is what the machine of a [databaseRun] has committed at once.
+type transaction struct {
+	first    raft.Index
+	commands [][]byte
+	record   string
+}
+
+// A stop is a way in which a server ends at a transaction.
+type stop string
+
+const (
+	cutBeforeCommit stop = "power cut before the Commit"
+	cutAfterCommit  stop = "power cut after the Commit"
+	closeAfterward  stop = "Close after the Commit"
+)
+
+// stops are repeated over the transactions. The gaps let a machine also run on for a while.
+var stops = []stop{cutAfterCommit, "", closeAfterward, "", cutBeforeCommit, "", ""}
+
+var errRestarted = errors.New("does Open or Restore fail to set something that the machine keeps in memory, " +
+	"such as the next row's number?")
+
+// A restartedServer applies the log of a [databaseRun] again, and is restarted on the way. The run's own machine never
+// is, so it shows what the data must be.
+type restartedServer[M DurableMachine] struct {
+	run       *databaseRun[M]
+	directory string
+	machine   M
+	isOpen    bool
+	latest    string // what has last happened to it
+
+	snapshot   []byte
+	inSnapshot int // how many transactions that holds; 0: the server begins empty
+	committed  int // how many transactions the database holds
+}
+
+// continueAfterRestarts checks a server that begins empty, or else with a snapshot of so many transactions.
+func (r *databaseRun[M]) continueAfterRestarts(name string, snapshot []byte, inSnapshot int) (err error) {
+	s := restartedServer[M]{
+		run: r, directory: filepath.Join(r.root, name), latest: "a first start", snapshot: snapshot, inSnapshot: inSnapshot,
+	}
+	defer func() { err = cmp.Or(err, s.close()) }()
+	if err = os.Mkdir(s.directory, 0o700); err == nil {
+		err = s.start()
+	}
+	for next := inSnapshot; next < len(r.log) && err == nil; next++ {
+		if how := stops[next%len(stops)]; how == "" {
+			err = s.catchUp(next + 1)
+		} else {
+			err = s.restartAt(next, how)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return s.catchUp(len(r.log))
+}
+
+// start opens the database, and finds its place in the log by its record, as a server does.
+func (s *restartedServer[M]) start() (err error) {
+	if s.machine, err = s.run.Open(s.directory); err != nil {
+		return fmt.Errorf("after %s, the files can't be opened: %w", s.latest, err)
+	}
+	s.isOpen = true
+	record, err := s.machine.Record(recordKey)
+	s.committed = 1 + slices.IndexFunc(s.run.log, func(t transaction) bool { return t.record == string(record) })
+	if err != nil || s.committed >= s.inSnapshot {
+		return err
+	}
+	s.latest, s.committed = "Restore", s.inSnapshot
+	if err := s.machine.Restore(bytes.NewReader(s.snapshot)); err != nil {
+		return fmt.Errorf("a snapshot can't be restored in another directory: %w", err)
+	}
+	return s.machine.Commit(recordKey, []byte(s.run.log[s.inSnapshot-1].record))
+}
+
+func (s *restartedServer[M]) close() error {
+	if !s.isOpen {
+		return nil
+	}
+	s.isOpen = false
+	return s.machine.Close()
+}
+
+// catchUp applies and commits until the database holds so many transactions.
+func (s *restartedServer[M]) catchUp(count int) (err error) {
+	for s.committed < count && err == nil {
+		s.applyNext()
+		err = s.commit()
+	}
+	return err
+}
+
+func (s *restartedServer[M]) applyNext() {
+	t := &s.run.log[s.committed]
+	for i, command := range t.commands {
+		s.machine.Apply(t.first+raft.Index(i), slices.Clone(command))
+	}
+}
+
+func (s *restartedServer[M]) commit() error {
+	t := &s.run.log[s.committed]
+	if err := s.machine.Commit(recordKey, []byte(t.record)); err != nil {
+		return fmt.Errorf("after %s, the Commit of %s fails: %w", s.latest, t.record, err)
+	}
+	s.committed++
+	if got, want := s.run.Read(s.machine), s.run.states[t.record]; got != want {
+		return fmt.Errorf("after %s, the commands %.200q leave other data than in a machine that has kept running, %s: %w",
+			s.latest, t.commands, difference([]byte(got), []byte(want)), errRestarted)
+	}
+	return nil
+}
+
+// restartAt ends the server at a transaction, and starts it again. A machine can't be killed within a process, so for a
+// power cut it is closed, and its files are put back to what they were.
+func (s *restartedServer[M]) restartAt(at int, how stop) (err error) {
+	if err := s.catchUp(at); err != nil {
+		return err
+	}
+	var files diskFiles
+	if s.applyNext(); how == cutBeforeCommit {
+		files, err = readFiles(s.directory)
+	}
+	if err = cmp.Or(err, s.commit()); err == nil && how == cutAfterCommit {
+		files, err = readFiles(s.directory)
+	}
+	if err = cmp.Or(err, s.close()); err == nil && files != nil {
+		err = writeFiles(s.directory, files)
+	}
+	if err != nil {
+		return err
+	}
+	s.latest = fmt.Sprintf("a restart (%s of %s)", how, s.run.log[at].record)
+	return s.start()
+}
