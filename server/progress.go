@@ -15,6 +15,8 @@ type LeaderTerm struct {
 	// Term rises from leader to leader. A restored cluster counts terms anew.
 	Term raft.Term
 	// Propose is [Server.Propose] within the term. Afterwards it is refused, even if this server leads again.
+	// It returns before a [statemachine.Durable] machine has committed the command. Before you read the database, call
+	// Barrier of package service, or read within [Server.Read].
 	Propose func(ctx context.Context, command []byte) ([]byte, error)
 }
 

@@ -1,4 +1,14 @@
-// Package servicetest runs services in a test's process, over real sockets and disks. Begin with [New].
+// Package servicetest runs services in a test's process, over real sockets and disks. [New] starts three servers
+// with your machine, and a client:
+//
+//	cluster, c := servicetest.New(t, func(config *service.Config) { config.Machine = typed.New(NewQueue()) })
+//	response, err := c.Apply(t.Context(), command)
+//	cluster.Restart(cluster.Leader())
+//
+// That is all that most tests need. The other constructors are for tests of TLS, and of existing data directories.
+//
+// To replace one server's disk, restart it. In the function, remove Server.Directory and set Members to the addresses
+// of all [Cluster.Services]. The server then joins again, and gets a copy.
 //
 // Stable: programs that use this package keep working in every later release.
 package servicetest
@@ -56,9 +66,6 @@ type Cluster struct {
 // New starts three servers and a client, which run until the test ends. The function is called before each start of a
 // server, and sets at least a new Machine, or nothing for the store. A database belongs into Server.Directory. A machine
 // that is an [io.Closer] is closed after its server.
-//
-//	cluster, c := servicetest.New(t, func(config *service.Config) { config.Machine = typed.New(NewQueue()) })
-//	cluster.Restart(cluster.Leader())
 func New(t testing.TB, configure func(*service.Config)) (*Cluster, *client.Client) {
 	t.Helper()
 	c := newCluster(t, nil)
@@ -80,8 +87,9 @@ func New(t testing.TB, configure func(*service.Config)) (*Cluster, *client.Clien
 	return c, caller
 }
 
-// StartCluster creates a cluster of three services. The TLS settings are for both sides; nil: plaintext. The function
-// adapt may change the configuration of each service before it starts; nil: no changes.
+// StartCluster creates a cluster of three services that use TLS or differ from each other. Otherwise use [New], which
+// also gives a restarted server a new machine. The TLS settings are for both sides; nil: plaintext. The function adapt
+// may change the configuration of each service before its first start; nil: no changes.
 func StartCluster(t testing.TB, settings *tls.Config, adapt func(raft.ID, *service.Config)) *Cluster {
 	t.Helper()
 	folder, directories := t.TempDir(), map[raft.ID]string{}
@@ -123,7 +131,8 @@ func (c *Cluster) Replace(cluster uint64) {
 	c.bootstrap(cluster)
 }
 
-// Open starts services on directories, at new addresses. The directories may hold the data of an earlier cluster.
+// Open starts services on directories, at new addresses, and creates no cluster: for that, use [New]. The directories
+// may hold the data of an earlier cluster.
 func Open(t testing.TB, directories map[raft.ID]string, settings *tls.Config, adapt func(raft.ID, *service.Config)) *Cluster {
 	t.Helper()
 	c := newCluster(t, settings)
