@@ -149,7 +149,10 @@ func decodeRequest(text []byte, into any) (err error) {
 	if err := cmp.Or(checkUnicode(text), decodeStrictly(text, into)); err != nil {
 		return err
 	}
-	_, err = encode(into) // in the state, such a value would stop all snapshots
+	encoded, err := encode(into) // in the state, such a value would stop all snapshots
+	if err == nil && bytes.Equal(encoded, text) {
+		return nil // Nothing was changed or dropped, and checkText would take longer than all the rest.
+	}
 	return cmp.Or(checkText(text, reflect.TypeOf(into).Elem()), err)
 }
 
