@@ -40,7 +40,8 @@ type Server struct {
 }
 
 // New starts a server with the data in its directory. The machine belongs to the server from then on. Unless it is
-// [statemachine.Durable], it must be in its first state, because the log is applied to it again. A
+// [statemachine.Durable], it must be in its first state, because the log may be applied to it again. That need not be
+// empty: it is replicated, and those who call [Server.Bootstrap] must all begin with the same. A
 // [statemachine.Digester] that is still as the directory's last server in this process has left it is refused, unless a
 // snapshot replaces its state.
 //

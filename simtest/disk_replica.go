@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -19,16 +20,19 @@ type diskReplica struct {
 	server      int
 	random      *rand.Rand
 	commitOneIn int
+	transaction hosting.Transaction // ends where a server's must; commitOneIn stands for its timer
 }
 
 func (v *subjectRun) newDiskReplica(server int) *diskReplica {
 	if before := v.disk.replicas[server]; before != nil {
 		before.close()
 	}
-	r := &diskReplica{server: server, random: rand.New(rand.NewPCG(v.host.Now()+v.seed, uint64(server))), commitOneIn: 1}
-	if r.diskMachine = v.open(fmt.Sprint("server ", server)); !r.program.CommitsEach {
-		r.commitOneIn = 2 << r.random.IntN(4)
-	}
+	r := &diskReplica{server: server, random: rand.New(rand.NewPCG(v.host.Now()+v.seed, uint64(server)))}
+	r.diskMachine, r.commitOneIn = v.open(fmt.Sprint("server ", server)), 2<<r.random.IntN(4)
+	r.transaction = hosting.Transaction{Program: r.program, Commit: func() error {
+		r.commitAndCompare() // It reports a failure itself.
+		return nil
+	}}
 	v.disk.replicas[server] = r
 	return r
 }
@@ -40,12 +44,16 @@ func (r *diskReplica) Apply(index raft.Index, command []byte) []byte {
 		first.server, first.command = r.server, slices.Clone(command)
 		v.advanceReference(index, first)
 	}
-	response := r.apply(index, command)
-	if want := v.applied[index].response; !v.failed && !bytes.Equal(response, want) {
-		v.explainDifference(r.diskMachine, fmt.Sprintf("the response is %s instead of %s", quoteBytes(response), quoteBytes(want)))
-	}
+	var response []byte
+	_ = r.transaction.Apply(command, false, func() {
+		response = r.apply(index, command)
+		if want := v.applied[index].response; !v.failed && !bytes.Equal(response, want) {
+			v.explainDifference(r.diskMachine,
+				fmt.Sprintf("the response is %s instead of %s", quoteBytes(response), quoteBytes(want)))
+		}
+	})
 	if r.random.IntN(r.commitOneIn) == 0 {
-		r.commitAndCompare()
+		_ = r.transaction.End()
 	}
 	return response
 }
