@@ -20,6 +20,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -109,7 +110,7 @@ func New(config *Config) (*Admin, error) {
 	a.tasks.Go(func() { a.observer.run(ctx) })
 	a.tasks.Go(func() {
 		if err := a.http.Serve(a.listener); !errors.Is(err, http.ErrServerClosed) {
-			a.config.Logger.Warn("metrics and health are no longer shown", "error", err)
+			a.config.problems().LoggingTo(a.config.Logger).Set(problems.NoAdminPort, "", err)
 		}
 	})
 	return a, nil
@@ -143,12 +144,12 @@ const index = `/console/                the server and its cluster as a page, fo
 func Collector(config *Config) prometheus.Collector {
 	own := *config
 	own.MaxClockErrorPPM, own.Logger = cmp.Or(own.MaxClockErrorPPM, defaultClockErrorPPM), cmp.Or(own.Logger, slog.New(slog.DiscardHandler))
-	return &collector{config: &own}
+	return &collector{config: &own, observer: new(clusterObserver)}
 }
 
 func (a *Admin) registry() (*prometheus.Registry, error) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(&collector{config: &a.config}, collectors.NewGoCollector(),
+	registry.MustRegister(&collector{config: &a.config, observer: a.observer}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for _, c := range a.config.Collectors {
 		if err := registry.Register(c); err != nil {

@@ -12,6 +12,7 @@ type clusterHealth struct {
 	Level    clusterview.Level     `json:"level"`
 	Summary  string                `json:"summary"`  // it stays the same as long as the situation does
 	Findings []clusterview.Finding `json:"findings"` // the worst first
+	Notices  []clusterview.Finding `json:"notices,omitempty"`
 	Servers  []serverView          `json:"servers"`
 	Term     uint64                `json:"term"`
 	Stored   uint64                `json:"stored"` // bytes
@@ -57,7 +58,7 @@ func healthOf(view *clusterview.Status) *clusterHealth {
 	health := &clusterHealth{
 		Findings: view.Findings, Servers: []serverView{}, Term: view.Term, Stored: view.StoredBytes, Quota: view.QuotaBytes,
 	}
-	if view.Outdated {
+	if health.Notices = view.Notices; view.Outdated {
 		health.Quota = 0
 	}
 	health.Level, health.Summary = view.Health()

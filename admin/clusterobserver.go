@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 // pollInterval is the time between polls. A server that needs longer to apply an entry is behind, as for /readyz.
@@ -22,6 +24,9 @@ type clusterObserver struct {
 	mutex   sync.Mutex
 	verdict *clusterHealth // nil: there was no poll yet
 	history metricsHistory
+	// spare is known only while broken links lower it.
+	spare        int
+	isSpareKnown bool
 }
 
 // run polls the cluster until the context ends.
@@ -48,6 +53,7 @@ func (o *clusterObserver) observe(ctx context.Context) {
 	if own == nil {
 		own = apistatus.Of(&metrics.Status)
 		own.Version = o.config.Version
+		apistatus.AddProblems(own, o.config.problems().Present())
 	}
 	replies := clusterview.Poll(ctx, clusterview.Query{Own: own, AskMember: o.config.StatusAt})
 	view := replies.StatusFrom(clusterview.Viewpoint{Own: own, Alone: o.config.StatusAt == nil, CommittedBefore: o.commit})
@@ -60,6 +66,8 @@ func (o *clusterObserver) observe(ctx context.Context) {
 	if o.verdict != nil {
 		previous = o.verdict.Servers
 	}
+	o.spare = view.SpareVoters()
+	o.isSpareKnown = o.spare < view.Quorum().Spare()
 	o.verdict = healthOf(view)
 	setStateTimes(o.verdict.Servers, previous, now)
 	if own.GetCluster() != 0 { // or every new cluster would begin with an incident
@@ -76,6 +84,15 @@ func (o *clusterObserver) latest(ctx context.Context) (*clusterHealth, []history
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	return o.verdict, append([]historyPeriod{}, o.history.periods...)
+}
+
+func (c *Config) problems() *problems.List { return hosting.ServerOf(c.Server).Problems() }
+
+// spareVoters returns how many voters may fail by the last poll, which has seen the links of all servers.
+func (o *clusterObserver) spareVoters() (count int, known bool) {
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	return o.spare, o.isSpareKnown
 }
 
 // serviceStatus returns the status of this server's service, or nil if there is none or it does not answer.

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -20,8 +22,10 @@ import (
 // A scrape is the data from which one request's metrics are read.
 type scrape struct {
 	*server.Metrics
-	config  *Config
-	service *api.StatusResponse // nil: there is none
+	config   *Config
+	observer *clusterObserver
+	problems []problems.Problem
+	service  *api.StatusResponse // nil: there is none
 }
 
 // emitFunc reports a value of a metric, and the value of its label if it has one.
@@ -65,8 +69,10 @@ var metrics = []metric{
 		e(float64(voters), "voter")
 		e(float64(learners), "learner")
 	}},
-	{name: "driftless_spare_voters", help: "At the leader: how many more voters may fail. One that acknowledges no writes has failed.", read: func(r *scrape, e emitFunc) {
-		if r.Role == raft.Leader {
+	{name: "driftless_spare_voters", help: "At the leader: how many more voters may fail. One that acknowledges no writes has failed, and broken links count.", read: func(r *scrape, e emitFunc) {
+		if spare, known := r.observer.spareVoters(); r.Role == raft.Leader && known {
+			e(float64(min(spare, r.SpareVoters)))
+		} else if r.Role == raft.Leader {
 			e(float64(r.SpareVoters))
 		}
 	}},
@@ -75,6 +81,10 @@ var metrics = []metric{
 			e(oneIf(slices.ContainsFunc(r.Impairments, func(one server.Impairment) bool { return one.Kind == kind })), kind)
 		}
 	}},
+	{
+		name: "driftless_problems", label: "kind,level", read: countProblems,
+		help: "The server's present problems. The level is warning, or notice for what a healthy server may have.",
+	},
 	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns that sent vote requests, not pre-votes: timeout or transfer.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.CampaignsByTimeout), "timeout")
 		e(float64(r.CampaignsByTransfer), "transfer")
@@ -179,6 +189,20 @@ var metrics = []metric{
 	}},
 }
 
+func countProblems(r *scrape, e emitFunc) {
+	counts := map[*problems.Kind]float64{}
+	for _, p := range r.problems {
+		counts[p.Kind]++
+	}
+	for _, kind := range problems.Kinds {
+		level := "warning"
+		if kind.IsNotice {
+			level = "notice"
+		}
+		e(counts[kind], kind.Name, level)
+	}
+}
+
 func peers(value func(*server.PeerMetrics) float64) func(*scrape, emitFunc) {
 	return func(r *scrape, e emitFunc) {
 		for i := range r.Peers {
@@ -227,13 +251,16 @@ const (
 const scrapeTimeout = 5 * time.Second
 
 // A collector reads the server's metrics at each request.
-type collector struct{ config *Config }
+type collector struct {
+	config   *Config
+	observer *clusterObserver
+}
 
 func (m *metric) description() *prometheus.Desc {
 	if m.label == "" {
 		return prometheus.NewDesc(m.name, m.help, nil, nil)
 	}
-	return prometheus.NewDesc(m.name, m.help, []string{m.label}, nil)
+	return prometheus.NewDesc(m.name, m.help, strings.Split(m.label, ","), nil)
 }
 
 // Describe implements [prometheus.Collector].
@@ -255,7 +282,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	r := &scrape{current, c.config, c.config.serviceStatus(ctx)}
+	r := &scrape{current, c.config, c.observer, c.config.problems().Present(), c.config.serviceStatus(ctx)}
 	for i := range metrics {
 		m := &metrics[i]
 		d := m.description()

@@ -21,11 +21,11 @@ func TestMetricsKeepTheirPromises(t *testing.T) {
 			p.Add(strings.Trim(cells[0], "|` "), cells[1]+by)
 		}
 	}
-	leading := &scrape{&server.Metrics{Status: server.Status{Role: raft.Leader}}, &Config{}, nil}
+	leading := &scrape{&server.Metrics{Status: server.Status{Role: raft.Leader}}, &Config{}, new(clusterObserver), nil, nil}
 	for _, m := range metrics {
 		value := func(labels ...string) {
 			if len(labels) > 0 {
-				p.Add(fmt.Sprintf("%s{%s=%q}", m.name, m.label, labels[0]), "")
+				p.Add(fmt.Sprintf("%s{%s=%q}", m.name, strings.Split(m.label, ",")[0], labels[0]), "")
 			}
 		}
 		if m.durations != nil {

@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/internal/checks/surface"
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 // text is a string literal's, or empty.
@@ -74,10 +76,6 @@ func logged(call *ast.CallExpr) *event {
 			attributes = append(attributes, text(arguments[i]))
 		}
 		return row(text(arguments[0]), strings.ToLower(name), attributes...)
-	case "logState": // of a link
-		if level, is := arguments[0].(*ast.SelectorExpr); is {
-			return row(text(arguments[1]), strings.ToLower(strings.TrimPrefix(level.Sel.Name, "Level")), "peer", "address", "reason")
-		}
 	}
 	return nil
 }
@@ -85,10 +83,20 @@ func logged(call *ast.CallExpr) *event {
 // events returns all that servers log.
 func events(t *testing.T) []*event {
 	t.Helper()
+	all := eventsOutsideTheList(t)
+	for _, kind := range problems.Kinds {
+		all = append(all, &event{kind.Event, strings.ToLower(kind.LogLevel.String()), kind.Attributes})
+	}
+	return all
+}
+
+// eventsOutsideTheList returns those that are logged directly, and not by the list of problems.
+func eventsOutsideTheList(t *testing.T) []*event {
+	t.Helper()
 	var files []string
 	for _, pattern := range []string{
 		"../server/*.go", "../server/internal/*/*.go", "../service/*.go", "*.go", "../cmd/driftless/internal/*/*.go",
-		"../internal/ops/operator/*.go", "../internal/ops/backups/*.go",
+		"../internal/ops/operator/*.go", "../internal/ops/backups/*.go", "../internal/problems/*.go",
 	} {
 		some, err := filepath.Glob(pattern)
 		if err != nil || len(some) == 0 {
@@ -140,6 +148,46 @@ func TestThePageOfLogsHoldsEveryEvent(t *testing.T) {
 		if !slices.Contains(inCode, line) {
 			t.Errorf("nothing logs, as %s", line)
 		}
+	}
+}
+
+// passingEvents are the warnings and errors that leave no lasting problem at a running server.
+var passingEvents = []string{
+	// The server ends.
+	"the disk has failed: this server stops, and must be started again", "this server refuses to go on",
+	"the data directory is an older copy", "this server can store nothing any more, and stops",
+	"the last snapshot may lack commands", "recent changes can't be saved for watchers",
+	// One request or connection has failed, or was slow.
+	"a command was slow", "a request was not allowed", "a client was refused", "a connection was ended",
+	"a part of the flight recorder could not be saved",
+	// The server has dealt with it, or does so the next time.
+	"the end of the log was dropped", "somebody else is to lead, who can write", "an old journal remains",
+	"the history of this directory can't be read", "the founders' addresses can't be read", "a backup can't be deleted",
+	// These add a detail to a problem that is on the list.
+	"the result of comparing this server's data can't be stored", "a backup may hold wrong data",
+	"the cluster's state replaces the data that this server began with, of which a backup is kept",
+}
+
+func TestNothingLastingIsOnlyLogged(t *testing.T) {
+	for _, e := range eventsOutsideTheList(t) {
+		if (e.level == "warn" || e.level == "error") && !slices.Contains(passingEvents, e.message) {
+			t.Errorf("got %q in the log alone, want a kind in package problems, or a reason in passingEvents", e.message)
+		}
+	}
+}
+
+func TestThePageOfProblemsHasEveryKind(t *testing.T) {
+	var table strings.Builder
+	for _, kind := range problems.Kinds {
+		level := "warning"
+		if kind.IsNotice {
+			level = "notice"
+		}
+		text := strings.NewReplacer("{", "*", "}", "*").Replace(kind.Text)
+		fmt.Fprintf(&table, "| `%s` | %s | %s | %s |\n", kind.Name, level, text, cmp.Or(kind.Remedy, "The text says it."))
+	}
+	if page, err := os.ReadFile("../docs/reference/problems.md"); !strings.Contains(string(page), table.String()) {
+		t.Errorf("docs/reference/problems.md (%v) should have the rows\n%s", err, &table)
 	}
 }
 

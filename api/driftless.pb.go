@@ -2912,6 +2912,91 @@ func (x *Impairment) GetTakesMs() uint64 {
 	return 0
 }
 
+// A Problem is something that is wrong with a server at present: docs/reference/problems.md.
+type Problem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Peer          uint32                 `protobuf:"varint,2,opt,name=peer,proto3" json:"peer,omitempty"` // that it concerns, or 0
+	LastedMs      uint64                 `protobuf:"varint,3,opt,name=lasted_ms,json=lastedMs,proto3" json:"lasted_ms,omitempty"`
+	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"` // a clause about the server
+	Remedy        string                 `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	Notice        bool                   `protobuf:"varint,6,opt,name=notice,proto3" json:"notice,omitempty"` // a healthy server may have it for good
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Problem) Reset() {
+	*x = Problem{}
+	mi := &file_driftless_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Problem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Problem) ProtoMessage() {}
+
+func (x *Problem) ProtoReflect() protoreflect.Message {
+	mi := &file_driftless_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Problem.ProtoReflect.Descriptor instead.
+func (*Problem) Descriptor() ([]byte, []int) {
+	return file_driftless_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *Problem) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Problem) GetPeer() uint32 {
+	if x != nil {
+		return x.Peer
+	}
+	return 0
+}
+
+func (x *Problem) GetLastedMs() uint64 {
+	if x != nil {
+		return x.LastedMs
+	}
+	return 0
+}
+
+func (x *Problem) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Problem) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *Problem) GetNotice() bool {
+	if x != nil {
+		return x.Notice
+	}
+	return false
+}
+
 type StatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Refuse unless a majority confirms its leader, as for a linearizable read. Servers before 0.9.0 ignore this.
@@ -2922,7 +3007,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2934,7 +3019,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[41]
+	mi := &file_driftless_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2947,7 +3032,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{41}
+	return file_driftless_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *StatusRequest) GetNeedsMajority() bool {
@@ -3002,13 +3087,14 @@ type StatusResponse struct {
 	Replaying            bool              `protobuf:"varint,39,opt,name=replaying,proto3" json:"replaying,omitempty"`                                                                        // it leads, but has not applied all that earlier leaders have committed: its figures may be old
 	UptimeMs             uint64            `protobuf:"varint,40,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`                                                          // of the asked server; 0 before 0.9.0
 	FirstState           []byte            `protobuf:"bytes,41,opt,name=first_state,json=firstState,proto3" json:"first_state,omitempty"`                                                     // of an empty server: a fingerprint of the data in its own state machine; empty before 0.10.0
+	Problems             []*Problem        `protobuf:"bytes,42,rep,name=problems,proto3" json:"problems,omitempty"`                                                                           // all of the asked server, since 0.10.0; warnings and impairments repeat some
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3020,7 +3106,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[42]
+	mi := &file_driftless_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3033,7 +3119,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{42}
+	return file_driftless_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StatusResponse) GetCluster() uint64 {
@@ -3323,6 +3409,13 @@ func (x *StatusResponse) GetFirstState() []byte {
 	return nil
 }
 
+func (x *StatusResponse) GetProblems() []*Problem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
 type BackupSchedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Last          string                 `protobuf:"bytes,1,opt,name=last,proto3" json:"last,omitempty"`                          // the name of the newest verified backup; empty: none is known
@@ -3334,7 +3427,7 @@ type BackupSchedule struct {
 
 func (x *BackupSchedule) Reset() {
 	*x = BackupSchedule{}
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3346,7 +3439,7 @@ func (x *BackupSchedule) String() string {
 func (*BackupSchedule) ProtoMessage() {}
 
 func (x *BackupSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[43]
+	mi := &file_driftless_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3359,7 +3452,7 @@ func (x *BackupSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSchedule.ProtoReflect.Descriptor instead.
 func (*BackupSchedule) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{43}
+	return file_driftless_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *BackupSchedule) GetLast() string {
@@ -3404,7 +3497,7 @@ type BootstrapRequest struct {
 
 func (x *BootstrapRequest) Reset() {
 	*x = BootstrapRequest{}
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3509,7 @@ func (x *BootstrapRequest) String() string {
 func (*BootstrapRequest) ProtoMessage() {}
 
 func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[44]
+	mi := &file_driftless_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3522,7 @@ func (x *BootstrapRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapRequest.ProtoReflect.Descriptor instead.
 func (*BootstrapRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{44}
+	return file_driftless_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *BootstrapRequest) GetCluster() uint64 {
@@ -3491,7 +3584,7 @@ type BackupSummary struct {
 
 func (x *BackupSummary) Reset() {
 	*x = BackupSummary{}
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3503,7 +3596,7 @@ func (x *BackupSummary) String() string {
 func (*BackupSummary) ProtoMessage() {}
 
 func (x *BackupSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[45]
+	mi := &file_driftless_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3516,7 +3609,7 @@ func (x *BackupSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSummary.ProtoReflect.Descriptor instead.
 func (*BackupSummary) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{45}
+	return file_driftless_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BackupSummary) GetItems() uint64 {
@@ -3541,7 +3634,7 @@ type BootstrapResponse struct {
 
 func (x *BootstrapResponse) Reset() {
 	*x = BootstrapResponse{}
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3646,7 @@ func (x *BootstrapResponse) String() string {
 func (*BootstrapResponse) ProtoMessage() {}
 
 func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[46]
+	mi := &file_driftless_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3659,7 @@ func (x *BootstrapResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapResponse.ProtoReflect.Descriptor instead.
 func (*BootstrapResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{46}
+	return file_driftless_proto_rawDescGZIP(), []int{47}
 }
 
 type JoinRequest struct {
@@ -3581,7 +3674,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3593,7 +3686,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[47]
+	mi := &file_driftless_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3606,7 +3699,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{47}
+	return file_driftless_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *JoinRequest) GetThrough() string {
@@ -3647,7 +3740,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3659,7 +3752,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[48]
+	mi := &file_driftless_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3672,7 +3765,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{48}
+	return file_driftless_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *JoinResponse) GetCluster() uint64 {
@@ -3702,7 +3795,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_driftless_proto_msgTypes[49]
+	mi := &file_driftless_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3714,7 +3807,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[49]
+	mi := &file_driftless_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3727,7 +3820,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{49}
+	return file_driftless_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AddRequest) GetId() uint32 {
@@ -3775,7 +3868,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_driftless_proto_msgTypes[50]
+	mi := &file_driftless_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +3880,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[50]
+	mi := &file_driftless_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +3893,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{50}
+	return file_driftless_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AddResponse) GetCluster() uint64 {
@@ -3826,7 +3919,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_driftless_proto_msgTypes[51]
+	mi := &file_driftless_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3838,7 +3931,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[51]
+	mi := &file_driftless_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3851,7 +3944,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{51}
+	return file_driftless_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PromoteRequest) GetId() uint32 {
@@ -3869,7 +3962,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_driftless_proto_msgTypes[52]
+	mi := &file_driftless_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3881,7 +3974,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[52]
+	mi := &file_driftless_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3894,7 +3987,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{52}
+	return file_driftless_proto_rawDescGZIP(), []int{53}
 }
 
 type RemoveRequest struct {
@@ -3907,7 +4000,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_driftless_proto_msgTypes[53]
+	mi := &file_driftless_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3919,7 +4012,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[53]
+	mi := &file_driftless_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3932,7 +4025,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{53}
+	return file_driftless_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RemoveRequest) GetId() uint32 {
@@ -3957,7 +4050,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_driftless_proto_msgTypes[54]
+	mi := &file_driftless_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3969,7 +4062,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[54]
+	mi := &file_driftless_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3982,7 +4075,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{54}
+	return file_driftless_proto_rawDescGZIP(), []int{55}
 }
 
 type TransferRequest struct {
@@ -3994,7 +4087,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_driftless_proto_msgTypes[55]
+	mi := &file_driftless_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4006,7 +4099,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[55]
+	mi := &file_driftless_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4019,7 +4112,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{55}
+	return file_driftless_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *TransferRequest) GetTo() uint32 {
@@ -4038,7 +4131,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_driftless_proto_msgTypes[56]
+	mi := &file_driftless_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4050,7 +4143,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[56]
+	mi := &file_driftless_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4063,7 +4156,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{56}
+	return file_driftless_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *TransferResponse) GetLeader() uint32 {
@@ -4081,7 +4174,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driftless_proto_msgTypes[57]
+	mi := &file_driftless_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4093,7 +4186,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[57]
+	mi := &file_driftless_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4106,7 +4199,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{57}
+	return file_driftless_proto_rawDescGZIP(), []int{58}
 }
 
 type SnapshotResponse struct {
@@ -4118,7 +4211,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driftless_proto_msgTypes[58]
+	mi := &file_driftless_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4130,7 +4223,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[58]
+	mi := &file_driftless_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4143,7 +4236,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{58}
+	return file_driftless_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -4161,7 +4254,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_driftless_proto_msgTypes[59]
+	mi := &file_driftless_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4173,7 +4266,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[59]
+	mi := &file_driftless_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4186,7 +4279,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{59}
+	return file_driftless_proto_rawDescGZIP(), []int{60}
 }
 
 type FinalizeUpgradeResponse struct {
@@ -4199,7 +4292,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_driftless_proto_msgTypes[60]
+	mi := &file_driftless_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4211,7 +4304,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[60]
+	mi := &file_driftless_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4224,7 +4317,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{60}
+	return file_driftless_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *FinalizeUpgradeResponse) GetRelease() uint32 {
@@ -4250,7 +4343,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_driftless_proto_msgTypes[61]
+	mi := &file_driftless_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4262,7 +4355,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[61]
+	mi := &file_driftless_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4275,7 +4368,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{61}
+	return file_driftless_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *BackupRequest) GetStale() bool {
@@ -4296,7 +4389,7 @@ type BackupResponse struct {
 
 func (x *BackupResponse) Reset() {
 	*x = BackupResponse{}
-	mi := &file_driftless_proto_msgTypes[62]
+	mi := &file_driftless_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4308,7 +4401,7 @@ func (x *BackupResponse) String() string {
 func (*BackupResponse) ProtoMessage() {}
 
 func (x *BackupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[62]
+	mi := &file_driftless_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4321,7 +4414,7 @@ func (x *BackupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
 func (*BackupResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{62}
+	return file_driftless_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *BackupResponse) GetPiece() []byte {
@@ -4357,7 +4450,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_driftless_proto_msgTypes[63]
+	mi := &file_driftless_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4369,7 +4462,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[63]
+	mi := &file_driftless_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4382,7 +4475,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{63}
+	return file_driftless_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RestoreRequest) GetPiece() []byte {
@@ -4409,7 +4502,7 @@ type RestoreResponse struct {
 
 func (x *RestoreResponse) Reset() {
 	*x = RestoreResponse{}
-	mi := &file_driftless_proto_msgTypes[64]
+	mi := &file_driftless_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4421,7 +4514,7 @@ func (x *RestoreResponse) String() string {
 func (*RestoreResponse) ProtoMessage() {}
 
 func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driftless_proto_msgTypes[64]
+	mi := &file_driftless_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4434,7 +4527,7 @@ func (x *RestoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreResponse.ProtoReflect.Descriptor instead.
 func (*RestoreResponse) Descriptor() ([]byte, []int) {
-	return file_driftless_proto_rawDescGZIP(), []int{64}
+	return file_driftless_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RestoreResponse) GetRestored() uint64 {
@@ -4652,10 +4745,16 @@ const file_driftless_proto_rawDesc = "" +
 	"Impairment\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04peer\x18\x02 \x01(\rR\x04peer\x12\x19\n" +
-	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"6\n" +
+	"\btakes_ms\x18\x03 \x01(\x04R\atakesMs\"\x92\x01\n" +
+	"\aProblem\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04peer\x18\x02 \x01(\rR\x04peer\x12\x1b\n" +
+	"\tlasted_ms\x18\x03 \x01(\x04R\blastedMs\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x16\n" +
+	"\x06notice\x18\x06 \x01(\bR\x06notice\"6\n" +
 	"\rStatusRequest\x12%\n" +
-	"\x0eneeds_majority\x18\x01 \x01(\bR\rneedsMajority\"\xd6\n" +
-	"\n" +
+	"\x0eneeds_majority\x18\x01 \x01(\bR\rneedsMajority\"\x89\v\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -4702,7 +4801,8 @@ const file_driftless_proto_rawDesc = "" +
 	"\treplaying\x18' \x01(\bR\treplaying\x12\x1b\n" +
 	"\tuptime_ms\x18( \x01(\x04R\buptimeMs\x12\x1f\n" +
 	"\vfirst_state\x18) \x01(\fR\n" +
-	"firstState\x1a;\n" +
+	"firstState\x121\n" +
+	"\bproblems\x18* \x03(\v2\x15.driftless.v1.ProblemR\bproblems\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +
@@ -4825,7 +4925,7 @@ func file_driftless_proto_rawDescGZIP() []byte {
 }
 
 var file_driftless_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_driftless_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
 var file_driftless_proto_goTypes = []any{
 	(Freshness)(0),                  // 0: driftless.v1.Freshness
 	(Member_Part)(0),                // 1: driftless.v1.Member.Part
@@ -4870,31 +4970,32 @@ var file_driftless_proto_goTypes = []any{
 	(*StageResponse)(nil),           // 40: driftless.v1.StageResponse
 	(*Member)(nil),                  // 41: driftless.v1.Member
 	(*Impairment)(nil),              // 42: driftless.v1.Impairment
-	(*StatusRequest)(nil),           // 43: driftless.v1.StatusRequest
-	(*StatusResponse)(nil),          // 44: driftless.v1.StatusResponse
-	(*BackupSchedule)(nil),          // 45: driftless.v1.BackupSchedule
-	(*BootstrapRequest)(nil),        // 46: driftless.v1.BootstrapRequest
-	(*BackupSummary)(nil),           // 47: driftless.v1.BackupSummary
-	(*BootstrapResponse)(nil),       // 48: driftless.v1.BootstrapResponse
-	(*JoinRequest)(nil),             // 49: driftless.v1.JoinRequest
-	(*JoinResponse)(nil),            // 50: driftless.v1.JoinResponse
-	(*AddRequest)(nil),              // 51: driftless.v1.AddRequest
-	(*AddResponse)(nil),             // 52: driftless.v1.AddResponse
-	(*PromoteRequest)(nil),          // 53: driftless.v1.PromoteRequest
-	(*PromoteResponse)(nil),         // 54: driftless.v1.PromoteResponse
-	(*RemoveRequest)(nil),           // 55: driftless.v1.RemoveRequest
-	(*RemoveResponse)(nil),          // 56: driftless.v1.RemoveResponse
-	(*TransferRequest)(nil),         // 57: driftless.v1.TransferRequest
-	(*TransferResponse)(nil),        // 58: driftless.v1.TransferResponse
-	(*SnapshotRequest)(nil),         // 59: driftless.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),        // 60: driftless.v1.SnapshotResponse
-	(*FinalizeUpgradeRequest)(nil),  // 61: driftless.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil), // 62: driftless.v1.FinalizeUpgradeResponse
-	(*BackupRequest)(nil),           // 63: driftless.v1.BackupRequest
-	(*BackupResponse)(nil),          // 64: driftless.v1.BackupResponse
-	(*RestoreRequest)(nil),          // 65: driftless.v1.RestoreRequest
-	(*RestoreResponse)(nil),         // 66: driftless.v1.RestoreResponse
-	nil,                             // 67: driftless.v1.StatusResponse.SettingsEntry
+	(*Problem)(nil),                 // 43: driftless.v1.Problem
+	(*StatusRequest)(nil),           // 44: driftless.v1.StatusRequest
+	(*StatusResponse)(nil),          // 45: driftless.v1.StatusResponse
+	(*BackupSchedule)(nil),          // 46: driftless.v1.BackupSchedule
+	(*BootstrapRequest)(nil),        // 47: driftless.v1.BootstrapRequest
+	(*BackupSummary)(nil),           // 48: driftless.v1.BackupSummary
+	(*BootstrapResponse)(nil),       // 49: driftless.v1.BootstrapResponse
+	(*JoinRequest)(nil),             // 50: driftless.v1.JoinRequest
+	(*JoinResponse)(nil),            // 51: driftless.v1.JoinResponse
+	(*AddRequest)(nil),              // 52: driftless.v1.AddRequest
+	(*AddResponse)(nil),             // 53: driftless.v1.AddResponse
+	(*PromoteRequest)(nil),          // 54: driftless.v1.PromoteRequest
+	(*PromoteResponse)(nil),         // 55: driftless.v1.PromoteResponse
+	(*RemoveRequest)(nil),           // 56: driftless.v1.RemoveRequest
+	(*RemoveResponse)(nil),          // 57: driftless.v1.RemoveResponse
+	(*TransferRequest)(nil),         // 58: driftless.v1.TransferRequest
+	(*TransferResponse)(nil),        // 59: driftless.v1.TransferResponse
+	(*SnapshotRequest)(nil),         // 60: driftless.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),        // 61: driftless.v1.SnapshotResponse
+	(*FinalizeUpgradeRequest)(nil),  // 62: driftless.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil), // 63: driftless.v1.FinalizeUpgradeResponse
+	(*BackupRequest)(nil),           // 64: driftless.v1.BackupRequest
+	(*BackupResponse)(nil),          // 65: driftless.v1.BackupResponse
+	(*RestoreRequest)(nil),          // 66: driftless.v1.RestoreRequest
+	(*RestoreResponse)(nil),         // 67: driftless.v1.RestoreResponse
+	nil,                             // 68: driftless.v1.StatusResponse.SettingsEntry
 }
 var file_driftless_proto_depIdxs = []int32{
 	3,  // 0: driftless.v1.PipelineRequest.questions:type_name -> driftless.v1.Question
@@ -4937,75 +5038,76 @@ var file_driftless_proto_depIdxs = []int32{
 	1,  // 37: driftless.v1.Member.part:type_name -> driftless.v1.Member.Part
 	41, // 38: driftless.v1.StatusResponse.members:type_name -> driftless.v1.Member
 	42, // 39: driftless.v1.StatusResponse.impairments:type_name -> driftless.v1.Impairment
-	67, // 40: driftless.v1.StatusResponse.settings:type_name -> driftless.v1.StatusResponse.SettingsEntry
-	45, // 41: driftless.v1.StatusResponse.backups:type_name -> driftless.v1.BackupSchedule
-	41, // 42: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
-	47, // 43: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
-	41, // 44: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
-	47, // 45: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
-	10, // 46: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
-	12, // 47: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
-	14, // 48: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
-	16, // 49: driftless.v1.KeyValue.Get:input_type -> driftless.v1.GetRequest
-	18, // 50: driftless.v1.KeyValue.Range:input_type -> driftless.v1.RangeRequest
-	20, // 51: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
-	7,  // 52: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
-	2,  // 53: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
-	29, // 54: driftless.v1.Coordination.Transact:input_type -> driftless.v1.TransactRequest
-	31, // 55: driftless.v1.Coordination.Renew:input_type -> driftless.v1.RenewRequest
-	18, // 56: driftless.v1.Coordination.List:input_type -> driftless.v1.RangeRequest
-	23, // 57: driftless.v1.Locks.Acquire:input_type -> driftless.v1.AcquireRequest
-	25, // 58: driftless.v1.Locks.Wait:input_type -> driftless.v1.WaitRequest
-	33, // 59: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
-	35, // 60: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
-	43, // 61: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
-	46, // 62: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
-	49, // 63: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
-	51, // 64: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
-	53, // 65: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
-	55, // 66: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
-	57, // 67: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
-	59, // 68: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
-	61, // 69: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
-	63, // 70: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
-	65, // 71: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
-	37, // 72: driftless.v1.FlightRecorder.Read:input_type -> driftless.v1.RecordingRequest
-	37, // 73: driftless.v1.FlightRecorder.Recent:input_type -> driftless.v1.RecordingRequest
-	39, // 74: driftless.v1.Recovery.Stage:input_type -> driftless.v1.StageRequest
-	11, // 75: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
-	13, // 76: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
-	15, // 77: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
-	17, // 78: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
-	19, // 79: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
-	21, // 80: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
-	8,  // 81: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
-	4,  // 82: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
-	30, // 83: driftless.v1.Coordination.Transact:output_type -> driftless.v1.TransactResponse
-	32, // 84: driftless.v1.Coordination.Renew:output_type -> driftless.v1.RenewResponse
-	19, // 85: driftless.v1.Coordination.List:output_type -> driftless.v1.RangeResponse
-	24, // 86: driftless.v1.Locks.Acquire:output_type -> driftless.v1.AcquireResponse
-	26, // 87: driftless.v1.Locks.Wait:output_type -> driftless.v1.WaitResponse
-	34, // 88: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
-	36, // 89: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
-	44, // 90: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
-	48, // 91: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
-	50, // 92: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
-	52, // 93: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
-	54, // 94: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
-	56, // 95: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
-	58, // 96: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
-	60, // 97: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
-	62, // 98: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
-	64, // 99: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
-	66, // 100: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
-	38, // 101: driftless.v1.FlightRecorder.Read:output_type -> driftless.v1.RecordingResponse
-	38, // 102: driftless.v1.FlightRecorder.Recent:output_type -> driftless.v1.RecordingResponse
-	40, // 103: driftless.v1.Recovery.Stage:output_type -> driftless.v1.StageResponse
-	75, // [75:104] is the sub-list for method output_type
-	46, // [46:75] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	68, // 40: driftless.v1.StatusResponse.settings:type_name -> driftless.v1.StatusResponse.SettingsEntry
+	46, // 41: driftless.v1.StatusResponse.backups:type_name -> driftless.v1.BackupSchedule
+	43, // 42: driftless.v1.StatusResponse.problems:type_name -> driftless.v1.Problem
+	41, // 43: driftless.v1.BootstrapRequest.members:type_name -> driftless.v1.Member
+	48, // 44: driftless.v1.BootstrapRequest.restore:type_name -> driftless.v1.BackupSummary
+	41, // 45: driftless.v1.AddResponse.members:type_name -> driftless.v1.Member
+	48, // 46: driftless.v1.RestoreRequest.restore:type_name -> driftless.v1.BackupSummary
+	10, // 47: driftless.v1.KeyValue.Put:input_type -> driftless.v1.PutRequest
+	12, // 48: driftless.v1.KeyValue.Delete:input_type -> driftless.v1.DeleteRequest
+	14, // 49: driftless.v1.KeyValue.CompareAndSwap:input_type -> driftless.v1.CompareAndSwapRequest
+	16, // 50: driftless.v1.KeyValue.Get:input_type -> driftless.v1.GetRequest
+	18, // 51: driftless.v1.KeyValue.Range:input_type -> driftless.v1.RangeRequest
+	20, // 52: driftless.v1.KeyValue.Watch:input_type -> driftless.v1.WatchRequest
+	7,  // 53: driftless.v1.KeyValue.OpenSession:input_type -> driftless.v1.OpenSessionRequest
+	2,  // 54: driftless.v1.KeyValue.Pipeline:input_type -> driftless.v1.PipelineRequest
+	29, // 55: driftless.v1.Coordination.Transact:input_type -> driftless.v1.TransactRequest
+	31, // 56: driftless.v1.Coordination.Renew:input_type -> driftless.v1.RenewRequest
+	18, // 57: driftless.v1.Coordination.List:input_type -> driftless.v1.RangeRequest
+	23, // 58: driftless.v1.Locks.Acquire:input_type -> driftless.v1.AcquireRequest
+	25, // 59: driftless.v1.Locks.Wait:input_type -> driftless.v1.WaitRequest
+	33, // 60: driftless.v1.Machine.Apply:input_type -> driftless.v1.ApplyRequest
+	35, // 61: driftless.v1.Machine.Query:input_type -> driftless.v1.QueryRequest
+	44, // 62: driftless.v1.Cluster.Status:input_type -> driftless.v1.StatusRequest
+	47, // 63: driftless.v1.Cluster.Bootstrap:input_type -> driftless.v1.BootstrapRequest
+	50, // 64: driftless.v1.Cluster.Join:input_type -> driftless.v1.JoinRequest
+	52, // 65: driftless.v1.Cluster.Add:input_type -> driftless.v1.AddRequest
+	54, // 66: driftless.v1.Cluster.Promote:input_type -> driftless.v1.PromoteRequest
+	56, // 67: driftless.v1.Cluster.Remove:input_type -> driftless.v1.RemoveRequest
+	58, // 68: driftless.v1.Cluster.Transfer:input_type -> driftless.v1.TransferRequest
+	60, // 69: driftless.v1.Cluster.Snapshot:input_type -> driftless.v1.SnapshotRequest
+	62, // 70: driftless.v1.Cluster.FinalizeUpgrade:input_type -> driftless.v1.FinalizeUpgradeRequest
+	64, // 71: driftless.v1.Cluster.Backup:input_type -> driftless.v1.BackupRequest
+	66, // 72: driftless.v1.Cluster.Restore:input_type -> driftless.v1.RestoreRequest
+	37, // 73: driftless.v1.FlightRecorder.Read:input_type -> driftless.v1.RecordingRequest
+	37, // 74: driftless.v1.FlightRecorder.Recent:input_type -> driftless.v1.RecordingRequest
+	39, // 75: driftless.v1.Recovery.Stage:input_type -> driftless.v1.StageRequest
+	11, // 76: driftless.v1.KeyValue.Put:output_type -> driftless.v1.PutResponse
+	13, // 77: driftless.v1.KeyValue.Delete:output_type -> driftless.v1.DeleteResponse
+	15, // 78: driftless.v1.KeyValue.CompareAndSwap:output_type -> driftless.v1.CompareAndSwapResponse
+	17, // 79: driftless.v1.KeyValue.Get:output_type -> driftless.v1.GetResponse
+	19, // 80: driftless.v1.KeyValue.Range:output_type -> driftless.v1.RangeResponse
+	21, // 81: driftless.v1.KeyValue.Watch:output_type -> driftless.v1.WatchResponse
+	8,  // 82: driftless.v1.KeyValue.OpenSession:output_type -> driftless.v1.OpenSessionResponse
+	4,  // 83: driftless.v1.KeyValue.Pipeline:output_type -> driftless.v1.PipelineResponse
+	30, // 84: driftless.v1.Coordination.Transact:output_type -> driftless.v1.TransactResponse
+	32, // 85: driftless.v1.Coordination.Renew:output_type -> driftless.v1.RenewResponse
+	19, // 86: driftless.v1.Coordination.List:output_type -> driftless.v1.RangeResponse
+	24, // 87: driftless.v1.Locks.Acquire:output_type -> driftless.v1.AcquireResponse
+	26, // 88: driftless.v1.Locks.Wait:output_type -> driftless.v1.WaitResponse
+	34, // 89: driftless.v1.Machine.Apply:output_type -> driftless.v1.ApplyResponse
+	36, // 90: driftless.v1.Machine.Query:output_type -> driftless.v1.QueryResponse
+	45, // 91: driftless.v1.Cluster.Status:output_type -> driftless.v1.StatusResponse
+	49, // 92: driftless.v1.Cluster.Bootstrap:output_type -> driftless.v1.BootstrapResponse
+	51, // 93: driftless.v1.Cluster.Join:output_type -> driftless.v1.JoinResponse
+	53, // 94: driftless.v1.Cluster.Add:output_type -> driftless.v1.AddResponse
+	55, // 95: driftless.v1.Cluster.Promote:output_type -> driftless.v1.PromoteResponse
+	57, // 96: driftless.v1.Cluster.Remove:output_type -> driftless.v1.RemoveResponse
+	59, // 97: driftless.v1.Cluster.Transfer:output_type -> driftless.v1.TransferResponse
+	61, // 98: driftless.v1.Cluster.Snapshot:output_type -> driftless.v1.SnapshotResponse
+	63, // 99: driftless.v1.Cluster.FinalizeUpgrade:output_type -> driftless.v1.FinalizeUpgradeResponse
+	65, // 100: driftless.v1.Cluster.Backup:output_type -> driftless.v1.BackupResponse
+	67, // 101: driftless.v1.Cluster.Restore:output_type -> driftless.v1.RestoreResponse
+	38, // 102: driftless.v1.FlightRecorder.Read:output_type -> driftless.v1.RecordingResponse
+	38, // 103: driftless.v1.FlightRecorder.Recent:output_type -> driftless.v1.RecordingResponse
+	40, // 104: driftless.v1.Recovery.Stage:output_type -> driftless.v1.StageResponse
+	76, // [76:105] is the sub-list for method output_type
+	47, // [47:76] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_driftless_proto_init() }
@@ -5047,7 +5149,7 @@ func file_driftless_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driftless_proto_rawDesc), len(file_driftless_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   66,
+			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   7,
 		},

@@ -64,6 +64,6 @@ func (r *replica) reportPanic(err error) *Error {
 	if err == nil {
 		return nil
 	}
-	hosting.LogPanic(&r.panics, r.config.Logger, err)
+	hosting.ReportPanic(r.config.problems, err)
 	return &Error{Err: err}
 }

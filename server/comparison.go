@@ -2,10 +2,12 @@ package server
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/ratelog"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
@@ -17,7 +19,6 @@ type comparison struct {
 	history   *history.Keeper
 	transport *transport
 	leaders   *leaders
-	warnings  *ratelog.Logger
 
 	check divergence.Check
 }
@@ -57,15 +58,26 @@ func (c *comparison) receiveDigest(d *divergence.PeerDigest) {
 	switch result, index := c.check.ResultOf(d.From), uint64(d.Index); {
 	case !do.ReportChange:
 	case result.Differs != 0:
-		c.config.Logger.Error("the data of a peer differs", "peer", d.From.ID, "index", index, "equal", uint64(result.Equal))
+		c.config.problems.Set(problems.DataDiffers, fmt.Sprint(d.From.ID), d.From.ID, index, uint64(result.Equal))
 	default:
 		c.config.Logger.Info("the data of a peer is the same again", "peer", d.From.ID, "index", index)
 	}
+	c.endDifferences(members)
 	if do.Send.Index != 0 {
 		c.transport.sendDigest(do.Send)
 	}
 	if do.StoreMajority {
 		c.storeMismatch(d.IndexDigest)
+	}
+}
+
+// endDifferences takes those off the list of problems that no present member has.
+func (c *comparison) endDifferences(members *raft.Configuration) {
+	for _, p := range c.config.problems.Present() {
+		differs := func(m raft.Member) bool { return m.ID == p.Fact("peer") && c.check.ResultOf(m).Differs != 0 }
+		if p.Kind == problems.DataDiffers && !slices.ContainsFunc(members.Members[:], differs) {
+			c.config.problems.Clear(p.Kind, p.Subject)
+		}
 	}
 }
 
@@ -101,7 +113,7 @@ func (c *comparison) transferIfUnverified() {
 	if doubted == 0 || n.Role() != raft.Leader || c.now.Sub(c.leaders.lastRoleAt) < c.config.ElectionTimeout {
 		return
 	}
-	c.warnings.Warn(c.config.Logger, "this leader withholds its data", "", errUnverified)
+	c.config.problems.Set(problems.WithheldData, "", "", errUnverified)
 	members, _ := n.Configuration()
 	for slot, peer := range members.Members {
 		heard := c.now.Sub(c.leaders.lastContact[peer.ID]) < c.config.ElectionTimeout

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
@@ -88,6 +89,7 @@ type Config struct {
 
 	environmentSlot //nolint:unused // package environment reaches it through its promoted method
 	host            host
+	problems        *problems.List // of the server that has copied this
 }
 
 const (
@@ -205,6 +207,6 @@ func (c *Config) forPeers() *peers.Config {
 		ElectionTimeout: c.ElectionTimeout, Heartbeat: c.Heartbeat, SnapshotRate: c.SnapshotRate,
 		MaxFrameBytes:  longest.frameBytes(),
 		MaxQueuedBytes: int(c.settings().MaxInflightBytes) + 4*chunkBytes + int(c.frameBytes()),
-		TLS:            c.TLS, Dial: c.host.dial, Logger: c.Logger,
+		TLS:            c.TLS, Dial: c.host.dial, Logger: c.Logger, Problems: c.problems,
 	}
 }

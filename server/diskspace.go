@@ -13,11 +13,14 @@ import (
 func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	log, disk := s.facts(), compaction.Disk{FreeBytes: done.Free, Full: done.Err != nil}
 	disk.Segments, disk.SegmentBytes = s.log.Segments()
+	lackedSpace := s.space.NoneForSnapshot
 	s.space = log.SpaceOn(disk, func() int { return s.applier.StateBytes(int(log.SnapshotBytes)) })
 	s.diskFull, s.diskTight = disk.Full, disk.IsTight(s.space)
 	s.log.KeepFree(s.space.NeededBytes)
 	if s.space.NoneForSnapshot {
-		s.reportNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", done.Free, s.space.NeededBytes))
+		s.setNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", done.Free, s.space.NeededBytes))
+	} else if lackedSpace {
+		s.reportSpace(nil) // No snapshot may be due that would show it.
 	}
 }
 
@@ -36,6 +39,6 @@ func (s *snapshotTask) hasSpaceFor(in *peers.Inbound) bool {
 	if !known || needed <= free {
 		return true
 	}
-	s.reportNoSpace(fmt.Errorf("%d bytes are free, and the rest of the leader's snapshot needs %d", free, needed))
+	s.setNoSpace(fmt.Errorf("%d bytes are free, and the rest of the leader's snapshot needs %d", free, needed))
 	return false
 }

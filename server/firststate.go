@@ -9,6 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
@@ -41,7 +42,7 @@ func (f *firstState) measure() {
 	var err error
 	if f.own, err = f.applier.MeasureFirstState(); err != nil { // Such a program works until its log is full.
 		f.replicated = false
-		f.config.Logger.Warn("a setting needs attention", "problem", fmt.Sprintf(
+		f.config.problems.Set(problems.Setting, "first state", fmt.Sprintf(
 			"the state machine can't save its state, so new members get only its commands: %v", err))
 	}
 }
@@ -71,9 +72,7 @@ func (f *firstState) meet(h *peers.Handshake) {
 	case verdict == firststate.Different && f.isFounder(f.stored.Identity.Self):
 		f.err = fmt.Errorf("server: %w", firststate.Difference("this server", f.own, fmt.Sprint("server ", peer), theirs))
 	case verdict == firststate.Doubtful, verdict == firststate.Different && f.own.Bytes >= theirs.Bytes:
-		if !f.doubted {
-			f.config.Logger.Warn("this server's state machine may begin with other data than a peer's", "peer", peer)
-		}
+		f.config.problems.Set(problems.DoubtfulFirstState, "", peer)
 		f.doubted = true
 	}
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"log/slog"
 	"math"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
@@ -29,8 +31,8 @@ type flightRecorder struct {
 	journal  *trace.Journal
 	output   *journalWriter
 	writers  sync.WaitGroup // the goroutines of journalWriters
-	failing  atomic.Bool    // the last failure is logged, and nothing was written since
-	lowSpace atomic.Bool    // the log needs the space of earlier files
+	problems *problems.List
+	lowSpace atomic.Bool // the log needs the space of earlier files
 	number   uint64
 	kept     uint64    // the newest file that is marked for an incident
 	retryAt  time.Time // no other file before, after a failure
@@ -133,9 +135,15 @@ func (r *flightRecorder) write(s *journalWriter, number uint64) {
 	if r.size(number) == 0 {
 		_ = r.directory.Remove(r.name(number)) // empty files would replace others
 	}
-	if !r.failing.Swap(true) {
-		r.logger.Warn("nothing is recorded for now", "error", err)
+	r.problems.Set(problems.NoRecording, "", withoutPath(err))
+}
+
+// withoutPath leaves out the name of a journal, which is another one at each try.
+func withoutPath(err error) error {
+	if failed, is := errors.AsType[*fs.PathError](err); is {
+		return failed.Err
 	}
+	return err
 }
 
 // save writes blocks to a file of its own until the journalWriter is closed.
@@ -149,7 +157,7 @@ func (r *flightRecorder) save(s *journalWriter, number uint64) error {
 		if _, err := file.Write(block); err != nil {
 			return err
 		}
-		r.failing.Store(false)
+		r.problems.Clear(problems.NoRecording, "")
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -52,11 +53,14 @@ func (f *fullLog) transferIfFull() {
 	}
 	switch f.update(f.isLogFull() || f.refusedCount > 0, now); {
 	case f.netTimeFull == 0:
+		if f.logged {
+			f.config.problems.Clear(problems.FullLog, "")
+		}
 		f.transferAt, f.logged = time.Time{}, false
 	case f.netTimeFull < f.config.ElectionTimeout:
 	case !f.logged:
 		f.logged = true
-		f.config.Logger.Warn("nothing can be written here: the log is full, and no space becomes free")
+		f.config.problems.Set(problems.FullLog, "")
 	case now.After(f.transferAt) && f.driver.Node().Role() == raft.Leader:
 		f.transferAt = now.Add(10 * f.config.ElectionTimeout)
 		if target := f.transferTargetWithSpace(); target != (raft.Member{}) {

@@ -1,9 +1,10 @@
 package server
 
 import (
-	"slices"
+	"fmt"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/pace"
@@ -22,11 +23,9 @@ type Impairment struct {
 	Takes time.Duration
 }
 
-// impairmentMemory is for how long an impairment that comes and goes counts as one.
-const impairmentMemory = 10 * time.Second
+const impairmentMemory = problems.ImpairmentMemory
 
-// health is the one place that decides what is wrong with this server, and which members can acknowledge a write.
-// Status, metrics and the log all report it.
+// health decides what is slow or stuck at this server, and which members can acknowledge a write.
 type health struct {
 	*replica
 	transport *transport
@@ -34,15 +33,9 @@ type health struct {
 	fullLog   *fullLog
 	throttle  *throttle
 
-	logged     []loggedImpairment
 	checkedAt  time.Time
 	transferAt time.Time     // no transfer before
 	asked      []raft.Member // to lead, since the machine hangs
-}
-
-type loggedImpairment struct {
-	Impairment
-	seenAt time.Time
 }
 
 func (h *health) diskHangs() bool {
@@ -82,11 +75,37 @@ func (h *health) diskIsFull() bool {
 	return h.snapshot.lacksSpace() && !h.logTakes(1, h.config.CommandBytes) && !h.snapshot.willFreeSpace()
 }
 
-// impairments returns this server's own.
+// impairments returns this server's own, from its list of problems.
 func (h *health) impairments() (found []Impairment) {
+	h.report()
+	present := h.config.problems.Present()
+	for _, kind := range protocol.Impairments {
+		for i := range present {
+			if p := &present[i]; p.Kind.Name == kind {
+				peer, _ := p.Fact("peer").(raft.ID)
+				takes, _ := p.Fact("takes").(time.Duration)
+				found = append(found, Impairment{kind, peer, takes})
+			}
+		}
+	}
+	return found
+}
+
+// reportIfDue is report, once in an election timeout.
+func (h *health) reportIfDue() {
+	if h.now.Sub(h.checkedAt) >= h.config.ElectionTimeout {
+		h.checkedAt = h.now
+		h.report()
+	}
+}
+
+// report brings the impairments on the list of problems up to date.
+func (h *health) report() {
+	found := map[string][]problems.Problem{}
 	add := func(holds bool, kind string, peer raft.ID, takes time.Duration) {
 		if holds {
-			found = append(found, Impairment{kind, peer, takes.Round(time.Millisecond)})
+			facts := []any{kind, peer, takes.Round(time.Millisecond)}
+			found[kind] = append(found[kind], problems.Problem{Subject: fmt.Sprint(peer), Facts: facts})
 		}
 	}
 	disk, machine := h.diskWatch.Slowness(h.now), h.applier.SlowTurns().Slowness(h.now)
@@ -102,8 +121,13 @@ func (h *health) impairments() (found []Impairment) {
 	}
 	add(machine > 0, protocol.SlowMachine, 0, machine)
 	add(h.now.Sub(h.throttle.shedAt) < impairmentMemory, protocol.Overload, 0, 0)
-	return found
+	for _, kind := range protocol.Impairments {
+		h.config.problems.Replace(problems.Named(kind), found[kind]...)
+	}
 }
+
+// Problems implements [hosting.Server].
+func (s ownedServer) Problems() *problems.List { return s.config.problems }
 
 // isStalled reports whether the member in a slot is known to acknowledge no writes, even if it answers. Only a leader
 // knows that of others.
@@ -114,30 +138,6 @@ func (h *health) isStalled(slot int, member raft.Member) bool {
 	}
 	behind := n.Match(slot) < n.Last() && time.Duration(n.Lag(slot)) >= h.config.stallTimeout()
 	return behind || n.Role() == raft.Leader && h.fullLog.peers.fullFor(member, h.now, h.config.ElectionTimeout)
-}
-
-// logChanges logs when an impairment begins, and when it has been gone for a while.
-func (h *health) logChanges() {
-	if h.now.Sub(h.checkedAt) < h.config.ElectionTimeout {
-		return
-	}
-	h.checkedAt = h.now
-	for _, one := range h.impairments() {
-		at := slices.IndexFunc(h.logged, func(l loggedImpairment) bool { return l.Kind == one.Kind && l.Peer == one.Peer })
-		if at >= 0 {
-			h.logged[at].seenAt = h.now
-			continue
-		}
-		h.logged = append(h.logged, loggedImpairment{one, h.now})
-		h.config.Logger.Warn("this server is impaired", "kind", one.Kind, "peer", one.Peer, "takes", one.Takes)
-	}
-	h.logged = slices.DeleteFunc(h.logged, func(l loggedImpairment) bool {
-		ended := h.now.Sub(l.seenAt) >= impairmentMemory
-		if ended {
-			h.config.Logger.Info("an impairment has ended", "kind", l.Kind, "peer", l.Peer)
-		}
-		return ended
-	})
 }
 
 // A diskWatch measures the operations of a disk, also those that never end.

@@ -69,12 +69,9 @@ func TestAGenerationThatCouldNotBeWrittenIsTriedAgainWithoutFurtherWrites(t *tes
 }
 
 func TestRemovedFilesAreNoticedWithTheNextGeneration(t *testing.T) {
-	for pattern, c := range map[string]struct {
-		err    error
-		logged []string
-	}{
+	for pattern, c := range map[string]struct{ err error }{
 		"nothing":   {},
-		"log-*":     {logged: []string{`ERROR msg="the files of the log were removed" directory=`}},
+		"log-*":     {},                         // The server continues, and lostFiles reports it.
 		"[il][do]*": {err: ErrDirectoryRemoved}, // the identity, too
 	} {
 		fixtures.RunInVirtualTime(t, func(t *testing.T) {
@@ -87,7 +84,6 @@ func TestRemovedFilesAreNoticedWithTheNextGeneration(t *testing.T) {
 			}
 			b.file("log-of-the-operator", nil)
 			s.updateHistoryAfter(history.GenerationInterval)
-			s.ExpectLogged("without "+pattern, c.logged...)
 			if err := s.failure(); !errors.Is(err, c.err) {
 				t.Errorf("without %s the server fails with %v, want %v", pattern, err, c.err)
 			}

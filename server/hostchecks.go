@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/driftless-raft/driftless/internal/platform"
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 var errClockMayStop = errors.New("it may be a virtual machine, whose clock can stop while it is paused or migrated. " +
@@ -28,10 +29,10 @@ func (c *Config) clockErrorPPM() uint32 {
 // warnOfPlatform logs what the server can't rely on here.
 func (c *Config) warnOfPlatform() {
 	if c.distrustsClock() {
-		c.Logger.Warn("no read is served by lease", "from", "this machine", "error", errClockMayStop)
+		c.problems.Set(problems.NoLease, "clock", "this machine", errClockMayStop)
 	}
 	if kind := c.host.sharedFileSystem(c.Directory); kind != "" {
-		c.Logger.Warn("the data directory may be on a network file system", "kind", kind,
-			"advice", "use a local disk or a block volume: only the file system's locks keep a second machine out, and they can be off or expire")
+		c.problems.Set(problems.SharedFileSystem, "", kind, "use a local disk or a block volume: "+
+			"only the file system's locks keep a second machine out, and they can be off or expire")
 	}
 }

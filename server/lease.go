@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -19,9 +20,14 @@ func (q *reads) canUseLease() bool {
 			continue
 		}
 		if err := peer.PeerTimeouts().CheckLease(q.transport.settings.Timeouts()); err != nil {
-			q.warnings.Warn(q.config.Logger, "no read is served by lease", fmt.Sprint("server ", voter.ID), err)
+			q.config.problems.Set(problems.NoLease, "", fmt.Sprint("server ", voter.ID), err)
+			q.lacksLease = true
 			return false
 		}
+	}
+	if q.lacksLease {
+		q.lacksLease = false
+		q.config.problems.Clear(problems.NoLease, "")
 	}
 	return true
 }

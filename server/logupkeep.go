@@ -1,6 +1,10 @@
 package server
 
-import "time"
+import (
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/problems"
+)
 
 // A logUpkeep marks the end of an idle log, and reads damaged entries again.
 type logUpkeep struct {
@@ -33,9 +37,12 @@ func (u *logUpkeep) markLogEnd() {
 func (u *logUpkeep) handleDamage() {
 	switch index := u.log.Room().Damaged; {
 	case index == 0:
+		if !u.rereadAt.IsZero() {
+			u.config.problems.Clear(problems.DamagedEntry, "")
+		}
 		u.rereadAt = time.Time{}
 	case u.rereadAt.IsZero():
-		u.config.Logger.Warn("an entry can't be read", "index", uint64(index))
+		u.config.problems.Set(problems.DamagedEntry, "", uint64(index))
 		u.rereadAt = time.Now().Add(u.config.ElectionTimeout)
 	case !time.Now().Before(u.rereadAt):
 		u.log.Reread()

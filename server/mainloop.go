@@ -44,10 +44,11 @@ type mainLoop struct {
 	comparison comparison
 
 	// The log.
-	first    firstState
-	snapshot snapshotTask
-	fullLog  fullLog
-	upkeep   logUpkeep
+	first     firstState
+	snapshot  snapshotTask
+	fullLog   fullLog
+	upkeep    logUpkeep
+	lostFiles lostFiles
 
 	// Requests.
 	proposals     proposals
@@ -64,7 +65,7 @@ func newMainLoop(
 ) *mainLoop {
 	m := &mainLoop{
 		replica: replica{config: c, directory: directory, disk: c.host.disk(directory.Log())},
-		history: history.NewKeeper(directory, c.ElectionTimeout, c.Logger),
+		history: history.NewKeeper(directory, c.ElectionTimeout, c.problems),
 	}
 	if c.Tracer != nil {
 		m.traced.ended = m.endSpan
@@ -91,7 +92,7 @@ func newMainLoop(
 	m.leaders = leaders{replica: r, counters: &m.counters, lastContact: map[raft.ID]time.Time{}}
 	m.metadata = clusterMetadata{replica: r, addresses: &m.transport.addresses}
 	m.comparison = comparison{
-		replica: r, history: m.history, transport: &m.transport, leaders: &m.leaders, warnings: warnings,
+		replica: r, history: m.history, transport: &m.transport, leaders: &m.leaders,
 	}
 	m.first = firstState{replica: r}
 	m.snapshot = snapshotTask{
@@ -100,13 +101,14 @@ func newMainLoop(
 	}
 	m.fullLog = fullLog{replica: r, leaders: &m.leaders}
 	m.upkeep = logUpkeep{replica: r}
+	m.lostFiles = lostFiles{replica: r, background: &m.background, snapshot: &m.snapshot}
 	m.proposals = proposals{
 		replica: r, transport: &m.transport, snapshot: &m.snapshot, fullLog: &m.fullLog,
 		traced: &m.traced, counters: &m.counters,
 	}
 	m.reads = reads{
 		replica: r, transport: &m.transport, leaders: &m.leaders, comparison: &m.comparison,
-		counters: &m.counters, warnings: warnings,
+		counters: &m.counters,
 	}
 	m.proposals.throttle = throttle{replica: r, transport: &m.transport, leaders: &m.leaders}
 	m.health = health{
@@ -177,7 +179,10 @@ func (m *mainLoop) start(isNew bool) error {
 	m.metadata.readLogged()
 	m.comparison.start()
 	if m.config.JournalBytes > 0 {
-		m.recorder = &flightRecorder{directory: m.directory, maxBytes: m.config.JournalBytes, version: m.config.Version, logger: m.config.Logger}
+		m.recorder = &flightRecorder{
+			directory: m.directory, maxBytes: m.config.JournalBytes, version: m.config.Version,
+			logger: m.config.Logger, problems: m.config.problems,
+		}
 		m.recorder.start(m.driver.Node())
 		m.driver.Observe(m.recorder)
 		m.summaries.start(m.recorder)
@@ -399,7 +404,8 @@ func (m *mainLoop) maintain() {
 	m.leaders.updateRole()
 	m.fullLog.allowReserve()
 	m.updateHistory()
-	m.health.logChanges()
+	m.health.reportIfDue()
+	m.lostFiles.check()
 	if m.recorder != nil {
 		m.recorder.flush()
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -247,7 +248,7 @@ func TestACloseRightAfterAStartWritesTheEndMarker(t *testing.T) {
 	mustSucceed(t, err)
 	config := &Config{Directory: b.path, ElectionTimeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
 	m := &mainLoop{replica: replica{config: config, directory: directory, log: b.log, disk: &b.disk, running: true}}
-	m.history = history.NewKeeper(directory, config.ElectionTimeout, config.Logger)
+	m.history = history.NewKeeper(directory, config.ElectionTimeout, problems.New(config.Logger))
 	mustSucceed(t, m.history.Start(0, identityOfServer1, m.driver.Node(), false))
 	mustSucceed(t, m.close())
 

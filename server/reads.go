@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/hosting"
-	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -15,7 +14,7 @@ type reads struct {
 	leaders    *leaders
 	comparison *comparison
 	counters   *Tally
-	warnings   *ratelog.Logger
+	lacksLease bool // that is on the list of problems
 
 	arrived []*request // since the core was last asked for a read point
 	waiting []*request // for their read points, oldest first

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
-	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -23,7 +22,6 @@ type replica struct {
 	state     *applier.Metadata // the applier's
 	diskWatch diskWatch
 	spans     []*Span // for the tracer
-	panics    ratelog.Logger
 
 	running bool                      // it belongs to a cluster and takes part
 	now     time.Time                 // when the loop last woke up

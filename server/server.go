@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/logqueue"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -65,6 +66,7 @@ func (s *Server) open(hosted *hosting.Descriptor) error {
 		return err
 	}
 	s.config.Logger = logqueue.Wrap(s.config.Logger)
+	s.config.problems = problems.New(s.config.Logger)
 	warnings, err := hosted.Check()
 	if err != nil {
 		return fmt.Errorf("server: %w", err)
@@ -73,9 +75,7 @@ func (s *Server) open(hosted *hosting.Descriptor) error {
 	if !logger.Enabled(context.Background(), slog.LevelError) { // These must be seen without a logger, too.
 		logger = slog.Default()
 	}
-	for _, warning := range warnings {
-		logger.Warn("a setting needs attention", "problem", warning)
-	}
+	s.config.problems.LoggingTo(logger).ReplaceTexts(problems.Setting, warnings)
 	directory, err := datadir.Open(environment.Of(&s.config), s.config.Directory)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -39,6 +40,7 @@ type snapshotTask struct {
 	retryAt        time.Time // no other snapshot before
 	retryCompactAt time.Time // no other try to have the core accept this one before
 	noSpace        error     // why there was no space for the last one, or nil
+	isSpaceProblem bool      // that is on the list of problems
 	unsaved        error     // why the state machine has not saved the last one, or nil
 
 	arrivingSince time.Time // zero: the leader sends none
@@ -175,11 +177,12 @@ func (s *snapshotTask) storeState() {
 	}
 	s.stream.stop()
 	s.stream, s.unsaved = nil, nil
-	if !complete { // the log must not be cut for it
+	if complete {
+		s.config.problems.Clear(problems.UnsavedState, "")
+	} else { // the log must not be cut for it
 		s.active = false
 		if s.background.context.Err() == nil { // else the stream has ended with the server
-			s.config.Logger.Error("the state machine has not saved as many bytes as it said",
-				"index", uint64(s.index), "reason", reason)
+			s.config.problems.Set(problems.UnsavedState, "", uint64(s.index), reason)
 			s.unsaved = fmt.Errorf("the state machine has not saved its state: %s", reason)
 			s.retryAt = time.Now().Add(s.config.ElectionTimeout) // the server may stand still for each try
 		}
@@ -194,7 +197,7 @@ func (s *snapshotTask) complete() {
 		// Tries take a tenth of the time. A cheap one is repeated soon, since a full log refuses writes until then.
 		timeout := s.config.ElectionTimeout
 		s.retryAt = time.Now().Add(max(timeout, 10*min(timeout, time.Since(s.since))))
-		s.reportNoSpace(err)
+		s.setNoSpace(err)
 	case durable && !time.Now().Before(s.retryCompactAt):
 		refusal := raft.Refusal{Code: raft.SnapshotPinned}
 		// A caller waits for a requested snapshot. So that waits only until silent peers are known, and then cuts less.
@@ -206,7 +209,8 @@ func (s *snapshotTask) complete() {
 			s.retryCompactAt = time.Now().Add(s.config.Heartbeat)
 			return
 		}
-		s.active, s.noSpace = false, nil
+		s.active = false
+		s.setNoSpace(nil)
 		if refusal.Code == raft.OK && s.isFirst { // It frees no space, so it must not hold up one that does.
 			s.retryAt = time.Time{}
 			s.background.events.signal()
@@ -244,12 +248,18 @@ func (s *snapshotTask) cutForPeers() raft.Index {
 	return cut
 }
 
-// reportNoSpace notes why there is no space for a snapshot, and logs it once.
-func (s *snapshotTask) reportNoSpace(cause error) {
-	if s.noSpace == nil {
-		s.config.Logger.Warn("there is no space for a snapshot", "error", cause)
-	}
+// setNoSpace notes why there is no space for a snapshot, or that there is.
+func (s *snapshotTask) setNoSpace(cause error) {
 	s.noSpace = cause
+	s.reportSpace(cause)
+}
+
+// reportSpace tells only the first cause, since each has other figures.
+func (s *snapshotTask) reportSpace(cause error) {
+	if s.isSpaceProblem != (cause != nil) {
+		s.isSpaceProblem = cause != nil
+		s.config.problems.Update(problems.NoSpaceForSnapshot, "", cause)
+	}
 }
 
 // compact starts a snapshot for [Server.Compact].
@@ -281,7 +291,7 @@ func (s *snapshotTask) reportInstalled(loaded *raft.Snapshot, begun time.Time) {
 		return // it was here when the server started
 	}
 	s.counters.SnapshotsInstalled++
-	s.noSpace = nil
+	s.setNoSpace(nil)
 	if s.config.Tracer != nil {
 		self, now := s.driver.Node().Self().ID, time.Now()
 		whole := Span{Name: "install snapshot", Begin: s.arrivingSince, End: now, Server: self, Term: loaded.Term, Index: loaded.Index}

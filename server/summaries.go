@@ -154,6 +154,7 @@ func (s *summaries) update() {
 	s.lookAtDisk()
 	s.lookAtMachine()
 	s.lookAtPeers()
+	s.lookAtProblems()
 	begins := hasChanged || s.troubleAt > troubleAt && (troubleAt == 0 || s.troubleAt-troubleAt > periodLength)
 	if begins {
 		s.recorder.keepForIncident()
@@ -235,6 +236,14 @@ func (s *summaries) lookAtRefusals() {
 		// A period has one sign of each kind, so that a client that is refused all week does not push out the history.
 		sign.From, sign.To = s.period.To-lookInterval.Milliseconds(), s.period.To
 		s.period.Add(sign, periodLength)
+	}
+}
+
+func (s *summaries) lookAtProblems() {
+	for _, p := range s.config.problems.Present() {
+		if !p.Kind.IsNotice && !slices.Contains(s.period.Problems, p.Kind.Name) {
+			s.period.Problems = append(s.period.Problems, p.Kind.Name)
+		}
 	}
 }
 

@@ -3,11 +3,13 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"syscall"
 
 	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/history"
@@ -99,6 +101,11 @@ func (t *transport) connectMembers() {
 	for id, peer := range t.byPeer {
 		peer.SetMember(wanted[id])
 	}
+	for _, p := range t.config.problems.Present() { // A member whose address was never known has no link to end it.
+		if id, _ := p.Fact("peer").(raft.ID); p.Kind == problems.NoLink && !wanted[id] {
+			t.config.problems.Clear(p.Kind, p.Subject)
+		}
+	}
 }
 
 // warnOfUnknownAddresses logs the voters that a restarted server can't dial. If no member knows another's address, none
@@ -107,8 +114,8 @@ func (t *transport) warnOfUnknownAddresses() {
 	members, _ := t.driver.Node().Configuration()
 	for slot, member := range members.Members {
 		if members.Voters>>slot&1 == 1 && member.ID != t.driver.Node().Self().ID && t.addresses.of(member.ID).Peer == "" {
-			t.config.Logger.Warn("no link", "peer", member.ID, "address", "",
-				"reason", "its address is not known: if no leader is elected, name it in the setting peers")
+			t.config.problems.Set(problems.NoLink, fmt.Sprint(member.ID), member.ID, "",
+				"its address is not known: if no leader is elected, name it in the setting peers")
 		}
 	}
 }

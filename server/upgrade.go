@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -53,6 +54,7 @@ func (s *Server) FinalizeUpgrade(ctx context.Context) (version uint32, err error
 		}
 	}
 	if len(commands) > 0 {
+		s.config.problems.Clear(problems.Setting, ignoredVersions)
 		s.config.Logger.InfoContext(ctx, "the upgrade is final", "release", version)
 	}
 	return version, nil
@@ -73,13 +75,15 @@ func (s *Status) finalMachineVersion() (uint32, error) {
 	return newest, nil
 }
 
+const ignoredVersions = "the state machine's versions do not count yet, so an upgrade may lose commands: " +
+	"run 'driftless cluster finalize-upgrade' when all servers are upgraded"
+
 // checkVersions refuses a command that a member might not be able to apply.
 func (c *clusterMetadata) checkVersions(needs versions) *Error {
 	release, version := needs.release, needs.machine
 	if version > c.state.MachineVersion && c.ignoresVersions() && !c.isKnownToLack(version) {
 		c.ignoredVersions.Do(func() {
-			c.config.Logger.Warn("a setting needs attention", "problem", "the state machine's versions do not count yet, "+
-				"so an upgrade may lose commands: run 'driftless cluster finalize-upgrade' when all servers are upgraded")
+			c.config.problems.Set(problems.Setting, ignoredVersions, ignoredVersions)
 		})
 		version = 0
 	}

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/access"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/internal/recording"
@@ -27,6 +27,7 @@ type accessGuard struct {
 	operators []string     // empty: every client is one
 	file      *access.File // nil: there are no rules
 	logger    *slog.Logger
+	problems  *problems.List
 	cluster   *atomic.Uint64 // by which a client tells that a refusal is that of a stranger
 
 	recorder               refusalRecorder
@@ -35,7 +36,6 @@ type accessGuard struct {
 
 	mutex   sync.Mutex
 	rules   *access.Rules
-	problem error // of the file, if that has become bad
 	permits map[*permit]struct{}
 }
 
@@ -65,40 +65,23 @@ func (g *accessGuard) open(c *Config, cluster *atomic.Uint64) error {
 // followFile puts changed rules in force, until the context ends.
 func (g *accessGuard) followFile(ctx context.Context) {
 	for g.file != nil && pause(ctx, rulesInterval) == nil {
-		switch changed, rules, err := g.file.Poll(); {
-		case err != nil:
-			g.mutex.Lock()
-			g.problem = err
-			g.mutex.Unlock()
-			g.logger.WarnContext(ctx, "the changed access rules can't be used", "error", err)
-		case changed:
-			g.enforce(rules)
+		if changed, rules, err := g.file.Poll(); changed {
+			if g.problems.Update(problems.BadRules, "", err); err == nil {
+				g.enforce(rules)
+			}
 		}
 	}
 }
 
 func (g *accessGuard) enforce(rules *access.Rules) {
 	g.mutex.Lock()
-	g.rules, g.problem = rules, nil
+	g.rules = rules
 	open := slices.Collect(maps.Keys(g.permits))
 	g.mutex.Unlock()
 	for _, p := range open {
 		p.review(rules.Of(p.names...))
 	}
 	g.logger.Info("access rules are in force", "rules", rules.Count(), "checksum", rules.Checksum())
-}
-
-// describe adds to a status.
-func (g *accessGuard) describe(status *api.StatusResponse) {
-	g.mutex.Lock()
-	defer g.mutex.Unlock()
-	if status.AccessRefusals = g.refusals.Load(); g.rules != nil {
-		status.Settings[protocol.AccessSetting] = g.rules.Checksum()
-	}
-	if g.problem != nil {
-		warning := "the earlier access rules stay in force: " + strings.ToValidUTF8(g.problem.Error(), "?")
-		status.Warnings = append(slices.Clip(status.Warnings), warning)
-	}
 }
 
 // admit decides who may begin a call. If rules limit the caller, the returned context has a [permit], which must be
@@ -162,4 +145,13 @@ func firstName(names []string) string {
 		return ""
 	}
 	return names[0]
+}
+
+// describe adds to a status.
+func (g *accessGuard) describe(status *api.StatusResponse) {
+	g.mutex.Lock()
+	defer g.mutex.Unlock()
+	if status.AccessRefusals = g.refusals.Load(); g.rules != nil {
+		status.Settings[protocol.AccessSetting] = g.rules.Checksum()
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -67,7 +68,7 @@ func (a *autoJoin) run(ctx context.Context) {
 			logger.Info("joined", "cluster", fmt.Sprintf("%016x", own.Identity.Cluster), "id", uint32(own.Identity.Self.ID))
 			return
 		case errors.Is(err, formation.ErrReplaced), errors.Is(err, errNotRestored):
-			logger.Error("this server can't join", "error", err)
+			a.host.problems.Set(problems.NoJoin, "", err)
 			a.err = err
 			return
 		case ctx.Err() == nil && err.Error() != logged && time.Since(loggedAt) >= time.Second:

@@ -22,6 +22,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -58,9 +59,8 @@ func (c *clusterServer) Status(ctx context.Context, r *api.StatusRequest) (*api.
 	response := c.standingOf(&status)
 	response.QuotaBytes = uint64(c.host.quotaBytes())
 	response.UptimeMs = uint64(max(1, time.Since(c.started).Milliseconds()))
-	if c.config.Warnings != nil {
-		response.Warnings = c.config.Warnings()
-	}
+	c.askProgram()
+	apistatus.AddProblems(response, c.host.problems.Present())
 	response.Version = c.config.Server.Version
 	if build, known := debug.ReadBuildInfo(); known && response.Version == "" {
 		response.Version = build.Main.Version
@@ -85,6 +85,13 @@ func (c *clusterServer) Status(ctx context.Context, r *api.StatusRequest) (*api.
 		response.StoredBytes, response.Restoring = view.SnapshotBytes(), c.host.gate.Check() != nil
 	}
 	return response, nil
+}
+
+// askProgram puts the sentences of [Config.Warnings] on the list of problems.
+func (c *clusterServer) askProgram() {
+	if c.config.Warnings != nil {
+		c.host.problems.ReplaceTexts(problems.Reported, c.config.Warnings())
+	}
 }
 
 // sharedSettings returns those by which the cluster would behave differently under another leader. Every client may

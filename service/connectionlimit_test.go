@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 func TestClientsLeaveOpenFilesToTheLog(t *testing.T) {
@@ -18,7 +20,7 @@ func TestClientsLeaveOpenFilesToTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	m := newProtocolMux(listener, nil, slog.New(slog.DiscardHandler))
+	m := newProtocolMux(listener, nil, problems.New(slog.New(slog.DiscardHandler)))
 	m.limit = newConnectionLimit(4) // two for clients
 	server := &http.Server{Handler: http.NotFoundHandler()}
 	served := make(chan error, 2)

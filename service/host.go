@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -30,6 +31,7 @@ type host struct {
 	limits         limits
 	guard          accessGuard
 	beside         besideQueries
+	problems       *problems.List  // the server's
 	ended          <-chan struct{} // closed when the server has ended
 	pendingBytes   atomic.Int64    // bytes of commands whose outcome is not known yet
 	recorder       refusalRecorder

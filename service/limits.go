@@ -38,8 +38,7 @@ func (c *Config) checkLimits() error {
 // a leader that did not.
 func (c *Config) setCommandBytes() {
 	if c.Server.CommandBytes != 0 {
-		c.Server.Logger.Warn("a setting needs attention",
-			"problem", "a service ignores Config.Server.CommandBytes: set Config.CommandBytes")
+		c.notices = append(c.notices, "a service ignores Config.Server.CommandBytes: set Config.CommandBytes")
 	}
 	c.Server.CommandBytes = max(commandBytes, headerBytes+c.CommandBytes)
 }

@@ -6,11 +6,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"sync"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/internal/recording"
 )
@@ -27,7 +27,7 @@ type protocolMux struct {
 	listener   net.Listener
 	tls        *tls.Config // nil: plaintext
 	expires    bool        // connections end with their certificates
-	logger     *slog.Logger
+	problems   *problems.List
 	warnings   ratelog.Logger
 	recorder   refusalRecorder
 	limit      *connectionLimit
@@ -35,12 +35,12 @@ type protocolMux struct {
 	detections sync.WaitGroup
 }
 
-func newProtocolMux(listener net.Listener, settings *tls.Config, logger *slog.Logger) *protocolMux {
+func newProtocolMux(listener net.Listener, settings *tls.Config, list *problems.List) *protocolMux {
 	if settings != nil {
 		settings = withProtocols(settings)
 	}
 	return &protocolMux{
-		listener: listener, tls: settings, logger: logger, limit: newConnectionLimit(openFilesMax()),
+		listener: listener, tls: settings, problems: list, limit: newConnectionLimit(openFilesMax()),
 		grpc: newMuxListener(listener.Addr()), http: newMuxListener(listener.Addr()),
 	}
 }
@@ -74,7 +74,7 @@ func (m *protocolMux) run(ctx context.Context) {
 			return
 		}
 		if err != nil { // it may be temporary, such as too many open files
-			m.warnings.Warn(m.logger, "no client can be served", "", err)
+			m.problems.Set(problems.NoClientAccepted, "", "", err)
 			if errors.Is(err, errTooManyConnections) { // the next client should learn that at once, too
 				m.recorder.note(recording.TooManyClients)
 				continue
@@ -99,7 +99,7 @@ func (m *protocolMux) dispatch(ctx context.Context, connection net.Conn) {
 		_ = connection.Close()
 		if err != nil && ctx.Err() == nil && !errors.Is(err, io.EOF) {
 			host, _, _ := net.SplitHostPort(connection.RemoteAddr().String())
-			m.warnings.Warn(m.logger, "a client was refused", host, err)
+			m.warnings.Warn(m.problems.Logger(), "a client was refused", host, err)
 			m.recorder.noteHandshake(err)
 		}
 		return

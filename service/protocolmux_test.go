@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 // A lateListener accepts a connection just as the service is closed.
@@ -39,7 +40,7 @@ func TestAConnectionThatArrivesDuringCloseIsClosed(t *testing.T) {
 	defer cancel()
 	accepted, client := net.Pipe()
 	defer client.Close()
-	m := newProtocolMux(&lateListener{newMuxListener(client.LocalAddr()), accepted, cancel}, nil, slog.New(slog.DiscardHandler))
+	m := newProtocolMux(&lateListener{newMuxListener(client.LocalAddr()), accepted, cancel}, nil, problems.New(slog.New(slog.DiscardHandler)))
 	m.run(ctx)
 	if open := m.limit.open.Load(); open != 0 {
 		t.Fatalf("%d connections are open", open)
@@ -62,7 +63,7 @@ type runningMux struct {
 
 func startMux(t *testing.T, settings *tls.Config) *runningMux {
 	m := &runningMux{muxListener: newMuxListener(&net.TCPAddr{}), failures: make(chan error), closeErr: errors.New("use of a closed listener")}
-	m.mux = newProtocolMux(m, settings, slog.New(slog.NewTextHandler(&m.log, nil)))
+	m.mux = newProtocolMux(m, settings, problems.New(slog.New(slog.NewTextHandler(&m.log, nil))))
 	ctx, stop := context.WithCancel(t.Context())
 	m.stop = stop
 	go func() { m.mux.run(ctx); m.ended.Store(true) }()

@@ -3,13 +3,12 @@ package service
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
-	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/server"
 )
 
@@ -56,11 +55,10 @@ const besideQueriesMax = 1024
 
 // besideQueries are those that [Config.Query] answers beside the machine.
 type besideQueries struct {
-	answer  func(ctx context.Context, question []byte) []byte // or nil
-	running chan struct{}                                     // holds an element for each
-	serving context.Context                                   //nolint:containedctx // It ends with the server, and then ends each query.
-	logger  *slog.Logger
-	panics  ratelog.Logger
+	answer   func(ctx context.Context, question []byte) []byte // or nil
+	running  chan struct{}                                     // holds an element for each
+	serving  context.Context                                   //nolint:containedctx // It ends with the server, and then ends each query.
+	problems *problems.List
 }
 
 func (b *besideQueries) ask(ctx context.Context, question []byte, begins func()) (answer []byte, err error) {
@@ -72,7 +70,7 @@ func (b *besideQueries) ask(ctx context.Context, question []byte, begins func())
 		defer func() { <-b.running }()
 		begins()
 		err = hosting.Shield("Config.Query", func() { answer = b.answer(ctx, question) })
-		hosting.LogPanic(&b.panics, b.logger, err)
+		hosting.ReportPanic(b.problems, err)
 	case <-ctx.Done():
 	}
 	if ctx.Err() != nil { // The program may have given up half way.

@@ -28,6 +28,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/logqueue"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/keyrestore"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -91,6 +92,8 @@ type Config struct {
 	Hosts []string
 	// Warnings returns sentences for operators, which are part of each status. Nil: none.
 	Warnings func() []string
+
+	notices []string // for the list of problems, once there is one
 
 	// QuotaBytes limits the store, by the size of its backup: while this server leads, it refuses writes that would
 	// add to more. By default 40% of the memory of the machine, of its control group or of GOMEMLIMIT,
@@ -161,7 +164,7 @@ func New(config *Config) (*Service, error) {
 	}
 	c.Server.Logger = logqueue.Wrap(c.Server.Logger)
 	if c.TLS != nil && (!verifiesClients(c.TLS) || c.TLS.ClientAuth == tls.VerifyClientCertIfGiven) {
-		c.Server.Logger.Warn("a setting needs attention", "problem",
+		c.notices = append(c.notices,
 			"Config.TLS admits every client: set its ClientCAs, and ClientAuth to tls.RequireAndVerifyClientCert")
 	}
 	c.Events = max(1, cmp.Or(c.Events, defaultEvents))
@@ -176,7 +179,8 @@ func New(config *Config) (*Service, error) {
 	if err := host.startServer(&c); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	s := &Service{server: host.server, logger: c.Server.Logger, mux: newProtocolMux(listener, c.TLS, c.Server.Logger)}
+	s := &Service{server: host.server, logger: c.Server.Logger}
+	s.mux = newProtocolMux(listener, c.TLS, host.problems)
 	s.sessions.inUse = make(chan struct{}, ownSessionsMax)
 	s.mux.expires, s.mux.recorder = c.Access != "", host.recorder
 	s.serve(&c, host)
@@ -207,13 +211,18 @@ func (h *host) startServer(c *Config) (err error) {
 	h.limits = limits{c.CommandBytes, c.ResponseBytes}
 	if c.Machine != nil {
 		h.machine = newCustomMachine(c.Machine)
-		h.beside = besideQueries{answer: c.Query, logger: c.Server.Logger, running: make(chan struct{}, besideQueriesMax)}
+		h.beside = besideQueries{answer: c.Query, running: make(chan struct{}, besideQueriesMax)}
 	} else if err := h.openStore(c); err != nil {
 		return err
 	}
 	h.machineVersion = h.machine.described().Program.Version()
 	if h.server, err = server.New(&c.Server, h.machine.described()); err == nil {
 		h.owned = hosting.ServerOf(h.server)
+		h.problems = h.owned.Problems()
+		h.guard.problems, h.beside.problems = h.problems, h.problems
+		for _, notice := range c.notices {
+			h.problems.Set(problems.Setting, notice, notice)
+		}
 		h.recorder, h.guard.recorder = h.owned.TurnedAway, h.owned.TurnedAway
 	}
 	return err

@@ -283,6 +283,26 @@ tests:
             exp_annotations:
               summary: "Server 4 is a member, and has been silent for 16m 0s."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessleftovermember
+  - name: DriftlessProblem
+    interval: 1m
+    input_series:
+      - series: 'driftless_problems{job="c",instance="a",kind="lost-file",level="warning"}'
+        values: '0 1x9'
+      - series: 'driftless_problems{job="c",instance="a",kind="no-link",level="warning"}'
+        values: '0 2 2 0x7'
+      - series: 'driftless_problems{job="c",instance="a",kind="no-lease",level="notice"}'
+        values: '1x10'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: DriftlessProblem
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: DriftlessProblem
+        exp_alerts:
+          - exp_labels: {job: "c", instance: "a", kind: "lost-file", level: "warning", severity: "warning"}
+            exp_annotations:
+              summary: "A server reports lost-file."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessproblem
   - name: DriftlessImpaired
     interval: 1m
     input_series:

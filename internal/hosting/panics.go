@@ -3,11 +3,9 @@ package hosting
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"runtime/debug"
-	"time"
 
-	"github.com/driftless-raft/driftless/internal/ratelog"
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 // A PanicError is the panic of a program's function that only reads. Nothing has changed, so the process continues. If
@@ -21,10 +19,10 @@ type PanicError struct {
 // Error implements error.
 func (e *PanicError) Error() string { return fmt.Sprintf("%s has panicked: %v", e.Function, e.Cause) }
 
-// LogPanic logs the stack of a [*PanicError], once in a while for each function.
-func LogPanic(limit *ratelog.Logger, to *slog.Logger, err error) {
-	if p, is := errors.AsType[*PanicError](err); is && limit.Admits(p.Function, time.Minute) {
-		to.Error("the program has panicked, and the server continues", "error", err, "stack", p.Stack)
+// ReportPanic puts a [*PanicError] on a list of problems, which logs its stack.
+func ReportPanic(to *problems.List, err error) {
+	if p, is := errors.AsType[*PanicError](err); is {
+		to.Set(problems.Panic, p.Function, err, p.Stack)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/firststate"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -29,6 +30,8 @@ type Server[Call, Calls any] interface {
 	TurnedAway(why recording.Kind)
 	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
 	LimitFirstVersions(ctx context.Context, release, machine uint32) error
+	// Problems returns the server's list, to which its service and its program add theirs.
+	Problems() *problems.List
 	// FirstState returns the fingerprint of a program's machine that has started in its first state, or zero.
 	FirstState() firststate.Fingerprint
 	// Stage stores a backup at an empty server, in place of an earlier one, and returns its ID.

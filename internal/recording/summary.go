@@ -44,6 +44,8 @@ type Summary struct {
 	Slowest int64  `json:"slowest,omitempty"` // of them
 	Signs   []Sign `json:"signs,omitempty"`
 	Ended   Ending `json:"ended,omitempty"`
+	// Problems are the kinds that were on the server's list, without its notices.
+	Problems []string `json:"problems,omitempty"`
 
 	// These are the last entry of the log, in the first and the last period of a run.
 	StartedWith uint64 `json:"started_with,omitempty"`

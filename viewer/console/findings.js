@@ -7,8 +7,10 @@ import { sinceOf } from "./view.js";
 
 /** @param {View} view */
 export function findings({ verdict, now }) {
-	const items = verdict.findings.map(({ level, text, servers: ids = [], advice, command }) => {
-		const servers = verdict.servers.filter(({ id }) => ids.includes(id)).map((server) =>
+	const items = [...verdict.findings, ...(verdict.notices ?? [])].map(({ level, text, servers: ids = [], advice, command }) => {
+		// The time is that of the server's state, which says nothing about a problem of one that takes part.
+		const absent = verdict.servers.filter(({ id, state }) => ids.includes(id) && state !== "leader" && state !== "follower");
+		const servers = absent.map((server) =>
 			make("p", {}, `Server ${server.id}: since ${sinceOf(server, now)}. `, make("span", { class: "aside" }, server.problem)));
 		return make(
 			"li", { class: level },

@@ -29,6 +29,7 @@
  * @property {Level} level
  * @property {string} summary
  * @property {Finding[]} findings
+ * @property {Finding[]} [notices] What a healthy cluster may have for good.
  * @property {Server[]} servers
  * @property {number} term
  * @property {number} stored In bytes.

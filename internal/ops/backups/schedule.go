@@ -19,8 +19,11 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 )
 
 // A Config describes a schedule. KeepFor and the fields after Logger are optional.
@@ -86,6 +89,11 @@ func (s *Schedule) Run(ctx context.Context) {
 		source.ReportBackups(s.describe)
 		defer source.ReportBackups(func(*api.StatusResponse) {})
 	}
+	list := problems.New(s.config.Logger)
+	if source, is := s.config.Source.(interface{ Server() *server.Server }); is {
+		list = hosting.ServerOf(source.Server()).Problems().LoggingTo(s.config.Logger)
+	}
+	defer list.Clear(problems.FailedBackup, "")
 	for delay := statusInterval; ; {
 		wait := statusInterval
 		if err := s.step(ctx); err != nil && ctx.Err() == nil {
@@ -93,9 +101,10 @@ func (s *Schedule) Run(ctx context.Context) {
 			s.problem.Store(new(strings.ToValidUTF8(err.Error(), "?")))
 			s.lastSuccess.CompareAndSwap(-1, 0)
 			wait, delay = delay, min(2*delay, s.config.Every, maxRetryDelay)
-			s.config.Logger.Error("a backup has failed", "error", err, "retry", wait)
+			list.Set(problems.FailedBackup, "", err, wait)
 		} else {
 			delay = statusInterval
+			list.Clear(problems.FailedBackup, "")
 			s.problem.Store(new(""))
 		}
 		select {

@@ -13,8 +13,8 @@ import (
 // checks find what needs attention. Findings of one level keep this order.
 var checks = []func(*Status) []Finding{
 	checkOwnMembership, checkWritable, checkLeader, checkData, checkRestore, checkImpairments, checkStates,
-	checkDirectories, checkJoins, checkRestarts, checkAddresses, checkSnapshots, checkLearners, checkQuota,
-	checkSettings, checkBackups, checkReports,
+	checkLinks, checkDirectories, checkSuccessors, checkJoins, checkRestarts, checkAddresses, checkSnapshots,
+	checkLearners, checkQuota, checkSettings, checkBackups, checkProblems,
 }
 
 func findingsOf(c *Status) []Finding {
@@ -90,7 +90,12 @@ var stateFindings = []struct {
 		state: Silent, level: Degraded, one: "does not answer", many: "do not answer",
 		advice: "Start each silent server again, and restart no other one meanwhile. " +
 			"If it runs already, check its network and its disk. " +
-			"If its machine or disk is lost for good, or it refuses its directory, start an empty server and run:",
+			"If it does not start, its log says what to do. " +
+			"Only if its machine or disk is lost for good, or that log says to replace it, start an empty server and run:",
+	},
+	{
+		state: Refusing, level: Degraded, one: "refuses to tell its status", many: "refuse to tell their status",
+		advice: "Such a server runs. Ask it with a certificate that it accepts.",
 	},
 	{
 		state: Stalled, level: Degraded,
@@ -100,7 +105,7 @@ var stateFindings = []struct {
 	{
 		state: CutOff, level: Degraded,
 		one: "runs, but has no contact with the leader", many: "run, but have no contact with the leader",
-		advice: "Check the peer ports and the certificates. The servers' logs say 'no link' and why.",
+		advice: "Check the peer ports and the certificates.",
 	},
 	{
 		state: Behind, level: Degraded, one: "is behind the leader", many: "are behind the leader",
@@ -127,7 +132,10 @@ func checkStates(c *Status) (found []Finding) {
 		}
 		f := Finding{Level: about.level, Servers: ids}
 		f.Text = formatServers(ids) + " " + plural(len(ids), about.one, about.many) + "."
-		if c.canChangeMembers() { // Otherwise checkLeader gives the advice.
+		if about.state == Refusing {
+			refusing := c.Servers[slices.IndexFunc(c.Servers, func(s Server) bool { return s.ID == ids[0] })]
+			f.Advice = fmt.Sprintf("%s Server %d says: %s.", about.advice, refusing.ID, refusing.Problem)
+		} else if c.canChangeMembers() { // Otherwise checkLeader gives the advice.
 			if f.Advice, f.Command = about.advice, about.command; about.state == Silent {
 				f.Command = c.replacementOf(ids[0])
 			}
@@ -193,16 +201,6 @@ func checkQuota(c *Status) []Finding {
 		"Delete keys with 'driftless kv del --prefix PREFIX', "+
 		"or give all servers more memory, and raise 'quota-bytes' if it is set.", percent)
 	return []Finding{f}
-}
-
-// checkReports passes on what servers say about themselves, such as that a certificate expires soon.
-func checkReports(c *Status) (found []Finding) {
-	for i := range c.Servers {
-		for _, warning := range c.Servers[i].Answer.GetWarnings() {
-			found = append(found, Finding{Level: Degraded, Text: fmt.Sprintf("Server %d: %s.", c.Servers[i].ID, warning)})
-		}
-	}
-	return found
 }
 
 func plural(count int, one, many string) string {

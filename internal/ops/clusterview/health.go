@@ -49,11 +49,14 @@ func (c *Status) Health() (Level, string) {
 // FailureTolerance says how many more failures a cluster with a leader survives.
 func (c *Status) FailureTolerance() string {
 	quorum := c.Quorum()
-	switch spare := quorum.Spare(); {
+	switch spare := c.SpareVoters(); {
 	case !c.Settled: // a status does not list both halves of a joint configuration
 		return "A change of members is under way."
-	case slices.ContainsFunc(c.Servers, func(s Server) bool { return s.State == NotAsked }):
+	case slices.ContainsFunc(c.Servers, func(s Server) bool { return s.State == NotAsked || s.State == Refusing }),
+		c.seenSpareVoters() != spare:
 		return ""
+	case spare <= 0 && spare < quorum.Spare():
+		return "Links are broken, so the failure of one voter may stop all writes."
 	case spare <= 0 && len(quorum.Missing) == 0:
 		return "The failure of any voter stops all writes."
 	case spare <= 0:

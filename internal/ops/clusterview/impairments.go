@@ -8,46 +8,33 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// impairmentFindings say what servers report about themselves. ID, PEER and TIME stand for the details.
-var impairmentFindings = map[string]Finding{
-	protocol.HungDisk: {
-		Text:   "The disk of server ID hangs: an operation has not ended for TIME.",
-		Advice: "Look at the volume and the kernel's log. Restart no other server meanwhile.",
-	},
-	protocol.FullDisk: {
-		Text:   "The disk of server ID is full.",
-		Advice: "Free space or enlarge the volume, but delete nothing in the data directory. The server then continues.",
-	},
-	protocol.SlowDisk: {
-		Text:    "The disk of server ID is slow: a sync takes TIME.",
-		Advice:  "Look for throttling, and for other programs that use it. To measure it:",
-		Command: "driftless check disk DIRECTORY",
-	},
-	protocol.SlowLink: {
-		Text:   "The link from server ID to server PEER is slow: a round trip takes TIME.",
-		Advice: "If the servers are that far apart, raise 'election-timeout' to four round trips.",
-	},
-	protocol.NarrowLink: {
-		Text:   "The link from server ID to server PEER carries all that it can.",
-		Advice: "That is normal while a server catches up. Otherwise write less, or give it more bandwidth.",
-	},
-	protocol.SlowMachine: {
-		Text:   "The state machine of server ID is slow: it was busy for TIME at a stretch.",
-		Advice: "Commands and reads wait for it. That is normal while it catches up. Otherwise profile the program.",
-	},
-	protocol.Overload: {
-		Text:   "Server ID is overloaded, and refuses some writes.",
-		Advice: "Clients send more than the cluster can take: write less, or mend what is slow.",
-	},
+// impairmentTexts say what servers of any release report as impairments. ID, PEER and TIME stand for the details.
+var impairmentTexts = map[string]string{
+	protocol.HungDisk:    "The disk of server ID hangs: an operation has not ended for TIME.",
+	protocol.FullDisk:    "The disk of server ID is full.",
+	protocol.SlowDisk:    "The disk of server ID is slow: a sync takes TIME.",
+	protocol.SlowLink:    "The link from server ID to server PEER is slow: a round trip takes TIME.",
+	protocol.NarrowLink:  "The link from server ID to server PEER carries all that it can.",
+	protocol.SlowMachine: "The state machine of server ID is slow: it was busy for TIME at a stretch.",
+	protocol.Overload:    "Server ID is overloaded, and refuses some writes.",
+}
+
+func remedyFor(kind string) (f Finding) {
+	if known := problems.Named(kind); known != nil {
+		f.Advice = known.Remedy
+	}
+	if kind == protocol.SlowDisk {
+		f.Advice, f.Command = f.Advice+" To measure it:", "driftless check disk DIRECTORY"
+	}
+	return f
 }
 
 // AdviceFor returns what to do about a kind of impairment, also after it has passed.
-func AdviceFor(kind string) string {
-	return strings.TrimSpace(impairmentFindings[kind].Advice + " " + impairmentFindings[kind].Command)
-}
+func AdviceFor(kind string) string { return remedyFor(kind).Line() }
 
 func checkImpairments(c *Status) (found []Finding) {
 	for _, kind := range protocol.Impairments {
@@ -57,9 +44,9 @@ func checkImpairments(c *Status) (found []Finding) {
 				if one.GetKind() != kind {
 					continue
 				}
-				f, takes := impairmentFindings[kind], time.Duration(one.GetTakesMs())*time.Millisecond
+				f, takes := remedyFor(kind), time.Duration(one.GetTakesMs())*time.Millisecond
 				details := strings.NewReplacer("ID", fmt.Sprint(s.ID), "PEER", fmt.Sprint(one.GetPeer()), "TIME", takes.String())
-				f.Level, f.Servers, f.Text = Degraded, []uint32{s.ID}, details.Replace(f.Text)
+				f.Level, f.Servers, f.Text = Degraded, []uint32{s.ID}, details.Replace(impairmentTexts[kind])
 				found = append(found, f)
 			}
 		}

@@ -25,6 +25,7 @@ const (
 	emptyServer
 	formerMember
 	joiningSuccessor
+	otherMember
 )
 
 func (c *Status) standInOf(s *Server) standIn {
@@ -36,8 +37,32 @@ func (c *Status) standInOf(s *Server) standIn {
 		return formerMember
 	case c.unfinishedJoin(s.instead) == "replace":
 		return joiningSuccessor
+	case s.instead.GetCluster() == c.Newest.GetCluster() && c.lists(s.instead) && c.isAtHome(s.instead, s.ClientAddress):
+		return otherMember
 	}
 	return noStandIn
+}
+
+// isAtHome reports whether the cluster knows a member by an address, so that it is not there by a swap of disks.
+func (c *Status) isAtHome(member *api.StatusResponse, address string) bool {
+	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.ID == member.GetId() && s.ClientAddress == address })
+}
+
+// checkSuccessors finds the silent members whose address a member with another ID has taken.
+func checkSuccessors(c *Status) (found []Finding) {
+	for i := range c.Servers {
+		if s := &c.Servers[i]; c.standInOf(s) == otherMember {
+			f := Finding{Level: Degraded, Servers: []uint32{s.ID}}
+			f.Text = fmt.Sprintf("Server %d does not answer, and server %d has its address.", s.ID, s.instead.GetId())
+			if c.canChangeMembers() {
+				f.Advice = fmt.Sprintf("If server %d runs elsewhere, name its address with 'driftless context add', and "+
+					"look again. If it does not run, start it, or run this if it is gone for good:", s.ID)
+				f.Command = fmt.Sprintf("driftless cluster remove %d", s.ID)
+			}
+			found = append(found, f)
+		}
+	}
+	return found
 }
 
 // checkDirectories finds the members whose servers run without their data.

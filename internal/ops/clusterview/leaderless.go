@@ -30,6 +30,8 @@ func checkLeader(c *Status) []Finding {
 		}}
 	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved() || checkWritable(c) != nil:
 		return nil
+	case len(c.idsOf(func(s *Server) bool { return s.State == Refusing })) > 0 && quorum.Spare() >= 0:
+		return []Finding{{Level: Failing, Text: "No server that tells its status knows a leader."}}
 	case c.from.Alone:
 		return []Finding{{
 			Level: Failing, Text: "This server knows no leader.",
@@ -99,6 +101,8 @@ func (c *Status) noElection(quorum Quorum) Finding {
 		f.Advice += " as a flag. An unfinished change of members may need more voters: " +
 			adviceToBringBack(quorum.Missing) + "Only if none of that helps, " + recoveryAdvice
 		f.Command = recoveryCommand
+	} else if len(quorum.Missing) > 0 {
+		f.Advice += " as a flag. It may be enough to start " + wording.Servers(quorum.Missing) + "."
 	}
 	return f
 }

@@ -19,6 +19,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // StatusTimeout is how long a silent server is waited for while others answer. A suspended one never answers.
@@ -97,12 +99,20 @@ func (r Reply) await(ctx context.Context, ask Asker) Reply {
 	switch answer, err := ask(ctx, r.Address); {
 	case err == nil:
 		r.Answer = answer
+	case isRefusal(err):
+		r.Problem, r.IsRefusal = causeOf(err), true
 	case ctx.Err() != nil || time.Since(begun) > StatusTimeout/2:
 		r.Problem = "timed out after " + time.Since(begun).Round(100*time.Millisecond).String()
 	default:
 		r.Problem = causeOf(err)
 	}
 	return r
+}
+
+func isRefusal(err error) bool {
+	reason, _ := errorinfo.Reason(err)
+	isAlert := strings.Contains(err.Error(), "remote error: tls:") // A server's alert has no type.
+	return reason == protocol.NotAllowed || reason == protocol.NotOperator || isAlert
 }
 
 // causeOf returns an error's message without gRPC's wrapping of connection errors.

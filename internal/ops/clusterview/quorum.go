@@ -20,6 +20,7 @@ const (
 	CutOff      State = "cut off"     // it answers, and has no contact with the leader
 	Unreachable State = "unreachable" // it does not answer this server, and takes part in the cluster
 	Silent      State = "silent"      // it does not answer, and is not known to take part
+	Refusing    State = "refusing"    // it answers, but not to this caller
 	NotAsked    State = "unknown"
 )
 

@@ -15,6 +15,8 @@ type Reply struct {
 	Given   bool   // the caller has named the server; otherwise an answer lists it as a member
 	Answer  *api.StatusResponse
 	Problem string
+	// IsRefusal says that the problem is the server's own answer: it does not accept the caller's certificate.
+	IsRefusal bool
 }
 
 // Replies are what the servers of a cluster have said at about one time.

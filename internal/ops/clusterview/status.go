@@ -32,6 +32,8 @@ type Server struct {
 	UptimeMs      uint64   `json:"uptime_ms,omitempty"`      // the time since its start
 	Restarts      uint32   `json:"restarts,omitempty"`       // that its peers have seen in the last ten minutes
 
+	Problems []Problem `json:"problems,omitempty"` // all that it says is wrong with it
+
 	Answer      *api.StatusResponse `json:"-"` // nil: there is none
 	Incarnation uint32              `json:"-"`
 	State       State               `json:"-"`
@@ -70,6 +72,7 @@ type Status struct {
 
 	Newest   *api.StatusResponse `json:"-"` // the answer whose members count
 	Findings []Finding           `json:"-"` // the worst first; Warnings has them as lines
+	Notices  []Finding           `json:"-"` // what a healthy cluster may have for good
 
 	replies Replies
 	from    Viewpoint
@@ -122,7 +125,7 @@ func (s Replies) StatusFrom(from Viewpoint) *Status {
 	c.noteBackups()
 	c.planUpgrade()
 	c.planMachineUpgrade()
-	c.Findings = findingsOf(c)
+	c.Findings, c.Notices = findingsOf(c), c.findProblems((*api.Problem).GetNotice)
 	for _, f := range c.Findings {
 		c.Warnings = append(c.Warnings, f.Line())
 	}
@@ -150,6 +153,7 @@ func (c *Status) member(m *api.Member) Server {
 		ClientAddress: c.replies.addressOf(m), Address: m.GetAddress(),
 		Version: m.GetVersion(), NewestRelease: m.GetNewestRelease(),
 	}
+	isRefusing := false
 	switch own, there := c.replies.from(m), c.replies.ofMemberAt(one.ClientAddress); {
 	case own != nil:
 		answer := own.Answer
@@ -157,12 +161,12 @@ func (c *Status) member(m *api.Member) Server {
 		one.Role, one.Term, one.Applied, one.Last = answer.GetRole(), answer.GetTerm(), answer.GetApplied(), answer.GetLast()
 		one.Version, one.Core = cmp.Or(answer.GetVersion(), one.Version), answer.GetCore()
 		one.NewestRelease, one.Lag = newestReleaseOf(answer), snapshotLag(answer, c.Newest)
-		one.UptimeMs = answer.GetUptimeMs()
+		one.UptimeMs, one.Problems = answer.GetUptimeMs(), listedProblems(answer)
 	case c.from.Alone:
 	case there == nil:
 		one.Problem = "its address is not known yet"
 	case there.Answer == nil:
-		one.Problem = there.Problem
+		one.Problem, isRefusing = there.Problem, there.IsRefusal
 	case there.Answer.GetCluster() == 0:
 		one.instead, one.Problem = there.Answer, "another server is there, perhaps this one without its disk"
 	default:
@@ -170,7 +174,9 @@ func (c *Status) member(m *api.Member) Server {
 		one.Problem = fmt.Sprintf("another server is there: server %d of cluster %s",
 			there.Answer.GetId(), wording.ClusterName(there.Answer.GetCluster()))
 	}
-	one.State = c.stateOf(m, one.Answer)
+	if one.State = c.stateOf(m, one.Answer); isRefusing && one.State != Stalled {
+		one.State = Refusing
+	}
 	return one
 }
 

@@ -15,7 +15,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -36,14 +36,13 @@ const (
 // A Keeper keeps the history of one directory. Once it has started, any goroutine may call it.
 type Keeper struct {
 	directory *datadir.Directory
-	logger    *slog.Logger
+	problems  *problems.List
 	settings  oldcopy.Settings
 	identity  raft.Identity
 
 	writing sync.Mutex // locked while the file is written, and before mutex
 	file    slotFile
 	written []byte // the history in the file
-	failed  bool   // the last write has failed
 
 	mutex    sync.Mutex
 	guard    oldcopy.Guard
@@ -53,8 +52,8 @@ type Keeper struct {
 }
 
 // NewKeeper returns the keeper of a directory, which it does not read yet.
-func NewKeeper(directory *datadir.Directory, electionTimeout time.Duration, logger *slog.Logger) *Keeper {
-	return &Keeper{directory: directory, logger: logger, settings: oldcopy.Settings{
+func NewKeeper(directory *datadir.Directory, electionTimeout time.Duration, list *problems.List) *Keeper {
+	return &Keeper{directory: directory, problems: list, settings: oldcopy.Settings{
 		MaxBoots:           maxBoots,
 		ElectionTimeout:    raft.Duration(electionTimeout),
 		GenerationInterval: raft.Duration(GenerationInterval),
@@ -85,7 +84,7 @@ func (k *Keeper) open(identity raft.Identity, members *raft.Configuration, isNew
 	k.identity, k.file = identity, slotFile{directory: k.directory}
 	found, err := k.file.load()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		k.logger.Warn("the history of this directory can't be read", "file", datadir.History, "error", err)
+		k.problems.Logger().Warn("the history of this directory can't be read", "file", datadir.History, "error", err)
 	}
 	if err != nil || found.Identity != identity {
 		found = Contents{}
@@ -103,13 +102,10 @@ func (k *Keeper) Advance() {
 	if err == nil {
 		err = k.advance()
 	}
-	switch {
-	case errors.Is(err, fs.ErrNotExist): // the log continues in files that have no names
+	if errors.Is(err, fs.ErrNotExist) { // the log continues in files that have no names
 		k.mutex.Lock()
 		defer k.mutex.Unlock()
 		k.removed = fmt.Errorf("server: %w: %w", ErrDirectoryRemoved, err)
-	case err == nil && lacksSegments(k.directory): // to stop would lose them for good, perhaps on all servers
-		k.logger.Error("the files of the log were removed", "directory", k.directory.String())
 	}
 }
 
@@ -151,13 +147,11 @@ func (k *Keeper) write(state func() oldcopy.State) error {
 		err = k.file.write(text)
 	}
 	if err != nil {
-		if !k.failed {
-			k.logger.Warn("the history of this directory can't be written", "file", datadir.History, "error", err)
-		}
-		k.failed = true
+		k.problems.Set(problems.UnwrittenHistory, "", datadir.History, err)
 		return fmt.Errorf("%s can't be written: %w", datadir.History, err)
 	}
-	k.written, k.failed = text, false
+	k.written = text
+	k.problems.Clear(problems.UnwrittenHistory, "")
 	return nil
 }
 

@@ -18,8 +18,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/storage/wal"
 )
 
 const historyOfServer1 = `{"cluster":7,"id":1,"incarnation":1,`
@@ -62,7 +62,7 @@ func openKeeper(t *testing.T, text string) *testKeeper {
 		members.Members[slot] = raft.Member{ID: raft.ID(slot + 1), Incarnation: 1}
 	}
 	k := &testKeeper{t: t}
-	k.Keeper = NewKeeper(directory, time.Second, slog.New(slog.NewTextHandler(&k.logged, nil)))
+	k.Keeper = NewKeeper(directory, time.Second, problems.New(slog.New(slog.NewTextHandler(&k.logged, nil))))
 	k.open(raft.Identity{Cluster: 7, Self: members.Members[0]}, &members, false)
 	k.guard.Start(0, 999, oldcopy.Log{}, nil)
 	return k
@@ -186,20 +186,5 @@ func TestAPathThatCanNotBeFollowedIsNotAnEmptiedDirectory(t *testing.T) {
 	}
 	if err := checkNotEmptied(directoryAt(directory)); err != nil {
 		t.Errorf("with a file that can't be examined: %v", err)
-	}
-}
-
-func TestRemovedSegmentsAreNoticed(t *testing.T) {
-	directory := t.TempDir()
-	for _, file := range []wal.File{{Kind: wal.IdentityFile}, {Kind: wal.SnapshotFile, Number: 1}, {Kind: wal.SegmentFile, Number: 1}} {
-		if err := os.WriteFile(filepath.Join(directory, file.String()), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if lacks := lacksSegments(directoryAt(directory)); lacks != (file.Kind != wal.SegmentFile) {
-			t.Errorf("with %v: %v", file, lacks)
-		}
-	}
-	if lacksSegments(directoryAt(directory + ".moved")) {
-		t.Error("a path that leads nowhere proves nothing")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
@@ -98,13 +97,4 @@ func checkNotEmptied(directory *datadir.Directory) error {
 		return err
 	}
 	return nil
-}
-
-// lacksSegments reports whether a directory can be listed, and has no segment of a log.
-func lacksSegments(directory *datadir.Directory) bool {
-	entries, err := directory.List()
-	return err == nil && !slices.ContainsFunc(entries, func(entry fs.DirEntry) bool {
-		file, is := wal.ParseFile(entry.Name())
-		return is && file.Kind == wal.SegmentFile
-	})
 }

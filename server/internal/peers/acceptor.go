@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -65,7 +66,7 @@ func (a *Acceptor) Accept(ctx context.Context, listener net.Listener) {
 			return
 		}
 		if err != nil { // such as too many open files: it may pass
-			a.Warnings.Warn(a.Config.Logger, "no connection can be taken", "", err)
+			a.Config.Problems.Set(problems.NoPeerAccepted, "", "", err)
 			select {
 			case <-ctx.Done():
 				return

@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
@@ -95,7 +96,7 @@ func TestAPeersLaterGenerationIsSavedWhileItsConnectionLasts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer directory.Close()
-	a := &Acceptor{History: history.NewKeeper(directory, time.Second, slog.Default()), Tasks: new(sync.WaitGroup)}
+	a := &Acceptor{History: history.NewKeeper(directory, time.Second, problems.New(slog.Default())), Tasks: new(sync.WaitGroup)}
 	from, want := handshakeOf(2), oldcopy.Generation{BootID: 5, Count: 2}
 	err = errors.Join(
 		a.History.Start(0, handshakeOf(1).Identity, new(raft.Node), true),

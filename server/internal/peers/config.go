@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -19,6 +20,7 @@ type Config struct {
 	TLS                        *tls.Config // or nil
 	Dial                       func(ctx context.Context, address string) (net.Conn, error)
 	Logger                     *slog.Logger
+	Problems                   *problems.List
 }
 
 // ioTimeout is how long a peer may take to answer, or to accept data, before the connection is given up.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -13,7 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
-	"github.com/driftless-raft/driftless/internal/ratelog"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -59,7 +59,7 @@ type Link struct {
 	wake        chan struct{}
 	pauseEnded  chan struct{}
 	nextChunkAt time.Time // no other chunk before
-	lastLogged  string    // the last event and reason
+	wasLinked   bool      // that was the last state in the log
 	dropped     uint64
 }
 
@@ -88,6 +88,9 @@ func (l *Link) SetMember(member bool) {
 	l.mutex.Lock()
 	joined := member && !l.member
 	l.member = member
+	if !member {
+		l.config.Problems.Clear(problems.NoLink, fmt.Sprint(l.peer))
+	}
 	l.mutex.Unlock()
 	if joined {
 		l.Signal()
@@ -133,7 +136,7 @@ func (l *Link) Run(ctx context.Context) {
 		}
 		if err == nil {
 			l.setFailure(nil)
-			l.logState(slog.LevelInfo, "linked", nil)
+			l.reportLinked()
 			begun := time.Now()
 			if err = l.sendFrames(attempt, connection); time.Since(begun) >= l.config.ElectionTimeout/10 {
 				backoff = 0 // a shorter connection means that the peer refuses what it is sent, and would again
@@ -146,8 +149,8 @@ func (l *Link) Run(ctx context.Context) {
 		l.setFailure(err)
 		l.dropQueue()
 		backoff = min(max(2*backoff, 10*time.Millisecond), l.config.ElectionTimeout, maxDialPause)
-		if l.lastLogged == "linked" || backoff >= min(l.config.ElectionTimeout/4, maxDialPause) { // before that the peer may be about to start
-			l.logState(slog.LevelWarn, "no link", err)
+		if l.wasLinked || backoff >= min(l.config.ElectionTimeout/4, maxDialPause) { // before that the peer may be about to start
+			l.reportNoLink(err)
 		}
 		select {
 		case <-ctx.Done():
@@ -177,20 +180,6 @@ func (l *Link) Trouble() (since time.Time, _ error) {
 		since = l.window.requests[0].at
 	}
 	return since, l.failure
-}
-
-// logState logs a change of the link's state once.
-func (l *Link) logState(level slog.Level, event string, why error) {
-	reason, now := "", event
-	if why != nil {
-		reason, now = why.Error(), event+ratelog.StableMessage(why)
-	}
-	if l.lastLogged == now {
-		return
-	}
-	l.lastLogged = now
-	l.config.Logger.Log(context.Background(), level, event,
-		"peer", l.peer, "address", l.CurrentAddress(), "reason", reason)
 }
 
 // CurrentAddress returns the address that the link dials.
@@ -414,3 +403,20 @@ func (l *Link) AskRecord(ctx context.Context) (remembered oldcopy.PeerRecord, an
 
 // PeerTimeouts returns those of the latest handshake, or nil if there was none.
 func (l *Link) PeerTimeouts() *LeaseTimeouts { return l.timeouts.Load() }
+
+func (l *Link) reportLinked() {
+	l.config.Problems.Clear(problems.NoLink, fmt.Sprint(l.peer))
+	l.config.Problems.Clear(problems.NoLinkToFormerMember, fmt.Sprint(l.peer))
+	l.wasLinked = true
+	l.config.Logger.Info("linked", "peer", l.peer, "address", l.CurrentAddress(), "reason", "")
+}
+
+func (l *Link) reportNoLink(why error) {
+	kind, address := problems.NoLinkToFormerMember, l.CurrentAddress()
+	l.mutex.Lock() // SetMember must not clear the problem in between.
+	defer l.mutex.Unlock()
+	if l.wasLinked = false; l.member {
+		kind = problems.NoLink
+	}
+	l.config.Problems.Set(kind, fmt.Sprint(l.peer), l.peer, address, why)
+}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -63,7 +64,7 @@ func withScriptedLink(t *testing.T, do func(*scriptedLink)) {
 	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
 		ctx, cancel := context.WithCancel(context.Background())
 		p := &scriptedLink{Timeline: l, peers: map[string]func(net.Conn){}, context: &countingContext{Context: ctx}, cancel: cancel}
-		config := &Config{MaxQueuedBytes: 8 << 20, ElectionTimeout: 640 * time.Millisecond, SnapshotRate: 1 << 20, Logger: l.Logger()}
+		config := &Config{MaxQueuedBytes: 8 << 20, ElectionTimeout: 640 * time.Millisecond, SnapshotRate: 1 << 20, Logger: l.Logger(), Problems: problems.New(l.Logger())}
 		config.Dial = func(attempt context.Context, address string) (net.Conn, error) {
 			l.Note("dial %s", address)
 			play := p.peers[address]
@@ -373,7 +374,7 @@ func TestAnAddressMayChangeWhileALinkDials(t *testing.T) {
 
 func TestAPeerThatClosesEachConnectionIsDialledLessOften(t *testing.T) {
 	fixtures.RunInVirtualTime(t, func(t *testing.T) {
-		config, calls := &Config{MaxQueuedBytes: 8 << 20, ElectionTimeout: 500 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)}, 0
+		config, calls := &Config{MaxQueuedBytes: 8 << 20, ElectionTimeout: 500 * time.Millisecond, Logger: slog.New(slog.DiscardHandler), Problems: problems.New(slog.New(slog.DiscardHandler))}, 0
 		config.Dial = func(context.Context, string) (net.Conn, error) {
 			calls++
 			near, far := net.Pipe()

@@ -5,12 +5,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
@@ -129,29 +129,22 @@ func (all Set) Warnings() (messages []string) {
 	return messages
 }
 
-const (
-	certificateCheckInterval  = time.Minute
-	certificateRepeatInterval = 24 * time.Hour
-)
+const certificateCheckInterval = 2 * time.Second
 
-// LogProblems logs each problem when it appears, and daily while it lasts, until the context ends.
-func (all Set) LogProblems(ctx context.Context, logger *slog.Logger) {
-	var logged []certificateProblem
-	for repeated := time.Now(); ; {
-		if time.Since(repeated) >= certificateRepeatInterval {
-			logged, repeated = nil, time.Now()
-		}
-		found := all.problems(time.Now())
-		for _, problem := range found {
-			switch {
-			case slices.Contains(logged, problem):
-			case problem.severity == expiring:
-				logger.Warn("a certificate expires soon", "problem", problem.message)
-			default:
-				logger.Error("a certificate is not valid", "problem", problem.message)
+// ReportProblems keeps a list up to date until the context ends.
+func (all Set) ReportProblems(ctx context.Context, list *problems.List) {
+	for {
+		var soon, invalid []string
+		for _, problem := range all.problems(time.Now()) {
+			if problem.severity == expiring {
+				soon = append(soon, problem.message)
+			} else {
+				invalid = append(invalid, problem.message)
 			}
 		}
-		if logged = found; !environment.Sleep(ctx, certificateCheckInterval) {
+		list.ReplaceTexts(problems.ExpiringCertificate, soon)
+		list.ReplaceTexts(problems.InvalidCertificate, invalid)
+		if !environment.Sleep(ctx, certificateCheckInterval) {
 			return
 		}
 	}

@@ -93,18 +93,24 @@ func (c statusResult) WriteText(out io.Writer) {
 			role = strings.TrimSpace(s.Part + " " + role)
 		}
 		if s.Problem != "" {
-			fmt.Fprintf(table, "  %d\tno answer\t%s\t%s\n", s.ID, s.ClientAddress, briefProblem(s.Problem))
+			if role = "no answer"; s.State == clusterview.Refusing {
+				role = "refuses"
+			}
+			fmt.Fprintf(table, "  %d\t%s\t%s\t%s\n", s.ID, role, s.ClientAddress, briefProblem(s.Problem))
 			continue
 		}
 		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, release %d\t%s\n",
 			s.ID, role, s.ClientAddress, s.Applied, s.Last, s.Version, s.NewestRelease, uptimeOf(s))
 	}
 	_ = table.Flush() // out keeps the error
-	if level, _ := c.Health(); level != clusterview.Failing && !c.Outdated && c.Settled {
+	if level, _ := c.Health(); level != clusterview.Failing && !c.Outdated && c.Settled && c.FailureTolerance() != "" {
 		fmt.Fprintf(out, "\n%s\n", c.FailureTolerance())
 	}
 	if len(c.Warnings) > 0 {
 		fmt.Fprintf(out, "\n%s\n", strings.Join(c.Warnings, "\n"))
+	}
+	for _, notice := range c.Notices {
+		fmt.Fprintf(out, "\nNote. %s\n", notice.Line())
 	}
 	if c.NextStep != "" {
 		fmt.Fprintf(out, "\n%s\n", c.NextStep)

@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 func TestTheLogWarnsOfCertificatesAndAuthoritiesBeforeTheyExpire(t *testing.T) {
@@ -30,7 +31,7 @@ func TestTheLogWarnsOfCertificatesAndAuthoritiesBeforeTheyExpire(t *testing.T) {
 			ctx, end := context.WithTimeout(t.Context(), during)
 			defer end()
 			log.Reset()
-			s.certificates.LogProblems(ctx, logger)
+			s.certificates.ReportProblems(ctx, problems.New(logger))
 			if strings.Count(log.String(), "\n") != lines || !strings.Contains(log.String(), want) {
 				t.Errorf("at %v: want %d lines with %q, got\n%s", time.Now(), lines, want, &log)
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/atomicfile"
 	"github.com/driftless-raft/driftless/internal/contexts"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/service"
 )
 
@@ -34,7 +35,7 @@ func (c *Command) join(ctx context.Context, running *service.Service, configurat
 		return fmt.Errorf("%w; this server waits for an operator if %s has no settings for joining", err, c.Config)
 	case err == nil && c.JoinOnce:
 		if err := record.write(); err != nil {
-			logger.Warn("a setting needs attention", "problem", fmt.Sprintf(
+			problemsOf(running).Set(problems.Setting, "join-once", fmt.Sprintf(
 				"join-once has no effect, because the join can't be recorded: %v; set XDG_STATE_HOME to a writable folder", err))
 		}
 	}

@@ -14,7 +14,9 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/gctuning"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/logqueue"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -57,9 +59,8 @@ func (c *Command) Run(s cli.Streams) error {
 	defer logqueue.Flush(logger)
 	configuration, err := c.configuration(logger)
 	mismatches, _ := c.certificateMismatches()
-	for _, warning := range append(c.settingWarnings(), mismatches...) {
-		logger.Warn("a setting needs attention", "problem", warning)
-	}
+	early := problems.New(logger) // These are logged even if the server does not start.
+	early.ReplaceTexts(problems.Setting, append(c.settingWarnings(), mismatches...))
 	if err == nil {
 		err = c.certificates.Check(time.Now(), certificates.Unusable)
 	}
@@ -77,6 +78,7 @@ func (c *Command) Run(s cli.Streams) error {
 		return s.Fail(cli.ExitFailed, err)
 	}
 	defer stopAdmin()
+	problemsOf(running).Adopt(early)
 	if err := c.checkPeerCertificate(running); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
@@ -84,6 +86,8 @@ func (c *Command) Run(s cli.Streams) error {
 	logger.Info("serving", "clients", running.Address(), "peers", running.Server().Address(), "version", cli.Version(), "core", raft.Fingerprint, "directory", directory)
 	return c.serve(s, running, configuration, signals)
 }
+
+func problemsOf(s *service.Service) *problems.List { return hosting.ServerOf(s.Server()).Problems() }
 
 // checkPeerCertificate closes a server whose certificate no peer would accept, unless it is its cluster's only member
 // or may become that.
@@ -106,7 +110,7 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 	logger := configuration.Server.Logger
 	ctx, end := context.WithCancelCause(context.Background())
 	defer end(nil)
-	go c.certificates.LogProblems(ctx, logger)
+	go c.certificates.ReportProblems(ctx, problemsOf(running))
 	go func() { end(running.Wait()) }()
 	go func() {
 		if err := c.join(ctx, running, configuration); err != nil {

@@ -217,7 +217,6 @@ func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 		c.Server.TLS = k.PeerConfig()
 		s.certificates = append(s.certificates, certificates.InUse{Reloader: k, File: s.PeerCertificate, AuthorityFile: s.PeerCA, Use: certificates.ForPeers})
 	}
-	c.Warnings = s.certificates.Warnings
 	return c, nil
 }
 

@@ -60,6 +60,14 @@ groups:
         annotations:
           summary: "A server reports {{ $labels.kind }}."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessimpaired
+      - alert: DriftlessProblem
+        expr: 'driftless_problems{job=~".+",level="warning"} > 0'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A server reports {{ $labels.kind }}."
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessproblem
       - alert: DriftlessFollowerLagging
         expr: 'driftless_peer_lag_entries{job=~".+"} > 10000'
         for: 5m

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"time"
 
@@ -30,16 +29,13 @@ func (f *fault) endure() {
 
 // cutPair parts two parties, and no others: two servers, or a server and a client or the operator.
 func (f *fault) cutPair() {
-	leader, other := f.Leader(), plan.OneOf(f.random, f.Members()...)
+	other := plan.OneOf(f.random, f.Members()...)
 	for other.Host == f.host {
 		other = plan.OneOf(f.random, f.Members()...)
 	}
 	defer f.impair(bothWays([]direction{{f.host, other.Host}}), memnet.Impairment{Cut: true})()
 	f.clients.AwaitService()
-	partsFollowers := f.Target != plan.Client && (leader != f.Leader() || leader != other && leader != f.servers[0])
-	if !partsFollowers || f.Plan.Tries(plan.SpareVotersMiscounted) {
-		f.endure()
-	}
+	f.endure()
 }
 
 // forgetConnections is a firewall that forgets those of a client or of the other servers to one server. New ones work at
@@ -121,9 +117,6 @@ func (f *fault) moveTogether(servers []*world.Machine) {
 // followTime is how long clients need to learn of a member's new address, by docs/reference/limits.md.
 const followTime = 7 * time.Second
 
-// neededFile matches those without which a server does not start.
-var neededFile = regexp.MustCompile(`^(log-|snapshot-|package)`)
-
 // removeFile is a cleanup job that takes a file from under a running server.
 func (f *fault) removeFile() {
 	m := f.servers[0]
@@ -133,10 +126,8 @@ func (f *fault) removeFile() {
 	m.BadData = true
 	world.Must(0, files.RemoveAll(path.Join(world.Directory, name)))
 	f.clients.AwaitService()
-	if !neededFile.MatchString(name) || f.Plan.Tries(plan.LostFileUnreported) {
-		time.Sleep(generationTime)
-		f.endure()
-	}
+	time.Sleep(generationTime)
+	f.endure()
 	f.replace(m)
 }
 

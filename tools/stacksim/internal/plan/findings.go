@@ -13,16 +13,12 @@ type Finding string
 
 // The known findings. README.md explains each.
 const (
-	SpareVotersMiscounted  Finding = "spare-voters-miscounted"
-	LostFileUnreported     Finding = "lost-file-unreported"
 	FailedForwardingDenied Finding = "failed-forwarding-denied"
 	MemberWithoutRules     Finding = "member-without-rules"
 )
 
 // findings say which seeds can show each finding.
 var findings = map[Finding]func(Plan) bool{
-	SpareVotersMiscounted:  having(LastingCut),
-	LostFileUnreported:     having(LostFile),
 	FailedForwardingDenied: having(WrongAddress),
 	MemberWithoutRules:     func(p Plan) bool { return p.Cluster.Access && (p.Has(WipedDisk) || p.Has(Death) || p.Has(Move)) },
 }

@@ -1,0 +1,26 @@
+package apistatus
+
+import (
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// AddProblems puts a server's problems into its status. The warnings repeat those that the tools of earlier releases
+// would not show otherwise.
+func AddProblems(status *api.StatusResponse, present []problems.Problem) {
+	for i := range present {
+		p := &present[i]
+		peer, _ := p.Fact("peer").(raft.ID)
+		status.Problems = append(status.Problems, &api.Problem{
+			Kind: p.Kind.Name, Peer: uint32(peer), LastedMs: uint64(max(0, time.Since(p.Since).Milliseconds())),
+			Text: p.Text(), Remedy: p.Kind.Remedy, Notice: p.Kind.IsNotice,
+		})
+		// Those tools already report a server that does not answer, and would repeat that for each link to it.
+		if !p.Kind.IsNotice && !p.Kind.HasField && p.Kind != problems.NoLink {
+			status.Warnings = append(status.Warnings, p.Text())
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package clusterview
+
+import (
+	"fmt"
+	"math/bits"
+	"slices"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+// lacksLink reports whether a server says that it has no link to another.
+func (s *Server) lacksLink(to uint32) bool {
+	return slices.ContainsFunc(s.Answer.GetProblems(), func(p *api.Problem) bool {
+		return p.GetKind() == problems.NoLink.Name && p.GetPeer() == to
+	})
+}
+
+// SpareVoters returns how many more voters may fail, whichever they are, without the links that are known to be broken.
+func (c *Status) SpareVoters() int {
+	return c.spareVotersIf(func(a, b *Server) bool { return !a.lacksLink(b.ID) && !b.lacksLink(a.ID) })
+}
+
+// seenSpareVoters is SpareVoters with only the links that one of their ends has confirmed. The leader's are known.
+func (c *Status) seenSpareVoters() int {
+	return c.spareVotersIf(func(a, b *Server) bool {
+		isSeen := a.Answer != nil || b.Answer != nil || a.ID == c.Leader || b.ID == c.Leader
+		return isSeen && !a.lacksLink(b.ID) && !b.lacksLink(a.ID)
+	})
+}
+
+// spareVotersIf counts on a majority in which each has a link to each. With fewer links, the only server that reaches a
+// majority may be one whose log is too short to be elected (§3.6.1).
+func (c *Status) spareVotersIf(areLinked func(a, b *Server) bool) int {
+	quorum := c.Quorum()
+	var present []*Server
+	for i := range c.Servers {
+		if s := &c.Servers[i]; s.Part != "learner" && !slices.Contains(quorum.Missing, s.ID) && len(present) < raft.MaxMembers {
+			present = append(present, s)
+		}
+	}
+	links := make([]uint, len(present))
+	for i, a := range present {
+		for j, b := range present {
+			if i != j && areLinked(a, b) {
+				links[i] |= 1 << j
+			}
+		}
+	}
+	all, majority, spare := uint(1)<<len(present)-1, quorum.Voters/2+1, quorum.Spare()
+	for failed := uint(1); failed <= all; failed++ {
+		if count := bits.OnesCount(failed); count <= spare && !hasClique(links, all&^failed, majority) {
+			spare = count - 1
+		}
+	}
+	return spare
+}
+
+// hasClique reports whether so many of some candidates have links to each other.
+func hasClique(links []uint, candidates uint, size int) bool {
+	for ; size > 0 && bits.OnesCount(candidates) >= size; candidates &= candidates - 1 {
+		if first := bits.TrailingZeros(candidates); hasClique(links, candidates&links[first], size-1) {
+			return true
+		}
+	}
+	return size <= 0
+}
+
+// checkLinks finds the broken links between servers that run. One to a silent server says nothing new.
+func checkLinks(c *Status) (found []Finding) {
+	for i := range c.Servers {
+		s := &c.Servers[i]
+		for _, p := range s.Answer.GetProblems() {
+			at := slices.IndexFunc(c.Servers, func(peer Server) bool { return peer.ID == p.GetPeer() })
+			if p.GetKind() != problems.NoLink.Name || at < 0 || c.Servers[at].State == Silent {
+				continue
+			}
+			f := findingOf([]uint32{s.ID}, p)
+			if peer := &c.Servers[at]; peer.Answer != nil && peer.Answer.GetAddress() != addressKnownTo(s, peer.ID) {
+				f.Advice = fmt.Sprintf("Server %d has moved. Restart server %d with --peers %d=%s as a flag.",
+					peer.ID, s.ID, peer.ID, peer.Answer.GetAddress())
+			}
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+func addressKnownTo(s *Server, peer uint32) string {
+	for _, m := range s.Answer.GetMembers() {
+		if m.GetId() == peer {
+			return m.GetAddress()
+		}
+	}
+	return ""
+}

@@ -1,0 +1,233 @@
+package problems
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// A Kind is that of a problem. Its name, its event and its attributes are promised.
+type Kind struct {
+	Name string
+	// Text is a clause about the server, in which each {attribute} stands for its value. Remedy is whole sentences.
+	Text, Remedy string
+	// IsNotice says that a healthy server may have it for good, so that it raises no alert.
+	IsNotice bool
+	// HasField says that the status of earlier releases has a field for it, from which operators' tools present it.
+	HasField bool
+
+	Event      string // in the log
+	LogLevel   slog.Level
+	Attributes []string
+
+	ShownAfter time.Duration // Until then it is only logged, since it mostly passes.
+	Memory     time.Duration // If it returns within this time, it is the same problem.
+	Lingers    time.Duration // Unless it is 0, nothing reports its end, which comes so long after its last sign.
+}
+
+// Kinds are all, in the order of the manual.
+var Kinds []*Kind
+
+func add(k Kind) *Kind {
+	if k.LogLevel == 0 {
+		k.LogLevel = slog.LevelWarn
+	}
+	Kinds = append(Kinds, &k)
+	return &k
+}
+
+// Named returns the kind with a name, or nil.
+func Named(name string) *Kind {
+	for _, k := range Kinds {
+		if k.Name == name {
+			return k
+		}
+	}
+	return nil
+}
+
+// ImpairmentMemory is for how long an impairment that comes and goes counts as one.
+const ImpairmentMemory = 10 * time.Second
+
+const (
+	impaired       = "this server is impaired"
+	noLink         = "no link"
+	needsAttention = "a setting needs attention"
+	noLease        = "no read is served by lease"
+	signInterval   = time.Minute
+)
+
+var (
+	anError   = []string{"error"}
+	fromError = []string{"from", "error"}
+	fileError = []string{"file", "error"}
+	aProblem  = []string{"problem"}
+)
+
+func impairment(name, text, remedy string) *Kind {
+	return add(Kind{
+		Name: name, Text: text, Remedy: remedy, HasField: true,
+		Event: impaired, Attributes: []string{"kind", "peer", "takes"}, Memory: ImpairmentMemory,
+	})
+}
+
+// What is slow or stuck.
+var (
+	_ = impairment(protocol.HungDisk, "an operation of its disk has not ended for {takes}",
+		"Look at the volume and the kernel's log. Restart no other server meanwhile.")
+	_ = impairment(protocol.FullDisk, "its disk is full",
+		"Free space or enlarge the volume, but delete nothing in the data directory. The server then continues.")
+	_ = impairment(protocol.SlowDisk, "a sync of its disk takes {takes}",
+		"Look for throttling, and for other programs that use it.")
+	_ = impairment(protocol.SlowLink, "a round trip to server {peer} takes {takes}",
+		"If the servers are that far apart, raise 'election-timeout' to four round trips.")
+	_ = impairment(protocol.NarrowLink, "its link to server {peer} carries all that it can",
+		"That is normal while a server catches up. Otherwise write less, or give it more bandwidth.")
+	_ = impairment(protocol.SlowMachine, "its state machine was busy for {takes} at a stretch",
+		"Commands and reads wait for it. That is normal while it catches up. Otherwise profile the program.")
+	_ = impairment(protocol.Overload, "it is overloaded, and refuses some writes",
+		"Clients send more than the cluster can take: write less, or mend what is slow.")
+)
+
+// What is wrong with the data directory.
+var (
+	LostFile = add(Kind{
+		Name: "lost-file", Text: "a file {file} of its directory was removed, so it can't start again",
+		Remedy: "Back up now. Then stop it, start it with an empty directory, and run 'driftless cluster replace'. " +
+			"Do that for one server at a time.",
+		Event: "the files of the log were removed", LogLevel: slog.LevelError, Attributes: []string{"directory", "file"},
+	})
+	FullLog = add(Kind{
+		Name: "full-log", Text: "its log is full, and no space becomes free",
+		Remedy: "Free space, and look at the volume.",
+		Event:  "nothing can be written here: the log is full, and no space becomes free",
+	})
+	NoSpaceForSnapshot = add(Kind{
+		Name: "no-space-for-snapshot", Text: "it has no space for a snapshot: {error}",
+		Remedy: "Free space or enlarge the volume, or the log fills up.",
+		Event:  "there is no space for a snapshot", Attributes: anError,
+	})
+	DamagedEntry = add(Kind{
+		Name: "damaged-entry", Text: "entry {index} of its log can't be read",
+		Remedy: "A peer repairs it. If this lasts, start the other servers, and look at the volume.",
+		Event:  "an entry can't be read", Attributes: []string{"index"},
+	})
+	UnwrittenHistory = add(Kind{
+		Name: "unwritten-history", Text: "it can't write {file}: {error}",
+		Remedy: "Free space, and look at the volume. Until then, an older copy of its directory may go unnoticed.",
+		Event:  "the history of this directory can't be written", Attributes: fileError,
+	})
+	NoRecording = add(Kind{
+		Name: "no-recording", Text: "its flight recorder can't write: {error}", IsNotice: true,
+		Remedy: "Free space, and look at the volume.",
+		Event:  "nothing is recorded for now", Attributes: anError,
+	})
+	SharedFileSystem = add(Kind{
+		Name: "shared-file-system", Text: "its directory may be on a network file system ({kind})", IsNotice: true,
+		Remedy: "Use a local disk or a block volume.",
+		Event:  "the data directory may be on a network file system", Attributes: []string{"kind", "advice"},
+	})
+)
+
+// What is wrong with the data, or the program.
+var (
+	DataDiffers = add(Kind{
+		Name: "data-differs", Text: "its data differs from that of server {peer} at index {index}", HasField: true,
+		Remedy: "Replace the server whose data is wrong.",
+		Event:  "the data of a peer differs", LogLevel: slog.LevelError, Attributes: []string{"peer", "index", "equal"},
+	})
+	WithheldData = add(Kind{
+		Name: "withheld-data", Text: "it leads, but gives no peer its data, which has differed from a majority's",
+		Remedy: "Start the other servers.",
+		Event:  "this leader withholds its data", Attributes: fromError, Lingers: signInterval,
+	})
+	DoubtfulFirstState = add(Kind{
+		Name: "doubtful-first-state", Text: "it may have begun with other data than server {peer}", IsNotice: true,
+		Remedy: "Compare their data. If it has loaded a snapshot, its own is in first-state.backup.",
+		Event:  "this server's state machine may begin with other data than a peer's", Attributes: []string{"peer"},
+	})
+	UnsavedState = add(Kind{
+		Name: "unsaved-state", Text: "its state machine has not saved a snapshot: {reason}",
+		Remedy: "Mend the program or its disk, or the log fills up.",
+		Event:  "the state machine has not saved as many bytes as it said", LogLevel: slog.LevelError,
+		Attributes: []string{"index", "reason"},
+	})
+	Panic = add(Kind{
+		Name: "panic", Text: "{error}", Remedy: "Mend the program. The server's log has the stack.",
+		Event: "the program has panicked, and the server continues", LogLevel: slog.LevelError,
+		Attributes: []string{"error", "stack"}, Lingers: 10 * time.Minute, IsNotice: true,
+	})
+	NearQuota = add(Kind{
+		Name: "near-quota", Text: "the store holds {stored_bytes} of {quota_bytes} bytes", HasField: true,
+		Remedy: "Delete keys, or raise 'quota-bytes'.",
+		Event:  "the store is near its quota", Attributes: []string{"stored_bytes", "quota_bytes"},
+	})
+	FailedBackup = add(Kind{
+		Name: "failed-backup", Text: "its last backup has failed: {error}", HasField: true,
+		Remedy: "Check the destination, and the server's right to write there.",
+		Event:  "a backup has failed", LogLevel: slog.LevelError, Attributes: []string{"error", "retry"},
+	})
+	Reported = add(Kind{
+		Name: "reported", Text: "{problem}", // The sentences of service.Config.Warnings have their own remedies.
+		Event: "the program reports a problem", Attributes: aProblem,
+	})
+)
+
+// What keeps a server from its peers or its clients.
+var (
+	NoLink = add(Kind{
+		Name: "no-link", Text: "it has no link to server {peer}: {reason}",
+		Remedy: "Check the peer ports and the certificates.",
+		Event:  noLink, Attributes: []string{"peer", "address", "reason"}, ShownAfter: 2 * time.Second,
+	})
+	NoLinkToFormerMember = add(Kind{
+		Name: "no-link-to-former-member", Text: "it can't answer server {peer}, which is no member: {reason}",
+		Remedy: "Stop that server, unless it is joining.", IsNotice: true,
+		Event: noLink, Attributes: NoLink.Attributes, ShownAfter: 2 * time.Hour, Lingers: time.Hour,
+	})
+	NoPeerAccepted = add(Kind{
+		Name: "no-peer-accepted", Text: "it can't accept peers: {error}", Remedy: "Raise its limit on open files.",
+		Event: "no connection can be taken", Attributes: fromError, Lingers: signInterval,
+	})
+	NoClientAccepted = add(Kind{
+		Name: "no-client-accepted", Text: "it can't accept clients: {error}",
+		Remedy: "Look for clients that leak connections, or raise its limit on open files.",
+		Event:  "no client can be served", Attributes: fromError, Lingers: signInterval,
+	})
+	NoAdminPort = add(Kind{
+		Name: "no-admin-port", Text: "its admin port has failed: {error}", Remedy: "Restart it.",
+		Event: "metrics and health are no longer shown", Attributes: anError,
+	})
+	Removed = add(Kind{
+		Name: "removed", Text: "it was removed from its cluster, or replaced", HasField: true,
+		Remedy: "Stop it, and empty its directory before it joins again.",
+		Event: "this server was removed from its cluster, or replaced: " +
+			"stop it, and empty its directory before it joins again",
+	})
+	NoJoin = add(Kind{
+		Name: "no-join", Text: "it can't join: {error}", Remedy: "Mend that, and restart it.",
+		Event: "this server can't join", LogLevel: slog.LevelError, Attributes: anError,
+	})
+)
+
+// What is wrong with settings, certificates and rules. Their sentences have the remedies.
+var (
+	Setting = add(Kind{Name: "setting", Text: "{problem}", IsNotice: true, Event: needsAttention, Attributes: aProblem})
+	NoLease = add(Kind{
+		Name: "no-lease", Text: "it serves no read by lease, because of {from}: {error}", IsNotice: true,
+		Event: noLease, Attributes: fromError,
+	})
+	ExpiringCertificate = add(Kind{
+		Name: "expiring-certificate", Text: "{problem}", Event: "a certificate expires soon", Attributes: aProblem,
+	})
+	InvalidCertificate = add(Kind{
+		Name: "invalid-certificate", Text: "{problem}",
+		Event: "a certificate is not valid", LogLevel: slog.LevelError, Attributes: aProblem,
+	})
+	BadRules = add(Kind{
+		Name: "bad-rules", Text: "the earlier access rules stay in force: {error}",
+		Remedy: "Mend the file, or the server can't start again.",
+		Event:  "the changed access rules can't be used", Attributes: anError,
+	})
+)
