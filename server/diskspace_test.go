@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
@@ -375,7 +376,8 @@ func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
 		},
 	} {
 		log, in := fixtures.NewTimeline(t), new(peers.Inbound)
-		r := &replica{applier: new(applier.Applier), config: &Config{Logger: log.Logger()}, disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
+		r := &replica{applier: new(applier.Applier), disk: &instantDisk{free: c.free, freeKnown: !c.unknown}}
+		r.config = &Config{problems: problems.New(log.Logger())}
 		in.Frame.Message, in.Frame.Payload.Snapshot = raft.Message{Kind: c.kind, Offset: c.offset}, c.snapshot
 		if fits := (&snapshotTask{replica: r}).hasSpaceFor(in); fits != (c.logged == nil) {
 			t.Errorf("%+v: it fits: %t", c, fits)

@@ -21,7 +21,9 @@ import (
 //     new member begin with that snapshot.
 //   - Until then a leader sends the first entry only to founders, the members that were bootstrapped.
 //   - Founders compare their first states. One that meets other data ends before it has stored an entry.
-//   - A server keeps a copy of its own first state before a snapshot replaces that, if it may hold more.
+//   - A machine that already holds a snapshot's state does not load it. So a program whose servers all begin alike does
+//     not notice the first snapshot.
+//   - A server keeps a copy of its own database before a snapshot replaces that, if it may hold more.
 type firstState struct {
 	*replica
 
@@ -29,18 +31,21 @@ type firstState struct {
 	founders   raft.Configuration     // as far as the log tells
 	replicated bool                   // it is a program's, and can be saved
 	awaited    bool                   // a member waits for the snapshot
-	matched    bool                   // a founder has the same
-	doubted    bool                   // a founder has another one, and this may hold more
+	unsaving   map[raft.Member]bool   // peers whose machines can't save a state, and so have none to load
 	err        error
 }
 
+// blankBytes is the most that a state takes which plainly holds nothing, such as "null".
+const blankBytes = 4
+
 // measure takes the fingerprint of a machine in its first state. It is called before the core starts.
 func (f *firstState) measure() {
-	if f.replicated = f.applier.Kind() != hosting.Store; !f.replicated || f.stored.Snapshot.Index > 0 {
+	f.replicated, f.unsaving = f.applier.Kind() != hosting.Store, map[raft.Member]bool{}
+	if !f.replicated {
 		return
 	}
 	var err error
-	if f.own, err = f.applier.MeasureFirstState(); err != nil { // Such a program works until its log is full.
+	if f.own, err = f.applier.MeasureFirstState(); err != nil && f.stored.Snapshot.Index == 0 { // Such a program works until its log is full.
 		f.replicated = false
 		f.config.problems.Set(problems.Setting, "first state", fmt.Sprintf(
 			"the state machine can't save its state, so new members get only its commands: %v", err))
@@ -52,7 +57,7 @@ func (f *firstState) start() firststate.Fingerprint {
 	if f.stored.Snapshot.Index == 0 {
 		f.founders = f.stored.Snapshot.Configuration
 	}
-	if !f.isFounder(f.stored.Identity.Self) {
+	if !f.isFounder(f.stored.Identity.Self) && !f.own.Fails {
 		return firststate.Fingerprint{}
 	}
 	return f.own
@@ -62,18 +67,18 @@ func (f *firstState) isFounder(m raft.Member) bool { return f.founders.Find(m) !
 
 // meet compares the first state that a peer presents.
 func (f *firstState) meet(h *peers.Handshake) {
+	if h.Info.FirstState.Fails && f.replicated {
+		f.unsaving[h.Identity.Self] = true
+	}
 	if f.log.Stored(&f.stored); f.stored.Last > 0 {
 		return
 	}
 	theirs, peer := h.Info.FirstState, h.Identity.Self.ID
 	switch verdict := firststate.Compare(f.own, theirs); {
-	case verdict == firststate.Same:
-		f.matched = true
 	case verdict == firststate.Different && f.isFounder(f.stored.Identity.Self):
 		f.err = fmt.Errorf("server: %w", firststate.Difference("this server", f.own, fmt.Sprint("server ", peer), theirs))
-	case verdict == firststate.Doubtful, verdict == firststate.Different && f.own.Bytes >= theirs.Bytes:
+	case verdict == firststate.Doubtful, verdict == firststate.Different && f.own.Filled >= theirs.Filled:
 		f.config.problems.Set(problems.DoubtfulFirstState, "", peer)
-		f.doubted = true
 	}
 }
 
@@ -88,7 +93,7 @@ func (f *firstState) isOnlyAssumed() bool {
 // withholds reports whether a message would have a new member apply the log to whatever its machine holds. A leader
 // that has applied nothing can't take the snapshot, and may need a voter's answer to get any further.
 func (f *firstState) withholds(m *raft.Message) bool {
-	if m.Kind != raft.Append || m.Index != 0 || f.isFounder(m.To) || !f.isOnlyAssumed() {
+	if m.Kind != raft.Append || m.Index != 0 || f.isFounder(m.To) || f.unsaving[m.To] || !f.isOnlyAssumed() {
 		return false
 	}
 	members, _ := f.driver.Node().Configuration()
@@ -102,10 +107,12 @@ func (f *firstState) needsSnapshot() bool {
 	return (f.awaited || f.state.StreamsSnapshots()) && f.isOnlyAssumed()
 }
 
-// keep is called before a snapshot replaces the machine's state. After an error it must not.
-func (f *firstState) keep() error {
-	isUnconfirmedFounder := f.isFounder(f.stored.Identity.Self) && f.own.Bytes > 0
-	if f.state.Applied > 0 || f.matched || !f.doubted && !isUnconfirmedFounder {
+// keep is called before a snapshot replaces the machine's state. After an error it must not. All that it decides by is
+// still there after a crash, except that a server was a founder.
+func (f *firstState) keep(s *raft.Snapshot) error {
+	const headBytes = 1 << 10 // of a snapshot, before the program's state
+	mayHoldMore := f.own.Bytes+headBytes >= s.Size || f.isFounder(f.stored.Identity.Self)
+	if f.state.Applied > 0 || !f.applier.HasDatabase() || f.own.Filled <= blankBytes || !mayHoldMore || f.hasCopy() {
 		return nil
 	}
 	path := f.directory.Path(datadir.FirstState)
@@ -116,6 +123,17 @@ func (f *firstState) keep() error {
 	f.config.Logger.Warn("the cluster's state replaces the data that this server began with, of which a backup is kept",
 		"file", path)
 	return nil
+}
+
+// hasCopy reports whether an earlier start has kept one. The database may be the cluster's by now.
+func (f *firstState) hasCopy() (isWhole bool) {
+	f.applier.Call(func() {
+		if file, err := f.directory.Reader(datadir.FirstState); err == nil {
+			_, err = backupfile.Check(file, nil)
+			isWhole = errors.Join(err, file.Close()) == nil
+		}
+	})
+	return isWhole
 }
 
 func (f *firstState) writeCopy() (err error) {

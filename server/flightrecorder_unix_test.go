@@ -111,7 +111,8 @@ func TestJournalsThatCanNotBeWrittenAreRemovedAndLoggedOnce(t *testing.T) {
 				if !strings.Contains(s.Text(), cause) {
 					t.Errorf("logged %q, want the cause %s", s.Text(), cause)
 				}
-				s.ExpectLogged(target, `WARN msg="nothing is recorded for now" error=`)
+				s.ExpectCount(1, `WARN msg="nothing is recorded for now" error=`)
+				s.Take("")
 			}
 			s.stop()
 			s.expectJournals(target, 1, 4, 7)

@@ -77,7 +77,7 @@ func TestALeaderWhoseLogStaysFullRarelyTransfersToAPeerWithSpace(t *testing.T) {
 		s.apply()
 		s.cutLog()
 		after(0)
-		after(time.Minute)
+		after(time.Minute, "a problem has ended")
 		propose()
 		after(0)
 		after(steppedTimeout, fullLogWarning)

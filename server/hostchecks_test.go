@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
@@ -87,7 +88,7 @@ func TestALeaderWhoseClockMayStopServesNoStaleReadUnlessItIsTrusted(t *testing.T
 func TestAServerWarnsOfAClockAndAFileSystemThatItCannotRelyOn(t *testing.T) {
 	fixtures.WithTimeline(t, func(l *fixtures.Timeline) {
 		warn := func(leases, mayStop, trusted bool, fileSystem string) {
-			c := Config{Directory: "data", Logger: l.Logger(), LeaseReads: leases, TrustVMClock: trusted}
+			c := Config{Directory: "data", problems: problems.New(l.Logger()), LeaseReads: leases, TrustVMClock: trusted}
 			c.host.clockMayStop = mayStop
 			c.host.sharedFileSystem = func(directory string) string { return map[string]string{"data": fileSystem}[directory] }
 			c.warnOfPlatform()

@@ -30,6 +30,7 @@ type snapshotTask struct {
 	active    bool
 	requested bool            // by Compact: a caller may wait for it
 	isFirst   bool            // it only replicates the first state
+	hasCut    bool            // the core has accepted one, which the log may not show yet
 	again     bool            // Compact was called during the first one
 	index     raft.Index      // of the last entry in the snapshot
 	stream    *snapshotStream // nil once the log has all of it
@@ -70,7 +71,8 @@ func (s *snapshotTask) advance() {
 // startFirst starts the snapshot that replicates the first state, unless there is one. It cuts one entry, which is
 // enough for that.
 func (s *snapshotTask) startFirst() {
-	if s.first.isOnlyAssumed() && !time.Now().Before(s.retryAt) && s.start(1) == nil {
+	isDue := !s.hasCut && s.first.isOnlyAssumed() && !s.space.NoneForSnapshot && !time.Now().Before(s.retryAt)
+	if isDue && s.start(1) == nil {
 		s.isFirst = true
 	}
 }
@@ -211,7 +213,7 @@ func (s *snapshotTask) complete() {
 		}
 		s.active = false
 		s.setNoSpace(nil)
-		if refusal.Code == raft.OK && s.isFirst { // It frees no space, so it must not hold up one that does.
+		if s.hasCut = s.hasCut || refusal.Code == raft.OK; refusal.Code == raft.OK && s.isFirst { // It frees no space, so it must not hold up one that does.
 			s.retryAt = time.Time{}
 			s.background.events.signal()
 			s.config.Logger.Info("saved the first state", "index", uint64(s.result.Index), "bytes", s.result.Size)

@@ -93,7 +93,7 @@ func TestAStateThatIsNotSavedWholeIsReportedAndCutsNothing(t *testing.T) {
 		save(func(to io.Writer) error {
 			_, ended = to.Write(make([]byte, streamChunkBytes+1))
 			return ended
-		}, event+`"it wrote another length"`)
+		}) // The problem and its reason are the same.
 		s.Equal("the writer of too much", ended, "context canceled")
 		s.server.cancel()
 		save(func(io.Writer) error { return fixtures.ErrInjected })

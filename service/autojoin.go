@@ -14,6 +14,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/wording"
@@ -63,7 +64,12 @@ func (a *autoJoin) run(ctx context.Context) {
 			a.err = cmp.Or(a.server.Wait(), server.ErrClosed) // the context ends after the server
 			return
 		}
-		switch err = a.step(ctx, &own); {
+		if err = a.step(ctx, &own); errors.Is(err, firststate.ErrDifferent) {
+			a.host.problems.Set(problems.NoJoin, "", err)
+		} else {
+			a.host.problems.Clear(problems.NoJoin, "")
+		}
+		switch {
 		case err == nil:
 			logger.Info("joined", "cluster", fmt.Sprintf("%016x", own.Identity.Cluster), "id", uint32(own.Identity.Self.ID))
 			return

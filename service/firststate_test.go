@@ -8,6 +8,8 @@ import (
 	"io"
 	"path"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,6 +54,7 @@ func (d *diary) Snapshot() (write func(io.Writer) error, release func(), err err
 }
 
 func (d *diary) Restore(from io.Reader) error {
+	d.enter("Restore", nil)
 	text, err := io.ReadAll(from)
 	d.text = string(text)
 	return err
@@ -64,11 +67,19 @@ func (d *diary) Needs(command []byte) uint32 {
 	return 1
 }
 
+// noRecords are those of a database that forgets them, so that each start looks like its first.
+type noRecords struct{}
+
+func (noRecords) Commit(string, []byte) error   { return nil }
+func (noRecords) Record(string) ([]byte, error) { return nil, nil }
+
 // diaries are three servers whose machines begin each start with a text.
 type diaries struct {
 	*members
 	texts map[raft.ID]string
 	hook  func(callback string, argument []byte)
+	// database is declared for each machine, unless it is nil.
+	database statemachine.Durable
 }
 
 // withDiaries runs a test with servers that form their cluster themselves, or else wait to be bootstrapped.
@@ -76,7 +87,8 @@ func withDiaries(t *testing.T, formItself bool, texts [3]string, test func(*diar
 	t.Helper()
 	d := &diaries{members: newMembers(3), texts: map[raft.ID]string{1: texts[0], 2: texts[1], 3: texts[2]}}
 	service.WithServices(t, 3, func(id raft.ID, config *service.Config) {
-		config.Machine = statemachine.Adapt(&diary{text: d.texts[id], hook: d.hook})
+		machine := statemachine.Adapt(&diary{text: d.texts[id], hook: d.hook})
+		config.Machine = statemachine.Declared{Machine: machine, Database: d.database}
 		if formItself {
 			d.configure(id, config)
 		}
@@ -151,7 +163,7 @@ func TestMembersWithDifferentDataCreateNoClusterUntilThatIsMended(t *testing.T) 
 	withDiaries(t, true, [3]string{"", "old", ""}, func(d *diaries) {
 		d.Start()
 		for id := raft.ID(1); id <= 3; id++ {
-			d.awaitObstacle(id, "begin with different data (0 and 3 bytes)")
+			d.awaitObstacle(id, "begin with different data (about 0 and 3 bytes)")
 		}
 		for _, id := range []raft.ID{1, 3} {
 			d.texts[id] = "old"
@@ -175,7 +187,7 @@ func TestAFounderWithOtherDataEndsBeforeItStoresAnEntry(t *testing.T) {
 			}
 			time.Sleep(10 * time.Second) // The first two elect a leader.
 		}
-		const want = "begin with different data (5 and 3 bytes)"
+		const want = "begin with different data (about 5 and 3 bytes)"
 		if err := d.Services[3].Server().Close(d.Ctx); !strings.Contains(fmt.Sprint(err), want) {
 			d.Fatalf("got %v, want an error with %q", err, want)
 		}
@@ -187,6 +199,7 @@ func TestAFounderWithOtherDataEndsBeforeItStoresAnEntry(t *testing.T) {
 
 func TestDataThatMayDifferIsKeptBeforeItIsReplaced(t *testing.T) {
 	withDiaries(t, true, [3]string{"alice", "bobby", "alice"}, func(d *diaries) {
+		d.database = noRecords{}
 		d.startAndApply("")
 		d.expectText(2, "alice")
 		for id, want := range map[raft.ID]bool{2: true, 3: false} {
@@ -207,6 +220,66 @@ func TestAMachineThatCannotSaveStillFormsACluster(t *testing.T) {
 		}
 		d.startAndApply("new")
 		d.expectText(3, "new")
+	})
+}
+
+// usedDatabase has the record of a recovery, so that its first state is not measured.
+type usedDatabase struct{ noRecords }
+
+func (usedDatabase) Record(key string) ([]byte, error) {
+	if key == "2" {
+		return make([]byte, 64), nil
+	}
+	return nil, nil
+}
+
+func TestAUsedDatabaseThatCannotSaveStillGetsMembers(t *testing.T) {
+	withDiaries(t, true, [3]string{}, func(d *diaries) {
+		d.hook = func(callback string, _ []byte) {
+			if callback == "Snapshot" {
+				panic("not implemented")
+			}
+		}
+		d.database = usedDatabase{}
+		d.Start(1)
+		d.database = noRecords{}
+		d.Start(2, 3)
+		d.awaitReady(1, 2, 3)
+	})
+}
+
+func TestMachinesThatBeginAlikeRestoreNothing(t *testing.T) {
+	withDiaries(t, true, [3]string{"old", "old", "old"}, func(d *diaries) {
+		d.hook = func(callback string, _ []byte) {
+			if callback == "Restore" {
+				d.Errorf("got a call of Restore, want none")
+			}
+		}
+		d.startAndApply(" new")
+		d.Restart(2)
+		d.expectText(2, "old new")
+	})
+}
+
+func TestNeedsIsCalledOnceAtATime(t *testing.T) {
+	withDiaries(t, true, [3]string{}, func(d *diaries) {
+		var running, most atomic.Int32
+		d.hook = func(callback string, _ []byte) {
+			if callback == "Needs" {
+				most.Store(max(most.Load(), running.Add(1)))
+				time.Sleep(time.Millisecond)
+				running.Add(-1)
+			}
+		}
+		d.startAndApply("")
+		leader := d.Services[d.Leader()]
+		var callers sync.WaitGroup
+		for range 8 {
+			callers.Go(func() { _, _ = leader.Apply(d.Ctx, nil) })
+		}
+		if callers.Wait(); most.Load() != 1 {
+			d.Errorf("got %d calls at a time, want 1", most.Load())
+		}
 	})
 }
 

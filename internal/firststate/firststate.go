@@ -5,46 +5,57 @@
 package firststate
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"hash"
 	"io"
-
-	"github.com/driftless-raft/driftless/internal/digest"
 )
 
 // A Fingerprint sums up a first state. The zero value stands for one that is not known.
 type Fingerprint struct {
 	Version uint32 // of the machine. Another one may save the same state otherwise
 	Bytes   uint64
-	Sum     uint64 // of the bytes, in any order
+	Filled  uint64 // those that are not zero
+	Sum     [16]byte
 	Digest  uint64 // the machine's own, or 0
-	Varies  bool   // two saves of the state had different sums
+	Varies  bool   // Two saves of the state had different lengths.
+	Fails   bool   // The machine can't save its state, and nothing else is known.
 }
 
 // Measure has a state saved twice, and returns its fingerprint.
 func Measure(version uint32, ownDigest uint64, save func(io.Writer) error) (Fingerprint, error) {
-	var first, second byteCounts
-	for _, to := range []*byteCounts{&first, &second} {
+	first, second := summer{Hash: sha256.New()}, summer{Hash: sha256.New()}
+	for _, to := range []*summer{&first, &second} {
 		if err := save(to); err != nil {
-			return Fingerprint{}, err
+			return Fingerprint{Fails: true}, err
 		}
 	}
-	f := Fingerprint{Version: version, Digest: ownDigest, Varies: first != second}
-	for _, count := range first {
-		f.Bytes, f.Sum = f.Bytes+count, digest.Mix(f.Sum, count)
-	}
-	return f, nil
+	return Fingerprint{
+		Version: version, Bytes: first.bytes, Filled: first.filled, Sum: [16]byte(first.Sum(nil)), Digest: ownDigest,
+		Varies: first.bytes != second.bytes,
+	}, nil
 }
 
-// byteCounts say how often each byte was written.
-type byteCounts [256]uint64
+// IsOf reads a saved state to its end, and reports whether it has exactly the bytes that were measured.
+func (f Fingerprint) IsOf(saved io.Reader) bool {
+	read := summer{Hash: sha256.New()}
+	_, err := io.Copy(&read, saved)
+	return err == nil && f.Version != 0 && [16]byte(read.Sum(nil)) == f.Sum
+}
+
+type summer struct {
+	hash.Hash
+	bytes, filled uint64
+}
 
 // Write implements [io.Writer].
-func (c *byteCounts) Write(data []byte) (int, error) {
-	for _, b := range data {
-		c[b]++
-	}
-	return len(data), nil
+func (s *summer) Write(data []byte) (int, error) {
+	s.bytes += uint64(len(data))
+	s.filled += uint64(len(data) - bytes.Count(data, []byte{0}))
+	return s.Hash.Write(data)
 }
 
 // A Verdict says how two first states compare.
@@ -53,35 +64,50 @@ type Verdict int
 // The verdicts.
 const (
 	Unknown   Verdict = iota // one is not known, or they are of different versions
-	Same                     // as far as their sums tell
+	Same                     // they are saved alike
 	Doubtful                 // they are saved differently, and may be equal all the same
 	Different                // one would be lost if the other replaced it
 )
 
-// emptyBytesMax is more than any empty machine saves.
-const emptyBytesMax = 1 << 20
+const (
+	// A file of pages has free space, so its length says little. Opening it changes fewer than counterBytes.
+	pageBytes    = 512
+	counterBytes = 256
+)
 
 // Compare returns the verdict about two first states.
 func Compare(a, b Fingerprint) Verdict {
+	least, most := min(a.Filled, b.Filled), max(a.Filled, b.Filled)
+	arePaged := a.Bytes%pageBytes == 0 && b.Bytes%pageBytes == 0 && least > 0
 	switch {
 	case a.Version == 0 || a.Version != b.Version:
 		return Unknown
-	case a.Digest != b.Digest, max(a.Bytes, b.Bytes)/2 > min(a.Bytes, b.Bytes):
+	case a.Digest != b.Digest:
 		return Different
-	case a.Bytes == b.Bytes && a.Sum == b.Sum:
+	case a.Sum == b.Sum:
 		return Same
 	case a.Varies || b.Varies:
-		return Doubtful
-	case a.Bytes != b.Bytes, a.Bytes > emptyBytesMax:
+		return differentIf(most/2 > least)
+	case arePaged:
+		return differentIf(most-least > counterBytes)
+	}
+	return differentIf(a.Bytes != b.Bytes)
+}
+
+func differentIf(isCertain bool) Verdict {
+	if isCertain {
 		return Different
 	}
 	return Doubtful
 }
 
+// ErrDifferent is part of the error of [Difference].
+var ErrDifferent = errors.New("begin with different data")
+
 // Difference returns the error for two servers whose first states are [Different].
 func Difference(one string, a Fingerprint, other string, b Fingerprint) error {
-	return fmt.Errorf("the state machines of %s and %s begin with different data (%d and %d bytes): "+
-		"give all first members the same, and start them again", one, other, a.Bytes, b.Bytes)
+	return fmt.Errorf("the state machines of %s and %s %w (about %d and %d bytes): "+
+		"give all first members the same, and start them again", one, other, ErrDifferent, a.Filled, b.Filled)
 }
 
 // Encode returns the fingerprint as servers send it, or nothing for one that is not known.

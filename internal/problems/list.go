@@ -225,7 +225,7 @@ func logEnds(ended []*entry) {
 		switch {
 		case e.Kind.Event == impaired:
 			e.logger.Info("an impairment has ended", "kind", e.Kind.Name, "peer", e.Fact("peer"))
-		case e.Kind.Event != noLink: // The link says that it is back.
+		case e.Kind.Event != noLink && e.Kind != DataDiffers: // Those ends have their own events.
 			e.logger.Info("a problem has ended", "kind", e.Kind.Name)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 // answers are what the servers of a cluster answer, by ID. A server without an answer is suspended.
@@ -276,7 +277,7 @@ func TestAServerThatReachesNoClientPortDoesNotCallAWorkingClusterLost(t *testing
 	all := inOrder(3)
 	refuse := func(context.Context, string) (*api.StatusResponse, error) { return nil, errors.New("bad certificate") }
 	v := verdictOf(t, all[1], refuse)
-	if v.Summary != "Servers 2 and 3 do not answer, although they take part. Writes survive the failure of 1 voter." || v.Servers[1].Problem != "bad certificate" {
+	if v.Summary != "Servers 2 and 3 do not answer, although they take part." || v.Servers[1].Problem != "bad certificate" {
 		t.Errorf("the leader says %+v", v)
 	}
 	if v := verdictOf(t, all[2], refuse); v.Level != Degraded || v.Servers[0].State != Unreachable {
@@ -372,5 +373,62 @@ func TestTheAdviceForEmptyServersSaysThatASilentOneMayHaveACluster(t *testing.T)
 	}
 	if said := strings.Join(now.Warnings, " "); !strings.HasPrefix(said, "The server at b does not answer, and may belong to a cluster") {
 		t.Error(said)
+	}
+}
+
+func (all answers) breakLink(from, to uint32) {
+	all[from].Problems = append(all[from].Problems, &api.Problem{Kind: problems.NoLink.Name, Peer: to, Text: "no link"})
+}
+
+func TestSpareVotersAreCountedOverAllLinks(t *testing.T) {
+	for _, test := range []struct {
+		size   uint32
+		broken [][2]uint32
+		want   int
+	}{
+		{3, nil, 1},
+		{3, [][2]uint32{{2, 3}}, 0},
+		{5, [][2]uint32{{2, 3}}, 1},
+		{5, [][2]uint32{{2, 3}, {4, 5}}, 0},
+	} {
+		all := inOrder(test.size)
+		for _, link := range test.broken {
+			all.breakLink(link[0], link[1])
+		}
+		view := Poll(t.Context(), Query{Own: all[1], AskMember: all.statusAt}).StatusFrom(Viewpoint{})
+		if got := view.SpareVoters(); got != test.want || len(view.Findings) != len(test.broken) {
+			t.Errorf("%+v: got %d spare voters and %q", test, got, view.Warnings)
+		}
+	}
+}
+
+func TestAdviceFollowsFromTheProblem(t *testing.T) {
+	refusal := errors.New("remote error: tls: bad certificate")
+	for name, test := range map[string]struct {
+		change func(answers)
+		want   string
+	}{
+		"a refusal": {func(answers) {}, "Server 3 refuses to tell its status. Such a server runs."},
+		"a moved peer": {func(all answers) {
+			all.breakLink(1, 2)
+			all[2].Address = "elsewhere:1"
+		}, "Restart server 1 with --peers 2=elsewhere:1"},
+		"a member at a dead one's address": {func(all answers) {
+			all.each(func(a *api.StatusResponse) { a.Members[2].ClientAddress = "2" })
+			all[1].Members[2].Heard = new(false)
+		}, "driftless cluster remove 3"},
+	} {
+		all := inOrder(3)
+		test.change(all)
+		ask := func(ctx context.Context, address string) (*api.StatusResponse, error) {
+			if address == "3" {
+				return nil, refusal
+			}
+			return all.statusAt(ctx, address)
+		}
+		got := strings.Join(Poll(t.Context(), Query{Own: all[1], AskMember: ask}).StatusFrom(Viewpoint{}).Warnings, "\n")
+		if !strings.Contains(got, test.want) || strings.Contains(got, "cluster replace") {
+			t.Errorf("%s: got %q, want %q and no replacement", name, got, test.want)
+		}
 	}
 }

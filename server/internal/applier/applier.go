@@ -35,7 +35,8 @@ type Applier struct {
 	transaction hosting.Transaction
 	standIn     *standIn
 	batch       entryBatch
-	waiting     []func() // for the machine to be free
+	inNeeds     chan struct{} // full during a call of Needs
+	waiting     []func()      // for the machine to be free
 
 	firstDigest uint64     // the program's, before any command
 	loading     raft.Index // of the snapshot that is being loaded, or 0
@@ -54,8 +55,8 @@ type Settings struct {
 	// MaySnapshot is called once in a turn: as soon as snapshots are streams, and at the latest before a command of the
 	// program.
 	MaySnapshot func()
-	// BeforeLoad precedes each snapshot, which an error prevents.
-	BeforeLoad func() error
+	// BeforeLoad precedes each snapshot that replaces the machine's state, which an error prevents.
+	BeforeLoad func(*raft.Snapshot) error
 	// Diverged returns why the state is known to be wrong, or nil.
 	Diverged func() error
 	// Flush makes the whole log durable.
@@ -68,7 +69,7 @@ type Settings struct {
 func New(hosted *hosting.Descriptor, driver *raft.Driver, s *Settings) *Applier {
 	a := &Applier{
 		settings: *s, driver: driver, state: NewState(hosted), firstDigest: hosted.Program.Digest(),
-		standIn: newStandIn(min(s.Heartbeat/10, 10*time.Millisecond)),
+		standIn: newStandIn(min(s.Heartbeat/10, 10*time.Millisecond)), inNeeds: make(chan struct{}, 1),
 	}
 	a.standIn.turns.Memory = s.SlownessMemory
 	a.state.standIn, a.state.versionMax = a.standIn, hosted.Program.Version()
@@ -112,8 +113,13 @@ func (a *Applier) MeasureFirstState() (firststate.Fingerprint, error) {
 	if isUsed, err := hasRecords(a.database.machine); isUsed || err != nil {
 		return firststate.Fingerprint{}, nil //nolint:nilerr // Resume reports it.
 	}
-	return firststate.Measure(a.NewestVersion(), a.state.hosted.Program.Digest(), a.SaveProgram)
+	var err error
+	a.state.first, err = firststate.Measure(a.NewestVersion(), a.state.hosted.Program.Digest(), a.SaveProgram)
+	return a.state.first, err
 }
+
+// HasDatabase reports whether the machine keeps its state on disk.
+func (a *Applier) HasDatabase() bool { return a.database.machine != nil }
 
 // SaveProgram writes the state without sessions and metadata. The function of a read calls it.
 func (a *Applier) SaveProgram(to io.Writer) error { return a.state.hosted.Program.Save(to) }
@@ -124,6 +130,10 @@ func (a *Applier) Needs(command []byte) (clusterVersion, machineVersion uint32) 
 		return 0, 0
 	}
 	inner, clusterVersion := a.state.hosted.Sessions.Unwrap(command[CommandHeaderBytes:])
+	if a.state.hosted.Program.Versions != nil { // Released programs count on one call at a time.
+		a.inNeeds <- struct{}{}
+		defer func() { <-a.inNeeds }()
+	}
 	return clusterVersion, a.state.hosted.Program.Needs(inner)
 }
 

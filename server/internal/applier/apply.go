@@ -103,13 +103,16 @@ func (a *Applier) expectBatch(entries []raft.Entry) int {
 func (a *Applier) Load(s *raft.Snapshot) {
 	begun := time.Now()
 	a.loading = s.Index
-	if a.unreadable = a.settings.BeforeLoad(); a.unreadable != nil {
-		return
-	}
 	if a.unreadable = a.prepareDatabase(); a.unreadable != nil {
 		return
 	}
-	err := a.state.LoadSnapshot(a.log, s)
+	var err error
+	if !a.state.loadAroundFirstState(a.log, s) {
+		if a.unreadable = a.settings.BeforeLoad(s); a.unreadable != nil {
+			return
+		}
+		err = a.state.LoadSnapshot(a.log, s)
+	}
 	if a.loading = 0; err != nil {
 		a.unreadable = fmt.Errorf("server: %w", err)
 		return

@@ -33,7 +33,7 @@ func (l *recordedLedger) Record(key string) ([]byte, error) {
 func applierOf(m statemachine.Machine) *Applier {
 	return New(hosting.Describe(m), nil, &Settings{
 		NewestClusterVersion: NewestClusterVersion,
-		Diverged:             func() error { return nil }, BeforeLoad: func() error { return nil },
+		Diverged:             func() error { return nil }, BeforeLoad: func(*raft.Snapshot) error { return nil },
 	})
 }
 

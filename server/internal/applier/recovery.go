@@ -18,6 +18,11 @@ const (
 	recoveryKey   = 2
 )
 
+// A first state above firstStateBytesMax might not fit into a transaction. Its record is then unsavedFirstState.
+const firstStateBytesMax = 1 << 20
+
+var unsavedFirstState = recordHead{Applied: 1}
+
 // Recover is [State.Apply] for a recovery, which has no server to commit for it.
 func (s *State) Recover(e *raft.Entry) error {
 	if !IsForProgram(e) {
@@ -84,12 +89,19 @@ func (s *State) returnToFirstState() error {
 	if err != nil {
 		return err
 	}
+	if head == unsavedFirstState {
+		return errors.New("an interrupted recovery can't be undone, so give the server its first database again")
+	}
 	if first != nil && head == (recordHead{}) {
 		if damage, err := p.Load(first); damage != statemachine.Intact {
 			return errors.Join(fmt.Errorf("an interrupted recovery can't be undone, so delete the database: %v", damage), err)
 		}
 	}
 	record := bytes.NewBuffer(emptyHead())
+	if s.first.Bytes > firstStateBytesMax && !p.CommitsEach { // Released programs with that option have always saved it.
+		marker, _ := binary.Append(nil, binary.LittleEndian, unsavedFirstState) // Its size is fixed.
+		return p.Database.Commit(strconv.Itoa(firstStateKey), marker)
+	}
 	if err := p.Save(record); err != nil {
 		return err
 	}

@@ -32,8 +32,20 @@ func ReadSnapshot(log *wal.Log, s *raft.Snapshot) io.Reader {
 
 // LoadSnapshot replaces the state by the present snapshot of a log. After an error the state must not be used any more.
 func (s *State) LoadSnapshot(log *wal.Log, snapshot *raft.Snapshot) error {
+	return s.loadSnapshot(log, snapshot, false)
+}
+
+// loadAroundFirstState loads only the metadata and the sessions, if the program's machine is in its first state and the
+// snapshot holds just that. It reports whether it has.
+func (s *State) loadAroundFirstState(log *wal.Log, snapshot *raft.Snapshot) bool {
+	const headBytesMax = 64 << 10
+	fits := s.first.Version != 0 && snapshot.Size > s.first.Bytes && snapshot.Size-s.first.Bytes < headBytesMax
+	return s.Applied == 0 && fits && s.loadSnapshot(log, snapshot, true) == nil
+}
+
+func (s *State) loadSnapshot(log *wal.Log, snapshot *raft.Snapshot, sparesProgram bool) error {
 	image := &snapshotReader{log: log, bytesLeft: snapshot.Size, standIn: s.standIn}
-	metadata := loadedMetadata{Metadata: Metadata{Applied: snapshot.Index}}
+	metadata := loadedMetadata{Metadata: Metadata{Applied: snapshot.Index}, sparesProgram: sparesProgram}
 	var damage statemachine.Damage
 	s.standIn.call(func() {
 		damage = image.load(func(from io.Reader) statemachine.Damage { return s.read(from, &metadata) })

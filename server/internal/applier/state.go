@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -20,6 +21,7 @@ type State struct {
 	versionMax uint32                                     // the newest version that the program's machine supports; 0 in a recovery
 	batchEnd   raft.Index                                 // the last entry that the machine was told to expect
 	onAddress  func(raft.Index, raft.ID, peers.Addresses) // called before an address changes; or nil
+	first      firststate.Fingerprint                     // of the program's machine at its start, or zero
 	recovered  hosting.Transaction                        // of commands that no server commits
 	standIn    *standIn                                   // nil in a recovery
 }

@@ -58,6 +58,8 @@ type loadedMetadata struct {
 	Metadata
 
 	refusal error // the machine's own reason for not loading it
+	// sparesProgram has the program's part compared with its first state, and not loaded.
+	sparesProgram bool
 }
 
 // Load replaces the state by a snapshot's. If it returns damage the state must not be used any more.
@@ -74,6 +76,9 @@ func (s *State) Load(from io.Reader) statemachine.Damage {
 func (s *State) read(from io.Reader, metadata *loadedMetadata) (damage statemachine.Damage) {
 	buffered := bufio.NewReader(from)
 	if start, _ := buffered.Peek(backupfile.NameBytes); backupfile.IsOfStore(start) || backupfile.IsOfProgram(start) {
+		if metadata.sparesProgram {
+			return statemachine.Contradictory
+		}
 		damage = s.readBackup(buffered, backupfile.IsOfStore(start), metadata)
 	} else {
 		damage = stateFormat.Read(buffered, func(version uint32, body io.Reader) statemachine.Damage {
@@ -90,6 +95,9 @@ func (s *State) readBody(version uint32, body io.Reader, metadata *loadedMetadat
 	if err := metadata.loadMetadata(body, version); err != nil {
 		return statemachine.Truncated
 	}
+	if version < stateFormat.Version && metadata.sparesProgram { // Its sessions are within the program's part.
+		return statemachine.Contradictory
+	}
 	if version < stateFormat.Version {
 		return statemachine.LoadState(s.hosted.Machine, body)
 	}
@@ -100,8 +108,11 @@ func (s *State) readBody(version uint32, body io.Reader, metadata *loadedMetadat
 	if err != nil {
 		return statemachine.Truncated
 	}
+	if metadata.sparesProgram && !s.first.IsOf(body) {
+		return statemachine.Contradictory
+	}
 	damage := s.hosted.Sessions.LoadSessions(sessions)
-	if damage == statemachine.Intact {
+	if damage == statemachine.Intact && !metadata.sparesProgram {
 		damage, metadata.refusal = s.hosted.LoadProgram(body, 0)
 	}
 	return damage

@@ -128,7 +128,7 @@ func TestAMemberThatIsDownIsDialledLessOftenAndReportedOnce(t *testing.T) {
 		p.Equal("contexts that are left", p.context.dependents.Load(), 0)
 		p.SetMember(false)
 		p.Sleep(time.Minute)
-		p.Expect("", "23.85s dial a") // its timer was running
+		p.Expect("", "23.85s dial a", noLinkAt("23.85s", "a", `"connection refused"`)) // its timer was running
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"log/slog"
 	"math"
 	"net"
 	"runtime"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/wire"
@@ -22,7 +24,7 @@ import (
 
 // idleLink returns a link to server 2 whose goroutine does not run.
 func idleLink() *Link {
-	l := NewLink(2, &Config{MaxQueuedBytes: 8 << 20}, handshakeOf(1), "a")
+	l := NewLink(2, &Config{MaxQueuedBytes: 8 << 20, Problems: problems.New(slog.New(slog.DiscardHandler))}, handshakeOf(1), "a")
 	l.ReportProcess = func(raft.ID, uint64) {}
 	return l
 }

@@ -1,0 +1,77 @@
+package problems
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+func TestTheListDecidesWhatIsLoggedAndShown(t *testing.T) {
+	full, other, slow := errors.New("full"), errors.New("other"), Named(protocol.SlowDisk)
+	for name, test := range map[string]struct {
+		play         func(*List)
+		lines, shown int
+	}{
+		"it lasts": {lines: 1, shown: 1, play: func(l *List) {
+			l.Update(BadRules, "", full)
+			l.Update(BadRules, "", full)
+		}},
+		"it lasts a day": {lines: 2, shown: 1, play: func(l *List) {
+			l.Update(BadRules, "", full)
+			time.Sleep(repeatInterval)
+			l.Update(BadRules, "", full)
+		}},
+		"its cause changes": {lines: 2, shown: 1, play: func(l *List) {
+			l.Update(BadRules, "", full)
+			l.Update(BadRules, "", other)
+		}},
+		"its cause changes each time": {lines: causesMax + 1, shown: 1, play: func(l *List) {
+			for port := range 100 {
+				l.Update(BadRules, "", fmt.Errorf("from port %d", port))
+			}
+		}},
+		"it ends": {lines: 2, play: func(l *List) {
+			l.Update(BadRules, "", full)
+			l.Update(BadRules, "", nil)
+		}},
+		"it comes and goes": {lines: 1, play: func(l *List) {
+			for range 30 {
+				l.Set(slow, "")
+				l.Replace(slow)
+				time.Sleep(time.Second)
+			}
+		}},
+		"it has just begun": {lines: 1, play: func(l *List) { l.Set(NoLink, "2") }},
+		"its signs have ceased": {lines: 2, play: func(l *List) {
+			l.Set(NoPeerAccepted, "")
+			time.Sleep(NoPeerAccepted.Lingers)
+		}},
+		"one of two is left": {lines: 3, shown: 1, play: func(l *List) {
+			l.ReplaceTexts(Reported, []string{"a", "b"})
+			l.ReplaceTexts(Reported, []string{"b"})
+		}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			l := New(slog.New(slog.NewTextHandler(&log, nil)))
+			test.play(l)
+			if shown, lines := len(l.Present()), strings.Count(log.String(), "\n"); shown != test.shown || lines != test.lines {
+				t.Errorf("%s: got %d problems and %d lines, want %d and %d:\n%s", name, shown, lines, test.shown, test.lines, &log)
+			}
+		})
+	}
+}
+
+func TestEachTextNamesOnlyItsOwnAttributes(t *testing.T) {
+	for _, kind := range Kinds {
+		if got := (&Problem{Kind: kind}).Text(); strings.Contains(got, "{") {
+			t.Errorf("%s: got %q, want no placeholder", kind.Name, got)
+		}
+	}
+}
