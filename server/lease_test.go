@@ -52,3 +52,20 @@ func TestALeaseFromBeforeTheClockStoodStillIsNotUsed(t *testing.T) {
 		s.read(raft.Lease).is("ok")
 	})
 }
+
+func TestAServerWhoseTimeoutWasShortenedDoesNotVoteDuringAnEarlierLease(t *testing.T) {
+	const earlier = 20 * scriptedTimeout
+	withScriptedServer(t, func(c *Config) { c.ElectionTimeout = earlier }, func(s *scriptedServer) {
+		s.follow("vvv")
+		s.settings.ElectionTimeout = scriptedTimeout
+		for range 2 { // The second start must still know.
+			s.restart()
+		}
+		s.connect(3)
+		for _, want := range []int{0, 1} {
+			s.Sleep(earlier * 3 / 4)
+			s.send(3, raft.Message{Kind: raft.PreVote, Term: 2})
+			s.Equal("the replies", len(s.sentTo(3, raft.PreVoteReply)), want)
+		}
+	})
+}

@@ -34,6 +34,7 @@ type mainLoop struct {
 	failed     error
 	staged     *stagedBackup // or nil
 	progress   progress
+	hadLeader  bool // before this start, perhaps
 
 	// Peers.
 	history    *history.Keeper
@@ -170,6 +171,9 @@ func (m *mainLoop) start(isNew bool) error {
 	m.leaders.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
 	m.snapshot.updateCompaction()
+	if m.hadLeader = m.driver.Node().Term() > 0; m.config.LeaseReads {
+		m.history.RecordLeases(m.config.ElectionTimeout)
+	}
 	if err := m.history.Start(m.config.host.clock.Now(), m.stored.Identity, m.driver.Node(), isNew); err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@ func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 func (m *mainLoop) receive(in *peers.Inbound) {
 	message, n := &in.Frame.Message, m.driver.Node()
 	superseded := m.history.Superseded(message.From, in.Sender.Info.Generation)
-	unwanted := superseded || m.metadata.isOutdatedVoter(in) || m.health.declines(message)
+	unwanted := superseded || m.metadata.isOutdatedVoter(in) || m.health.declines(message) ||
+		isOfElection(message.Kind) && m.hadLeader && m.history.OwesEarlierLease(m.now)
 	if m.history.Admitted() && !unwanted && m.snapshot.hasSpaceFor(in) {
 		m.history.BeforeReceive(message, n)
 		m.observe(in)
@@ -37,6 +38,10 @@ func (m *mainLoop) receive(in *peers.Inbound) {
 		}
 		m.driver.Receive(message, &in.Frame.Payload)
 	}
+}
+
+func isOfElection(kind raft.MessageKind) bool {
+	return kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply
 }
 
 // observe shows the parts a message, before the core gets it.

@@ -202,6 +202,7 @@ func TestACopyOfARunningServerIsIgnoredAndEndsOnceItIsOlder(t *testing.T) {
 		if err := c.proposeFor(ctx, 0); err != nil {
 			return err
 		}
+		time.Sleep(unit) // An entry may be applied before it is on the disk.
 		s := c.follower(ctx)
 		if err := s.copyDisk(); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -53,6 +54,9 @@ func New(config *Config, machine statemachine.Machine) (*Server, error) {
 	if err := s.open(hosting.Describe(machine)); err != nil {
 		if s.listener != nil {
 			err = errors.Join(err, s.listener.Close())
+		}
+		if errors.Is(err, fs.ErrPermission) && errors.As(err, new(*fs.PathError)) {
+			err = fmt.Errorf("%w: %s and its files must belong to the user who runs the server", err, config.Directory)
 		}
 		return nil, err
 	}

@@ -204,7 +204,7 @@ func (s *snapshotTask) complete() {
 		refusal := raft.Refusal{Code: raft.SnapshotPinned}
 		// A caller waits for a requested snapshot. So that waits only until silent peers are known, and then cuts less.
 		isDue := s.requested && time.Since(s.since) > 2*s.config.ElectionTimeout
-		if spared := s.cutForPeers(); spared == s.cutAt || isDue {
+		if spared := s.cutForPeers(); (spared == s.cutAt || isDue) && !s.waitsForFounder() {
 			refusal = s.driver.Compact(&s.result, spared)
 		}
 		if refusal.Code == raft.SnapshotPinned { // a peer needs the previous one, or the entries after it: this one stays valid
@@ -227,6 +227,21 @@ func (s *snapshotTask) complete() {
 			s.log.BeginSnapshot(0, 0) // removes its file, which ReadForRecovery would prefer to newer data
 		}
 	}
+}
+
+// waitsForFounder reports whether the first entry should stay a little longer, for a founder that is still starting.
+func (s *snapshotTask) waitsForFounder() bool {
+	n := s.driver.Node()
+	if !s.isFirst || s.again || n.Role() != raft.Leader || time.Since(s.since) > 2*s.config.ElectionTimeout {
+		return false
+	}
+	members, _ := n.Configuration()
+	for slot, peer := range members.Members {
+		if peer != n.Self() && s.first.isFounder(peer) && n.Match(slot) == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // cutForPeers returns how far the log can be cut without a peer that is catching up needing a snapshot afterwards.

@@ -167,9 +167,7 @@ func (c *clusterMetadata) isOutdatedVoter(in *peers.Inbound) bool {
 	if c.loggedClusterVersion.index > c.state.Applied {
 		inForce = max(inForce, c.loggedClusterVersion.clusterVersion)
 	}
-	kind := in.Frame.Message.Kind
-	return in.Sender.NewestClusterVersion < inForce &&
-		(kind == raft.PreVote || kind == raft.PreVoteReply || kind == raft.Vote || kind == raft.VoteReply)
+	return in.Sender.NewestClusterVersion < inForce && isOfElection(in.Frame.Message.Kind)
 }
 
 // checkNewVoters refuses a vote to a learner whose program is too old. That ends once it applies the cluster version, which may

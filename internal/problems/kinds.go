@@ -77,7 +77,8 @@ var (
 	_ = impairment(protocol.HungDisk, "an operation of its disk has not ended for {takes}",
 		"Look at the volume and the kernel's log. Restart no other server meanwhile.")
 	_ = impairment(protocol.FullDisk, "its disk is full",
-		"Free space or enlarge the volume, but delete nothing in the data directory. The server then continues.")
+		"Free space or enlarge the volume, but delete nothing in the data directory. The server then continues. "+
+			"If the volume has space, it may lack inodes.")
 	_ = impairment(protocol.SlowDisk, "a sync of its disk takes {takes}",
 		"Look for throttling, and for other programs that use it.")
 	_ = impairment(protocol.SlowLink, "a round trip to server {peer} takes {takes}",
@@ -167,6 +168,16 @@ var (
 		Name: "failed-backup", Text: "its last backup has failed: {error}", HasField: true,
 		Remedy: "Check the destination, and the server's right to write there.",
 		Event:  "a backup has failed", LogLevel: slog.LevelError, Attributes: []string{"error", "retry"},
+	})
+	VanishedBackups = add(Kind{
+		Name: "vanished-backups", Text: "all earlier backups have vanished from {destination}",
+		Remedy: "Check that it is mounted. Otherwise new backups stay on this machine.",
+		Event:  "the earlier backups are gone", Attributes: []string{"destination"},
+	})
+	NewBackupFolder = add(Kind{
+		Name: "new-backup-folder", Text: "the folder for its backups, {destination}, did not exist", IsNotice: true,
+		Remedy: "If it belongs to a share, check that this is mounted.",
+		Event:  "the folder for backups is created", Attributes: []string{"destination"}, Lingers: 24 * time.Hour,
 	})
 	Reported = add(Kind{
 		Name: "reported", Text: "{problem}", // The sentences of service.Config.Warnings have their own remedies.

@@ -28,6 +28,11 @@ func (f folder) String() string { return f.directory }
 
 func (f folder) path(name string) string { return filepath.Join(f.directory, name) }
 
+func (f folder) isMissing() bool {
+	_, err := f.files.Stat(f.directory)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 func (f folder) list(_ context.Context, prefix string) ([]string, error) {
 	entries, err := f.files.ReadDir(f.directory)
 	if errors.Is(err, fs.ErrNotExist) {

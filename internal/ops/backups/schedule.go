@@ -61,6 +61,9 @@ const (
 
 // A Schedule takes backups while its server leads.
 type Schedule struct {
+	problems   *problems.List
+	vanishedAt time.Time // when the destination was last found without its backups
+
 	config            Config
 	lastSuccess       atomic.Int64 // seconds since 1970; negative: not known yet
 	failures          atomic.Uint64
@@ -74,6 +77,7 @@ type Schedule struct {
 // New returns a schedule that is yet to be run.
 func New(config *Config) *Schedule {
 	s := &Schedule{config: *config}
+	s.problems = problems.New(s.config.Logger)
 	s.lastSuccess.Store(-1)
 	s.lastName.Store(new(""))
 	s.problem.Store(new(""))
@@ -89,10 +93,10 @@ func (s *Schedule) Run(ctx context.Context) {
 		source.ReportBackups(s.describe)
 		defer source.ReportBackups(func(*api.StatusResponse) {})
 	}
-	list := problems.New(s.config.Logger)
 	if source, is := s.config.Source.(interface{ Server() *server.Server }); is {
-		list = hosting.ServerOf(source.Server()).Problems().LoggingTo(s.config.Logger)
+		s.problems = hosting.ServerOf(source.Server()).Problems().LoggingTo(s.config.Logger)
 	}
+	list := s.problems
 	defer list.Clear(problems.FailedBackup, "")
 	for delay := statusInterval; ; {
 		wait := statusInterval
@@ -136,8 +140,12 @@ func (s *Schedule) step(ctx context.Context) error {
 		s.listed = time.Time{}
 		return err
 	}
+	s.checkMounted(files)
 	if s.remember(files); !leads || s.config.hasBackupFor(files, s.now()) {
 		return nil
+	}
+	if local, is := s.config.To.(folder); is && local.isMissing() {
+		s.problems.Set(problems.NewBackupFolder, "", local.String())
 	}
 	err = s.take(ctx, cluster)
 	if _, leads := s.role(ctx); !leads || errors.Is(err, errSuperseded) {
@@ -188,6 +196,22 @@ func (c *Config) isInCharge(ctx context.Context, own *api.StatusResponse) bool {
 }
 
 // remember notes what the destination holds.
+// vanishedTime is for how long the loss of all backups is a problem. The operator may have deleted them on purpose.
+const vanishedTime = 24 * time.Hour
+
+// checkMounted takes in a listing. A share that is no longer mounted looks like an empty folder.
+func (s *Schedule) checkMounted(files []file) {
+	isGood := func(f file) bool { return f.suffix == goodSuffix }
+	isBack := slices.ContainsFunc(files, func(f file) bool { return isGood(f) && f.taken.Before(s.vanishedAt) })
+	switch {
+	case len(files) == 0 && slices.ContainsFunc(s.known, isGood):
+		s.vanishedAt = s.now().Truncate(time.Second)
+		s.problems.Set(problems.VanishedBackups, "", s.config.To.String())
+	case isBack, s.now().Sub(s.vanishedAt) >= vanishedTime:
+		s.problems.Clear(problems.VanishedBackups, "")
+	}
+}
+
 func (s *Schedule) remember(files []file) {
 	s.known, s.listed = files, time.Now()
 	newest, name := int64(0), ""

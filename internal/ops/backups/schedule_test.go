@@ -20,6 +20,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -378,5 +379,27 @@ func TestASlowLeaderThatWasReplacedAddsNoSecondBackup(t *testing.T) {
 		if expectTimes(t, to, "00:01"); replaced.failures.Load() != 0 {
 			t.Errorf("%d failures", replaced.failures.Load())
 		}
+	})
+}
+
+func TestAShareThatIsNoLongerMountedIsAProblemUntilItIsBack(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "share")
+		config, _ := leaderConfig(t, folderAt(path), storeOf())
+		s, _ := start(t, config)
+		expect := func(when string, want bool) {
+			pass(2 * time.Hour)
+			isVanished := func(p problems.Problem) bool { return p.Kind == problems.VanishedBackups }
+			if got := slices.ContainsFunc(s.problems.Present(), isVanished); got != want {
+				t.Errorf("%s: got the problem %t, want %t", when, got, want)
+			}
+		}
+		expect("at first", false)
+		unmounted := os.Rename(path, path+".away")
+		expect("without the share", true)
+		if err := errors.Join(unmounted, os.RemoveAll(path), os.Rename(path+".away", path)); err != nil {
+			t.Fatal(err)
+		}
+		expect("with it", false)
 	})
 }

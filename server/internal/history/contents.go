@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/oldcopy"
@@ -17,6 +18,8 @@ type Contents struct {
 	// Disputed is an index at which the data differed from a peer's, until a majority confirms it. It has nothing to do
 	// with old copies, but this file can be written on a full disk.
 	Disputed raft.Index
+	// LeaseTimeout is for how long after its end a leader's lease may count on the server, or 0.
+	LeaseTimeout time.Duration
 }
 
 // Read returns as much of a directory's history as can be read. [Keeper.Start] warns if that is not all.
@@ -44,6 +47,8 @@ type storedHistory struct {
 	Disputed    raft.Index   `json:"disputed,omitempty"`
 	Refused     string       `json:"refused,omitempty"`
 	Peers       []storedPeer `json:"peers,omitempty"`
+
+	LeaseTimeout time.Duration `json:"lease_ns,omitempty"` // since 0.10.0
 }
 
 type storedBoot struct {
@@ -76,7 +81,7 @@ func (s *storedHistory) contents() Contents {
 		},
 		Identity: raft.Identity{Cluster: s.Cluster, Self: raft.Member{ID: s.ID, Incarnation: s.Incarnation}},
 		Refusal:  s.Refused,
-		Disputed: s.Disputed,
+		Disputed: s.Disputed, LeaseTimeout: s.LeaseTimeout,
 	}
 	for _, boot := range s.Boots {
 		c.History.Boots = append(c.History.Boots, oldcopy.Boot{Number: boot.Number, From: boot.From})
@@ -98,6 +103,7 @@ func (c *Contents) stored() *storedHistory {
 	s := &storedHistory{
 		Cluster: c.Identity.Cluster, ID: c.Identity.Self.ID, Incarnation: c.Identity.Self.Incarnation,
 		Count: c.History.Count, Committed: c.Committed, Disputed: c.Disputed, Refused: c.Refusal,
+		LeaseTimeout: c.LeaseTimeout,
 	}
 	for _, boot := range c.History.Boots {
 		one := storedBoot{Number: boot.Number, From: boot.From}

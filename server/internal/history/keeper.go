@@ -48,7 +48,10 @@ type Keeper struct {
 	guard    oldcopy.Guard
 	refusal  string // why the guard has refused the directory
 	disputed raft.Index
-	removed  error
+	// A lease may count on this server for its timeout, or until earlierUntil for that of its previous start.
+	leaseTimeout, earlierTimeout time.Duration
+	earlierUntil                 time.Time
+	removed                      error
 }
 
 // NewKeeper returns the keeper of a directory, which it does not read yet.
@@ -60,6 +63,13 @@ func NewKeeper(directory *datadir.Directory, electionTimeout time.Duration, list
 		ReportInterval:     raft.Duration(ReportInterval),
 	}}
 }
+
+// RecordLeases has the history remember for how long a leader's lease may count on this server. It precedes Start.
+func (k *Keeper) RecordLeases(timeout time.Duration) { k.leaseTimeout = timeout }
+
+// OwesEarlierLease reports whether the server must not help to elect a leader yet. The core waits only for its present
+// timeout after a start, and the previous one may have been longer.
+func (k *Keeper) OwesEarlierLease(now time.Time) bool { return now.Before(k.earlierUntil) }
 
 // Start adds this start to the history, or returns an error if a peer has refused the directory before. isNew: the log
 // was created just now.
@@ -88,6 +98,9 @@ func (k *Keeper) open(identity raft.Identity, members *raft.Configuration, isNew
 	}
 	if err != nil || found.Identity != identity {
 		found = Contents{}
+	}
+	if k.earlierTimeout = found.LeaseTimeout; k.earlierTimeout > time.Duration(k.settings.ElectionTimeout) {
+		k.earlierUntil = time.Now().Add(k.earlierTimeout)
 	}
 	if isNew {
 		found.Committed, found.Disputed = 0, 0 // they are of a log that was removed
@@ -139,6 +152,9 @@ func (k *Keeper) write(state func() oldcopy.State) error {
 	k.mutex.Lock()
 	contents := Contents{State: state(), Identity: k.identity, Refusal: k.refusal, Disputed: k.disputed}
 	k.mutex.Unlock()
+	if contents.LeaseTimeout = k.leaseTimeout; k.OwesEarlierLease(time.Now()) {
+		contents.LeaseTimeout = k.earlierTimeout
+	}
 	text, err := json.Marshal(contents.stored())
 	if err == nil && bytes.Equal(text, k.written) {
 		return nil
