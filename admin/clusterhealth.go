@@ -58,7 +58,8 @@ func healthOf(view *clusterview.Status) *clusterHealth {
 	health := &clusterHealth{
 		Findings: view.Findings, Servers: []serverView{}, Term: view.Term, Stored: view.StoredBytes, Quota: view.QuotaBytes,
 	}
-	if health.Notices = view.Notices; view.Outdated {
+	health.Notices = view.Notices
+	if view.Outdated {
 		health.Quota = 0
 	}
 	health.Level, health.Summary = view.Health()

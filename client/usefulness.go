@@ -113,7 +113,8 @@ type watchedConnection struct {
 // Read implements [net.Conn].
 func (c *watchedConnection) Read(into []byte) (int, error) {
 	count, err := c.Conn.Read(into)
-	if c.unanswered.Store(0); count > 0 && !c.isHeard.Swap(true) {
+	c.unanswered.Store(0)
+	if count > 0 && !c.isHeard.Swap(true) {
 		c.watch.silentFrom.Store(nil)
 	}
 	return count, err

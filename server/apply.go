@@ -17,7 +17,8 @@ func (m *mainLoop) apply() {
 
 // applied tells the parts of an entry. A server that finds its data wrong answers nothing from it.
 func (m *mainLoop) applied(e *raft.Entry, response []byte, begun time.Time) {
-	if m.comparison.recordDigest(); m.comparison.check.Err() == nil {
+	m.comparison.recordDigest()
+	if m.comparison.check.Err() == nil {
 		m.proposals.applied(e, response, begun)
 	}
 }

@@ -70,7 +70,8 @@ func (f *firstState) meet(h *peers.Handshake) {
 	if h.Info.FirstState.Fails && f.replicated {
 		f.unsaving[h.Identity.Self] = true
 	}
-	if f.log.Stored(&f.stored); f.stored.Last > 0 {
+	f.log.Stored(&f.stored)
+	if f.stored.Last > 0 {
 		return
 	}
 	theirs, peer := h.Info.FirstState, h.Identity.Self.ID
@@ -140,7 +141,8 @@ func (f *firstState) writeCopy() (err error) {
 	header := backupfile.Header{MachineVersion: f.own.Version}
 	f.applier.Call(func() {
 		file, unopened := f.directory.Begin(datadir.FirstState)
-		if err = unopened; err != nil {
+		err = unopened
+		if err != nil {
 			return
 		}
 		out := bufio.NewWriterSize(file, streamChunkBytes)

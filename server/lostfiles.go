@@ -39,7 +39,8 @@ type fileCounts struct{ segments, snapshots, owners int }
 // check takes in a listing, or begins the next.
 func (l *lostFiles) check() {
 	if result := l.listed.Swap(nil); result != nil {
-		if l.isListing = false; result.err == nil {
+		l.isListing = false
+		if result.err == nil {
 			l.report(lacking(countFiles(result.entries), l.needed, l.neededFiles()))
 		}
 	}
@@ -56,7 +57,8 @@ func (l *lostFiles) check() {
 
 func (l *lostFiles) neededFiles() (needed fileCounts) {
 	segments, _ := l.log.Segments()
-	if needed.segments = int(segments); l.snapshot.updateCompaction().Snapshot > 0 {
+	needed.segments = int(segments)
+	if l.snapshot.updateCompaction().Snapshot > 0 {
 		needed.snapshots = 1
 	}
 	if l.applier.Kind() == hosting.Custom {

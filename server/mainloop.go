@@ -171,7 +171,8 @@ func (m *mainLoop) start(isNew bool) error {
 	m.leaders.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
 	m.snapshot.updateCompaction()
-	if m.hadLeader = m.driver.Node().Term() > 0; m.config.LeaseReads {
+	m.hadLeader = m.driver.Node().Term() > 0
+	if m.config.LeaseReads {
 		m.history.RecordLeases(m.config.ElectionTimeout)
 	}
 	if err := m.history.Start(m.config.host.clock.Now(), m.stored.Identity, m.driver.Node(), isNew); err != nil {
@@ -222,8 +223,9 @@ func (m *mainLoop) run(ctx context.Context) error {
 	return m.failed
 }
 
-// takeTurns is [applier.Turns]. Two goroutines may be in it, so it uses the parts only within take.
-func (m *mainLoop) takeTurns(end <-chan struct{}, take func(turn func())) bool {
+// takeTurns waits for events, and takes a turn for them, until it receives from a channel or the server must end. It
+// reports which. The main goroutine and its stand-in may both be in it, so it uses the parts only within withParts.
+func (m *mainLoop) takeTurns(end <-chan struct{}, withParts func(turn func())) (hasReceived bool) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var completed osfile.Completion
@@ -245,14 +247,15 @@ func (m *mainLoop) takeTurns(end <-chan struct{}, take func(turn func())) bool {
 			hasCompleted = true
 		case <-timer.C:
 		}
-		take(turn)
+		withParts(turn)
 	}
 	return false
 }
 
 // turn does all that follows from what has happened, and plans the next sleep.
 func (m *mainLoop) turn() {
-	if m.takeEvents(m.background.events); m.running {
+	m.takeEvents(m.background.events)
+	if m.running {
 		m.applier.Interruptibly(m.processPending)
 	} else {
 		m.processPending()
@@ -269,7 +272,8 @@ func (m *mainLoop) turn() {
 
 // takeEvents takes in all that has happened.
 func (m *mainLoop) takeEvents(queue *eventQueue) {
-	if m.now = time.Now(); !m.running {
+	m.now = time.Now()
+	if !m.running {
 		m.acceptor.Refused.SkipStall(m.config.ElectionTimeout / 2)
 	}
 	m.summaries.update()
@@ -355,14 +359,16 @@ func (m *mainLoop) enqueueCommand(r *request) {
 func (m *mainLoop) processPending() {
 	m.applier.DoWaitingWork()
 	if m.running && !m.history.Admitted() {
-		if m.awaitOldCopyCheck(); !m.history.Admitted() {
+		m.awaitOldCopyCheck()
+		if !m.history.Admitted() {
 			return // requests wait until it is known that this directory is no old copy
 		}
 	}
 	m.submit()
 	if m.running {
 		m.apply()
-		if m.comparison.compareDigests(); m.comparison.check.Err() != nil || !m.applier.IsWhole() {
+		m.comparison.compareDigests()
+		if m.comparison.check.Err() != nil || !m.applier.IsWhole() {
 			return
 		}
 		m.answer()
@@ -526,7 +532,8 @@ func (m *mainLoop) close() error {
 
 // updateDiskSpace takes in a measurement of the disk. Old recordings give way if nothing else frees space.
 func (m *mainLoop) updateDiskSpace(done *osfile.Completion) {
-	if m.snapshot.updateDiskSpace(done); m.recorder != nil {
+	m.snapshot.updateDiskSpace(done)
+	if m.recorder != nil {
 		m.recorder.setLowSpace(m.snapshot.space.Stuck)
 	}
 }

@@ -159,7 +159,8 @@ func (s ownedServer) Propose(ctx context.Context, command []byte, term raft.Term
 	if err := s.setCommand(r, encoded); err != nil {
 		return nil, err
 	}
-	if r.requiredTerm = term; s.config.Tracer != nil {
+	r.requiredTerm = term
+	if s.config.Tracer != nil {
 		r.trace = s.config.Tracer.Sampled(ctx)
 	}
 	err = s.submit(ctx, r)

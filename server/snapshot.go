@@ -213,7 +213,8 @@ func (s *snapshotTask) complete() {
 		}
 		s.active = false
 		s.setNoSpace(nil)
-		if s.hasCut = s.hasCut || refusal.Code == raft.OK; refusal.Code == raft.OK && s.isFirst { // It frees no space, so it must not hold up one that does.
+		s.hasCut = s.hasCut || refusal.Code == raft.OK
+		if refusal.Code == raft.OK && s.isFirst { // It frees no space, so it must not hold up one that does.
 			s.retryAt = time.Time{}
 			s.background.events.signal()
 			s.config.Logger.Info("saved the first state", "index", uint64(s.result.Index), "bytes", s.result.Size)
@@ -291,7 +292,8 @@ func (s *snapshotTask) compact() error {
 		s.again = true
 		return nil
 	}
-	if s.log.Stored(&s.stored); s.stored.Base == 1 && s.stored.Snapshot.Index == s.state.Applied {
+	s.log.Stored(&s.stored)
+	if s.stored.Base == 1 && s.stored.Snapshot.Index == s.state.Applied {
 		if s.shown < s.state.Applied { // The first snapshot is the one that was asked for.
 			s.shown = s.state.Applied
 			return nil

@@ -147,7 +147,8 @@ func (a *autoJoin) observe(ctx context.Context, own *server.Status) []formation.
 	answers := make([]formation.Observed, len(a.members))
 	var tasks sync.WaitGroup
 	for i, address := range a.members {
-		if answers[i].Address = address; address == a.ownAddress {
+		answers[i].Address = address
+		if address == a.ownAddress {
 			answers[i].Status = a.standingOf(own)
 			continue
 		}

@@ -132,7 +132,8 @@ func (s *restartedServer[M]) restartAt(at int, how stop) (err error) {
 		return err
 	}
 	var files diskFiles
-	if s.applyNext(); how == cutBeforeCommit {
+	s.applyNext()
+	if how == cutBeforeCommit {
 		files, err = readFiles(s.directory)
 	}
 	if err = cmp.Or(err, s.commit()); err == nil && how == cutAfterCommit {

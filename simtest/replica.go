@@ -107,7 +107,8 @@ func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Inde
 func (r *replica) applyAgain(where string, index raft.Index, command []byte) (response, state []byte) {
 	v := r.run
 	response, borrowed := v.lend(where, r.machine, index, command)
-	if v.poison(borrowed); v.takesSnapshotAt(index) {
+	v.poison(borrowed)
+	if v.takesSnapshotAt(index) {
 		state = v.stateOf(where, r.machine)
 	}
 	return response, state

@@ -85,7 +85,8 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 	v.loadInto(where, next, taken)
 	v.shadow, v.lagging, v.loaded = next, v.shadow, index
 	v.reloads++
-	if endSnapshot(); !v.failed {
+	endSnapshot()
+	if !v.failed {
 		v.feedGarbage(index, command, taken.saved)
 	}
 }

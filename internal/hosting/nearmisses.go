@@ -3,10 +3,8 @@ package hosting
 import (
 	"errors"
 	"fmt"
-	"iter"
 	"reflect"
 
-	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -28,7 +26,7 @@ func (d *Descriptor) Check() (warnings []string, _ error) {
 	case p.table != nil && p.Database != nil && d.Kind != Direct:
 		return nil, errors.New("a service stores its own sessions in the database: leave session.Machine out")
 	}
-	for _, miss := range append(d.Program.mistyped(), d.Program.hidden(d.Program.own, true, wrappersMax)...) {
+	for _, miss := range append(d.Program.mistyped(), d.Program.hidden()...) {
 		if miss.LosesWrites {
 			return nil, errors.New("acknowledged commands would be lost: " + miss.Text)
 		}
@@ -119,56 +117,4 @@ func MistypedVersions(own any, command string) []NearMiss {
 		miss.LosesWrites = number.CanUint() && number.Uint() > 1 || number.CanInt() && number.Int() > 1
 	}
 	return []NearMiss{miss}
-}
-
-// wrappersMax ends the search where machines refer to each other.
-const wrappersMax = 4
-
-// hidden returns the abilities that the program lacks, and that a machine within a wrapper has. Only a wrapper that
-// embeds its machine surely stands for it. Another may use it as a part, and commit that itself.
-func (p *Program) hidden(wrapper any, embeds bool, depth int) (misses []NearMiss) {
-	if wrapper == nil || depth == 0 {
-		return nil
-	}
-	_, commitsItself := p.own.(statemachine.Durable) // It may then store the sessions itself, too.
-	for field, machine := range machinesIn(wrapper) {
-		inner, isSure := programOf(machine), embeds && field.Anonymous
-		add := func(isHidden bool, ability string, losesWrites bool) {
-			if isHidden {
-				misses = append(misses, NearMiss{LosesWrites: losesWrites && isSure, Text: fmt.Sprintf(
-					"%T hides that %T %s: name its abilities in a statemachine.Declared, and keep your wrapper within that, "+
-						"statemachine.Adapt and session.Machine", wrapper, inner.own, ability)})
-			}
-		}
-		add(p.Database == nil && inner.Database != nil, "has a Database", true)
-		add(!p.CommitsEach && inner.CommitsEach, "has CommitEachCommand", true)
-		add(p.Versions == nil && inner.Versions != nil, "has Versions", inner.Version() > 1)
-		add(!p.ownDigest && inner.ownDigest && isSure, "has a Digest", false)
-		add(p.Streaming == nil && inner.Streaming != nil && isSure, "streams its snapshots", false)
-		add(p.Database != nil && inner.table != nil, "has sessions, which belong into the database", !commitsItself)
-		misses = append(misses, p.hidden(inner.own, isSure, depth-1)...)
-	}
-	return misses
-}
-
-// machinesIn yields the fields of a struct that hold a machine, also unexported ones.
-func machinesIn(wrapper any) iter.Seq2[reflect.StructField, any] {
-	applies := reflect.TypeFor[interface {
-		Apply(index raft.Index, command []byte) []byte
-	}]()
-	return func(yield func(reflect.StructField, any) bool) {
-		v := withAllMethods(wrapper).Elem()
-		if v.Kind() != reflect.Struct {
-			return
-		}
-		for field, value := range v.Fields() {
-			machine := reflect.NewAt(field.Type, value.Addr().UnsafePointer())
-			if !machine.Type().Implements(applies) {
-				machine = machine.Elem()
-			}
-			if machine.Type().Implements(applies) && !machine.IsZero() && !yield(field, machine.Interface()) {
-				return
-			}
-		}
-	}
 }

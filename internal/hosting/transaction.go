@@ -30,7 +30,8 @@ func (t *Transaction) Apply(command []byte, inBatch bool, apply func()) error {
 
 // End commits.
 func (t *Transaction) End() error {
-	if t.bytes = 0; t.Program.Database == nil {
+	t.bytes = 0
+	if t.Program.Database == nil {
 		return nil
 	}
 	return t.Commit()

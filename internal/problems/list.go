@@ -117,7 +117,8 @@ func (l *List) Set(kind *Kind, subject string, facts ...any) {
 	e.Facts, e.seenAt, e.endedAt = facts, now, time.Time{}
 	problem, isNews := e.Problem, e.takeNews(now)
 	l.mutex.Unlock()
-	if logEnds(ended); isNews {
+	logEnds(ended)
+	if isNews {
 		var attributes []any
 		for _, attribute := range kind.Attributes {
 			attributes = append(attributes, attribute, problem.Fact(attribute))

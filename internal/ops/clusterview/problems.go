@@ -66,7 +66,8 @@ func (c *Status) findProblems(isSelected func(*api.Problem) bool) (found []Findi
 
 func findingOf(servers []uint32, p *api.Problem) Finding {
 	f := Finding{Level: Degraded, Servers: servers, Advice: p.GetRemedy()}
-	if f.Text = fmt.Sprintf("%s: %s.", formatServers(servers), p.GetText()); p.GetNotice() {
+	f.Text = fmt.Sprintf("%s: %s.", formatServers(servers), p.GetText())
+	if p.GetNotice() {
 		f.Level = Healthy
 	}
 	return f

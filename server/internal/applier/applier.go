@@ -162,7 +162,7 @@ func (a *Applier) Loading() raft.Index { return a.loading }
 // IsCommitted reports whether the machine's database, if it has one, holds all that is applied.
 func (a *Applier) IsCommitted() bool { return a.database.isCommitted() }
 
-// Commit makes that so. The machine must be free. After an error the server must end.
+// Commit ends the database's transaction. The machine must be free. After an error the server must end.
 func (a *Applier) Commit() error {
 	return a.transaction.End()
 }

@@ -46,7 +46,8 @@ func (a *Applier) Apply() (applied int, begun time.Time) {
 		for i := 0; i < count && mayContinue(); i++ {
 			if !hasOffered && (a.state.StreamsSnapshots() || IsForProgram(&a.batch.entries[i])) {
 				hasOffered = true
-				if a.settings.MaySnapshot(); a.Err() != nil {
+				a.settings.MaySnapshot()
+				if a.Err() != nil {
 					break
 				}
 			}
@@ -113,7 +114,8 @@ func (a *Applier) Load(s *raft.Snapshot) {
 		}
 		err = a.state.LoadSnapshot(a.log, s)
 	}
-	if a.loading = 0; err != nil {
+	a.loading = 0
+	if err != nil {
 		a.unreadable = fmt.Errorf("server: %w", err)
 		return
 	}

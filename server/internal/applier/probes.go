@@ -29,7 +29,7 @@ func (a *Applier) probeLoaded() {
 }
 
 func (a *Applier) probedReplica(o probe.Observer) *probe.Replica {
-	o.Invariant(!a.standIn.working && len(a.standIn.token) == 0, "one goroutine at a time works on the loop's parts")
+	o.Invariant(!a.standIn.working && len(a.standIn.parts) == 0, "one goroutine at a time works on the loop's parts")
 	s := a.state
 	return &probe.Replica{
 		Cluster: a.database.head.Identity.Cluster, Applied: s.Applied, Machine: s.hosted, Ahead: s.batchEnd > s.Applied,

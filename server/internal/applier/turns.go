@@ -7,9 +7,9 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/pace"
 )
 
-// Turns is the main loop. It waits for events, and has a function take a turn for them, again and again. It returns true
-// when it has received from a channel, and false if the server must end.
-type Turns func(end <-chan struct{}, take func(turn func())) bool
+// Turns is the main loop. It waits for events, and passes a turn for them to withParts, again and again. It returns true
+// when it has received from a channel, and false if the server must end. standin.go has a timeline.
+type Turns func(end <-chan struct{}, withParts func(turn func())) bool
 
 // Run takes turns until a channel is closed or the server must end: in the caller's goroutine and, while that is in a
 // slow call of the machine, in a second one.
@@ -17,7 +17,7 @@ func (a *Applier) Run(end <-chan struct{}, turns Turns) {
 	ended := make(chan struct{})
 	var second sync.WaitGroup
 	second.Go(func() { a.standIn.run(ended, turns) })
-	turns(end, func(turn func()) { turn() })
+	turns(end, func(turn func()) { turn() }) // The main goroutine owns the parts already.
 	close(ended)
 	second.Wait()
 }

@@ -99,7 +99,8 @@ func (k *Keeper) open(identity raft.Identity, members *raft.Configuration, isNew
 	if err != nil || found.Identity != identity {
 		found = Contents{}
 	}
-	if k.earlierTimeout = found.LeaseTimeout; k.earlierTimeout > time.Duration(k.settings.ElectionTimeout) {
+	k.earlierTimeout = found.LeaseTimeout
+	if k.earlierTimeout > time.Duration(k.settings.ElectionTimeout) {
 		k.earlierUntil = time.Now().Add(k.earlierTimeout)
 	}
 	if isNew {
@@ -152,7 +153,8 @@ func (k *Keeper) write(state func() oldcopy.State) error {
 	k.mutex.Lock()
 	contents := Contents{State: state(), Identity: k.identity, Refusal: k.refusal, Disputed: k.disputed}
 	k.mutex.Unlock()
-	if contents.LeaseTimeout = k.leaseTimeout; k.OwesEarlierLease(time.Now()) {
+	contents.LeaseTimeout = k.leaseTimeout
+	if k.OwesEarlierLease(time.Now()) {
 		contents.LeaseTimeout = k.earlierTimeout
 	}
 	text, err := json.Marshal(contents.stored())

@@ -138,7 +138,8 @@ func (l *Link) Run(ctx context.Context) {
 			l.setFailure(nil)
 			l.reportLinked()
 			begun := time.Now()
-			if err = l.sendFrames(attempt, connection); time.Since(begun) >= l.config.ElectionTimeout/10 {
+			err = l.sendFrames(attempt, connection)
+			if time.Since(begun) >= l.config.ElectionTimeout/10 {
 				backoff = 0 // a shorter connection means that the peer refuses what it is sent, and would again
 			}
 		}
@@ -415,7 +416,8 @@ func (l *Link) reportNoLink(why error) {
 	kind, address := problems.NoLinkToFormerMember, l.CurrentAddress()
 	l.mutex.Lock() // SetMember must not clear the problem in between.
 	defer l.mutex.Unlock()
-	if l.wasLinked = false; l.member {
+	l.wasLinked = false
+	if l.member {
 		kind = problems.NoLink
 	}
 	l.config.Problems.Set(kind, fmt.Sprint(l.peer), l.peer, address, why)
