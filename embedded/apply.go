@@ -7,7 +7,7 @@ import (
 
 // apply applies all committed entries to the state machine.
 func (n *Node) apply() {
-	for n.running {
+	for n.running() {
 		count, snapshot := n.driver.Next(n.batch[:])
 		switch {
 		case snapshot != nil:
@@ -41,8 +41,7 @@ func (n *Node) applyEntry(e *raft.Entry) {
 func (n *Node) loadSnapshot(s *raft.Snapshot) {
 	size := n.deps.Store.LoadSnapshot(n.memory.State)
 	if uint64(size) != s.Size || n.deps.Machine.Load(n.memory.State[:size]) != statemachine.Intact {
-		n.running, n.unreadable = false, true
-		n.abandonRequests()
+		n.stop(SnapshotUnreadable)
 		return
 	}
 	n.counts.Loads++
@@ -54,7 +53,7 @@ func (n *Node) loadSnapshot(s *raft.Snapshot) {
 // snapshot can wear the flash, so the retry is delayed.
 func (n *Node) compactIfNeeded() {
 	now := n.deps.Clock.Now()
-	if !n.running || now < n.snapshotAt {
+	if !n.running() || now < n.snapshotAt {
 		return
 	}
 	through := n.applied

@@ -92,7 +92,7 @@ func (c *Caller) begin(stage callStage, request []byte) bool {
 
 // Answer takes the answer to the last request, or returns nil. The answer is valid until the next request. It is Refused
 // only if the request is too long, and Unknown only if the board was removed from its cluster meanwhile. Requests of a
-// removed board otherwise wait, as if it were cut off.
+// removed board otherwise wait, as if it were cut off. So do those of a board that has stopped.
 func (c *Caller) Answer() *Answer {
 	if c.stage != answered {
 		return nil
@@ -121,13 +121,14 @@ func (c *Caller) Poll(now raft.Instant) raft.Instant {
 		c.end(Refused, Reason(raft.TooLarge), nil)
 		return Never
 	}
+	if !n.running() {
+		return Never
+	}
 	if leader := n.driver.Node().Leader(); now >= c.sendAt || leader != c.leader {
 		c.leader, c.sendAt = leader, now+raft.Instant(n.settings.ElectionTimeout/4)
-		if n.running {
-			c.send()
-		}
+		c.send()
 	}
-	if c.stage == asking && c.isSent && n.running {
+	if c.stage == asking && c.isSent {
 		switch n.driver.Resolve(&c.point) {
 		case raft.ReadReady:
 			c.end(Done, OK, c.table.Query(c.request[CallHeaderBytes:][:c.length]))

@@ -26,7 +26,7 @@ type Output struct {
 // state machine includes every acknowledged command. Call it regularly, on
 // followers too.
 func (o *Output) MayDrive(n *Node) bool {
-	if !n.running {
+	if !n.running() {
 		o.term = 0
 		return false
 	}

@@ -76,10 +76,8 @@ type Node struct {
 	// The driver is the largest field and comes last, because small offsets
 	// need shorter instructions.
 	oldCopyCheck oldCopyCheck
-	running      bool
-	refusal      raft.Refusal // of the last start
-	unreadable   bool         // a required snapshot failed to load
-	oversized    bool         // the last snapshot did not fit
+	stopped      Reason // why the core is not started or no longer used; see [Node.reason]
+	oversized    bool   // the last snapshot did not fit
 	applied      raft.Index
 	snapshotAt   raft.Instant // earliest time of the next automatic snapshot
 	cell         int          // bytes for each applied entry that is remembered
@@ -121,8 +119,7 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 		return false
 	}
 	n.settings, n.deps, n.memory = *settings, *deps, *memory
-	n.running, n.unreadable = false, false
-	n.refusal = raft.Refusal{Code: raft.EmptyStore}
+	n.stopped = Reason(raft.EmptyStore)
 	n.cell = len(memory.Bytes) / len(memory.Applied)
 	n.counts = Counts{}
 	n.pending.until, n.pending.unanswered = 0, 0
@@ -139,32 +136,34 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 // stays out of the cluster and refuses all requests. Start applies the log from its
 // beginning, so before a second Start, put the machine back into its initial state.
 func (n *Node) Start() raft.Refusal {
-	n.running, n.unreadable = false, false
 	n.snapshotAt = 0
 	n.resetVolatile()
-	message, chunk := wire.Fit(uint32(min(len(n.memory.Frame), 1<<24)))
-	if n.settings.MaxMessageBytes > message || n.settings.ChunkBytes > chunk {
-		n.refusal = raft.Refusal{Code: raft.BadSettings}
-		return n.refusal
-	}
-	if n.deps.Machine.SnapshotBytes() > len(n.memory.State) {
-		n.refusal = raft.Refusal{Code: raft.Code(SnapshotTooLarge)}
-		return n.refusal
-	}
-	n.driver.HintAtSilence()
-	n.refusal = n.driver.Start(&n.settings.Settings, n.deps.Clock, n.deps.Store, n.deps.Transport)
-	if n.refusal.Code != raft.OK {
-		return n.refusal
+	refusal := n.startCore()
+	if n.stopped = Reason(refusal.Code); n.stopped != OK {
+		return refusal
 	}
 	if n.deps.Observer != nil {
 		n.driver.Observe(n.deps.Observer)
 		n.deps.Observer.Started(n.driver.Node())
 	}
-	n.running = true
-	if n.beginBoot() {
-		n.applyAndAnswer()
+	if !n.beginBoot() {
+		return raft.Refusal{Code: raft.Code(StoreOutdated)}
 	}
-	return n.refusal
+	n.applyAndAnswer()
+	return refusal
+}
+
+// startCore starts the driver, unless the node's memory is too small for the settings or the machine.
+func (n *Node) startCore() raft.Refusal {
+	message, chunk := wire.Fit(uint32(min(len(n.memory.Frame), 1<<24)))
+	if n.settings.MaxMessageBytes > message || n.settings.ChunkBytes > chunk {
+		return raft.Refusal{Code: raft.BadSettings}
+	}
+	if n.deps.Machine.SnapshotBytes() > len(n.memory.State) {
+		return raft.Refusal{Code: raft.Code(SnapshotTooLarge)}
+	}
+	n.driver.HintAtSilence()
+	return n.driver.Start(&n.settings.Settings, n.deps.Clock, n.deps.Store, n.deps.Transport)
 }
 
 // resetVolatile clears the state that does not survive a restart.
@@ -204,7 +203,7 @@ func (n *Node) Join(identity *raft.Identity) raft.Refusal {
 }
 
 // hasIdentity reports whether the node is running or has a pending identity.
-func (n *Node) hasIdentity() bool { return n.running || n.pending.until != 0 }
+func (n *Node) hasIdentity() bool { return n.running() || n.pending.until != 0 }
 
 // notEmpty returns the refusal for a second Bootstrap or Join.
 func (n *Node) notEmpty() raft.Refusal {
@@ -219,7 +218,7 @@ func (n *Node) Receive(frame []byte) {
 		n.receiveReplacement()
 		return
 	}
-	if !n.running {
+	if !n.running() {
 		n.checkPendingIdentity(damage)
 		return
 	}
@@ -241,6 +240,7 @@ func (n *Node) Receive(frame []byte) {
 	}
 	if !n.receiveSubmitted() && n.driver.Receive(&n.frame.Message, &n.frame.Payload).Code != raft.OK {
 		n.counts.Refused++
+		n.explainDivergence()
 	}
 	n.applyAndAnswer()
 }
@@ -261,11 +261,13 @@ func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 // that call may have changed its deadline.
 func (n *Node) Poll(now raft.Instant) raft.Instant {
 	deadline := n.requestReplacement(now)
-	if !n.running {
+	if !n.running() {
 		return min(deadline, n.bootstrapOrJoin(now))
 	}
 	n.driver.Wake()
-	n.applyAndAnswer()
+	if n.applyAndAnswer(); !n.running() {
+		return deadline
+	}
 	n.noteStanding(now)
 	deadline = min(deadline, n.driver.Deadline(), n.advanceGeneration(now))
 	if deadline > now && n.deps.Store.Tidy() {
@@ -309,7 +311,7 @@ func (n *Node) Status(into *Status) {
 	if n.pending.until != 0 {
 		into.Identity = n.pending.identity
 	}
-	if n.running {
+	if n.stopped == OK { // A core that has stopped by itself still shows how far it came.
 		into.Role, into.Term, into.Leader = core.Role(), core.Term(), core.Leader()
 		into.First, into.Last, into.Commit, into.Applied = n.stored.Base+1, core.Last(), core.Commit(), n.applied
 		into.Settled = index <= core.Commit() && configuration.Outgoing == 0
@@ -319,18 +321,28 @@ func (n *Node) Status(into *Status) {
 // Leads reports whether the node leads, and its term.
 func (n *Node) Leads() (raft.Term, bool) {
 	core := n.driver.Node()
-	return core.Term(), n.running && core.Role() == raft.Leader
+	return core.Term(), n.running() && core.Role() == raft.Leader
 }
 
-// reason returns why the node is not running, or OK.
+// reason returns why the node is not running, or OK. Any call to the driver can stop the core, so the node keeps no
+// record of that, and asks each time.
+//
+//go:noinline
 func (n *Node) reason() Reason {
-	switch {
-	case n.unreadable:
-		return SnapshotUnreadable
-	case n.refusal.Code != raft.OK:
-		return Reason(n.refusal.Code)
+	if n.stopped != OK {
+		return n.stopped
 	}
 	return Reason(n.driver.Node().Stopped())
+}
+
+// running reports whether the node takes part in its cluster. Otherwise it sends only what it takes to get an
+// identity, or to replace a board.
+func (n *Node) running() bool { return n.reason() == OK }
+
+// stop ends the use of a core that could go on.
+func (n *Node) stop(reason Reason) {
+	n.stopped = reason
+	n.abandonRequests()
 }
 
 // Counts returns the node's counters.

@@ -95,10 +95,9 @@ func (n *Node) saveHistory() {
 // stopOutdated stops a node whose store is outdated. Restarts do not undo
 // this.
 func (n *Node) stopOutdated() {
-	n.running, n.refusal = false, raft.Refusal{Code: raft.Code(StoreOutdated)}
 	n.history.outdated = 1
 	n.saveHistory()
-	n.abandonRequests()
+	n.stop(StoreOutdated)
 	n.refuse(0, StoreOutdated)
 }
 
@@ -200,6 +199,16 @@ func (n *Node) comparePeerRecord(m *raft.Message) {
 		n.stopOutdated()
 	default:
 		n.sendPeerRecord(wire.OldCopyCheck, m.From, &n.oldCopyCheck.claimed, m.Stamp)
+	}
+}
+
+// explainDivergence names the cause if the core has just stopped because its store is an old copy. The leader's
+// heartbeat often arrives before any peer's record, and a stopped node can't ask for one. But a heartbeat commits only
+// what this member has acknowledged, so one that goes beyond the log proves as much as a record.
+func (n *Node) explainDivergence() {
+	m, core := &n.frame.Message, n.driver.Node()
+	if n.deps.HistoryStore != nil && core.Stopped() == raft.Diverged && m.Kind == raft.Heartbeat && m.Commit > core.Last() {
+		n.stopOutdated()
 	}
 }
 

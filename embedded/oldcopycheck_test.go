@@ -1,6 +1,7 @@
 package embedded_test
 
 import (
+	"errors"
 	"math/rand/v2"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/flash"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/nor"
+	"github.com/driftless-raft/driftless/wire"
 )
 
 // noFaults makes a simulated flash reliable.
@@ -158,6 +160,40 @@ func TestAnOutdatedBoardStaysOutWithoutAnotherRecall(t *testing.T) {
 		t.Errorf("the board is %v, %v, and says %v", s.Role, s.Reason, old.answers[0].Reason)
 	}
 	old.refused(old.propose("a", "1"), embedded.StoreOutdated)
+}
+
+// The old copy's questions reach nobody, so the leader's heartbeat is all that it hears.
+func TestAnOldCopyThatOnlyHearsTheLeaderKnowsWhyItStops(t *testing.T) {
+	p := newFlashCluster(t, 1, 3)
+	old, other := p.followers()
+	image := old.copiedFlash(false)
+	leader := p.leader()
+	leader.write("a", "1")
+	p.run(2 * beat)
+	old.powerCut()
+	p.must(errors.Join(p.Cut(old.number, leader.number), p.Cut(old.number, other.number)))
+	old.flash = image
+	old.powerUp()
+	p.until("the board stops", func() bool { return old.status().Role == raft.Stopped })
+	if got := old.status().Reason; got != embedded.StoreOutdated {
+		t.Errorf("got %q, want %q", got, embedded.StoreOutdated)
+	}
+}
+
+// Two leaders in a term say nothing against this board's flash, so its owner must not be told to erase it.
+func TestABoardThatHearsASecondLeaderIsNotTakenForAnOutdatedOne(t *testing.T) {
+	p := newFlashCluster(t, 1, 3)
+	b, other := p.followers()
+	p.run(2 * timeout)
+	s := b.status()
+	heartbeat := raft.Message{
+		Kind: raft.Heartbeat, Cluster: s.Identity.Cluster, From: other.member, To: b.member, Term: s.Term, Commit: s.Last,
+	}
+	frame := make([]byte, frameBytes)
+	b.node.Receive(frame[:wire.Encode(&heartbeat, &raft.Payload{}, frame)])
+	if got, want := b.status().Reason, embedded.Reason(raft.Diverged); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
 
 // Also where an earlier program has run in between, which drops the history, and beside members that run it.

@@ -203,7 +203,7 @@ func (n *Node) answerStarted(tag uint32, reason Reason) {
 // refuseIfStopped refuses a request, and returns true, if the node is not
 // running.
 func (n *Node) refuseIfStopped(tag uint32) bool {
-	if n.running {
+	if n.running() {
 		return false
 	}
 	n.refuse(tag, n.reason())
@@ -231,7 +231,7 @@ func (n *Node) respond(tag uint32, outcome Outcome, body []byte) {
 
 func (n *Node) refuse(tag uint32, reason Reason) {
 	n.answer = Answer{Tag: tag, Outcome: Refused, Reason: reason}
-	if n.running && reason != Reason(raft.NotEmpty) {
+	if n.running() && reason != Reason(raft.NotEmpty) {
 		n.answer.Leader = n.driver.Node().Leader().ID
 	}
 	n.deps.Client.Answered(&n.answer)

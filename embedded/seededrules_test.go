@@ -24,11 +24,8 @@ var countedRules = []string{
 // check judges the status of a board that has power.
 func (w *world) check(b *seededBoard) {
 	s := b.status()
-	if b.fate == setBack && w.Now() < b.stopsBy && s.Reason == embedded.Reason(raft.Diverged) {
-		return // The core may notice the missing entries first. The board must still learn the cause in time.
-	}
 	b.hasStopped = s.Reason != embedded.OK && s.Reason != embedded.Reason(raft.EmptyStore)
-	if b.mustBeSilent() {
+	if b.hasStopped {
 		w.events[stoppedIsSilent]++
 	}
 	life, isKnown := w.owners[s.Identity.Self]
@@ -81,9 +78,6 @@ func (w *world) checkMembers(next *raft.Configuration) {
 	}
 }
 
-// mustBeSilent leaves out a known finding, unless -known is set: a board whose flash has failed goes on sending.
-func (b *seededBoard) mustBeSilent() bool { return b.hasStopped && (b.fate != wornOut || *checksKnown) }
-
 // drivesIfItMust leaves out a known finding, unless -known is set: a leader whose transfer has failed gets no lease for
 // the rest of its term, so no board drives until the next election.
 func (b *seededBoard) drivesIfItMust() bool {
@@ -96,7 +90,7 @@ func (w *world) checkSent(b *seededBoard, frame []byte) {
 	if raft.MessageKind(frame[5]) == raft.TimeoutNow {
 		b.handedOverIn, _ = b.Leads()
 	}
-	if !b.mustBeSilent() {
+	if !b.hasStopped {
 		return
 	}
 	var f wire.Frame

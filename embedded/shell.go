@@ -59,6 +59,10 @@ type Console interface {
 //
 //	the snapshot does not fit term=4 us=9912007
 //
+// A node that stops, or does not start, takes no part in its cluster. The shell says why once, and in each status:
+//
+//	stopped: the storage failed us=9950114
+//
 // The shell allocates nothing, and no line can harm it.
 type Shell struct {
 	node    *Node
@@ -80,6 +84,7 @@ type Shell struct {
 	extension ShellExtension
 	leads     raft.Term // the last announced term of leadership; 0 if not leading
 	oversized bool      // a snapshot that does not fit was announced
+	stopped   Reason    // the node's reason, as far as the console knows it
 }
 
 // A ShellExtension extends a shell with text commands for the program's state
@@ -103,16 +108,23 @@ type ShellExtension interface {
 // Init connects the shell to a node and a console.
 func (s *Shell) Init(n *Node, c Console) {
 	s.node, s.console = n, c
-	s.length, s.refusal, s.leads, s.oversized = 0, "", 0, false
+	s.length, s.refusal, s.leads, s.oversized, s.stopped = 0, "", 0, false, OK
 }
 
 // Extend adds an executor's statistics and a program's own commands to the
 // shell.
 func (s *Shell) Extend(e *Executor, v ShellExtension) { s.executor, s.extension = e, v }
 
-// Announce prints a line if the node has gained or lost leadership, or its
+// Announce prints a line if the node has stopped, has gained or lost leadership, or its
 // snapshot has ceased to fit. Call it after polling the node.
 func (s *Shell) Announce() {
+	reason := s.node.reason()
+	if reason != s.stopped && reason != OK && reason != Reason(raft.EmptyStore) {
+		s.write("stopped: ")
+		s.write(reason.String())
+		s.printTime()
+	}
+	s.stopped = reason
 	term, leads := s.node.Leads()
 	if s.node.oversized && !s.oversized {
 		s.announce(SnapshotTooLarge.String(), term)
@@ -134,6 +146,11 @@ func (s *Shell) Announce() {
 func (s *Shell) announce(what string, term raft.Term) {
 	s.write(what)
 	s.printNumber(" term=", uint64(term))
+	s.printTime()
+}
+
+// printTime ends an announcement.
+func (s *Shell) printTime() {
 	s.printNumber(" us=", uint64(s.node.deps.Clock.Now())/1000)
 	s.write("\n")
 }

@@ -72,6 +72,9 @@ func (s *Shell) Answered(a *Answer) {
 			}
 		}
 	case Refused:
+		if a.Tag == 0 && a.Reason == s.node.reason() {
+			s.stopped = a.Reason // Announce need not repeat this line.
+		}
 		s.write("refused ")
 		s.write(a.Reason.String())
 		if a.Leader != 0 {

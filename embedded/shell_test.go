@@ -176,6 +176,21 @@ func TestAShellSaysWhenTheBoardComesToLeadAndCeasesTo(t *testing.T) {
 	}
 }
 
+func TestAShellSaysOnceWhyTheBoardHasStopped(t *testing.T) {
+	term := newTerminal()
+	term.enter("bootstrap 7 1/b 1/b")
+	term.until(term.now + 2000*millisecond)
+	term.store.failed = true
+	term.enter("")
+	for range 3 {
+		term.shell.Announce()
+	}
+	want := fmt.Sprintf("stopped: the storage failed us=%d\n", term.Now()/1000)
+	if got := term.said.String(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func FuzzShell(f *testing.F) {
 	f.Add("bootstrap 7 1/b 1/b\n#2 propose 00\n#3 read stale 00\nstatus\n")
 	f.Add("join 7 1/b\nchange 1/b +2/c\ntransfer 1/b\ncompact\napplied 0\nlog\nlog 3\nstats\nhelp\n")

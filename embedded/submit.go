@@ -6,7 +6,7 @@ import "github.com/driftless-raft/driftless/raft"
 // There is no answer. Like a frame, the command may be lost, repeated or overtaken, so
 // submit the state that is wanted, not a step, until the machine shows it.
 func (n *Node) Submit(command []byte) {
-	if !n.running {
+	if !n.running() {
 		return
 	}
 	core := n.driver.Node()
