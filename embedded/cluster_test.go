@@ -35,6 +35,14 @@ type testServer struct {
 	on          bool
 	answers     map[uint32]embedded.Answer
 	tag         uint32
+	ignores     raft.MessageKind // or 0
+}
+
+// Receive implements [lockstep.Server].
+func (b *testServer) Receive(frame []byte) {
+	if raft.MessageKind(frame[5]) != b.ignores {
+		b.node.Receive(frame)
+	}
 }
 
 // newTestCluster creates boards and bootstraps the first few. The rest are

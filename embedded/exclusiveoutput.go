@@ -24,7 +24,8 @@ type Output struct {
 
 // MayDrive reports whether the board may drive the output for Hold. If so, its
 // state machine includes every acknowledged command. Call it regularly, on
-// followers too.
+// followers too. A leader whose transfer has failed can hold no lease in its term,
+// so MayDrive has it transfer leadership again, to any voter.
 func (o *Output) MayDrive(n *Node) bool {
 	if !n.running() {
 		o.term = 0
@@ -41,6 +42,7 @@ func (o *Output) MayDrive(n *Node) bool {
 	if o.term != core.Term() {
 		o.term, o.since = core.Term(), now
 	}
+	n.repeatHandover(now)
 	return refusal.Code == raft.OK && n.driver.Resolve(&point) == raft.ReadReady && raft.Duration(now-o.since) > o.takeoverDelay(n)
 }
 

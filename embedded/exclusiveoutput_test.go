@@ -66,3 +66,64 @@ func TestNeverTwoBoardsDriveTheOutput(t *testing.T) {
 		t.Errorf("the output was driven in %d of 12,000 steps, by %v, with %d changes", driven, drivers, changes)
 	}
 }
+
+// driveFor has all boards ask for the output for some time, and returns the one that may drive in the end, or nil.
+func (p *testCluster) driveFor(length raft.Instant) (driver *testServer) {
+	outputs := make([]embedded.Output, len(p.boards))
+	for end := p.Now() + length; p.Now() < end; p.run(beat) {
+		driver = nil
+		for i, b := range p.boards {
+			if b.on && outputs[i].MayDrive(&b.node) {
+				driver = b
+			}
+			if b.on {
+				p.must(b.Wake())
+			}
+		}
+	}
+	return driver
+}
+
+// failTransfer has the leader hand over to a board that has just lost its power.
+func (p *testCluster) failTransfer(to *testServer) {
+	leader := p.leader()
+	p.run(timeout)
+	to.powerCut()
+	leader.ask(func(tag uint32) { leader.Transfer(tag, to.member) })
+}
+
+func TestABoardDrivesAgainAfterATransferHasFailed(t *testing.T) {
+	p := newTestCluster(t, 3, 3)
+	target, other := p.followers()
+	p.failTransfer(target)
+	if got := p.driveFor(3 * timeout); got != other {
+		t.Errorf("got no output from board %d after three election timeouts, want it to drive", other.number)
+	}
+}
+
+// One voter answers heartbeats, but does not campaign when it is told to.
+func TestALeaderThatHandsOverAgainTriesTheVotersInTurn(t *testing.T) {
+	for deaf := range 4 {
+		p := newTestCluster(t, 5, 5)
+		leader := p.leader()
+		p.boards[(leader.number+deaf)%5].ignores = raft.TimeoutNow
+		p.failTransfer(p.boards[(leader.number+(deaf+1)%4)%5])
+		if p.driveFor(6*timeout) == nil {
+			t.Errorf("with follower %d unable to campaign, got no board that drives, want one", deaf)
+		}
+	}
+}
+
+func TestALeaderKeepsItsTermAfterATransferToABoardThatLags(t *testing.T) {
+	p := newTestCluster(t, 3, 3)
+	leader := p.leader()
+	lagging, _ := p.followers()
+	lagging.powerCut()
+	leader.write("a", "1")
+	want := leader.status().Term
+	leader.ask(func(tag uint32) { leader.Transfer(tag, lagging.member) })
+	p.driveFor(10 * timeout)
+	if got := leader.status().Term; got != want {
+		t.Errorf("got term %d, want %d", got, want)
+	}
+}

@@ -88,6 +88,7 @@ type Node struct {
 	settings     Settings
 	history      storedHistory
 	replacement  replacement
+	handover     handover
 
 	// Scratch variables that are too large for the stack or would escape
 	// through an interface.
@@ -168,7 +169,7 @@ func (n *Node) startCore() raft.Refusal {
 
 // resetVolatile clears the state that does not survive a restart.
 func (n *Node) resetVolatile() {
-	n.applied, n.oversized = 0, false
+	n.applied, n.oversized, n.handover.term = 0, false, 0
 	for i := range n.memory.Requests {
 		n.memory.Requests[i].kind = free
 	}
@@ -247,6 +248,9 @@ func (n *Node) Receive(frame []byte) {
 
 // Send implements [raft.Transport].
 func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
+	if m.Kind == raft.TimeoutNow {
+		n.noteHandover(m.Term)
+	}
 	size := wire.Encode(m, payload, n.memory.Frame)
 	if size == 0 {
 		n.counts.Unsent++ // to the driver this is a lost message

@@ -15,9 +15,8 @@ import (
 )
 
 var (
-	firstSeed   = flag.Uint64("first-seed", 1, "the first seed of the simulated boards")
-	seedCount   = flag.Uint64("seeds", 40, "how many seeds to run")
-	checksKnown = flag.Bool("known", false, "also check what the boards are known to get wrong")
+	firstSeed = flag.Uint64("first-seed", 1, "the first seed of the simulated boards")
+	seedCount = flag.Uint64("seeds", 40, "how many seeds to run")
 )
 
 // longSweep is how many seeds must evaluate every counted rule.
@@ -243,7 +242,7 @@ func (w *world) settle() {
 	w.pass(timeout)
 	w.await("answers, equal voters and a driven output", func() bool {
 		leader := w.leader()
-		return leader != nil && leader.drivesIfItMust() && !slices.ContainsFunc(w.boards, func(b *seededBoard) bool {
+		return leader != nil && leader.drivesUntil > leader.Now() && !slices.ContainsFunc(w.boards, func(b *seededBoard) bool {
 			s := b.status()
 			return b.onCall != nil || len(b.open) > 0 || b.state.count != w.count() || s.Applied != leader.status().Last ||
 				s.Configuration.Find(s.Identity.Self)&s.Configuration.Voters == 0 ||

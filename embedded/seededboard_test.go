@@ -36,13 +36,12 @@ type seededBoard struct {
 	heardAt     map[raft.Member]raft.Instant // by its own clock
 	followedAt  raft.Instant                 // when it last ran without leading
 
-	state        *tallyMachine
-	caller       embedded.Caller
-	shell        embedded.Shell
-	output       embedded.Output
-	handedOverIn raft.Term // the last in which it told a peer to campaign
-	driveAt      raft.Instant
-	drivesUntil  raft.Instant // by its own clock
+	state       *tallyMachine
+	caller      embedded.Caller
+	shell       embedded.Shell
+	output      embedded.Output
+	driveAt     raft.Instant
+	drivesUntil raft.Instant // by its own clock
 
 	tags    uint32
 	open    map[uint32]func(*embedded.Answer)

@@ -78,18 +78,9 @@ func (w *world) checkMembers(next *raft.Configuration) {
 	}
 }
 
-// drivesIfItMust leaves out a known finding, unless -known is set: a leader whose transfer has failed gets no lease for
-// the rest of its term, so no board drives until the next election.
-func (b *seededBoard) drivesIfItMust() bool {
-	return b.drivesUntil > b.Now() || b.handedOverIn == b.status().Term && !*checksKnown
-}
-
 // checkSent judges a frame that a board sends. A stopped one still takes part in replace, to say why it can't join.
 func (w *world) checkSent(b *seededBoard, frame []byte) {
 	w.startOf[wire.BootID(frame)] = b.starts
-	if raft.MessageKind(frame[5]) == raft.TimeoutNow {
-		b.handedOverIn, _ = b.Leads()
-	}
 	if !b.hasStopped {
 		return
 	}
