@@ -244,6 +244,14 @@ func (c *Caller) Load(from []byte) statemachine.Damage {
 	return c.table.Wrapped().Load(from)
 }
 
+// programsCommand returns an entry's command without what a Caller has added. A greeting has none.
+func programsCommand(entry []byte) (command []byte, isGreeting bool) {
+	if !isMarked(entry) {
+		return entry, false
+	}
+	return entry[CallHeaderBytes:], entry[markBytes] == 0
+}
+
 func isMarked(bytes []byte) bool {
 	return len(bytes) >= CallHeaderBytes && binary.LittleEndian.Uint32(bytes) == callMark
 }

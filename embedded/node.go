@@ -126,6 +126,7 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 	n.pending.until, n.pending.unanswered = 0, 0
 	n.oldCopyCheck.claimed.Generation.BootID = 0
 	n.replacement.id, n.replacement.isNew, n.replacement.self = 0, false, raft.Identity{}
+	n.replacement.untouched = 0
 	n.resetVolatile()
 	return true
 }

@@ -40,6 +40,7 @@ type replacement struct {
 	reason        Reason // why it is not done yet
 	nonce         uint64
 	sendAt, until raft.Instant
+	untouched     raft.ID // of a command that was done without a change, until the shell has said so
 
 	self    raft.Identity                 // of [Node.StandBy]
 	isNew   bool                          // it has joined since its start, and knows of no committed configuration with itself
@@ -193,9 +194,13 @@ func (n *Node) answerReplacement() raft.ID {
 		n.takeOffer()
 		return raft.ID(m.Last)
 	case kind == replaceResult && m.Offset == r.nonce:
+		isFirst := r.reason == NoAnswer
 		r.reason = Reason(m.LogTerm)
 		if self := n.knownIdentity().Self; r.reason == OK && r.id == self.ID && members.Find(self) == 0 {
 			r.reason = SameID // The voter is another board, unless this one lags.
+		}
+		if r.reason == OK && isFirst {
+			r.untouched = r.id
 		}
 		if r.reason == OK {
 			n.endReplacement(Done)

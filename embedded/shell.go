@@ -59,6 +59,11 @@ type Console interface {
 //
 //	the snapshot does not fit term=4 us=9912007
 //
+// If replace finds a running voter, it is done too, because it may have been typed again. A second line tells that
+// from a replacement:
+//
+//	nothing to replace: board 2 is a running voter
+//
 // A node that stops, or does not start, takes no part in its cluster. The shell says why once, and in each status:
 //
 //	stopped: the storage failed us=9950114
@@ -95,7 +100,7 @@ type ShellExtension interface {
 	// Parse turns a line into a command or a question for the machine. It returns the
 	// length, or 0 if the line is neither.
 	Parse(line, into []byte) (length int, question bool)
-	// Print writes a command as text.
+	// Print writes a command as text. That of a [Caller] comes as the program gave it, once for each time it was sent.
 	Print(to Console, command []byte)
 	// PrintResponse writes a response as text, or returns false to have it
 	// printed in hexadecimal.
@@ -115,16 +120,21 @@ func (s *Shell) Init(n *Node, c Console) {
 // shell.
 func (s *Shell) Extend(e *Executor, v ShellExtension) { s.executor, s.extension = e, v }
 
-// Announce prints a line if the node has stopped, has gained or lost leadership, or its
+// Announce prints a line if the node has stopped, has gained or lost leadership, has found nothing to replace, or if its
 // snapshot has ceased to fit. Call it after polling the node.
 func (s *Shell) Announce() {
 	reason := s.node.reason()
 	if reason != s.stopped && reason != OK && reason != Reason(raft.EmptyStore) {
 		s.write("stopped: ")
-		s.write(reason.String())
+		s.printReason(reason)
 		s.printTime()
 	}
 	s.stopped = reason
+	if r := &s.node.replacement; r.untouched != 0 {
+		s.printNumber("nothing to replace: board ", uint64(r.untouched))
+		s.write(" is a running voter\n")
+		r.untouched = 0
+	}
 	term, leads := s.node.Leads()
 	if s.node.oversized && !s.oversized {
 		s.announce(SnapshotTooLarge.String(), term)

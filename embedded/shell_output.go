@@ -76,7 +76,7 @@ func (s *Shell) Answered(a *Answer) {
 			s.stopped = a.Reason // Announce need not repeat this line.
 		}
 		s.write("refused ")
-		s.write(a.Reason.String())
+		s.printReason(a.Reason)
 		if a.Leader != 0 {
 			s.printNumber(", ", uint64(a.Leader))
 			s.write(" leads")
@@ -91,11 +91,36 @@ func (s *Shell) Answered(a *Answer) {
 	s.write("\n")
 }
 
+// printReason describes a reason. A board that stands by knows its ID, so it names the one command that takes it back
+// into its cluster. The answer to replace has the reason of another board, and gets no such advice.
+func (s *Shell) printReason(reason Reason) {
+	id, advice := s.node.replacement.self.Self.ID, ""
+	switch {
+	case id == 0:
+	case reason == ClusterExists:
+		advice = "the cluster already exists: type"
+	case reason != s.node.reason():
+	case reason == Reason(raft.EmptyStore):
+		advice = "the store is empty: if the cluster exists, type"
+	case reason == StoreOutdated:
+		advice = "the store is an older copy: erase it, and type"
+	}
+	if advice == "" {
+		s.write(reason.String())
+		return
+	}
+	s.write(advice)
+	s.printNumber(" replace ", uint64(id))
+}
+
 // printStatus prints the node's status and the core's fingerprint.
 func (s *Shell) printStatus(tag uint32) {
 	t := &s.status
 	s.node.Status(t)
 	s.printTag(tag)
+	if t.Identity.Self.ID == 0 {
+		t.Identity.Self.ID = s.node.replacement.self.Self.ID
+	}
 	s.write("done self=")
 	s.printMember(t.Identity.Self)
 	s.write(" role=")
@@ -120,7 +145,7 @@ func (s *Shell) printStatus(tag uint32) {
 	}
 	if reason != OK {
 		s.write(" ")
-		s.write(reason.String())
+		s.printReason(reason)
 	}
 	s.write("\n")
 }
@@ -165,15 +190,18 @@ func (s *Shell) printAppliedHex() {
 
 func (s *Shell) describeApplied() {
 	s.write(" ")
+	command, isGreeting := programsCommand(s.applied.Command)
 	switch {
 	case s.applied.Kind == raft.ConfigurationChange:
 		s.write("other members")
 	case s.applied.Kind == raft.NoOp:
 		s.write("a new leader")
+	case isGreeting:
+		s.write("a new caller")
 	case s.extension == nil:
-		s.printHex(s.applied.Command)
+		s.printHex(command)
 	default:
-		s.extension.Print(s.console, s.applied.Command)
+		s.extension.Print(s.console, command)
 	}
 }
 

@@ -3,6 +3,7 @@ package embedded_test
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -187,6 +188,93 @@ func TestAShellSaysOnceWhyTheBoardHasStopped(t *testing.T) {
 	}
 	want := fmt.Sprintf("stopped: the storage failed us=%d\n", term.Now()/1000)
 	if got := term.said.String(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// A console is a shell on one board of a cluster.
+type console struct {
+	strings.Builder
+	shell embedded.Shell
+	board *testServer
+}
+
+// Write implements [embedded.Console].
+func (c *console) Write(text []byte) { c.Builder.Write(text) }
+
+// restartWithConsole restarts a board with a shell, and has it stand by for its ID.
+func (b *testServer) restartWithConsole() *console {
+	c := &console{board: b}
+	c.shell.Init(&b.node, c)
+	b.powerCut()
+	b.client = &c.shell
+	b.powerUp()
+	b.StandBy(7, b.member.ID)
+	return c
+}
+
+// enter types a line, and returns what the shell has said after ten election timeouts, apart from changes of its role.
+func (c *console) enter(line string) string {
+	c.Reset()
+	for _, b := range []byte(line + "\n") {
+		c.shell.HandleByte(b)
+	}
+	c.board.testCluster.must(c.board.Wake())
+	c.board.testCluster.run(10 * timeout)
+	c.shell.Announce()
+	return regexp.MustCompile(`(leads|follows) term=.*\n`).ReplaceAllString(c.String(), "")
+}
+
+// erase empties a board's store, and returns the console of its next start.
+func (b *testServer) erase() *console {
+	b.testCluster.leader().write("a", "1")
+	b.empty = true
+	b.powerCut()
+	b.testCluster.must(b.Wipe())
+	b.powerUp()
+	return b.restartWithConsole()
+}
+
+func TestAnErasedBoardShowsItsIDAndTheCommandThatTakesItBack(t *testing.T) {
+	erased, _ := newTestCluster(t, 3, 3).followers()
+	c, id := erased.erase(), erased.number
+	for _, test := range []struct{ line, want string }{
+		{"status", fmt.Sprintf(`^done self=%d/0 .* the store is empty: if the cluster exists, type replace %[1]d\n$`, id)},
+		{fmt.Sprintf("bootstrap 7 %d/1 1/1 2/1 3/1", id), fmt.Sprintf(`^refused the cluster already exists: type replace %d\n$`, id)},
+	} {
+		if got := c.enter(test.line); !regexp.MustCompile(test.want).MatchString(got) {
+			t.Errorf("%s: got %q, want %q", test.line, got, test.want)
+		}
+	}
+}
+
+func TestOnlyAnOldCopyItselfAdvisesToReplaceItsOwnID(t *testing.T) {
+	p := newFlashCluster(t, 1, 3)
+	old, other := p.followers()
+	image := old.copiedFlash(false)
+	own, others := old.restartWithConsole(), other.restartWithConsole()
+	old.powerCut()
+	old.flash = image
+	old.powerUp()
+	old.StandBy(7, old.member.ID)
+	line := fmt.Sprint("replace ", old.number)
+	p.run(timeout)
+	got := [2]string{own.String(), others.enter(line)}
+	want := [2]string{
+		"refused the store is an older copy: erase it, and type " + line + "\n",
+		"refused " + embedded.StoreOutdated.String() + "\n",
+	}
+	if got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestReplaceSaysWhenItHasChangedNothing(t *testing.T) {
+	erased, _ := newTestCluster(t, 3, 3).followers()
+	c, line := erased.erase(), fmt.Sprint("replace ", erased.number)
+	got := [2]string{c.enter(line), c.enter(line)}
+	want := [2]string{"done\n", fmt.Sprintf("done\nnothing to replace: board %d is a running voter\n", erased.number)}
+	if got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

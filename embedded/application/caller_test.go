@@ -65,3 +65,10 @@ func TestAProgramKeepsItsOwnCommandNamedReplace(t *testing.T) {
 	})
 	d.expect("replace 1", "done 07")
 }
+
+func TestTheLogShowsCallsAsTheProgramMadeThem(t *testing.T) {
+	d := &fakeBoard{t: t}
+	runRequests(d, flash.New(w25q16jv.shape, noFaults{}), "\x04\x05")
+	d.enter("propose 06")
+	d.expect("log", "log 1 a new leader\nlog 2 a new caller\nlog 3 0405\nlog 4 06\ndone")
+}
