@@ -56,7 +56,8 @@ func task(now raft.Instant) raft.Instant {
 	if answer := caller.Answer(); answer != nil {
 		waiting-- // Only a removed board gets the outcome Unknown. To repeat the part could count it twice.
 		// The response is the state just after this board's part, so only one board sees a box become full.
-		if answer.Outcome == embedded.Done && numberIn(answer.Body)%partsInBox == 0 {
+		// A state of more than 32 bytes is too long for a response: it is then Done, with a Reason and no body.
+		if answer.Outcome == embedded.Done && answer.Reason == embedded.OK && numberIn(answer.Body)%partsInBox == 0 {
 			lightUntil = now + 1000*millisecond
 		}
 	}
