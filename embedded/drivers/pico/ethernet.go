@@ -132,12 +132,14 @@ func sendTo(to byte, kind uint16, frame []byte) {
 	binary.BigEndian.PutUint16(outgoing[typeAt:], kind)
 	length := max(headerBytes+copy(outgoing[headerBytes:], frame), shortestFrame)
 	holdNetwork() // the end of a frame of ours need not wake the frame task
-	sent, signalled := sendFrame(outgoing[:length])
+	result := sendFrame(outgoing[:length])
 	releaseNetwork()
-	if sent {
-		health.pinIsDead = !signalled
-	} else {
+	switch result {
+	case notSent:
 		health.repair(sendFailed)
+	case signalled, onlyFlagged:
+		health.pinIsDead = result == onlyFlagged
+	case onlyRead:
 	}
 }
 

@@ -28,6 +28,7 @@ const (
 	snSR        = socketBlock + 0x03
 	snRXBufSize = socketBlock + 0x1e
 	snTXBufSize = socketBlock + 0x1f
+	snTXRD      = socketBlock + 0x22
 	snTXWR      = socketBlock + 0x24
 	snRXRSR     = socketBlock + 0x26
 	snRXRD      = socketBlock + 0x28
@@ -126,16 +127,34 @@ func openSocket(address []byte) (ok bool) {
 	return socketCommand(commandOpen) && snSR.reaches(0xff, statusMACRAW)
 }
 
-// sendFrame returns once the frame has left, so the next one always finds an empty buffer.
-// It also reports whether the interrupt pin has signalled that.
-func sendFrame(frame []byte) (sent, signalled bool) {
+// A sendResult says whether a frame has left, and how the chip has shown that.
+type sendResult uint8
+
+const (
+	notSent     sendResult = iota
+	signalled              // by SEND_OK and the interrupt pin
+	onlyFlagged            // by SEND_OK, so the pin does not work
+	onlyRead               // by the read pointer, which says nothing about the pin
+)
+
+// sendFrame returns once the frame has left, so the next one always finds an empty buffer. Users of the chip report
+// that it sometimes omits SEND_OK, so a send has failed only if the chip has not read the frame either.
+func sendFrame(frame []byte) (result sendResult) {
 	at := snTXWR.read16()
+	end := at + uint16(len(frame))
 	(txBlock + location(at)).write(frame)
-	snTXWR.write16(at + uint16(len(frame)))
-	sent = socketCommand(commandSend) && snIR.reaches(eventSendOK, eventSendOK)
-	signalled = interruptAsserted()
+	snTXWR.write16(end)
+	switch {
+	case !socketCommand(commandSend):
+	case snIR.reaches(eventSendOK, eventSendOK):
+		if result = onlyFlagged; interruptAsserted() {
+			result = signalled
+		}
+	case snTXRD.read16() == end:
+		result = onlyRead
+	}
 	snIR.write8(eventSendOK)
-	return sent, signalled
+	return result
 }
 
 // waitingBytes returns how much the chip has received. The count may change between its two

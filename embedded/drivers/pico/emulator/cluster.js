@@ -73,6 +73,7 @@ export class Pico {
 		for (const bit of [0, 1, 2]) chip.gpio[idPin + bit].setInputValue(((this.jumpers >> bit) & 1) === 0);
 		if (cluster.switch) {
 			this.spi = new SPI(chip);
+			this.spi.w5500.omitsSendOK = () => cluster.missingFlags > 0 && cluster.random() < cluster.missingFlags;
 			this.spi.w5500.onSend = (frame) => this.forwards && cluster.switch?.carry(this, frame, chip.now);
 		} else {
 			chip.lines.forEach((uart, number) => (uart.onSend = (byte) => cluster.carry(this, number, byte, chip.now)));
@@ -155,14 +156,16 @@ export class Cluster {
 
 	/**
 	 * With the option ethernet, the boards have a W5500, and their switch loses a share of the frames.
+	 * A share of those that they send may lack the flag SEND_OK.
 	 * @param {{uf2: Buffer, times: import('./flash.js').Times, seed: number,
-	 *   boards?: number, ethernet?: {loss: number}}} options
+	 *   boards?: number, ethernet?: {loss: number, missingFlags?: number}}} options
 	 */
 	constructor({ uf2, times, seed, boards = 3, ethernet }) {
 		this.random = generator(seed);
 		this.boards = Array.from({ length: boards }, (_, i) => new Pico(this, i + 1, new Flash(times, this.random)));
 		for (const board of this.boards) board.flash.install(uf2);
 		this.switch = ethernet && new Switch(this.boards, this.random, ethernet.loss);
+		this.missingFlags = ethernet?.missingFlags ?? 0;
 	}
 
 	/** Carries a byte from a UART0 to the next board's UART1, or back. @param {Pico} from @param {number} uart @param {number} byte @param {number} at */

@@ -65,10 +65,10 @@ function assertFits(t, uf2, cluster) {
 	const half = cluster.leader().figure('stats', 'stacksize') / 2;
 	const got = `${flash} bytes of flash, ${ram} of RAM, ${stack} of the stack`;
 	t.diagnostic(got);
-	assert.ok(flash <= 112 << 10 && ram <= 48 << 10 && stack <= half, `got ${got}, want 112 KiB, 48 KiB and ${half} at most`);
+	assert.ok(flash <= 96 << 10 && ram <= 40 << 10 && stack <= half, `got ${got}, want 96 KiB, 40 KiB and ${half} at most`);
 }
 
-test('the firmware takes at most 112 KiB of flash and 48 KiB of RAM, and half its stack', (t) => {
+test('the firmware takes at most 96 KiB of flash and 40 KiB of RAM, and half its stack', (t) => {
 	const cluster = start({ uf2: forFive, boards: 5 });
 	run(cluster, 2);
 	assertFits(t, forFive, cluster);
@@ -144,6 +144,18 @@ for (const [part, message] of /** @type {const} */ ([
 		assertRecovers(cluster);
 	});
 }
+
+test('frames that leave without SEND_OK are no fault of the chip or of its pin', () => {
+	const { cluster } = running();
+	const from = cluster.boards.map((board) => board.lines.length);
+	cluster.missingFlags = 0.3;
+	cluster.pass(5 * second);
+	const got = cluster.boards.map((board, i) => ({
+		said: board.lines.slice(from[i]),
+		faults: board.figure('stats', 'ethfaults'),
+	}));
+	assert.deepEqual(got, Array(3).fill({ said: [], faults: 0 }));
+});
 
 test('a chip that resets itself is set up again', () => {
 	const { cluster, follower } = running();

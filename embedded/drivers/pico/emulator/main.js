@@ -1,5 +1,6 @@
 // Runs a firmware on emulated Picos and cuts their power. The same arguments give the same run.
 // The boards are three plain Picos, or with --ethernet that many on a switch which loses a share of the frames.
+// Their chips then also send one frame in a hundred without the flag SEND_OK.
 //
 //	node main.js [--times typical|maximum] [--cuts 100] [--seed 1] [--ethernet 3..7 [--loss 0.02]] firmware.uf2
 
@@ -36,7 +37,7 @@ function spread(delays) {
 	return `median ${at(0.5)} s, 95th percentile ${at(0.95)} s, longest ${at(1)} s`;
 }
 
-const ethernet = values.ethernet ? { loss } : undefined;
+const ethernet = values.ethernet ? { loss, missingFlags: 0.01 } : undefined;
 const cluster = new Cluster({ uf2: readFileSync(positionals[0]), times: dataSheet[times], seed, boards, ethernet });
 const { failures, timeout, delays, late, widths, replacements, client } = run(cluster, cuts);
 const erases = cluster.boards.reduce((sum, board) => sum + board.flash.counts.erase, 0);

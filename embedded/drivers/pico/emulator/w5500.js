@@ -44,6 +44,8 @@ export class W5500 {
 	hung;
 	/** Whether the chip has reset itself since the last OPEN. Misuse is then not the driver's fault. */
 	surprised = false;
+	/** Draws whether a frame leaves without SEND_OK, as users of the real chip report. */
+	omitsSendOK = () => false;
 	/** @type {(frame: Buffer) => void} */
 	onSend = () => {};
 	/** @type {(asserted: boolean) => void} */
@@ -230,7 +232,7 @@ export class W5500 {
 			if (this.sending !== frame || this.hung === 'sender' || !this.linked) return;
 			this.sending = undefined;
 			socket.writeUInt16BE(to, snTXRD);
-			this.signal(sendOKEvent);
+			if (!this.omitsSendOK()) this.signal(sendOKEvent);
 			this.onSend(frame);
 		});
 	}
