@@ -33,6 +33,7 @@ var (
 	inputs = [...]string{
 		raft.Tick: "tick", raft.Propose: "propose", raft.Change: "change", raft.Transfer: "transfer", raft.Read: "read",
 		raft.Failed: "failed", raft.Persisted: "persisted", raft.EntriesSent: "sent", raft.Compact: "compact", raft.SnapshotChecked: "checked",
+		raft.PeerLost: "peer lost",
 	}
 	messages = [...]string{
 		raft.PreVote: "receive PreVote", raft.PreVoteReply: "receive PreVoteReply", raft.Vote: "receive Vote", raft.VoteReply: "receive VoteReply",
