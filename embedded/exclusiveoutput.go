@@ -20,6 +20,9 @@ type Output struct {
 	Hold  raft.Duration
 	term  raft.Term // in which this board was seen to lead
 	since raft.Instant
+
+	retryAt raft.Instant // of a transfer that has failed
+	target  uint32       // the slot that was last tried
 }
 
 // MayDrive reports whether the board may drive the output for Hold. If so, its
@@ -42,8 +45,34 @@ func (o *Output) MayDrive(n *Node) bool {
 	if o.term != core.Term() {
 		o.term, o.since = core.Term(), now
 	}
-	n.repeatHandover(now)
+	o.repeatHandover(n, now)
 	return refusal.Code == raft.OK && n.driver.Resolve(&point) == raft.ReadReady && raft.Duration(now-o.since) > o.takeoverDelay(n)
+}
+
+// repeatHandover ends a term in which no board can drive any more. Once a leader has told a peer to campaign, that
+// message may arrive at any later time, so the core grants no lease even if the transfer fails (§6.4.1). A healthy
+// cluster has no other reason to begin a new term.
+//
+// It goes by that message, and not by the missing lease: a slow network denies leases too, and elections would only make
+// it slower. The voters take turns, because one that answers may still be unable to campaign.
+func (o *Output) repeatHandover(n *Node, now raft.Instant) {
+	hasHandedOver := n.handedOverIn == o.term
+	if hasHandedOver && now < o.retryAt {
+		return
+	}
+	// An attempt lasts for about one election timeout, and the leader takes commands only in between.
+	if o.retryAt = now + 2*raft.Instant(n.settings.ElectionTimeout); !hasHandedOver {
+		return
+	}
+	members, _ := n.driver.Node().Configuration()
+	targets := members.Voters & n.heardLately()
+	for range raft.MaxMembers {
+		o.target = (o.target + 1) % raft.MaxMembers
+		if targets>>o.target&1 != 0 && n.driver.Transfer(members.Members[o.target]).Code == raft.OK {
+			break
+		}
+	}
+	n.applyAndAnswer()
 }
 
 // Term returns the term in which MayDrive last saw this board lead, or 0.

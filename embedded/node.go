@@ -79,6 +79,7 @@ type Node struct {
 	stopped      Reason // why the core is not started or no longer used; see [Node.reason]
 	oversized    bool   // the last snapshot did not fit
 	applied      raft.Index
+	handedOverIn raft.Term    // the last in which the core has told a peer to campaign
 	snapshotAt   raft.Instant // earliest time of the next automatic snapshot
 	cell         int          // bytes for each applied entry that is remembered
 	counts       Counts
@@ -88,7 +89,6 @@ type Node struct {
 	settings     Settings
 	history      storedHistory
 	replacement  replacement
-	handover     handover
 
 	// Scratch variables that are too large for the stack or would escape
 	// through an interface.
@@ -170,7 +170,7 @@ func (n *Node) startCore() raft.Refusal {
 
 // resetVolatile clears the state that does not survive a restart.
 func (n *Node) resetVolatile() {
-	n.applied, n.oversized, n.handover.term = 0, false, 0
+	n.applied, n.oversized, n.handedOverIn = 0, false, 0
 	for i := range n.memory.Requests {
 		n.memory.Requests[i].kind = free
 	}
@@ -214,6 +214,8 @@ func (n *Node) notEmpty() raft.Refusal {
 
 // Receive handles a frame from the link. Undecodable frames are counted and
 // dropped.
+//
+//go:noinline
 func (n *Node) Receive(frame []byte) {
 	damage := n.frame.Decode(frame)
 	if damage == wire.OldCopyCheckFrame && n.frame.Message.Force {
@@ -250,7 +252,7 @@ func (n *Node) Receive(frame []byte) {
 // Send implements [raft.Transport].
 func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 	if m.Kind == raft.TimeoutNow {
-		n.noteHandover(m.Term)
+		n.handedOverIn = m.Term
 	}
 	size := wire.Encode(m, payload, n.memory.Frame)
 	if size == 0 {

@@ -66,7 +66,7 @@ type Console interface {
 //
 // A node that stops, or does not start, takes no part in its cluster. The shell says why once, and in each status:
 //
-//	stopped: the storage failed us=9950114
+//	stopped: the storage failed term=4 us=9950114
 //
 // The shell allocates nothing, and no line can harm it.
 type Shell struct {
@@ -123,11 +123,11 @@ func (s *Shell) Extend(e *Executor, v ShellExtension) { s.executor, s.extension 
 // Announce prints a line if the node has stopped, has gained or lost leadership, has found nothing to replace, or if its
 // snapshot has ceased to fit. Call it after polling the node.
 func (s *Shell) Announce() {
+	term, leads := s.node.Leads()
 	reason := s.node.reason()
 	if reason != s.stopped && reason != OK && reason != Reason(raft.EmptyStore) {
 		s.write("stopped: ")
-		s.printReason(reason)
-		s.printTime()
+		s.announce(reason.String(), term)
 	}
 	s.stopped = reason
 	if r := &s.node.replacement; r.untouched != 0 {
@@ -135,7 +135,6 @@ func (s *Shell) Announce() {
 		s.write(" is a running voter\n")
 		r.untouched = 0
 	}
-	term, leads := s.node.Leads()
 	if s.node.oversized && !s.oversized {
 		s.announce(SnapshotTooLarge.String(), term)
 	}
@@ -156,11 +155,6 @@ func (s *Shell) Announce() {
 func (s *Shell) announce(what string, term raft.Term) {
 	s.write(what)
 	s.printNumber(" term=", uint64(term))
-	s.printTime()
-}
-
-// printTime ends an announcement.
-func (s *Shell) printTime() {
 	s.printNumber(" us=", uint64(s.node.deps.Clock.Now())/1000)
 	s.write("\n")
 }
@@ -201,7 +195,9 @@ func (s *Shell) HandleByte(b byte) {
 	}
 }
 
-// execute parses and runs the current line.
+// execute parses and runs the current line. Inlining would cost flash.
+//
+//go:noinline
 func (s *Shell) execute() {
 	tag := uint32(0)
 	if s.skipSpaces(); len(s.rest) == 0 {

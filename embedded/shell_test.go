@@ -186,7 +186,7 @@ func TestAShellSaysOnceWhyTheBoardHasStopped(t *testing.T) {
 	for range 3 {
 		term.shell.Announce()
 	}
-	want := fmt.Sprintf("stopped: the storage failed us=%d\n", term.Now()/1000)
+	want := fmt.Sprintf("stopped: the storage failed term=1 us=%d\n", term.Now()/1000)
 	if got := term.said.String(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
