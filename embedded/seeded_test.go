@@ -242,7 +242,8 @@ func (w *world) settle() {
 	w.pass(timeout)
 	w.await("answers, equal voters and a driven output", func() bool {
 		leader := w.leader()
-		return leader != nil && leader.drivesUntil > leader.Now() && !slices.ContainsFunc(w.boards, func(b *seededBoard) bool {
+		isDriven := leader != nil && leader.drivesUntil > leader.Now()
+		return isDriven && !slices.ContainsFunc(w.boards, func(b *seededBoard) bool {
 			s := b.status()
 			return b.onCall != nil || len(b.open) > 0 || b.state.count != w.count() || s.Applied != leader.status().Last ||
 				s.Configuration.Find(s.Identity.Self)&s.Configuration.Voters == 0 ||

@@ -120,8 +120,8 @@ func (s *Shell) Init(n *Node, c Console) {
 // shell.
 func (s *Shell) Extend(e *Executor, v ShellExtension) { s.executor, s.extension = e, v }
 
-// Announce prints a line if the node has stopped, has gained or lost leadership, has found nothing to replace, or if its
-// snapshot has ceased to fit. Call it after polling the node.
+// Announce prints a line if the node has stopped, has gained or lost leadership, or has found nothing to replace, or
+// if its snapshot has ceased to fit. Call it after polling the node.
 func (s *Shell) Announce() {
 	term, leads := s.node.Leads()
 	reason := s.node.reason()

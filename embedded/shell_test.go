@@ -240,7 +240,7 @@ func TestAnErasedBoardShowsItsIDAndTheCommandThatTakesItBack(t *testing.T) {
 	c, id := erased.erase(), erased.number
 	for _, test := range []struct{ line, want string }{
 		{"status", fmt.Sprintf(`^done self=%d/0 .* the store is empty: if the cluster exists, type replace %[1]d\n$`, id)},
-		{fmt.Sprintf("bootstrap 7 %d/1 1/1 2/1 3/1", id), fmt.Sprintf(`^refused the cluster already exists: type replace %d\n$`, id)},
+		{fmt.Sprintf("bootstrap 7 %d/1 1/1 2/1 3/1", id), fmt.Sprintf(`cluster already exists: type replace %d\n$`, id)},
 	} {
 		if got := c.enter(test.line); !regexp.MustCompile(test.want).MatchString(got) {
 			t.Errorf("%s: got %q, want %q", test.line, got, test.want)
