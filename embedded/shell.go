@@ -59,6 +59,15 @@ type Console interface {
 //
 //	the snapshot does not fit term=4 us=9912007
 //
+// If replace finds a running voter, it is done too, because it may have been typed again. A second line tells that
+// from a replacement:
+//
+//	nothing to replace: board 2 is a running voter
+//
+// A node that stops, or does not start, takes no part in its cluster. The shell says why once, and in each status:
+//
+//	stopped: the storage failed term=4 us=9950114
+//
 // The shell allocates nothing, and no line can harm it.
 type Shell struct {
 	node    *Node
@@ -80,6 +89,7 @@ type Shell struct {
 	extension ShellExtension
 	leads     raft.Term // the last announced term of leadership; 0 if not leading
 	oversized bool      // a snapshot that does not fit was announced
+	stopped   Reason    // the node's reason, as far as the console knows it
 }
 
 // A ShellExtension extends a shell with text commands for the program's state
@@ -90,7 +100,7 @@ type ShellExtension interface {
 	// Parse turns a line into a command or a question for the machine. It returns the
 	// length, or 0 if the line is neither.
 	Parse(line, into []byte) (length int, question bool)
-	// Print writes a command as text.
+	// Print writes a command as text. That of a [Caller] comes as the program gave it, once for each time it was sent.
 	Print(to Console, command []byte)
 	// PrintResponse writes a response as text, or returns false to have it
 	// printed in hexadecimal.
@@ -103,17 +113,28 @@ type ShellExtension interface {
 // Init connects the shell to a node and a console.
 func (s *Shell) Init(n *Node, c Console) {
 	s.node, s.console = n, c
-	s.length, s.refusal, s.leads, s.oversized = 0, "", 0, false
+	s.length, s.refusal, s.leads, s.oversized, s.stopped = 0, "", 0, false, OK
 }
 
 // Extend adds an executor's statistics and a program's own commands to the
 // shell.
 func (s *Shell) Extend(e *Executor, v ShellExtension) { s.executor, s.extension = e, v }
 
-// Announce prints a line if the node has gained or lost leadership, or its
-// snapshot has ceased to fit. Call it after polling the node.
+// Announce prints a line if the node has stopped, has gained or lost leadership, or has found nothing to replace, or
+// if its snapshot has ceased to fit. Call it after polling the node.
 func (s *Shell) Announce() {
 	term, leads := s.node.Leads()
+	reason := s.node.reason()
+	if reason != s.stopped && reason != OK && reason != Reason(raft.EmptyStore) {
+		s.write("stopped: ")
+		s.announce(reason.String(), term)
+	}
+	s.stopped = reason
+	if r := &s.node.replacement; r.untouched != 0 {
+		s.printNumber("nothing to replace: board ", uint64(r.untouched))
+		s.write(" is a running voter\n")
+		r.untouched = 0
+	}
 	if s.node.oversized && !s.oversized {
 		s.announce(SnapshotTooLarge.String(), term)
 	}
@@ -174,7 +195,9 @@ func (s *Shell) HandleByte(b byte) {
 	}
 }
 
-// execute parses and runs the current line.
+// execute parses and runs the current line. Inlining would cost flash.
+//
+//go:noinline
 func (s *Shell) execute() {
 	tag := uint32(0)
 	if s.skipSpaces(); len(s.rest) == 0 {
