@@ -39,7 +39,9 @@ func (m *mainLoop) callBack() {
 		m.spans = nil
 		m.applier.Call(func() {
 			for _, s := range spans {
-				m.reportPanic(hosting.Shield("the tracer", func() { m.config.Tracer.Ended(s) }))
+				if err := hosting.Shield("the tracer", func() { m.config.Tracer.Ended(s) }); err != nil {
+					hosting.ReportPanic(m.config.problems, err)
+				}
 			}
 		})
 	}

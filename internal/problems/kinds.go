@@ -65,30 +65,30 @@ var (
 	aProblem  = []string{"problem"}
 )
 
-func impairment(name, text, remedy string) *Kind {
-	return add(Kind{
+func impairment(name, text, remedy string) Kind {
+	return Kind{
 		Name: name, Text: text, Remedy: remedy, HasField: true,
 		Event: impaired, Attributes: []string{"kind", "peer", "takes"}, Memory: ImpairmentMemory,
-	})
+	}
 }
 
 // What is slow or stuck.
 var (
-	_ = impairment(protocol.HungDisk, "an operation of its disk has not ended for {takes}",
-		"Look at the volume and the kernel's log. Restart no other server meanwhile.")
-	_ = impairment(protocol.FullDisk, "its disk is full",
+	_ = add(impairment(protocol.HungDisk, "an operation of its disk has not ended for {takes}",
+		"Look at the volume and the kernel's log. Restart no other server meanwhile."))
+	_ = add(impairment(protocol.FullDisk, "its disk is full",
 		"Free space or enlarge the volume, but delete nothing in the data directory. The server then continues. "+
-			"If the volume has space, it may lack inodes.")
-	_ = impairment(protocol.SlowDisk, "a sync of its disk takes {takes}",
-		"Look for throttling, and for other programs that use it.")
-	_ = impairment(protocol.SlowLink, "a round trip to server {peer} takes {takes}",
-		"If the servers are that far apart, raise 'election-timeout' to four round trips.")
-	_ = impairment(protocol.NarrowLink, "its link to server {peer} carries all that it can",
-		"That is normal while a server catches up. Otherwise write less, or give it more bandwidth.")
-	_ = impairment(protocol.SlowMachine, "its state machine was busy for {takes} at a stretch",
-		"Commands and reads wait for it. That is normal while it catches up. Otherwise profile the program.")
-	_ = impairment(protocol.Overload, "it is overloaded, and refuses some writes",
-		"Clients send more than the cluster can take: write less, or mend what is slow.")
+			"If the volume has space, it may lack inodes."))
+	_ = add(impairment(protocol.SlowDisk, "a sync of its disk takes {takes}",
+		"Look for throttling, and for other programs that use it."))
+	_ = add(impairment(protocol.SlowLink, "a round trip to server {peer} takes {takes}",
+		"If the servers are that far apart, raise 'election-timeout' to four round trips."))
+	_ = add(impairment(protocol.NarrowLink, "its link to server {peer} carries all that it can",
+		"That is normal while a server catches up. Otherwise write less, or give it more bandwidth."))
+	_ = add(impairment(protocol.SlowMachine, "its state machine was busy for {takes} at a stretch",
+		"Commands and reads wait for it. That is normal while it catches up. Otherwise profile the program."))
+	_ = add(impairment(protocol.Overload, "it is overloaded, and refuses some writes",
+		"Clients send more than the cluster can take: write less, or mend what is slow."))
 )
 
 // What is wrong with the data directory.

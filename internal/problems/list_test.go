@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -57,7 +57,7 @@ func TestTheListDecidesWhatIsLoggedAndShown(t *testing.T) {
 			l.ReplaceTexts(Reported, []string{"b"})
 		}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			var log strings.Builder
 			l := New(slog.New(slog.NewTextHandler(&log, nil)))
 			test.play(l)
