@@ -58,7 +58,7 @@ const (
 	clockStepMin = 100
 
 	// noticeable is from when a write counts as slow, and a process as paused.
-	noticeable   = 300 * time.Millisecond
+	noticeable   = recording.Noticeable
 	stalledFrom  = 3 * time.Second
 	slowCallFrom = 10 * time.Millisecond
 	crowdFrom    = 128 // waiting writes
@@ -88,6 +88,7 @@ func (s *summaries) beginPeriod(zero int64) {
 		Cluster: s.stored.Identity.Cluster, Server: uint32(n.Self().ID), Run: last.Run, Number: last.Number + 1,
 		From: last.To, To: last.To, Zero: zero, Journals: [2]uint64{s.recorder.number, s.recorder.number},
 		Term: uint64(n.Term()), Leader: uint32(n.Leader().ID), Asked: n.Term() > 0 && s.leaders.transferTerm == n.Term(),
+		ElectionTimeout: s.config.ElectionTimeout.Milliseconds(),
 	}
 	for slot, member := range members.Members {
 		if members.Voters>>slot&1 == 1 {
@@ -234,7 +235,7 @@ func (s *summaries) lookAtRefusals() {
 			continue
 		}
 		// A period has one sign of each kind, so that a client that is refused all week does not push out the history.
-		sign.From, sign.To = s.period.To-lookInterval.Milliseconds(), s.period.To
+		sign.From, sign.To = s.period.To-max(sign.Worst, lookInterval.Milliseconds()), s.period.To
 		s.period.Add(sign, periodLength)
 	}
 }

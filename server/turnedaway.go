@@ -3,23 +3,26 @@ package server
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
-// turnedAway counts the requests that a service has refused before they have reached the loop. Any goroutine may use it.
+// turnedAway counts the requests that a service has refused or failed. Any goroutine may use it.
 type turnedAway struct {
 	mutex sync.Mutex
-	signs []recording.Sign // one of each kind, without times
+	signs []recording.Sign // one of each kind and reason, without From and To
 }
 
-func (t *turnedAway) add(why recording.Kind) {
+func (t *turnedAway) add(sign recording.Sign) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	if at := slices.IndexFunc(t.signs, func(s recording.Sign) bool { return s.Kind == why }); at >= 0 {
+	if at := slices.IndexFunc(t.signs, sign.IsLike); at >= 0 {
 		t.signs[at].Count++
+		t.signs[at].Worst = max(t.signs[at].Worst, sign.Worst)
 	} else {
-		t.signs = append(t.signs, recording.Sign{Kind: why, Count: 1})
+		sign.Count = 1
+		t.signs = append(t.signs, sign)
 	}
 }
 
@@ -32,4 +35,12 @@ func (t *turnedAway) take() (signs []recording.Sign) {
 }
 
 // TurnedAway implements [hosting.Server].
-func (s ownedServer) TurnedAway(why recording.Kind) { s.loop.summaries.turnedAway.add(why) }
+func (s ownedServer) TurnedAway(why recording.Kind) {
+	s.loop.summaries.turnedAway.add(recording.Sign{Kind: why})
+}
+
+// FailedAnswer implements [hosting.Server].
+func (s ownedServer) FailedAnswer(reason string, took time.Duration) {
+	sign := recording.Sign{Kind: recording.FailedAnswer, Reason: reason, Worst: took.Milliseconds()}
+	s.loop.summaries.turnedAway.add(sign)
+}

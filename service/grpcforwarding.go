@@ -79,6 +79,7 @@ func (p *grpcForwarder) unary(ctx context.Context, request any, call *grpc.Unary
 	}
 	answer := new(emptypb.Empty) // it keeps all fields as unknown ones
 	err = connection.Invoke(withTrace(forwarded), call.FullMethod, request, answer)
+	p.host.noteMisdirected(leader, err)
 	// gRPC reports a connection that this server closes as Canceled, and a stream that was reset as Internal.
 	code := status.Code(err)
 	if code == codes.Unavailable || err != nil && ctx.Err() == nil && (code == codes.Canceled || code == codes.Internal || forwarded.Err() != nil) {

@@ -35,6 +35,7 @@ type host struct {
 	ended          <-chan struct{} // closed when the server has ended
 	pendingBytes   atomic.Int64    // bytes of commands whose outcome is not known yet
 	recorder       refusalRecorder
+	failures       failureCounter
 	inProgress     chan struct{}             // holds an element for each unary request at the server
 	traces         *tracing                  // or nil
 	clusterID      atomic.Uint64             // 0: not known yet

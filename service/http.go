@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -39,6 +40,17 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if g.origins.answerPreflight(w, r) {
 		return
 	}
+	begun := time.Now()
+	if err := g.admitAndRoute(w, r); err != nil {
+		g.host.failures.countHTTP(r, err, begun)
+		if !errors.As(err, new(lastLineError)) {
+			respondError(w, err)
+		}
+	}
+}
+
+// admitAndRoute answers a request, or returns the error to answer it with.
+func (g *httpGateway) admitAndRoute(w http.ResponseWriter, r *http.Request) error {
 	caller, allowed := httpCaller(r), byRequest
 	if r.URL.Path == "/health" {
 		allowed = anyClient
@@ -48,8 +60,7 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if caller == nil { // The next connection may have a renewed certificate.
 			w.Header().Set("Connection", "close")
 		}
-		respondError(w, err)
-		return
+		return err
 	}
 	defer permitOf(ctx).close()
 	// A program's own server does not end the connection with the certificate.
@@ -58,11 +69,11 @@ func (g *httpGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel = context.WithDeadline(ctx, caller.NotAfter)
 		defer cancel()
 	}
-	g.route(w, r.WithContext(ctx))
+	return g.route(w, r.WithContext(ctx))
 }
 
 // route serves a caller that is admitted. Each handler has its request allowed, most through [serveOrForward].
-func (g *httpGateway) route(w http.ResponseWriter, r *http.Request) {
+func (g *httpGateway) route(w http.ResponseWriter, r *http.Request) error {
 	var answer any
 	var err error
 	if g.host.traces != nil {
@@ -88,8 +99,7 @@ func (g *httpGateway) route(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil:
 	case r.URL.Path == "/v1/watch" && r.Method == http.MethodGet:
-		g.watch(ctx, w, r, cluster)
-		return
+		return g.watch(ctx, w, r, cluster)
 	case one && r.Method == http.MethodGet:
 		answer, err = g.get(ctx, w, r, key)
 	case one && r.Method == http.MethodPut:
@@ -117,13 +127,10 @@ func (g *httpGateway) route(w http.ResponseWriter, r *http.Request) {
 	default:
 		err = refuseRoute(w, r)
 	}
-	if err != nil {
-		respondError(w, err)
-		return
-	}
-	if answer != nil {
+	if err == nil && answer != nil {
 		respondJSON(w, http.StatusOK, answer)
 	}
+	return err
 }
 
 // refuseRoute returns the error for an unknown path, or a method that its path does not support.

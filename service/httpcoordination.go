@@ -116,5 +116,8 @@ func (g *httpGateway) listAll(ctx context.Context, w http.ResponseWriter, r *htt
 	if err == nil && r.URL.Query().Has("follow") {
 		err = g.host.watch(r.Context(), &api.WatchRequest{Prefix: request.GetPrefix(), After: &revision}, true, stream.send)
 	}
-	return stream.end(err)
+	if err := stream.end(err); err != nil || r.Context().Err() != nil {
+		return err
+	}
+	return stream.lastLine
 }

@@ -116,6 +116,7 @@ func forward[Q, A any](ctx context.Context, g *httpGateway, leader string, reque
 	if answer, err = remote(member, withTrace(leading), request); err == nil {
 		return answer, nil
 	}
+	g.host.noteMisdirected(leader, err)
 	if reason, _ := errorinfo.Reason(err); reason == "" && status.Code(err) == codes.Unimplemented {
 		return answer, refuse(protocol.NotUpgraded, "the leader's program is too old for this request")
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,7 +18,7 @@ import (
 
 // watch answers with a line of JSON for each change, until the client closes the connection. If it needs a leader
 // to find the first revision, it waits for one until the context ends.
-func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) {
+func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) error {
 	request := &api.WatchRequest{Prefix: r.URL.Query().Get("prefix"), Cluster: cluster}
 	permitted := permitOf(ctx)
 	err := permitted.allow(request)
@@ -25,8 +26,7 @@ func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.
 		request.After, err = watchStart(r)
 	}
 	if err != nil {
-		respondError(w, err)
-		return
+		return err
 	}
 	var after uint64
 	for waits := true; waits; {
@@ -36,15 +36,16 @@ func (g *httpGateway) watch(ctx context.Context, w http.ResponseWriter, r *http.
 		waits = (reason == protocol.NoLeader || reason == protocol.LeaderChanged) && awaitChange(ctx, changed, shortRetryDelay)
 	}
 	if err != nil {
-		respondError(w, permitted.outcome(err))
-		return
+		return permitted.outcome(err)
 	}
 	request.After = &after
 	stream := jsonLinesTo(w, permitted, r.URL.Query().Has("progress"))
 	err = g.host.watch(r.Context(), request, stream.progress, stream.send)
-	if err = stream.end(err); err != nil && (r.Context().Err() == nil || permitted.outcome(nil) != nil) {
-		respondError(w, err)
+	err = stream.end(err)
+	if r.Context().Err() != nil && permitted.outcome(nil) == nil { // The client has left.
+		return nil
 	}
+	return cmp.Or(err, stream.lastLine)
 }
 
 // A progressLine says that all changes up to a revision were sent. Clients of 0.6.0 take every line for a change, so
@@ -63,7 +64,13 @@ type jsonLines struct {
 	progress   bool // a response without changes is written as a progressLine
 	begun      bool
 	ended      bool
+	lastLine   error // a lastLineError, if the response has ended with an error
 }
+
+// A lastLineError is an error that the client has been sent already.
+type lastLineError struct{ error }
+
+func (e lastLineError) Unwrap() error { return e.error }
 
 func jsonLinesTo(w http.ResponseWriter, p *permit, progress bool) *jsonLines {
 	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx holds the lines back
@@ -110,5 +117,6 @@ func (l *jsonLines) end(err error) error {
 	}
 	_, last := errorJSON(err)
 	_ = l.encoder.Encode(last) // it fails only if the client is gone
+	l.lastLine = lastLineError{err}
 	return nil
 }

@@ -108,7 +108,7 @@ func TestAWatchOverHTTPHasBegunWhenItsHeadersAreSet(t *testing.T) {
 			c.Errorf("the change is missing in %q", changed.Body)
 		}
 		left := &interruptedResponse{ResponseRecorder: httptest.NewRecorder(), onHeader: cancel}
-		c.Services[1].gateway.watch(ctx, left, r, 0)
+		mustSucceed(c, c.Services[1].gateway.watch(ctx, left, r, 0))
 		if left.Body.Len() > 0 || time.Until(left.deadline) != closeTimeout {
 			c.Errorf("a client that has left gets %q until %v", left.Body, left.deadline)
 		}

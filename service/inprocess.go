@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc/status"
 
@@ -25,8 +26,10 @@ import (
 // A [*server.Error] says whether the command may have been applied all the same. The only other error is
 // client.ErrResponseTooLong, after which it was.
 func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
+	begun := time.Now()
 	own, err := s.sessions.take(ctx)
 	if err != nil {
+		s.cluster.host.failures.countSince(ctx, clientError(err), begun)
 		return nil, err
 	}
 	defer s.sessions.put(own)
@@ -48,6 +51,7 @@ func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 		case awaitNextAttempt(ctx, changed, reason):
 			continue
 		}
+		s.cluster.host.failures.countSince(ctx, err, begun)
 		return nil, programError(ctx, err, unknown)
 	}
 }
@@ -70,6 +74,7 @@ func (s *Service) applyIn(ctx context.Context, own *api.Session, command []byte)
 // them if its machine is [statemachine.Durable]. A read of the program's own database is linearizable then. It waits
 // through elections until the context ends. Its error is a [*server.Error].
 func (s *Service) Barrier(ctx context.Context) error {
+	begun := time.Now()
 	for {
 		_, changed := s.cluster.host.owned.Leader()
 		err := s.cluster.host.readMachine(ctx, api.Freshness_LINEARIZABLE, 0, nil)
@@ -77,6 +82,7 @@ func (s *Service) Barrier(ctx context.Context) error {
 			return nil
 		}
 		if reason, _ := errorinfo.Reason(err); !awaitNextAttempt(ctx, changed, reason) {
+			s.cluster.host.failures.countSince(ctx, err, begun)
 			return programError(ctx, err, false)
 		}
 	}

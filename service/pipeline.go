@@ -52,6 +52,7 @@ type pipeline struct {
 // values in memory. The later state is as good, because the client has not had an answer yet.
 type pipelinedRequest struct {
 	number    uint64
+	begun     time.Time
 	operation operation
 	call      server.Call
 	refusal   error       // of a write
@@ -129,7 +130,7 @@ func (p *pipeline) reserve(ctx context.Context, count int) error {
 func (p *pipeline) fail(questions []*api.Question, err error) {
 	failed := make([]*pipelinedRequest, len(questions))
 	for i, question := range questions {
-		failed[i] = &pipelinedRequest{number: question.GetNumber(), answer: errorAnswer(err)}
+		failed[i] = &pipelinedRequest{number: question.GetNumber(), begun: time.Now(), answer: errorAnswer(err)}
 	}
 	p.finish(failed...)
 }
@@ -138,7 +139,7 @@ func (p *pipeline) fail(questions []*api.Question, err error) {
 func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*api.Question) {
 	calls, now := make([]*server.Call, 0, len(questions)), time.Now()
 	for _, question := range questions {
-		r := &pipelinedRequest{number: question.GetNumber(), operation: operationOf(question)}
+		r := &pipelinedRequest{number: question.GetNumber(), begun: now, operation: operationOf(question)}
 		if p.prepareCall(codec, r) {
 			r.call.Deadline = now.Add(time.Duration(cmp.Or(question.GetTimeoutMs(), defaultTimeoutMs)) * time.Millisecond)
 			if traces := p.host.traces; traces != nil {
@@ -262,6 +263,7 @@ func (p *pipeline) send() error {
 			answer.Number = r.number
 			bytes += approximateBytes(r.operation, answer)
 			response.Answers = append(response.Answers, answer)
+			p.host.failures.countPipelined(p.stream.Context(), r, answer)
 		}
 		if err := p.stream.Send(response); err != nil {
 			return err

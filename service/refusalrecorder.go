@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
-// A refusalRecorder tells the flight recorder of the refusals that the server itself never sees, for `driftless
-// explain`. An invalid request is not among them, since no cluster would serve it. Nil records nothing.
+// A refusalRecorder tells the flight recorder why a client is refused, where the service knows that. It only gives
+// `driftless explain` a cause: a [failureCounter] counts all failures. Nil records nothing.
 type refusalRecorder func(recording.Kind)
 
 func (r refusalRecorder) note(why recording.Kind) {
@@ -47,5 +47,14 @@ func (r refusalRecorder) noteHandshake(err error) {
 func (h *host) noteUnreachable(address string) {
 	if leader, _ := h.owned.Leader(); leader.Address == address {
 		h.recorder.note(recording.NotForwarded)
+	}
+}
+
+// noteMisdirected takes the error of a request that was forwarded to the leader's address. A server that answers
+// there, and names that same address as the leader's, shows that the address leads to the wrong server.
+func (h *host) noteMisdirected(leader string, err error) {
+	reason, details := errorinfo.Reason(err)
+	if reason == protocol.NotLeader && leader != "" && details[protocol.LeaderAddress] == leader {
+		h.noteUnreachable(leader)
 	}
 }

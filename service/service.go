@@ -224,6 +224,7 @@ func (h *host) startServer(c *Config) (err error) {
 			h.problems.Set(problems.Setting, notice, notice)
 		}
 		h.recorder, h.guard.recorder = h.owned.TurnedAway, h.owned.TurnedAway
+		h.failures = h.owned.FailedAnswer
 	}
 	return err
 }
@@ -268,6 +269,7 @@ func (s *Service) serve(c *Config, host *host) {
 		grpc.MaxConcurrentStreams(streamsMax), grpc.MaxRecvMsgSize(messageBytes+c.CommandBytes), grpc.ConnectionTimeout(detectTimeout),
 		grpc.StaticStreamWindowSize(windowBytes), grpc.StaticConnWindowSize(windowBytes),
 		grpc.Creds(pacedCredentials{muxCredentials{insecure.NewCredentials()}, s.connections.paths, "", nil}),
+		grpc.UnaryInterceptor(host.failures.unary), grpc.StreamInterceptor(host.failures.stream), // around the chains
 		grpc.ChainUnaryInterceptor(
 			unaryPacing, host.traces.unary, unaryTrailers, authorized.unary, check.unary, unaryWaiters, forwarded.unary),
 		grpc.ChainStreamInterceptor(

@@ -28,6 +28,8 @@ type Server[Call, Calls any] interface {
 	Leader() (Leader, <-chan struct{})
 	// TurnedAway records that the service has refused a client. It does not wait.
 	TurnedAway(why recording.Kind)
+	// FailedAnswer records that a client has got an error, after it had waited for some time. It does not wait.
+	FailedAnswer(reason string, took time.Duration)
 	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
 	LimitFirstVersions(ctx context.Context, release, machine uint32) error
 	// Problems returns the server's list, to which its service and its program add theirs.

@@ -18,6 +18,7 @@ import (
 	"io"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -39,6 +40,8 @@ type Summary struct {
 	Asked  bool     `json:"asked,omitempty"` // the previous leader has handed over
 	// Ahead is the least by which this clock was ahead of the time in a heartbeat. It is nil if there was none.
 	Ahead *int64 `json:"ahead,omitempty"`
+	// ElectionTimeout is the server's setting. It is 0 in summaries up to 0.9.0.
+	ElectionTimeout int64 `json:"election_timeout,omitempty"`
 
 	Writes  uint64 `json:"writes,omitempty"`  // that this server has acknowledged
 	Slowest int64  `json:"slowest,omitempty"` // of them
@@ -62,7 +65,17 @@ type Sign struct {
 	To    int64  `json:"to"`
 	Worst int64  `json:"worst,omitempty"` // a time, unless its kind says otherwise
 	Count uint32 `json:"count,omitempty"` // of refusals
+	// Reason is the reason of failed answers, as in package protocol. It is empty if they had none.
+	Reason string `json:"reason,omitempty"`
 }
+
+// IsLike reports whether two signs tell of the same thing, so that they can be merged.
+func (s Sign) IsLike(other Sign) bool {
+	return s.Kind == other.Kind && s.Peer == other.Peer && s.Reason == other.Reason
+}
+
+// Noticeable is from when a client notices that it waits.
+const Noticeable = 300 * time.Millisecond
 
 // A Kind is that of a sign.
 type Kind string
@@ -77,6 +90,10 @@ const (
 	NoMajority   Kind = "no-majority"
 	Overload     Kind = protocol.Overload // Worst is the number of waiting writes.
 )
+
+// FailedAnswer counts the errors that a service has given to clients, whether or not another sign has their cause. It
+// lasts from the start of the first such request to the end of the last.
+const FailedAnswer Kind = "failed-answer"
 
 // Why a service has refused a request or a connection.
 const (
@@ -124,7 +141,7 @@ const (
 // Add takes in a sign. It extends the last of its kind, unless more than a gap lies between them.
 func (s *Summary) Add(sign Sign, gap int64) {
 	for i := range slices.Backward(s.Signs) {
-		if last := &s.Signs[i]; last.Kind == sign.Kind && last.Peer == sign.Peer && sign.From-last.To <= gap {
+		if last := &s.Signs[i]; last.IsLike(sign) && sign.From-last.To <= gap {
 			last.From, last.To, last.Worst = min(last.From, sign.From), max(last.To, sign.To), max(last.Worst, sign.Worst)
 			last.Count += sign.Count
 			return
@@ -160,5 +177,6 @@ func (s *Summary) isSound() bool {
 	const limit = 1 << 45 // a thousand years
 	fits := func(from, to int64) bool { return -limit < from && from <= to && to < limit }
 	return s.Server != 0 && fits(s.From, s.To) && fits(s.Zero, s.Zero) && (s.Ahead == nil || fits(*s.Ahead, *s.Ahead)) &&
+		fits(0, s.ElectionTimeout) &&
 		!slices.ContainsFunc(s.Signs, func(sign Sign) bool { return !fits(sign.From, sign.To) })
 }
