@@ -17,7 +17,7 @@ import { legendOf, partsOf, timelineOf } from "./timeline.js";
 
 /**
  * @typedef {object} Group An incident with its repetitions.
- * @property {string} section It is noticed, unnoticed or planned.
+ * @property {string} section It is noticed, unnoticed, denied or planned.
  * @property {string} [repeats] How often and when.
  * @property {number[]} entries Places among the incidents, the gravest first.
  */
@@ -60,15 +60,17 @@ export class Incidents {
 	/** @param {History} history */
 	show(history) {
 		const groups = groupsOf(history);
-		const [noticed, unnoticed, planned] = ["noticed", "unnoticed", "planned"].map((name) =>
+		const [noticed, unnoticed, denied, planned] = ["noticed", "unnoticed", "denied", "planned"].map((name) =>
 			groups.filter(({ section }) => section === name));
 		const faults = unnoticed.map((group) => this.group(history, group, ""));
+		const refusals = denied.map((group) => this.group(history, group, ""));
 		const restarts = planned.flatMap(({ entries }) => this.items(history, entries));
 		this.element.replaceChildren(
 			timelineOf(history.timeline, this.marks(history), history.offset),
 			legendOf(history.timeline),
 			make("ol", {}, ...noticed.map((group, i) => this.group(history, group, `${i + 1}. `))),
 			...this.fold("unnoticed", `Faults that did not stop writes (${faults.length})`, faults, noticed.length === 0),
+			...this.fold("denied", "Requests that access rules refused", refusals, noticed.length === 0),
 			...this.fold("planned", `Planned restarts that did not stop writes (${restarts.length})`, restarts),
 			...history.notes.map((note) => make("p", { class: "aside" }, `Not shown: ${note}.`)),
 			...(this.chosen ? [] : this.more(undefined)),
@@ -90,7 +92,7 @@ export class Incidents {
 	marks(history) {
 		const groups = groupsOf(history);
 		const noticed = groups.filter(({ section }) => section === "noticed");
-		return groups.flatMap((group) => group.entries.map((place) => {
+		return groups.filter(({ section }) => section !== "denied").flatMap((group) => group.entries.map((place) => {
 			const incident = history.incidents[place];
 			const [from, mild] = [Date.parse(incident.start), incident.effect === "none"];
 			return {

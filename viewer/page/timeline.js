@@ -78,7 +78,7 @@ export function timelineOf(timeline, marks, offset) {
 		"div", { class: "lanes" },
 		...row("", "numbers", ...numbers),
 		...row("incidents", "marks", ...buttons(false)),
-		...(visible.some(({ mild }) => mild) ? row("no outage", "marks", ...buttons(true)) : []),
+		...(visible.some(({ mild }) => mild) ? row("faults", "marks", ...buttons(true)) : []),
 		...row("writes", "curve", ...curve(timeline.writes, "a second"), ...unknown()),
 		...row("latency", "curve", ...curve(timeline.slowest, "ms"), ...unknown()),
 		...lanes,

@@ -35,7 +35,7 @@ const (
 	Restoring         Cause = Cause(recording.Restoring)
 )
 
-// These only occur as the detail of a cause, so that a script that looks for crashes or partitions finds them all.
+// These causes only occur as details, so that a script that looks for crashes or partitions finds them all.
 const (
 	CrashLoop        Cause = "crash-loop"
 	PeerCertificate  Cause = "peer-certificate"
@@ -45,13 +45,13 @@ const (
 // A fault is something that was wrong with one server, or with its links.
 type fault struct {
 	cause  Cause
-	detail Cause // a more exact one, or empty
+	detail Cause // a more exact cause, or empty
 	server *server
 	span
-	failedStarts int // while it was down
+	failedStarts int // while the server was down
 	isDown       bool
 	evidence     string
-	peers        []uint32 // the other ends of its links
+	peers        []uint32 // the other ends of the bad links
 }
 
 // name returns the most exact cause.
@@ -61,6 +61,7 @@ func (f *fault) isSlowness() bool {
 	return f.cause == SlowLink || f.cause == SlowDisk || f.cause == SlowMachine
 }
 
+// findFaults turns signs into faults. Absences come first, because they account for signs of slowness and of silence.
 func (h *History) findFaults() {
 	for _, s := range h.servers {
 		h.findAbsences(s)
@@ -82,6 +83,10 @@ func (h *History) findFaults() {
 }
 
 // forgetRemoved ends the faults of a server with the last period that has begun and ended with it as a voter.
+//
+//	leader's voters  |--1 2 3--|--1 2 3--|--1 2--|
+//	server 3 is down     |------------------------
+//	fault                |-----|
 func (h *History) forgetRemoved() {
 	var latest int64
 	voted := map[uint32]int64{}
@@ -110,7 +115,7 @@ func (h *History) seenOf(peer *server, kind recording.Kind) (all spans) {
 	return all
 }
 
-// heard returns when a server has led, or a leader has not missed it.
+// heard returns when a server has led, or a leader has not missed that server.
 func (h *History) heard(s *server) spans {
 	silent, heard := h.seenOf(s, recording.Silent), s.leads
 	for _, leader := range h.servers {
@@ -119,143 +124,12 @@ func (h *History) heard(s *server) spans {
 	return heard
 }
 
-// replacements leaves out a server that comes late to the creation of its cluster, and so replaces one that never ran.
-func (h *History) replacements(s *server) spans {
-	return slices.DeleteFunc(join(lull, h.seenOf(s, recording.Replaced)), func(one span) bool {
-		before := span{h.whole.from, one.from}
-		return before.length() < minute && h.heard(s).within(before).length() < second
-	})
-}
-
-var endings = map[recording.Ending]struct {
-	cause Cause
-	words string
-}{
-	"":                  {Crash, "ended without recording a reason"},
-	recording.Stopped:   {Restart, "was told to stop"},
-	recording.DiskError: {DiskError, "stopped after an error of its disk"},
-	recording.NoSpace:   {FullDisk, "stopped because its disk had no space"},
-	recording.Failed:    {Crash, "stopped with an error that is in its log"},
-}
-
-// findAbsences finds when a server was down.
-func (h *History) findAbsences(s *server) {
-	silent, heard := h.seenOf(s, recording.Silent), h.heard(s)
-	failed := h.seenOf(s, recording.DiskFailed)
-	var last *fault
-	for i, p := range s.periods {
-		down, isOver := span{p.span().to, h.whole.to}, i+1 < len(s.periods)
-		if isOver {
-			next := s.periods[i+1]
-			if next.Run == p.Run || ranUnrecorded(p, next) {
-				continue
-			}
-			down.to = max(next.span().from, s.own(recording.Starting).touching(span{next.span().from, next.span().from + blur}).hull().to)
-		} else if p.Ended == "" || p.Ended == recording.Stopped && len(join(0, silent, h.outages).within(down)) == 0 {
-			continue
-		}
-		if later := heard.touching(down.grown(-blur)); p.Ended == "" && len(later) > 0 { // A power cut takes the last seconds.
-			down.from = min(later.hull().to, down.to)
-		}
-		down.to = max(down.to, down.from+1)
-		s.absent = append(s.absent, down)
-		ending := endings[p.Ended]
-		if len(failed.touching(span{p.span().to - second, down.from + second})) > 0 {
-			ending = endings[recording.DiskError]
-		}
-		if last != nil && down.from-last.to < second && ending.cause != Restart && last.cause != Restart { // It fails to start.
-			last.to = down.to
-			last.failedStarts++
-			continue
-		}
-		last = &fault{cause: cmp.Or(ending.cause, Unknown), server: s, span: down, isDown: true}
-		last.evidence = fmt.Sprintf("Server %d %s at %s", s.id, cmp.Or(ending.words, "ended"), timeOfDay(down.from))
-		if isOver {
-			last.evidence += fmt.Sprintf(", and started again %s later", lengthOf(down.length()))
-		}
-		h.faults = append(h.faults, last)
-	}
-	s.absent = join(0, s.absent, s.paused, s.own(recording.Starting))
-	h.findUnrecordedAbsences(s, silent)
-}
-
-// findUnrecordedAbsences takes the word of its peers for a server whose own summaries have ended or are missing.
-func (h *History) findUnrecordedAbsences(s *server, silent spans) {
-	closed, failed, recorded := h.seenOf(s, recording.PortClosed), h.seenOf(s, recording.DiskFailed), s.recorded.hull()
-	replaced := h.replacements(s)
-	for _, gone := range join(lull, silent, closed, h.seenOf(s, recording.NoAnswer)).minus(spans{recorded}, s.absent) {
-		hasLed, hasFailed := s.leads.fill(span{gone.from - blur, gone.from}), len(failed.touching(gone.grown(second))) > 0
-		wasReplaced := len(replaced.touching(gone.grown(lull))) > 0
-		isJoining := gone.to <= recorded.from && gone.length() < minute && !hasLed && !hasFailed && !wasReplaced
-		if isJoining || gone.length() < 2*blur || len(silent.touching(gone)) == 0 && h.outages.within(gone).length() < lull {
-			continue
-		}
-		f := &fault{cause: Unknown, server: s, span: gone, isDown: true}
-		f.evidence = fmt.Sprintf("Server %d was not heard for %s from %s, and there is no recording of it for that time",
-			s.id, lengthOf(gone.length()), timeOfDay(gone.from))
-		if hasFailed {
-			f.cause, f.evidence = DiskError, f.evidence+". It had told the others that its disk had failed"
-		} else if len(closed.touching(gone)) > 0 {
-			f.evidence += ". Its port refused connections"
-			// A server that is stopped records that, and a leader first hands over.
-			if h.outages.fill(span{gone.from, gone.from + 2*blur}) && hasLed || distance(gone.from, recorded.to) < second {
-				f.cause = Crash
-			}
-		}
-		h.faults, s.absent = append(h.faults, f), join(0, s.absent, spans{gone})
-	}
-}
-
-// A crash loop has so many crashes, with at most so much time between a start and the next crash.
-const (
-	loopCrashes = 3
-	loopUptime  = 5 * minute
-)
-
-func (h *History) findCrashLoops(s *server) {
-	crashes := slices.DeleteFunc(slices.Clone(h.faults), func(f *fault) bool { return f.server != s || f.cause != Crash })
-	var down spans
-	for _, f := range crashes {
-		down = append(down, f.span)
-	}
-	for _, series := range join(loopUptime, down) {
-		loop := slices.DeleteFunc(slices.Clone(crashes), func(f *fault) bool { return !f.overlaps(series) })
-		count := len(loop)
-		for _, f := range loop {
-			count += f.failedStarts
-		}
-		if count < loopCrashes {
-			continue
-		}
-		for _, f := range loop {
-			f.detail = CrashLoop
-			f.evidence += fmt.Sprintf(". It crashed %d times within %s", count, lengthOf(series.length()))
-		}
-	}
-}
-
-// findReplacements relies on the leader, since a server's own summaries are lost with its disk.
-func (h *History) findReplacements(s *server) {
-	for _, replacement := range h.replacements(s) {
-		evidence := fmt.Sprintf("Server %d was replaced by an empty server at %s", s.id, timeOfDay(replacement.from))
-		at := slices.IndexFunc(h.faults, func(f *fault) bool {
-			return f.server == s && f.isDown && f.from <= replacement.from && f.overlaps(replacement.grown(lull))
-		})
-		if at < 0 {
-			h.faults = append(h.faults, &fault{cause: Replaced, server: s, span: replacement, isDown: true, evidence: evidence})
-			continue
-		}
-		f := h.faults[at]
-		f.evidence += ". " + evidence
-		if f.cause == Unknown {
-			f.cause = Replaced
-		} else if f.name() == Crash {
-			f.detail = Replaced
-		}
-	}
-}
-
-// findImpairments finds what a server has noticed of itself. Whatever was under way during a pause looks slow.
+// findImpairments finds what a server has noticed of itself. Whatever was under way during a pause looks slow, and so
+// does a state machine that waits for the disk. So each sign counts only where no sign above it does:
+//
+//	absent        |#####|
+//	slow disk     |.......#####|
+//	slow machine  |.............#####|
 func (h *History) findImpairments(s *server) {
 	add := func(cause Cause, set spans, evidence func(worst int64, during span) string) {
 		for _, one := range join(lull, set) {

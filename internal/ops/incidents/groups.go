@@ -15,6 +15,7 @@ type Section string
 const (
 	Noticed   Section = "noticed"
 	Unnoticed Section = "unnoticed"
+	Denied    Section = "denied" // by access rules, which do their job
 	Planned   Section = "planned"
 )
 
@@ -31,6 +32,8 @@ func (i *Incident) section() Section {
 	switch {
 	case i.Planned:
 		return Planned
+	case i.Cause == NotAllowed:
+		return Denied
 	case i.Effect == NoEffect:
 		return Unnoticed
 	}
@@ -43,6 +46,8 @@ func (i *Incident) rank() int {
 	stopsWrites := i.Effect == NoWrites || i.Effect == RefusedWrites
 	isSparse := i.Refused > 0 && int64(i.Refused)*5*second < i.window.length() // Writes may have passed in between.
 	switch {
+	case i.section() == Denied:
+		return 4
 	case stopsWrites && !isSparse && i.window.length() >= lull:
 		return 0
 	case stopsWrites || i.Effect == RefusedRequests:
@@ -52,7 +57,7 @@ func (i *Incident) rank() int {
 	case !i.Planned:
 		return 3
 	}
-	return 4
+	return 5
 }
 
 func gravestFirst(all []*Incident) []*Incident {
@@ -68,7 +73,7 @@ func (i *Incident) likeness() string {
 		return string(Planned)
 	case len(i.faults) == 1 && i.faults[0].detail == CrashLoop: // Clients notice only the crashes of a leader.
 		return fmt.Sprint(i.Faults)
-	case i.Refused > 0: // It is chance which servers a client asks.
+	case reasonsOfRefusals[i.Cause] != nil: // It is chance which servers a client asks.
 		return fmt.Sprint(i.Cause, i.Ongoing)
 	}
 	return fmt.Sprint(i.Effect, i.Faults, i.Ongoing)

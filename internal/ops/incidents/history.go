@@ -10,7 +10,8 @@
 //
 //   - It reads no clock and no disk.
 //   - A sign that another fault accounts for is no fault itself. A crashed server is silent, but not cut off.
-//   - Faults explain trouble only if they hit the leader, or leave no healthy majority. Otherwise its cause is unknown.
+//   - Faults explain trouble only if they hit the leader, or leave no healthy majority. They explain an outage only
+//     for as long as they do, and one election more. Otherwise its cause is unknown.
 //   - Trouble is an incident whether or not a fault accounts for it.
 //   - That nothing was recorded proves nothing.
 package incidents

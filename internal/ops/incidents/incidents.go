@@ -37,10 +37,12 @@ type Incident struct {
 	Refused  uint64    `json:"refused,omitempty"` // requests or connections, where they are counted
 	Planned  bool      `json:"planned,omitempty"` // a server was stopped and came back, and writes went on
 
-	window  span
-	faults  []*fault
-	why     string // the faults, as a clause
-	slowest int64  // of the writes that have left no sign
+	window       span
+	faults       []*fault
+	insufficient []*fault // that came with an outage, but can't account for it
+	remarks      []string // evidence beside that of the faults
+	why          string   // the faults, as a clause
+	slowest      int64    // of the writes that have left no sign
 }
 
 // A Fault is one of an incident's.
@@ -75,6 +77,7 @@ func (h *History) Incidents(since, until time.Time) []*Incident {
 	}
 	all = append(all, h.hiddenFaults(all)...)
 	all = slices.Concat(all, h.slowReadsBeside(join(0, outages, milder)), h.refusals(), h.failedForwarding())
+	all = append(all, h.failedAnswersBeside(all)...)
 	wanted := h.windowOf(since, until)
 	all = slices.DeleteFunc(all, func(i *Incident) bool { return !i.window.overlaps(wanted) })
 	slices.SortStableFunc(all, func(a, b *Incident) int { return cmp.Compare(a.window.from, b.window.from) })
@@ -133,7 +136,9 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 	if i.faults = ofLeader; h.leavesNoMajority(serversOf(all), window) {
 		i.faults = all
 	}
-	if len(i.faults) == 0 && i.Effect != NoWrites {
+	if effect == NoWrites {
+		h.blameOnlyWhatAccounts(i, near)
+	} else if len(i.faults) == 0 {
 		i.faults = h.overloadDuring(window)
 	}
 	for _, f := range ofLeader { // The last writes behind a slow leader may stay just under the limit of a sign.
@@ -181,7 +186,7 @@ func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 	}
 	told, toldAsSlow := map[place]spans{}, map[place]spans{}
 	for _, i := range trouble {
-		for _, f := range i.faults {
+		for _, f := range slices.Concat(i.faults, i.insufficient) {
 			at, window := place{f.cause, f.server}, i.window.grown(2*blur)
 			if told[at] = append(told[at], window); i.Effect == SlowWrites {
 				toldAsSlow[at] = append(toldAsSlow[at], window)

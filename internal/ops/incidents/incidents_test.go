@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
@@ -27,6 +28,7 @@ func (s *scene) saw(server, leader uint32, from, to int64, signs ...recording.Si
 	one := &recording.Summary{
 		Server: server, Run: 10*s.runs[server] + server, Number: s.numbers[server], From: from * second, To: to * second,
 		Zero: sceneStart, Voters: []uint32{1, 2, 3}, Term: uint64(leader), Leader: leader, Ahead: new(int64), Signs: signs,
+		ElectionTimeout: 500,
 	}
 	s.summaries = append(s.summaries, one)
 	s.numbers[server]++
@@ -69,6 +71,21 @@ func (s *scene) interrupted(times int64, how recording.Ending) {
 
 func refusals(kind recording.Kind, count uint32, from, to int64) recording.Sign {
 	return recording.Sign{Kind: kind, From: from * second, To: to * second, Count: count}
+}
+
+func failed(reason string, from, to int64) recording.Sign {
+	return recording.Sign{Kind: recording.FailedAnswer, Reason: reason, From: from * second, To: to * second, Count: 9}
+}
+
+// stopWithoutSuccessor has leader 1 stop at second 10, and the others elect nobody until second 25.
+func (s *scene) stopWithoutSuccessor(ofServer3 ...recording.Sign) {
+	s.saw(1, 1, 0, 10).Ended = recording.Stopped
+	s.saw(2, 1, 0, 10)
+	s.saw(3, 1, 0, 10)
+	s.saw(2, 0, 10, 25)
+	s.saw(3, 0, 10, 25, ofServer3...)
+	s.saw(2, 2, 25, 30)
+	s.saw(3, 2, 25, 30)
 }
 
 func (s *scene) text() []byte {
@@ -129,6 +146,55 @@ var scenes = map[string]struct {
 		},
 		want: "10: no writes for 11 s. Server 2 had crashed, and the disk of server 3 was full.",
 	},
+	"an outage that one stopped server can't account for": {
+		play: func(s *scene) { s.stopWithoutSuccessor() },
+		want: "10: no writes for 15 s. The cause is unknown.",
+	},
+	"the same outage with a long election timeout": {
+		play: func(s *scene) { s.stopWithoutSuccessor(); s.summaries[3].ElectionTimeout = 10 * second },
+		want: "10: no writes for 15 s. Server 1 was stopped.",
+	},
+	"an outage that goes on long after a majority is back": {
+		play: func(s *scene) { s.stopWithoutSuccessor(sign(recording.Paused, 0, 10, 12)) },
+		want: "10: no writes for 15 s. The cause is unknown.",
+	},
+	"an outage that a brief second fault prolongs": {
+		play: func(s *scene) { s.stopWithoutSuccessor(sign(recording.Paused, 0, 17, 21)) },
+		want: "10: no writes for 15 s. Server 1 was stopped, and server 3 was paused.",
+	},
+	"failed answers without a fault": {
+		play: func(s *scene) { s.steady(nil, failed("A_LATER_REASON", 5, 9)) },
+		want: "5: requests were refused for 4.0 s. The cause is unknown.",
+	},
+	"failed answers of a follower that is cut off": {
+		play: func(s *scene) { s.steady(nil, sign(recording.Silent, 1, 5, 9), failed(protocol.NoLeader, 6, 9)) },
+		want: "5: a fault for 4.0 s that did not stop writes. Server 2 was cut off from server 1." +
+			"6: requests were refused for 3.0 s. Server 2 was cut off from server 1.",
+	},
+	"failed answers that outlast a fault": {
+		play: func(s *scene) { s.steady(nil, sign(recording.SlowDisk, 0, 5, 9), failed(protocol.TimedOut, 6, 20)) },
+		want: "5: a fault for 4.0 s that did not stop writes. The disk of server 2 was slow." +
+			"6: requests were refused for 14 s. The cause is unknown.",
+	},
+	"failed answers beside refusals by rules": {
+		play: func(s *scene) {
+			s.steady(nil,
+				refusals(recording.NotAllowed, 9, 5, 20), failed(protocol.NotAllowed, 5, 20), failed(protocol.Internal, 8, 9))
+		},
+		want: "5: requests were refused for 15 s. A client lacked a right at server 2." +
+			"8: requests were refused for 1.0 s. The cause is unknown.",
+	},
+	"failed answers during an outage": {
+		play: func(s *scene) { s.failover(failed(protocol.NoLeader, 10, 12)) },
+		want: "10: no writes for 1.0 s. Server 1 was silent for an unknown reason.",
+	},
+	"failed answers at two handovers": {play: func(s *scene) {
+		s.saw(1, 1, 0, 10)
+		s.saw(1, 2, 10, 19, failed(protocol.LeaderChanged, 10, 19))
+		s.saw(1, 3, 19, 30)
+		s.saw(2, 2, 10, 19)
+	}},
+	"invalid requests": {play: func(s *scene) { s.steady(nil, failed(protocol.BadKey, 5, 9)) }},
 	"a full quota": {
 		play: func(s *scene) { s.steady([]recording.Sign{refusals(recording.FullQuota, 9, 5, 20)}) },
 		want: "5: writes were refused for 15 s. The quota was full at server 1.",

@@ -68,7 +68,7 @@ func (h *History) sumUp(p *Page, found []*Incident, window span) {
 		p.Headline = "Nothing is recorded for that time."
 	case len(p.Groups) == 0 || p.Groups[0].Section == Planned:
 		p.Headline = "There was no incident " + period + "."
-	case p.Groups[0].Section == Unnoticed:
+	case p.Groups[0].Section != Noticed:
 		p.Headline = capitalized(p.Groups[0].incidents[0].why) + "."
 		p.Summary = "The servers recorded no outage " + period + "."
 	default:

@@ -83,3 +83,29 @@ func TestTheWritesOfALeaderWithoutARecordingAreUnknown(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestAReplacementIsNoElection(t *testing.T) {
+	var s scene
+	s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 5, 15), sign(recording.Replaced, 2, 14, 15))
+	s.saw(2, 0, 15, 15)
+	s.saw(2, 1, 15, 30)
+	if got := s.printed(); !strings.Contains(got, "was replaced") || strings.Contains(got, "election") {
+		t.Errorf("got %q, want a replacement without an election", got)
+	}
+}
+
+func TestRefusalsByRulesAreListedButAreNoIncident(t *testing.T) {
+	var s scene
+	s.steady(nil, refusals(recording.NotAllowed, 9, 5, 20))
+	if got := s.printed(); !strings.Contains(got, "refused 9 requests") || strings.Contains(got, "incident") {
+		t.Errorf("got %q, want 9 refused requests and no incident", got)
+	}
+}
+
+func TestFailedAnswersOfAnUnknownCauseHaveTheirReasonsAsEvidence(t *testing.T) {
+	var s scene
+	s.steady(nil, failed("INTERNAL", 5, 9))
+	if got, want := s.printed(), "Server 2 answered 9 requests with INTERNAL."; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q in it", got, want)
+	}
+}

@@ -68,7 +68,7 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 	},
 	NotAllowed: {
 		"a client lacked a right at %s", "a client lacked a right at %s",
-		"The logs say 'a request was not allowed', with the client's name. Correct the client, or give it the right.",
+		"If the refusal is meant, nothing needs mending. The logs say 'a request was not allowed', with the client's name.",
 	},
 	TooManyClients: {
 		"%s had too many clients", "%s had too many clients",
@@ -109,6 +109,7 @@ func (h *History) describe(i *Incident) {
 		i.Faults, causes = append(i.Faults, Fault{f.cause, f.detail, ids}), append(causes, fmt.Sprintf(words.one, namesOf(ids)))
 		i.Advice = append(i.Advice, cmp.Or(words.advice, clusterview.AdviceFor(string(f.cause))))
 	}
+	i.Evidence = append(i.Evidence, i.remarks...)
 	if causes == nil {
 		causes, i.Advice = []string{"the cause is unknown"}, []string{phrases[Unknown].advice}
 	}
@@ -172,13 +173,26 @@ func (h *History) transfersDuring(window span) (evidence []string) {
 	return evidence
 }
 
+// termLedAt returns the highest term whose leader any server knew at a time.
+func (h *History) termLedAt(at int64) (term uint64) {
+	for _, s := range h.servers {
+		for _, p := range s.during(span{at, at}) {
+			if p.Leader != 0 {
+				term = max(term, p.Term)
+			}
+		}
+	}
+	return term
+}
+
+// electionsDuring counts the terms that are new to the cluster. To a server that joins, the present term is new, too.
 func (h *History) electionsDuring(window span) []string {
 	var last period
-	terms := map[uint64]bool{}
+	terms, before := map[uint64]bool{}, h.termLedAt(window.from-blur)
 	for _, s := range h.servers {
 		periods := s.during(window.grown(blur))
 		for _, p := range periods {
-			if p.Leader == 0 || p.Term == periods[0].Term {
+			if p.Leader == 0 || p.Term == periods[0].Term || p.Term <= before {
 				continue
 			}
 			if terms[p.Term] = true; last.Summary == nil || p.Term > last.Term || p.Term == last.Term && p.span().from < last.span().from {

@@ -1,0 +1,152 @@
+package incidents
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/internal/wording"
+)
+
+// Servers count every failed answer. The failures that no other incident tells of are an incident of their own. So
+// the lists in this file name only exceptions, and a reason that nobody has thought of is reported.
+
+// invalidRequests are the reasons for which a healthy cluster refuses a request, too.
+var invalidRequests = []string{
+	protocol.BadKey, protocol.BadRequest, protocol.ValueTooLong, protocol.ResponseTooLong, protocol.WrongMethod,
+	protocol.WrongMachine, protocol.WrongCluster, protocol.WrongHost, protocol.SessionEnded, protocol.SessionOvertaken,
+	protocol.Forgotten, protocol.TooSlow,
+}
+
+// reasonsOfRefusals are the answers that an incident of refusals tells of. It must not hide any other failure.
+var reasonsOfRefusals = map[Cause][]string{
+	FullQuota:         {protocol.QuotaExceeded, protocol.Busy},
+	ClientCertificate: {protocol.NotAllowed},
+	NotAllowed:        {protocol.NotAllowed, protocol.NotOperator},
+	TooManyClients:    {protocol.Busy},
+	Restoring:         {protocol.Restoring},
+}
+
+// failures are the answers that one server has failed for one reason, within one period.
+type failures struct {
+	span
+	server *server
+	reason string
+	count  uint64
+}
+
+// failedAnswersBeside returns an incident for each time of failed answers that some incidents don't tell of.
+func (h *History) failedAnswersBeside(told []*Incident) (all []*Incident) {
+	var untold []failures
+	for _, s := range h.servers {
+		untold = append(untold, h.untoldFailures(s, told)...)
+	}
+	slices.SortStableFunc(untold, func(a, b failures) int { return cmp.Compare(a.from, b.from) })
+	for _, window := range join(refusalLull, timesOfFailures(untold)) {
+		end := slices.IndexFunc(untold, func(f failures) bool { return f.from >= window.to })
+		if end < 0 {
+			end = len(untold)
+		}
+		all, untold = append(all, h.incidentOfFailures(window, untold[:end])), untold[end:]
+	}
+	return all
+}
+
+func timesOfFailures(all []failures) (times spans) {
+	for _, f := range all {
+		times = append(times, f.span)
+	}
+	return join(0, times)
+}
+
+// untoldFailures judges each sign by its two ends, since requests may have been served in between:
+//
+//	handovers  --|--------------|--
+//	sign         x..............x    two brief failures, which are both expected
+//	sign         x.......x           the second failure is untold
+func (h *History) untoldFailures(s *server, told []*Incident) (untold []failures) {
+	expected, byReason := h.transitionsOf(s), map[string]spans{}
+	for _, p := range s.periods {
+		for _, sign := range p.Signs {
+			if sign.Kind != recording.FailedAnswer || slices.Contains(invalidRequests, sign.Reason) {
+				continue
+			}
+			if _, has := byReason[sign.Reason]; !has {
+				byReason[sign.Reason] = join(0, expected, timesThatTellOf(sign.Reason, told)).extended(second, lull)
+			}
+			during := span{p.zero + sign.From, p.zero + sign.To}
+			rest := spans{during}.within(h.whole).minus(byReason[sign.Reason].touching(during)).hull()
+			if rest.length() > 0 && (rest.from == during.from || rest.to == during.to) {
+				untold = append(untold, failures{rest, s, sign.Reason, uint64(sign.Count)})
+			}
+		}
+	}
+	return untold
+}
+
+// transitionsOf returns when a server turns clients away in the ordinary course, and they try again elsewhere: before
+// it has its first leader, while it stops and starts, when the leader changes, and when a peer ends the streams that
+// were forwarded to it.
+func (h *History) transitionsOf(s *server) spans {
+	var hasLeader, changes spans
+	for _, peer := range h.servers {
+		hasLeader = join(0, hasLeader, s.follows[peer.id])
+		for _, begun := range slices.Concat(peer.leads, peer.absent) {
+			changes = append(changes, span{begun.from - blur, begun.from})
+		}
+	}
+	return join(0, spans{{h.whole.from, hasLeader.hull().from}}, s.absent, changes, s.own(recording.Transferring))
+}
+
+// timesThatTellOf returns the times of the incidents that make answers fail for a reason.
+func timesThatTellOf(reason string, told []*Incident) (times spans) {
+	for _, i := range told {
+		reasons, isRefusal := reasonsOfRefusals[i.trigger()]
+		if i.Effect != NoEffect && (!isRefusal || slices.Contains(reasons, reason)) {
+			times = append(times, i.window)
+		}
+	}
+	return times
+}
+
+// incidentOfFailures blames faults only if each failure lies within a fault of its server, or of that server's leader.
+func (h *History) incidentOfFailures(window span, all []failures) *Incident {
+	i := &Incident{window: window, Effect: RefusedRequests}
+	isAccounted := true
+	for _, s := range h.servers {
+		own := slices.DeleteFunc(slices.Clone(all), func(f failures) bool { return f.server != s })
+		counts := map[string]uint64{}
+		for _, f := range own {
+			counts[cmp.Or(f.reason, "an error of a connection")] += f.count
+			i.Refused += f.count
+		}
+		for _, reason := range slices.Sorted(maps.Keys(counts)) {
+			requests := wording.Plural(counts[reason], "request")
+			i.remarks = append(i.remarks, fmt.Sprintf("Server %d answered %s with %s.", s.id, requests, reason))
+		}
+		rest := timesOfFailures(own)
+		for _, f := range h.faults {
+			reach := f.grown(lull)
+			if len(rest.touching(reach)) == 0 || !f.hinders(s) {
+				continue
+			}
+			rest = rest.minus(spans{reach})
+			if !slices.Contains(i.faults, f) {
+				i.faults = append(i.faults, f)
+			}
+		}
+		isAccounted = isAccounted && len(rest) == 0
+	}
+	if !isAccounted {
+		i.faults = nil
+	}
+	return i
+}
+
+// hinders reports whether a fault has hit a server, one of its links, or its leader.
+func (f *fault) hinders(s *server) bool {
+	return f.server == s || slices.Contains(f.peers, s.id) || len(s.follows[f.server.id].touching(f.span)) > 0
+}
