@@ -94,7 +94,7 @@ func TestEachKnownFindingIsStillFound(t *testing.T) {
 	}
 	for _, finding := range plan.Findings() {
 		t.Run(string(finding), func(t *testing.T) {
-			o := options{Seeds: seeds{1, 1000}, Known: finding, Diagnose: finding == plan.FailedForwardingDenied}
+			o := options{Seeds: seeds{1, 1000}, Known: finding}
 			got, err := o.search(t.Context(), with, without)
 			if err != nil || got.Rule == "" {
 				t.Fatalf("got %v and %v, want a seed that shows it", got, err)

@@ -81,10 +81,8 @@ func (f *fault) misstatePeerAddress() {
 
 // misstateAddress has the server lead, since only the leader's address for clients matters to requests.
 func (f *fault) misstateAddress() {
-	wrong := f.host + ":1"
-	if f.Plan.Tries(plan.FailedForwardingDenied) { // The address leads to a server, but to another one.
-		wrong = plan.OneOf(f.random, f.Entrances(plan.Balancer)[0], without(f.Members(), f.servers[0])[0].Address())
-	}
+	closedPort, otherServer := f.host+":1", without(f.Members(), f.servers[0])[0].Address()
+	wrong := plan.OneOf(f.random, closedPort, f.Entrances(plan.Balancer)[0], otherServer)
 	defer misconfigure(f.servers[0], func(c *service.Config) { c.Server.ClientAddress = wrong })()
 	_ = f.command("transfer", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Transfer(ctx, f.servers[0].ID))

@@ -13,17 +13,13 @@ type Finding string
 
 // The known findings. README.md explains each.
 const (
-	FailedForwardingDenied Finding = "failed-forwarding-denied"
-	MemberWithoutRules     Finding = "member-without-rules"
+	MemberWithoutRules Finding = "member-without-rules"
 )
 
 // findings say which seeds can show each finding.
 var findings = map[Finding]func(Plan) bool{
-	FailedForwardingDenied: having(WrongAddress),
-	MemberWithoutRules:     func(p Plan) bool { return p.Cluster.Access && (p.Has(WipedDisk) || p.Has(Death) || p.Has(Move)) },
+	MemberWithoutRules: func(p Plan) bool { return p.Cluster.Access && (p.Has(WipedDisk) || p.Has(Death) || p.Has(Move)) },
 }
-
-func having(kind Kind) func(Plan) bool { return func(p Plan) bool { return p.Has(kind) } }
 
 // Findings returns all that are known.
 func Findings() []Finding { return slices.Sorted(maps.Keys(findings)) }
