@@ -1,11 +1,12 @@
-// The last hour as a strip, and its incidents as a list.
+// The warnings of the status in the last hour. They come from polls, which can't tell how long a state has lasted. So
+// they are a list, and the only timeline is that of the incidents.
 
-import { draw, make } from "../page/element.js";
-import { clock, lastHour, periodMs, periodsMax } from "./view.js";
+import { make } from "../page/element.js";
+import { clock, lastHour, periodMs } from "./view.js";
 
 /** @typedef {import("./view.js").View} View */
 
-const incidentsMax = 8;
+const warningsMax = 8;
 
 /**
  * Joins adjacent periods that say the same.
@@ -30,17 +31,13 @@ function stretches(view) {
 export function history(view) {
 	const all = stretches(view).map((stretch, i, { length: count }) => {
 		const end = i === count - 1 ? "now" : clock(stretch.start + stretch.length * periodMs, view.now);
-		return { ...stretch, when: `${clock(stretch.start, view.now)} to ${end}` };
+		return { ...stretch, when: `seen between ${clock(stretch.start, view.now)} and ${end}` };
 	});
-	const bars = all.map(({ level, summary, place, length, when }) => {
-		const height = level === "failing" ? 3 : level === "degraded" ? 2 : 1; // colour never stands alone
-		return draw("rect", { class: level, x: place, y: 3 - height, width: length, height }, draw("title", {}, `${when}: ${summary || level}`));
-	});
-	const incidents = all.filter(({ summary }) => summary).reverse().slice(0, incidentsMax);
+	const warnings = all.filter(({ summary }) => summary).reverse().slice(0, warningsMax);
+	const caption = "What the status has said, if only for a moment. The incidents above say how long writes stopped.";
 	return make(
 		"div", {},
-		draw("svg", { class: "strip", viewBox: `0 0 ${periodsMax} 3`, preserveAspectRatio: "none", role: "img", "aria-label": "The cluster's state in the last hour" }, ...bars),
-		make("p", { class: "axis" }, make("span", {}, "an hour ago"), make("span", {}, "empty: not observed"), make("span", {}, "now")),
-		make("ol", {}, ...incidents.map(({ level, summary, when }) => make("li", {}, make("span", { class: "aside" }, when), make("span", { class: level }, summary)))),
+		make("p", { class: "aside" }, warnings.length > 0 ? caption : "This server has seen no warning in the status."),
+		make("ol", {}, ...warnings.map(({ level, summary, when }) => make("li", {}, make("span", { class: "aside" }, when), make("span", { class: level }, summary)))),
 	);
 }
