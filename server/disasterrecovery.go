@@ -180,6 +180,9 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 		if err == nil {
 			s.TornBytes = report.TornBytes
 		}
+		if err == nil && s.Damage == nil {
+			s.Warning = cmp.Or(s.Warning, checkNotShortened(files))
+		}
 		return log, err
 	}
 }

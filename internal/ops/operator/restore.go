@@ -312,6 +312,8 @@ func (r *restoreRun) putKeys(ctx context.Context) (*RestoreResult, error) {
 	stored(0)
 	r.warnf("the keys are put one by one, so their revisions may be lower than before; " +
 		"empty servers of 0.8.0 or later get higher ones")
+	r.warnf("to load a backup's keys into a cluster that exists, overwriting its values, use: " +
+		"driftless kv export --backup FILE | driftless kv import -")
 	return (&keyRestore{Session: r.Session, servers: r.Servers, progress: stored, soleSource: r.soleSource}).run(ctx, keys)
 }
 

@@ -1,0 +1,42 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/driftless-raft/driftless/storage/wal"
+)
+
+// checkNotShortened returns an error if the log's last file seems to have lost its end, as in a copy that broke off.
+// The log itself notices a cut within a batch, but a cut between two batches can look like a smaller segment that is
+// exactly full. No file records the size of segments, so the other segments have to confirm it.
+func checkNotShortened(files wal.Files) error {
+	segments, _ := files.List() // The log has just been read.
+	segments = slices.DeleteFunc(segments, func(f wal.File) bool { return f.Kind != wal.SegmentFile })
+	slices.SortFunc(segments, func(a, b wal.File) int { return cmp.Compare(b.Number, a.Number) })
+	at := slices.IndexFunc(segments, func(f wal.File) bool { return isBlockWritten(files, f, 0) })
+	if at < 0 {
+		return nil
+	}
+	last := segments[at]
+	size, _ := files.Size(last)
+	confirms := func(other wal.File) bool {
+		otherSize, _ := files.Size(other)
+		return other != last && otherSize == size
+	}
+	if size < logBlockBytes || !isBlockWritten(files, last, size-logBlockBytes) || slices.ContainsFunc(segments, confirms) {
+		return nil
+	}
+	return fmt.Errorf("%v may have lost its end: its %d bytes are all used, and no other segment has that size", last, size)
+}
+
+// logBlockBytes is the largest block that a log can have. The last block of a batch holds a copy of its header.
+const logBlockBytes = 8192
+
+// isBlockWritten relies on reserved space reading as zeros.
+func isBlockWritten(files wal.Files, file wal.File, offset uint64) bool {
+	block := make([]byte, logBlockBytes)
+	count, _ := files.ReadAt(file, block, offset) // A segment that was only created is empty.
+	return slices.ContainsFunc(block[:count], func(b byte) bool { return b != 0 })
+}
