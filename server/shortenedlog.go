@@ -25,10 +25,11 @@ func checkNotShortened(files wal.Files) error {
 		otherSize, _ := files.Size(other)
 		return other != last && otherSize == size
 	}
-	if size < logBlockBytes || !isBlockWritten(files, last, size-logBlockBytes) || slices.ContainsFunc(segments, confirms) {
+	isFull := size >= logBlockBytes && isBlockWritten(files, last, size-logBlockBytes)
+	if !isFull || slices.ContainsFunc(segments, confirms) {
 		return nil
 	}
-	return fmt.Errorf("%v may have lost its end: its %d bytes are all used, and no other segment has that size", last, size)
+	return fmt.Errorf("%v may have lost its end: it is full at %d bytes, and no other segment has that size", last, size)
 }
 
 // logBlockBytes is the largest block that a log can have. The last block of a batch holds a copy of its header.

@@ -180,7 +180,8 @@ func TestARestoreIntoALiveClusterFirstSaysWhatItDoesNotUndo(t *testing.T) {
 	u := newUser(t)
 	u.startSingleServer()
 	code, _, said := u.run("cluster restore --timeout 1m --context one " + u.backupOf("a"))
-	want := regexp.MustCompile(`does not undo overwritten.*\n.*kv revert \S+ --all --context one\n(?s:.*)put one by one.*\n.*kv import`)
+	want := regexp.MustCompile(`does not undo overwritten.*\n.*kv revert \S+ --all --context one\n` +
+		`(?s:.*)put one by one.*\n.*kv import`)
 	if code != cli.ExitOK || !want.MatchString(said) {
 		t.Errorf("got exit code %d and %q, want 0 and %q", code, said, want)
 	}

@@ -38,6 +38,7 @@ export function history(view) {
 	return make(
 		"div", {},
 		make("p", { class: "aside" }, warnings.length > 0 ? caption : "This server has seen no warning in the status."),
-		make("ol", {}, ...warnings.map(({ level, summary, when }) => make("li", {}, make("span", { class: "aside" }, when), make("span", { class: level }, summary)))),
+		make("ol", {}, ...warnings.map(({ level, summary, when }) =>
+			make("li", {}, make("span", { class: "aside" }, when), make("span", { class: level }, summary)))),
 	);
 }

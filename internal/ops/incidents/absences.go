@@ -243,7 +243,8 @@ func (h *History) findReplacements(s *server) {
 			return f.server == s && f.isDown && f.from <= replacement.from && f.overlaps(replacement.grown(lull))
 		})
 		if at < 0 {
-			h.faults = append(h.faults, &fault{cause: Replaced, server: s, span: replacement, isDown: true, evidence: evidence})
+			f := &fault{cause: Replaced, server: s, span: replacement, isDown: true, evidence: evidence}
+			h.faults = append(h.faults, f)
 			continue
 		}
 		f := h.faults[at]

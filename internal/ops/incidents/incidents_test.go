@@ -179,7 +179,8 @@ var scenes = map[string]struct {
 	"failed answers beside refusals by rules": {
 		play: func(s *scene) {
 			s.steady(nil,
-				refusals(recording.NotAllowed, 9, 5, 20), failed(protocol.NotAllowed, 5, 20), failed(protocol.Internal, 8, 9))
+				refusals(recording.NotAllowed, 9, 5, 20), failed(protocol.NotAllowed, 5, 20),
+				failed(protocol.Internal, 8, 9))
 		},
 		want: "5: requests were refused for 15 s. A client lacked a right at server 2." +
 			"8: requests were refused for 1.0 s. The cause is unknown.",

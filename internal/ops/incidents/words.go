@@ -68,7 +68,7 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 	},
 	NotAllowed: {
 		"a client lacked a right at %s", "a client lacked a right at %s",
-		"If the refusal is meant, nothing needs mending. The logs say 'a request was not allowed', with the client's name.",
+		"If that was meant, nothing needs mending. The logs say 'a request was not allowed', with the client's name.",
 	},
 	TooManyClients: {
 		"%s had too many clients", "%s had too many clients",
