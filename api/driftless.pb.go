@@ -3088,6 +3088,7 @@ type StatusResponse struct {
 	UptimeMs             uint64            `protobuf:"varint,40,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`                                                          // of the asked server; 0 before 0.9.0
 	FirstState           []byte            `protobuf:"bytes,41,opt,name=first_state,json=firstState,proto3" json:"first_state,omitempty"`                                                     // of an empty server: a fingerprint of the data in its own state machine; empty before 0.10.0
 	Problems             []*Problem        `protobuf:"bytes,42,rep,name=problems,proto3" json:"problems,omitempty"`                                                                           // all of the asked server, since 0.10.0; warnings and impairments repeat some
+	AccessRules          uint32            `protobuf:"varint,43,opt,name=access_rules,json=accessRules,proto3" json:"access_rules,omitempty"`                                                 // the number in force, whose checksum is the setting "access"; 0 before 0.10.0
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -3414,6 +3415,13 @@ func (x *StatusResponse) GetProblems() []*Problem {
 		return x.Problems
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetAccessRules() uint32 {
+	if x != nil {
+		return x.AccessRules
+	}
+	return 0
 }
 
 type BackupSchedule struct {
@@ -4754,7 +4762,7 @@ const file_driftless_proto_rawDesc = "" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x16\n" +
 	"\x06notice\x18\x06 \x01(\bR\x06notice\"6\n" +
 	"\rStatusRequest\x12%\n" +
-	"\x0eneeds_majority\x18\x01 \x01(\bR\rneedsMajority\"\x89\v\n" +
+	"\x0eneeds_majority\x18\x01 \x01(\bR\rneedsMajority\"\xac\v\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\x04R\acluster\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12 \n" +
@@ -4802,7 +4810,8 @@ const file_driftless_proto_rawDesc = "" +
 	"\tuptime_ms\x18( \x01(\x04R\buptimeMs\x12\x1f\n" +
 	"\vfirst_state\x18) \x01(\fR\n" +
 	"firstState\x121\n" +
-	"\bproblems\x18* \x03(\v2\x15.driftless.v1.ProblemR\bproblems\x1a;\n" +
+	"\bproblems\x18* \x03(\v2\x15.driftless.v1.ProblemR\bproblems\x12!\n" +
+	"\faccess_rules\x18+ \x01(\rR\vaccessRules\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"[\n" +

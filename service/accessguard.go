@@ -64,13 +64,40 @@ func (g *accessGuard) open(c *Config, cluster *atomic.Uint64) error {
 
 // followFile puts changed rules in force, until the context ends.
 func (g *accessGuard) followFile(ctx context.Context) {
-	for g.file != nil && pause(ctx, rulesInterval) == nil {
+	if g.file == nil {
+		return
+	}
+	for g.reportEmptiness(); pause(ctx, rulesInterval) == nil; g.reportEmptiness() {
 		if changed, rules, err := g.file.Poll(); changed {
 			if g.problems.Update(problems.BadRules, "", err); err == nil {
 				g.enforce(rules)
 			}
 		}
 	}
+}
+
+// reportEmptiness lists a file without rules. That is valid, but it is also what a failed write leaves.
+func (g *accessGuard) reportEmptiness() {
+	if g.inForce().Count() == 0 {
+		g.problems.Set(problems.EmptyRules, "")
+	} else {
+		g.problems.Clear(problems.EmptyRules, "")
+	}
+}
+
+// inForce returns the rules, or nil.
+func (g *accessGuard) inForce() *access.Rules {
+	g.mutex.Lock()
+	defer g.mutex.Unlock()
+	return g.rules
+}
+
+// checksum is that of the rules in force, or empty.
+func (g *accessGuard) checksum() string {
+	if rules := g.inForce(); rules != nil {
+		return rules.Checksum()
+	}
+	return ""
 }
 
 func (g *accessGuard) enforce(rules *access.Rules) {
@@ -92,7 +119,7 @@ func (g *accessGuard) admit(
 	switch {
 	case len(g.operators) == 0, allowed == anyClient, allowed != operatorsOnly && g.file == nil:
 		return ctx, nil
-	case access.IsOperator(caller, g.operators):
+	case access.IsOperator(caller, g.operators), g.file == nil && access.CoversOperator(caller, g.operators):
 		return ctx, nil
 	case allowed == operatorsOnly:
 		return ctx, g.refuseNonOperator(caller, call)
@@ -149,9 +176,8 @@ func firstName(names []string) string {
 
 // describe adds to a status.
 func (g *accessGuard) describe(status *api.StatusResponse) {
-	g.mutex.Lock()
-	defer g.mutex.Unlock()
-	if status.AccessRefusals = g.refusals.Load(); g.rules != nil {
-		status.Settings[protocol.AccessSetting] = g.rules.Checksum()
+	status.AccessRefusals = g.refusals.Load()
+	if rules := g.inForce(); rules != nil {
+		status.Settings[protocol.AccessSetting], status.AccessRules = rules.Checksum(), uint32(rules.Count())
 	}
 }

@@ -125,6 +125,9 @@ func (p *permit) outcome(err error) error {
 func (p *permit) refuse(lacking *lack) error {
 	name, cluster := firstName(p.names), fmt.Sprintf("%016x", p.guard.cluster.Load())
 	message := fmt.Sprintf("the certificate %q may not %s: see the servers' access rules", name, lacking.action)
+	if name == "" {
+		message += "; they know a certificate only by a common name or a DNS name, and this one has neither"
+	}
 	if lacking.right == "" {
 		p.guard.noteRefusal(p.names, "it may not "+lacking.action)
 		return refuse(protocol.NotAllowed, message, protocol.ServerCluster, cluster, "caller", name)

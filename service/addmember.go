@@ -29,6 +29,9 @@ func (c *clusterServer) Add(ctx context.Context, r *api.AddRequest) (*api.AddRes
 	if err := c.awaitFreeID(ctx, newMember); err != nil {
 		return nil, err
 	}
+	if err := c.checkRulesOfNew(ctx, newMember, r.GetClientAddress()); err != nil {
+		return nil, err
+	}
 	if err := c.server.Introduce(ctx, newMember.ID, r.GetAddress(), r.GetClientAddress()); err != nil {
 		return nil, clientError(err)
 	}

@@ -277,6 +277,9 @@ func (c *clusterServer) ensureIdentity(ctx context.Context, r *api.JoinRequest) 
 	if known.GetRestoring() {
 		return own, refuse(protocol.Restoring, "the cluster is being restored: add servers when that has ended")
 	}
+	if err := c.checkOwnRules(ctx, r.GetThrough(), known); err != nil {
+		return own, err
+	}
 	if err := awaitMajority(ctx, api.NewClusterClient(connection)); err != nil {
 		return own, err
 	}

@@ -119,10 +119,7 @@ func (c *memberConnections) closeWhenSilent(watched *pacedConnection) {
 }
 
 func (c *memberConnections) probe(ctx context.Context, address string) {
-	if connection, err := c.at(address); err == nil {
-		ctx = metadata.AppendToOutgoingContext(ctx, traceHeader, protocol.NotSampled)
-		_, _ = api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{}) // Any byte will do.
-	}
+	_, _ = c.statusAt(ctx, address) // Any byte will do.
 }
 
 // closeAll closes all connections. The caller holds the mutex.
@@ -146,7 +143,11 @@ func (s *Service) StatusAt(ctx context.Context, address string) (*api.StatusResp
 	if address == "" {
 		return s.cluster.Status(ctx, &api.StatusRequest{})
 	}
-	connection, err := s.connections.at(address)
+	return s.connections.statusAt(ctx, address)
+}
+
+func (c *memberConnections) statusAt(ctx context.Context, address string) (*api.StatusResponse, error) {
+	connection, err := c.at(address)
 	if err != nil {
 		return nil, err
 	}

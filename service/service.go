@@ -81,6 +81,7 @@ type Config struct {
 	Operators []string
 	// Access is a file of rules, as in docs/operate/access.md. They say what each client but the Operators may do, and a
 	// connection then ends when its certificate expires. The file is read again when it changes. It needs Operators.
+	// Their names then match no wildcard, and a new member must have the same rules.
 	// Empty: every client may use all keys, or the Machine.
 	Access string
 	// Origins are the web origins, such as "https://example.com", whose pages may use the HTTP routes (CORS).
@@ -312,6 +313,7 @@ func (s *Service) startTasks(c *Config, host *host) {
 	s.tasks.Go(func() { s.mux.run(ctx) })
 	s.tasks.Go(func() { s.monitor(ctx) })
 	s.tasks.Go(func() { host.guard.followFile(ctx) })
+	s.tasks.Go(func() { s.cluster.reportOtherRules(ctx) })
 	if host.store() != nil {
 		s.tasks.Go(func() { host.tendWatchers(ctx) })
 		s.tasks.Go(func() {

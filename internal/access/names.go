@@ -2,6 +2,7 @@ package access
 
 import (
 	"crypto/x509"
+	"net"
 	"slices"
 )
 
@@ -16,10 +17,19 @@ func NamesOf(certificate *x509.Certificate) []string {
 	return append([]string{certificate.Subject.CommonName}, certificate.DNSNames...)
 }
 
-// IsOperator reports whether a certificate has one of the operators' names. Unlike a rule, such a name also matches a
-// wildcard in the certificate, as released programs have promised.
+// IsOperator reports whether a certificate has exactly the name, or the IP address, of an operator.
 func IsOperator(certificate *x509.Certificate, operators []string) bool {
+	names := NamesOf(certificate)
 	return certificate != nil && slices.ContainsFunc(operators, func(name string) bool {
-		return name != "" && (certificate.Subject.CommonName == name || certificate.VerifyHostname(name) == nil)
+		return name != "" && slices.Contains(names, name) ||
+			len(certificate.IPAddresses) > 0 && slices.ContainsFunc(certificate.IPAddresses, net.ParseIP(name).Equal)
+	})
+}
+
+// CoversOperator reports whether a certificate is valid for a host with an operator's name, if only by a wildcard or in
+// another case. Releases have promised that this is enough. Under rules it is not, since an application would escape them.
+func CoversOperator(certificate *x509.Certificate, operators []string) bool {
+	return certificate != nil && slices.ContainsFunc(operators, func(name string) bool {
+		return name != "" && certificate.VerifyHostname(name) == nil
 	})
 }

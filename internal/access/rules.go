@@ -10,6 +10,7 @@ package access
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -97,6 +98,17 @@ func (r *Rules) Count() int { return r.count }
 
 // Checksum is the same for files that grant the same.
 func (r *Rules) Checksum() string { return r.checksum }
+
+// Compare returns why a server may allow what its cluster refuses. It takes their checksums, which are empty without rules.
+func Compare(ofCluster, ofServer string) error {
+	switch {
+	case ofCluster == "" || ofServer == ofCluster:
+		return nil
+	case ofServer == "":
+		return errors.New("it has no access rules")
+	}
+	return fmt.Errorf("it has other access rules, with the checksum %s instead of %s", ofServer, ofCluster)
+}
 
 // Of returns the rights that some names have together.
 func (r *Rules) Of(names ...string) (rights Rights) {

@@ -241,4 +241,14 @@ var (
 		Remedy: "Mend the file, or the server can't start again.",
 		Event:  "the changed access rules can't be used", Attributes: anError,
 	})
+	EmptyRules = add(Kind{
+		Name: "empty-rules", Text: "its file of access rules has none, so it refuses every application",
+		Remedy: "Write the rules to another file, and rename that. To admit only operators, keep a rule for an unused name.",
+		Event:  "the file of access rules is empty",
+	})
+	OtherRules = add(Kind{
+		Name: "other-rules", Text: "server {peer} may allow what it refuses: {reason}", HasField: true,
+		Remedy: "Give all servers the same file in the setting 'access'.",
+		Event:  "the access rules of a peer differ", Attributes: []string{"peer", "reason"},
+	})
 )

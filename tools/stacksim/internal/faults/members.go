@@ -31,7 +31,7 @@ func (f *fault) rejoin(m *world.Machine) {
 	if f.Plan.Cluster.AutoJoin {
 		return
 	}
-	if f.Plan.Cluster.Access && f.Plan.Tries(plan.MemberWithoutRules) && f.oneIn(2) {
+	if f.Plan.Cluster.Access && f.oneIn(2) {
 		f.forgetRules(m)
 	}
 	byProgram := false

@@ -11,15 +11,8 @@ import (
 // The repair of a finding removes its constant.
 type Finding string
 
-// The known findings. README.md explains each.
-const (
-	MemberWithoutRules Finding = "member-without-rules"
-)
-
 // findings say which seeds can show each finding.
-var findings = map[Finding]func(Plan) bool{
-	MemberWithoutRules: func(p Plan) bool { return p.Cluster.Access && (p.Has(WipedDisk) || p.Has(Death) || p.Has(Move)) },
-}
+var findings = map[Finding]func(Plan) bool{}
 
 // Findings returns all that are known.
 func Findings() []Finding { return slices.Sorted(maps.Keys(findings)) }
