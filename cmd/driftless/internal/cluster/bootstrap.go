@@ -13,6 +13,7 @@ import (
 type bootstrapCommand struct {
 	Servers       []operator.Server `arg:"" placeholder:"ID=HOST:PORT" help:"All first members, with chosen IDs and client addresses."`
 	Once          string            `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and keeps a cluster that exists. If all named servers have lost their disks, it creates an empty one."`
+	InRollback    bool              `hidden:"" env:"DRIFTLESS_IN_ROLLBACK" help:"Do nothing. The chart sets it for a job that a rollback brings back."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
@@ -21,6 +22,11 @@ func (b *bootstrapCommand) Validate() error { return operator.CheckDistinctIDs(b
 
 // Run creates a cluster.
 func (b *bootstrapCommand) Run(s cli.Streams) error {
+	if b.InRollback {
+		fmt.Fprintln(s.Err, "driftless: a rollback creates no cluster: if all servers are empty, restore a backup, "+
+			"or run 'driftless cluster bootstrap' yourself")
+		return nil
+	}
 	b.NamedServers = b.Servers // instead of the context's servers
 	b.TimeoutPerStep = true    // The wait for the dials of peers may be longer than the timeout.
 	b.WaitForServers = b.Once != ""
