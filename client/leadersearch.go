@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/outcome"
@@ -79,6 +80,15 @@ func (s *servers) candidate() *server {
 	}
 	s.search.redirect = nil
 	return candidate
+}
+
+// searchElsewhere has the search avoid a server, and reports whether another may be the leader.
+func (s *servers) searchElsewhere(asked *server) bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.search.failed = asked
+	isOther := func(known *server) bool { return known != asked && known.configured }
+	return !s.search.redirected && slices.ContainsFunc(s.known, isOther)
 }
 
 // endSearch lets another caller search.

@@ -16,7 +16,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 	var last *Error
 	var fullSince time.Time // the leader's log; zero: it is not full
 	var bootstrap bootstrapWait
-	unknown := false
+	unknown, wasRefused := false, false
 	for overload := time.Duration(0); ; {
 		s, searching, err := c.servers.leader(ctx)
 		if err != nil {
@@ -39,6 +39,9 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 		case ctx.Err() != nil:
 			c.servers.endSearch(searching)
 			return nil, gaveUp(outcome.Cause(ctx), last, unknown)
+		case last.Reason == protocol.NotAllowed && searching && !wasRefused && c.servers.searchElsewhere(s):
+			wasRefused = true // Each server has its own rules, and a follower may still lack a new one.
+			c.servers.endSearch(searching)
 		case last.permanent(), !fullSince.IsZero() && time.Since(fullSince) >= logFullTimeout:
 			c.servers.endSearch(searching)
 			if !bootstrap.pause(ctx, last) {

@@ -188,3 +188,17 @@ func TestAStaleReadChangesItsServerAlthoughOtherCallersRotateToo(t *testing.T) {
 		}
 	})
 }
+
+func TestARefusalByTheRulesIsFinalOnceASecondServerAgrees(t *testing.T) {
+	refusal := serverError(protocol.NotAllowed, 0)
+	for name, answers := range map[string][]error{"one refuses": {refusal}, "two refuse": {refusal, refusal}} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			script := inSequence(answers...)
+			f.start("a").script, f.start("b").script = script, script
+			_, _, err := f.client("a", "b").Get(f.ctx, "key", Linearizable)
+			if want := len(answers) == 2; (err != nil) != want {
+				t.Errorf("got %v, want a refusal: %t", err, want)
+			}
+		})
+	}
+}
