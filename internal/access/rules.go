@@ -110,6 +110,20 @@ func Compare(ofCluster, ofServer string) error {
 	return fmt.Errorf("it has other access rules, with the checksum %s instead of %s", ofServer, ofCluster)
 }
 
+// Doubts describes the rules that do not do what they seem to.
+func (r *Rules) Doubts(operators []string) (doubts []string) {
+	if r.Of(operators...).Any() {
+		doubts = append(doubts, "an access rule names an operator, whom no rule limits: "+
+			"remove that name from the rules or from operators")
+	}
+	for name := range r.byName {
+		if strings.Contains(name, "://") {
+			return append(doubts, "an access rule names a URI, which matches only if it is a certificate's common name")
+		}
+	}
+	return doubts
+}
+
 // Of returns the rights that some names have together.
 func (r *Rules) Of(names ...string) (rights Rights) {
 	for _, name := range names {

@@ -224,7 +224,14 @@ var (
 
 // What is wrong with settings, certificates and rules. Their sentences have the remedies.
 var (
-	Setting = add(Kind{Name: "setting", Text: "{problem}", IsNotice: true, Event: needsAttention, Attributes: aProblem})
+	Setting         = add(Kind{Name: "setting", Text: "{problem}", IsNotice: true, Event: needsAttention, Attributes: aProblem})
+	DoubtfulSetting = add(Kind{
+		Name: "doubtful-setting", Text: "{problem}", IsNotice: true, Event: needsAttention, Attributes: aProblem,
+	})
+	WrongSetting = add(Kind{Name: "wrong-setting", Text: "{problem}", Event: needsAttention, Attributes: aProblem})
+	NoRestart    = add(Kind{
+		Name: "no-restart", Text: "it can't start again: {problem}", Event: needsAttention, Attributes: aProblem,
+	})
 	NoLease = add(Kind{
 		Name: "no-lease", Text: "it serves no read by lease, because of {from}: {error}", IsNotice: true,
 		Event: noLease, Attributes: fromError,
@@ -234,7 +241,12 @@ var (
 	})
 	InvalidCertificate = add(Kind{
 		Name: "invalid-certificate", Text: "{problem}",
-		Event: "a certificate is not valid", LogLevel: slog.LevelError, Attributes: aProblem,
+		Remedy: "Restart no server until that is mended: open connections may be all that still works.",
+		Event:  "a certificate is not valid", LogLevel: slog.LevelError, Attributes: aProblem,
+	})
+	UnreadableCertificate = add(Kind{
+		Name: "unreadable-certificate", Text: "{error}", Remedy: "Mend the file, or the server can't start again.",
+		Event: "a renewed certificate can't be used", Attributes: anError,
 	})
 	BadRules = add(Kind{
 		Name: "bad-rules", Text: "the earlier access rules stay in force: {error}",

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
@@ -60,6 +61,36 @@ func checkAccess(c *Status) (found []Finding) {
 		})
 	}
 	return found
+}
+
+// Rules says which access rules the members that answer have.
+func (c *Status) Rules() string {
+	answers := []*api.StatusResponse{c.Newest}
+	for i := range c.Servers {
+		answers = append(answers, c.Servers[i].Answer)
+	}
+	return RulesOf(answers)
+}
+
+// RulesOf says which access rules some servers have. A silent server's answer is nil.
+func RulesOf(answers []*api.StatusResponse) string {
+	checksums, count := map[string]bool{}, uint32(0)
+	for _, answer := range answers {
+		if answer != nil {
+			checksums[answer.GetSettings()[protocol.AccessSetting]], count = true, max(count, answer.GetAccessRules())
+		}
+	}
+	switch {
+	case len(checksums) == 0:
+		return "unknown access rules"
+	case len(checksums) > 1:
+		return "different access rules"
+	case checksums[""]:
+		return "no access rules: every client can use all data"
+	case count == 0: // A server of 0.9.0 does not count them, and an empty file has its own warning.
+		return "a file of access rules"
+	}
+	return wording.Plural(uint64(count), "access rule")
 }
 
 // valuesAt says which servers have which value.

@@ -27,3 +27,16 @@ func TestServersWithOtherRulesOrNoneAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesAreCountedOnlyIfAllServersThatAnswerHaveThem(t *testing.T) {
+	five := &api.StatusResponse{Settings: map[string]string{protocol.AccessSetting: "a"}, AccessRules: 5}
+	for want, answers := range map[string][]*api.StatusResponse{
+		"5 access rules":                                 {five, nil, five},
+		"different access rules":                         {five, {}},
+		"no access rules: every client can use all data": {{}, nil},
+	} {
+		if got := RulesOf(answers); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

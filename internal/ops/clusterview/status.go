@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -65,6 +66,9 @@ type Status struct {
 	Removed     []string `json:"removed,omitempty"`      // the context's addresses at which former members answer
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 
+	Access      string `json:"access,omitempty"`       // the checksum of the access rules; missing: there are none
+	AccessRules uint32 `json:"access_rules,omitempty"` // their number
+
 	Program        bool      `json:"program,omitempty"`         // it runs a program's own state machine
 	MachineVersion uint32    `json:"machine_version,omitempty"` // of that, the one in force
 	LastBackup     string    `json:"last_backup,omitempty"`     // the name of the newest verified backup of a schedule
@@ -103,6 +107,7 @@ func (s Replies) StatusFrom(from Viewpoint) *Status {
 		Settled: best.GetSettled(), Release: best.GetRelease(), Restoring: best.GetRestoring(),
 		Revision: best.GetRevision(), Items: best.GetItems(), Unapplied: Unapplied(s.answers()),
 		StoredBytes: best.GetStoredBytes(), QuotaBytes: best.GetQuotaBytes(), Outdated: !leads(best) || best.GetReplaying(),
+		Access: best.GetSettings()[protocol.AccessSetting], AccessRules: best.GetAccessRules(),
 		Servers: []Server{}, Newest: best, from: from,
 		replies: slices.SortedStableFunc(slices.Values(s), func(a, b Reply) int { return cmp.Compare(a.Address, b.Address) }),
 	}

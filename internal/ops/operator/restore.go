@@ -19,6 +19,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/meter"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -79,6 +80,18 @@ type restoreRun struct {
 func (r *restoreRun) run(ctx context.Context) (*RestoreResult, error) {
 	r.Servers = SortedByID(r.Servers)
 	seen := r.observe(ctx, r.Servers)
+	done, err := r.restore(ctx, seen)
+	if done != nil && len(seen) > 0 {
+		var answers []*api.StatusResponse
+		for _, one := range seen {
+			answers = append(answers, one.Status)
+		}
+		r.warnf("rules are not restored with the data, and these servers have %s", clusterview.RulesOf(answers))
+	}
+	return done, err
+}
+
+func (r *restoreRun) restore(ctx context.Context, seen []formation.Observed) (*RestoreResult, error) {
 	isOld := func(s formation.Observed) bool {
 		return s.Status != nil && s.Status.GetNewestRelease() < protocol.RestoringRelease
 	}

@@ -45,6 +45,8 @@ type InUse struct {
 	Reloader            *certificate.Reloader
 	File, AuthorityFile string
 	Use                 certificateUse
+
+	renewal *renewal // nil for a client
 }
 
 // problems returns what is wrong with the files' present contents.
@@ -70,9 +72,13 @@ func (c *InUse) problems(now time.Time) []certificateProblem {
 	// While an authority is being replaced, the file holds the old one and the new one.
 	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 	authority := slices.MaxFunc(authorities, byExpiry)
-	issuers := slices.DeleteFunc(slices.Clone(authorities), func(a *x509.Certificate) bool { return own.CheckSignatureFrom(a) != nil })
-	if len(issuers) > 0 && now.Before(authority.NotAfter) {
-		authority, fatal = slices.MaxFunc(issuers, byExpiry), impaired
+	intermediates, issuer := c.chain()
+	if issuer != nil && now.Before(authority.NotAfter) {
+		authority, fatal = issuer, impaired
+	}
+	for _, one := range intermediates { // Other machines may trust another chain, so the server still starts.
+		name := fmt.Sprintf("the intermediate certificate %q in %s", one.Subject.CommonName, c.File)
+		found = append(found, validityProblems(name, one, now, impaired)...)
 	}
 	return append(found, validityProblems("the authority in "+c.AuthorityFile, authority, now, fatal)...)
 }
@@ -129,7 +135,8 @@ func (all Set) Warnings() (messages []string) {
 	return messages
 }
 
-const certificateCheckInterval = 2 * time.Second
+// CheckInterval is how often a running server looks at its files.
+const CheckInterval = 2 * time.Second
 
 // ReportProblems keeps a list up to date until the context ends.
 func (all Set) ReportProblems(ctx context.Context, list *problems.List) {
@@ -144,7 +151,10 @@ func (all Set) ReportProblems(ctx context.Context, list *problems.List) {
 		}
 		list.ReplaceTexts(problems.ExpiringCertificate, soon)
 		list.ReplaceTexts(problems.InvalidCertificate, invalid)
-		if !environment.Sleep(ctx, certificateCheckInterval) {
+		for _, c := range all {
+			list.Update(problems.UnreadableCertificate, c.File+" "+c.AuthorityFile, c.renewal.failure())
+		}
+		if !environment.Sleep(ctx, CheckInterval) {
 			return
 		}
 	}

@@ -77,6 +77,7 @@ func (c statusResult) WriteText(out io.Writer) {
 	}
 	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s",
 		c.Cluster, leads, c.Answering, wording.Plural(uint64(len(c.Servers)), "server"), c.figures())
+	fmt.Fprintf(out, "\n%s", c.Rules())
 	if c.LastBackup != "" {
 		fmt.Fprintf(out, "\nlast good backup: %s, %v ago", c.LastBackup, time.Since(c.LastBackupAt).Round(time.Second))
 	}

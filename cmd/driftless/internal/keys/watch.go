@@ -44,7 +44,7 @@ func (w *watchCommand) follow(interrupted context.Context, s cli.Streams) error 
 	return which.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
 		ctx, end := context.WithCancel(ctx)
 		reported := make(chan struct{})
-		go func() { defer close(reported); reportSilence(ctx, s.Err, c) }()
+		go func() { defer close(reported); reportSilence(ctx, s.Err, c, known) }()
 		defer func() { end(); <-reported }()
 		// A watch never ends with success, and a later one may continue from its revisions.
 		pin := sync.OnceFunc(func() {
@@ -84,7 +84,7 @@ const (
 
 // reportSilence prints a notice when the cluster stops answering, and when it answers again. The watch itself keeps
 // waiting.
-func reportSilence(ctx context.Context, to io.Writer, c *client.Client) {
+func reportSilence(ctx context.Context, to io.Writer, c *client.Client, known *connect.Context) {
 	for silent := false; ; {
 		asking, end := context.WithTimeout(ctx, silenceCheckTime)
 		_, err := c.Range(asking, client.Range{Prefix: connect.NoKeys.Prefix, After: connect.NoKeys.After})
@@ -94,6 +94,9 @@ func reportSilence(ctx context.Context, to io.Writer, c *client.Client) {
 			return
 		case err != nil && !silent:
 			fmt.Fprintf(to, "driftless: no server sends changes at the moment: %s\n", operator.MessageOf(err))
+			for _, warning := range known.CertificateWarnings() {
+				fmt.Fprintln(to, "driftless: "+warning)
+			}
 		case err == nil && silent:
 			fmt.Fprintln(to, "driftless: the cluster answers again")
 		}

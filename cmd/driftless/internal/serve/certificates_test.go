@@ -81,8 +81,8 @@ func TestOnlyCertificatesThatWouldBeRefusedAreMismatches(t *testing.T) {
 		if _, err := s.configuration(slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}
-		warnings, _ := s.certificateMismatches()
-		got := strings.Join(warnings, "\n")
+		mistakes, doubts := s.certificates.Mismatches(s.certifiedHost(), s.PeerName, false)
+		got := strings.Join(append(mistakes, doubts...), "\n")
 		if !strings.Contains(got, row.want) || row.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, row.want)
 		}
@@ -97,8 +97,8 @@ func TestACertificateWithOnlyANameForAnIPAddressIsADoubt(t *testing.T) {
 		if _, err := s.configuration(slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}
-		if warnings, got := s.certificateMismatches(); len(warnings) != 1 || got != want {
-			t.Errorf("%s: got %q and %t, want one warning and %t", host, warnings, got, want)
+		if got := s.review(false); len(got.mistakes)+len(got.doubts) != 1 || (len(got.doubts) == 1) != want {
+			t.Errorf("%s: got %+q, want one finding, as a doubt: %t", host, got, want)
 		}
 	}
 }

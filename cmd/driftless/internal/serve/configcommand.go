@@ -24,7 +24,7 @@ type ConfigCommand struct {
 type configCheck struct {
 	File     settingsFile `arg:"" placeholder:"FILE" help:"Settings file (YAML)."`
 	JSON     bool         `help:"Print one JSON object instead of a sentence."`
-	Strict   bool         `help:"Exit with code 2 after a warning, too."`
+	Strict   bool         `help:"Exit with code 2 after a warning, too, unless it is marked as only a note."`
 	Settings `embed:""`
 }
 
@@ -40,15 +40,18 @@ func (c *configCheck) Run(s cli.Streams) error {
 	if err := c.certificates.Check(time.Now(), certificates.Unusable); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	mismatches, isDoubt := c.certificateMismatches()
-	warnings := slices.Concat(c.certificates.Warnings(), mismatches, c.settingWarnings())
+	found := c.review(false)
+	warnings := slices.Concat(c.certificates.Warnings(), found.mistakes, c.settingWarnings())
 	for _, warning := range warnings {
 		fmt.Fprintln(s.Err, "driftless: "+warning)
 	}
-	if c.Strict && (len(warnings) > len(mismatches) || !isDoubt) { // Such a doubt has passed the check of 0.8.0.
+	for _, doubt := range found.doubts {
+		fmt.Fprintln(s.Err, "driftless: "+doubt+" (only a note, which --strict passes)")
+	}
+	if c.Strict && len(warnings) > 0 {
 		return cli.ExitError(cli.ExitUsage)
 	}
-	return s.Print(c.JSON, &configCheckResult{string(c.File), warnings})
+	return s.Print(c.JSON, &configCheckResult{string(c.File), append(warnings, found.doubts...)})
 }
 
 // A configCheckResult is the output of `config check` for a valid file. Errors go to standard error.

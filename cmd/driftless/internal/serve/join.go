@@ -27,6 +27,10 @@ func (c *Command) join(ctx context.Context, running *service.Service, configurat
 	if c.JoinOnce && record.exists() {
 		return joiner.Run(ctx)
 	}
+	if c.Replace && !c.JoinOnce {
+		problemsOf(running).Set(problems.Setting, "replace",
+			"after a lost disk it would replace itself unnoticed: set join-once, or remove the setting replace")
+	}
 	joiner.Through, joiner.Wait = c.Join, c.Wait
 	err := joiner.Run(ctx)
 	switch {

@@ -58,10 +58,10 @@ func (c *Command) Run(s cli.Streams) error {
 	logger = logqueue.Wrap(logger)
 	defer logqueue.Flush(logger)
 	configuration, err := c.configuration(logger)
-	mismatches, _ := c.certificateMismatches()
 	early := problems.New(logger) // These are logged even if the server does not start.
-	early.ReplaceTexts(problems.Setting, append(c.settingWarnings(), mismatches...))
+	early.ReplaceTexts(problems.Setting, c.settingWarnings())
 	if err == nil {
+		c.review(false).report(early)
 		err = c.certificates.Check(time.Now(), certificates.Unusable)
 	}
 	if err != nil {
@@ -111,6 +111,7 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 	ctx, end := context.WithCancelCause(context.Background())
 	defer end(nil)
 	go c.certificates.ReportProblems(ctx, problemsOf(running))
+	go c.keepReviewing(ctx, running)
 	go func() { end(running.Wait()) }()
 	go func() {
 		if err := c.join(ctx, running, configuration); err != nil {

@@ -8,15 +8,12 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
-	"github.com/driftless-raft/driftless/internal/access"
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
@@ -80,6 +77,7 @@ type Settings struct {
 	certificates certificates.Set  // set by configuration
 	warnings     []string          // about the settings file
 	fromFile     map[string]string // the fields of that file that nothing overrides
+	namesAccess  bool              // a flag, a variable or that file has the setting access, if only without a value
 }
 
 // validate returns an error for invalid settings, with a remedy.
@@ -102,7 +100,7 @@ func (s *Settings) validate() error {
 	case (s.PeerCertificate == "") != (s.PeerCA == ""):
 		return errors.New("peer-ca and peer-certificate must be set together")
 	case s.CA != "" && s.CA == s.PeerCA && s.PeerName == "":
-		return errors.New("ca and peer-ca are the same, so every client could pose as a server: use two authorities, or set peer-name")
+		return errors.New(sharedAuthority)
 	case 3*s.Heartbeat > s.ElectionTimeout || s.ElectionTimeout <= 0 || s.Heartbeat < 0:
 		return fmt.Errorf("election-timeout (%v) must be at least three times heartbeat (%v)", s.ElectionTimeout, s.Heartbeat)
 	case s.SegmentBytes < 4<<20 || s.SegmentBytes > 1<<30 || s.SegmentBytes%(64<<10) != 0:
@@ -165,11 +163,13 @@ func (s *Settings) checkListener(field, address, advertiseField, advertised stri
 	switch {
 	case (host == "" || ip != nil && ip.IsUnspecified()) && advertised == "":
 		return fmt.Errorf("%s %q listens on all interfaces: set %s to the address that others use", field, address, advertiseField)
-	case !secure && !s.Plaintext && host != "localhost" && (ip == nil || !ip.IsLoopback()):
+	case !secure && !s.Plaintext && !isLoopback(host):
 		return fmt.Errorf("%s %q can be reached from other machines, and no certificate is set: see --help, or set plaintext to serve without one", field, address)
 	}
 	return nil
 }
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // logger returns the configured logger, and the variable that changes its level.
 func (s *Settings) logger(out io.Writer) (*slog.Logger, *slog.LevelVar) {
@@ -197,53 +197,26 @@ func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 	for id, address := range s.Peers {
 		c.Server.Peers[raft.ID(id)] = address
 	}
-	complain := func(err error) { logger.Warn("a renewed certificate can't be used", "error", err) }
 	if s.Certificate != "" {
-		k, err := certificate.Open(certificate.Files{Authority: s.CA, Certificate: s.Certificate, Key: s.Key}, complain)
+		files := certificate.Files{Authority: s.CA, Certificate: s.Certificate, Key: s.Key}
+		loaded, err := certificates.Open(files, certificates.ForClients)
 		if err != nil {
 			return nil, err
 		}
-		if err := s.checkAccess(k); err != nil {
-			return nil, fmt.Errorf("access: %w", err)
-		}
-		c.TLS, c.ForwardTLS = k.ServerConfig(), k.ClientConfig
-		s.certificates = append(s.certificates, certificates.InUse{Reloader: k, File: s.Certificate, AuthorityFile: s.CA, Use: certificates.ForClients})
+		c.TLS, c.ForwardTLS = loaded.Reloader.ServerConfig(), loaded.Reloader.ClientConfig
+		s.certificates = append(s.certificates, loaded)
 	}
 	if s.PeerCertificate != "" {
-		k, err := certificate.Open(certificate.Files{Authority: s.PeerCA, Certificate: s.PeerCertificate, Key: s.PeerKey, Name: s.PeerName}, complain)
+		files := certificate.Files{Authority: s.PeerCA, Certificate: s.PeerCertificate, Key: s.PeerKey, Name: s.PeerName}
+		loaded, err := certificates.Open(files, certificates.ForPeers)
 		if err != nil {
 			return nil, err
 		}
-		c.Server.TLS = k.PeerConfig()
-		s.certificates = append(s.certificates, certificates.InUse{Reloader: k, File: s.PeerCertificate, AuthorityFile: s.PeerCA, Use: certificates.ForPeers})
+		c.Server.TLS = loaded.Reloader.PeerConfig()
+		s.certificates = append(s.certificates, loaded)
 	}
-	return c, nil
-}
-
-// checkAccess checks any rules, and that the leader would take what this server forwards.
-func (s *Settings) checkAccess(files *certificate.Reloader) error {
-	if s.Access == "" {
-		return nil
-	}
-	if own, _ := files.InUse(); !access.IsOperator(own, s.Operators) {
-		return fmt.Errorf("this server could forward no request: add one of its names %q to operators", access.NamesOf(own))
-	}
-	_, _, err := access.Open(environment.SystemFiles{}, s.Access)
-	return err
+	return c, s.checkProtection()
 }
 
 // clientAddress returns the address at which clients reach the server.
 func (s *Settings) clientAddress() string { return cmp.Or(s.Advertise, s.Address) }
-
-// defaultAddress is that of [Settings.Address].
-const defaultAddress = "127.0.0.1:7400"
-
-// certificateMismatches returns the warnings about loaded certificates that do not fit the settings.
-func (s *Settings) certificateMismatches() (warnings []string, isDoubt bool) {
-	host, _, _ := net.SplitHostPort(s.clientAddress()) // validate has checked it.
-	host, _, _ = strings.Cut(host, "%")                // Certificates have no IPv6 zones.
-	if s.clientAddress() == defaultAddress && s.fromFile["address"] == "" {
-		host = "" // Servers that share a file get their addresses from flags or variables, which a check may lack.
-	}
-	return s.certificates.Mismatches(host, s.PeerName)
-}

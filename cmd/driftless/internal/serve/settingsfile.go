@@ -68,7 +68,7 @@ func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 	warnings = append(warnings, resolvePaths(name, fields, ctx.Selected())...)
 	command := ctx.Selected().Target.Addr().Interface()
 	settings := command.(interface{ settings() *Settings }).settings() //nolint:errcheck // Commands with a file embed them.
-	settings.warnings, settings.fromFile = warnings, fields
+	settings.warnings, settings.fromFile, settings.namesAccess = warnings, fields, hasField(text, "access")
 	ctx.AddResolver(kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 		if value, given := fields[flag.Name]; given {
 			return value, nil
@@ -79,6 +79,27 @@ func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 }
 
 func (s *Settings) settings() *Settings { return s }
+
+// AfterApply is called by kong. It notes an access among the flags or variables, which a script may have left empty.
+func (s *Settings) AfterApply(ctx *kong.Context) error {
+	_, isVariable := os.LookupEnv(SettingsPrefix + "ACCESS")
+	s.namesAccess = s.namesAccess || isVariable || cli.GivenFlag(ctx, "access") != nil
+	return nil
+}
+
+// hasField reports whether a valid settings file names a setting, with or without a value.
+func hasField(text []byte, name string) bool {
+	document, err := onlyDocument(text)
+	if err != nil || len(document.Content) == 0 {
+		return false
+	}
+	for pair := range slices.Chunk(document.Content[0].Content, 2) {
+		if pair[0].Value == name {
+			return true
+		}
+	}
+	return false
+}
 
 // parseSettings returns the fields of a file, as they would be written as flags of a
 // command, and refuses those it does not have.

@@ -33,6 +33,8 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 		switch beside := filepath.Join(base, path); {
 		case sameFile(path, beside), holdsStore(beside) && !holdsStore(path):
 			fields[flag.Name] = beside
+		case flag.Name == "access" && cli.Exists(beside): // A stray copy must not take the place of the real rules.
+			fields[flag.Name] = beside
 		case cli.Exists(path):
 			kept[flag.Name] = true
 		case cli.Exists(beside):
@@ -57,7 +59,12 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 	}
 	for _, name := range slices.Sorted(maps.Keys(kept)) {
 		whole, _ := filepath.Abs(fields[name]) // the working directory exists
-		warnings = append(warnings, fmt.Sprintf("%s: %s is taken from the working directory, as in 0.6.0, instead of that of %s: write %s", name, fields[name], file, whole))
+		release := "0.6.0"
+		if name == "access" {
+			release = "0.9.0"
+		}
+		warnings = append(warnings, fmt.Sprintf("%s: %s is taken from the working directory, as in %s, "+
+			"instead of that of %s: write %s", name, fields[name], release, file, whole))
 	}
 	return warnings
 }

@@ -109,3 +109,14 @@ func TestNullDoesNotMakeEveryClientAnOperator(t *testing.T) {
 		t.Errorf("got operators %q and warnings %q, want one of each", s.Operators, s.settingWarnings())
 	}
 }
+
+func TestTheRulesBesideTheSettingsWinOverAStrayCopy(t *testing.T) {
+	t.Chdir(t.TempDir())
+	file := clitest.WriteSettings(t, "ca: a\ncertificate: b\noperators: admin\naccess: access.txt\n")
+	want := filepath.Join(filepath.Dir(file), "access.txt")
+	clitest.WriteText(t, want, "")
+	clitest.WriteText(t, "access.txt", "")
+	if got := parseServe(t, "--config", file, "--directory", "d").Access; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -58,10 +58,6 @@ lose() { crash "$@" && for host; do rm -r "$WORK/$host/var/lib/driftless"; done;
 restart_all() { for host in 10.0.0.{1,2,3}; do (cd "$WORK/$host" && systemctl restart) || return; done; }
 
 set_rules() { for host in 10.0.0.{1,2,3}; do echo "$1" >"$WORK/$host/etc/driftless/access.txt"; done; }
-enforce_rules() {
-	for host in 10.0.0.{1,2,3}; do echo 'access: access.txt' >>"$WORK/$host/etc/driftless/driftless.yaml"; done
-	restart_all && await curl --fail http://10.0.0.1:7500/readyz
-}
 # It ends the watch that will write to the file "changes", even if that never shows progress.
 withdraw_rules_after_progress() { { await grep progress changes || true; set_rules ''; } & }
 
@@ -70,7 +66,7 @@ set_up() {
 	for host; do
 		driftless certificates --server "$host"
 		cp -r "certificates/servers/$host" "$WORK/$host/etc/driftless"
-		for file in etc/driftless/driftless.yaml etc/systemd/system/driftless.service; do
+		for file in etc/driftless/{driftless.yaml,access.txt} etc/systemd/system/driftless.service; do
 			sed "s/10.0.0.1/$host/g" "$WORK/10.0.0.1/$file" >"$WORK/$host/$file"
 		done
 	done

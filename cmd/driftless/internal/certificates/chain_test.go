@@ -1,0 +1,62 @@
+package certificates
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+)
+
+const year = 365 * 24 * time.Hour
+
+// openChain loads a certificate whose file also has an intermediate one for each of some remaining lifetimes.
+func openChain(t *testing.T, lifetimes []time.Duration) Set {
+	t.Helper()
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	issue := func(name, issuer string, left time.Duration) []byte {
+		encoded, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
+			Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-year), NotAfter: time.Now().Add(left),
+			IsCA: name != "server", BasicConstraintsValid: true,
+		}, &x509.Certificate{Subject: pkix.Name{CommonName: issuer}}, key.Public(), key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: encoded})
+	}
+	own := issue("server", "middle", year)
+	for _, left := range lifetimes {
+		own = append(own, issue("middle", "root", left)...)
+	}
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	own = append(own, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
+	files := certificate.Files{Authority: filepath.Join(t.TempDir(), "ca"), Certificate: filepath.Join(t.TempDir(), "own")}
+	err = errors.Join(err, os.WriteFile(files.Authority, issue("root", "root", year), 0o600))
+	if err := errors.Join(err, os.WriteFile(files.Certificate, own, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	loaded, err := Open(files, ForPeers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Set{loaded}
+}
+
+func TestTheExpiryOfANeededIntermediateCertificateIsWarnedOf(t *testing.T) {
+	for want, lifetimes := range map[string][]time.Duration{
+		"expires at": {time.Hour}, "expired at": {-time.Hour}, "": {-time.Hour, year},
+	} {
+		got := strings.Join(openChain(t, lifetimes).Warnings(), "\n")
+		if !strings.Contains(got, want) || strings.Contains(got, `"middle"`) != (want != "") {
+			t.Errorf("%v: got %q, want %q", lifetimes, got, want)
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
+	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service"
+)
+
+// This file checks that settings, certificates and rules fit each other. A start, `config check` and a running server,
+// whose files may change, all use the same check.
+
+// A review is what that check has found.
+type review struct {
+	refusals []string // The server does not start.
+	mistakes []string // They raise the alert, and fail a strict check.
+	doubts   []string // A healthy server may have them, and earlier releases' strict check has passed them.
+}
+
+const sharedAuthority = "ca and peer-ca are the same, so every client could pose as a server: " +
+	"use two authorities, or set peer-name"
+
+// review looks at the files as they are now. The certificates must be loaded.
+func (s *Settings) review(hasPeers bool) (found review) {
+	found.mistakes, found.doubts = s.certificates.Mismatches(s.certifiedHost(), s.PeerName, hasPeers)
+	isShared := s.PeerName == "" && s.certificates.PeersTrustClients()
+	switch {
+	case isShared && s.Access != "":
+		found.refusals = append(found.refusals, sharedAuthority)
+	case isShared:
+		found.mistakes = append(found.mistakes, sharedAuthority)
+	}
+	switch {
+	case s.Access != "":
+		s.reviewPorts(&found)
+		found.doubts = append(found.doubts, s.doubtsAboutRules()...)
+	case s.namesAccess && s.CA != "":
+		found.mistakes = append(found.mistakes,
+			"access has no value, so every client can use all keys: name the file of rules, or remove the setting")
+	}
+	return found
+}
+
+// reviewPorts checks, under rules, that the leader takes what this server forwards, and that no client can go around.
+func (s *Settings) reviewPorts(found *review) {
+	for _, c := range s.certificates {
+		if own, _ := c.Reloader.InUse(); c.Use == certificates.ForClients && !access.IsOperator(own, s.Operators) {
+			found.refusals = append(found.refusals, fmt.Sprintf(
+				"access: this server could forward no request: add one of its names %q to operators", access.NamesOf(own)))
+		}
+	}
+	const open = "any program that reaches peer-address can act as a member, beyond the access rules: " +
+		"set peer-ca and peer-certificate"
+	switch host, _, _ := net.SplitHostPort(s.PeerAddress); {
+	case s.PeerCertificate != "":
+	case isLoopback(host):
+		found.doubts = append(found.doubts, open)
+	default:
+		found.mistakes = append(found.mistakes, open)
+	}
+}
+
+func (s *Settings) doubtsAboutRules() []string {
+	_, rules, err := access.Open(environment.SystemFiles{}, s.Access)
+	if err != nil { // The service reports a bad file.
+		return nil
+	}
+	return rules.Doubts(s.Operators)
+}
+
+// defaultAddress is that of [Settings.Address].
+const defaultAddress = "127.0.0.1:7400"
+
+// certifiedHost returns the host that clients expect in the certificate, or "" if that is unknown.
+func (s *Settings) certifiedHost() string {
+	if s.clientAddress() == defaultAddress && s.fromFile["address"] == "" {
+		return "" // Servers that share a file get their addresses from flags or variables, which a check may lack.
+	}
+	host, _, _ := net.SplitHostPort(s.clientAddress()) // validate has checked it.
+	host, _, _ = strings.Cut(host, "%")                // Certificates have no IPv6 zones.
+	return host
+}
+
+// checkProtection returns why the server must not start with its certificates and rules.
+func (s *Settings) checkProtection() error {
+	if refusals := s.review(false).refusals; len(refusals) > 0 {
+		return errors.New(strings.Join(refusals, "\n"))
+	}
+	if s.Access == "" {
+		return nil
+	}
+	if _, _, err := access.Open(environment.SystemFiles{}, s.Access); err != nil {
+		return fmt.Errorf("access: %w", err)
+	}
+	return nil
+}
+
+func (r review) report(list *problems.List) {
+	list.ReplaceTexts(problems.NoRestart, r.refusals)
+	list.ReplaceTexts(problems.WrongSetting, r.mistakes)
+	list.ReplaceTexts(problems.DoubtfulSetting, r.doubts)
+}
+
+// keepReviewing keeps a server's list of problems up to date until the context ends.
+func (s *Settings) keepReviewing(ctx context.Context, running *service.Service) {
+	for len(s.certificates) > 0 && environment.Sleep(ctx, certificates.CheckInterval) {
+		status, err := running.Server().Status(ctx)
+		if err != nil {
+			return
+		}
+		isSelf := func(m server.MemberStatus) bool { return m.Member == status.Identity.Self }
+		others := slices.DeleteFunc(slices.Clone(status.Members), isSelf)
+		found := s.review(len(others) > 0)
+		found.mistakes = append(found.mistakes, s.certificates.RefusedMembers(ctx, others)...)
+		found.report(problemsOf(running))
+	}
+}

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
+)
+
+func serverFiles(directory string) string { return filepath.Join(directory, "servers", "127.0.0.1") }
+
+func TestTheCheckNamesEachGapInTheProtection(t *testing.T) {
+	t.Parallel()
+	u, directory := newUser(t), clitest.NewCertificates(t)
+	files := serverFiles(directory)
+	clitest.WriteText(t, filepath.Join(files, "copy.pem"), clitest.ReadText(t, files, "ca.pem"))
+	clitest.WriteText(t, filepath.Join(files, "rules"), "shop write shop/\nadmin read a/\nspiffe://shop read a/\n")
+	const usual = "directory: @/data\nca: @/ca.pem\ncertificate: @/server.pem\noperators: driftless-server,admin\n"
+	const rules, shared = "access: @/rules\n", "peer-ca: @/copy.pem\npeer-certificate: @/server.pem\n"
+	for _, row := range []struct {
+		settings, flags string
+		code            int
+		text            string
+	}{
+		{"access:", "--strict", cli.ExitUsage, "access has no value"},
+		{"", "--access=", cli.ExitOK, "access has no value"},
+		{shared, "", cli.ExitOK, "pose as a server"},
+		{shared + rules, "", cli.ExitUsage, "pose as a server"},
+		{rules, "--strict", cli.ExitOK, "names an operator"},
+		{rules, "--strict", cli.ExitOK, "names a URI"},
+		{rules + "plaintext: true\npeer-address: 10.0.0.1:7300", "--strict", cli.ExitUsage, "can act as a member"},
+	} {
+		file := clitest.WriteSettings(t, strings.ReplaceAll(usual+row.settings, "@", files))
+		if code, _, said := u.run("config check " + file + " " + row.flags); code != row.code || !strings.Contains(said, row.text) {
+			t.Errorf("got exit code %d and %q, want %+v", code, said, row)
+		}
+	}
+}
+
+func TestTheStatusShowsAWrongRenewalWithoutARestart(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u, directory, second := newUser(t), clitest.NewCertificates(t), t.TempDir()
+	if err := os.CopyFS(second, os.DirFS(directory)); err != nil {
+		t.Fatal(err)
+	}
+	u.serve("--config", u.tlsSettings(directory, 1))
+	u.serve("--config", u.tlsSettings(second, 2))
+	u.useTLS(directory, 1, 2)
+	install := func(name, from string) {
+		clitest.WriteText(t, filepath.Join(serverFiles(second), name), clitest.ReadText(t, serverFiles(from), name))
+	}
+	foreign := clitest.NewCertificates(t)
+	install("peer.pem", foreign)
+	u.awaitStatusText("is not signed by an authority")
+	install("peer-ca.pem", foreign)
+	u.awaitStatusText("no longer has the authority of server 1")
+	clitest.WriteText(t, filepath.Join(serverFiles(second), "peer.pem"), "")
+	u.awaitStatusText("can't start again")
+	install("peer.pem", directory)
+	install("peer-ca.pem", directory)
+	u.until("the warnings end", func() bool { return len(u.status().Warnings) == 0 })
+}
+
+func TestTheStatusNotesAServerThatWouldReplaceItself(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u, directory := newUser(t), clitest.NewCertificates(t)
+	end := u.serve("--config", u.tlsSettings(directory, 1))
+	u.useTLS(directory, 1)
+	end()
+	u.serve("--config", u.tlsSettings(directory, 1), "--join", addressOf(u.port+101), "--id=1", "--replace", "--wait")
+	u.awaitStatusText("set join-once")
+}
+
+func TestTheBootstrapJobAsksNoServerInARollback(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	job := u.command("cluster", "bootstrap", "--once=job", "--timeout=1s", "1="+addressOf(u.port+101))
+	job.Env = append(job.Env, "DRIFTLESS_IN_ROLLBACK=true")
+	const want = "a rollback creates no cluster"
+	if said, err := job.CombinedOutput(); err != nil || !strings.Contains(string(said), want) {
+		t.Errorf("got %q and %v, want %q", said, err, want)
+	}
+}
