@@ -51,6 +51,7 @@ func (f *fault) rejoin(m *world.Machine) {
 
 // forgetRules has the operator try a new server whose settings lack the access rules, and correct them a while later.
 func (f *fault) forgetRules(m *world.Machine) {
+	f.Result.Events["new servers without rules"]++
 	defer misconfigure(m, func(c *service.Config) { c.Access = "" })()
 	_ = f.command("replace", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
