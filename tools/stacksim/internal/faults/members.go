@@ -56,7 +56,9 @@ func (f *fault) forgetRules(m *world.Machine) {
 	_ = f.command("replace", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
 	})
-	f.last()
+	// Unlike [fault.last], this rehearses no recovery: a server that was refused has no log to read.
+	f.Disturb(f.Lasts)
+	time.Sleep(f.Lasts)
 }
 
 // admit repeats a command until it reports that a server has a part, and checks that.
