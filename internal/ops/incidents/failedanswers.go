@@ -68,17 +68,22 @@ func timesOfFailures(all []failures) (times spans) {
 //	sign         x..............x    two brief failures, which are both expected
 //	sign         x.......x           the second failure is untold
 func (h *History) untoldFailures(s *server, told []*Incident) (untold []failures) {
-	expected, byReason := h.transitionsOf(s), map[string]spans{}
+	type class struct {
+		reason    string
+		hasWaited bool
+	}
+	excuses := map[class]spans{}
 	for _, p := range s.periods {
 		for _, sign := range p.Signs {
 			if sign.Kind != recording.FailedAnswer || slices.Contains(invalidRequests, sign.Reason) {
 				continue
 			}
-			if _, has := byReason[sign.Reason]; !has {
-				byReason[sign.Reason] = join(0, expected, timesThatTellOf(sign.Reason, told)).extended(second, lull)
+			c := class{sign.Reason, sign.Worst >= recording.Noticeable.Milliseconds()}
+			if _, has := excuses[c]; !has {
+				excuses[c] = h.excusesAt(s, timesThatTellOf(c.reason, told), c.hasWaited)
 			}
 			during := span{p.zero + sign.From, p.zero + sign.To}
-			rest := spans{during}.within(h.whole).minus(byReason[sign.Reason].touching(during)).hull()
+			rest := spans{during}.within(h.whole).minus(excuses[c].touching(during)).hull()
 			if rest.length() > 0 && (rest.from == during.from || rest.to == during.to) {
 				untold = append(untold, failures{rest, s, sign.Reason, uint64(sign.Count)})
 			}
@@ -87,10 +92,10 @@ func (h *History) untoldFailures(s *server, told []*Incident) (untold []failures
 	return untold
 }
 
-// transitionsOf returns when a server turns clients away in the ordinary course, and they try again elsewhere: before
-// it has its first leader, while it stops and starts, when the leader changes, and when a peer ends the streams that
-// were forwarded to it.
-func (h *History) transitionsOf(s *server) spans {
+// excusesAt returns when a server's failed answers are no news: around the times that are told already, before it has
+// its first leader, and while it is absent. Clients also retry what is refused at once when a server starts or stops,
+// or the leader changes. But that does not excuse an answer for which a client has waited.
+func (h *History) excusesAt(s *server, told spans, hasWaited bool) spans {
 	var hasLeader, changes spans
 	for _, peer := range h.servers {
 		hasLeader = join(0, hasLeader, s.follows[peer.id])
@@ -98,7 +103,11 @@ func (h *History) transitionsOf(s *server) spans {
 			changes = append(changes, span{begun.from - blur, begun.from})
 		}
 	}
-	return join(0, spans{{h.whole.from, hasLeader.hull().from}}, s.absent, changes, s.own(recording.Transferring))
+	unready := join(0, spans{{h.whole.from, hasLeader.hull().from}}, s.absent)
+	if hasWaited {
+		return join(0, told.extended(2*blur, lull), unready.extended(second, second))
+	}
+	return join(0, told, unready, changes, s.own(recording.Transferring)).extended(second, lull)
 }
 
 // timesThatTellOf returns the times of the incidents that make answers fail for a reason.
@@ -129,7 +138,7 @@ func (h *History) incidentOfFailures(window span, all []failures) *Incident {
 		}
 		rest := timesOfFailures(own)
 		for _, f := range h.faults {
-			reach := f.grown(lull)
+			reach := span{f.from - second, f.to + lull}
 			if len(rest.touching(reach)) == 0 || !f.hinders(s) {
 				continue
 			}

@@ -14,11 +14,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
-// A scene is the summaries of three servers, whose clocks all began at the same moment. Times are in seconds.
+// A scene is the summaries of three voters and up to two learners, whose clocks all began at the same moment. Times are in seconds.
 type scene struct {
 	summaries []*recording.Summary
-	runs      [4]uint32
-	numbers   [4]int
+	runs      [6]uint32
+	numbers   [6]int
 }
 
 const sceneStart = 1_800_000_000_000
@@ -195,6 +195,26 @@ var scenes = map[string]struct {
 		s.saw(1, 3, 19, 30)
 		s.saw(2, 2, 10, 19)
 	}},
+	"answers that fail late, right after a handover": {
+		play: func(s *scene) {
+			late := failed(protocol.NoLeader, 10, 12)
+			late.Worst = 2 * second
+			s.saw(1, 1, 0, 10)
+			s.saw(1, 2, 10, 30, late)
+			s.saw(2, 2, 10, 30)
+		},
+		want: "10: requests were refused for 2.0 s. The cause is unknown.",
+	},
+	"a silence at one server just when another becomes slow": {
+		play: func(s *scene) {
+			s.saw(1, 1, 0, 30, sign(recording.SlowLink, 2, 5, 9), sign(recording.Silent, 3, 5, 6))
+			s.saw(2, 1, 0, 30, sign(recording.NoAnswer, 4, 5, 9), sign(recording.NoAnswer, 5, 5, 9))
+			for id := uint32(3); id <= 5; id++ {
+				s.saw(id, 1, 0, 30)
+			}
+		},
+		want: "5: a fault for 4.0 s that did not stop writes. The network was slow at server 2.",
+	},
 	"invalid requests": {play: func(s *scene) { s.steady(nil, failed(protocol.BadKey, 5, 9)) }},
 	"a full quota": {
 		play: func(s *scene) { s.steady([]recording.Sign{refusals(recording.FullQuota, 9, 5, 20)}) },

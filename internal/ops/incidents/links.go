@@ -134,8 +134,12 @@ func (h *History) blame(cause Cause, window span, links []*link) {
 				-ledLonger(secondHalf), ledLonger(span{window.from - blur, window.from + blur}))
 		})
 		f, evidence := &fault{cause: cause, server: worst, span: window, peers: peersOf(worst)}, []string{}
+		// Silence alone shows no slowness: this server may have been cut off just when another became slow.
+		isShown := cause != SlowLink || slices.ContainsFunc(links, func(l *link) bool {
+			return l.has(worst) && len(l.slow.touching(window)) > 0
+		})
 		links = slices.DeleteFunc(links, func(l *link) bool {
-			if l.has(worst) && l.shows(cause, window) {
+			if isShown && l.has(worst) && l.shows(cause, window) {
 				evidence = append(evidence, l.describe(cause, window))
 			}
 			if cause == Partition && l.has(worst) {
