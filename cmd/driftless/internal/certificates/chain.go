@@ -6,18 +6,37 @@ import (
 	"slices"
 )
 
-// chain returns the intermediate certificates that lead from the presented one towards an authority, and that
-// authority, or nil. It ignores dates, and what else the files hold.
-func (c *InUse) chain() (intermediates []*x509.Certificate, authority *x509.Certificate) {
-	last, authorities := c.Reloader.InUse()
-	for unused := c.presentedIssuers(); ; {
-		if authority = issuerOf(last, authorities); authority != nil {
-			return intermediates, authority
+// A chain leads from the presented certificate towards an authority. It ignores dates, and what else the files hold.
+type chain struct {
+	own           *x509.Certificate
+	intermediates []*x509.Certificate
+	authority     *x509.Certificate // nil: it leads to none
+}
+
+// chain returns that of the present files. A server asks often, so it checks signatures only after a reload.
+func (c *InUse) chain() *chain {
+	own, authorities := c.Reloader.InUse()
+	if c.renewal == nil {
+		return chainOf(own, c.presentedIssuers(), authorities)
+	}
+	known := c.renewal.chain.Load()
+	if known == nil || known.own != own {
+		known = chainOf(own, c.presentedIssuers(), authorities)
+		c.renewal.chain.Store(known)
+	}
+	return known
+}
+
+func chainOf(own *x509.Certificate, unused, authorities []*x509.Certificate) *chain {
+	found := &chain{own: own}
+	for last := own; ; {
+		if found.authority = issuerOf(last, authorities); found.authority != nil {
+			return found
 		}
 		if last = issuerOf(last, unused); last == nil {
-			return intermediates, nil
+			return found
 		}
-		intermediates, unused = append(intermediates, last), slices.DeleteFunc(unused, last.Equal)
+		found.intermediates, unused = append(found.intermediates, last), slices.DeleteFunc(unused, last.Equal)
 	}
 }
 

@@ -72,11 +72,11 @@ func (c *InUse) problems(now time.Time) []certificateProblem {
 	// While an authority is being replaced, the file holds the old one and the new one.
 	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 	authority := slices.MaxFunc(authorities, byExpiry)
-	intermediates, issuer := c.chain()
-	if issuer != nil && now.Before(authority.NotAfter) {
-		authority, fatal = issuer, impaired
+	issuers := c.chain()
+	if issuers.authority != nil && now.Before(authority.NotAfter) {
+		authority, fatal = issuers.authority, impaired
 	}
-	for _, one := range intermediates { // Other machines may trust another chain, so the server still starts.
+	for _, one := range issuers.intermediates { // Other machines may trust another chain, so the server still starts.
 		name := fmt.Sprintf("the intermediate certificate %q in %s", one.Subject.CommonName, c.File)
 		found = append(found, validityProblems(name, one, now, impaired)...)
 	}

@@ -33,7 +33,7 @@ func (all Set) Mismatches(host, peerName string, hasPeers bool) (mistakes, doubt
 			add(false, "the certificate %s is for %s, so servers with the peer-name %s refuse it: issue it with that name",
 				c.File, hostsOf(own), peerName)
 		}
-		if _, authority := c.chain(); authority == nil && !slices.ContainsFunc(authorities, own.Equal) {
+		if c.chain().authority == nil && !slices.ContainsFunc(authorities, own.Equal) {
 			add(c.Use == ForClients && !hasPeers, "the certificate %s is not signed by an authority in %s, so servers "+
 				"with that file refuse it: use the files of one cluster, with any intermediate certificates",
 				c.File, c.AuthorityFile)

@@ -18,6 +18,7 @@ import (
 // otherwise show only at the next start.
 type renewal struct {
 	files     certificate.Files
+	chain     atomic.Pointer[chain]
 	hasFailed atomic.Bool         // The files could not be read at some time.
 	trusted   []*x509.Certificate // the authorities at the last look
 	// accepted has the addresses of the members that have passed since an authority was dropped. Nil: none was dropped.

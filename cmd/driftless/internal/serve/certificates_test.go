@@ -38,7 +38,7 @@ func TestTheLogWarnsOfCertificatesAndAuthoritiesBeforeTheyExpire(t *testing.T) {
 		}
 		expect(334*day, time.Hour, 0, "")
 		expect(day-2*time.Hour, 26*time.Hour, 2, `WARN msg="a certificate expires soon"`)
-		expect(29*day-2*time.Hour, 2*time.Hour, 2, `ERROR msg="a certificate is not valid"`)
+		expect(29*day-2*time.Hour, 2*time.Hour, 3, `ERROR msg="a certificate is not valid"`)
 		clitest.Reissue(t, directory, "server", 20*365*day)
 		expect(0, time.Hour, 0, "")
 		expect(9*365*day-day, time.Hour, 2, "ca.pem expires at")
