@@ -3,6 +3,7 @@ package faults
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -52,6 +53,8 @@ func (f *fault) rejoin(m *world.Machine) {
 // forgetRules has the operator try a new server whose settings lack the access rules, and correct them a while later.
 func (f *fault) forgetRules(m *world.Machine) {
 	f.Result.Events["new servers without rules"]++
+	f.UnguardedUntil = math.MaxInt64
+	defer func() { f.UnguardedUntil = f.Now() }()
 	defer misconfigure(m, func(c *service.Config) { c.Access = "" })()
 	_ = f.command("replace", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))

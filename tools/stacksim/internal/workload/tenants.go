@@ -137,12 +137,18 @@ func (t *tenant) callForOperators(ctx context.Context) {
 	name := seeded.OneOf[protoreflect.Name]("Cluster", "Cluster", "Cluster", "Recovery", "FlightRecorder")
 	methods := api.File_driftless_proto.Services().ByName(name).Methods()
 	method := fmt.Sprintf("/driftless.v1.%s/%s", name, methods.Get(rand.N(methods.Len())).Name())
-	judge := t.begin(method)
+	judge, began, own := t.begin(method), t.world.Now(), &api.StatusResponse{}
+	var answer proto.Message = &emptypb.Empty{}
+	if method == api.Cluster_Status_FullMethodName {
+		answer = own
+	}
 	ctx, connection := t.connect(ctx)
-	switch err := connection.Invoke(ctx, method, &emptypb.Empty{}, &emptypb.Empty{}); {
+	switch err := connection.Invoke(ctx, method, &emptypb.Empty{}, answer); {
 	case t.world.Plan.Has(plan.Stranger):
 	case method == api.Cluster_Status_FullMethodName || method == api.FlightRecorder_Recent_FullMethodName:
-		judge(0, err)
+		if err != nil || own.GetCluster() != 0 || began > t.world.UnguardedUntil {
+			judge(0, err)
+		}
 	case err == nil || reasonOf(err) != "" && reasonOf(err) != protocol.NotOperator:
 		t.world.Fail(result.Access, "a tenant has reached %s: %v", method, err)
 	}

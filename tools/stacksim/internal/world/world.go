@@ -48,6 +48,8 @@ type World struct {
 	AtSite func(*Machine, *probe.Site, *probe.Outcome)
 	// Troubles counts the faults that are under way.
 	Troubles int
+	// UnguardedUntil is up to when an empty server without access rules has run, which tells anybody about itself.
+	UnguardedUntil time.Duration
 	// Quiet says that requests must be prompt. Stalled is for how long goroutines have been held at sites, in all.
 	Quiet   bool
 	Stalled time.Duration
