@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
@@ -144,6 +145,9 @@ func (f *fault) chooseSurvivor(among []*world.Machine) (_ *operator.Survivor, la
 
 // rehearseRecovery checks what would be left if the cluster were lost now, unless the operator is changing it.
 func (f *fault) rehearseRecovery() {
+	if slices.ContainsFunc(f.Members(), func(m *world.Machine) bool { return m.BadData }) {
+		return // A directory that a fault has spoilt need not be readable: see [fault.checkSalvage].
+	}
 	select {
 	case f.busy <- struct{}{}:
 		f.Result.Events["recoveries rehearsed"]++
