@@ -95,7 +95,8 @@ func eventsOutsideTheList(t *testing.T) []*event {
 	t.Helper()
 	var files []string
 	for _, pattern := range []string{
-		"../server/*.go", "../server/internal/*/*.go", "../service/*.go", "*.go", "../cmd/driftless/internal/*/*.go",
+		"../server/*.go", "../server/internal/*/*.go", "../service/*.go", "../service/internal/*/*.go",
+		"*.go", "../cmd/driftless/internal/*/*.go",
 		"../internal/ops/operator/*.go", "../internal/ops/backups/*.go", "../internal/problems/*.go",
 	} {
 		some, err := filepath.Glob(pattern)

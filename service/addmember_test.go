@@ -7,11 +7,12 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 func TestOfTwoServersThatJoinWithTheSameIDOneIsRefused(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		through := c.Services[c.Leader()].Address()
 		var tasks sync.WaitGroup
 		joined, refused := make([]*api.JoinResponse, 2), make([]error, 2)
@@ -48,8 +49,8 @@ func TestOfTwoServersThatJoinWithTheSameIDOneIsRefused(t *testing.T) {
 
 func TestAServerWithoutAConfigurationReportsItsVersion(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
-		service.StartWith(c, 4, func(config *service.Config) { config.Server.Version = "v9.8.7" })
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		fixtures.StartWith(c, 4, func(config *service.Config) { config.Server.Version = "v9.8.7" })
 		if status, err := api.NewClusterClient(c.Dial(4)).Status(c.Ctx, &api.StatusRequest{}); status.GetVersion() != "v9.8.7" {
 			c.Errorf("%v, %v", status, err)
 		}
@@ -58,7 +59,7 @@ func TestAServerWithoutAConfigurationReportsItsVersion(t *testing.T) {
 
 func TestLeadershipIsTransferredToTheRequestedServer(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		others := []uint32{}
 		for id := range c.Services {
 			if id != c.Leader() {

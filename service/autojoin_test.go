@@ -17,11 +17,12 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // members are servers that know each other's addresses for clients, and have no operator.
 type members struct {
-	*service.VirtualCluster
+	*fixtures.Cluster
 	addresses []string
 	starts    int
 }
@@ -38,8 +39,8 @@ func newMembers(count raft.ID) *members {
 func withMembers(t *testing.T, count raft.ID, test func(*members)) {
 	t.Helper()
 	m := newMembers(count)
-	service.WithServices(t, int(count), m.configure, func(c *service.VirtualCluster) {
-		m.VirtualCluster = c
+	fixtures.WithServices(t, int(count), m.configure, func(c *fixtures.Cluster) {
+		m.Cluster = c
 		test(m)
 	})
 }
@@ -102,7 +103,7 @@ func (m *members) startWithKey() {
 func (m *members) expectKey(id raft.ID) {
 	m.Helper()
 	m.Until("the key is read", func() bool {
-		status, body := curl(m.VirtualCluster, "GET", "http://"+m.addresses[id-1]+"/v1/keys/key?raw", "")
+		status, body := curl(m.Cluster, "GET", "http://"+m.addresses[id-1]+"/v1/keys/key?raw", "")
 		if status == 404 {
 			m.Fatalf("server %d has lost the key", id)
 		}
@@ -206,7 +207,7 @@ func TestAFirstMemberWithAnOldListCreatesNoSecondCluster(t *testing.T) {
 			status, err := m.Services[2].Server().Status(m.Ctx)
 			return err == nil && status.Leader.ID > 1
 		})
-		service.StartWith(m.VirtualCluster, 1, func(config *service.Config) {
+		fixtures.StartWith(m.Cluster, 1, func(config *service.Config) {
 			config.Members, config.Server.ElectionTimeout = m.addresses[:1], time.Minute
 			m.listenForPeers(config, peerAddress)
 		})
@@ -240,7 +241,7 @@ func TestANewClusterTakesNoWriteBeforeItSurvivesALostDisk(t *testing.T) {
 	t.Parallel()
 	withMembers(t, 3, func(m *members) {
 		for id := raft.ID(2); id <= 3; id++ { // they answer, and never join
-			newServer(m.VirtualCluster, id)
+			newServer(m.Cluster, id)
 		}
 		m.Start(1)
 		m.awaitObstacle(1, "only 1 of the 3 members are voters")
@@ -277,7 +278,7 @@ func TestAClusterThatWasCompleteRestartsWithFewerVoters(t *testing.T) {
 func TestAnEmptyMemberDoesNotJoinAnotherKindOfMachine(t *testing.T) {
 	t.Parallel()
 	withMembers(t, 2, func(m *members) {
-		service.StartWith(m.VirtualCluster, 2, func(config *service.Config) { withTally(2, config) })
+		fixtures.StartWith(m.Cluster, 2, func(config *service.Config) { withTally(2, config) })
 		m.Bootstrap(memcluster.ID, 2)
 		m.Start(1)
 		m.awaitObstacle(1, "another kind of state machine")
@@ -288,7 +289,7 @@ func TestAnEmptyMemberDoesNotJoinAnotherClusterAtAMistypedAddress(t *testing.T) 
 	t.Parallel()
 	withMembers(t, 4, func(m *members) {
 		for id := raft.ID(2); id <= 4; id++ {
-			service.StartWith(m.VirtualCluster, id, func(*service.Config) {})
+			fixtures.StartWith(m.Cluster, id, func(*service.Config) {})
 		}
 		m.Bootstrap(memcluster.ID, 2, 3, 4)
 		m.addresses = []string{memhosts.Address(1), memhosts.Address(m.Leader())}

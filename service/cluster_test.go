@@ -14,18 +14,19 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // newServer starts a server with an empty disk, which knows no other server.
-func newServer(c *service.VirtualCluster, id raft.ID) api.ClusterClient {
+func newServer(c *fixtures.Cluster, id raft.ID) api.ClusterClient {
 	c.Helper()
 	c.Disk(id).Wipe()
-	service.StartWith(c, id, func(config *service.Config) { config.Server.Peers = nil })
+	fixtures.StartWith(c, id, func(config *service.Config) { config.Server.Peers = nil })
 	return api.NewClusterClient(c.Dial(id))
 }
 
 // partsOfMembers returns the leader's list of members.
-func partsOfMembers(c *service.VirtualCluster) map[uint32]api.Member_Part {
+func partsOfMembers(c *fixtures.Cluster) map[uint32]api.Member_Part {
 	c.Helper()
 	status, err := api.NewClusterClient(c.Dial(c.Leader())).Status(c.Context(), &api.StatusRequest{})
 	if err != nil {
@@ -39,7 +40,7 @@ func partsOfMembers(c *service.VirtualCluster) map[uint32]api.Member_Part {
 }
 
 // atLeader repeats a request at the leader until it succeeds.
-func atLeader(c *service.VirtualCluster, do func(api.ClusterClient) error) {
+func atLeader(c *fixtures.Cluster, do func(api.ClusterClient) error) {
 	c.Helper()
 	var err error
 	c.Until("the request succeeds", func() bool {
@@ -50,7 +51,7 @@ func atLeader(c *service.VirtualCluster, do func(api.ClusterClient) error) {
 
 func TestRequestsToAddAndRemoveServersMayBeRepeated(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		joining := newServer(c, 4)
 		if s, err := joining.Status(c.Ctx, &api.StatusRequest{}); err != nil || s.GetCluster() != 0 {
 			c.Fatalf("an empty server: %v, %v", s, err)
@@ -88,7 +89,7 @@ func TestRequestsToAddAndRemoveServersMayBeRepeated(t *testing.T) {
 
 func TestAMemberBeyondTheMaximumIsRefused(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		for id := uint32(4); id <= raft.MaxMembers+1; id++ {
 			atLeader(c, func(s api.ClusterClient) error {
 				ctx, cancel := context.WithTimeout(c.Ctx, 10*time.Second)
@@ -108,7 +109,7 @@ func TestAMemberBeyondTheMaximumIsRefused(t *testing.T) {
 
 func TestAServerThatHasLostItsDiskJoinsAgainWithTheSameID(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		lost := c.Follower()
 		c.Kill(lost)
 		if _, err := newServer(c, lost).Join(c.Ctx, &api.JoinRequest{Through: c.Services[c.Leader()].Address(), Id: uint32(lost)}); err != nil {
@@ -128,7 +129,7 @@ func reasonIn(err error) string {
 
 func TestASnapshotIsStoredWhenItsRequestIsAnswered(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader := c.Dial(c.Leader())
 		if _, err := api.NewKeyValueClient(leader).Put(c.Ctx, &api.PutRequest{Key: "key"}); err != nil {
 			c.Fatal(err)
@@ -146,7 +147,7 @@ func TestASnapshotIsStoredWhenItsRequestIsAnswered(t *testing.T) {
 
 func TestConcurrentSnapshotRequestsAllSucceed(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader := c.Dial(c.Leader())
 		var tasks sync.WaitGroup
 		for i := range 8 {
@@ -168,7 +169,7 @@ func TestConcurrentSnapshotRequestsAllSucceed(t *testing.T) {
 
 func TestAServerIsHealthyWhileItHasALeader(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		c.Leader()
 		survivor := c.Follower()
 		health := grpc_health_v1.NewHealthClient(c.Dial(survivor))
@@ -194,7 +195,7 @@ func TestAServerIsHealthyWhileItHasALeader(t *testing.T) {
 
 func TestAWatchEndsAtAServerWithoutALeader(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		c.Leader()
 		survivor := c.Follower()
 		watch, err := api.NewKeyValueClient(c.Dial(survivor)).Watch(c.Ctx, &api.WatchRequest{})

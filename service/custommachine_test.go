@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/typed"
 )
@@ -42,7 +43,7 @@ func TestACustomMachinesCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.
 	slow.Test(t)
 	t.Parallel()
 	const callers, commands = 8, 60
-	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, withTally, func(c *fixtures.Cluster) {
 		ctx, from := c.Ctx, c.NewClient()
 		counts := make(chan int)
 		var tasks sync.WaitGroup
@@ -79,7 +80,7 @@ func TestACustomMachinesCommandsAreAppliedOnceThoughLeadersAreKilled(t *testing.
 
 func TestMoreQueriesThanAPipelineRunsAtATimeAreAllAnswered(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, withTally, func(c *fixtures.Cluster) {
 		ctx, from := c.Ctx, c.NewClient()
 		var tasks sync.WaitGroup
 		for padding := range 500 {
@@ -96,7 +97,7 @@ func TestMoreQueriesThanAPipelineRunsAtATimeAreAllAnswered(t *testing.T) {
 func TestACustomMachinesStateAndSessionsAreRestoredFromASnapshot(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, withTally, func(c *fixtures.Cluster) {
 		at := "http://" + c.Services[c.Follower()].Address()
 		_, opened := curl(c, "POST", at+"/v1/sessions", "")
 		apply := at + "/v1/apply?sequence=5&session=" + strings.Trim(strings.TrimPrefix(opened, `{"session":`), "}")
@@ -138,7 +139,7 @@ func reasonFor(err error) string {
 func TestLongCommandsAndResultsAreRefusedByTheirCause(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, withTally, func(c *fixtures.Cluster) {
 		ctx, from := c.Ctx, c.NewClient()
 		if _, err := typed.Apply[Tally](ctx, from, 8<<10); !errors.Is(err, client.ErrResponseTooLong) {
 			c.Errorf("a long response: %v", err)
@@ -163,7 +164,7 @@ func TestLongCommandsAndResultsAreRefusedByTheirCause(t *testing.T) {
 
 func TestRequestsForTheOtherKindOfMachineAreRefused(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, withTally, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, withTally, func(c *fixtures.Cluster) {
 		const empty, store = 4, 5
 		newServer(c, store)
 		c.Bootstrap(8, store)
@@ -229,7 +230,7 @@ func TestANewServiceSavesTheImportOfItsMachine(t *testing.T) {
 	adapt := func(_ raft.ID, config *service.Config) {
 		config.Machine = importingMachine{typed.New(&Tally{Count: 100})}
 	}
-	service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
 		for _, s := range c.Services {
 			c.Until("the log is cut", func() bool {
 				status, err := s.Server().Status(c.Ctx)

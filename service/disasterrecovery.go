@@ -6,6 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/keyrestore"
+	"github.com/driftless-raft/driftless/service/internal/store"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -27,31 +28,17 @@ func ReadForRecoveryBefore(directory string, entry raft.Index) (*RecoveredData, 
 	return (&Config{Server: server.Config{Directory: directory}}).ReadForRecovery(entry)
 }
 
-// A stoppingMachine ignores the commands after an entry.
-type stoppingMachine struct {
-	*storeMachine
-	last raft.Index
-}
-
-// Apply implements [statemachine.Machine].
-func (m stoppingMachine) Apply(index raft.Index, command []byte) []byte {
-	if index > m.last {
-		return nil
-	}
-	return m.storeMachine.Apply(index, command)
-}
-
 // ReadForRecovery is [ReadForRecoveryBefore] for this configuration's directory.
 func (c *Config) ReadForRecovery(before raft.Index) (*RecoveredData, error) {
-	m := stoppingMachine{newStoreMachine(1, sessionsMax), before - 1} // 0 becomes the highest index.
-	s, hosted := &RecoveredData{}, m.descriptor
-	hosted.Machine = m
-	found, err := c.Server.ReadForRecovery(&hosted, func() { s.CommittedView = m.store.View() })
+	s, last := &RecoveredData{}, before-1 // 0 becomes the highest index.
+	machine, view := store.MachineUpTo(last)
+	found, err := c.Server.ReadForRecovery(machine, func() { s.CommittedView = view() })
 	if err != nil {
 		return nil, err
 	}
-	s.RecoveredData, s.LatestView = *found, m.store.View()
-	if s.Applied = min(s.Applied, m.last); m.last < s.Snapshot {
+	s.RecoveredData, s.LatestView = *found, view()
+	s.Applied = min(s.Applied, last)
+	if last < s.Snapshot {
 		return nil, fmt.Errorf("service: entry %d can't be left out, because the snapshot has all up to %d", before, s.Snapshot)
 	}
 	if before != 0 && s.Identity.Cluster == 0 {
@@ -61,8 +48,10 @@ func (c *Config) ReadForRecovery(before raft.Index) (*RecoveredData, error) {
 	if err != nil {
 		return nil, err
 	}
-	if record != nil && s.LatestView.Revision() < record.Items && (s.Identity.Cluster == record.Cluster || s.Identity.Cluster == 0) {
-		s.Warning = fmt.Errorf("it has only %d of the %d keys of the backup that its cluster was created for", s.LatestView.Revision(), record.Items)
+	if record != nil && s.LatestView.Revision() < record.Items &&
+		(s.Identity.Cluster == record.Cluster || s.Identity.Cluster == 0) {
+		s.Warning = fmt.Errorf("it has only %d of the %d keys of the backup that its cluster was created for",
+			s.LatestView.Revision(), record.Items)
 	}
 	return s, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // digests are those of all files in a directory.
@@ -187,7 +188,7 @@ func TestRecoveryFailsInADirectoryWithoutAStore(t *testing.T) {
 }
 
 // stopWithSnapshot stops a server with one key in a snapshot.
-func stopWithSnapshot(c *service.VirtualCluster) {
+func stopWithSnapshot(c *fixtures.Cluster) {
 	c.Helper()
 	_, err := api.NewKeyValueClient(c.Dial(1)).Put(c.Ctx, &api.PutRequest{Key: "key"})
 	if err == nil {
@@ -200,7 +201,7 @@ func stopWithSnapshot(c *service.VirtualCluster) {
 }
 
 func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
-	service.WithCluster(t, 1, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
 		stopWithSnapshot(c)
 		const incomplete = "it has only 1 of the 2 keys of the backup that its cluster was created for"
 		expect := func(record, doubt string) {
@@ -208,7 +209,7 @@ func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 			if record != "" {
 				c.WriteFile(1, memcluster.Path("restore.json"), []byte(record))
 			}
-			left, err := service.ReadDiskForRecovery(c, 1)
+			left, err := fixtures.ReadDiskForRecovery(c, 1)
 			if err != nil || fmt.Sprint(left.Warning) != doubt || left.CommittedView.Items() != 1 || left.LatestView.Items() != 1 {
 				c.Errorf("with the record %q: %+v, %v", record, left, err)
 			}
@@ -226,7 +227,7 @@ func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 		expect(`{"cluster": 8, "items": 2}`, incomplete) // only the log names the cluster
 
 		c.WriteFile(1, memcluster.Path("restore.json"), nil)
-		if _, err := service.ReadDiskForRecovery(c, 1); err == nil || !strings.Contains(err.Error(), "restore.json") {
+		if _, err := fixtures.ReadDiskForRecovery(c, 1); err == nil || !strings.Contains(err.Error(), "restore.json") {
 			c.Errorf("with an empty restore.json: %v", err)
 		}
 	})

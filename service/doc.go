@@ -16,10 +16,13 @@
 // With [Config.Machine] the service runs a custom machine, a program's own state machine, instead of the store, with
 // the same sessions, reads and operators' commands. docs/embed/first-program.md builds such a program.
 //
-// docs/program/reads.md explains the kinds of reads, docs/reference/errors.md the errors. Package statemachine/session detects
-// repeated commands.
+// docs/program/reads.md explains the kinds of reads, docs/reference/errors.md the errors. Package statemachine/session
+// detects repeated commands.
 //
 // # Design
+//
+// This package holds the settings, and connects the parts in its folder internal. docs/internals/architecture.md says
+// what each part owns.
 //
 // gRPC and HTTP share one port, so that a firewall needs one rule, and gRPC keeps its own transport, which is faster
 // than net/http. A gRPC call costs more than a replicated write, so the pipeline carries the requests of many callers.

@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 func TestAProxyForTheInternetKeepsNeitherServersNorClientsApart(t *testing.T) {
@@ -26,8 +28,8 @@ func TestAProxyForTheInternetKeepsNeitherServersNorClientsApart(t *testing.T) {
 		}
 		return
 	}
-	s := startEmptyService(t)
-	mustSucceed(t, errOf(s.cluster.Bootstrap(t.Context(), bootstrapRequest(1, 1, nil))))
+	s := fixtures.StartEmptyService(t)
+	expect.Success(t, expect.ErrOf(s.Cluster().Bootstrap(t.Context(), fixtures.BootstrapRequest(1, 1, nil))))
 	address := strings.Replace(s.Address(), "127.0.0.1", "0.0.0.0", 1) // reaches the same port, but is not exempt from proxies
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

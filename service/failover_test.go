@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"net/http"
@@ -8,10 +8,11 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 func TestAWriteAtAFollowerSurvivesAPartitionAndARestart(t *testing.T) {
-	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		old := c.Leader()
 		request, _ := http.NewRequestWithContext(c.Ctx, http.MethodPut, "http://"+memhosts.Address(c.Follower())+"/v1/keys/k", strings.NewReader("v"))
 		response, err := c.HTTP(nil).Do(request)

@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -86,14 +87,14 @@ type diaries struct {
 func withDiaries(t *testing.T, formItself bool, texts [3]string, test func(*diaries)) {
 	t.Helper()
 	d := &diaries{members: newMembers(3), texts: map[raft.ID]string{1: texts[0], 2: texts[1], 3: texts[2]}}
-	service.WithServices(t, 3, func(id raft.ID, config *service.Config) {
+	fixtures.WithServices(t, 3, func(id raft.ID, config *service.Config) {
 		machine := statemachine.Adapt(&diary{text: d.texts[id], hook: d.hook})
 		config.Machine = statemachine.Declared{Machine: machine, Database: d.database}
 		if formItself {
 			d.configure(id, config)
 		}
-	}, func(c *service.VirtualCluster) {
-		d.VirtualCluster = c
+	}, func(c *fixtures.Cluster) {
+		d.Cluster = c
 		test(d)
 	})
 }

@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"bytes"
@@ -14,24 +14,27 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // The round trip rises to 250 ms, which is within the bounds of docs/reference/limits.md. The bandwidth has no limit.
 func TestAFollowerForwardsALongValueAfterTheRoundTripHasRisen(t *testing.T) {
-	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		web, url := c.HTTP(nil), "http://"+memhosts.Address(c.Follower())+"/v1/keys/a"
 		put := func() {
 			begun := time.Now()
 			request, _ := http.NewRequest(http.MethodPut, url, bytes.NewReader(make([]byte, 1<<20)))
 			answer, err := web.Do(request)
-			mustSucceed(c, err)
+			expect.Success(c, err)
 			if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
 				c.Errorf("a put got the status %d after %v", answer.StatusCode, time.Since(begun))
 			}
 		}
 		put()
 		for id := range c.Services {
-			impairBothWays(c, id, id%3+1, memnet.Impairment{Delay: 125 * time.Millisecond})
+			fixtures.ImpairBothWays(c, id, id%3+1, memnet.Impairment{Delay: 125 * time.Millisecond})
 		}
 		time.Sleep(2 * time.Second)
 		for range 4 {
@@ -40,17 +43,17 @@ func TestAFollowerForwardsALongValueAfterTheRoundTripHasRisen(t *testing.T) {
 	})
 }
 
-func putOverHTTP(c *VirtualCluster, at raft.ID) {
+func putOverHTTP(c *fixtures.Cluster, at raft.ID) {
 	c.Helper()
 	request, _ := http.NewRequest(http.MethodPut, "http://"+memhosts.Address(at)+"/v1/keys/a", nil)
 	answer, err := c.HTTP(nil).Do(request)
-	mustSucceed(c, err)
+	expect.Success(c, err)
 	if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
 		c.Errorf("got %s, want 200", answer.Status)
 	}
 }
 
-func expectWithin(c *VirtualCluster, want time.Duration, do func()) {
+func expectWithin(c *fixtures.Cluster, want time.Duration, do func()) {
 	c.Helper()
 	begun := time.Now() // in virtual time
 	if do(); time.Since(begun) > want {
@@ -60,22 +63,22 @@ func expectWithin(c *VirtualCluster, want time.Duration, do func()) {
 
 func TestWritesResumeAtOnceWhenTheLeadersProcessEnds(t *testing.T) {
 	for _, size := range []int{3, 5} {
-		WithCluster(t, size, shortLog, func(c *VirtualCluster) {
+		fixtures.WithCluster(t, size, fixtures.ShortLog, func(c *fixtures.Cluster) {
 			through, follower := c.NewClient(), c.Follower()
-			mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+			expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "a", nil)))
 			c.Kill(c.Leader())
 			expectWithin(c, 30*time.Millisecond, func() {
-				written := inBackground(func() error { return errOf(through.Put(c.Ctx, "a", nil)) })
+				written := fixtures.InBackground(func() error { return expect.ErrOf(through.Put(c.Ctx, "a", nil)) })
 				putOverHTTP(c, follower)
-				mustSucceed(c, <-written)
+				expect.Success(c, <-written)
 			})
 		})
 	}
 }
 
 func TestResettingAllConnectionsCausesNoElection(t *testing.T) {
-	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
-		defer expectSameTerm(c)()
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		defer fixtures.ExpectSameTerm(c)()
 		for i := range 100 {
 			for id := range c.Services {
 				c.Network.Reset(memhosts.Host(id), memhosts.Host(id%3+1))
@@ -86,28 +89,28 @@ func TestResettingAllConnectionsCausesNoElection(t *testing.T) {
 }
 
 func TestAListOverHTTPWaitsThroughAnElection(t *testing.T) {
-	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		follower := c.Follower()
 		c.Isolate(c.Leader())
 		answer, err := c.HTTP(nil).Get("http://" + memhosts.Address(follower) + "/v1/list")
-		mustSucceed(c, err)
+		expect.Success(c, err)
 		if _ = answer.Body.Close(); answer.StatusCode != http.StatusOK {
 			c.Errorf("got %s, want 200", answer.Status)
 		}
 	})
 }
 
-func silence(c *VirtualCluster, id raft.ID) {
+func silence(c *fixtures.Cluster, id raft.ID) {
 	c.Isolate(id)
 	c.Network.Cut(memhosts.Host(id), memcluster.ClientHost)
 }
 
 func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing.T) {
 	for silent := raft.ID(1); silent <= 3; silent++ {
-		WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+		fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 			through := c.NewClient()
 			held, err := c.NewClient().Lock(c.Ctx, "lock", nil, time.Minute)
-			mustSucceed(c, err)
+			expect.Success(c, err)
 			var listeners sync.WaitGroup
 			listeners.Go(func() { _, err = through.Lock(c.Ctx, "lock", nil, time.Minute) })
 			for range 3 { // They take the servers in turn.
@@ -127,28 +130,28 @@ func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing
 			time.Sleep(time.Minute)
 			silence(c, silent)
 			expectWithin(c, 3*time.Second, func() {
-				mustSucceed(c, held.Unlock(c.Ctx))
+				expect.Success(c, held.Unlock(c.Ctx))
 				listeners.Wait()
 			})
-			mustSucceed(c, err)
+			expect.Success(c, err)
 		})
 	}
 }
 
 // outrunHistory writes more changes than a server with shortLog keeps.
-func outrunHistory(c *VirtualCluster, through *client.Client) {
+func outrunHistory(c *fixtures.Cluster, through *client.Client) {
 	for range 40 {
-		mustSucceed(c, errOf(through.Put(c.Ctx, "other", nil)))
+		expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "other", nil)))
 	}
 }
 
-func longHistoryAt1(id raft.ID, c *Config) {
-	if shortLog(id, c); id == 1 {
+func longHistoryAt1(id raft.ID, c *service.Config) {
+	if fixtures.ShortLog(id, c); id == 1 {
 		c.Events = 100
 	}
 }
 
-func expectFirstChange(c *VirtualCluster, through *client.Client) {
+func expectFirstChange(c *fixtures.Cluster, through *client.Client) {
 	for _, err := range through.Watch(c.Ctx, "a", 0) {
 		if err != nil {
 			c.Errorf("got %v, want the first change", err)
@@ -158,9 +161,9 @@ func expectFirstChange(c *VirtualCluster, through *client.Client) {
 }
 
 func TestAWatchWaitsForASilentServerThatAloneHasItsNextChange(t *testing.T) {
-	WithCluster(t, 3, longHistoryAt1, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, longHistoryAt1, func(c *fixtures.Cluster) {
 		through := c.NewClient()
-		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+		expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "a", nil)))
 		outrunHistory(c, through)
 		expectFirstChange(c, through) // It opens the connection that falls silent.
 		c.Network.Cut(memhosts.Host(1), memcluster.ClientHost)
@@ -170,9 +173,9 @@ func TestAWatchWaitsForASilentServerThatAloneHasItsNextChange(t *testing.T) {
 }
 
 func TestEachOfManyWatchesFindsTheServerThatAloneHasItsNextChange(t *testing.T) {
-	WithCluster(t, 5, longHistoryAt1, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 5, longHistoryAt1, func(c *fixtures.Cluster) {
 		through := c.NewClient()
-		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+		expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "a", nil)))
 		outrunHistory(c, through)
 		watchAtOnce := func() {
 			var watchers sync.WaitGroup
@@ -188,7 +191,7 @@ func TestEachOfManyWatchesFindsTheServerThatAloneHasItsNextChange(t *testing.T) 
 }
 
 func TestAMirrorDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing.T) {
-	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		through := c.NewClient()
 		var mirrors sync.WaitGroup
 		for range 3 { // They take the servers in turn.
@@ -203,7 +206,7 @@ func TestAMirrorDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing
 		}
 		silence(c, c.Follower())
 		expectWithin(c, 3*time.Second, func() {
-			mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+			expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "a", nil)))
 			outrunHistory(c, through)
 			mirrors.Wait()
 		})
@@ -211,19 +214,19 @@ func TestAMirrorDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing
 }
 
 func TestAHolderDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing.T) {
-	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		through, names := c.NewClient(), []string{"a", "b", "c"}
 		var holders sync.WaitGroup
 		for _, name := range names { // Their watches take the servers in turn.
 			held, err := through.Lock(c.Ctx, name, nil, time.Hour)
-			mustSucceed(c, err)
+			expect.Success(c, err)
 			holders.Go(func() { <-held.Context().Done() })
 			time.Sleep(time.Second)
 		}
 		silence(c, c.Follower())
 		expectWithin(c, 3*time.Second, func() {
 			for _, name := range names {
-				mustSucceed(c, errOf(through.Transact(c.Ctx, nil, client.Change{Key: name, Delete: true})))
+				expect.Success(c, expect.ErrOf(through.Transact(c.Ctx, nil, client.Change{Key: name, Delete: true})))
 			}
 			outrunHistory(c, through)
 			holders.Wait()
@@ -232,8 +235,8 @@ func TestAHolderDoesNotWaitForASilentServerWhenTheOthersHaveForgotten(t *testing
 }
 
 func TestAWatchThatBeginsAtASilentServerMovesOn(t *testing.T) {
-	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
-		mustSucceed(c, errOf(c.NewClient().Put(c.Ctx, "a", nil)))
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		expect.Success(c, expect.ErrOf(c.NewClient().Put(c.Ctx, "a", nil)))
 		c.Network.Cut(memhosts.Host(c.Follower()), memcluster.ClientHost)
 		through := c.NewClient()
 		for range 3 {
@@ -243,13 +246,13 @@ func TestAWatchThatBeginsAtASilentServerMovesOn(t *testing.T) {
 }
 
 func TestAWatchSeesAKeyExpireSoonAfterTheLeadersCrash(t *testing.T) {
-	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		through := c.NewClient()
-		mustSucceed(c, errOf(through.Transact(c.Ctx, nil, client.Change{Key: "a", TTL: 2 * time.Second})))
+		expect.Success(c, expect.ErrOf(through.Transact(c.Ctx, nil, client.Change{Key: "a", TTL: 2 * time.Second})))
 		c.Kill(c.Leader())
 		expectWithin(c, 3*time.Second, func() {
 			for event, err := range through.Watch(c.Ctx, "a", 0) {
-				if mustSucceed(c, err); event.Deleted {
+				if expect.Success(c, err); event.Deleted {
 					break
 				}
 			}
@@ -258,9 +261,9 @@ func TestAWatchSeesAKeyExpireSoonAfterTheLeadersCrash(t *testing.T) {
 }
 
 func TestAServerWithoutALeaderStillSendsTheChangesThatOnlyItRemembers(t *testing.T) {
-	WithCluster(t, 3, longHistoryAt1, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, longHistoryAt1, func(c *fixtures.Cluster) {
 		through := c.NewClient()
-		mustSucceed(c, errOf(through.Put(c.Ctx, "a", nil)))
+		expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "a", nil)))
 		outrunHistory(c, through)
 		c.Network.Cut(memhosts.Host(1), memhosts.Host(2))
 		c.Network.Cut(memhosts.Host(1), memhosts.Host(3))
@@ -270,11 +273,11 @@ func TestAServerWithoutALeaderStillSendsTheChangesThatOnlyItRemembers(t *testing
 }
 
 func TestAMirrorLeavesAServerThatIsCutOffFromItsPeers(t *testing.T) {
-	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		cutOff := c.Follower()
 		config := &client.Config{Servers: []string{memhosts.Address(cutOff)}, Dial: c.Network.Process(memcluster.ClientHost).Dial}
 		through, err := client.New(config)
-		mustSucceed(c, err)
+		expect.Success(c, err)
 		defer through.Close()
 		var mirror sync.WaitGroup
 		mirror.Go(func() {
@@ -287,18 +290,18 @@ func TestAMirrorLeavesAServerThatIsCutOffFromItsPeers(t *testing.T) {
 		time.Sleep(time.Second)
 		c.Network.Cut(memhosts.Host(cutOff), memhosts.Host(cutOff%3+1))
 		c.Network.Cut(memhosts.Host(cutOff), memhosts.Host((cutOff+1)%3+1))
-		mustSucceed(c, errOf(c.NewClient().Put(c.Ctx, "a", nil)))
+		expect.Success(c, expect.ErrOf(c.NewClient().Put(c.Ctx, "a", nil)))
 		expectWithin(c, 4*time.Second, mirror.Wait)
 	})
 }
 
 func TestWaitersThatFallSilentTogetherLeaveTheQueueTogether(t *testing.T) {
-	WithCluster(t, 3, shortLog, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		through, gone := c.NewClient(), memhosts.Host(77)
 		held, err := through.Lock(c.Ctx, "a", nil, time.Hour)
-		mustSucceed(c, err)
+		expect.Success(c, err)
 		silent, err := client.New(&client.Config{Servers: []string{memhosts.Address(1)}, Dial: c.Network.Process(gone).Dial})
-		mustSucceed(c, err)
+		expect.Success(c, err)
 		var waiters sync.WaitGroup
 		defer waiters.Wait()
 		defer silent.Close()
@@ -307,21 +310,21 @@ func TestWaitersThatFallSilentTogetherLeaveTheQueueTogether(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		c.Network.PowerOff(gone)
-		mustSucceed(c, held.Unlock(c.Ctx))
-		expectWithin(c, 5*time.Second, func() { mustSucceed(c, errOf(through.Lock(c.Ctx, "a", nil, time.Hour))) })
+		expect.Success(c, held.Unlock(c.Ctx))
+		expectWithin(c, 5*time.Second, func() { expect.Success(c, expect.ErrOf(through.Lock(c.Ctx, "a", nil, time.Hour))) })
 	})
 }
 
 func TestALongWriteDoesNotKeepADeadConnectionBetweenMembers(t *testing.T) {
-	WithCluster(t, 3, nil, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		follower, web := c.Follower(), c.HTTP(nil)
 		isStored := func() bool {
 			url, value := "http://"+memhosts.Address(follower)+"/v1/keys/a", bytes.NewReader(make([]byte, 70<<10))
 			request, err := http.NewRequestWithContext(c.Ctx, http.MethodPut, url, value)
-			mustSucceed(c, err)
+			expect.Success(c, err)
 			answer, err := web.Do(request)
-			mustSucceed(c, err)
-			mustSucceed(c, answer.Body.Close())
+			expect.Success(c, err)
+			expect.Success(c, answer.Body.Close())
 			return answer.StatusCode == http.StatusOK
 		}
 		c.Until("a write is forwarded", isStored)
@@ -335,17 +338,17 @@ func TestALongWriteDoesNotKeepADeadConnectionBetweenMembers(t *testing.T) {
 }
 
 func TestAStrangersRefusalDoesNotEndAWatchThatWasServedSince(t *testing.T) {
-	WithServices(t, 2, shortLog, func(c *VirtualCluster) {
+	fixtures.WithServices(t, 2, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		c.Start()
 		c.Bootstrap(memcluster.ID, 1)
 		c.Bootstrap(memcluster.ID+1, 2)
 		config := c.ClientConfig(1, 2)
 		config.Cluster = memcluster.ID
 		watcher, err := client.New(config)
-		mustSucceed(c, err)
+		expect.Success(c, err)
 		defer watcher.Close()
 		revision, err := watcher.Put(c.Ctx, "a", nil)
-		mustSucceed(c, err)
+		expect.Success(c, err)
 		ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
 		defer cancel()
 		time.Sleep(3 * time.Second)
@@ -367,15 +370,15 @@ func TestAStrangersRefusalDoesNotEndAWatchThatWasServedSince(t *testing.T) {
 }
 
 func TestCloseEndsTheSearchOfAWatch(t *testing.T) {
-	remembersMore := func(id raft.ID, c *Config) {
-		if shortLog(id, c); id == 1 {
+	remembersMore := func(id raft.ID, c *service.Config) {
+		if fixtures.ShortLog(id, c); id == 1 {
 			c.Events = 100
 		}
 	}
-	WithCluster(t, 3, remembersMore, func(c *VirtualCluster) {
+	fixtures.WithCluster(t, 3, remembersMore, func(c *fixtures.Cluster) {
 		watcher := c.NewClient()
 		for range 40 {
-			mustSucceed(c, errOf(watcher.Put(c.Ctx, "a", nil)))
+			expect.Success(c, expect.ErrOf(watcher.Put(c.Ctx, "a", nil)))
 		}
 		for range watcher.Watch(c.Ctx, "a", 0) {
 			break

@@ -10,6 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/poll"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
@@ -24,7 +25,7 @@ func unmarkedDirectory(t *testing.T, commands []string) string {
 	}
 	err = s.Bootstrap(t.Context(), &raft.Identity{Cluster: 1, Self: self}, &raft.Configuration{Members: [raft.MaxMembers]raft.Member{self}, Voters: 1})
 	if err == nil {
-		err = poll(t.Context(), func() (bool, error) {
+		err = poll.Until(t.Context(), func() (bool, error) {
 			status, err := s.Status(t.Context())
 			return status.Role == raft.Leader, err
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // requestFor returns a context for requests that other servers forward to a service.
@@ -20,7 +21,7 @@ func requestFor(t testing.TB, s *service.Service) context.Context {
 
 func TestAFollowerForwardsRequestsForAnotherServerOnce(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader, follower := c.Leader(), c.Follower()
 		other := 1 + 2 + 3 - leader - follower
 		values, operators := api.NewKeyValueClient(c.Dial(follower)), api.NewClusterClient(c.Dial(follower))
@@ -52,7 +53,7 @@ func TestAFollowerForwardsRequestsForAnotherServerOnce(t *testing.T) {
 
 func TestAForwardedRequestWhoseAnswerIsLostHasAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader, follower := c.Leader(), c.Follower()
 		lost := make(chan error)
 		go func() { // it waits for the new member, which does not exist
@@ -70,7 +71,7 @@ func TestAForwardedRequestWhoseAnswerIsLostHasAnUnknownOutcome(t *testing.T) {
 
 func TestStreamsAreForwardedInBothDirections(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader, follower := c.Leader(), c.Follower()
 		connection := c.Dial(follower)
 		values := api.NewKeyValueClient(connection)

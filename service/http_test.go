@@ -11,10 +11,11 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // curl sends a request as curl does, and returns the status and the body.
-func curl(c *service.VirtualCluster, method, url, body string, headers ...string) (int, string) {
+func curl(c *fixtures.Cluster, method, url, body string, headers ...string) (int, string) {
 	c.Helper()
 	return curlWith(c.T, c.HTTP(nil), method, url, body, headers...)
 }
@@ -44,7 +45,7 @@ func curlWith(t *testing.T, through *http.Client, method, url, body string, head
 func TestAChangeInASessionIsMadeOnceOverHTTP(t *testing.T) {
 	t.Parallel()
 	adapt := func(_ raft.ID, config *service.Config) { config.Origins = []string{"https://app.example"} }
-	service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
 		at := "http://" + c.Services[c.Follower()].Address()
 		if status, body := curl(c, "POST", at+"/v1/sessions", "", "Origin", "https://other.example"); status != http.StatusBadRequest {
 			c.Errorf("the page of another origin: %d %s", status, body)
@@ -70,7 +71,7 @@ func TestAChangeInASessionIsMadeOnceOverHTTP(t *testing.T) {
 // Sessions of both clusters are opened at the same indexes of their logs, and each sends its first command.
 func TestASessionOfAReplacedClusterGetsNoAnswerOfAnotherSessionOverHTTP(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		open := func() string {
 			status, opened := curl(c, "POST", "http://"+c.Services[c.Leader()].Address()+"/v1/sessions", "")
 			if status != http.StatusOK {
@@ -101,7 +102,7 @@ func TestASessionOfAReplacedClusterGetsNoAnswerOfAnotherSessionOverHTTP(t *testi
 
 func TestAStaleReadWithoutALeaderCountsTheEntriesThatItCantShow(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		last := c.Follower()
 		key := "http://" + c.Services[last].Address() + "/v1/keys/name"
 		curl(c, "PUT", key, "Ada")
@@ -126,7 +127,7 @@ func TestAStaleReadWithoutALeaderCountsTheEntriesThatItCantShow(t *testing.T) {
 
 func TestCurlWatchesInLines(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		at := "http://" + c.Services[c.Follower()].Address()
 		for _, value := range []string{"Ada", "Grace"} {
 			if status, answer := curl(c, "PUT", at+"/v1/keys/name", value); status != 200 {
@@ -170,7 +171,7 @@ func TestCurlWatchesInLines(t *testing.T) {
 
 func TestCurlWaitsForTheNextLeaderWhenTheOldOneHasStopped(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader, follower := c.Leader(), c.Follower()
 		at := "http://" + c.Services[follower].Address() + "/v1/keys/name"
 		if status, answer := curl(c, "PUT", at, "Ada"); status != 200 {

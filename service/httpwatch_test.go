@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
-	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // watchLines starts a watch over HTTP.
-func watchLines(c *service.VirtualCluster, url string) *bufio.Scanner {
+func watchLines(c *fixtures.Cluster, url string) *bufio.Scanner {
 	c.Helper()
 	request, err := http.NewRequestWithContext(c.Ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -29,7 +29,7 @@ func watchLines(c *service.VirtualCluster, url string) *bufio.Scanner {
 func TestAWatchOfAQuietPrefixSaysHowFarItIsOnlyOnRequest(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader := c.Services[c.Leader()].Address()
 		with, without := watchLines(c, "http://"+leader+"/v1/watch?prefix=quiet&progress"), watchLines(c, "http://"+leader+"/v1/watch?prefix=quiet")
 		ctx, from := c.Ctx, c.NewClient(c.Leader())

@@ -16,6 +16,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/forwarding"
+	"github.com/driftless-raft/driftless/service/internal/hosted"
+	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
 // These methods serve the program that runs the service, without a client of itself.
@@ -29,13 +33,13 @@ func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 	begun := time.Now()
 	own, err := s.sessions.take(ctx)
 	if err != nil {
-		s.cluster.host.failures.countSince(ctx, clientError(err), begun)
+		s.failures.CountSince(ctx, apierror.Of(err), begun)
 		return nil, err
 	}
 	defer s.sessions.put(own)
 	own.Sequence += 1 + rand.Uint64N(1<<20) // The step is random for the same reason as in package client.
 	for unknown := false; ; {
-		_, changed := s.cluster.host.owned.Leader()
+		_, changed := s.forwarder.Leader()
 		response, wasSent, err := s.applyIn(ctx, own, command)
 		reason, _ := errorinfo.Reason(err)
 		unknown = unknown || wasSent && reason == protocol.OutcomeUnknown
@@ -45,28 +49,30 @@ func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 		case reason == protocol.ResponseTooLong:
 			return nil, protocol.ErrResponseTooLong
 		case reason == protocol.SessionEnded || reason == protocol.SessionOvertaken:
-			if own.Id = 0; !unknown {
+			own.Id = 0
+			if !unknown {
 				continue
 			}
 		case awaitNextAttempt(ctx, changed, reason):
 			continue
 		}
-		s.cluster.host.failures.countSince(ctx, err, begun)
+		s.failures.CountSince(ctx, err, begun)
 		return nil, programError(ctx, err, unknown)
 	}
 }
 
 // applyIn sends a command to the leader. It first opens the session if that has no number.
 func (s *Service) applyIn(ctx context.Context, own *api.Session, command []byte) (_ []byte, wasSent bool, _ error) {
-	g := s.gateway
 	if own.GetId() == 0 {
-		opened, err := serveOrForward(ctx, g, &api.OpenSessionRequest{}, g.host.OpenSession, memberClient.OpenSession)
-		if own.Id = opened.GetId(); err != nil {
+		opened, err := forwarding.Serve(ctx, s.forwarder, &api.OpenSessionRequest{}, s.requests.OpenSession,
+			forwarding.Member.OpenSession)
+		own.Id = opened.GetId()
+		if err != nil {
 			return nil, false, err
 		}
 	}
 	request := &api.ApplyRequest{Command: command, Session: own}
-	applied, err := serveOrForward(ctx, g, request, g.host.Apply, memberClient.Apply)
+	applied, err := forwarding.Serve(ctx, s.forwarder, request, s.requests.Apply, forwarding.Member.Apply)
 	return applied.GetResponse(), true, err
 }
 
@@ -76,13 +82,13 @@ func (s *Service) applyIn(ctx context.Context, own *api.Session, command []byte)
 func (s *Service) Barrier(ctx context.Context) error {
 	begun := time.Now()
 	for {
-		_, changed := s.cluster.host.owned.Leader()
-		err := s.cluster.host.readMachine(ctx, api.Freshness_LINEARIZABLE, 0, nil)
+		_, changed := s.forwarder.Leader()
+		err := s.requests.ReadMachine(ctx, api.Freshness_LINEARIZABLE, 0, nil)
 		if err == nil {
 			return nil
 		}
 		if reason, _ := errorinfo.Reason(err); !awaitNextAttempt(ctx, changed, reason) {
-			s.cluster.host.failures.countSince(ctx, err, begun)
+			s.failures.CountSince(ctx, err, begun)
 			return programError(ctx, err, false)
 		}
 	}
@@ -90,8 +96,8 @@ func (s *Service) Barrier(ctx context.Context) error {
 
 // awaitNextAttempt reports whether another attempt at this server may succeed, after a pause.
 func awaitNextAttempt(ctx context.Context, changed <-chan struct{}, reason string) bool {
-	passes := reason == protocol.OutcomeUnknown || errorReasonFor(reason).retryDelay == shortRetryDelay
-	return passes && reason != protocol.Stopped && awaitChange(ctx, changed, shortRetryDelay)
+	passes := reason == protocol.OutcomeUnknown || apierror.Describe(reason).RetryDelay == apierror.ShortRetryDelay
+	return passes && reason != protocol.Stopped && poll.AwaitChange(ctx, changed, apierror.ShortRetryDelay)
 }
 
 // causeByReason has the errors of package server that a program can look for.
@@ -103,7 +109,8 @@ var causeByReason = map[string]error{
 // programError converts an error for clients into one for the server's own program.
 func programError(ctx context.Context, err error, unknown bool) error {
 	reason, _ := errorinfo.Reason(err)
-	text := strings.TrimPrefix(strings.TrimPrefix(status.Convert(err).Message(), "refused: "), "it may or may not have happened: ")
+	text := strings.TrimPrefix(strings.TrimPrefix(status.Convert(err).Message(), "refused: "),
+		"it may or may not have happened: ")
 	return &server.Error{Unknown: unknown, Err: &causedError{text, errors.Join(outcome.Cause(ctx), causeByReason[reason])}}
 }
 
@@ -119,9 +126,9 @@ func (e *causedError) Unwrap() error { return e.cause }
 
 // ownSessionsMax is how many calls of Apply are in progress at a time. Further ones wait, so that the servers of the
 // largest cluster leave half of the sessions to clients.
-const ownSessionsMax = customSessionsMax / raft.MaxMembers / 2
+const ownSessionsMax = hosted.CustomSessionsMax / raft.MaxMembers / 2
 
-// ownSessions are those of Apply. There are as many as there were concurrent calls.
+// ownSessions holds the sessions that Apply uses. There are as many as there were concurrent calls.
 type ownSessions struct {
 	inUse chan struct{} // holds an element for each call
 	mutex sync.Mutex
@@ -154,18 +161,16 @@ func (o *ownSessions) put(idle *api.Session) {
 
 // Lead is [server.Server.Lead] for [Config.Machine]. Its proposals need no session, since they are never repeated.
 func (s *Service) Lead(ctx context.Context, work func(context.Context, server.LeaderTerm)) error {
-	h := s.cluster.host
 	return s.server.Lead(ctx, func(ctx context.Context, l server.LeaderTerm) {
 		if s.Ready(ctx) != nil {
 			return
 		}
 		l.Propose = func(ctx context.Context, command []byte) ([]byte, error) {
-			d := demandOf(applyOperation{&api.ApplyRequest{Command: command}}, sessionCodec{})
-			if err := h.awaitAdmission(ctx, d); err != nil {
+			response, err := s.requests.ApplyInTerm(ctx, command, l.Term)
+			if reason, _ := errorinfo.Reason(err); reason != "" {
 				return nil, programError(ctx, err, false)
 			}
-			defer h.removePending(d.command)
-			return h.owned.Propose(ctx, d.command[1:], l.Term)
+			return response, err
 		}
 		work(ctx, l)
 	})

@@ -8,6 +8,8 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/hosted"
+	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
 const (
@@ -21,15 +23,15 @@ const (
 // saveCustomMachine refuses further commands for a custom machine, and takes a snapshot of all others. If that fails, the
 // log still has them.
 func (s *Service) saveCustomMachine(ctx context.Context) {
-	custom, is := s.cluster.host.machine.(*customMachine)
-	if is && custom.descriptor.Program.Database == nil && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
+	custom, is := s.machine.(*hosted.Custom)
+	if is && custom.Described().Program.Database == nil && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
 		s.logger.WarnContext(ctx, "the last snapshot may lack commands")
 	}
 }
 
 // takeLastSnapshot reports whether the snapshot is known to have all commands of the log.
-func (s *Service) takeLastSnapshot(ctx context.Context, custom *customMachine) bool {
-	s.cluster.host.closing.Store(true)
+func (s *Service) takeLastSnapshot(ctx context.Context, custom *hosted.Custom) bool {
+	s.requests.RefuseCommands()
 	timeout := lastSnapshotTimeout
 	if deadline, has := ctx.Deadline(); has {
 		timeout = time.Until(deadline) / 2
@@ -40,12 +42,12 @@ func (s *Service) takeLastSnapshot(ctx context.Context, custom *customMachine) b
 
 	waiting, end := context.WithTimeout(limited, min(timeout, lastSnapshotTimeout)/4)
 	defer end()
-	_, _ = s.cluster.Transfer(waiting, &api.TransferRequest{}) // a leader that refuses commands would stop all clients
+	_, _ = s.members.Transfer(waiting, &api.TransferRequest{}) // a leader that refuses commands would stop all clients
 	for range lastSnapshotsMax {
 		_ = s.server.Read(waiting, raft.Linearizable, func() {}) // without a leader, the snapshot has what was applied
-		_, _ = s.cluster.snapshotApplied(limited)                // the server logs a faulty machine and a full disk
+		_, _ = s.members.SnapshotApplied(limited)                // the server logs a faulty machine and a full disk
 		status, err := s.server.Status(ctx)
-		if err != nil || status.Applied >= status.Last && uint64(status.Snapshot) >= custom.lastCommand.Load() {
+		if err != nil || status.Applied >= status.Last && status.Snapshot >= custom.LastCommand() {
 			return err == nil
 		}
 	}
@@ -57,8 +59,11 @@ func (s *Service) takeLastSnapshot(ctx context.Context, custom *customMachine) b
 func (s *Service) finishCommands(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	_ = poll(ctx, func() (bool, error) { return s.cluster.host.pendingBytes.Load() == 0, nil })
-	_, _ = s.cluster.pollStatus(ctx, func(status *server.Status) (bool, error) {
+	_ = poll.Until(ctx, func() (bool, error) {
+		pending, _ := s.requests.InUse()
+		return pending == 0, nil
+	})
+	_, _ = poll.Status(ctx, s.server, func(status *server.Status) (bool, error) {
 		lags := func(m server.MemberStatus) bool {
 			return m.Heard && m.Member != status.Identity.Self && m.Match < status.Last
 		}

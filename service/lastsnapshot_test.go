@@ -1,9 +1,6 @@
-package service
+package service_test
 
 import (
-	"context"
-	"log/slog"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -11,69 +8,61 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
+	"github.com/driftless-raft/driftless/service/internal/samples"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-func withCustomMachines(t *testing.T, size int, test func(c *VirtualCluster)) {
+func withCustomMachines(t *testing.T, size int, test func(c *fixtures.Cluster)) {
 	t.Helper()
-	WithCluster(t, size, shortLogAnd(func(c *Config) { c.Machine = kv.New(1) }), test)
+	fixtures.WithCluster(t, size, fixtures.ShortLogAnd(func(c *service.Config) { c.Machine = kv.New(1) }), test)
 }
 
-func applyAt(c *VirtualCluster, id raft.ID) error {
-	return errOf(clusterServerOf(c, id).host.Apply(c.Ctx, &api.ApplyRequest{Command: []byte("a")}))
+func applyAt(c *fixtures.Cluster, id raft.ID) error {
+	return expect.ErrOf(fixtures.RequestsOf(c.Services[id]).Apply(c.Ctx, &api.ApplyRequest{Command: []byte("a")}))
 }
 
 func TestNoCommandIsAcceptedAfterTheLastSnapshot(t *testing.T) {
-	withCustomMachines(t, 1, func(c *VirtualCluster) {
-		c.Services[1].saveCustomMachine(c.Ctx)
-		expectOutcome(c, applyAt(c, 1), protocol.Stopped, "")
+	withCustomMachines(t, 1, func(c *fixtures.Cluster) {
+		c.Services[1].SaveCustomMachine(c.Ctx)
+		expect.Outcome(c, applyAt(c, 1), protocol.Stopped, "")
 	})
 }
 
 func TestAnotherServerTakesCommandsWhileTheLeaderTakesItsLastSnapshot(t *testing.T) {
-	withCustomMachines(t, 3, func(c *VirtualCluster) {
+	withCustomMachines(t, 3, func(c *fixtures.Cluster) {
 		closing := c.Leader()
-		c.Services[closing].saveCustomMachine(c.Ctx)
-		expectOutcome(c, applyAt(c, closing), protocol.NotLeader, "")
-		mustSucceed(c, applyAt(c, c.Leader()))
+		c.Services[closing].SaveCustomMachine(c.Ctx)
+		expect.Outcome(c, applyAt(c, closing), protocol.NotLeader, "")
+		expect.Success(c, applyAt(c, c.Leader()))
 	})
 }
 
 func TestServersThatAreClosedTogetherHaveAPendingCommandInTheirSnapshots(t *testing.T) {
-	withCustomMachines(t, 3, func(c *VirtualCluster) {
+	withCustomMachines(t, 3, func(c *fixtures.Cluster) {
 		leader := c.Leader()
-		mustSucceed(c, applyAt(c, leader))
-		k := clusterServerOf(c, leader).host
-		for range requestsMax { // holds the command back
-			k.inProgress <- struct{}{}
-		}
-		applied := inBackground(func() error { return applyAt(c, leader) })
+		expect.Success(c, applyAt(c, leader))
+		release := make(chan struct{})
+		held := samples.DelayingContext{Context: c.Ctx, Delay: func() { <-release }} // The command waits after its admission.
+		applied := fixtures.InBackground(func() error {
+			return expect.ErrOf(fixtures.RequestsOf(c.Services[leader]).Apply(held, &api.ApplyRequest{Command: []byte("a")}))
+		})
 		var closing sync.WaitGroup
 		for _, s := range c.Services {
 			if s != nil {
-				closing.Go(func() { s.saveCustomMachine(c.Ctx) })
+				closing.Go(func() { s.SaveCustomMachine(c.Ctx) })
 			}
 		}
 		synctest.Wait()
-		for range requestsMax {
-			k.release()
-		}
-		mustSucceed(c, <-applied)
+		close(release)
+		expect.Success(c, <-applied)
 		closing.Wait()
 		for id := raft.ID(1); id <= 3; id++ {
-			if snapshot, command := c.Status(id).Snapshot, k.machine.(*customMachine).lastCommand.Load(); uint64(snapshot) < command {
+			if snapshot, command := c.Status(id).Snapshot, fixtures.CustomOf(c.Services[leader]).LastCommand(); snapshot < command {
 				c.Errorf("the snapshot of server %d ends at %d, before command %d", id, snapshot, command)
 			}
 		}
 	})
-}
-
-func TestClosingWithAnEndedContextWarnsThatItTakesNoSnapshot(t *testing.T) {
-	var log strings.Builder
-	s := &Service{cluster: &clusterServer{host: &host{machine: newCustomMachine(kv.New(1))}}, logger: slog.New(slog.NewTextHandler(&log, nil))}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if s.saveCustomMachine(ctx); !strings.Contains(log.String(), "may lack commands") {
-		t.Errorf("the log is %q", log.String())
-	}
 }

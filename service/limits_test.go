@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"bytes"
@@ -11,6 +11,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
@@ -21,20 +24,20 @@ func (*echo) Apply(_ raft.Index, command []byte) []byte { return command }
 func (*echo) Query(question []byte) []byte              { return bytes.Repeat(question, 2) }
 
 // withRaisedLimits runs a test in which only the leader, server 1, has them so far.
-func withRaisedLimits(t *testing.T, test func(c *VirtualCluster)) {
+func withRaisedLimits(t *testing.T, test func(c *fixtures.Cluster)) {
 	t.Helper()
-	WithCluster(t, 3, func(id raft.ID, c *Config) {
+	fixtures.WithCluster(t, 3, func(id raft.ID, c *service.Config) {
 		if c.Machine, c.Server.Storage.SegmentBytes = statemachine.Adapt(new(echo)), 12<<20; id == 1 {
 			c.CommandBytes, c.ResponseBytes = protocol.CommandLimitMax, 2*protocol.CommandLimitMax
 		}
-	}, func(c *VirtualCluster) {
-		mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: 1})))
+	}, func(c *fixtures.Cluster) {
+		expect.Success(c, expect.ErrOf(fixtures.ClusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: 1})))
 		test(c)
 	})
 }
 
 func TestCommandsAndAnswersReachTheLimitsThatAProgramSets(t *testing.T) {
-	withRaisedLimits(t, func(c *VirtualCluster) {
+	withRaisedLimits(t, func(c *fixtures.Cluster) {
 		through, longest := c.NewClient(), make([]byte, protocol.CommandLimitMax)
 		if got, err := through.Apply(c.Ctx, longest); len(got) != len(longest) {
 			c.Errorf("got a response of %d bytes and %v, want %d", len(got), err, len(longest))
@@ -49,21 +52,21 @@ func TestCommandsAndAnswersReachTheLimitsThatAProgramSets(t *testing.T) {
 }
 
 func TestALeaderWithALowerLimitReplicatesALongerCommand(t *testing.T) {
-	withRaisedLimits(t, func(c *VirtualCluster) {
+	withRaisedLimits(t, func(c *fixtures.Cluster) {
 		c.Kill(3)
-		mustSucceed(c, errOf(c.Services[1].Apply(c.Ctx, make([]byte, protocol.CommandLimitMax))))
+		expect.Success(c, expect.ErrOf(c.Services[1].Apply(c.Ctx, make([]byte, protocol.CommandLimitMax))))
 		c.Kill(1)
 		c.Start(3)
-		mustSucceed(c, c.Services[3].Barrier(c.Ctx))
+		expect.Success(c, c.Services[3].Barrier(c.Ctx))
 	})
 }
 
 func TestOnlyTheRepetitionOfACommandLacksItsLongResponse(t *testing.T) {
-	withRaisedLimits(t, func(c *VirtualCluster) {
+	withRaisedLimits(t, func(c *fixtures.Cluster) {
 		own, command := &api.Session{Sequence: 1}, make([]byte, protocol.ResponseBytesMax+1)
-		_, _, err := c.Services[1].applyIn(c.Ctx, own, command)
-		mustSucceed(c, err)
-		_, _, err = c.Services[1].applyIn(c.Ctx, own, command)
-		expectOutcome(c, err, protocol.ResponseTooLong, "was applied")
+		_, _, err := c.Services[1].ApplyIn(c.Ctx, own, command)
+		expect.Success(c, err)
+		_, _, err = c.Services[1].ApplyIn(c.Ctx, own, command)
+		expect.Outcome(c, err, protocol.ResponseTooLong, "was applied")
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
@@ -19,7 +20,7 @@ func TestAWatcherThatReadsNothingGetsAnError(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	adapt := func(_ raft.ID, config *service.Config) { config.Events = 50 }
-	service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
 		values := api.NewKeyValueClient(c.Dial(c.Leader()))
 		from := uint64(0)
 		idle, err := values.Watch(c.Ctx, &api.WatchRequest{After: &from})

@@ -36,7 +36,8 @@ func (c *Config) completeMembers() error {
 	c.Server.ClientAddress = cmp.Or(c.Server.ClientAddress, c.Address)
 	c.Address = cmp.Or(c.Address, c.Server.ClientAddress)
 	if !slices.Contains(c.Members, c.Server.ClientAddress) {
-		return fmt.Errorf("service: this server's address %q is not among Config.Members %q: set Address, or Server.ClientAddress, to one of them", c.Server.ClientAddress, c.Members)
+		return fmt.Errorf("service: this server's address %q is not among Config.Members %q: set Address, "+
+			"or Server.ClientAddress, to one of them", c.Server.ClientAddress, c.Members)
 	}
 	if c.Server.Address != "" || c.Server.Listener != nil {
 		return nil
@@ -44,7 +45,8 @@ func (c *Config) completeMembers() error {
 	listenHost, listenPort := splitAddress(c.Address)
 	host, port := splitAddress(c.Server.ClientAddress)
 	if min(listenPort, port) <= peerPortOffset {
-		return fmt.Errorf("service: there is no port %d below that of %q: set Server.Address to the address for peers", peerPortOffset, c.Address)
+		return fmt.Errorf("service: there is no port %d below that of %q: set Server.Address to the address for peers",
+			peerPortOffset, c.Address)
 	}
 	c.Server.Address = net.JoinHostPort(listenHost, strconv.Itoa(listenPort-peerPortOffset))
 	c.Server.Advertise = cmp.Or(c.Server.Advertise, net.JoinHostPort(host, strconv.Itoa(port-peerPortOffset)))

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // askAll sends requests numbered from 1, ends its side of the stream at once, and expects one answer to each.
-func askAll(c *service.VirtualCluster, questions []*api.Question) map[uint64]*api.Answer {
+func askAll(c *fixtures.Cluster, questions []*api.Question) map[uint64]*api.Answer {
 	c.Helper()
 	for i, q := range questions {
 		q.Number = uint64(i + 1)
@@ -37,7 +37,7 @@ func askAll(c *service.VirtualCluster, questions []*api.Question) map[uint64]*ap
 
 func TestAHalfClosedPipelineAnswersEachRequestWithItsOwnResult(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		const keys = 500
 		var puts, gets []*api.Question
 		for i := range keys {
@@ -58,7 +58,7 @@ func TestAHalfClosedPipelineAnswersEachRequestWithItsOwnResult(t *testing.T) {
 
 func TestAServerWithoutALeaderRefusesPipelinedReadsThatMustBeFresh(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		c.Leader()
 		survivor := c.Follower()
 		for id := range c.Services {

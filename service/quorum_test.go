@@ -10,13 +10,13 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // The remaining two servers would have no quorum, and could not even add the third one again.
 func TestALiveVoterIsNotRemovedRightAfterAnotherFailed(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader := c.Leader()
 		live, dead := leader%3+1, (leader+1)%3+1
 		c.Kill(dead)

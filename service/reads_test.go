@@ -12,11 +12,12 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 func TestReadsSeeWhatTheirModePromises(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		leader := c.Leader()
 		survivor := c.Follower()
 		writes, reads := api.NewKeyValueClient(c.Dial(leader)), api.NewKeyValueClient(c.Dial(survivor))
@@ -70,7 +71,7 @@ func TestReadsAreServedByLeaseUnlessAVoterHasAShorterElectionTimeout(t *testing.
 					config.Server.ElectionTimeout /= 2
 				}
 			}
-			service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+			fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
 				atLeader(c, func(s api.ClusterClient) error {
 					_, err := s.Transfer(c.Ctx, &api.TransferRequest{To: 1})
 					return err

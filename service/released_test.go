@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // withJournal has a server continue the journal that a release has left.
@@ -22,7 +23,7 @@ func withJournal(_ raft.ID, config *service.Config) {
 }
 
 // ask sends one request to a server.
-func ask(c *service.VirtualCluster, id raft.ID, q *api.Question) *api.Answer {
+func ask(c *fixtures.Cluster, id raft.ID, q *api.Question) *api.Answer {
 	c.Helper()
 	stream, err := api.NewKeyValueClient(c.Dial(id)).Pipeline(c.Context())
 	if err == nil {
@@ -43,7 +44,7 @@ func ask(c *service.VirtualCluster, id raft.ID, q *api.Question) *api.Answer {
 }
 
 // askLeader sends a request to the leader until one answers.
-func askLeader(c *service.VirtualCluster, q *api.Question) (answer *api.Answer) {
+func askLeader(c *fixtures.Cluster, q *api.Question) (answer *api.Answer) {
 	c.Helper()
 	c.Until("a leader answers", func() bool {
 		answer = ask(c, c.Leader(), q)
@@ -67,7 +68,7 @@ func TestAClusterOfAnEarlierReleaseKeepsItsData(t *testing.T) {
 		t.Parallel()
 		var before released.Cluster
 		released.Expect(t, release+"/cluster", &before)
-		service.WithServices(t, 4, withJournal, func(c *service.VirtualCluster) {
+		fixtures.WithServices(t, 4, withJournal, func(c *fixtures.Cluster) {
 			for _, id := range []raft.ID{1, 2, 4} {
 				c.CopyIn(id, released.Unpack(c, fmt.Sprintf("%s/server%d", release, id)))
 			}
@@ -101,7 +102,7 @@ func TestAClusterOfAnEarlierReleaseKeepsItsData(t *testing.T) {
 
 // compare repeats the recorded requests and compares the answers. One item may have been added since. It returns all
 // items.
-func compare(c *service.VirtualCluster, before *released.Cluster, later *api.Item) *api.RangeResponse {
+func compare(c *fixtures.Cluster, before *released.Cluster, later *api.Item) *api.RangeResponse {
 	c.Helper()
 	was := parsed(c, before.Status, &api.StatusResponse{})
 	now, err := api.NewClusterClient(c.Dial(c.Leader())).Status(c.Context(), &api.StatusRequest{})
@@ -141,7 +142,7 @@ func TestAFirstMemberOfAnEarlierReleaseFormsAClusterWithNewServers(t *testing.T)
 	t.Parallel()
 	released.ForEach(t, func(t *testing.T, release string) {
 		t.Parallel()
-		service.WithServices(t, 7, withJournal, func(c *service.VirtualCluster) {
+		fixtures.WithServices(t, 7, withJournal, func(c *fixtures.Cluster) {
 			c.CopyIn(5, released.Unpack(c, release+"/founder"))
 			c.CopyIn(6, released.Unpack(c, release+"/waiting"))
 			c.Start(5, 6, 7)

@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/service/servicetest"
 	"github.com/driftless-raft/driftless/typed"
 )
@@ -87,7 +88,7 @@ func TestReleasedServersOfATypedMachineKeepTheirState(t *testing.T) {
 		withJournal(id, config)
 		config.Machine, config.Server.StableResponses = typed.New(&releasedSum{}), true
 	}
-	service.WithServices(t, 3, adapt, func(c *service.VirtualCluster) {
+	fixtures.WithServices(t, 3, adapt, func(c *fixtures.Cluster) {
 		folder := released.Unpack(c, "0.7.0/custom")
 		for id := raft.ID(1); id <= 3; id++ {
 			c.CopyIn(id, filepath.Join(folder, fmt.Sprint(id)))

@@ -14,11 +14,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
 // downloadBackup returns a whole backup.
-func downloadBackup(c *service.VirtualCluster, from api.ClusterClient) []byte {
+func downloadBackup(c *fixtures.Cluster, from api.ClusterClient) []byte {
 	c.Helper()
 	stream, err := from.Backup(c.Context(), &api.BackupRequest{})
 	if err != nil {
@@ -67,7 +68,7 @@ func restore(stream grpc.ClientStreamingClient[api.RestoreRequest, api.RestoreRe
 
 func TestABackupIsRestoredToAnotherCluster(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		values := api.NewKeyValueClient(c.Dial(c.Leader()))
 		for i := range 300 {
 			if _, err := values.Put(c.Ctx, &api.PutRequest{Key: fmt.Sprintf("key %03d", i), Value: bytes.Repeat([]byte{byte(i)}, i)}); err != nil {
@@ -115,7 +116,7 @@ func TestABackupIsRestoredToAnotherCluster(t *testing.T) {
 
 func TestARestoreHasAnUnknownOutcomeIfAnyPutHas(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		backup := backupOf(c.T, "key", "no UTF-8: \xff") // the second is refused while the first waits for a majority
 		leader := c.Leader()
 		stream, err := api.NewClusterClient(c.Dial(leader)).Restore(c.Ctx)
@@ -133,7 +134,7 @@ func TestARestoreHasAnUnknownOutcomeIfAnyPutHas(t *testing.T) {
 
 func TestARestoreThatFailsHalfwayHasAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		backup := backupOf(c.T, "key", "no UTF-8: \xff") // which the service refuses
 		stream, err := api.NewClusterClient(c.Dial(c.Leader())).Restore(c.Ctx)
 		if err != nil {
@@ -149,7 +150,7 @@ func TestAnUploadIsRefusedOnceItExceedsTheQuota(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	adapt := func(_ raft.ID, config *service.Config) { config.QuotaBytes = 1 << 20 }
-	service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
 		stream, err := api.NewClusterClient(c.Dial(c.Leader())).Restore(c.Ctx)
 		if err != nil {
 			c.Fatal(err)

@@ -9,13 +9,13 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // The cluster's invariants compare the stores and their sessions at the end.
 func TestStoresAreEqualAfterASnapshotUnderLoadAndARestart(t *testing.T) {
 	t.Parallel()
-	service.WithServices(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithServices(t, 3, nil, func(c *fixtures.Cluster) {
 		c.DelayMessages()
 		c.Start()
 		c.Bootstrap(memcluster.ID)

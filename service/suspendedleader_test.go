@@ -13,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // A suspendableListener can keep its connections open and drop what clients send.
@@ -49,16 +50,16 @@ func (c suspendableConnection) Read(into []byte) (int, error) {
 
 func TestAWriteForwardedToASuspendedLeaderIsAnsweredWhenAnotherServerLeads(t *testing.T) {
 	t.Parallel()
-	for way, ask := range map[string]func(c *service.VirtualCluster, leader, follower raft.ID) string{
-		"PUT": func(c *service.VirtualCluster, _, follower raft.ID) string {
+	for way, ask := range map[string]func(c *fixtures.Cluster, leader, follower raft.ID) string{
+		"PUT": func(c *fixtures.Cluster, _, follower raft.ID) string {
 			_, answer := curl(c, "PUT", "http://"+c.Services[follower].Address()+"/v1/keys/key", "value")
 			return answer
 		},
-		"PUT on a condition": func(c *service.VirtualCluster, _, follower raft.ID) string {
+		"PUT on a condition": func(c *fixtures.Cluster, _, follower raft.ID) string {
 			_, answer := curl(c, "PUT", "http://"+c.Services[follower].Address()+"/v1/keys/new?revision=0", "value")
 			return answer
 		},
-		"gRPC": func(c *service.VirtualCluster, leader, follower raft.ID) string {
+		"gRPC": func(c *fixtures.Cluster, leader, follower raft.ID) string {
 			put := &api.PutRequest{Key: "key", Value: []byte("value")}
 			_, err := api.NewKeyValueClient(c.Dial(follower)).Put(requestFor(c, c.Services[leader]), put)
 			return reasonIn(err) + " " + fmt.Sprint(err)
@@ -71,7 +72,7 @@ func TestAWriteForwardedToASuspendedLeaderIsAnsweredWhenAnotherServerLeads(t *te
 				listeners[id] = &suspendableListener{Listener: config.Listener}
 				config.Listener = listeners[id]
 			}
-			service.WithCluster(t, 3, adapt, func(c *service.VirtualCluster) {
+			fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
 				leader, follower := c.Leader(), c.Follower()
 				if answer := ask(c, leader, follower); strings.Contains(answer, "OUTCOME_UNKNOWN") { // it connects them
 					c.Fatal(answer)

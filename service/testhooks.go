@@ -6,27 +6,36 @@ import (
 	"fmt"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service/internal/store"
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// These methods are for package servicetest, which reaches them through [Service.Cluster] and checks them after each test.
+// testHooks are for the fixtures of tests, which reach them through [Service.Cluster].
+type testHooks struct{ service *Service }
+
+// Parts returns the parts of the service, for the tests in their packages.
+func (h testHooks) Parts() []any {
+	s := h.service
+	return []any{s.config, s.machine, s.requests, s.store, s.restorer, s.bulk, s.members, s.forwarder, s.gateway, s.grpc}
+}
 
 // InUse returns by name the counters that limit requests. They are zero while there is no request.
-func (c *clusterServer) InUse() map[string]int64 {
-	counts := map[string]int64{"pending bytes": c.host.pendingBytes.Load(), "unary requests": int64(len(c.host.inProgress))}
-	if m := c.host.store(); m != nil {
-		m.inQueues(func() { counts["queues for locks"] = int64(len(m.queues.byKey)) })
+func (h testHooks) InUse() map[string]int64 {
+	pendingBytes, unary := h.service.requests.InUse()
+	counts := map[string]int64{"pending bytes": pendingBytes, "unary requests": unary}
+	if m, is := h.service.machine.(*store.Machine); is {
+		counts["queues for locks"] = int64(m.Queues())
 	}
 	return counts
 }
 
 // OpenConnections returns how many connections of clients count towards their limit.
-func (c *clusterServer) OpenConnections() int64 { return c.limit.open.Load() }
+func (h testHooks) OpenConnections() int64 { return h.service.mux.OpenConnections() }
 
 // StateHash returns a hash of a snapshot of the state machine and its sessions.
-func (c *clusterServer) StateHash(ctx context.Context) (string, error) {
+func (h testHooks) StateHash(ctx context.Context) (string, error) {
 	var state statemachine.State
-	if err := c.server.Read(ctx, raft.Stale, func() { state = statemachine.Freeze(c.host.machine) }); err != nil {
+	if err := h.service.server.Read(ctx, raft.Stale, func() { state = statemachine.Freeze(h.service.machine) }); err != nil {
 		return "", err
 	}
 	hash := sha256.New()

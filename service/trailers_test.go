@@ -9,7 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
-	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // putWithTrailers puts a key as a client does that knows only gRPC, and returns the trailers.
@@ -24,7 +24,7 @@ func putWithTrailers(t *testing.T, to *grpc.ClientConn, pairs ...string) (reason
 }
 
 func TestOnlyARefusalHasTrailersWithTheReasonAndTheLeader(t *testing.T) {
-	service.WithCluster(t, 2, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 2, nil, func(c *fixtures.Cluster) {
 		follower := c.Dial(c.Follower())
 		if reason, leader := putWithTrailers(c.T, follower); reason != "NOT_LEADER" || leader != memhosts.Address(c.Leader()) {
 			c.Errorf("a follower refuses with %q and names %q", reason, leader)
@@ -49,7 +49,7 @@ func TestOnlyARefusalHasTrailersWithTheReasonAndTheLeader(t *testing.T) {
 
 func TestEveryServerTakesARequestForTheLeader(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		for id := range c.Services {
 			to := c.Dial(id)
 			c.Until("a write succeeds", func() bool {

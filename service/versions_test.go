@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"io"
@@ -11,17 +11,20 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/typed"
 )
 
 // All three founders run the same program. The third is slow to start, and the first leader is restarted before that.
 func TestANewClusterGetsItsReleaseThoughItsFirstLeaderChanges(t *testing.T) {
-	WithServices(t, 3, nil, func(c *VirtualCluster) {
+	fixtures.WithServices(t, 3, nil, func(c *fixtures.Cluster) {
 		members := []*api.Member{{Id: 1, Incarnation: 101}, {Id: 2, Incarnation: 102}, {Id: 3, Incarnation: 103}}
 		found := func(id raft.ID) {
 			c.Start(id)
 			request := &api.BootstrapRequest{Cluster: memcluster.ID, Id: uint32(id), Members: members}
-			mustSucceed(c, errOf(c.Services[id].Cluster().Bootstrap(c.Ctx, request)))
+			expect.Success(c, expect.ErrOf(c.Services[id].Cluster().Bootstrap(c.Ctx, request)))
 		}
 		found(1)
 		found(2)
@@ -31,7 +34,7 @@ func TestANewClusterGetsItsReleaseThoughItsFirstLeaderChanges(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		found(3)
 		time.Sleep(time.Minute)
-		_, err := c.NewClient().Transact(withTimeout(c, 10*time.Second), nil, client.Change{Key: "a"})
+		_, err := c.NewClient().Transact(fixtures.WithTimeout(c, 10*time.Second), nil, client.Change{Key: "a"})
 		if now := c.Status(c.Leader()); err != nil || now.Release != now.NewestRelease {
 			c.Errorf("release %d of %d is in force, and a transaction gets: %v", now.Release, now.NewestRelease, err)
 		}
@@ -40,14 +43,14 @@ func TestANewClusterGetsItsReleaseThoughItsFirstLeaderChanges(t *testing.T) {
 
 func TestAClusterOfMembersBeginsWithTheVersionThatAllHave(t *testing.T) {
 	for older, want := range map[raft.ID]uint32{0: 2, 1: 1, 3: 1} {
-		WithServices(t, 3, func(id raft.ID, c *Config) {
+		fixtures.WithServices(t, 3, func(id raft.ID, c *service.Config) {
 			c.Members = []string{memhosts.Address(1), memhosts.Address(2), memhosts.Address(3)}
 			if c.Machine = typed.New(&secondLedger{}); id == older {
 				c.Machine = typed.New(&firstLedger{})
 			}
-		}, func(c *VirtualCluster) {
+		}, func(c *fixtures.Cluster) {
 			c.Start()
-			mustSucceed(c, c.Services[3].Ready(c.Ctx))
+			expect.Success(c, c.Services[3].Ready(c.Ctx))
 			if got := c.Status(c.Leader()).MachineVersion; got != want {
 				c.Errorf("with server %d older: got version %d, want %d", older, got, want)
 			}
@@ -112,19 +115,19 @@ func TestANewCommandIsRefusedOrKeptIfNeedsHasTheWrongSignature(t *testing.T) {
 // expectRefusedOrKept sends a deposit of 5 while the leader is the only upgraded server.
 func expectRefusedOrKept(t *testing.T, second *typed.Machine, command string) {
 	var upgraded raft.ID
-	WithCluster(t, 3, func(id raft.ID, config *Config) {
+	fixtures.WithCluster(t, 3, func(id raft.ID, config *service.Config) {
 		if config.Machine = second; id != upgraded {
 			config.Machine = typed.New(&firstLedger{})
 		}
-	}, func(c *VirtualCluster) {
+	}, func(c *fixtures.Cluster) {
 		upgraded = c.Follower()
 		c.Restart(upgraded)
 		time.Sleep(2 * time.Second)
-		mustSucceed(c, errOf(clusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: uint32(upgraded)})))
+		expect.Success(c, expect.ErrOf(fixtures.ClusterServerOf(c, c.Leader()).Transfer(c.Ctx, &api.TransferRequest{To: uint32(upgraded)})))
 		time.Sleep(time.Second)
 
 		answer, err := c.HTTP(nil).Post("http://"+memhosts.Address(upgraded)+"/v1/apply", "application/json", strings.NewReader(command))
-		mustSucceed(c, err)
+		expect.Success(c, err)
 		body, _ := io.ReadAll(answer.Body)
 		_ = answer.Body.Close()
 		c.Logf("the command got %d %s", answer.StatusCode, body)

@@ -9,11 +9,11 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
 // watchAt returns the first response of a watch at a server.
-func watchAt(c *service.VirtualCluster, id raft.ID, r *api.WatchRequest) (*api.WatchResponse, error) {
+func watchAt(c *fixtures.Cluster, id raft.ID, r *api.WatchRequest) (*api.WatchResponse, error) {
 	c.Helper()
 	stream, err := api.NewKeyValueClient(c.Dial(id)).Watch(c.Context(), r)
 	if err != nil {
@@ -24,7 +24,7 @@ func watchAt(c *service.VirtualCluster, id raft.ID, r *api.WatchRequest) (*api.W
 
 func TestAWatchAfterARevisionThatTheStoreHasNotReachedIsRefused(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key"}}}
 		last := askLeader(c, put).GetPut().GetRevision()
 		for _, id := range []raft.ID{c.Leader(), c.Follower()} {
@@ -47,7 +47,7 @@ func TestAWatchAfterARevisionThatTheStoreHasNotReachedIsRefused(t *testing.T) {
 func TestAWatchAtALaggingFollowerWaitsUntilItHasCaughtUp(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		c.Leader()
 		behind := c.Follower()
 		c.Kill(behind)
@@ -69,7 +69,7 @@ func TestAWatchAtALaggingFollowerWaitsUntilItHasCaughtUp(t *testing.T) {
 
 func TestARequestForAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key", Value: []byte("value")}}}
 		last := askLeader(c, put).GetPut().GetRevision()
 		id := c.Leader()
@@ -100,7 +100,7 @@ func TestARequestForAnotherClusterIsRefused(t *testing.T) {
 
 func TestARemovedServerRefusesWatches(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		put := &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key"}}}
 		last := askLeader(c, put).GetPut().GetRevision()
 		removed := c.Follower()
@@ -121,7 +121,7 @@ func TestARemovedServerRefusesWatches(t *testing.T) {
 
 func TestAServerThatWasRemovedWhileItWasDownSaysSo(t *testing.T) {
 	t.Parallel()
-	service.WithCluster(t, 3, nil, func(c *service.VirtualCluster) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
 		askLeader(c, &api.Question{Request: &api.Question_Put{Put: &api.PutRequest{Key: "key"}}})
 		removed := c.Follower()
 		c.Until("it knows the others' addresses", func() bool {

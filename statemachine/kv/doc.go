@@ -32,7 +32,7 @@
 //
 // The store itself is not safe for concurrent use; its views are.
 //
-// A new command touches more than this package: service/operations.go lists the files.
+// A new command touches more than this package: package service/internal/operations lists the files.
 //
 // Stable: programs that use this package keep working in every later release.
 package kv

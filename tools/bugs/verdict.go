@@ -91,7 +91,13 @@ func (r *result) tryAll(w *mutantBuilder, mutant *build) error {
 
 // tryTests has the tests look for a bug where the simulator can't.
 func (r *result) tryTests(w *mutantBuilder, mutant *build) error {
-	for _, pkg := range mutant.packages {
+	tested := slices.Clone(mutant.packages)
+	for _, pkg := range mutant.packages { // A package's tests also cover its own internal parts.
+		if whole, _, isPart := strings.Cut(pkg, "/internal/"); isPart && !slices.Contains(tested, whole) {
+			tested = append(tested, whole)
+		}
+	}
+	for _, pkg := range tested {
 		if w.known[pkg] {
 			continue
 		}

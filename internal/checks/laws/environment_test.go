@@ -15,7 +15,11 @@ import (
 // inEnvironment are the packages that reach files and the network only through internal/environment.
 var inEnvironment = []string{
 	"server/internal/history", "server/internal/peers", "server/internal/divergence", "server/internal/compaction",
-	"server/internal/applier", "service/internal/keyrestore",
+	"server/internal/applier",
+	"service/internal/apierror", "service/internal/bulk", "service/internal/failures", "service/internal/forwarding",
+	"service/internal/guard", "service/internal/hosted", "service/internal/httpapi", "service/internal/keyrestore",
+	"service/internal/members", "service/internal/operations", "service/internal/poll", "service/internal/port",
+	"service/internal/requests", "service/internal/store", "service/internal/tracing",
 	"server", "service", "client", "storage/wal", "storage/wal/osfile", "internal/clientconn", "internal/datadir",
 	"internal/ops/operator", "internal/ops/clusterview", "internal/atomicfile",
 }

@@ -33,4 +33,4 @@
 // These programs and the list of the module adapters are checked only with -tags slow.
 package surface
 
-//go:generate go test -tags slow ../../../admin ../../../cmd/driftless ../../../service . -run Promises$ -update
+//go:generate go test -tags slow ../../../admin ../../../cmd/driftless ../../../service/internal/apierror . -run Promises$ -update

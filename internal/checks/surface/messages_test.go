@@ -75,7 +75,7 @@ func (r *reader) metadata() {
 			r.to.Add("service "+strings.TrimSuffix(service, "Server"), "")
 		case name == "ValueFromIncomingContext":
 			r.to.Add("request metadata "+r.text(arguments[1]), "")
-		case name == "refuse":
+		case name == "New" && len(arguments)%2 == 0: // An error of package apierror has pairs after its message.
 			for i := 2; i < len(arguments); i += 2 {
 				r.to.Add("error metadata "+r.text(arguments[i]), "")
 			}
@@ -87,6 +87,13 @@ func TestGRPCKeepsItsPromises(t *testing.T) {
 	m, p := compile(t), Promises{}
 	describeFile(api.File_driftless_proto, p)
 	newReader(m.read(t, "service"), p).metadata()
+	parts, err := os.ReadDir("../../../service/internal")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, part := range parts {
+		newReader(m.read(t, "service/internal/"+part.Name()), p).metadata()
+	}
 	p.Check(t, "grpc", *update)
 }
 

@@ -125,7 +125,8 @@ func (r *reader) choice(condition ast.Expr, body ast.Node, prefixes map[types.Ob
 
 // route lists one with all that its code reads of a request, and answers.
 func (r *reader) route(pattern string, code ast.Node) {
-	name := r.Name() + " " + pattern
+	public, _, _ := strings.Cut(strings.TrimPrefix(r.Path(), modulePath), "/")
+	name := public + " " + pattern
 	r.to.Add(name, "")
 	r.follow(code, name, map[types.Object]bool{})
 }
@@ -146,7 +147,7 @@ func (r *reader) follow(code ast.Node, name string, seen map[types.Object]bool) 
 				}
 			}
 		case *ast.Ident:
-			if object := r.info.Uses[node]; r.functions[object] != nil && !seen[object] && !writesFile(object) {
+			if object := r.info.Uses[node]; r.functions[object] != nil && !seen[object] {
 				seen[object] = true
 				r.follow(r.functions[object], name, seen)
 			}
@@ -163,9 +164,6 @@ func (r *reader) follow(code ast.Node, name string, seen map[types.Object]bool) 
 		return true
 	})
 }
-
-// writesFile reports whether a function's JSON goes to a file, and not to a client.
-func writesFile(function types.Object) bool { return function.Name() == "save" }
 
 // call lists what a call reads of a request, or answers.
 func (r *reader) call(call *ast.CallExpr, name string) {
@@ -268,6 +266,6 @@ func (r *reader) typeName(e ast.Expr) string {
 func TestHTTPKeepsItsPromises(t *testing.T) {
 	m, p := compile(t), Promises{}
 	newReader(m.read(t, "admin"), p).registered()
-	newReader(m.read(t, "service"), p).chosen("route")
+	newReader(m.read(t, "service/internal/httpapi"), p).chosen("route")
 	p.Check(t, "http", *update)
 }

@@ -13,7 +13,7 @@ import (
 // every member can go back to its earlier program.
 //
 //	1  the rules of 0.6.0
-//	2  clients' session numbers name their cluster (service/sessionnumbers.go), and servers compare what they
+//	2  clients' session numbers name their cluster (service/internal/requests), and servers compare what they
 //	   have applied (package divergence)
 //	3  snapshots may have an unknown length or be backups, and keep the digests of sessions' commands; machines have
 //	   versions; the store has transactions and keys that expire

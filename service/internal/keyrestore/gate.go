@@ -1,8 +1,3 @@
-// Package keyrestore keeps clients from a cluster that is restored key by key, as commands before 0.8.0 do it. They
-// would find keys missing, and could create them.
-//
-// Until its end only the restore changes the store, by one revision for each item. So every member can tell the end from
-// its own store, and no message is needed that one of them could miss.
 package keyrestore
 
 import (
@@ -12,18 +7,17 @@ import (
 	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A Gate knows whether a server's cluster is being restored. The zero Gate is open.
-type Gate struct {
+// A gate knows whether a server's cluster is being restored. The zero gate is open.
+type gate struct {
 	directory *datadir.Directory
-	store     Store
+	cluster   func() uint64
+	view      func() kv.View
 	record    atomic.Pointer[Record] // nil: the server was not bootstrapped for a backup
 	puts      atomic.Int64           // of a restore, that were admitted and have not ended
 }
-
-// A Store tells the number of its cluster, and its revision.
-type Store struct{ Cluster, Revision func() uint64 }
 
 // Read returns the record in a directory, or nil.
 func Read(directory *datadir.Directory) (*Record, error) {
@@ -42,15 +36,7 @@ func Read(directory *datadir.Directory) (*Record, error) {
 	return record, nil
 }
 
-// Load puts the gate in front of a store.
-func (g *Gate) Load(directory *datadir.Directory, store Store) error {
-	record, err := Read(directory)
-	g.directory, g.store = directory, store
-	g.record.Store(record)
-	return err
-}
-
-func (g *Gate) save(record *Record) error {
+func (g *gate) save(record *Record) error {
 	text, err := record.encode()
 	if err != nil {
 		return err
@@ -58,18 +44,9 @@ func (g *Gate) save(record *Record) error {
 	return g.directory.Write(datadir.Restore, text)
 }
 
-// Expect records the backup that clients have to wait for. It is called before the server is bootstrapped.
-func (g *Gate) Expect(record *Record) error {
-	if err := g.save(record); err != nil {
-		return fmt.Errorf("%s can't be written: %w", datadir.Restore, err)
-	}
-	g.record.Store(record)
-	return nil
-}
-
-// Record returns that of this server's cluster, or nil. A bootstrap that failed may have left another's.
-func (g *Gate) Record() *Record {
-	if record := g.record.Load(); record != nil && record.Cluster == g.store.Cluster() {
+// Record returns the record of this server's cluster, or nil. A bootstrap that failed may have left another's.
+func (g *gate) Record() *Record {
+	if record := g.record.Load(); record != nil && record.Cluster == g.cluster() {
 		return record
 	}
 	return nil
@@ -77,7 +54,7 @@ func (g *Gate) Record() *Record {
 
 // Check returns an error unless this server has applied all of the restore, and has no put of it in progress: one that
 // repeats another could follow a client's deletion.
-func (g *Gate) Check() error {
+func (g *gate) Check() error {
 	err := g.checkAllApplied()
 	if err == nil && g.Puts() > 0 {
 		return errors.New("this cluster is being restored, and has all keys: its last puts are ending")
@@ -86,7 +63,7 @@ func (g *Gate) Check() error {
 }
 
 // AdmitPut reports whether the restore may still put an item. If so, the caller calls EndPut afterwards.
-func (g *Gate) AdmitPut() bool {
+func (g *gate) AdmitPut() bool {
 	if g.checkAllApplied() == nil { // It is not counted, so that an open gate stays open.
 		return false
 	}
@@ -99,18 +76,18 @@ func (g *Gate) AdmitPut() bool {
 }
 
 // EndPut follows a put that was admitted.
-func (g *Gate) EndPut() { g.puts.Add(-1) }
+func (g *gate) EndPut() { g.puts.Add(-1) }
 
 // Puts returns how many are in progress.
-func (g *Gate) Puts() int64 { return g.puts.Load() }
+func (g *gate) Puts() int64 { return g.puts.Load() }
 
 // checkAllApplied returns an error unless this server has applied all of the restore.
-func (g *Gate) checkAllApplied() error {
+func (g *gate) checkAllApplied() error {
 	record := g.Record()
 	if record == nil || record.Complete {
 		return nil
 	}
-	if revision := g.store.Revision(); revision < record.Items {
+	if revision := g.view().Revision(); revision < record.Items {
 		return fmt.Errorf("this cluster is being restored, and has %d of %d keys: "+
 			"if the command that restores it has ended, run it again", revision, record.Items)
 	}

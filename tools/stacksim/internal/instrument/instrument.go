@@ -23,7 +23,11 @@ import (
 var Packages = []string{
 	"client", "server", "server/internal/compaction", "server/internal/divergence", "server/internal/history",
 	"server/internal/peers", "service", "statemachine", "statemachine/kv", "statemachine/session", "storage/wal/osfile",
-	"server/internal/applier", "service/internal/keyrestore", "typed", "internal/access",
+	"server/internal/applier", "typed", "internal/access",
+	"service/internal/apierror", "service/internal/bulk", "service/internal/failures", "service/internal/forwarding",
+	"service/internal/guard", "service/internal/hosted", "service/internal/httpapi", "service/internal/keyrestore",
+	"service/internal/members", "service/internal/operations", "service/internal/poll", "service/internal/port",
+	"service/internal/requests", "service/internal/store", "service/internal/tracing",
 	"internal/expiry", "internal/formation", "internal/hosting", "internal/oldcopy", "internal/ops/operator",
 }
 

@@ -29,21 +29,21 @@ var Limits = []Limit{
 	{"server", "maxQueuedMessages", "int", []int{8, 16}, nil},
 	{"server", "maxWaitingRequests", "int", []int{256}, nil},
 	{"server", "streamChunkBytes", "int", []int{512, 8 << 10}, nil},
-	{"service", "backupPieceBytes", "int", []int{256, 4 << 10}, nil},
-	{"service", "customSessionsMax", "int", []int{4, 8, 16}, nil},
-	{"service", "listsMax", "int32", []int{6}, nil},
-	{"service", "pageBytes", "int", []int{1, 100}, nil},
-	{"service", "pageItems", "int", []int{1, 3}, nil},
-	{"service", "pipelinedMax", "int", []int{4, 8}, nil},
-	{"service", "pipelinedQueriesMax", "int", []int{1, 3}, nil},
-	{"service", "requestsMax", "int", []int{4, 8}, nil},
-	{"service", "restoreWorkers", "int", []int{1, 2}, nil},
-	{"service", "savedEventsBytesMax", "int", []int{30, 200}, nil},
-	{"service", "sessionsMax", "int", []int{4, 8, 16}, []string{"enlargedFor", "put"}},
-	{"service", "unmatchedMax", "uint64", []int{2, 10}, nil},
-	{"service", "watchBatchEvents", "int", []int{ChangesMax, ChangesMax + 1}, nil},
-	{"service", "watchedPrefixesMax", "int", []int{1}, nil},
-	{"service", "changesPerProgress", "uint64", []int{1, 4}, nil},
+	{"service/internal/bulk", "backupPieceBytes", "int", []int{256, 4 << 10}, nil},
+	{"service/internal/hosted", "CustomSessionsMax", "int", []int{4, 8, 16}, nil},
+	{"service/internal/store", "listsMax", "int32", []int{6}, nil},
+	{"service/internal/operations", "pageBytes", "int", []int{1, 100}, nil},
+	{"service/internal/operations", "pageItems", "int", []int{1, 3}, nil},
+	{"service/internal/requests", "pipelinedMax", "int", []int{4, 8}, nil},
+	{"service/internal/requests", "pipelinedQueriesMax", "int", []int{1, 3}, nil},
+	{"service/internal/requests", "requestsMax", "int", []int{4, 8}, nil},
+	{"service/internal/keyrestore", "restoreWorkers", "int", []int{1, 2}, nil},
+	{"service/internal/store", "savedEventsBytesMax", "int", []int{30, 200}, nil},
+	{"service/internal/store", "sessionsMax", "int", []int{4, 8, 16}, []string{"enlargedFor"}},
+	{"service/internal/store", "unmatchedMax", "uint64", []int{2, 10}, nil},
+	{"service/internal/store", "watchBatchEvents", "int", []int{ChangesMax, ChangesMax + 1}, nil},
+	{"service/internal/store", "watchedPrefixesMax", "int", []int{1}, nil},
+	{"service/internal/store", "changesPerProgress", "uint64", []int{1, 4}, nil},
 	{"statemachine/kv", "deletionsPerTick", "int", []int{1, 2}, nil},
 	{"statemachine/kv", "startsPerTick", "int", []int{1, 2}, nil},
 	{"statemachine/kv", "smallBytesMax", "int", []int{18, 30}, nil},
@@ -53,7 +53,7 @@ var Limits = []Limit{
 // ampleLimits are those that the model must know, with values that a run rarely reaches. Allocating the usual tables of
 // sessions would take a tenth of a run's time.
 func ampleLimits() map[string]int {
-	return map[string]int{"sessionsMax": 512, "customSessionsMax": 128, "deletionsPerTick": 64, "startsPerTick": 512}
+	return map[string]int{"sessionsMax": 512, "CustomSessionsMax": 128, "deletionsPerTick": 64, "startsPerTick": 512}
 }
 
 func (p *Plan) drawLimits(random *rand.Rand) {
@@ -69,7 +69,7 @@ func (p *Plan) drawLimits(random *rand.Rand) {
 		p.Limits["deletionsPerTick"], p.Limits["startsPerTick"] = 8*p.Limits["deletionsPerTick"], 8*p.Limits["startsPerTick"]
 	}
 	// As with the usual values, the changes of one client can't end each other's sessions for ever.
-	if sessions := min(p.Limits["sessionsMax"], p.Limits["customSessionsMax"]); sessions < p.Load.Crowd {
+	if sessions := min(p.Limits["sessionsMax"], p.Limits["CustomSessionsMax"]); sessions < p.Load.Crowd {
 		p.Limits["changesMax"] = sessions / 2
 	}
 }

@@ -50,7 +50,7 @@ func (l *Workload) CrowdOutSessions(at *world.Machine) {
 	const tinyMax = 16
 	count := l.world.Plan.Limits["sessionsMax"]
 	if l.custom() {
-		count = l.world.Plan.Limits["customSessionsMax"]
+		count = l.world.Plan.Limits["CustomSessionsMax"]
 	}
 	if p := at.Process; p != nil && p.Service != nil && count <= tinyMax {
 		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)

@@ -75,7 +75,7 @@ func (w *World) Needs(c *model.Command) (release, version uint32) {
 func (w *World) modelSettings() model.Settings {
 	limits := w.Plan.Limits
 	s := model.Settings{
-		Sessions: limits["customSessionsMax"], Events: w.Plan.Cluster.Events,
+		Sessions: limits["CustomSessionsMax"], Events: w.Plan.Cluster.Events,
 		StartsPerTick: limits["startsPerTick"], DeletionsPerTick: limits["deletionsPerTick"],
 		Decode: model.Decode, Needs: w.Needs,
 		Encode: func(c *model.Command, r model.Response) []byte { return padResponse(c, r.Bytes()) },

@@ -1,0 +1,46 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/service/internal/failures"
+	"github.com/driftless-raft/driftless/service/internal/guard"
+	"github.com/driftless-raft/driftless/service/internal/port"
+)
+
+// grpcFailures counts the calls of clients that fail.
+type grpcFailures struct{ failures.Counter }
+
+// unary is a [grpc.UnaryServerInterceptor].
+func (c grpcFailures) unary(
+	ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
+) (any, error) {
+	begun := time.Now()
+	answer, err := handle(ctx, request)
+	if call.FullMethod == api.Locks_Acquire_FullMethodName {
+		c.countCall(ctx, call.FullMethod, err, 0)
+	} else {
+		c.countCall(ctx, call.FullMethod, err, time.Since(begun))
+	}
+	return answer, err
+}
+
+// stream is a [grpc.StreamServerInterceptor].
+func (c grpcFailures) stream(
+	service any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler,
+) error {
+	err := handle(service, stream)
+	c.countCall(stream.Context(), call.FullMethod, err, 0)
+	return err
+}
+
+// countCall leaves a forwarded call to the member that has forwarded it, which may try again.
+func (c grpcFailures) countCall(ctx context.Context, method string, err error, took time.Duration) {
+	if err != nil && guard.IsForData(method) && !port.IsFromMember(ctx) && !port.IsRedirect(ctx, err) {
+		c.Count(failures.Answer{Err: err, Took: took, IsGivenUp: failures.HasGivenUp(ctx)})
+	}
+}

@@ -1,0 +1,314 @@
+package apierror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/protoadapt"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+// A Description explains a reason for which requests fail: a row of docs/reference/errors.md.
+type Description struct {
+	Reason      string        // of package protocol
+	Code        codes.Code    // of gRPC
+	HTTPStatus  int           // of HTTP
+	RetryDelay  time.Duration // the pause before the same request may succeed; 0: it can't
+	explanation string        // and the way out
+}
+
+// These are the pauses that errors advise before another attempt.
+const (
+	ShortRetryDelay = 50 * time.Millisecond
+	longRetryDelay  = time.Second
+)
+
+// errorReasons are all reasons, in the order of docs/reference/errors.md.
+var errorReasons = []Description{
+	{
+		protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
+		"Another server leads: the metadata `leader` and, if known, `address` name it.",
+	},
+	{
+		protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
+		"An election is in progress, a majority or the requested member is unreachable, or this server is not ready.",
+	},
+	{
+		protocol.LeaderChanged, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
+		"The leader changed or was lost, and the request had no effect.",
+	},
+	{
+		protocol.Busy, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
+		"The server is overloaded, or a waiter for a lock was silent. Back off.",
+	},
+	{
+		protocol.LogFull, codes.ResourceExhausted, http.StatusInsufficientStorage, longRetryDelay,
+		"A log or disk is full. If that persists, check all disks.",
+	},
+	{
+		protocol.Stopped, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
+		"This server is stopping or stopped. Ask another.",
+	},
+	{
+		protocol.NoCluster, codes.FailedPrecondition, http.StatusServiceUnavailable, 0,
+		"This server is empty. If it has lost its disk, replace it. Otherwise bootstrap or add it.",
+	},
+	{
+		protocol.OutcomeUnknown, codes.Unknown, http.StatusGatewayTimeout, 0,
+		"The command may have been applied, or may still be. Repeat it in its session: a read can't rule it out.",
+	},
+	{protocol.TimedOut, codes.DeadlineExceeded, http.StatusGatewayTimeout, 0, "The deadline passed."},
+	{protocol.Cancelled, codes.Canceled, 499, 0, "The client cancelled the request."},
+	{
+		protocol.Restoring, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay,
+		"The cluster's restore has not ended. If the command was interrupted, run it again.",
+	},
+	{
+		protocol.QuotaExceeded, codes.ResourceExhausted, http.StatusInsufficientStorage, 0,
+		"The store would exceed its quota. Delete keys, as with `kv del --prefix`, or raise `quota-bytes`.",
+	},
+	{protocol.WrongHost, codes.PermissionDenied, http.StatusForbidden, 0, "This `Host` is not in the setting `hosts`."},
+	{
+		protocol.WrongMethod, codes.Unimplemented, http.StatusMethodNotAllowed, 0,
+		"Use an HTTP method from the header `Allow`.",
+	},
+	{protocol.BadKey, codes.InvalidArgument, http.StatusBadRequest, 0, "The key is empty, too long, or not UTF-8."},
+	{
+		protocol.ValueTooLong, codes.InvalidArgument, http.StatusRequestEntityTooLarge, 0,
+		"The value, command or question is too long.",
+	},
+	{
+		protocol.ResponseTooLong, codes.OutOfRange, http.StatusUnprocessableEntity, 0,
+		"Your own machine's response is too long. If it answers a command, that was applied: do not repeat it.",
+	},
+	{
+		protocol.WrongMachine, codes.Unimplemented, http.StatusNotImplemented, 0,
+		"The request is for the store, and the server runs a program's own machine; or the reverse.",
+	},
+	{protocol.BadRequest, codes.InvalidArgument, http.StatusBadRequest, 0, "The message says what is invalid."},
+	{
+		protocol.SessionEnded, codes.FailedPrecondition, http.StatusConflict, 0,
+		"This cluster has no such session. Open another. An earlier attempt of the command may have been applied.",
+	},
+	{
+		protocol.SessionOvertaken, codes.FailedPrecondition, http.StatusConflict, 0,
+		"The session has a later command, or another with this number. An earlier attempt of this one may have been applied.",
+	},
+	{
+		protocol.Forgotten, codes.OutOfRange, http.StatusGone, 0,
+		"This server lacks the changes after that revision, or it is not this cluster's. Read again, " +
+			"and watch from there. The metadata `oldest` is a revision still available.",
+	},
+	{
+		protocol.TooSlow, codes.OutOfRange, http.StatusGone, 0,
+		"The watcher fell behind the changes that are kept. Read again.",
+	},
+	{
+		protocol.ChangePending, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
+		"A membership change or leadership transfer is in progress.",
+	},
+	{
+		protocol.NotCaughtUp, codes.FailedPrecondition, http.StatusConflict, 0,
+		"The learner lags, and has taken no entry for 30 seconds. Check that the leader can reach it.",
+	},
+	{
+		protocol.NoQuorum, codes.FailedPrecondition, http.StatusConflict, 0,
+		"Too few voters would answer after the change. First start, remove or replace those that the message names.",
+	},
+	{
+		protocol.TooManyMembers, codes.FailedPrecondition, http.StatusConflict, 0,
+		"The cluster is full. Remove a member first.",
+	},
+	{
+		protocol.BadMembers, codes.InvalidArgument, http.StatusBadRequest, 0,
+		"The requested members are invalid or impossible.",
+	},
+	{
+		protocol.NoSuchMember, codes.NotFound, http.StatusNotFound, 0,
+		"The cluster has no such member, or no such voter to lead.",
+	},
+	{
+		protocol.OtherCluster, codes.AlreadyExists, http.StatusConflict, 0,
+		"This server already has a cluster, and may hold its only data.",
+	},
+	{
+		protocol.WrongCluster, codes.FailedPrecondition, http.StatusMisdirectedRequest, 0,
+		"The request is for another cluster. If yours was replaced, read again: its revisions and sessions are invalid.",
+	},
+	{
+		protocol.SnapshotPending, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay,
+		"A snapshot is being taken.",
+	},
+	{
+		protocol.BadBackup, codes.InvalidArgument, http.StatusBadRequest, 0,
+		"The backup is unreadable, or the cluster was created for another. Nothing was restored.",
+	},
+	{
+		protocol.NotUpgraded, codes.FailedPrecondition, http.StatusConflict, 0,
+		"The upgrade is not final, or can't be until the server that the message names is started, upgraded or removed.",
+	},
+	{
+		protocol.NotOperator, codes.PermissionDenied, http.StatusForbidden, 0,
+		"The client's certificate is not in the setting `operators`.",
+	},
+	{
+		protocol.NotAllowed, codes.PermissionDenied, http.StatusForbidden, 0,
+		"No [rule](../operate/access.md) allows it. The metadata name the `caller`, and any `key` and missing `right`.",
+	},
+	{
+		protocol.NotFound, codes.NotFound, http.StatusNotFound, 0,
+		"There is no such key or, with the metadata `path`, no such path (HTTP only).",
+	},
+	{
+		protocol.Mismatch, codes.FailedPrecondition, http.StatusPreconditionFailed, 0,
+		"The item has another revision than required (HTTP only).",
+	},
+	{protocol.Internal, codes.Internal, http.StatusInternalServerError, 0, "Please report it, with the server's log."},
+}
+
+// Describe returns the description of a reason.
+func Describe(reason string) *Description {
+	for i := range errorReasons {
+		if errorReasons[i].Reason == reason {
+			return &errorReasons[i]
+		}
+	}
+	return &errorReasons[len(errorReasons)-1]
+}
+
+// New returns the error for a client. Metadata are pairs of names and values.
+func New(reason, message string, metadata ...string) error {
+	r := Describe(reason)
+	info := &errdetails.ErrorInfo{Reason: reason, Domain: protocol.ErrorDomain}
+	if len(metadata) > 0 {
+		info.Metadata = map[string]string{}
+		for i := 0; i < len(metadata); i += 2 {
+			info.Metadata[metadata[i]] = metadata[i+1]
+		}
+	}
+	details := []protoadapt.MessageV1{info}
+	if r.RetryDelay > 0 {
+		details = append(details, &errdetails.RetryInfo{RetryDelay: durationpb.New(r.RetryDelay)})
+	}
+	refused, err := status.New(r.Code, message).WithDetails(details...)
+	if err != nil {
+		return status.Error(r.Code, message)
+	}
+	return refused.Err()
+}
+
+// reasonByCode has the reasons for the codes with which the core refuses requests.
+var reasonByCode = map[raft.Code]string{
+	raft.NotLeader: protocol.NotLeader, raft.NoLeader: protocol.NoLeader, raft.NoRoom: protocol.LogFull,
+	raft.TooMuchUncommitted: protocol.Busy,
+	raft.TooLarge:           protocol.ValueTooLong, raft.Transferring: protocol.ChangePending,
+	raft.ChangePending:    protocol.ChangePending,
+	raft.TermNotCommitted: protocol.ChangePending, raft.NotCaughtUp: protocol.NotCaughtUp,
+	raft.NoQuorum: protocol.NoQuorum, raft.NoSlot: protocol.TooManyMembers,
+	raft.BadConfiguration: protocol.BadMembers, raft.NotVoter: protocol.NoSuchMember,
+	raft.SnapshotPinned:  protocol.SnapshotPending,
+	raft.SnapshotPending: protocol.SnapshotPending, raft.EmptyStore: protocol.NoCluster, raft.NotEmpty: protocol.OtherCluster,
+	raft.HasStopped: protocol.Stopped,
+}
+
+// Of converts an error into one for clients, with a reason.
+func Of(err error) error {
+	if err == nil {
+		return nil // before the targets of errors.As are allocated
+	}
+	var refused *server.Error
+	var key *kv.KeySizeError
+	var value *kv.ValueSizeError
+	var old *kv.CompactedError
+	switch {
+	case errors.As(err, &refused):
+		return ofServer(refused)
+	case errors.As(err, &key):
+		return New(protocol.BadKey, err.Error())
+	case errors.As(err, &value):
+		return New(protocol.ValueTooLong, err.Error())
+	case errors.As(err, &old):
+		return New(protocol.Forgotten, err.Error(), "oldest", strconv.FormatUint(old.Oldest, 10))
+	}
+	if _, is := status.FromError(err); is { // of another server, for example
+		return err
+	}
+	return New(protocol.Internal, err.Error())
+}
+
+func ofServer(e *server.Error) error {
+	reason, known := reasonByCode[e.Code]
+	switch {
+	case e.Unknown:
+		reason = protocol.OutcomeUnknown
+	case errors.Is(e.Err, context.DeadlineExceeded):
+		reason = protocol.TimedOut
+	case errors.Is(e.Err, context.Canceled):
+		reason = protocol.Cancelled
+	case errors.Is(e.Err, server.ErrClosed):
+		reason = protocol.Stopped
+	case errors.Is(e.Err, server.ErrBusy):
+		reason = protocol.Busy
+	case errors.Is(e.Err, server.ErrNotUpgraded):
+		reason = protocol.NotUpgraded
+	case errors.Is(e.Err, server.ErrSuperseded), e.Code == raft.NotLeader && e.Err != nil:
+		reason = protocol.LeaderChanged
+	case e.Code == raft.NotLeader && e.Leader == 0:
+		reason = protocol.NoLeader
+	case !known:
+		reason = protocol.Internal
+	}
+	if e.Leader == 0 {
+		return New(reason, e.Error())
+	}
+	return New(reason, e.Error(), "leader", fmt.Sprint(e.Leader), protocol.LeaderAddress, e.LeaderAddress)
+}
+
+// NotLeader tells a client which server leads, if any.
+func NotLeader(status *server.Status) error {
+	switch {
+	case status.Identity.Cluster == 0:
+		return New(protocol.NoCluster, "this server belongs to no cluster yet")
+	case status.Leader.ID == 0:
+		return New(protocol.NoLeader, "no leader is known")
+	}
+	return New(protocol.NotLeader, fmt.Sprintf("server %d leads", status.Leader.ID), "leader",
+		fmt.Sprint(status.Leader.ID), protocol.LeaderAddress, LeaderAddress(status))
+}
+
+// LeaderAddress returns the leader's client address, or nothing if it is unknown.
+func LeaderAddress(status *server.Status) string {
+	for i := range status.Members {
+		if status.Leader != (raft.Member{}) && status.Members[i].Member == status.Leader {
+			return status.Members[i].ClientAddress
+		}
+	}
+	return ""
+}
+
+// IsFinal reports whether another server has refused a request in a way that no repetition can change.
+func IsFinal(err error) bool {
+	reason, _ := errorinfo.Reason(err)
+	return reason != "" && Describe(reason).RetryDelay == 0
+}
+
+// Answer returns an error as the answer to a pipelined request.
+func Answer(err error) *api.Answer {
+	encoded, _ := proto.Marshal(status.Convert(err).Proto()) // a status can always be encoded
+	return &api.Answer{Response: &api.Answer_Error{Error: encoded}}
+}

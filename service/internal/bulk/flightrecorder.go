@@ -1,0 +1,28 @@
+package bulk
+
+import (
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+const recentSeconds = 24 * 60 * 60
+
+// Read implements [api.FlightRecorderServer].
+func (s *Streams) Read(request *api.RecordingRequest, stream api.FlightRecorder_ReadServer) error {
+	age := time.Duration(request.GetSeconds()) * time.Second
+	return s.disk.Recording(age, request.GetJournals(), func(name string, content []byte) error {
+		for piece := range slices.Chunk(content, backupPieceBytes) {
+			if err := stream.Send(&api.RecordingResponse{Name: name, Piece: piece}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Recent implements [api.FlightRecorderServer].
+func (s *Streams) Recent(request *api.RecordingRequest, stream api.FlightRecorder_RecentServer) error {
+	return s.Read(&api.RecordingRequest{Seconds: min(request.GetSeconds(), recentSeconds)}, stream)
+}

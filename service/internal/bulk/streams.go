@@ -1,0 +1,33 @@
+package bulk
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/requests"
+)
+
+// A Disk is a server that gives and takes its stored data. See [hosting.Server].
+type Disk interface {
+	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error
+	Stage(ctx context.Context, backup io.Reader) (id string, err error)
+	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error
+}
+
+// Streams implements Cluster.Backup, [api.RecoveryServer] and [api.FlightRecorderServer].
+type Streams struct {
+	api.UnimplementedRecoveryServer
+	api.UnimplementedFlightRecorderServer
+	server   *server.Server
+	disk     Disk
+	requests *requests.Handler
+}
+
+// New returns the streams of a server.
+func New(own *server.Server, disk Disk, handler *requests.Handler) *Streams {
+	return &Streams{server: own, disk: disk, requests: handler}
+}

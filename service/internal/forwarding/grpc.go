@@ -1,0 +1,170 @@
+package forwarding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/tracing"
+)
+
+// A client of gRPC goes to the leader by itself. If it can't reach a member, its metadata name that member, or the leader:
+// see [protocol.ForMetadata]. A forwarded request lacks them, so it is not forwarded again.
+
+// target returns the connection to the member that a request is for, or nil if that is this server. If the member
+// leads, target returns its address, too.
+func (f *Forwarder) target(ctx context.Context) (connection *grpc.ClientConn, leader string, err error) {
+	addresses := metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)
+	if len(addresses) == 0 || addresses[0] == f.OwnAddress {
+		return nil, "", nil
+	}
+	address := addresses[0]
+	known, err := f.Server.Status(ctx)
+	if err != nil {
+		return nil, "", apierror.Of(err)
+	}
+	if address == protocol.ForLeader {
+		if known.Role == raft.Leader || known.Identity.Cluster == 0 { // an empty server says why it is
+			return nil, "", nil
+		}
+		address = apierror.LeaderAddress(&known)
+		if address == "" {
+			return nil, "", apierror.NotLeader(&known)
+		}
+	}
+	if !slices.ContainsFunc(known.Members, func(m server.MemberStatus) bool { return m.ClientAddress == address }) {
+		// This server may lag behind a change of the members: the client should try another one.
+		return nil, "", apierror.New(protocol.NoLeader, fmt.Sprintf("no member of the cluster serves clients at %q", address))
+	}
+	if apierror.LeaderAddress(&known) == address {
+		leader = address
+	}
+	connection, err = f.Connections.connect(ctx, address)
+	return connection, leader, err
+}
+
+// Unary is a [grpc.UnaryServerInterceptor].
+func (f *Forwarder) Unary(
+	ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
+) (any, error) {
+	connection, leader, err := f.target(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if connection == nil {
+		return handle(ctx, request)
+	}
+	forwarded := ctx
+	// A snapshot takes long, and any member can take it.
+	if leader != "" && call.FullMethod != api.Cluster_Snapshot_FullMethodName {
+		var end context.CancelFunc
+		forwarded, end = whileLeading(ctx, f.Leader, leader, formerLeaderTimeout)
+		defer end()
+	}
+	answer := new(emptypb.Empty) // it keeps all fields as unknown ones
+	err = connection.Invoke(tracing.Outgoing(forwarded), call.FullMethod, request, answer)
+	f.Connections.noteMisdirected(leader, err)
+	// gRPC reports a connection that this server closes as Canceled, and a stream that was reset as Internal.
+	code := status.Code(err)
+	if code == codes.Unavailable ||
+		err != nil && ctx.Err() == nil && (code == codes.Canceled || code == codes.Internal || forwarded.Err() != nil) {
+		err = forwardingError(forwarded, err)
+	}
+	return answer, err
+}
+
+// forwardingError returns the error of a forwarded request. If it does not come from the other server, the answer was
+// lost, and the outcome is unknown.
+func forwardingError(ctx context.Context, err error) error {
+	if reason, _ := errorinfo.Reason(err); reason != "" {
+		return err
+	}
+	message := status.Convert(err).Message()
+	if cause := context.Cause(ctx); cause != nil {
+		message = cause.Error()
+	}
+	return apierror.New(protocol.OutcomeUnknown, "the answer was lost: "+message)
+}
+
+// Stream is a [grpc.StreamServerInterceptor].
+func (f *Forwarder) Stream(
+	service any, client grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler,
+) error {
+	connection, _, err := f.target(client.Context())
+	if err != nil {
+		return err
+	}
+	if connection == nil {
+		return handle(service, client)
+	}
+	member, err := connection.NewStream(client.Context(), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
+		call.FullMethod)
+	if err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() { // it ends with the stream, as the other one does
+		if errors.Is(copyMessages(client, member, RequestTypeOf(call.FullMethod)), io.EOF) {
+			_ = member.CloseSend() // the other direction gets the error
+		}
+	}()
+	go func() { ended <- copyMessages(member, client, anyMessage) }()
+	select {
+	case err := <-ended:
+		if errors.Is(err, io.EOF) {
+			client.SetTrailer(metadata.MD{protocol.DisputedTrailer: member.Trailer().Get(protocol.DisputedTrailer)})
+			return nil
+		}
+		return err
+	case <-f.Requests.Ended():
+		// The leader may have put keys of a restore already.
+		return apierror.Of(&server.Error{Err: server.ErrClosed, Unknown: call.FullMethod == api.Cluster_Restore_FullMethodName})
+	}
+}
+
+// anyMessage keeps all fields as unknown ones.
+var anyMessage = new(emptypb.Empty).ProtoReflect().Type()
+
+// RequestTypeOf returns the type of a method's requests. They are decoded on their way, so that rules can decide them.
+func RequestTypeOf(method string) protoreflect.MessageType {
+	name := protoreflect.FullName(strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", "."))
+	found, _ := protoregistry.GlobalFiles.FindDescriptorByName(name)
+	if described, is := found.(protoreflect.MethodDescriptor); is {
+		if known, err := protoregistry.GlobalTypes.FindMessageByName(described.Input().FullName()); err == nil {
+			return known
+		}
+	}
+	return anyMessage
+}
+
+// copyMessages forwards messages until there are no more.
+func copyMessages(
+	from interface{ RecvMsg(message any) error }, to interface{ SendMsg(message any) error }, of protoreflect.MessageType,
+) error {
+	for {
+		message := of.New().Interface()
+		if err := from.RecvMsg(message); err != nil {
+			return err
+		}
+		if err := to.SendMsg(message); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package guard_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
+)
+
+// startFourth starts an empty server with some rules, or without a file if they are empty.
+func (g *guardedCluster) startFourth(rules string) api.ClusterServer {
+	g.WriteFile(4, rulesPath, []byte(rules))
+	return fixtures.StartWith(g.Cluster, 4, func(c *service.Config) {
+		c.TLS, c.Operators, c.Server.Peers = g.settings("server", memhosts.Host(4)), []string{"server", "admin"}, nil
+		if rules != "" {
+			c.Access = rulesPath
+		}
+	}).Cluster()
+}
+
+func (g *guardedCluster) expectProblem(id raft.ID, kind *problems.Kind, want bool) {
+	g.Helper()
+	present := hosting.ServerOf(g.Services[id].Server()).Problems().Present()
+	if got := slices.ContainsFunc(present, func(p problems.Problem) bool { return p.Kind == kind }); got != want {
+		g.Errorf("server %d has the problem %s: got %t, want %t", id, kind.Name, got, want)
+	}
+}
+
+func TestAServerWithoutTheClustersRulesStaysEmpty(t *testing.T) {
+	for rules, want := range map[string]string{"": "no access rules", "thief write bank/": "other access rules"} {
+		withRules(t, twoApplications, func(g *guardedCluster) {
+			_, err := g.startFourth(rules).Join(g.Ctx, &api.JoinRequest{Id: 4, Through: memhosts.Address(1)})
+			expect.Outcome(g, err, protocol.BadMembers, want)
+			if got := g.Status(4).Identity; got.Cluster != 0 {
+				g.Errorf("got the identity %v, want none", got)
+			}
+		})
+	}
+}
+
+func TestALeaderRefusesAServerWithoutRulesThatHasNotCheckedItself(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		fourth := g.startFourth("")
+		own := raft.Identity{Cluster: g.Status(1).Identity.Cluster, Self: raft.Member{ID: 4, Incarnation: 1}}
+		expect.Success(g, g.Services[4].Server().Join(g.Ctx, &own))
+		_, err := fourth.Join(g.Ctx, &api.JoinRequest{Id: 4, Through: memhosts.Address(1)})
+		expect.Outcome(g, err, protocol.BadMembers, "no access rules")
+	})
+}
+
+func TestAServerJoinsWhileTheMembersAreStillLoadingItsRules(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		const rules = "shop write shop/"
+		g.saveRules(rules)
+		expect.Success(g, expect.ErrOf(g.startFourth(rules).Join(g.Ctx, &api.JoinRequest{Id: 4, Through: memhosts.Address(1)})))
+	})
+}
+
+func TestAMemberWithOtherRulesIsAProblemUntilItGetsTheSame(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		for _, rules := range []string{"thief write bank/", twoApplications} {
+			g.WriteFile(3, rulesPath, []byte(rules))
+			time.Sleep(36 * time.Second) // Members compare their rules every 30 seconds, and allow for a change.
+			g.expectProblem(1, problems.OtherRules, rules != twoApplications)
+		}
+	})
+}
+
+func TestAnEmptiedFileIsAProblemUntilItHasRules(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		for _, rules := range []string{"", twoApplications} {
+			g.change(rules)
+			g.expectProblem(1, problems.EmptyRules, rules == "")
+		}
+	})
+}

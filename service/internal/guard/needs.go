@@ -1,0 +1,186 @@
+package guard
+
+import (
+	"fmt"
+	"strings"
+
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/reflection/grpc_reflection_v1"
+	"google.golang.org/grpc/reflection/grpc_reflection_v1alpha"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/service/internal/operations"
+)
+
+// This file decides who may make which request. What it does not know is for operators alone.
+
+// An Audience is who may make a call.
+type Audience int
+
+// These are the audiences, from the smallest.
+const (
+	operatorsOnly Audience = iota
+	ByRequest              // those whose rights cover the request: see [lackOf]
+	anyListed              // all whom a rule names
+	AnyClient
+)
+
+// audiences has each method of gRPC.
+var audiences = map[string]Audience{
+	api.KeyValue_Put_FullMethodName:            ByRequest,
+	api.KeyValue_Delete_FullMethodName:         ByRequest,
+	api.KeyValue_CompareAndSwap_FullMethodName: ByRequest,
+	api.KeyValue_Get_FullMethodName:            ByRequest,
+	api.KeyValue_Range_FullMethodName:          ByRequest,
+	api.KeyValue_Watch_FullMethodName:          ByRequest,
+	api.KeyValue_OpenSession_FullMethodName:    ByRequest,
+	api.KeyValue_Pipeline_FullMethodName:       ByRequest,
+	api.Coordination_Transact_FullMethodName:   ByRequest,
+	api.Coordination_Renew_FullMethodName:      ByRequest,
+	api.Coordination_List_FullMethodName:       ByRequest,
+	api.Locks_Acquire_FullMethodName:           ByRequest,
+	api.Locks_Wait_FullMethodName:              ByRequest,
+	api.Machine_Apply_FullMethodName:           ByRequest,
+	api.Machine_Query_FullMethodName:           ByRequest,
+
+	api.Cluster_Bootstrap_FullMethodName:       operatorsOnly,
+	api.Cluster_Join_FullMethodName:            operatorsOnly,
+	api.Cluster_Add_FullMethodName:             operatorsOnly,
+	api.Cluster_Promote_FullMethodName:         operatorsOnly,
+	api.Cluster_Remove_FullMethodName:          operatorsOnly,
+	api.Cluster_Transfer_FullMethodName:        operatorsOnly,
+	api.Cluster_Snapshot_FullMethodName:        operatorsOnly,
+	api.Cluster_FinalizeUpgrade_FullMethodName: operatorsOnly,
+	api.Cluster_Backup_FullMethodName:          operatorsOnly,
+	api.Cluster_Restore_FullMethodName:         operatorsOnly,
+	api.Recovery_Stage_FullMethodName:          operatorsOnly,
+	api.FlightRecorder_Read_FullMethodName:     operatorsOnly,
+
+	api.Cluster_Status_FullMethodName:        anyListed, // Clients find the leader by it.
+	api.FlightRecorder_Recent_FullMethodName: anyListed,
+
+	grpc_reflection_v1.ServerReflection_ServerReflectionInfo_FullMethodName:      anyListed,
+	grpc_reflection_v1alpha.ServerReflection_ServerReflectionInfo_FullMethodName: anyListed,
+
+	// New rules must not make a load balancer drop all servers.
+	grpc_health_v1.Health_Check_FullMethodName: AnyClient,
+	grpc_health_v1.Health_List_FullMethodName:  AnyClient,
+	grpc_health_v1.Health_Watch_FullMethodName: AnyClient,
+}
+
+// IsForData reports whether a method reads or changes the data of applications.
+func IsForData(method string) bool { return audiences[method] == ByRequest }
+
+// A lack is why rights do not cover a request.
+type lack struct {
+	right  string // empty: none would do
+	key    string
+	action string // what the caller may not do
+}
+
+var (
+	lacksAnyRule  = &lack{action: "use this cluster, since no rule names it"}
+	lacksDecision = &lack{action: "make a request of a kind that this server does not know"}
+)
+
+// lackOf returns nil if some rights cover a request. A session carries no rights: each of its commands is decided like
+// any other, and gets a kept response only if it equals the command that this was for.
+func lackOf(rights access.Rights, request proto.Message) *lack {
+	switch r := request.(type) {
+	case *api.GetRequest:
+		return lackFor(rights, access.Read, "the key", r.GetKey())
+	case *api.WatchRequest:
+		return lackFor(rights, access.Read, "all keys with the prefix", r.GetPrefix())
+	case *api.RangeRequest:
+		return lackForRange(rights, r)
+	case *api.PutRequest:
+		return lackFor(rights, access.Write, "the key", r.GetKey())
+	case *api.DeleteRequest:
+		return lackFor(rights, access.Write, "the key", r.GetKey())
+	case *api.CompareAndSwapRequest:
+		return lackFor(rights, access.Write, "the key", r.GetKey())
+	case *api.RenewRequest:
+		return lackFor(rights, access.Write, "the key", r.GetKey())
+	case *api.AcquireRequest:
+		return lackFor(rights, access.Write, "the key", r.GetKey())
+	case *api.WaitRequest:
+		return lackFor(rights, access.Write, "the key", r.GetKey())
+	case *api.TransactRequest:
+		return lackForTransaction(rights, r)
+	case *api.QueryRequest:
+		return lackForMachine(rights, access.Query, "ask questions")
+	case *api.ApplyRequest:
+		return lackForMachine(rights, access.Apply, "send commands")
+	case *api.OpenSessionRequest:
+		return nil
+	}
+	return lacksDecision
+}
+
+func lackFor(rights access.Rights, right access.Right, what, key string) *lack {
+	if rights.Allow(right, key) {
+		return nil
+	}
+	return &lack{right.String(), shownKey(key), fmt.Sprintf("%v %s %q", right, what, shownKey(key))}
+}
+
+// shownKey makes any bytes fit into an error, for which clients have little room.
+func shownKey(key string) string {
+	const bytesMax = 200
+	if len(key) > bytesMax {
+		key = key[:bytesMax] + "…"
+	}
+	return strings.ToValidUTF8(key, "?")
+}
+
+// lackForRange refuses a range that is covered only in part. A filtered one would look like deleted keys.
+func lackForRange(rights access.Rights, r *api.RangeRequest) *lack {
+	if rights.AllowRange(operations.Range{RangeRequest: r}.Bounds()) {
+		return nil
+	}
+	if r.GetPrefix() != "" || r.GetFrom() == "" && r.GetTo() == "" {
+		return lackFor(rights, access.Read, "all keys with the prefix", r.GetPrefix())
+	}
+	from := shownKey(r.GetFrom())
+	return &lack{access.Read.String(), from, fmt.Sprintf("read all keys from %q to %q", from, shownKey(r.GetTo()))}
+}
+
+func lackForTransaction(rights access.Rights, r *api.TransactRequest) *lack {
+	for _, change := range r.GetChanges() {
+		if lacking := lackFor(rights, access.Write, "the key", change.GetKey()); lacking != nil {
+			return lacking
+		}
+	}
+	for _, condition := range r.GetConditions() {
+		if lacking := lackFor(rights, access.Read, "the key", condition.GetKey()); lacking != nil {
+			return lacking
+		}
+	}
+	return nil
+}
+
+func lackForMachine(rights access.Rights, right access.Right, action string) *lack {
+	if rights.Allow(right, "") {
+		return nil
+	}
+	return &lack{right: right.String(), action: fmt.Sprintf("%s without the right %v", action, right)}
+}
+
+// requestOf returns the request of a pipeline's question, or nil.
+func requestOf(q *api.Question) proto.Message {
+	if wrapped, is := operations.Of(q).(proto.Message); is {
+		return wrapped.ProtoReflect().Interface()
+	}
+	return nil
+}
+
+// mayChange reports whether a request can change the machine.
+func mayChange(request proto.Message) bool {
+	switch request.(type) {
+	case *api.AcquireRequest, interface{ GetSession() *api.Session }:
+		return true
+	}
+	return false
+}

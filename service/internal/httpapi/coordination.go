@@ -1,0 +1,129 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/forwarding"
+	"github.com/driftless-raft/driftless/service/internal/guard"
+	"github.com/driftless-raft/driftless/service/internal/operations"
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
+
+// These requests have paths of their own, and are no parameters of PUT and DELETE. So an older server refuses them,
+// where it might ignore a parameter.
+
+// decodeBody reads the JSON of a request, and returns its session.
+func decodeBody(w http.ResponseWriter, r *http.Request, into any) (*api.Session, error) {
+	body, err := bodyOf(w, r, protocol.ValueBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	if _, conditional, err := conditionOf(r); conditional || err != nil {
+		return nil, apierror.New(protocol.BadRequest, "nothing was changed: a condition belongs in the body")
+	}
+	if err := kvjson.Decode(body, into); err != nil {
+		return nil, apierror.New(protocol.BadRequest, "nothing was changed: "+err.Error())
+	}
+	return sessionOf(r)
+}
+
+func (g *Gateway) transact(ctx context.Context, w http.ResponseWriter, r *http.Request) (any, error) {
+	var body kvjson.Transaction
+	session, err := decodeBody(w, r, &body)
+	if err != nil {
+		return nil, err
+	}
+	request, err := body.Request()
+	if err != nil {
+		return nil, apierror.New(protocol.BadRequest, "nothing was changed: "+err.Error())
+	}
+	request.Session = session
+	done, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Transact, forwarding.Member.Transact)
+	if err == nil && !done.GetApplied() {
+		err = apierror.New(protocol.Mismatch,
+			fmt.Sprintf("nothing was changed: condition %d does not hold, counted from 0", done.GetFailed()),
+			"condition", fmt.Sprint(done.GetFailed()))
+	}
+	return map[string]uint64{"revision": done.GetRevision()}, err
+}
+
+// An optionalRevision may be left out, but not be null. A script has null for a token if it did not get its lock, and
+// would renew the holder's lock.
+type optionalRevision uint64
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (r *optionalRevision) UnmarshalJSON(text []byte) error {
+	if string(text) == "null" {
+		return errors.New(`"revision" is null: give the key's revision, or leave the field out to renew any`)
+	}
+	return json.Unmarshal(text, (*uint64)(r))
+}
+
+func (g *Gateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Request) (any, error) {
+	var body struct {
+		Key      string           `json:"key"`
+		Revision optionalRevision `json:"revision"`
+	}
+	session, err := decodeBody(w, r, &body)
+	if err != nil {
+		return nil, err
+	}
+	request := &api.RenewRequest{Key: body.Key, Revision: uint64(body.Revision), Session: session}
+	done, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Renew, forwarding.Member.Renew)
+	if err == nil && !done.GetRenewed() {
+		err = apierror.New(protocol.Mismatch, fmt.Sprintf("%q is missing, has another revision, or does not expire", body.Key),
+			"revision", fmt.Sprint(done.GetRevision()))
+	}
+	return changeResult{Key: body.Key, Revision: done.GetRevision()}, err
+}
+
+// listAll answers with a line for each item, and then with a line of progress. With ?follow it continues as a watch.
+func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Request) (err error) {
+	request := &api.RangeRequest{Prefix: r.URL.Query().Get("prefix")}
+	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+		return err
+	}
+	permitted := guard.PermitOf(ctx)
+	if err := permitted.Allow(request); err != nil {
+		return err
+	}
+	var view kv.View
+	err = g.forwarder.Retry(ctx, false, func() (_ bool, err error) {
+		view, err = g.requests.ViewFor(ctx, operations.Range{RangeRequest: request})
+		return false, err
+	})
+	if err != nil {
+		return permitted.Outcome(err)
+	}
+	revision := view.Revision()
+	stream := jsonLinesTo(w, permitted, true)
+	err = g.store.SendPages(view, request, func(page *api.RangeResponse) error {
+		lines := &api.WatchResponse{}
+		for _, item := range page.GetItems() {
+			lines.Events = append(lines.Events, &api.Event{Item: item})
+		}
+		if len(lines.GetEvents()) == 0 {
+			return nil
+		}
+		return stream.send(lines)
+	})
+	if err == nil {
+		err = stream.send(&api.WatchResponse{Revision: revision})
+	}
+	if err == nil && r.URL.Query().Has("follow") {
+		err = g.store.SendChanges(r.Context(), &api.WatchRequest{Prefix: request.GetPrefix(), After: &revision}, true,
+			stream.send)
+	}
+	if err := stream.end(err); err != nil || r.Context().Err() != nil {
+		return err
+	}
+	return stream.lastLine
+}

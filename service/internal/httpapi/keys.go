@@ -1,0 +1,164 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strconv"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/forwarding"
+)
+
+func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
+	request := &api.GetRequest{Key: key}
+	var err error
+	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+		return nil, err
+	}
+	answer, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Get, forwarding.Member.Get)
+	if err != nil {
+		return nil, err
+	}
+	unapplied := g.unapplied(ctx, request.GetFreshness())
+	if !answer.GetFound() {
+		message := fmt.Sprintf("there is no key %q", key)
+		if unapplied > 0 {
+			message += fmt.Sprintf(" in the applied entries; there is no leader, "+
+				"and the last %d entries of the log are not applied", unapplied)
+		}
+		return nil, apierror.New(protocol.NotFound, message)
+	}
+	w.Header().Set("ETag", fmt.Sprintf(`"%d"`, answer.GetItem().GetRevision()))
+	if r.URL.Query().Has("raw") {
+		if unapplied > 0 {
+			w.Header().Set("Driftless-Unapplied", strconv.FormatUint(unapplied, 10))
+		}
+		respondBytes(w, answer.GetItem().GetValue())
+		return nil, nil
+	}
+	return kvjson.Reading{
+		Item: kvjson.ItemOf(answer.GetItem(), true), Remaining: kvjson.FormatTTL(answer.GetRemainingMs()), Unapplied: unapplied,
+	}, nil
+}
+
+// A changeResult is the answer to a PUT or DELETE.
+type changeResult struct {
+	Key      string `json:"key"`
+	Revision uint64 `json:"revision"`
+	Found    *bool  `json:"found,omitempty"`
+}
+
+func (g *Gateway) put(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
+	value, err := bodyOf(w, r, protocol.ValueBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	session, err := sessionOf(r)
+	if err != nil {
+		return nil, err
+	}
+	expected, conditional, err := conditionOf(r)
+	if err != nil {
+		return nil, err
+	}
+	if !conditional {
+		done, err := forwarding.Serve(ctx, g.forwarder, &api.PutRequest{Key: key, Value: value, Session: session},
+			g.requests.Put, forwarding.Member.Put)
+		return changeResult{Key: key, Revision: done.GetRevision()}, err
+	}
+	swap := &api.CompareAndSwapRequest{Key: key, Value: value, Expected: expected, Session: session}
+	done, err := forwarding.Serve(ctx, g.forwarder, swap, g.requests.CompareAndSwap, forwarding.Member.CompareAndSwap)
+	if err == nil && !done.GetSwapped() {
+		err = apierror.New(protocol.Mismatch, fmt.Sprintf("%q has revision %d, not %d", key, done.GetRevision(), expected),
+			"revision", fmt.Sprint(done.GetRevision()))
+	}
+	return changeResult{Key: key, Revision: done.GetRevision()}, err
+}
+
+// parameterInBody matches a form, as curl -d or -F sends it, with a parameter that restricts a change. Other bodies of
+// a DELETE are ignored, as by 0.6.0: some libraries send the item that they have read.
+var parameterInBody = regexp.MustCompile(`(^([^&={/]*(=[^&]*)?&)*|form-data; name=")(cluster|revision|sequence)[="]`)
+
+func (g *Gateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
+	body, err := readBody(w, r, protocol.ValueBytesMax)
+	if reason, _ := errorinfo.Reason(err); err != nil && reason != protocol.ValueTooLong { // an item is longer than its value
+		return nil, err
+	}
+	switch _, conditional, err := conditionOf(r); {
+	case err != nil:
+		return nil, err
+	case parameterInBody.Match(body):
+		return nil, apierror.New(protocol.BadRequest,
+			"nothing was deleted: a session or cluster belongs in the URL, not in the body, and DELETE does not support conditions")
+	case conditional:
+		return nil, apierror.New(protocol.BadRequest,
+			"DELETE does not support conditions, and nothing was deleted: POST a transaction to /v1/transact")
+	}
+	session, err := sessionOf(r)
+	if err != nil {
+		return nil, err
+	}
+	done, err := forwarding.Serve(ctx, g.forwarder, &api.DeleteRequest{Key: key, Session: session}, g.requests.Delete,
+		forwarding.Member.Delete)
+	if err != nil {
+		return nil, err
+	}
+	return changeResult{Key: key, Revision: done.GetRevision(), Found: &done.Found}, nil
+}
+
+// A page is a part of a list. If there is more, the next page comes with ?after= and the last key.
+type page struct {
+	Items    []kvjson.Item `json:"items"`
+	Revision uint64        `json:"revision"`
+	More     bool          `json:"more"`
+	// Unapplied is how many log entries are missing because there is no leader: acknowledged changes may be among
+	// them.
+	Unapplied uint64 `json:"unapplied,omitempty"`
+}
+
+func (g *Gateway) list(ctx context.Context, r *http.Request) (any, error) {
+	query := r.URL.Query()
+	request := &api.RangeRequest{Prefix: query.Get("prefix"), After: query.Get("after"), KeysOnly: query.Has("keys")}
+	if limit := query.Get("limit"); limit != "" {
+		items, err := strconv.ParseUint(limit, 10, 32)
+		if err != nil || items == 0 {
+			return nil, apierror.New(protocol.BadRequest, fmt.Sprintf("limit is %q, but must be a number above 0", limit))
+		}
+		request.Limit = uint32(items)
+	}
+	var err error
+	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+		return nil, err
+	}
+	answer, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Range, forwarding.Member.Range)
+	if err != nil {
+		return nil, err
+	}
+	result := page{
+		Items: []kvjson.Item{}, Revision: answer.GetRevision(), More: answer.GetMore(),
+		Unapplied: g.unapplied(ctx, request.GetFreshness()),
+	}
+	for _, i := range answer.GetItems() {
+		result.Items = append(result.Items, kvjson.ItemOf(i, !request.GetKeysOnly()))
+	}
+	return result, nil
+}
+
+// unapplied returns how many entries of this server's log a stale read does not show. Without a leader, the server
+// does not know whether they are committed.
+func (g *Gateway) unapplied(ctx context.Context, freshness api.Freshness) uint64 {
+	if freshness != api.Freshness_STALE {
+		return 0
+	}
+	status, err := g.server.Status(ctx)
+	if err != nil || status.Leader.ID != 0 {
+		return 0
+	}
+	return uint64(status.Last - min(status.Last, status.Applied))
+}

@@ -1,0 +1,82 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/kvjson"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/internal/units"
+	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/forwarding"
+	"github.com/driftless-raft/driftless/service/internal/port"
+	"github.com/driftless-raft/driftless/service/internal/store"
+)
+
+// An acquiredLock is the answer to a POST of /v1/lock.
+type acquiredLock struct {
+	Revision uint64 `json:"revision"`
+	WaitedMs uint64 `json:"waited_ms"`
+}
+
+// lockRequestOf returns the request in a body, and for how long it may wait.
+func lockRequestOf(w http.ResponseWriter, r *http.Request) (*api.AcquireRequest, time.Duration, error) {
+	body := struct {
+		Key   string `json:"key"`
+		Value string `json:"value"`
+		TTL   string `json:"ttl"`
+		Wait  string `json:"wait"`
+	}{Wait: store.EndlessWait.String()}
+	session, err := decodeBody(w, r, &body)
+	if err != nil {
+		return nil, 0, err
+	}
+	if session != nil {
+		return nil, 0, apierror.New(protocol.BadRequest, "the wait for a lock takes no session: /v1/transact does")
+	}
+	ttlMs, err := kvjson.ParseTTL(body.TTL)
+	if err != nil || ttlMs < 0 {
+		return nil, 0, apierror.New(protocol.BadRequest,
+			fmt.Sprintf("ttl is %q, but must be a second to a year, such as 10s", body.TTL))
+	}
+	wait, err := units.ParseDuration(body.Wait)
+	if err != nil || wait < 0 {
+		return nil, 0, apierror.New(protocol.BadRequest, fmt.Sprintf("wait is %q, but must be a time such as 0s or 5m",
+			body.Wait))
+	}
+	return &api.AcquireRequest{Key: body.Key, Value: []byte(body.Value), TtlMs: ttlMs}, min(wait, store.EndlessWait), nil
+}
+
+// lockWaitersMax leaves half of the streams to the leader for other forwarded requests, such as a release.
+const lockWaitersMax = port.StreamsMax / 2
+
+// lock waits for a lock. If the leader steps down, it goes on at the next one.
+func (g *Gateway) lock(w http.ResponseWriter, r *http.Request) (any, error) {
+	request, wait, err := lockRequestOf(w, r)
+	if err != nil {
+		return nil, err
+	}
+	defer g.lockWaiters.Add(-1)
+	if g.lockWaiters.Add(1) > lockWaitersMax {
+		g.causes.Note(recording.TooManyClients)
+		return nil, apierror.New(protocol.Busy, fmt.Sprintf("%d requests wait for locks at this server", lockWaitersMax))
+	}
+	defer port.ProbeWaiter(r)()
+	ctx, cancel := context.WithTimeout(r.Context(), wait+gatewayTimeout)
+	defer cancel()
+	begun, earlier := time.Now(), time.Duration(0)
+	attempt := func(ctx context.Context, request *api.AcquireRequest) (*api.AcquireResponse, error) {
+		earlier = time.Since(begun)
+		request.WaitMs = new(uint64(max(0, wait-earlier).Milliseconds())) // A forwarded attempt follows this one.
+		return g.store.Acquire(ctx, request)
+	}
+	done, err := forwarding.Serve(ctx, g.forwarder, request, attempt, forwarding.Member.Acquire)
+	if err == nil && done.GetRevision() == 0 {
+		err = apierror.New(protocol.Mismatch, fmt.Sprintf("the lock %q was not free within %v", request.GetKey(), wait))
+	}
+	return acquiredLock{done.GetRevision(), done.GetWaitedMs() + uint64(earlier.Milliseconds())}, err
+}

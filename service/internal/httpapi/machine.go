@@ -1,0 +1,59 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/forwarding"
+)
+
+// apply passes the body to the custom machine as a command, and answers with its response.
+func (g *Gateway) apply(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
+	if _, conditional, err := conditionOf(r); conditional || err != nil {
+		return apierror.New(protocol.BadRequest,
+			"a command has no revision, and nothing was applied: put the condition into the command")
+	}
+	command, err := bodyOf(w, r, g.requests.Limits().Command())
+	if err != nil {
+		return err
+	}
+	session, err := sessionOf(r)
+	if err != nil {
+		return err
+	}
+	applied, err := forwarding.Serve(ctx, g.forwarder, &api.ApplyRequest{Command: command, Session: session},
+		g.requests.Apply, forwarding.Member.Apply)
+	if err == nil {
+		respondBytes(w, applied.GetResponse())
+	}
+	return err
+}
+
+// query passes the body to the custom machine as a query, and answers with its answer.
+func (g *Gateway) query(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
+	query, err := bodyOf(w, r, g.requests.Limits().Command())
+	if err != nil {
+		return err
+	}
+	request := &api.QueryRequest{Question: query}
+	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+		return err
+	}
+	// The gateway's time limit is for the wait. Once the program has the question, only the caller ends it.
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // It would end the request's context.
+	asking, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	lift := context.AfterFunc(ctx, func() { cancel(ctx.Err()) })
+	local := func(_ context.Context, request *api.QueryRequest) (*api.QueryResponse, error) {
+		return g.requests.Ask(asking, request, func() { lift() })
+	}
+	queried, err := forwarding.Serve(ctx, g.forwarder, request, local, forwarding.Member.Query)
+	if err == nil {
+		respondBytes(w, queried.GetAnswer())
+	}
+	return err
+}

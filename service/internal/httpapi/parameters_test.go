@@ -1,0 +1,140 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
+	"github.com/driftless-raft/driftless/service/internal/httpapi"
+)
+
+func TestARequestWithAnInvalidParameterIsRefusedAndChangesNothing(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		var exchanges []fixtures.Exchange
+		for request, want := range map[string]string{
+			"PUT /v1/keys/a?revision=0;cluster=1":        "can't be parsed",
+			"PUT /v1/keys/a?revision=0%":                 "can't be parsed",
+			"GET /v1/keys?after=a;":                      "can't be parsed",
+			"GET /v1/watch?prefix=a&prefix=b":            "prefix has several values",
+			"GET /v1/keys/a?stale&stale=1s":              "stale has several values",
+			"PUT /v1/keys/a?sequence=1&sequence=2":       "sequence has several values",
+			"PUT /v1/keys/a?Revision=0":                  "unknown parameter",
+			"PUT /v1/keys/a?rev=1":                       "unknown parameter",
+			"PUT /v1/keys/a?version=0":                   "unknown parameter",
+			"PUT /v1/keys/a?overwrite=false":             "unknown parameter",
+			"PUT /v1/keys/a?reivsion=0":                  "unknown parameter",
+			"PUT /v1/keys/a?session_id=4":                "unknown parameter",
+			"PUT /v1/keys/a?ex=9":                        "unknown parameter",
+			"PUT /v1/keys/a?ttl_sec=5":                   "unknown parameter",
+			"PUT /v1/keys/a?prev_index=1":                "unknown parameter",
+			"PUT /v1/keys/a??revision=1":                 "unknown parameter",
+			"PUT /v1/keys/a?revision%3D1":                "unknown parameter",
+			"PUT /v1/keys/a?revision=0&lease=30":         "lets keys expire",
+			"DELETE /v1/keys/a?prefix":                   "concerns one key",
+			"PUT /v1/keys/a\nContent-Range: bytes 1-1/2": "send the whole value",
+			"PUT /v1/keys/a?session=1":                   "both must be numbers",
+			"DELETE /v1/keys/a?sequence=1":               "both must be numbers",
+			"PUT /v1/keys/a?revision=":                   "is not a revision",
+			"PUT /v1/keys/a\nIf-Match: \"\"":             "is not a revision",
+			"PUT /v1/keys/a\nIf-None-Match: ":            "can only be *",
+			"PUT /v1/keys/a?revision=3&revision=0":       "both demanded",
+			"PUT /v1/keys/a?revision=3\nIf-Match: 2":     "both demanded",
+			"DELETE /v1/keys/a?revision=":                "is not a revision",
+			"DELETE /v1/keys/a?revision=3":               "nothing was deleted",
+			"DELETE /v1/keys/a\nIf-None-Match: *":        "nothing was deleted",
+			"GET /v1/keys/a?stale=never":                 "must be a time",
+			"GET /v1/keys/a?stale=999us":                 "must be a time",
+			"GET /v1/keys?stale=24h1ms":                  "must be a time",
+			"GET /v1/keys?limit=0":                       "must be a number above 0",
+			"GET /v1/keys?limit=4294967296":              "must be a number above 0",
+			"GET /v1/watch?after=-1":                     "must be a revision",
+			"GET /v1/watch?revision=1":                   "?after=REVISION",
+			"GET /v1/watch?after=&revision=1":            "?after=REVISION",
+			"GET /v1/watch?startRevision=1":              "?after=REVISION",
+			"GET /v1/watch?wait=true&waitIndex=1":        "?after=REVISION",
+			"GET /v1/watch?prefix=a&After=1":             "?after=REVISION",
+		} {
+			exchanges = append(exchanges, fixtures.Exchange{request, "", 400, "BAD_REQUEST|" + want})
+		}
+		fixtures.ExpectExchanges(c, 1, append(exchanges, []fixtures.Exchange{
+			{"PUT /v1/keys/a", strings.Repeat("x", protocol.ValueBytesMax+1), 413, "VALUE_TOO_LONG|the body is longer than 1048576 bytes"},
+			{"GET /v1/keys?unknown", "", 200, `{"items":[],"revision":0,"more":false}`},
+			{"GET /v1/keys?prefix=a&prefix=a", "", 200, `"items"`},
+			{"GET /v1/keys?stale=1ms", "", 200, `"items"`},
+			{"GET /v1/keys?stale=24h", "", 200, `"items"`},
+		}...))
+	})
+}
+
+func TestAHarmlessParameterStopsNoChange(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{
+			{"PUT /v1/keys/a?request_id=abc&reviewer=ada", "x", 200, `"revision":1`},
+			{"DELETE /v1/keys/a?_=1700000", "", 200, `"revision":2`},
+		})
+	})
+}
+
+func TestADeleteWithAConditionInItsBodyIsRefused(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{
+			{"PUT /v1/keys/a", "x", 200, `"revision":1`},
+			{"DELETE /v1/keys/a", "revision=7", 400, "BAD_REQUEST|nothing was deleted"},
+			{"DELETE /v1/keys/a", "session=1&sequence=2", 400, "BAD_REQUEST|nothing was deleted"},
+			{"DELETE /v1/keys/a", "&tags[]=x&revision=7", 400, "BAD_REQUEST|nothing was deleted"},
+			{"DELETE /v1/keys/a", "cluster=1", 400, "BAD_REQUEST|nothing was deleted"},
+			{
+				"DELETE /v1/keys/a", "--b\r\nContent-Disposition: form-data; name=\"revision\"\r\n\r\n7\r\n--b--", 400,
+				"BAD_REQUEST|nothing was deleted",
+			},
+			{"DELETE /v1/keys/a", `{"key":"a","value":"/?x=1&revision=3","revision":1}`, 200, `"found":true`},
+			{"DELETE /v1/keys/a", `{"key":"a","value":"` + strings.Repeat("x", 1<<20) + `"}`, 200, `"found":false`},
+			{"DELETE /v1/keys/a\nContent-Range: bytes 0-0/2", "x", 200, `"found":false`},
+		})
+		request, response := httptest.NewRequestWithContext(c.Ctx, http.MethodDelete, "/v1/keys/a", nil), httptest.NewRecorder()
+		request.Body = nil // as from http.NewRequest
+		if c.Services[1].Handler().ServeHTTP(response, request); response.Code != http.StatusOK {
+			t.Errorf("without a body: %d %s", response.Code, response.Body)
+		}
+	})
+}
+
+func TestAWatchWhoseStartIsInAFormIsRefused(t *testing.T) {
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v1/watch", strings.NewReader("after=1"))
+	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	if _, err := httpapi.WatchStart(request); err == nil {
+		t.Error("it starts now")
+	}
+}
+
+func TestABodyThatAnotherHandlerHasReadIsNotStored(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		for name, read := range map[string]func(*http.Request){
+			"as a form":         func(r *http.Request) { r.FormValue("token") },
+			"as a chunked form": func(r *http.Request) { r.ContentLength = -1; r.FormValue("token") },
+			"in part":           func(r *http.Request) { _, _ = r.Body.Read(make([]byte, 1)) },
+		} {
+			request, response := httptest.NewRequestWithContext(c.Ctx, http.MethodPut, "/v1/keys/a",
+				strings.NewReader("Ada")), httptest.NewRecorder()
+			request.Header.Set("Content-Type", "application/x-www-form-urlencoded") // curl's default
+			read(request)
+			if c.Services[1].Handler().ServeHTTP(response, request); !strings.Contains(response.Body.String(), "has read the body") {
+				t.Errorf("%s: %d %s", name, response.Code, response.Body)
+			}
+		}
+		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{{"GET /v1/keys/a", "", 404, "NOT_FOUND"}})
+	})
+}
+
+func TestTheParametersOfAReadChooseHowFreshItMustBe(t *testing.T) {
+	for query, want := range map[string]string{"": "LINEARIZABLE 0", "lease": "LEASE 0", "stale": "STALE 0", "stale=5s": "STALE 5000"} {
+		freshness, staleMs, err := httpapi.FreshnessOf(httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?"+query, nil))
+		if got := fmt.Sprint(freshness, " ", staleMs); got != want || err != nil {
+			t.Errorf("%q: got %s and %v, want %s", query, got, err, want)
+		}
+	}
+}

@@ -1,0 +1,206 @@
+package members
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/status"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/firststate"
+	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/wording"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/poll"
+)
+
+// An autoJoin makes a server a voter of the cluster of service.Config.Members. It observes the members, and does what
+// [formation.FollowList] decides.
+type autoJoin struct {
+	*Manager
+	members        []string // sorted
+	ownAddress     string
+	seen           formation.Observations
+	notReadyReason atomic.Pointer[error] // why the last step has failed
+	done           chan struct{}
+	err            error // set before done is closed
+}
+
+const (
+	autoJoinPause = 50 * time.Millisecond
+	statusTimeout = time.Second      // for each member's status
+	joinTimeout   = 10 * time.Second // then the next step looks for the leader again, and continues
+)
+
+// votersMin is how many voters survive the loss of one. A new cluster takes no writes before it has as many, or all
+// its members.
+const votersMin = 3
+
+var errNotRestored = errors.New("no cluster was created from Config.Restore")
+
+func newAutoJoin(c *Manager) *autoJoin {
+	a := &autoJoin{
+		Manager: c, members: c.config.Members, ownAddress: c.config.Settings.ClientAddress, done: make(chan struct{}),
+	}
+	_, missing := c.config.Directory.Stat(datadir.VotersJoined)
+	c.config.Requests.SetAwaitsVoters(missing != nil)
+	a.notReadyReason.Store(&formation.ErrNoLeader)
+	return a
+}
+
+// run takes steps until the server is ready, or never can be.
+func (a *autoJoin) run(ctx context.Context) {
+	defer close(a.done)
+	logger, logged := a.config.Settings.Logger, ""
+	for loggedAt := time.Now(); ; {
+		own, err := a.server.Status(ctx)
+		if err != nil {
+			a.err = cmp.Or(a.server.Wait(), server.ErrClosed) // the context ends after the server
+			return
+		}
+		if err = a.step(ctx, &own); errors.Is(err, firststate.ErrDifferent) {
+			a.config.Problems.Set(problems.NoJoin, "", err)
+		} else {
+			a.config.Problems.Clear(problems.NoJoin, "")
+		}
+		switch {
+		case err == nil:
+			logger.Info("joined", "cluster", fmt.Sprintf("%016x", own.Identity.Cluster), "id", uint32(own.Identity.Self.ID))
+			return
+		case errors.Is(err, formation.ErrReplaced), errors.Is(err, errNotRestored):
+			a.config.Problems.Set(problems.NoJoin, "", err)
+			a.err = err
+			return
+		case ctx.Err() == nil && err.Error() != logged && time.Since(loggedAt) >= time.Second:
+			logged, loggedAt = err.Error(), time.Now()
+			logger.Info("this server is not ready", "because", logged)
+		}
+		a.notReadyReason.Store(&err)
+		_ = poll.Pause(ctx, autoJoinPause) // the next status fails if the context has ended
+	}
+}
+
+// wait returns when run has, or the context ends.
+func (a *autoJoin) wait(ctx context.Context) error {
+	select {
+	case <-a.done:
+		if a.err != nil {
+			return fmt.Errorf("service: %w", a.err)
+		}
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("service: the server is not ready: %w (%w)", *a.notReadyReason.Load(), context.Cause(ctx))
+	}
+}
+
+// step returns nil if the server is ready. Otherwise it does what it can about that, and returns what is missing.
+func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
+	if own.Identity.Cluster == 0 { // a directory that was not emptied wholly may have the marker of an earlier cluster
+		a.config.Requests.SetAwaitsVoters(true)
+		if err := a.config.Directory.Remove(datadir.VotersJoined); err != nil {
+			return err
+		}
+	}
+	voters := 0
+	for i := range own.Members {
+		if own.Members[i].Voter {
+			voters++
+		}
+	}
+	if own.Settled && voters >= min(len(a.members), votersMin) && a.config.Requests.AwaitsVoters() {
+		a.config.Requests.SetAwaitsVoters(false)
+		_ = a.config.Directory.Write(datadir.VotersJoined, nil) // without it, the next start counts the voters again
+	}
+	if own.Leader.ID != 0 && voter(own, own.Identity.Self.ID) == own.Identity.Self {
+		if !own.Settled { // until then the cluster does not survive the loss of another server
+			return errors.New("a change of the members is not complete")
+		}
+		if a.config.Requests.AwaitsVoters() {
+			return fmt.Errorf("only %d of the %d members are voters", voters, len(a.members))
+		}
+		return nil
+	}
+	a.seen = a.seen.Then(a.observe(ctx, own), 0)
+	intent := formation.FollowList{Self: slices.Index(a.members, a.ownAddress), Plan: formation.NewPlan(1)}
+	for _, moved := range formation.Moved(a.seen.Servers[intent.Self], a.seen) {
+		if err := a.server.Locate(ctx, raft.ID(moved.Status.GetId()), moved.Status.GetAddress(), moved.Address); err != nil {
+			return err
+		}
+	}
+	switch step := formation.Next(intent, a.seen); {
+	case step.Verdict != formation.Act:
+		return step.Reason
+	case step.Requests[0].Join != nil:
+		return a.join(ctx, step.Requests[0].Join)
+	default:
+		return a.create(ctx, step.Requests[0].Bootstrap)
+	}
+}
+
+// observe asks the other members concurrently.
+func (a *autoJoin) observe(ctx context.Context, own *server.Status) []formation.Observed {
+	answers := make([]formation.Observed, len(a.members))
+	var tasks sync.WaitGroup
+	for i, address := range a.members {
+		answers[i].Address = address
+		if address == a.ownAddress {
+			answers[i].Status = a.StandingOf(own)
+			continue
+		}
+		tasks.Go(func() {
+			answer, err := a.statusAt(ctx, address)
+			answers[i].Status, answers[i].Problem = answer, status.Convert(err).Message()
+		})
+	}
+	tasks.Wait()
+	return answers
+}
+
+func (a *autoJoin) statusAt(ctx context.Context, address string) (*api.StatusResponse, error) {
+	connection, err := a.config.Connections.At(address)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{})
+}
+
+// create creates a cluster of this server alone, and returns what is missing then.
+func (a *autoJoin) create(ctx context.Context, request *api.BootstrapRequest) error {
+	if a.config.StageBackup != nil {
+		if err := a.config.StageBackup(ctx, request); err != nil {
+			return fmt.Errorf("%w: %w", errNotRestored, err)
+		}
+	}
+	release, version := a.seen.CommonVersions()
+	if err := a.config.Owned.LimitFirstVersions(ctx, release, version); err != nil {
+		return err
+	}
+	if _, err := a.Bootstrap(ctx, request); err != nil {
+		return err
+	}
+	a.config.Settings.Logger.Info("created a cluster, since all members are empty",
+		"cluster", wording.ClusterName(request.GetCluster()))
+	return formation.ErrNoLeader
+}
+
+// join asks a leader to make the server a voter, and returns what is missing then.
+func (a *autoJoin) join(ctx context.Context, request *api.JoinRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	if _, err := a.Join(ctx, request); err != nil {
+		return fmt.Errorf("the leader at %s has not added this server yet: %s", request.GetThrough(),
+			status.Convert(err).Message())
+	}
+	return fmt.Errorf("this server was added, and waits for the leader at its address for peers, %s", a.address())
+}

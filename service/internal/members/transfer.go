@@ -1,0 +1,65 @@
+package members
+
+import (
+	"context"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/poll"
+)
+
+// Transfer implements [api.ClusterServer].
+func (c *Manager) Transfer(ctx context.Context, r *api.TransferRequest) (*api.TransferResponse, error) {
+	if c.config.BeforeTransfer != nil {
+		c.config.BeforeTransfer(ctx)
+	}
+	started := false
+	status, err := poll.Status(ctx, c.server, func(status *server.Status) (bool, error) {
+		switch {
+		case status.Leader.ID != 0 &&
+			(status.Leader.ID == raft.ID(r.GetTo()) || started && r.GetTo() == 0 && status.Role != raft.Leader):
+			return true, nil
+			// Another server leads than was asked to, and can transfer leadership again.
+		case status.Role != raft.Leader && (!started || status.Leader.ID != 0):
+			return false, apierror.NotLeader(status)
+		case status.Role == raft.Leader:
+			target := status.TransferTarget()
+			if r.GetTo() != 0 {
+				target = voter(status, raft.ID(r.GetTo()))
+			}
+			if target.ID == 0 {
+				return false, apierror.New(protocol.NoSuchMember, "there is no such voter that could take over leadership")
+			}
+			err := c.server.Transfer(ctx, target)
+			if reason, _ := errorinfo.Reason(apierror.Of(err)); err != nil && reason != protocol.ChangePending {
+				return false, apierror.Of(err)
+			}
+			started = true
+		}
+		return false, nil
+	})
+	switch {
+	case err != nil && started:
+		err = markBegun(err)
+	case err == nil && !started:
+		err = c.confirmLeadership(ctx, status.Term)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &api.TransferResponse{Leader: uint32(status.Leader.ID)}, nil
+}
+
+// voter returns the voter with an ID, and zero if there is none.
+func voter(status *server.Status, id raft.ID) raft.Member {
+	for i := range status.Members {
+		if m := &status.Members[i]; m.Voter && m.ID == id {
+			return m.Member
+		}
+	}
+	return raft.Member{}
+}

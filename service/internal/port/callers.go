@@ -1,0 +1,107 @@
+package port
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// muxCredentials take the client's certificate from the connection: the [Mux] has done the TLS handshake.
+type muxCredentials struct {
+	credentials.TransportCredentials
+}
+
+// ServerHandshake implements [credentials.TransportCredentials].
+func (muxCredentials) ServerHandshake(connection net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	if state := handshakeOf(connection); state != nil {
+		return connection, credentials.TLSInfo{State: *state}, nil
+	}
+	return connection, nil, nil
+}
+
+// handshakeOf returns the TLS state of a connection from the [Mux], or nil for plaintext.
+func handshakeOf(connection net.Conn) *tls.ConnectionState {
+	if peeked, is := connection.(*peekedConnection); is {
+		connection = peeked.Conn
+	}
+	if secured, is := connection.(*tls.Conn); is {
+		return new(secured.ConnectionState())
+	}
+	return nil
+}
+
+// callerOf returns the client's certificate, or nil.
+func callerOf(state *tls.ConnectionState) *x509.Certificate {
+	if state == nil || len(state.PeerCertificates) == 0 {
+		return nil
+	}
+	return state.PeerCertificates[0]
+}
+
+// GRPCCaller returns the certificate of a call's client, or nil.
+func GRPCCaller(ctx context.Context) *x509.Certificate {
+	if client, known := peer.FromContext(ctx); known {
+		if secured, is := client.AuthInfo.(credentials.TLSInfo); is {
+			return callerOf(&secured.State)
+		}
+	}
+	return nil
+}
+
+type callerKey struct{}
+
+// withCaller is for [http.Server.ConnContext]. Package http sees no TLS in a [peekedConnection].
+func withCaller(ctx context.Context, connection net.Conn) context.Context {
+	return context.WithValue(withProbes(ctx, connection), callerKey{}, callerOf(handshakeOf(connection)))
+}
+
+// HTTPCaller trusts a certificate at a program's own HTTP server only if that has verified it, and while it is valid.
+func HTTPCaller(r *http.Request) *x509.Certificate {
+	if caller, isOwnPort := r.Context().Value(callerKey{}).(*x509.Certificate); isOwnPort {
+		return caller
+	}
+	if caller := callerOf(r.TLS); caller != nil && len(r.TLS.VerifiedChains) > 0 && time.Now().Before(caller.NotAfter) {
+		return caller
+	}
+	return nil
+}
+
+// IsRedirect reports whether an error only tells a caller of gRPC, which chooses servers itself, to choose another. It
+// does not if it names the very address that the caller has used.
+func IsRedirect(ctx context.Context, err error) bool {
+	reason, details := errorinfo.Reason(err)
+	chosen := metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)
+	switch {
+	case slices.Contains(chosen, protocol.ForLeader):
+		return false
+	case len(chosen) == 0:
+		chosen = metadata.ValueFromIncomingContext(ctx, ":authority")
+	case reason == protocol.NoLeader: // The chosen member is out of reach.
+		return true
+	}
+	return reason == protocol.NotLeader && !slices.Contains(chosen, details[protocol.LeaderAddress])
+}
+
+// IsFromMember reports whether another server has sent or forwarded a call.
+func IsFromMember(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, fromMetadata)) > 0
+}
+
+// AsksToForward reports whether a call names another member that it is for.
+func AsksToForward(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)) > 0
+}
+
+// HasAccepted reports whether a request has come through a [Mux], and not through a program's own HTTP server.
+func HasAccepted(r *http.Request) bool { return r.Context().Value(callerKey{}) != nil }

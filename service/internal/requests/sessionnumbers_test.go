@@ -1,0 +1,215 @@
+package requests_test
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
+	"github.com/driftless-raft/driftless/service/internal/hosted"
+	"github.com/driftless-raft/driftless/service/internal/requests"
+	"github.com/driftless-raft/driftless/statemachine/session"
+)
+
+func TestASessionNumberBelongsToOneCluster(t *testing.T) {
+	t.Parallel()
+	const clusters, sessions = 300, 300
+	known := map[uint64]bool{}
+	for cluster := range uint64(clusters) {
+		n := requests.SessionCodecOf(cluster + 1) // small numbers are the worst case
+		for index := uint64(1); index <= sessions; index++ {
+			number := n.Encode(index)
+			if known[number] {
+				t.Fatalf("%d is a session of two clusters", number)
+			}
+			known[number] = true
+			if uint64(float64(number)) != number || number > math.MaxInt64 {
+				t.Errorf("JavaScript's numbers can't hold %d", number)
+			}
+			if at, sequence, err := n.Decode(&api.Session{Id: number, Sequence: 7}); at != index ||
+				sequence != 7|requests.EncodedSequence || err != nil {
+				t.Errorf("command 7 of session %d of cluster %d is %x of %d, %v", index, cluster+1, sequence, at, err)
+			}
+		}
+	}
+}
+
+func TestSessionNumbersAreUnencodedAsLongAsAMemberMayGoBack(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		what      string
+		now       server.Status
+		unencoded bool
+	}{
+		{"after an upgrade", server.Status{Release: 1, Members: []server.MemberStatus{{NewestRelease: 2}, {NewestRelease: 2}}}, true},
+		{"after an upgrade that is final", server.Status{Release: 2}, false},
+		{"in a new cluster", server.Status{Release: 1, FirstLeader: true, Members: []server.MemberStatus{{NewestRelease: 2}, {}}}, false},
+		{
+			"in a new cluster with an older founder", server.Status{
+				Release: 1, FirstLeader: true, Members: []server.MemberStatus{{NewestRelease: 2}, {NewestRelease: 1}},
+			}, true,
+		},
+	} {
+		c.now.Identity.Cluster = 7
+		if number := requests.SessionNumber(&c.now, 5); (number == 5) != c.unencoded {
+			t.Errorf("%s session 5 is called %d", c.what, number)
+		}
+	}
+}
+
+func TestSessionsOfEarlierReleasesContinue(t *testing.T) {
+	t.Parallel()
+	fixtures.WithServices(t, 1, nil, func(c *fixtures.Cluster) {
+		s := fixtures.StartSingleLeader(c, service.Config{}, nil)
+		response, err := fixtures.RequestsOf(s).ProposeBytes(c.Ctx, []byte{0, hosted.SessionCommand, 1}) // as 0.6.0 does
+		if err != nil {
+			c.Fatal(err)
+		}
+		_, index, _ := session.ParseResponse(response)
+		for range 2 {
+			if revision, why := sendPutInSession(c.T, s, "key", index, 1); revision != 1 || why != "" {
+				c.Errorf("the first command: revision %d, %s", revision, why)
+			}
+		}
+		if revision, why := sendPutInSession(c.T, s, "key", index, 2); revision != 2 || why != "" {
+			c.Errorf("the second command: revision %d, %s", revision, why)
+		}
+	})
+}
+
+func TestAnUnencodedSessionNumberReachesNoEncodedSession(t *testing.T) {
+	t.Parallel()
+	fixtures.WithServices(t, 1, nil, func(c *fixtures.Cluster) {
+		s := fixtures.StartSingleLeader(c, service.Config{}, nil)
+		opened, err := fixtures.RequestsOf(s).OpenSession(c.Ctx, nil)
+		if err != nil {
+			c.Fatal(err)
+		}
+		own := opened.GetId()
+		index, _, _ := requests.SessionCodecOf(1).Decode(&api.Session{Id: own, Sequence: 1})
+
+		// Another cluster's client may use the session first. Its command is applied, and it gets its own answer.
+		if revision, why := sendPutInSession(c.T, s, "foreign", index, 1); revision != 1 || why != "" {
+			c.Errorf("before the session's first command: revision %d, %s", revision, why)
+		}
+		for sequence := uint64(1); sequence <= 3; sequence++ {
+			if revision, why := sendPutInSession(c.T, s, "own", own, sequence); revision != 1+sequence || why != "" {
+				c.Errorf("command %d: revision %d, %s", sequence, revision, why)
+			}
+		}
+		for sequence := uint64(1); sequence <= 5; sequence++ {
+			if _, why := sendPutInSession(c.T, s, "foreign", index, sequence); why != protocol.SessionEnded {
+				c.Errorf("another cluster's command %d is refused with %q", sequence, why)
+			}
+		}
+		if revision, why := sendPutInSession(c.T, s, "own", own, 3); revision != 4 || why != "" {
+			c.Errorf("command 3 again: revision %d, %s", revision, why)
+		}
+		if _, why := sendPutInSession(c.T, s, "own", own, 2); why != protocol.SessionOvertaken {
+			c.Errorf("command 2 after command 3 is refused with %q", why)
+		}
+		for _, sequence := range []uint64{0, requests.EncodedSequence} {
+			if _, why := sendPutInSession(c.T, s, "own", own, sequence); why != protocol.BadRequest {
+				c.Errorf("command %d is refused with %q", sequence, why)
+			}
+		}
+	})
+}
+
+// Members of different releases must agree on them.
+func TestTheSessionNumbersOfAClusterNeverChange(t *testing.T) {
+	for cluster, want := range map[uint64]uint64{7: 8497178248470289, 0x0123456789abcdef: 4601339857670441} {
+		if got := requests.SessionCodecOf(cluster).Encode(5); got != want {
+			t.Errorf("session 5 of cluster %x is %d, want %d", cluster, got, want)
+		}
+	}
+}
+
+func TestSequenceNumbersHave63BitsAndUnencodedSessionsKeepThem(t *testing.T) {
+	for sequence, valid := range map[uint64]bool{0: false, 1: true, requests.EncodedSequence - 1: true, requests.EncodedSequence: false} {
+		index, got, err := requests.SessionCodecOf(7).Decode(&api.Session{Id: 5, Sequence: sequence})
+		if reason, _ := errorinfo.Reason(err); valid && (index != 5 || got != sequence) || valid == (reason == protocol.BadRequest) {
+			t.Errorf("command %d of session 5 is %d of %d: %v", sequence, got, index, err)
+		}
+	}
+}
+
+func TestASessionIsOpenedOnlyByAServerThatTakesWrites(t *testing.T) {
+	fixtures.WithServices(t, 1, nil, func(c *fixtures.Cluster) {
+		summary := &api.BackupSummary{Items: 1}
+		s := fixtures.BootstrapForBackup(c, summary)
+		k := fixtures.RequestsOf(s)
+		expectRefusal := func(want string) {
+			if _, err := k.OpenSession(c.Ctx, nil); !strings.HasPrefix(expect.ReasonAndText(err), want) {
+				c.Errorf("got %v, want %s", err, want)
+			}
+		}
+		expectRefusal(protocol.Restoring)
+		fixtures.ExpectRestored(c.Ctx, c.T, s, fixtures.BackupWithKeys("a"), summary, "1 restored")
+		opened, err := k.OpenSession(c.Ctx, nil)
+		if revision, why := sendPutInSession(c.T, s, "key", opened.GetId(), 1); err != nil || revision != 2 {
+			c.Errorf("a put in the session: revision %d, %s, %v", revision, why, err)
+		}
+		k.PendingBytes().Add(requests.PendingBytesMax)
+		expectRefusal(protocol.Busy)
+		k.PendingBytes().Add(-requests.PendingBytesMax)
+
+		*k.InProgress() = make(chan struct{}) // the request waits before and after its command
+		go expectRefusal(protocol.Stopped)
+		<-*k.InProgress()
+		time.Sleep(time.Second)
+		c.Kill(1)
+		*k.InProgress() <- struct{}{}
+		synctest.Wait()
+	})
+}
+
+func TestARestoredClusterAssignsOnlyEncodedSessionNumbers(t *testing.T) {
+	for _, restore := range []*api.BackupSummary{nil, {}} {
+		fixtures.WithServices(t, 3, nil, func(c *fixtures.Cluster) {
+			c.Start(1, 2) // without the third no release comes into force
+			fixtures.BootstrapAt(c, 1, 3, restore)
+			fixtures.BootstrapAt(c, 2, 3, restore)
+			c.Until("a committed entry", func() bool { return c.Status(1).Applied > 0 && c.Status(2).Applied > 0 })
+			c.Restart(c.Leader())
+			opened, err := fixtures.RequestsOf(c.Services[c.Leader()]).OpenSession(c.Ctx, nil)
+			if err != nil || requests.IsEncoded(opened.GetId()) != (restore != nil) {
+				c.Errorf("restored: %v: session %d, %v", restore != nil, opened.GetId(), err)
+			}
+		})
+	}
+}
+
+func TestARestoredClusterRefusesUnencodedSessionNumbers(t *testing.T) {
+	t.Parallel()
+	fixtures.WithServices(t, 1, nil, func(c *fixtures.Cluster) {
+		s := fixtures.StartSingleLeader(c, service.Config{}, &api.BackupSummary{})
+		opened, err := fixtures.RequestsOf(s).OpenSession(c.Ctx, nil)
+		if err != nil {
+			c.Fatal(err)
+		}
+		index, _, _ := requests.SessionCodecOf(1).Decode(&api.Session{Id: opened.GetId(), Sequence: 1})
+		if _, why := sendPutInSession(c.T, s, "foreign", index, 1); why != protocol.SessionEnded {
+			c.Errorf("a command of the original cluster is refused with %q", why)
+		}
+		if _, why := sendPutInSession(c.T, s, "own", opened.GetId(), 1); why != "" {
+			c.Error(why)
+		}
+	})
+}
+
+// sendPutInSession stores a key within a session. It returns the revision, or the reason of a refusal.
+func sendPutInSession(t *testing.T, s *service.Service, key string, number, sequence uint64) (uint64, string) {
+	t.Helper()
+	answer, err := fixtures.RequestsOf(s).Put(t.Context(), &api.PutRequest{Key: key, Session: &api.Session{Id: number, Sequence: sequence}})
+	why, _ := errorinfo.Reason(err)
+	return answer.GetRevision(), why
+}

@@ -1,0 +1,2 @@
+// Package samples has commands, streams and certificates for tests that need no whole service.
+package samples

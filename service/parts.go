@@ -1,0 +1,192 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/bulk"
+	"github.com/driftless-raft/driftless/service/internal/forwarding"
+	"github.com/driftless-raft/driftless/service/internal/guard"
+	"github.com/driftless-raft/driftless/service/internal/hosted"
+	"github.com/driftless-raft/driftless/service/internal/httpapi"
+	"github.com/driftless-raft/driftless/service/internal/keyrestore"
+	"github.com/driftless-raft/driftless/service/internal/members"
+	"github.com/driftless-raft/driftless/service/internal/port"
+	"github.com/driftless-raft/driftless/service/internal/requests"
+	"github.com/driftless-raft/driftless/service/internal/store"
+	"github.com/driftless-raft/driftless/service/internal/tracing"
+)
+
+// An assembly has what the parts of a service are made from. It is dropped once they are connected.
+type assembly struct {
+	// These are ready before the server starts, so that no error leaves a server running.
+	traces         *tracing.Tracer // or nil
+	rulesFile      *access.File    // or nil
+	rules          *access.Rules
+	machine        hosted.Machine
+	machineVersion uint32             // the newest that it supports
+	keys           requests.Keys      // the same machine, or nil for a custom one
+	restore        *keyrestore.Record // or nil
+
+	owned hosting.Server[server.Call, server.Calls]
+	store store.API
+}
+
+// start starts the server, and connects the parts around it from the inside out.
+func (s *Service) start() error {
+	a, err := newAssembly(s.config)
+	if err != nil {
+		return err
+	}
+	s.machine, a.machineVersion = a.machine, a.machine.Described().Program.Version()
+	if s.server, err = server.New(&s.config.Server, s.machine.Described()); err != nil {
+		return err
+	}
+	a.owned = hosting.ServerOf(s.server)
+	for _, notice := range s.config.notices {
+		a.owned.Problems().Set(problems.Setting, notice, notice)
+	}
+	serving, end := context.WithCancel(context.Background())
+	s.connectData(serving, a)
+	s.connectMembers(serving, a)
+	s.connectClients(a)
+	s.tasks.Go(func() {
+		_ = s.server.Wait() // Wait and Close return why.
+		end()
+		s.requests.DrainQueries()
+	})
+	s.startTasks()
+	return nil
+}
+
+func newAssembly(c *Config) (_ *assembly, err error) {
+	a, env := &assembly{traces: tracing.New(c.Tracing, c.TraceRate)}, environment.Of(&c.Server)
+	if a.traces != nil {
+		c.Server.Tracer = a.traces
+	}
+	if c.Access != "" {
+		if a.rulesFile, a.rules, err = access.Open(env.Files(), c.Access); err != nil {
+			return nil, fmt.Errorf("service: Config.Access: %w", err)
+		}
+	}
+	if c.Machine != nil {
+		a.machine = hosted.NewCustom(c.Machine)
+		return a, nil
+	}
+	c.Server.StableResponses = true // They change only with a release.
+	machine := store.OpenMachine(env, c.directory(), c.Events, c.QuotaBytes)
+	a.machine, a.keys = machine, machine
+	a.restore, err = keyrestore.Read(c.directory())
+	return a, err
+}
+
+// connectData makes the parts that read and change the machine.
+func (s *Service) connectData(serving context.Context, a *assembly) {
+	c := s.config
+	s.failures = a.owned.FailedAnswer
+	s.requests = requests.New(serving, &requests.Config{
+		Server: s.server, Proposer: a.owned, Machine: a.machine, Keys: a.keys, Query: c.Query,
+		Limits:   requests.Limits{CommandBytes: c.CommandBytes, ResponseBytes: c.ResponseBytes},
+		Problems: a.owned.Problems(), Traces: a.traces, Causes: a.owned.TurnedAway, Failures: s.failures,
+	})
+	restoring := &keyrestore.Config{Server: s.server, Requests: s.requests, Directory: c.directory(), Record: a.restore}
+	a.store = store.Absent{Requests: s.requests}
+	if machine, is := a.machine.(*store.Machine); is {
+		s.store = store.New(&store.Config{
+			Machine: machine, Server: s.server, Proposer: a.owned, Requests: s.requests, Problems: a.owned.Problems(),
+			Causes: a.owned.TurnedAway, Events: c.Events, ClockErrorPPM: c.Server.MaxClockErrorPPM,
+		})
+		a.store = s.store
+		restoring.View, restoring.QuotaBytes = machine.View, machine.BackupBytesMax()
+	}
+	s.restorer = keyrestore.New(restoring)
+	s.bulk = bulk.New(s.server, a.owned, s.requests)
+	s.guard = guard.New(&guard.Config{
+		Operators: c.Operators, File: a.rulesFile, Rules: a.rules, Cluster: s.requests.KnownCluster,
+		Logger: s.logger, Problems: a.owned.Problems(), Causes: a.owned.TurnedAway,
+	})
+}
+
+// connectMembers makes the parts that talk to other servers.
+func (s *Service) connectMembers(serving context.Context, a *assembly) {
+	c, env := s.config, environment.Of(&s.config.Server)
+	if c.Server.Dial != nil {
+		env.Dialer = c.Server.Dial
+	}
+	s.connections = forwarding.NewConnections(&forwarding.ConnectionsConfig{
+		Requests: s.requests, OwnAddress: c.Server.ClientAddress, TLS: c.ForwardTLS,
+		Dial:  environment.NewRedialer(serving, env.Dial).Dial,
+		Paths: a.owned.PathTo, Leader: a.owned.Leader, Causes: a.owned.TurnedAway,
+	})
+	membership := &members.Config{
+		Server: s.server, Owned: a.owned, Settings: &c.Server, Directory: c.directory(), Requests: s.requests,
+		Connections: s.connections, Guard: s.guard, Problems: a.owned.Problems(), Members: c.Members,
+		MachineVersion: a.machineVersion, BeforeBootstrap: s.restorer.BeforeBootstrap,
+	}
+	if s.store != nil {
+		membership.BeforeTransfer = s.store.SaveClock
+	}
+	if c.Restore != "" {
+		membership.StageBackup = func(ctx context.Context, request *api.BootstrapRequest) error {
+			return s.bulk.StageFile(ctx, env, c.Restore, request)
+		}
+	}
+	s.members = members.New(membership)
+	s.forwarder = &forwarding.Forwarder{
+		Server: s.server, Requests: s.requests, Connections: s.connections, Leader: a.owned.Leader,
+		OwnAddress: c.Server.ClientAddress, Begun: s.members.Begun,
+	}
+}
+
+// connectClients makes the port, and the two protocols that share it.
+func (s *Service) connectClients(a *assembly) {
+	c := s.config
+	s.mux = port.New(&port.Config{
+		Listener: c.Listener, TLS: c.TLS, Expires: s.guard.HasRules(),
+		Problems: a.owned.Problems(), Causes: a.owned.TurnedAway,
+	})
+	s.cluster = &clusterServer{
+		Manager: s.members, Restorer: s.restorer, Streams: s.bulk, testHooks: testHooks{s},
+		statusReporter: &statusReporter{
+			server: s.server, config: c, problems: a.owned.Problems(), requests: s.requests, members: s.members,
+			guard: s.guard, restorer: s.restorer, keys: a.keys, started: time.Now(),
+		},
+	}
+	s.grpc = s.newGRPCServer(a)
+	s.gateway = httpapi.New(&httpapi.Config{
+		Server: s.server, Requests: s.requests, Store: a.store, Guard: s.guard, Forwarder: s.forwarder,
+		Origins: c.Origins, Traces: a.traces, Causes: a.owned.TurnedAway, Failures: s.failures,
+	})
+	s.http = port.NewHTTPServer(c.withHostCheck(s.gateway, s.mux.Address()), s.logger)
+}
+
+// withHostCheck refuses requests for foreign hosts, unless certificates name the host.
+func (c *Config) withHostCheck(next http.Handler, listener net.Addr) http.Handler {
+	if c.TLS != nil {
+		return next
+	}
+	return httpapi.WithHostCheck(next, listener, append([]string{c.Address, c.Server.ClientAddress}, c.Hosts...))
+}
+
+// startTasks starts the goroutines that Close ends.
+func (s *Service) startTasks() {
+	var ctx context.Context
+	ctx, s.cancel = context.WithCancel(context.Background())
+	s.tasks.Go(func() { s.members.Run(ctx) })
+	s.tasks.Go(func() { _ = s.grpc.Serve(s.mux.GRPC()) })
+	s.tasks.Go(func() { _ = s.http.Serve(s.mux.HTTP()) })
+	s.tasks.Go(func() { s.mux.Run(ctx) })
+	s.tasks.Go(func() { s.guard.FollowFile(ctx) })
+	if s.store != nil {
+		s.tasks.Go(func() { s.store.Run(ctx) })
+	}
+}
