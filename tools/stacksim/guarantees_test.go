@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
@@ -114,13 +113,6 @@ func TestEachRuleHasABugThatBreaksIt(t *testing.T) {
 func TestEveryRuleIsCounted(t *testing.T) {
 	if got, want := fmt.Sprint(slices.Sorted(slices.Values(result.Rules))), fmt.Sprint(declared(t, "Rule")); got != want {
 		t.Errorf("got the rules %s, want %s", got, want)
-	}
-}
-
-func TestTheReadmeExplainsEachKnownFinding(t *testing.T) {
-	got, want := fmt.Sprint(firstCells(t, "../tools/stacksim/README.md", "Known findings")), fmt.Sprint(plan.Findings())
-	if got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -46,7 +46,6 @@ type options struct {
 	With      []plan.Kind   `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault, or 'access' rules."`
 	Diagnose  bool          `xor:"draw" help:"Inject at most two faults, and score what 'driftless explain' makes of them."`
 	Advice    bool          `xor:"draw" help:"Leave damage in every seed, for an operator who does what the status says."`
-	Known     plan.Finding  `placeholder:"FINDING" help:"Also draw what shows this known fault, in the seeds that can."`
 	Twice     uint64        `placeholder:"N" help:"Run every Nth seed twice, and compare the hashes."`
 	Stop      bool          `help:"Start no further seed after a failure."`
 	Budget    time.Duration `help:"Start no further seed after this much processor time."`
@@ -152,7 +151,7 @@ func (o *options) draw(seed uint64) plan.Plan {
 // plan returns that of a seed, as the options change it.
 func (o *options) plan(seed uint64) plan.Plan {
 	p := o.draw(seed).Without(o.Without...)
-	p.Schedule, p.Known = o.Schedule, o.Known
+	p.Schedule = o.Schedule
 	if o.Faults != nil {
 		return p.Only(o.Faults)
 	}
@@ -173,9 +172,6 @@ func (o *options) replay(p plan.Plan, rule result.Rule) string {
 	}
 	if p.Diagnose {
 		command += " --diagnose"
-	}
-	if p.Known != "" {
-		command += " --known " + string(p.Known)
 	}
 	if p.Schedule != 0 {
 		command += fmt.Sprint(" --schedule ", p.Schedule)

@@ -169,7 +169,7 @@ const wholeSweep = 100
 // sleepingRules returns those that a sweep has not put to the test, unless its options leave something out.
 func (r *report) sleepingRules() []result.Rule {
 	o := r.options
-	if r.Seeds < wholeSweep || o.Diagnose || o.Advice || o.Known != "" || len(o.With)+len(o.Faults)+len(o.Without) > 0 {
+	if r.Seeds < wholeSweep || o.Diagnose || o.Advice || len(o.With)+len(o.Faults)+len(o.Without) > 0 {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(result.Rules), func(rule result.Rule) bool {

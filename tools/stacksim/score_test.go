@@ -68,42 +68,6 @@ func TestEachRuleFindsABugInTheProduct(t *testing.T) {
 	}
 }
 
-// A finding that no seed shows any more has been mended, or the simulator has lost sight of it.
-func TestEachKnownFindingIsStillFound(t *testing.T) {
-	if !*seededBugs {
-		t.Skip("it runs with -bugs")
-	}
-	b, err := newBuilder(t.Context(), t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := &worker{timeout: time.Minute}
-	if w.program, err = b.build(t.Context(), ""); err != nil {
-		t.Fatal(err)
-	}
-	with := func(ctx context.Context, p plan.Plan) (*run, error) {
-		r, err := w.run(ctx, p)
-		if err == nil && r.Diagnosis != nil && len(r.Diagnosis.Denied) > 0 {
-			r.Violation = result.Violated(result.ReportsTrue, 0, "explain denies an outage %s", r.Diagnosis.Denied[0])
-		}
-		return r, err
-	}
-	without := func(ctx context.Context, p plan.Plan) (*run, error) {
-		p.Known = ""
-		return with(ctx, p)
-	}
-	for _, finding := range plan.Findings() {
-		t.Run(string(finding), func(t *testing.T) {
-			o := options{Seeds: seeds{1, 1000}, Known: finding}
-			got, err := o.search(t.Context(), with, without)
-			if err != nil || got.Rule == "" {
-				t.Fatalf("got %v and %v, want a seed that shows it", got, err)
-			}
-			t.Log(got)
-		})
-	}
-}
-
 // mayBreak saves the time of the seeds that lack what a rule is about.
 func mayBreak(p plan.Plan, rule result.Rule) bool {
 	switch rule {

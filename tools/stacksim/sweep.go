@@ -64,5 +64,5 @@ func (o *options) sweep(ctx context.Context, runOnce runner, add func(*run)) err
 }
 
 func (o *options) selects(p plan.Plan) bool {
-	return (o.With == nil || slices.ContainsFunc(o.With, p.Has)) && (o.Known == "" || p.MayShow(o.Known))
+	return o.With == nil || slices.ContainsFunc(o.With, p.Has)
 }

@@ -30,8 +30,6 @@ type Plan struct {
 	Lacks []Part
 	// Diagnose has the servers' recordings explained in the end, and that compared with the faults.
 	Diagnose bool
-	// Known is the finding that the run may show, or empty.
-	Known Finding
 }
 
 // An Entry is how applications are told where the cluster is.
