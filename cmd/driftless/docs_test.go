@@ -23,7 +23,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/serve"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/commands.md anew")
+var update = flag.Bool("update", false, "write the pages on commands, settings and JSON anew")
 
 // printed is what each command prints with --json. Its fields are explained where the type
 // is declared.
@@ -109,7 +109,7 @@ func (s *source) fields(t *testing.T, name, prefix string) (all []jsonField) {
 		}
 		says := strings.Join(strings.Fields(field.Doc.Text()+" "+field.Comment.Text()), " ")
 		if says == "" {
-			t.Errorf("%s.%s: what is it? A comment behind it will be in docs/reference/commands.md", name, field.Names[0])
+			t.Errorf("%s.%s: what is it? A comment behind it will be in JSON.md", name, field.Names[0])
 		}
 		all = append(all, jsonField{prefix + key, kind, says, option == "omitempty"})
 		if inner != "" {
@@ -160,9 +160,8 @@ const referenceHead = `# The command line
 
 The ´kv´ commands also work without ´kv´, and ´status´ is ´cluster status´. Keys and values that look like flags go after ´--´.
 
-Results go to standard output; errors and progress go to standard error. Commands that list fields under *JSON* accept ´--json´,
-and then print one object per line. Fields marked ´?´ may be absent, and later versions may add more.
-A field without a description means the same as the last one of its name.
+Results go to standard output; errors and progress go to standard error. Most commands accept ´--json´, and then print
+[these fields](../../cmd/driftless/JSON.md).
 Messages and results spell out control characters other than tabs and line breaks, as in ´\x1b´. ´kv get´ prints a value
 as it is.
 
@@ -191,6 +190,15 @@ The ´kv´, ´cluster´ and ´bench´ commands accept these, unless noted otherw
 %s
 Contexts are stored in the user's state directory, or under ´XDG_STATE_HOME´ if that is an absolute path.
 ´serve´ and ´config check´ accept the [settings](settings.md) as flags.
+`
+
+const fieldsHead = `# The fields of ´--json´
+
+These [commands](../../docs/reference/commands.md) accept ´--json´, and then print one object per line.
+´go test ./cmd/driftless -run Reference -update´ generates this page.
+
+Fields marked ´?´ may be absent, and later versions may add more. A field without a description means the same as the
+last one of its name.
 `
 
 const settingsHead = `# Settings
@@ -228,14 +236,15 @@ func settingsPage(k *kong.Kong) []byte {
 // A referencePage is docs/reference/commands.md. It describes common flags, and the fields of each type, once.
 type referencePage struct {
 	bytes.Buffer
+	fields    bytes.Buffer // JSON.md
 	source    *source
 	common    []*kong.Flag
 	described map[string]string // the first command that prints a type
 	meanings  map[string]string // of each field name, as last described
 }
 
-// reference returns docs/reference/commands.md.
-func reference(t *testing.T, k *kong.Kong) []byte {
+// reference returns docs/reference/commands.md and JSON.md.
+func reference(t *testing.T, k *kong.Kong) (commands, fields []byte) {
 	t.Helper()
 	page := &referencePage{source: readSource(t), described: map[string]string{}, meanings: map[string]string{}}
 	page.common = slices.DeleteFunc(slices.Clone(cli.CommandNode(k, "kv cas").Flags), func(f *kong.Flag) bool { return f.Name == "json" })
@@ -248,6 +257,7 @@ func reference(t *testing.T, k *kong.Kong) []byte {
 		common += "\n"
 	}
 	fmt.Fprintf(page, strings.ReplaceAll(referenceHead, "´", "`"), strings.Join(page.source.codes, "\n"), common)
+	page.fields.WriteString(strings.ReplaceAll(fieldsHead, "´", "`"))
 	for _, leaf := range k.Model.Leaves(true) {
 		page.writeCommand(leaf)
 		if path := cli.CommandPath(leaf); hasFlag(leaf, "json") != (printed[path] != "") {
@@ -256,7 +266,7 @@ func reference(t *testing.T, k *kong.Kong) []byte {
 			page.writeJSON(t, path)
 		}
 	}
-	return page.Bytes()
+	return page.Bytes(), page.fields.Bytes()
 }
 
 func hasFlag(leaf *kong.Node, name string) bool {
@@ -293,8 +303,9 @@ func (p *referencePage) writeCommand(leaf *kong.Node) {
 // writeJSON writes the fields that a command prints, or names the command that has the same.
 func (p *referencePage) writeJSON(t *testing.T, path string) {
 	t.Helper()
+	fmt.Fprintf(&p.fields, "\n## `driftless %s`\n\n", path)
 	if first := p.described[printed[path]]; first != "" {
-		fmt.Fprintf(p, "\n*JSON:* as `%s`.\n", first)
+		fmt.Fprintf(&p.fields, "The fields are those of `%s`.\n", first)
 		return
 	}
 	p.described[printed[path]] = path
@@ -308,7 +319,7 @@ func (p *referencePage) writeJSON(t *testing.T, path string) {
 		}
 		fields = append(fields, name)
 	}
-	fmt.Fprintf(p, "\n*JSON:*\n%s.\n", strings.Join(fields, ",\n"))
+	fmt.Fprintf(&p.fields, "%s.\n", strings.Join(fields, ",\n"))
 }
 
 func TestTheReferenceSaysWhatTheProgramDoes(t *testing.T) {
@@ -316,15 +327,19 @@ func TestTheReferenceSaysWhatTheProgramDoes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string][]byte{"commands.md": reference(t, k), "settings.md": settingsPage(k)} {
-		path := "../../docs/reference/" + name
+	commands, fields := reference(t, k)
+	for path, want := range map[string][]byte{
+		"../../docs/reference/commands.md": commands,
+		"../../docs/reference/settings.md": settingsPage(k),
+		"JSON.md":                          fields,
+	} {
 		if *update {
 			if err := os.WriteFile(path, want, 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s is not what the program does (%v): go test ./cmd/driftless -run Reference -update", name, err)
+			t.Errorf("%s is not what the program does (%v): go test ./cmd/driftless -run Reference -update", path, err)
 		}
 	}
 }

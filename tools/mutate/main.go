@@ -1,7 +1,7 @@
 //go:build linux
 
 // Command mutate changes the code in many small ways, one at a time, and reports the
-// changes that no test notices. docs/internals/mutations.md explains its use.
+// changes that no test notices. tools/mutate/README.md explains its use.
 //
 // Each test set runs as many tests as fit the budget without a mutation. A test that has caught a mutation of the same
 // function runs first. The reasons in survivors.txt are model-labelled: one model gave each, and another tried to

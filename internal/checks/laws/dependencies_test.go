@@ -48,7 +48,7 @@ var (
 	dependencyRow     = regexp.MustCompile("^\\| `([^`]+)` \\|(.+)\\|$")
 )
 
-// documentedRequirements reads docs/internals/dependencies.md: a heading names a go.mod,
+// documentedRequirements reads DEPENDENCIES.md: a heading names a go.mod,
 // and each row of the table below it one module.
 func documentedRequirements(text string) (map[string]requirements, []string) {
 	documented := map[string]requirements{}
@@ -112,12 +112,12 @@ func TestEveryDependencyHasAReason(t *testing.T) {
 			required[name] = directRequirements(t, name)
 		}
 	})
-	documented, violations := documentedRequirements(readFile(t, "docs/internals/dependencies.md"))
+	documented, violations := documentedRequirements(readFile(t, "DEPENDENCIES.md"))
 	for goMod, modules := range required {
 		t.Logf("%s: %d direct", goMod, len(modules))
 	}
 	for _, violation := range append(violations, dependencyViolations(required, documented)...) {
-		t.Error("docs/internals/dependencies.md: " + violation)
+		t.Error("DEPENDENCIES.md: " + violation)
 	}
 }
 

@@ -5,7 +5,7 @@
 //   - The core stays small enough to hold in the head, and does without the
 //     constructs that would make it allocate, wait or differ between machines.
 //   - What the core does is frozen, and changes only with a row in raft/CHANGES.md.
-//   - Every dependency has its line, with a reason, in docs/internals/dependencies.md.
+//   - Every dependency has its line, with a reason, in DEPENDENCIES.md.
 //   - The two commands at the top of the README are the ones that CI runs.
 //   - The tour of the core in docs/internals/tour.md leaves out none of its files, and names
 //     nothing that is not there.

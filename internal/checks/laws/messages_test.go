@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-const messagesPage = "docs/recover/messages.md"
+const messagesPage = "docs/recover/which-failure.md"
 
 var (
 	firstCell = regexp.MustCompile(`(?m)^\|[^|\n]*`)

@@ -31,7 +31,6 @@ func TestClientsInOtherLanguagesWriteExactlyOnce(t *testing.T) {
 	if !*languages {
 		t.Skip("needs Node and Java: internal/checks/manualtest/install, and then -languages")
 	}
-	files, _ := readPage(t, "program/languages.md")
 	for name, script := range map[string]string{
 		"put.mjs": "npm install --silent --prefix . @grpc/grpc-js@1.14 @grpc/proto-loader@0.8 >&2; node put.mjs",
 		"Put.java": "protoc --java_out=. --grpc_out=. --plugin=protoc-gen-grpc=/usr/bin/grpc_java_plugin driftless.proto; " +
@@ -39,7 +38,7 @@ func TestClientsInOtherLanguagesWriteExactlyOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			folder := t.TempDir()
-			writeFile(t, folder, name, files[name])
+			writeFile(t, folder, name, readFile(t, "examples/languages/"+name))
 			writeFile(t, folder, "driftless.proto", readFile(t, "api/driftless.proto"))
 			writeUnderFaults(t, servicetest.StartCluster(t, nil, nil), folder, script)
 		})
@@ -67,10 +66,9 @@ func TestThePythonClientWritesAndSeesEachChangeOnce(t *testing.T) {
 	if !*languages {
 		t.Skip("needs Python and its linters: internal/checks/manualtest/install, and then -languages")
 	}
-	files, _ := readPage(t, "program/languages.md")
 	folder := t.TempDir()
-	writeFile(t, folder, "driftless.py", files["driftless.py"])
-	writeFile(t, folder, "put.py", files["put.py"])
+	writeFile(t, folder, "driftless.py", readFile(t, "examples/languages/driftless.py"))
+	writeFile(t, folder, "put.py", readFile(t, "examples/languages/put.py"))
 	writeFile(t, folder, "refusals.py", pythonRefusals)
 	const python = "/usr/bin/python3 "
 	for _, linter := range []string{"flake8 --max-line-length 120", "mypy --strict driftless.py put.py"} {

@@ -18,7 +18,6 @@ var testedElsewhere = map[string]string{
 	"operate/kubernetes.md":    "deploy/test/kubernetes",
 	"recover/on-kubernetes.md": "deploy/test/kubernetes",
 	"program/recipes.md":       "cmd/driftless",
-	"program/languages.md":     "languages_test.go",
 	"start/compose.md":         "deploy/test/containers",
 	"start/playground.md":      "viewer/test",
 }

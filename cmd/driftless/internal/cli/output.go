@@ -36,7 +36,7 @@ func writeJSON(out io.Writer, result any, needsEscape func(rune) bool) {
 	fmt.Fprintf(out, "%s\n", line)
 }
 
-// A Result is a command's output. With --json it is encoded, and the comments of its fields appear in docs/reference/commands.md.
+// A Result is a command's output. With --json it is encoded, and the comments of its fields appear in cmd/driftless/JSON.md.
 type Result interface{ WriteText(out io.Writer) }
 
 // Show writes a result as JSON or text.

@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// How soon clients are served. docs/internals/stacksim.md derives these from the manual.
+// How soon clients are served. tools/stacksim/README.md derives these from the manual.
 const (
 	promptTime   = time.Second
 	handOverTime = 2 * time.Second
