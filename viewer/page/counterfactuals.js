@@ -30,7 +30,7 @@ export function counterfactualsOf(model) {
 	return make(
 		"div",
 		{ class: "counterfactuals because" },
-		...group("A lost message would have prevented it", saved),
+		...group("Delivering a lost message would have prevented it", saved),
 		...group(saved.length > 0 ? "So would any one of these changes" : "Any one of these changes would have prevented it", needed),
 		make("details", {}, make("summary", {}, `${idle.length} other changes make no difference`), make("ol", {}, ...idle.map(item))),
 	);
