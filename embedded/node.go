@@ -125,7 +125,7 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 	n.counts = Counts{}
 	n.pending.until, n.pending.unanswered = 0, 0
 	n.oldCopyCheck.claimed.Generation.BootID = 0
-	n.replacement.id, n.replacement.isNew, n.replacement.self = 0, false, raft.Identity{}
+	n.replacement.newcomer, n.replacement.isNew, n.replacement.self = 0, false, raft.Identity{}
 	n.replacement.untouched = 0
 	n.resetVolatile()
 	return true
@@ -218,7 +218,7 @@ func (n *Node) notEmpty() raft.Refusal {
 //go:noinline
 func (n *Node) Receive(frame []byte) {
 	damage := n.frame.Decode(frame)
-	if damage == wire.OldCopyCheckFrame && n.frame.Message.Force {
+	if isReplacementMessage(damage, &n.frame.Message) {
 		n.receiveReplacement()
 		return
 	}

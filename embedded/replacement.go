@@ -1,52 +1,47 @@
 package embedded
 
-import (
-	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/wire"
-)
+import "github.com/driftless-raft/driftless/raft"
 
-// A replacement is a round of four messages, which the board with the command repeats until it is done:
+// A replacement makes an erased board a voter, in place of the member with the same ID. There are three roles, and one
+// board may have several: the requester got the command [Node.Replace], the newcomer is the erased board, and the
+// leader changes the configuration. A round has four messages:
 //
-//	request  to the leader   replace the member with this ID
-//	invite   to that board   who are you? An erased one now draws its incarnation, and stores it.
-//	offer    to the leader   this is who I am. The leader takes one step: see [nextStep].
-//	result   to the first    done, or why not yet
+//	requester           leader              newcomer
+//	    |--- request ---->|                    |      "Replace the member with ID 3."
+//	    |                 |----- invite ------>|      "Who are you?" An erased board now draws an incarnation.
+//	    |                 |<---- offer --------|      "I am 3, incarnation 700." The leader takes one step.
+//	    |<--- result -----|                    |      "Done", or why not yet.
 //
-// Only the first board remembers anything, so any other may lose power in between. The messages travel as an
-// OldCopyCheckReply with Probe and Force, which earlier releases ignore. They are addressed by ID alone, and have:
+// The requester begins a round every two heartbeats. The leader derives each step from its configuration, so it
+// remembers no round, and only the requester must keep its power. Here 3' replaces 3:
 //
-//	Round         which of the four it is
-//	Offset        the first board's nonce
-//	Index, Last   the IDs of the board to replace, and of the first board
-//	Term, Commit  the leader's term and the index of its configuration, when it sent the invite
-//	Stamp         the leader's time then
-//	LogTerm       a Reason
-//	Full          the board that offers itself may have been a member
-//	Reject        the result is final
-const (
-	replaceRequest = 1 + iota
-	replaceInvite
-	replaceOffer
-	replaceResult
-)
-
-// replacementTime is after how long the first board gives up.
-const replacementTime = 60_000_000_000
-
-// A replacement is the command that this board carries out, and what it knows for the commands of others.
+//	the leader finds                    its step     voters   learners  result
+//	3 was heard lately                  none         1 2 3              SameID
+//	3 has been silent                   remove 3     1 2                ChangePending
+//	no member has the ID                add 3'       1 2      3'        ChangePending
+//	3' is a learner, and lags           none         1 2      3'        the core's refusal to promote it
+//	3' is a learner, and has caught up  promote 3'   1 2 3'             ChangePending
+//	3' is a voter                       none         1 2 3'             OK
 type replacement struct {
-	id            raft.ID // 0: there is none
-	tag           uint32
-	reason        Reason // why it is not done yet
-	nonce         uint64
-	sendAt, until raft.Instant
-	untouched     raft.ID // of a command that was done without a change, until the shell has said so
+	// The requester's command.
+	newcomer            raft.ID // 0: there is no command
+	tag                 uint32
+	reason              Reason // why the command is not done yet
+	nonce               uint64
+	nextRoundAt, endsAt raft.Instant
+	untouched           raft.ID // a newcomer that was a voter already, until the shell has said so
 
-	self    raft.Identity                 // of [Node.StandBy]
-	isNew   bool                          // it has joined since its start, and knows of no committed configuration with itself
-	heardAt [raft.MaxMembers]raft.Instant // by slot; while the node does not lead, that is always now
-	next    raft.Configuration
+	// The newcomer's state.
+	self  raft.Identity // set by [Node.StandBy]
+	isNew bool          // it has joined since its start, and knows of no committed configuration with itself
+
+	// The leader's state.
+	heardAt [raft.MaxMembers]raft.Instant // by slot
+	next    raft.Configuration            // scratch: too large for the stack
 }
+
+// replacementTimeout is after how many nanoseconds the requester gives up.
+const replacementTimeout = 60_000_000_000
 
 // StandBy tells a node whose store may be empty which member's place it has, so that [Node.Replace] can reach it. The
 // link must deliver the frames for that ID.
@@ -54,9 +49,9 @@ func (n *Node) StandBy(cluster uint64, id raft.ID) {
 	n.replacement.self = raft.Identity{Cluster: cluster, Self: raft.Member{ID: id}}
 }
 
-// Replace makes the board with an ID a voter, in place of any member with that ID. The board must be erased and have called
-// [Node.StandBy], or have joined. It gets a new incarnation, and votes only once it has caught up. Any node takes the
-// request, also that board's, if the leader's ID is at most [raft.MaxMembers].
+// Replace makes the board with an ID a voter, in place of any member with that ID. The board must be erased and have
+// called [Node.StandBy], or have joined. It gets a new incarnation, and votes only once it has caught up. Any node
+// takes the request, also that board's, if the leader's ID is at most [raft.MaxMembers].
 //
 // The answer is Done when the board is a voter, and Unknown with a reason after a minute. Repeating the request
 // continues it, and leaves a running voter alone. If the board restarts, and the leader that was adding it fails
@@ -69,27 +64,221 @@ func (n *Node) Replace(tag uint32, id raft.ID) {
 		n.refuse(tag, Reason(raft.EmptyStore))
 	default:
 		n.endReplacement(Unknown) // An earlier one may have had the wrong ID.
-		r.id, r.tag, r.reason, r.nonce = id, tag, NoAnswer, uint64(n.deps.Clock.Jitter(1<<63))
-		r.sendAt, r.until = 0, n.deps.Clock.Now()+replacementTime
+		r.newcomer, r.tag, r.reason, r.nonce = id, tag, NoAnswer, uint64(n.deps.Clock.Jitter(1<<63))
+		r.nextRoundAt, r.endsAt = 0, n.deps.Clock.Now()+replacementTimeout
 	}
 }
 
+// knownIdentity returns the stored identity, or else the one that the board stands by for.
+//
 //go:noinline
 func (n *Node) knownIdentity() *raft.Identity {
-	if n.deps.Store.Stored(&n.stored); n.stored.Identity.Self.ID != 0 {
+	n.deps.Store.Stored(&n.stored)
+	if n.stored.Identity.Self.ID != 0 {
 		return &n.stored.Identity
 	}
 	return &n.replacement.self
 }
 
+// endReplacement answers the requester's command, if there is one.
 func (n *Node) endReplacement(outcome Outcome) {
-	if r := &n.replacement; r.id != 0 {
-		r.id, n.answer = 0, Answer{Tag: r.tag, Outcome: outcome, Reason: r.reason}
+	if r := &n.replacement; r.newcomer != 0 {
+		r.newcomer = 0
+		n.answer = Answer{Tag: r.tag, Outcome: outcome, Reason: r.reason}
 		n.deps.Client.Answered(&n.answer)
 	}
 }
 
-// noteStanding keeps up what offers are judged by.
+// requestReplacement begins a round if one is due, and returns when the next is due. An erased board knows no leader,
+// and a learner perhaps a former one. So all IDs are asked.
+//
+//go:noinline
+func (n *Node) requestReplacement(now raft.Instant) raft.Instant {
+	r := &n.replacement
+	if now >= r.endsAt {
+		n.endReplacement(Unknown)
+	}
+	if r.newcomer == 0 {
+		return Never
+	}
+	if now >= r.nextRoundAt {
+		r.nextRoundAt = now + 2*raft.Instant(n.settings.Heartbeat)
+		// If this board has all three roles, its request to itself can end the command.
+		for id := raft.ID(1); id <= raft.MaxMembers && r.newcomer != 0; id++ {
+			n.sendRequest(id)
+		}
+		if leader := n.driver.Node().Leader().ID; leader > raft.MaxMembers && r.newcomer != 0 {
+			n.sendRequest(leader)
+		}
+	}
+	return r.nextRoundAt
+}
+
+//go:noinline
+func (n *Node) sendRequest(to raft.ID) {
+	var m replacementMessage
+	m.kind = replaceRequest
+	m.requester, m.newcomer, m.nonce = n.knownIdentity().Self.ID, n.replacement.newcomer, n.replacement.nonce
+	n.passOn(&m, to)
+}
+
+// receiveReplacement handles the message in n.frame. It is addressed by ID alone, because the other boards do not know
+// the newcomer's incarnation.
+//
+//go:noinline
+func (n *Node) receiveReplacement() {
+	received, self := &n.frame.Message, n.knownIdentity()
+	if received.Cluster != self.Cluster || received.To.ID != self.Self.ID {
+		return
+	}
+	var m replacementMessage
+	m.decode(received)
+	n.passOn(&m, n.advanceRound(&m))
+}
+
+// passOn sends a message to a board, or to none for 0. A message to this board itself is handled at once.
+//
+//go:noinline
+func (n *Node) passOn(m *replacementMessage, to raft.ID) {
+	for to != 0 {
+		self := n.knownIdentity()
+		if to != self.Self.ID {
+			m.encode(&n.frame.Message)
+			n.sendAs(self, raft.Member{ID: to})
+			return
+		}
+		m.sender = self.Self
+		to = n.advanceRound(m)
+	}
+}
+
+// advanceRound turns a message into the next one of its round. It returns the receiver, or 0 if the round ends here.
+//
+// An offer counts only in the term and the configuration of its invite. Otherwise a late offer of 3' could remove the
+// board that has replaced 3' since.
+//
+//go:noinline
+func (n *Node) advanceRound(m *replacementMessage) raft.ID {
+	term, leads := n.Leads()
+	members, index := n.driver.Node().Configuration()
+	switch {
+	case m.kind == replaceRequest && leads:
+		m.kind = replaceInvite
+		m.leaderTerm, m.configurationIndex, m.leaderTime = term, index, n.deps.Clock.Now()
+		return m.newcomer
+	case m.kind == replaceInvite:
+		n.joinIfErased(m.leaderTime)
+		m.kind = replaceOffer
+		m.reason, m.wasUsed = n.reason(), n.mayHaveBeenMember()
+		return m.sender.ID
+	case m.kind == replaceOffer && leads && m.leaderTerm == term && m.configurationIndex == index:
+		m.kind = replaceResult
+		m.reason, m.isRefused = n.takeOffer(m)
+		return m.requester
+	case m.kind == replaceResult && m.nonce == n.replacement.nonce:
+		n.takeResult(m, members)
+	}
+	return 0
+}
+
+// joinIfErased gives an erased newcomer a new incarnation, and stores it. The two clocks make the incarnation differ
+// even if the board draws the same numbers after each start.
+func (n *Node) joinIfErased(leaderTime raft.Instant) {
+	if n.reason() != Reason(raft.EmptyStore) {
+		return
+	}
+	const foundersMax = 0xff // Incarnations that people choose stay below.
+	self := &n.replacement.self
+	drawn := uint32(n.deps.Clock.Jitter(1<<32)) + uint32(leaderTime) + uint32(n.deps.Clock.Now())
+	self.Self.Incarnation = max(drawn, foundersMax+1)
+	if n.pending.until != 0 && n.pending.bootstrap { // The cluster exists, since it has a leader.
+		n.refusePending(ClusterExists)
+	}
+	n.Join(self) // If that fails, the offer says why the board does not run.
+}
+
+// mayHaveBeenMember reports whether the newcomer has entries or voters from an earlier membership. A new board can have
+// both without being a member, if the leader that added it has failed.
+func (n *Node) mayHaveBeenMember() bool {
+	core := n.driver.Node()
+	members, _ := core.Configuration()
+	return !n.replacement.isNew && (core.Last() != 0 || members.Voters != 0)
+}
+
+// takeOffer has the leader take the next step. It returns OK, or why the newcomer is no voter yet.
+func (n *Node) takeOffer(offer *replacementMessage) (reason Reason, isRefused bool) {
+	if offer.reason != OK {
+		return offer.reason, offer.reason == StoreOutdated // Any other reason may pass, if only with a restart.
+	}
+	core, next := n.driver.Node(), &n.replacement.next
+	present, index := core.Configuration()
+	if index > core.Commit() || present.Outgoing != 0 {
+		return Reason(raft.ChangePending), false
+	}
+	*next = *present
+	reason = nextStep(next, offer.sender, offer.wasUsed, n.heardLately())
+	if reason == Reason(raft.ChangePending) {
+		if _, refusal := n.driver.Change(next); refusal.Code != raft.OK {
+			reason = Reason(refusal.Code)
+		}
+		n.applyAndAnswer()
+	}
+	return reason, reason == NotErased || reason == Reason(raft.NoSlot)
+}
+
+// nextStep changes a configuration by one step towards making the newcomer a voter, and returns ChangePending. If there
+// is no step to take, it returns OK for a voter, or else the obstacle.
+func nextStep(c *raft.Configuration, newcomer raft.Member, wasUsed bool, heard raft.MemberSet) Reason {
+	own := c.Find(newcomer)  // the newcomer's slot, if it has one
+	old := raft.MemberSet(0) // the slots of other incarnations with its ID
+	free := -1
+	for slot := range c.Members {
+		if c.AllMembers()>>slot&1 == 0 {
+			free = slot
+		} else if c.Members[slot].ID == newcomer.ID {
+			old |= 1 << slot &^ own
+		}
+	}
+	switch {
+	case own&c.Voters != 0:
+		return OK
+	case own == 0 && wasUsed:
+		return NotErased
+	case old&heard != 0: // Two boards have this ID, or the old one has only just gone.
+		return SameID
+	case old != 0: // Remove the old member first, since all slots may be in use.
+		c.Voters, c.Learners = c.Voters&^old, c.Learners&^old
+	case own != 0: // Promote the newcomer. The core refuses that until it has caught up.
+		c.Voters, c.Learners = c.Voters|own, c.Learners&^own
+	case free < 0:
+		return Reason(raft.NoSlot)
+	default: // Add the newcomer as a learner.
+		c.Members[free], c.Learners = newcomer, c.Learners|1<<free
+	}
+	return Reason(raft.ChangePending)
+}
+
+// takeResult has the requester end its command, or note why the command needs another round.
+func (n *Node) takeResult(result *replacementMessage, members *raft.Configuration) {
+	r, self := &n.replacement, n.knownIdentity().Self
+	isFirstResult := r.reason == NoAnswer
+	r.reason = result.reason
+	if r.reason == OK && r.newcomer == self.ID && members.Find(self) == 0 {
+		r.reason = SameID // The voter is another board, unless this one lags.
+	}
+	switch {
+	case r.reason == OK:
+		if isFirstResult {
+			r.untouched = r.newcomer
+		}
+		n.endReplacement(Done)
+	case result.isRefused:
+		n.endReplacement(Refused)
+	}
+}
+
+// noteStanding updates isNew and heardAt. Only a leader hears from all members, so any other node counts them all as
+// heard. Once elected, it then waits for a whole election timeout before it takes a member for silent.
 //
 //go:noinline
 func (n *Node) noteStanding(now raft.Instant) {
@@ -120,165 +309,4 @@ func (n *Node) heardLately() (members raft.MemberSet) {
 		}
 	}
 	return members
-}
-
-// requestReplacement begins a round if one is due, and returns its next deadline. An erased board knows no leader,
-// and a learner perhaps a former one. So all IDs are asked.
-//
-//go:noinline
-func (n *Node) requestReplacement(now raft.Instant) raft.Instant {
-	r := &n.replacement
-	if now >= r.until {
-		n.endReplacement(Unknown)
-	}
-	if r.id == 0 {
-		return Never
-	}
-	if now >= r.sendAt {
-		r.sendAt = now + 2*raft.Instant(n.settings.Heartbeat)
-		for id := raft.ID(1); id <= raft.MaxMembers && r.id != 0; id++ {
-			n.sendRequest(id)
-		}
-		if leader := n.driver.Node().Leader().ID; leader > raft.MaxMembers && r.id != 0 {
-			n.sendRequest(leader)
-		}
-	}
-	return r.sendAt
-}
-
-//go:noinline
-func (n *Node) sendRequest(to raft.ID) {
-	r, m := &n.replacement, &n.frame.Message
-	*m = raft.Message{}
-	m.Kind, m.Probe, m.Force = wire.OldCopyCheckReply, true, true
-	m.Round, m.Offset, m.Index, m.Last = replaceRequest, r.nonce, raft.Index(r.id), raft.Index(n.knownIdentity().Self.ID)
-	n.passOn(to)
-}
-
-// receiveReplacement takes in the decoded message.
-func (n *Node) receiveReplacement() {
-	if m, self := &n.frame.Message, n.knownIdentity(); m.Cluster == self.Cluster && m.To.ID == self.Self.ID {
-		n.passOn(n.answerReplacement())
-	}
-}
-
-// passOn sends the message to a board, or to none for 0. This board may have several parts in a round.
-//
-//go:noinline
-func (n *Node) passOn(to raft.ID) {
-	for ; to != 0; to = n.answerReplacement() {
-		self := n.knownIdentity()
-		if n.frame.Message.From = self.Self; to != self.Self.ID {
-			n.sendAs(self, raft.Member{ID: to})
-			return
-		}
-	}
-}
-
-// answerReplacement turns the message into the next of its round, and returns whom that is for.
-//
-//go:noinline
-func (n *Node) answerReplacement() raft.ID {
-	r, m := &n.replacement, &n.frame.Message
-	term, leads := n.Leads()
-	members, index := n.driver.Node().Configuration()
-	kind := m.Round
-	switch m.Round++; {
-	case kind == replaceRequest && leads:
-		m.Term, m.Commit, m.Stamp = term, index, n.deps.Clock.Now()
-		return raft.ID(m.Index)
-	case kind == replaceInvite:
-		n.offerSelf()
-		return m.From.ID
-	case kind == replaceOffer && leads && m.Term == term && m.Commit == index: // A late offer could oust a later board.
-		n.takeOffer()
-		return raft.ID(m.Last)
-	case kind == replaceResult && m.Offset == r.nonce:
-		isFirst := r.reason == NoAnswer
-		r.reason = Reason(m.LogTerm)
-		if self := n.knownIdentity().Self; r.reason == OK && r.id == self.ID && members.Find(self) == 0 {
-			r.reason = SameID // The voter is another board, unless this one lags.
-		}
-		if r.reason == OK && isFirst {
-			r.untouched = r.id
-		}
-		if r.reason == OK {
-			n.endReplacement(Done)
-		} else if m.Reject {
-			n.endReplacement(Refused)
-		}
-	}
-	return 0
-}
-
-// offerSelf says who this board is. An erased one first becomes somebody new. The two clocks make that differ even
-// if the board draws the same numbers after each start.
-func (n *Node) offerSelf() {
-	m, self := &n.frame.Message, &n.replacement.self
-	if n.reason() == Reason(raft.EmptyStore) {
-		const foundersMax = 0xff // Incarnations that people choose stay below.
-		drawn := uint32(n.deps.Clock.Jitter(1<<32)) + uint32(m.Stamp) + uint32(n.deps.Clock.Now())
-		self.Self.Incarnation = max(drawn, foundersMax+1)
-		if n.pending.until != 0 && n.pending.bootstrap { // The cluster exists, since it has a leader.
-			n.refusePending(ClusterExists)
-		}
-		n.Join(self) // The offer has any refusal.
-	}
-	// A new board can have entries without being a member, if the leader that added it has failed.
-	core := n.driver.Node()
-	own, _ := core.Configuration()
-	m.LogTerm, m.Full = raft.Term(n.reason()), !n.replacement.isNew && (core.Last() != 0 || own.Voters != 0)
-}
-
-// takeOffer has the leader take the next step, and puts the result into the message.
-func (n *Node) takeOffer() {
-	m, core, next := &n.frame.Message, n.driver.Node(), &n.replacement.next
-	present, index := core.Configuration()
-	reason := Reason(m.LogTerm)
-	switch *next = *present; {
-	case reason != OK:
-		m.Reject = reason == StoreOutdated // Any other reason may pass, if only with a restart.
-	case index > core.Commit() || present.Outgoing != 0:
-		reason = Reason(raft.ChangePending)
-	default:
-		reason = nextStep(next, m.From, m.Full, n.heardLately())
-		if reason == Reason(raft.ChangePending) {
-			if _, refusal := n.driver.Change(next); refusal.Code != raft.OK {
-				reason = Reason(refusal.Code)
-			}
-			n.applyAndAnswer()
-		}
-		m.Reject = reason == NotErased || reason == Reason(raft.NoSlot)
-	}
-	m.LogTerm = raft.Term(reason)
-}
-
-// nextStep changes a configuration by one step towards a board's being a voter, and returns ChangePending. Otherwise it
-// returns OK if the board is one, or why it must wait. The old member goes first, since all slots may be in use.
-func nextStep(c *raft.Configuration, board raft.Member, isUsed bool, heard raft.MemberSet) Reason {
-	own, old, free := c.Find(board), raft.MemberSet(0), -1
-	for slot := range c.Members {
-		if c.AllMembers()>>slot&1 == 0 {
-			free = slot
-		} else if c.Members[slot].ID == board.ID {
-			old |= 1 << slot &^ own
-		}
-	}
-	switch {
-	case own&c.Voters != 0:
-		return OK
-	case own == 0 && isUsed:
-		return NotErased
-	case old&heard != 0: // Two boards have this ID, or the old one has only just gone.
-		return SameID
-	case old != 0:
-		c.Voters, c.Learners = c.Voters&^old, c.Learners&^old
-	case own != 0:
-		c.Voters, c.Learners = c.Voters|own, c.Learners&^own
-	case free < 0:
-		return Reason(raft.NoSlot)
-	default:
-		c.Members[free], c.Learners = board, c.Learners|1<<free
-	}
-	return Reason(raft.ChangePending)
 }
