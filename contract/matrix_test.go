@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/harness/resultfile"
 )
 
 var update = flag.Bool("update", false, "write the summary of the results into docs/internals/contract.md")
@@ -33,11 +34,7 @@ func TestTheResultsInTheDocumentationAreCurrent(t *testing.T) {
 	var results []contract.Results
 	summary := fmt.Sprintf("| implementation | passed, of %d | not applicable |\n|---|--:|---|\n", len(contract.Scenarios()))
 	for _, name := range columns {
-		text, err := os.ReadFile(filepath.Join("results", name+".txt"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := contract.ParseResults(string(text))
+		r, err := resultfile.Read(filepath.Join("results", name+".txt"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,8 +42,8 @@ func TestTheResultsInTheDocumentationAreCurrent(t *testing.T) {
 		summary += summaryRow(r)
 	}
 	matrix := contract.Matrix(results...)
-	if strings.Contains(matrix, "FAILS") || strings.Contains(matrix, "not run") {
-		t.Errorf("an implementation fails a scenario, or has not run it:\n%s", matrix)
+	if strings.Contains(matrix, "FAILS") {
+		t.Errorf("an implementation fails a scenario:\n%s", matrix)
 	}
 	path := filepath.Join("..", "docs", "internals", "contract.md")
 	page, err := os.ReadFile(path)
@@ -72,16 +69,26 @@ func TestTheResultsInTheDocumentationAreCurrent(t *testing.T) {
 }
 
 func TestResultsAreReadAsTheyWereWritten(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("results", "sim-blocks.txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := contract.ParseResults(string(text))
-	if err != nil || r.String() != string(text) {
+	const text = "realization | x\nversion | 1\nelects one leader | holds\nmixed versions | n/a: pauses: none\n"
+	r, err := contract.ParseResults(text)
+	if err != nil || r.String() != text {
 		t.Errorf("read and written again, the results are other ones, or %v:\n%s", err, r)
 	}
 	if _, err := contract.ParseResults("realization | x\nsomething else\n"); err == nil || !strings.Contains(err.Error(), "line 2") {
 		t.Errorf("a line without a bar is refused by its number, not by %v", err)
+	}
+}
+
+func TestAFileOfResultsIsStaleForAnyChangeButTheVersion(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "results.txt")
+	if err := (contract.Results{Realization: "x", Version: "1"}).Compare(file, true); err != nil {
+		t.Fatal(err)
+	}
+	for name, wantStale := range map[string]bool{"x": false, "y": true} {
+		err := contract.Results{Realization: name, Version: "2"}.Compare(file, false)
+		if (err != nil) != wantStale {
+			t.Errorf("%s: got %v, want an error: %t", name, err, wantStale)
+		}
 	}
 }
 

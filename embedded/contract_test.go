@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/embedded/lockstep"
+	"github.com/driftless-raft/driftless/internal/harness/resultfile"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -73,7 +74,8 @@ func TestTheContractHolds(t *testing.T) {
 			if seed != 1 {
 				return
 			}
-			if err := results.Compare(filepath.Join("..", "contract", "results", "embedded-blocks.txt"), *update); err != nil {
+			file := filepath.Join("..", "contract", "results", "embedded-blocks.txt")
+			if err := resultfile.Compare(results, file, *update); err != nil {
 				t.Error(err)
 			}
 		})
@@ -82,7 +84,8 @@ func TestTheContractHolds(t *testing.T) {
 
 func TestTheContractHoldsForBoardsWithFlashes(t *testing.T) {
 	results := contract.Run(t, runner{seed: 1, flash: true, boards: map[int]*board{}})
-	if err := results.Compare(filepath.Join("..", "contract", "results", "embedded-flash.txt"), *update); err != nil {
+	file := filepath.Join("..", "contract", "results", "embedded-flash.txt")
+	if err := resultfile.Compare(results, file, *update); err != nil {
 		t.Error(err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/resultfile"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
 )
@@ -229,7 +230,8 @@ var update = flag.Bool("update", false, "write what the contract's scenarios com
 
 func compareResults(t *testing.T, results contract.Results, name string) {
 	t.Helper()
-	if err := results.Compare(filepath.Join("..", "contract", "results", name+".txt"), *update); err != nil {
+	file := filepath.Join("..", "contract", "results", name+".txt")
+	if err := resultfile.Compare(results, file, *update); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/harness/resultfile"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/sim/internal/options"
 	"github.com/driftless-raft/driftless/sim/internal/scenarios"
@@ -29,7 +30,7 @@ func TestTheContractHolds(t *testing.T) {
 				results := contract.Run(t, scenarios.Runner{Store: store, Seed: seed, Blind: *contractBlind})
 				if seed == 1 {
 					file := filepath.Join("..", "contract", "results", "sim-"+store.String()+".txt")
-					if err := results.Compare(file, *update); err != nil {
+					if err := resultfile.Compare(results, file, *update); err != nil {
 						t.Error(err)
 					}
 				}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/contract"
+	"github.com/driftless-raft/driftless/internal/harness/resultfile"
 )
 
 var update = flag.Bool("update", false, "write what the scenarios come to into contract/results")
@@ -20,7 +21,8 @@ func TestEtcdRaftKeepsTheContract(t *testing.T) {
 			if seed != 1 {
 				return
 			}
-			if err := results.Compare(filepath.Join("..", "..", "contract", "results", "etcd-raft.txt"), *update); err != nil {
+			file := filepath.Join("..", "..", "contract", "results", "etcd-raft.txt")
+			if err := resultfile.Compare(results, file, *update); err != nil {
 				t.Error(err)
 			}
 		})

@@ -20,6 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/embedded/emulator"
 	"github.com/driftless-raft/driftless/embedded/emulator/emulatortest"
 	"github.com/driftless-raft/driftless/embedded/lockstep"
+	"github.com/driftless-raft/driftless/internal/harness/resultfile"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/trace"
 )
@@ -144,7 +145,8 @@ func TestTheContractHolds(t *testing.T) {
 		if *board != measuredBoard {
 			return // the results of one kind of board are committed
 		}
-		if err := results.Compare(filepath.Join("..", "..", "contract", "results", "boards.txt"), *update); err != nil {
+		file := filepath.Join("..", "..", "contract", "results", "boards.txt")
+		if err := resultfile.Compare(results, file, *update); err != nil {
 			t.Error(err)
 		}
 	case "few":
