@@ -37,7 +37,10 @@ type replacement struct {
 
 	// The leader's state.
 	heardAt [raft.MaxMembers]raft.Instant // by slot
-	next    raft.Configuration            // scratch: too large for the stack
+
+	// Scratch variables that are too large for the stack.
+	next    raft.Configuration
+	message replacementMessage
 }
 
 // replacementTimeout is after how many nanoseconds the requester gives up.
@@ -116,24 +119,23 @@ func (n *Node) requestReplacement(now raft.Instant) raft.Instant {
 
 //go:noinline
 func (n *Node) sendRequest(to raft.ID) {
-	var m replacementMessage
+	m := &n.replacement.message
+	*m = replacementMessage{}
 	m.kind = replaceRequest
 	m.requester, m.newcomer, m.nonce = n.knownIdentity().Self.ID, n.replacement.newcomer, n.replacement.nonce
-	n.passOn(&m, to)
+	n.passOn(m, to)
 }
 
 // receiveReplacement handles the message in n.frame. It is addressed by ID alone, because the other boards do not know
 // the newcomer's incarnation.
-//
-//go:noinline
 func (n *Node) receiveReplacement() {
 	received, self := &n.frame.Message, n.knownIdentity()
 	if received.Cluster != self.Cluster || received.To.ID != self.Self.ID {
 		return
 	}
-	var m replacementMessage
+	m := &n.replacement.message
 	m.decode(received)
-	n.passOn(&m, n.advanceRound(&m))
+	n.passOn(m, n.advanceRound(m))
 }
 
 // passOn sends a message to a board, or to none for 0. A message to this board itself is handled at once.
