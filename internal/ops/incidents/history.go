@@ -71,8 +71,9 @@ type server struct {
 
 func (s *server) own(kind recording.Kind) spans { return s.signs[signKey{kind, 0}] }
 
-// longTransfers returns when a transfer of leadership has kept writes out for longer than clients' retries hide.
-func (s *server) longTransfers() spans { return s.own(recording.Transferring).atLeast(2 * blur) }
+// longTransfers returns when a transfer of leadership has kept writes out for as long as the shortest outage. Clients
+// double their pauses, so they may wait twice as long as they were refused.
+func (s *server) longTransfers() spans { return s.own(recording.Transferring).atLeast(blur) }
 
 // A History is what the servers of one cluster have recorded.
 type History struct {

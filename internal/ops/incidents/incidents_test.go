@@ -350,6 +350,10 @@ var scenes = map[string]struct {
 		},
 		want: "5: a fault for 4.0 s that did not stop writes. The disk of server 2 was full.",
 	},
+	"a transfer during which clients back off": {
+		play: func(s *scene) { s.steady([]recording.Sign{{Kind: recording.Transferring, From: 5000, To: 5200}}) },
+		want: "5: writes were refused for 200 ms. The cause is unknown.",
+	},
 	"a quick transfer, and one that hangs": {
 		play: func(s *scene) {
 			s.steady([]recording.Sign{{Kind: recording.Transferring, From: 1000, To: 1040}, sign(recording.Transferring, 0, 5, 7)})
