@@ -73,7 +73,7 @@ func (r *reader) metadata() {
 		switch {
 		case registers && strings.HasSuffix(service, "Server"):
 			r.to.Add("service "+strings.TrimSuffix(service, "Server"), "")
-		case name == "ValueFromIncomingContext":
+		case name == "ValueFromIncomingContext" && !strings.HasPrefix(r.text(arguments[1]), ":"): // not HTTP/2's own
 			r.to.Add("request metadata "+r.text(arguments[1]), "")
 		case name == "New" && len(arguments)%2 == 0: // An error of package apierror has pairs after its message.
 			for i := 2; i < len(arguments); i += 2 {

@@ -120,6 +120,11 @@ func (r *reader) choice(condition ast.Expr, body ast.Node, prefixes map[types.Ob
 	})
 	if method != "" && path != "" {
 		r.route(method+" "+path, body)
+		for object, function := range r.functions {
+			if object.Name() == "respondError" { // It answers with the error that any route returns.
+				r.route(method+" "+path, function)
+			}
+		}
 	}
 }
 
