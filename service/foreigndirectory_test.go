@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/service/internal/hosted"
 	"github.com/driftless-raft/driftless/service/internal/poll"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -19,7 +21,10 @@ func unmarkedDirectory(t *testing.T, commands []string) string {
 	t.Helper()
 	directory, self := t.TempDir(), raft.Member{ID: 1, Incarnation: 1}
 	// With a short election timeout a slow flush counts as a stalled disk, and the server takes a snapshot.
-	s, err := server.New(&server.Config{Directory: directory}, kv.New(1))
+	// Like a machine of 0.6.0, the store takes no snapshot of its first state.
+	described := hosted.NewCustom(kv.New(1)).Described()
+	described.Kind = hosting.Store
+	s, err := server.New(&server.Config{Directory: directory}, described)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +36,7 @@ func unmarkedDirectory(t *testing.T, commands []string) string {
 		})
 	}
 	for i := 0; i < len(commands) && err == nil; i++ {
-		_, err = s.Propose(t.Context(), []byte(commands[i]))
+		_, err = hosting.ServerOf(s).Propose(t.Context(), []byte(commands[i]), 0)
 	}
 	if err := errors.Join(err, s.Close(t.Context()), os.Remove(filepath.Join(directory, "package"))); err != nil {
 		t.Fatal(err)

@@ -84,7 +84,7 @@ func TestAForwardedRequestEndsWhenTheLeaderLosesItsPower(t *testing.T) {
 	defer s.Stop()
 	api.RegisterClusterServer(s, failingServer{cutPower: cutPower})
 	go func() { _ = s.Serve(poweredListener{listener, powerOff}) }()
-	m := forwarding.BareConnections(nil)
+	m := forwarding.BareConnections(nil, clientconn.Options(environment.Environment{}.Dial)...)
 	defer m.Close()
 	connection, err := m.At(listener.Addr().String())
 	if err != nil {
@@ -129,7 +129,7 @@ func TestASilentMemberIsGivenUpWhileThereIsTimeToTryAnother(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	m := forwarding.BareConnections(nil)
+	m := forwarding.BareConnections(nil, clientconn.Options(environment.Environment{}.Dial)...)
 	defer m.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
