@@ -89,11 +89,17 @@ func (s *statusReporter) Status(ctx context.Context, r *api.StatusRequest) (*api
 	return response, nil
 }
 
-// askProgram puts the sentences of [Config.Warnings] on the list of problems.
+// askProgram puts the sentences of [Config.Warnings] on the list of problems. Each is known by its position, since one
+// with a changing figure would otherwise be logged with each status.
 func (s *statusReporter) askProgram() {
-	if s.config.Warnings != nil {
-		s.problems.ReplaceTexts(problems.Reported, s.config.Warnings())
+	if s.config.Warnings == nil {
+		return
 	}
+	var reported []problems.Problem
+	for i, sentence := range s.config.Warnings() {
+		reported = append(reported, problems.Problem{Subject: strconv.Itoa(i), Facts: []any{sentence}})
+	}
+	s.problems.Replace(problems.Reported, reported...)
 }
 
 // sharedSettings returns the settings by which the cluster would behave differently under another leader. Every client may

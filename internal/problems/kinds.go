@@ -95,8 +95,9 @@ var (
 var (
 	LostFile = add(Kind{
 		Name: "lost-file", Text: "a file {file} of its directory was removed, so it can't start again",
-		Remedy: "Back up now. Then stop it, start it with an empty directory, and run 'driftless cluster replace'. " +
-			"Do that for one server at a time.",
+		Remedy: "Back up now. Copy a missing file 'package' from another server. Otherwise stop the server, " +
+			"start it with an empty directory, and run 'driftless cluster replace', for one server at a time. " +
+			"If it is the only voter, restore the backup instead.",
 		Event: "the files of the log were removed", LogLevel: slog.LevelError, Attributes: []string{"directory", "file"},
 	})
 	FullLog = add(Kind{

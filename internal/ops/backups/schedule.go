@@ -195,7 +195,6 @@ func (c *Config) isInCharge(ctx context.Context, own *api.StatusResponse) bool {
 	})
 }
 
-// remember notes what the destination holds.
 // vanishedTime is for how long the loss of all backups is a problem. The operator may have deleted them on purpose.
 const vanishedTime = 24 * time.Hour
 
@@ -212,6 +211,7 @@ func (s *Schedule) checkMounted(files []file) {
 	}
 }
 
+// remember notes what the destination holds.
 func (s *Schedule) remember(files []file) {
 	s.known, s.listed = files, time.Now()
 	newest, name := int64(0), ""

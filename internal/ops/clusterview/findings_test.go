@@ -409,6 +409,9 @@ func TestAdviceFollowsFromTheProblem(t *testing.T) {
 		want   string
 	}{
 		"a refusal": {func(answers) {}, "Server 3 refuses to tell its status. Such a server runs."},
+		"a refusal by a server that the leader misses": {func(all answers) {
+			all[1].Members[2].Heard = new(false)
+		}, "no contact with the leader"},
 		"a moved peer": {func(all answers) {
 			all.breakLink(1, 2)
 			all[2].Address = "elsewhere:1"

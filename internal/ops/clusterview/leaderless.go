@@ -31,7 +31,10 @@ func checkLeader(c *Status) []Finding {
 	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved() || checkWritable(c) != nil:
 		return nil
 	case len(c.idsOf(func(s *Server) bool { return s.State == Refusing })) > 0 && quorum.Spare() >= 0:
-		return []Finding{{Level: Failing, Text: "No server that tells its status knows a leader."}}
+		return []Finding{{
+			Level: Failing, Text: "No server that tells its status knows a leader.",
+			Advice: "Start each silent server. Check the certificates of each server that refuses.",
+		}}
 	case c.from.Alone:
 		return []Finding{{
 			Level: Failing, Text: "This server knows no leader.",

@@ -179,8 +179,12 @@ func (c *Status) member(m *api.Member) Server {
 		one.Problem = fmt.Sprintf("another server is there: server %d of cluster %s",
 			there.Answer.GetId(), wording.ClusterName(there.Answer.GetCluster()))
 	}
-	if one.State = c.stateOf(m, one.Answer); isRefusing && one.State != Stalled {
+	one.State = c.stateOf(m, one.Answer)
+	if isRefusing && one.State != Stalled {
 		one.State = Refusing
+		if m.Heard != nil && !m.GetHeard() { // It runs, but the leader can't count on it.
+			one.State = CutOff
+		}
 	}
 	return one
 }

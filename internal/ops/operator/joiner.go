@@ -10,8 +10,12 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/formation"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -107,6 +111,8 @@ func (j *Joiner) checkJoin(ctx context.Context) (*api.JoinRequest, error) {
 // joinWithRetry returns once the server is a member: it already was, an operator has bootstrapped it or had it replace
 // a member, or it has joined under a free ID.
 func (j *Joiner) joinWithRetry(ctx context.Context) error {
+	list := hosting.ServerOf(j.Service.Server()).Problems()
+	defer list.Clear(problems.NoJoin, "")
 	for lastError := ""; ; {
 		wanted, err := j.joinRequest(ctx)
 		if err == nil && wanted.GetThrough() == "" {
@@ -119,6 +125,9 @@ func (j *Joiner) joinWithRetry(ctx context.Context) error {
 		}
 		if err == nil {
 			return nil
+		}
+		if reason, _ := errorinfo.Reason(err); reason == protocol.BadMembers {
+			list.Set(problems.NoJoin, "", err)
 		}
 		if ctx.Err() == nil && err.Error() != lastError {
 			lastError = err.Error()

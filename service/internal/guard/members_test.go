@@ -83,3 +83,13 @@ func TestAnEmptiedFileIsAProblemUntilItHasRules(t *testing.T) {
 		}
 	})
 }
+
+func TestOtherRulesStayAProblemWhileTheirServerIsSilent(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		g.WriteFile(3, rulesPath, []byte("thief write bank/"))
+		time.Sleep(time.Minute)
+		g.Kill(3)
+		time.Sleep(time.Minute)
+		g.expectProblem(1, problems.OtherRules, true)
+	})
+}

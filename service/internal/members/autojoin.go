@@ -14,9 +14,11 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -45,7 +47,10 @@ const (
 // its members.
 const votersMin = 3
 
-var errNotRestored = errors.New("no cluster was created from Config.Restore")
+var (
+	errNotRestored = errors.New("no cluster was created from Config.Restore")
+	errRefused     = errors.New("this needs an operator")
+)
 
 func newAutoJoin(c *Manager) *autoJoin {
 	a := &autoJoin{
@@ -67,7 +72,7 @@ func (a *autoJoin) run(ctx context.Context) {
 			a.err = cmp.Or(a.server.Wait(), server.ErrClosed) // the context ends after the server
 			return
 		}
-		if err = a.step(ctx, &own); errors.Is(err, firststate.ErrDifferent) {
+		if err = a.step(ctx, &own); errors.Is(err, firststate.ErrDifferent) || errors.Is(err, errRefused) {
 			a.config.Problems.Set(problems.NoJoin, "", err)
 		} else {
 			a.config.Problems.Clear(problems.NoJoin, "")
@@ -199,8 +204,12 @@ func (a *autoJoin) join(ctx context.Context, request *api.JoinRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	if _, err := a.Join(ctx, request); err != nil {
-		return fmt.Errorf("the leader at %s has not added this server yet: %s", request.GetThrough(),
+		missing := fmt.Errorf("the leader at %s has not added this server yet: %s", request.GetThrough(),
 			status.Convert(err).Message())
+		if reason, _ := errorinfo.Reason(err); reason == protocol.BadMembers {
+			return fmt.Errorf("%w (%w)", missing, errRefused)
+		}
+		return missing
 	}
 	return fmt.Errorf("this server was added, and waits for the leader at its address for peers, %s", a.address())
 }

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -48,7 +49,11 @@ func (c *Manager) checkRulesOfNew(ctx context.Context, newMember raft.Member, ad
 	if err != nil || slices.ContainsFunc(status.Members, func(m server.MemberStatus) bool { return m.Member == newMember }) {
 		return apierror.Of(err)
 	}
-	return refuseForRules(c.compareRules(ctx, newMember, address))
+	difference := c.compareRules(ctx, newMember, address)
+	if errors.Is(difference, errRulesUnknown) { // A server may be added before it runs. It is compared again later.
+		return nil
+	}
+	return refuseForRules(difference)
 }
 
 func refuseForRules(difference error) error {
@@ -56,23 +61,31 @@ func refuseForRules(difference error) error {
 		return nil
 	}
 	return apierror.New(protocol.BadMembers, "the new server could open the cluster's data, because "+difference.Error()+
-		": give it the members' file in its setting access")
+		": give it the members' file in its setting access, or try again once a change has reached all servers")
 }
 
 // reportOtherRules keeps the members whose rules differ on the list of problems, until the context ends.
 func (c *Manager) reportOtherRules(ctx context.Context) {
+	var differences map[raft.Member]error
 	for c.config.Guard.HasRules() && poll.Pause(ctx, rulesComparisonInterval) == nil {
 		status, err := c.server.Status(ctx)
 		if err != nil {
 			return
 		}
 		var found []problems.Problem
+		earlier := differences
+		differences = map[raft.Member]error{}
 		for i := range status.Members {
 			m := &status.Members[i]
 			if m.Member == status.Identity.Self {
 				continue
 			}
-			if err := c.compareRules(ctx, m.Member, m.ClientAddress); err != nil {
+			err := c.compareRules(ctx, m.Member, m.ClientAddress)
+			if errors.Is(err, errRulesUnknown) {
+				err = earlier[m.Member]
+			}
+			if err != nil {
+				differences[m.Member] = err
 				found = append(found, problems.Problem{Subject: m.ClientAddress, Facts: []any{m.ID, err}})
 			}
 		}
@@ -80,10 +93,11 @@ func (c *Manager) reportOtherRules(ctx context.Context) {
 	}
 }
 
-// compareRules returns how another server's rules differ from this one's. Silence is no difference, because a server may
-// be added before it runs.
+var errRulesUnknown = errors.New("the server does not tell its rules")
+
+// compareRules returns how another server's rules differ from this one's, or errRulesUnknown if it stays silent.
 func (c *Manager) compareRules(ctx context.Context, other raft.Member, address string) error {
-	var difference error
+	difference := errRulesUnknown
 	return lastingDifference(ctx, func() error {
 		answer := c.briefStatusAt(ctx, address)
 		if raft.ID(answer.GetId()) == other.ID && answer.GetIncarnation() == other.Incarnation {

@@ -35,6 +35,10 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 			fields[flag.Name] = beside
 		case flag.Name == "access" && cli.Exists(beside): // A stray copy must not take the place of the real rules.
 			fields[flag.Name] = beside
+			if cli.Exists(path) {
+				warnings = append(warnings, fmt.Sprintf("access: %s is in force, and not %s in the working directory, "+
+					"which 0.9.0 took: write the whole path", beside, path))
+			}
 		case cli.Exists(path):
 			kept[flag.Name] = true
 		case cli.Exists(beside):

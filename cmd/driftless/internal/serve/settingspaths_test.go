@@ -116,7 +116,8 @@ func TestTheRulesBesideTheSettingsWinOverAStrayCopy(t *testing.T) {
 	want := filepath.Join(filepath.Dir(file), "access.txt")
 	clitest.WriteText(t, want, "")
 	clitest.WriteText(t, "access.txt", "")
-	if got := parseServe(t, "--config", file, "--directory", "d").Access; got != want {
-		t.Errorf("got %s, want %s", got, want)
+	got := parseServe(t, "--config", file, "--directory", "d")
+	if got.Access != want || len(got.warnings) != 1 {
+		t.Errorf("got %s and the warnings %q, want %s and one warning", got.Access, got.warnings, want)
 	}
 }

@@ -67,7 +67,7 @@ func (f *fault) rollBackLog() {
 	if err := errors.Join(err, directory.Close()); err != nil {
 		panic(err)
 	}
-	m.BadData = true
+	m.BadData, m.Spoilt = true, true
 	repair := f.isolate(m)
 	release()
 	f.awaitRefusal(m, server.ErrOldCopy)

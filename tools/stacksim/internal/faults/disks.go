@@ -174,7 +174,7 @@ func (f *fault) damageFile() {
 	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
 	f.Logf(m.Name, "FILE %s %s", name, world.Must(f.spoil(files, filepath.Join(world.Directory, name))))
 	f.checkSalvage(m, intact)
-	m.BadData = true
+	m.BadData, m.Spoilt = true, true
 	release()
 	f.last()
 	f.clients.Volley(m)

@@ -123,7 +123,7 @@ func (f *fault) removeFile() {
 	files := m.Disk.Mount()
 	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
 	f.Logf(m.Name, "FILE %s REMOVED", name)
-	m.BadData = true
+	m.BadData, m.Spoilt = true, true
 	world.Must(0, files.RemoveAll(path.Join(world.Directory, name)))
 	f.clients.AwaitService()
 	time.Sleep(generationTime)

@@ -125,7 +125,7 @@ func (w *wreck) loseLog(m *world.Machine) {
 		}
 	}
 	m.Disk.RollBack(damaged.Copy())
-	m.BadData = true
+	m.BadData, m.Spoilt = true, true
 	w.leave(m, installEmpty, m.Wipe)
 }
 

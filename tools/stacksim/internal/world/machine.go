@@ -55,6 +55,8 @@ type Machine struct {
 	ApplyDelay time.Duration
 	// SlowCalls says how long the next call of some of a custom machine's methods takes.
 	SlowCalls map[string]time.Duration
+	// Spoilt says that a file of this disk was damaged or removed.
+	Spoilt bool
 	// BadData says that the server's data is wrong, so that it may end. Refusals are the errors with which it has.
 	BadData  bool
 	Refusals []error
@@ -142,6 +144,7 @@ func (m *Machine) Wipe() {
 	defer m.Kill()()
 	m.world.Logf(m.Name, "DISK WIPED")
 	m.Disk.Wipe()
+	m.Spoilt = false
 	m.world.disks++
 	m.BadData, m.Refusals, m.Held, m.disk, m.promised = false, nil, false, m.world.disks, promises{}
 }
