@@ -33,7 +33,6 @@ type options struct {
 	Outcomes  bool          `default:"true" negatable:"" help:"Judge by outcomes alone, too; --no-outcomes halves the work."`
 	Jobs      int           `default:"0" help:"Bugs tried at the same time; 0: two, or as many as there are processors."`
 	Explain   string        `placeholder:"NAME" help:"Write a report about the first seed that fails with this bug."`
-	ByOutcome bool          `help:"Let the run of that report continue until a client is harmed."`
 	Simulator string        `placeholder:"NAME" help:"Build the playground's simulator with this bug in it."`
 	Open      bool          `help:"Open that report in a browser."`
 	Output    string        `short:"o" placeholder:"FILE" help:"Where that report or simulator goes; otherwise NAME.html or NAME.wasm."`
@@ -81,7 +80,6 @@ func (o *options) run() int {
 		return exitBroken
 	}
 	defer w.close()
-	w.byOutcome = o.ByOutcome
 	if single != nil {
 		if err := single(w, bugs[0], o.Output); err != nil {
 			fmt.Fprintf(os.Stderr, "bugs: %s: %v\n", bugs[0].name, err)

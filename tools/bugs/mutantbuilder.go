@@ -26,7 +26,6 @@ type mutantBuilder struct {
 	*seeded.Builder
 	directory string // temporary, for all outputs
 	budget    time.Duration
-	byOutcome bool            // for a report
 	known     map[string]bool // the packages that the harness is made of
 
 	unmutated func() (string, error) // the harness without a bug, built once
@@ -102,8 +101,7 @@ func (w *mutantBuilder) explain(b *bug, report string) error {
 	if err := w.compile(mutant, mutant.program, reportPackage); err != nil {
 		return err
 	}
-	command := exec.Command(mutant.program, b.name, cmp.Or(report, b.name+".html"), strconv.FormatUint(b.seed, 10),
-		strconv.FormatBool(w.byOutcome))
+	command := exec.Command(mutant.program, b.name, cmp.Or(report, b.name+".html"), strconv.FormatUint(b.seed, 10))
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
 	return command.Run()
 }
