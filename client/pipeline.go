@@ -226,17 +226,18 @@ func (p *pipeline) monitor(ctx context.Context, over route) {
 			return
 		case <-ticker.C:
 		}
+		if p.retireIf(over.via.watch.replaced.Load() != replaced) {
+			return
+		}
 		timedOut, suspect, slow := p.tick()
 		if slow {
 			p.server.servers.tasks.Go(func() { p.confirmLeader(ctx, over) })
 		}
-		hasBetterRoute := over.via.watch.replaced.Load() != replaced
 		if over.via != over.to {
 			p.server.connection.Connect() // gRPC gives up a connection that is idle for half an hour
-			hasBetterRoute = hasBetterRoute || timedOut || p.server.connection.GetState() == connectivity.Ready
-		}
-		if p.retireIf(hasBetterRoute) {
-			return
+			if p.retireIf(timedOut || p.server.connection.GetState() == connectivity.Ready) {
+				return
+			}
 		}
 		if !suspect {
 			continue
@@ -281,7 +282,8 @@ func (p *pipeline) tick() (timedOut, suspect, slow bool) {
 			suspect = true
 		}
 	}
-	return timedOut, suspect, slow
+	// The answer for a retired pipeline could come over a new connection, while its own is dead.
+	return timedOut, suspect, slow && !p.isRetired
 }
 
 // redirect ends all calls because another server leads. Those that were sent may have taken effect: changes are

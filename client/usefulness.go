@@ -31,6 +31,9 @@ const (
 	uselessLooks  = 8
 	// doublingsMax lets a silence last about as long as gRPC's keepalive does.
 	doublingsMax = 3
+	// hastyDialsMax is how many new connections in a row are replaced at their first sign of no leader. A balancer may
+	// have chosen the same server again. After so many, it is probably the cluster that has none.
+	hastyDialsMax = 4
 )
 
 // A look is what one interval has shown of an open connection.
@@ -59,12 +62,18 @@ const (
 type uselessness struct {
 	silent, leaderless int
 	unanswered         int // of the silent ones, those since a probe
+	looks              int
+	replacedBefore     int // connections in a row, each for lack of a leader
 }
 
 // isInDoubt reports whether the connection is about to be found useless.
 func (u *uselessness) isInDoubt() bool { return u.unanswered >= 2 || u.leaderless > 0 }
 
 func (u *uselessness) judge(l look) verdict {
+	u.looks++
+	if u.looks > uselessLooks && u.leaderless == 0 {
+		u.replacedBefore = 0
+	}
 	if l.isHeard {
 		u.silent, u.unanswered = 0, 0
 	} else if l.canProbe {
@@ -81,7 +90,8 @@ func (u *uselessness) judge(l look) verdict {
 	switch {
 	case u.silent >= uselessLooks<<min(l.silences, doublingsMax)+int(clientconn.SendingTime(l.unansweredBytes)/lookInterval):
 		return closeIt
-	case u.leaderless >= uselessLooks:
+	case u.leaderless >= uselessLooks, l.lacksLeader && u.replacedBefore > 0 && u.replacedBefore <= hastyDialsMax:
+		u.replacedBefore++
 		return replaceIt
 	}
 	return keepIt
@@ -213,7 +223,7 @@ func (s *server) lookWhileWanted() {
 		}
 		present := s.watch.present.Load() // It was stored before the connection became ready.
 		if present != judged {
-			judged, useless = present, uselessness{}
+			judged, useless, looks = present, uselessness{replacedBefore: useless.replacedBefore}, 0
 		}
 		verdict := useless.judge(look{
 			isHeard: present.isHeard.Swap(false), canProbe: !isProbeUnsent.Load(),

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -56,5 +57,26 @@ func TestAConnectionIsGivenUpAfterTwoUselessSeconds(t *testing.T) {
 		if got != c.want || after != c.after {
 			t.Errorf("%s: got %d after %v, want %d after %v", name, got, after, c.want, c.after)
 		}
+	}
+}
+
+func TestOnlyAPipelineOnThePresentConnectionAsksForMoreTime(t *testing.T) {
+	for _, isRetired := range []bool{false, true} {
+		p := &pipeline{waiting: map[uint64]*call{1: {}}, ticks: 2*confirmAfterTicks - 1, isRetired: isRetired}
+		if _, _, got := p.tick(); got == isRetired {
+			t.Errorf("retired %t: got %t, want %t", isRetired, got, !isRetired)
+		}
+	}
+}
+
+func TestAFewNewConnectionsWithoutALeaderAreReplacedAtOnce(t *testing.T) {
+	var got []int
+	for u := (uselessness{}); len(got) < hastyDialsMax+2; {
+		if u.judge(look{isHeard: true, lacksLeader: true}) == replaceIt {
+			got, u = append(got, u.looks), uselessness{replacedBefore: u.replacedBefore}
+		}
+	}
+	if want := []int{uselessLooks, 1, 1, 1, 1, uselessLooks}; !slices.Equal(got, want) {
+		t.Errorf("got replacements after %v looks, want %v", got, want)
 	}
 }
