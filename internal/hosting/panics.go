@@ -3,7 +3,8 @@ package hosting
 import (
 	"errors"
 	"fmt"
-	"runtime/debug"
+	"runtime"
+	"strings"
 
 	"github.com/driftless-raft/driftless/internal/problems"
 )
@@ -30,9 +31,23 @@ func ReportPanic(to *problems.List, err error) {
 func Shield(function string, call func()) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = &PanicError{function, cause, string(debug.Stack())}
+			err = &PanicError{function, cause, callers()}
 		}
 	}()
 	call()
 	return nil
+}
+
+// callers returns the stack of a panic. Unlike the runtime's text it has no addresses, so equal runs have equal logs.
+func callers() string {
+	const ownFrames, framesMax = 3, 64
+	var counters [framesMax]uintptr
+	var text strings.Builder
+	frames := runtime.CallersFrames(counters[:runtime.Callers(ownFrames, counters[:])])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		fmt.Fprintf(&text, "%s\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
+	}
+	return text.String()
 }

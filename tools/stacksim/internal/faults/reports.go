@@ -145,7 +145,7 @@ func (f *fault) chooseSurvivor(among []*world.Machine) (_ *operator.Survivor, la
 
 // rehearseRecovery checks what would be left if the cluster were lost now, unless the operator is changing it.
 func (f *fault) rehearseRecovery() {
-	if slices.ContainsFunc(f.Members(), func(m *world.Machine) bool { return m.BadData && m.Spoilt }) {
+	if slices.ContainsFunc(f.Members(), func(m *world.Machine) bool { return m.Spoilt }) {
 		return // A directory that a fault has spoilt need not be readable: see [fault.checkSalvage].
 	}
 	select {

@@ -120,6 +120,9 @@ func (in *injector) failCaller(site *probe.Site) {
 func (in *injector) stall(duration time.Duration) {
 	in.Result.Events["long stalls and faults at sites"]++
 	in.Disturb(duration)
+	if end := time.Now().Add(duration); end.After(in.StallEnd) {
+		in.StallEnd = end
+	}
 	in.sites.running.Add(1)
 	defer in.sites.running.Done()
 	time.Sleep(duration)

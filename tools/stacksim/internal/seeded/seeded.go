@@ -37,6 +37,8 @@ type Options struct {
 	DelayMax   time.Duration
 	// Quiet reports whether those delays are left out for now.
 	Quiet func() bool
+	// StallEnd returns when the last goroutine that is held at a site continues.
+	StallEnd func() time.Time
 	// Spinning is called by a goroutine that keeps running while no time passes. It must not return.
 	Spinning func()
 }
@@ -80,8 +82,14 @@ func (s *scheduler) checkpoint(p *Process) {
 	if now := time.Now(); !now.Equal(s.now) {
 		s.now, s.checkpoints = now, 0
 	}
-	if s.checkpoints++; s.checkpoints == spinCheckpoints {
-		s.Spinning()
+	s.checkpoints++
+	if s.checkpoints >= spinCheckpoints {
+		// gRPC retries without a pause until the reader of a broken connection has returned, and a site may hold that.
+		left := time.Until(s.StallEnd())
+		if left <= 0 && s.checkpoints == spinCheckpoints {
+			s.Spinning()
+		}
+		time.Sleep(left)
 	}
 	switch {
 	case s.DelayOneIn > 0 && rand.N(s.DelayOneIn) == 0 && !s.Quiet():

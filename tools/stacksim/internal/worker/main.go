@@ -31,7 +31,8 @@ func main() {
 	var w *world.World
 	options := seeded.Options{
 		Seed: rand.NewPCG(p.Seed, p.Schedule).Uint64(), DelayOneIn: p.Timing.DelayOneIn, DelayMax: p.Timing.DelayMax,
-		Quiet: func() bool { return w.Quiet },
+		Quiet:    func() bool { return w.Quiet },
+		StallEnd: func() time.Time { return w.StallEnd },
 		Spinning: func() {
 			w.LogStacks()
 			w.Fail(result.NoSpin, "goroutines keep running while no time passes: the log ends with their stacks")

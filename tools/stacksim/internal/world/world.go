@@ -46,6 +46,8 @@ type World struct {
 	Reached func(*Machine, plan.Milestone)
 	// AtSite is called where a fault may begin. The machine is nil in a client's process.
 	AtSite func(*Machine, *probe.Site, *probe.Outcome)
+	// StallEnd is when the last goroutine that is held at a site continues.
+	StallEnd time.Time
 	// Troubles counts the faults that are under way.
 	Troubles int
 	// UnguardedUntil is up to when an empty server without access rules has run, which tells anybody about itself.
