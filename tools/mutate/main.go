@@ -83,6 +83,9 @@ func (o *options) run(ctx context.Context, testSets []testSet, out io.Writer) er
 			"./server/internal/compaction", "./server/internal/divergence", "./server/internal/history",
 			"./server/internal/peers", "./internal/oldcopy",
 		}
+		for _, part := range serviceParts {
+			o.Packages = append(o.Packages, "./"+part)
+		}
 	}
 	all, err := module.mutations(ctx, o.Packages)
 	if err != nil {

@@ -32,11 +32,7 @@ func testSets() []testSet {
 		packages("statemachine/session", "statemachine/register", "statemachine/kv", "wire", "storage/memory", "storage/wal/osfile", "embedded"),
 		[]testSet{{name: "simulator", folder: "tools/mutate/internal/seeds", pattern: "TestEveryRuleHolds", parts: blocks}},
 		packages("server", "client", "service", "admin"),
-		packages("service/internal/apierror", "service/internal/bulk", "service/internal/failures",
-			"service/internal/forwarding", "service/internal/guard", "service/internal/hosted",
-			"service/internal/httpapi", "service/internal/keyrestore", "service/internal/members",
-			"service/internal/operations", "service/internal/port", "service/internal/requests",
-			"service/internal/store"),
+		packages(serviceParts...),
 		[]testSet{
 			{name: "contract", folder: "server", pattern: "TestTheContractHoldsForServersInOneProcess"},
 			{name: "processes", folder: "server", pattern: "TestTheContractHoldsForServersAsProcesses"},
@@ -53,4 +49,13 @@ func testSetsOf(m *mutation, all []testSet) []testSet {
 		return append([]testSet{{name: "race", folder: own.folder, race: true}, own}, others...)
 	}
 	return append([]testSet{own}, others...)
+}
+
+// serviceParts are the packages of a service that have tests of their own.
+var serviceParts = []string{
+	"service/internal/apierror", "service/internal/bulk", "service/internal/failures",
+	"service/internal/forwarding", "service/internal/guard", "service/internal/hosted",
+	"service/internal/httpapi", "service/internal/keyrestore", "service/internal/members",
+	"service/internal/operations", "service/internal/port", "service/internal/requests",
+	"service/internal/store",
 }
