@@ -238,7 +238,7 @@ func nextStep(c *raft.Configuration, newcomer raft.Member, wasUsed bool, heard r
 		if c.AllMembers()>>slot&1 == 0 {
 			free = slot
 		} else if c.Members[slot].ID == newcomer.ID {
-			old |= 1 << slot &^ own
+			old |= 1 << slot &^ own // It has the ID, and is not the newcomer itself.
 		}
 	}
 	switch {

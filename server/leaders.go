@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -20,6 +21,7 @@ type leaders struct {
 	campaignTerm raft.Term // of this server's last campaign
 	transferTerm raft.Term // the newest term that a leader has started by a transfer
 	clockDrift   clockDrift
+	lostLeaders  repetitions
 }
 
 // observe takes in a peer's message.
@@ -158,6 +160,11 @@ const maxLeaderships = 16
 func (l *leaders) addLeadership(now role, leaderless time.Duration) {
 	if count := len(l.leaderships); count > 0 && l.leaderships[count-1].Term == now.term {
 		return // only this server's role has changed
+	}
+	if len(l.leaderships) > 0 && leaderless >= l.config.ElectionTimeout {
+		if count := l.lostLeaders.add(l.now, l.config.ElectionTimeout); count >= lostLeadersMin {
+			l.config.problems.Set(problems.UnstableLeader, "", count)
+		}
 	}
 	if len(l.leaderships) == maxLeaderships {
 		l.leaderships = slices.Delete(l.leaderships, 0, 1)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/pace"
@@ -39,6 +40,7 @@ type summaries struct {
 	putAt     int64
 	sleep     time.Duration // that the loop has planned
 	troubleAt int64
+	pauses    repetitions
 
 	committed, overflowed uint64
 	servedAt              time.Time // when a write was last acknowledged, or none was waiting
@@ -144,8 +146,11 @@ func (s *summaries) update() {
 	}
 	if s.sleep == starting {
 		s.note(recording.Starting, 0, late)
-	} else if late >= min(noticeable, s.silentFrom()) {
+	} else if late >= s.pausedFrom() {
 		s.note(recording.Paused, 0, late)
+		if count := s.pauses.add(s.lookedAt, s.config.ElectionTimeout); count >= pausesMin {
+			s.config.problems.Set(problems.Starved, "", count)
+		}
 	}
 	troubleAt := s.troubleAt
 	s.lookAtWrites()
@@ -287,6 +292,11 @@ func (s *summaries) lookAtMachine() {
 // silentFrom is more than the time between heartbeats, and less than it takes to lose a leader.
 func (s *summaries) silentFrom() time.Duration {
 	return (s.config.Heartbeat + s.config.ElectionTimeout) / 2
+}
+
+// pausedFrom is the shortest pause that can look like a silent link, since it may begin just before a heartbeat.
+func (s *summaries) pausedFrom() time.Duration {
+	return min(noticeable, s.silentFrom()-s.config.Heartbeat)
 }
 
 func (s *summaries) lookAtPeers() {

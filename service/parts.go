@@ -37,7 +37,7 @@ type assembly struct {
 	keys           requests.Keys      // the same machine, or nil for a custom one
 	restore        *keyrestore.Record // or nil
 
-	owned hosting.Server[server.Call, server.Calls]
+	owned hosting.Server[server.Call, server.Calls] // the server, with the methods that only its service may call
 	store store.API
 }
 

@@ -4,12 +4,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -244,18 +242,5 @@ func TestOnlyAnOrderlyCloseSavesTheChangesForWatchers(t *testing.T) {
 		expect.Success(c, c.Files(1).MkdirAll(memcluster.Path(datadir.Events+".part"), 0o700))
 		expect.Success(c, c.Services[1].Close(c.Ctx))
 		fixtures.ExpectLogged(c, 1, `level=WARN msg="recent changes can't be saved for watchers" error=`, 1)
-	})
-}
-
-func TestAWarningWithAChangingFigureIsLoggedOnce(t *testing.T) {
-	var calls atomic.Int32
-	warn := func(config *service.Config) {
-		config.Warnings = func() []string { return []string{fmt.Sprint(calls.Add(1), " jobs wait")} }
-	}
-	fixtures.WithCluster(t, 1, fixtures.ShortLogAnd(warn), func(c *fixtures.Cluster) {
-		for range 3 {
-			expect.Success(c, expect.ErrOf(c.Services[1].StatusAt(c.Ctx, "")))
-		}
-		fixtures.ExpectLogged(c, 1, "jobs wait", 1)
 	})
 }

@@ -8,8 +8,10 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
+	"unicode"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
@@ -89,15 +91,18 @@ func (s *statusReporter) Status(ctx context.Context, r *api.StatusRequest) (*api
 	return response, nil
 }
 
-// askProgram puts the sentences of [Config.Warnings] on the list of problems. Each is known by its position, since one
-// with a changing figure would otherwise be logged with each status.
+// askProgram puts the sentences of [Config.Warnings] on the list of problems. A sentence stays the same problem
+// while only its figures change, or it would be logged with each status.
 func (s *statusReporter) askProgram() {
 	if s.config.Warnings == nil {
 		return
 	}
 	var reported []problems.Problem
-	for i, sentence := range s.config.Warnings() {
-		reported = append(reported, problems.Problem{Subject: strconv.Itoa(i), Facts: []any{sentence}})
+	alike := map[string]int{}
+	for _, sentence := range s.config.Warnings() {
+		words := strings.Join(strings.FieldsFunc(sentence, unicode.IsDigit), "")
+		alike[words]++
+		reported = append(reported, problems.Problem{Subject: fmt.Sprint(words, alike[words]), Facts: []any{sentence}})
 	}
 	s.problems.Replace(problems.Reported, reported...)
 }
@@ -129,6 +134,9 @@ func (s *statusReporter) sharedSettings() map[string]string {
 func (s *statusReporter) ReportBackups(describe func(*api.StatusResponse)) {
 	s.describeBackups.Store(&describe)
 }
+
+// Problems returns the server's list. Package backups calls it.
+func (s *statusReporter) Problems() *problems.List { return s.problems }
 
 // DataDirectory returns where a scheduled backup may keep a temporary file. Package backups calls it.
 func (s *statusReporter) DataDirectory() string { return s.config.Server.Directory }

@@ -76,7 +76,8 @@ type wrapping struct {
 func (p *Program) hidden() (misses []NearMiss) {
 	for _, w := range wrappingsIn(wrapping{inner: p, isEmbedded: true}, wrappersMax) {
 		for _, a := range abilities {
-			if !a.isHidden(p, w.inner) || a.losesWrites == nil && !w.isEmbedded {
+			matters := w.isEmbedded || a.losesWrites != nil
+			if !matters || !a.isHidden(p, w.inner) {
 				continue
 			}
 			misses = append(misses, NearMiss{

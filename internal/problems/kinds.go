@@ -91,6 +91,20 @@ var (
 		"Clients send more than the cluster can take: write less, or mend what is slow."))
 )
 
+// What comes and goes.
+var (
+	UnstableLeader = add(Kind{
+		Name: "unstable-leader", Text: "it has lost its leader {count} times in a short while",
+		Remedy: "Run 'driftless explain --cluster'. Check that the links also carry long packets.",
+		Event:  "the leader is lost again and again", Attributes: []string{"count"}, Lingers: ImpairmentMemory,
+	})
+	Starved = add(Kind{
+		Name: "starved", Text: "its process was paused {count} times in a short while",
+		Remedy: "Look for a limit on its processor time, for swapping, and for other programs on its machine.",
+		Event:  "this process is paused again and again", Attributes: []string{"count"}, Lingers: ImpairmentMemory,
+	})
+)
+
 // What is wrong with the data directory.
 var (
 	LostFile = add(Kind{
@@ -218,7 +232,7 @@ var (
 			"stop it, and empty its directory before it joins again",
 	})
 	NoJoin = add(Kind{
-		Name: "no-join", Text: "it can't join: {error}", Remedy: "Mend that, and restart it.",
+		Name: "no-join", Text: "it can't join: {error}", Remedy: "Mend that. Restart it if it then does not join.",
 		Event: "this server can't join", LogLevel: slog.LevelError, Attributes: anError,
 	})
 )

@@ -19,11 +19,9 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
-	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server"
 )
 
 // A Config describes a schedule. KeepFor and the fields after Logger are optional.
@@ -93,8 +91,8 @@ func (s *Schedule) Run(ctx context.Context) {
 		source.ReportBackups(s.describe)
 		defer source.ReportBackups(func(*api.StatusResponse) {})
 	}
-	if source, is := s.config.Source.(interface{ Server() *server.Server }); is {
-		s.problems = hosting.ServerOf(source.Server()).Problems().LoggingTo(s.config.Logger)
+	if source, is := s.config.Source.(interface{ Problems() *problems.List }); is {
+		s.problems = source.Problems().LoggingTo(s.config.Logger)
 	}
 	list := s.problems
 	defer list.Clear(problems.FailedBackup, "")

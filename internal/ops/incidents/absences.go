@@ -9,7 +9,8 @@ import (
 )
 
 // This file finds when a server was down, and why. In its sketches time runs to the right, and === is a time of which
-// the server has summaries.
+// the server has summaries. Times of two servers may disagree by [blur], so a span is widened or narrowed by that much
+// before it is compared with another server's. A break shorter than [lull] does not end a fault.
 
 // An ending is the cause of a downtime, with the words for it.
 type ending struct {

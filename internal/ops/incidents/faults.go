@@ -82,7 +82,8 @@ func (h *History) findFaults() {
 	}
 }
 
-// forgetRemoved ends the faults of a server with the last period that has begun and ended with it as a voter.
+// forgetRemoved ends the faults of a removed server where the last period that lists it as a voter begins. The
+// removal may lie anywhere in that period.
 //
 //	leader's voters  |--1 2 3--|--1 2 3--|--1 2--|
 //	server 3 is down     |------------------------

@@ -128,6 +128,8 @@ func (j *Joiner) joinWithRetry(ctx context.Context) error {
 		}
 		if reason, _ := errorinfo.Reason(err); reason == protocol.BadMembers {
 			list.Set(problems.NoJoin, "", err)
+		} else {
+			list.Clear(problems.NoJoin, "")
 		}
 		if ctx.Err() == nil && err.Error() != lastError {
 			lastError = err.Error()

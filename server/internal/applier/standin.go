@@ -32,7 +32,7 @@ type standIn struct {
 	// The owner of the parts may use these.
 	allowed    bool       // The main goroutine is in a part of its turn that may be interrupted.
 	working    bool       // The stand-in is taking a turn.
-	steps      uint64     // calls of the machine, and chunks that it has read
+	steps      uint64     // The machine's calls and the chunks that it has read show its progress.
 	callSeenAt time.Time  // when the stand-in first found the present call running, or zero
 	turns      pace.Meter // of the main goroutine, if they have needed the stand-in
 
@@ -144,7 +144,7 @@ func (s *standIn) run(ended <-chan struct{}, takeTurns Turns) {
 		}
 		wasDismissed := takeTurns(s.dismissed, s.takeTurn)
 		if !wasDismissed {
-			<-s.dismissed // The server must end, and is silent until the machine returns.
+			<-s.dismissed // The loop has ended. Nobody takes a turn until the machine returns.
 		}
 	}
 }

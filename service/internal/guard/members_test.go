@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
+	"github.com/driftless-raft/driftless/service/internal/samples"
 )
 
 // startFourth starts an empty server with some rules, or without a file if they are empty.
@@ -91,5 +92,22 @@ func TestOtherRulesStayAProblemWhileTheirServerIsSilent(t *testing.T) {
 		g.Kill(3)
 		time.Sleep(time.Minute)
 		g.expectProblem(1, problems.OtherRules, true)
+	})
+}
+
+func TestAServerThatDoesNotRunYetIsAddedWithinAShortDeadline(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		leader := g.Services[g.Leader()].Cluster()
+		expect.Success(g, expect.ErrOf(leader.Add(fixtures.WithTimeout(g.Cluster, time.Second), fixtures.AbsentLearner(4))))
+	})
+}
+
+func TestAListedMemberThatIsRefusedForItsRulesHasAProblem(t *testing.T) {
+	withRules(t, twoApplications, func(g *guardedCluster) {
+		fixtures.StartWith(g.Cluster, 4, func(c *service.Config) {
+			c.TLS, c.Members = g.settings("server", memhosts.Host(4)), samples.AddressesUpTo(4)
+		})
+		time.Sleep(10 * time.Second)
+		g.expectProblem(4, problems.NoJoin, true)
 	})
 }

@@ -34,7 +34,7 @@ type Config struct {
 	Requests   *requests.Handler
 	Directory  *datadir.Directory
 	Record     *Record        // in the directory, or nil
-	View       func() kv.View // of the store
+	View       func() kv.View // nil for a custom machine, which never has a record
 	QuotaBytes int64          // 0: none
 }
 

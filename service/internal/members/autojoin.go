@@ -49,7 +49,7 @@ const votersMin = 3
 
 var (
 	errNotRestored = errors.New("no cluster was created from Config.Restore")
-	errRefused     = errors.New("this needs an operator")
+	errRefused     = errors.New("the cluster refuses it")
 )
 
 func newAutoJoin(c *Manager) *autoJoin {

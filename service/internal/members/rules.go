@@ -49,6 +49,11 @@ func (c *Manager) checkRulesOfNew(ctx context.Context, newMember raft.Member, ad
 	if err != nil || slices.ContainsFunc(status.Members, func(m server.MemberStatus) bool { return m.Member == newMember }) {
 		return apierror.Of(err)
 	}
+	if deadline, has := ctx.Deadline(); has { // The change itself needs time too.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
 	difference := c.compareRules(ctx, newMember, address)
 	if errors.Is(difference, errRulesUnknown) { // A server may be added before it runs. It is compared again later.
 		return nil

@@ -58,7 +58,7 @@ type Config struct {
 	Machine  hosted.Machine
 	Keys     Keys // nil for a custom machine
 	Limits   Limits
-	Query    func(ctx context.Context, question []byte) []byte // answers beside a custom machine; it may be nil
+	Query    func(ctx context.Context, question []byte) []byte // service.Config.Query, or nil
 	Problems *problems.List
 	Traces   *tracing.Tracer // or nil
 	Causes   failures.Causes

@@ -22,7 +22,7 @@ func (h *Handler) write(ctx context.Context, w operations.Write) (*api.Answer, e
 	d := demandOf(w, sessionCodecOf(cluster))
 	response, err := h.propose(ctx, d, 0)
 	if err == nil {
-		err = h.checkNotDropped(w.GetSession(), d.command[1:])
+		err = h.checkNotDropped(w.GetSession(), d.command[1:]) // The first byte is the server's.
 	}
 	if err != nil {
 		return nil, err
@@ -55,7 +55,8 @@ func (h *Handler) ApplyInTerm(ctx context.Context, command []byte, term raft.Ter
 	return h.proposer.Propose(ctx, d.command[1:], term)
 }
 
-// checkNotDropped returns an error if a command of a session, which has a response, was dropped.
+// checkNotDropped returns an error if the session has not applied a command, because an earlier one had its sequence
+// number. The response is then the earlier command's.
 func (h *Handler) checkNotDropped(s *api.Session, command []byte) error {
 	if s == nil || !h.machine.IsDropped(command) {
 		return nil

@@ -118,7 +118,10 @@ func TestAWatcherGetsTheRevisionAfterEach1000ChangesOfOtherKeys(t *testing.T) {
 	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
 		s := recordWatch(c, 1, &api.WatchRequest{Prefix: "a"}, false)
 		for _, step := range []struct{ keys, want string }{
-			{"", "@0 "}, {strings.Repeat("x", 999), ""}, {"x", "@1000 "}, {"x", ""},
+			{"", "@0 "},
+			{strings.Repeat("x", 999), ""},
+			{"x", "@1000 "},
+			{"x", ""},
 			{strings.Repeat("x", store.WatchBatchEvents) + "a", "a@1514 "},
 		} {
 			fixtures.ChangeKeys(c, step.keys, nil)

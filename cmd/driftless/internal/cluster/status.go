@@ -94,7 +94,8 @@ func (c statusResult) WriteText(out io.Writer) {
 			role = strings.TrimSpace(s.Part + " " + role)
 		}
 		if s.Problem != "" {
-			if role = "no answer"; s.State == clusterview.Refusing {
+			role = "no answer"
+			if s.State == clusterview.Refusing || s.State == clusterview.CutOff {
 				role = "refuses"
 			}
 			fmt.Fprintf(table, "  %d\t%s\t%s\t%s\n", s.ID, role, s.ClientAddress, briefProblem(s.Problem))
