@@ -45,6 +45,9 @@ func TestEveryDiffAppliesAndSaysWhatItIsAbout(t *testing.T) {
 }
 
 func hasTest(pkg, name string) bool {
+	if whole, _, isPart := strings.Cut(filepath.ToSlash(pkg), "/internal/"); isPart && hasTest(whole, name) {
+		return true
+	}
 	files, _ := filepath.Glob(filepath.Join(root, pkg, "*_test.go")) // the pattern is valid
 	return slices.ContainsFunc(files, func(file string) bool {
 		text, err := os.ReadFile(file)
