@@ -43,13 +43,14 @@ func (s ownedServer) Backup(ctx context.Context, mode raft.ReadMode, to func(raf
 		write := frozen.WriteChecked
 		frozen.Write = func(to io.Writer) error { return backupfile.Write(to, header, write) }
 	}
-	return s.copyFrozen(ctx, frozen, to(raft.Index(header.Index)))
+	return s.copyFrozen(ctx, frozen, func() io.Writer { return to(raft.Index(header.Index)) })
 }
 
 const backupStallMax = 5 * time.Minute
 
-// copyFrozen writes a state. It releases that even if the writer hangs, since the machine may wait for the release.
-func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, to io.Writer) error {
+// copyFrozen writes a state. It releases that even if the writer or its opening hangs, since the machine and the
+// server's end wait for the release.
+func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, open func() io.Writer) error {
 	from, pipe := io.Pipe()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
@@ -69,7 +70,7 @@ func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, to io.Wr
 			_ = pipe.CloseWithError(&Error{Err: ErrClosed})
 		}
 	})
-	_, err := io.CopyBuffer(watchedWriter{to, end}, from, make([]byte, streamChunkBytes))
+	_, err := io.CopyBuffer(watchedWriter{open(), end}, from, make([]byte, streamChunkBytes))
 	return err
 }
 

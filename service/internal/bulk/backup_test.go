@@ -12,8 +12,10 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/bulk"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
@@ -121,6 +123,19 @@ func TestAServerThatHasStoppedDisputesItsDataOnlyIfThatWasTheCause(t *testing.T)
 		fixtures.StopServer(c, 2)
 		if right.IsDisputed(c.Ctx) || !wrong.IsDisputed(c.Ctx) {
 			c.Errorf("disputed: the right one %v, the wrong one %v", right.IsDisputed(c.Ctx), wrong.IsDisputed(c.Ctx))
+		}
+	})
+}
+
+func TestAServerEndsWhileItsBackupWaitsForThatEnd(t *testing.T) {
+	fixtures.WithCluster(t, 1, fixtures.WithRepeatingMachine, func(c *fixtures.Cluster) {
+		own := c.Services[1].Server()
+		err := hosting.ServerOf(own).Backup(c.Ctx, raft.Stale, func(raft.Index) io.Writer {
+			fixtures.StopServer(c, 1)
+			return io.Discard
+		})
+		if !errors.Is(err, server.ErrClosed) {
+			c.Errorf("got %v, want %v", err, server.ErrClosed)
 		}
 	})
 }
