@@ -142,6 +142,7 @@ func (s *server) dial(ctx context.Context, address string) (net.Conn, error) {
 	s.connections.Add(1)
 	watched := &watchedConnection{Conn: connection, watch: &s.watch}
 	s.watch.present.Store(watched)
+	watched.closeIfSilenceContinues()
 	return watched, nil
 }
 

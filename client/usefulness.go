@@ -136,6 +136,23 @@ func (c *watchedConnection) Write(data []byte) (int, error) {
 	return c.Conn.Write(data)
 }
 
+// hastyGreeting is how long a server has for its first byte just after a silence, instead of the usual two seconds.
+const hastyGreeting = 750 * time.Millisecond
+
+// closeIfSilenceContinues gives the first connections after a silent one little time, since a balancer may have chosen
+// the same frozen server again.
+func (c *watchedConnection) closeIfSilenceContinues() {
+	from := c.watch.silentFrom.Load()
+	if from == nil || time.Since(*from) >= 3*hastyGreeting {
+		return
+	}
+	time.AfterFunc(hastyGreeting, func() {
+		if c.watch.silentFrom.Load() == from {
+			_ = c.Close() // gRPC dials again.
+		}
+	})
+}
+
 // showsProgress reports whether no probe is needed, since the server applies what a leader commits.
 func (c *watchedConnection) showsProgress() bool {
 	return c.hasAdvanced.Swap(false) && !c.lacksLeader.Load()

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 func TestAServerWithNoStreamLeftForAProbeIsNotTakenForSilent(t *testing.T) {
@@ -78,5 +80,27 @@ func TestAFewNewConnectionsWithoutALeaderAreReplacedAtOnce(t *testing.T) {
 	}
 	if want := []int{uselessLooks, 1, 1, 1, 1, uselessLooks}; !slices.Equal(got, want) {
 		t.Errorf("got replacements after %v looks, want %v", got, want)
+	}
+}
+
+func TestOnlyAConnectionJustAfterASilenceMustGreetInHaste(t *testing.T) {
+	for name, row := range map[string]struct {
+		after          time.Duration
+		greets, closed bool
+	}{"silent": {closed: true}, "answering": {greets: true}, "later": {after: 3 * time.Second}} {
+		virtualtime.Test(t, func(t *testing.T) {
+			own, other := net.Pipe()
+			c := &watchedConnection{Conn: own, watch: &connectionWatch{}}
+			c.watch.silentFrom.Store(new(time.Now().Add(-row.after)))
+			c.closeIfSilenceContinues()
+			if row.greets {
+				go other.Write([]byte{1})
+				c.Read(make([]byte, 1))
+			}
+			time.Sleep(time.Second)
+			if got := own.SetDeadline(time.Time{}) != nil; got != row.closed {
+				t.Errorf("%s: got closed %t, want %t", name, got, row.closed)
+			}
+		})
 	}
 }
