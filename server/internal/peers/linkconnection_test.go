@@ -142,8 +142,11 @@ func TestALeaderDialsWhileAnEmptyServerWaitsForItAndBeforeItIsForgotten(t *testi
 			defer cancel()
 			l, last, longest := idleLink(), time.Now(), time.Duration(0)
 			l.config.Logger, l.config.ElectionTimeout = slog.New(slog.DiscardHandler), c.timeout
+			var mutex sync.Mutex // Each dial has its own goroutine.
 			l.config.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+				mutex.Lock()
 				longest, last = max(longest, time.Since(last)), time.Now()
+				mutex.Unlock()
 				l.Signal() // a heartbeat
 				if c.silent {
 					<-ctx.Done()
@@ -151,7 +154,10 @@ func TestALeaderDialsWhileAnEmptyServerWaitsForItAndBeforeItIsForgotten(t *testi
 				return nil, fixtures.ErrRefused
 			}
 			l.Signal()
-			if l.Run(ctx); longest == 0 || longest >= min(l.config.LongestDialGap(), protocol.DialledByWindow) {
+			l.Run(ctx)
+			mutex.Lock()
+			defer mutex.Unlock()
+			if longest == 0 || longest >= min(l.config.LongestDialGap(), protocol.DialledByWindow) {
 				t.Errorf("%s: dials are up to %v apart", name, longest)
 			}
 		})
@@ -350,10 +356,10 @@ func TestASecuredLinkVerifiesTheHostAndJoinsFramesInOneRecord(t *testing.T) {
 func TestAnAddressMayChangeWhileALinkDials(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	l, dials := idleLink(), 0
+	l, dials := idleLink(), new(atomic.Int32)
 	l.config.Logger = slog.New(slog.DiscardHandler) // without an election timeout it does not pause
 	l.config.Dial = func(context.Context, string) (net.Conn, error) {
-		if dials++; dials == 50 {
+		if dials.Add(1) == 50 {
 			cancel()
 		}
 		return nil, fixtures.ErrRefused
