@@ -118,6 +118,9 @@ func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bo
 	if failure.Reason != protocol.NotLeader {
 		asked.suspect()
 	}
+	if present := asked.watch.present.Load(); present != nil && failure.Reason == protocol.NoLeader {
+		present.lacksLeader.Store(true) // A probe would say so up to a second and a half later.
+	}
 	s.mutex.Lock()
 	s.search.failed = asked
 	if s.search.leader == asked {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 func TestAServerWithNoStreamLeftForAProbeIsNotTakenForSilent(t *testing.T) {
@@ -102,5 +103,18 @@ func TestOnlyAConnectionJustAfterASilenceMustGreetInHaste(t *testing.T) {
 				t.Errorf("%s: got closed %t, want %t", name, got, row.closed)
 			}
 		})
+	}
+}
+
+func TestARefusalForLackOfALeaderCountsAgainstItsConnection(t *testing.T) {
+	for reason, want := range map[string]bool{protocol.NoLeader: true, protocol.Busy: false} {
+		closed, cancel := context.WithCancel(t.Context())
+		cancel() // Nothing then looks at the connection.
+		asked, connection := &server{servers: &servers{context: closed}}, &watchedConnection{}
+		asked.watch.present.Store(connection)
+		asked.servers.attemptFailed(closed, asked, false, &Error{Reason: reason})
+		if got := connection.lacksLeader.Load(); got != want {
+			t.Errorf("%s: got %t, want %t", reason, got, want)
+		}
 	}
 }
