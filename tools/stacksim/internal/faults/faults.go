@@ -152,6 +152,11 @@ func Run(w *world.World, clients *workload.Workload) {
 			in.running.Wait()
 			_ = clients.Write(context.Background(), plan.GoClient, 0, failoverTime) // A fault at a site may be under way.
 		}
+		// A client changes to a restored cluster only while most of its addresses answer, and drills leave it idle.
+		if planned.IsDrill && w.Plan.Entry == plan.SomeAddresses {
+			in.running.Wait()
+			clients.AwaitService()
+		}
 		if planned.IsDrill && resume == nil {
 			resume = clients.Hush()
 		}

@@ -81,10 +81,6 @@ func (f *fault) outage() {
 		m.Disk.Hang()
 		return m.Disk.Resume
 	}
-	// A client changes to a restored cluster only while most of its addresses answer, and drills leave it idle.
-	if f.IsDrill && f.Plan.Entry == plan.SomeAddresses {
-		f.clients.AwaitService()
-	}
 	m := f.servers[0]
 	defer f.clients.MirrorEverywhere()()
 	if f.oneIn(3) || f.IsDrill {
