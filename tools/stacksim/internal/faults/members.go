@@ -32,7 +32,7 @@ func (f *fault) rejoin(m *world.Machine) {
 	if f.Plan.Cluster.AutoJoin {
 		return
 	}
-	if f.Plan.Cluster.Access && f.oneIn(2) {
+	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasTakenPart() { // A second operator may have added it already.
 		f.forgetRules(m)
 	}
 	byProgram := false

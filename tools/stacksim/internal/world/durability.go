@@ -39,6 +39,9 @@ func (p *promises) areKeptBy(s *raft.Stored) bool {
 	return s.Snapshot.Index >= p.snapshot && s.Last >= p.committed && (inTerm || s.HardState.Term > p.term)
 }
 
+// HasTakenPart reports whether the server has voted or acknowledged an entry since its disk was wiped.
+func (m *Machine) HasTakenPart() bool { return m.promised.term != 0 }
+
 // Files returns a copy of the machine's disk, which no fault hits.
 func (m *Machine) Files() environment.FileSystem {
 	copied := memfs.New(0)
