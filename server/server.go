@@ -156,6 +156,7 @@ func (s *Server) run(ctx context.Context) {
 	s.cancel()
 	err := s.listener.Close()
 	s.tasks.Wait()
+	s.loop.applier.EndNeeds()
 	if cause == nil {
 		cause = s.loop.applier.Commit()
 	}

@@ -284,6 +284,34 @@ func TestNeedsIsCalledOnceAtATime(t *testing.T) {
 	})
 }
 
+func TestNeedsIsNotCalledOnceTheServiceIsClosed(t *testing.T) {
+	withDiaries(t, true, [3]string{}, func(d *diaries) {
+		var late atomic.Int32
+		var closed atomic.Bool
+		d.hook = func(callback string, command []byte) {
+			if callback == "Needs" && string(command) == "slow" {
+				time.Sleep(time.Minute)
+				if closed.Load() {
+					late.Add(1)
+				}
+			}
+		}
+		d.startAndApply("")
+		leader := d.Services[d.Leader()]
+		var callers sync.WaitGroup
+		for range 2 {
+			callers.Go(func() { _, _ = leader.Apply(d.Ctx, []byte("slow")) })
+		}
+		time.Sleep(time.Second)
+		_ = leader.Close(context.Background())
+		closed.Store(true)
+		callers.Wait()
+		if got := late.Load(); got != 0 {
+			d.Errorf("got %d calls that ran after Close, want 0", got)
+		}
+	})
+}
+
 func TestASlowNeedsDeposesNoLeader(t *testing.T) {
 	withDiaries(t, true, [3]string{}, func(d *diaries) {
 		d.hook = func(callback string, command []byte) {

@@ -21,6 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
+	"github.com/driftless-raft/driftless/server/internal/serial"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -35,8 +36,8 @@ type Applier struct {
 	transaction hosting.Transaction
 	standIn     *standIn
 	batch       entryBatch
-	inNeeds     chan struct{} // full during a call of Needs
-	waiting     []func()      // for the machine to be free
+	inNeeds     *serial.Gate
+	waiting     []func() // for the machine to be free
 
 	firstDigest uint64     // the program's, before any command
 	loading     raft.Index // of the snapshot that is being loaded, or 0
@@ -69,7 +70,7 @@ type Settings struct {
 func New(hosted *hosting.Descriptor, driver *raft.Driver, s *Settings) *Applier {
 	a := &Applier{
 		settings: *s, driver: driver, state: NewState(hosted), firstDigest: hosted.Program.Digest(),
-		standIn: newStandIn(min(s.Heartbeat/10, 10*time.Millisecond)), inNeeds: make(chan struct{}, 1),
+		standIn: newStandIn(min(s.Heartbeat/10, 10*time.Millisecond)), inNeeds: serial.NewGate(),
 	}
 	a.standIn.turns.Memory = s.SlownessMemory
 	a.state.standIn, a.state.versionMax = a.standIn, hosted.Program.Version()
@@ -131,11 +132,14 @@ func (a *Applier) Needs(command []byte) (clusterVersion, machineVersion uint32) 
 	}
 	inner, clusterVersion := a.state.hosted.Sessions.Unwrap(command[CommandHeaderBytes:])
 	if a.state.hosted.Program.Versions != nil { // Released programs count on one call at a time.
-		a.inNeeds <- struct{}{}
-		defer func() { <-a.inNeeds }()
+		a.inNeeds.Do(func() { machineVersion = a.state.hosted.Program.Needs(inner) })
+		return clusterVersion, machineVersion
 	}
 	return clusterVersion, a.state.hosted.Program.Needs(inner)
 }
+
+// EndNeeds keeps late proposers from the machine, which the program may close once the server has ended.
+func (a *Applier) EndNeeds() { a.inNeeds.Close() }
 
 // Err returns why nothing more may be applied, or nil. After an entry that raises a version beyond this program's,
 // later ones might be applied wrongly.
