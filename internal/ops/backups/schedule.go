@@ -111,6 +111,9 @@ func (s *Schedule) Run(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
+			if !s.vanishedAt.IsZero() {
+				list.Clear(problems.VanishedBackups, "")
+			}
 			return
 		case <-time.After(wait):
 		}
@@ -138,7 +141,7 @@ func (s *Schedule) step(ctx context.Context) error {
 		s.listed = time.Time{}
 		return err
 	}
-	s.checkMounted(files)
+	s.checkMounted(ctx, cluster, files)
 	if s.remember(files); !leads || s.config.hasBackupFor(files, s.now()) {
 		return nil
 	}
@@ -197,16 +200,24 @@ func (c *Config) isInCharge(ctx context.Context, own *api.StatusResponse) bool {
 const vanishedTime = 24 * time.Hour
 
 // checkMounted takes in a listing. A share that is no longer mounted looks like an empty folder.
-func (s *Schedule) checkMounted(files []file) {
+func (s *Schedule) checkMounted(ctx context.Context, cluster uint64, files []file) {
 	isGood := func(f file) bool { return f.suffix == goodSuffix }
 	isBack := slices.ContainsFunc(files, func(f file) bool { return isGood(f) && f.taken.Before(s.vanishedAt) })
 	switch {
-	case len(files) == 0 && slices.ContainsFunc(s.known, isGood):
+	case len(files) == 0 && slices.ContainsFunc(s.known, isGood) && s.config.isEmpty(ctx, cluster):
 		s.vanishedAt = s.now().Truncate(time.Second)
 		s.problems.Set(problems.VanishedBackups, "", s.config.To.String())
 	case isBack, s.now().Sub(s.vanishedAt) >= vanishedTime:
 		s.problems.Clear(problems.VanishedBackups, "")
 	}
+}
+
+// isEmpty reports whether the destination has no file of a cluster, not even one that [Config.files] leaves out.
+func (c *Config) isEmpty(ctx context.Context, cluster uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	names, err := c.To.list(ctx, namePrefix(cluster))
+	return err == nil && len(names) == 0
 }
 
 // remember notes what the destination holds.

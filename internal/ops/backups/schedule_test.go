@@ -403,3 +403,21 @@ func TestAShareThatIsNoLongerMountedIsAProblemUntilItIsBack(t *testing.T) {
 		expect("with it", false)
 	})
 }
+
+func TestBackupsThatNoLongerCountHaveNotVanished(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		to := folderAt(t.TempDir())
+		ofACopy := file{testCluster, time.Now(), 9, goodSuffix}
+		if err := os.WriteFile(to.path(ofACopy.name()), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		config, server := leaderConfig(t, to, storeOf())
+		server.leads.Store(false) // Only a leader leaves out the backups that are ahead.
+		s, _ := start(t, config)
+		server.leads.Store(true)
+		pass(5 * time.Minute)
+		if got := s.problems.Present(); len(got) != 0 {
+			t.Errorf("got the problems %v, want none", got)
+		}
+	})
+}
