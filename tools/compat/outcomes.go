@@ -106,7 +106,9 @@ func compare(path string, was, is any, valuesMatter bool, found *[]string) {
 		for _, name := range slices.Sorted(maps.Keys(was)) {
 			before, inner := was[name], is[name]
 			if _, there := is[name]; !there {
-				*found = append(*found, fmt.Sprintf("%s is missing", strings.TrimPrefix(path+"."+name, ".")))
+				if !dependsOnTiming(path, name) {
+					*found = append(*found, fmt.Sprintf("%s is missing", strings.TrimPrefix(path+"."+name, ".")))
+				}
 				continue
 			}
 			if counted[name] {
@@ -127,6 +129,13 @@ func compare(path string, was, is any, valuesMatter bool, found *[]string) {
 			*found = append(*found, fmt.Sprintf("%s is %.80v, and was %.80v", place, is, was))
 		}
 	}
+}
+
+// dependsOnTiming reports whether a field is one that every release leaves out of a period of the console's history
+// if it has nothing to tell. Periods begin by the clock, so two runs differ in that.
+func dependsOnTiming(path, name string) bool {
+	optional := []string{"summary", "rate", "commit_ms", "fsync_ms"}
+	return strings.HasPrefix(path, ".history[") && slices.Contains(optional, name)
 }
 
 // isLargerQuota reports whether a field is the quota, and has grown. Only a smaller one could stop a program.
