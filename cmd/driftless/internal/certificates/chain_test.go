@@ -60,3 +60,11 @@ func TestTheExpiryOfANeededIntermediateCertificateIsWarnedOf(t *testing.T) {
 		}
 	}
 }
+
+// The strict check of 0.8.0 and 0.9.0 passes these files.
+func TestAnExpiringIntermediateCertificateFailsNoStrictCheck(t *testing.T) {
+	mistakes, doubts := openChain(t, []time.Duration{time.Hour}).MistakesAndDoubts()
+	if len(mistakes) != 0 || len(doubts) != 1 {
+		t.Errorf("got the mistakes %q and the doubts %q, want only one doubt", mistakes, doubts)
+	}
+}

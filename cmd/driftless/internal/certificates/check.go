@@ -38,6 +38,8 @@ const (
 type certificateProblem struct {
 	severity severity
 	message  string
+	// isDoubt is set for a chain through intermediate certificates, since other machines may trust another one.
+	isDoubt bool
 }
 
 // An InUse is a certificate with the authorities that the other side is checked against.
@@ -58,29 +60,41 @@ func (c *InUse) problems(now time.Time) []certificateProblem {
 	}
 	found := validityProblems("the certificate "+c.File, own, now, fatal)
 	if c.Use != OfClient && !allows(own, x509.ExtKeyUsageServerAuth) {
-		found = append(found, certificateProblem{fatal, fmt.Sprintf(
+		found = append(found, certificateProblem{severity: fatal, message: fmt.Sprintf(
 			"the certificate %s lacks the extended key usage serverAuth, so it can't accept connections: issue it with serverAuth and clientAuth", c.File)})
 	}
 	if c.Use != OfClient && !allows(own, x509.ExtKeyUsageClientAuth) {
-		found = append(found, certificateProblem{forwarding, fmt.Sprintf(
+		found = append(found, certificateProblem{severity: forwarding, message: fmt.Sprintf(
 			"the certificate %s lacks the extended key usage clientAuth, so other servers refuse it: issue it with serverAuth and clientAuth", c.File)})
 	}
 	if count := c.Reloader.UnreadableAuthorities(); count > 0 {
-		found = append(found, certificateProblem{impaired, fmt.Sprintf(
+		found = append(found, certificateProblem{severity: impaired, message: fmt.Sprintf(
 			"%s has %s that can't be read: copy the file again", c.AuthorityFile, wording.Plural(uint64(count), "certificate"))})
 	}
 	// While an authority is being replaced, the file holds the old one and the new one.
 	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 	authority := slices.MaxFunc(authorities, byExpiry)
 	issuers := c.chain()
-	if issuers.authority != nil && now.Before(authority.NotAfter) {
-		authority, fatal = issuers.authority, impaired
-	}
-	for _, one := range issuers.intermediates { // Other machines may trust another chain, so the server still starts.
+	for _, one := range issuers.intermediates {
 		name := fmt.Sprintf("the intermediate certificate %q in %s", one.Subject.CommonName, c.File)
-		found = append(found, validityProblems(name, one, now, impaired)...)
+		found = append(found, validityDoubts(name, one, now)...)
 	}
-	return append(found, validityProblems("the authority in "+c.AuthorityFile, authority, now, fatal)...)
+	name := "the authority in " + c.AuthorityFile
+	switch {
+	case issuers.authority == nil || !now.Before(authority.NotAfter):
+		return append(found, validityProblems(name, authority, now, fatal)...)
+	case len(issuers.intermediates) > 0 && !issuers.authority.Equal(authority):
+		return append(found, validityDoubts(name, issuers.authority, now)...)
+	}
+	return append(found, validityProblems(name, issuers.authority, now, impaired)...)
+}
+
+func validityDoubts(name string, c *x509.Certificate, now time.Time) []certificateProblem {
+	found := validityProblems(name, c, now, impaired)
+	for i := range found {
+		found[i].isDoubt = true
+	}
+	return found
 }
 
 // allows reports whether a certificate may be used for one end of a connection. One that names no use allows both.
@@ -97,11 +111,12 @@ func validityProblems(name string, c *x509.Certificate, now time.Time, expired s
 	end := c.NotAfter.UTC().Format(time.RFC3339)
 	switch {
 	case now.After(c.NotAfter):
-		return []certificateProblem{{expired, fmt.Sprintf("%s expired at %s: renew it", name, end)}}
+		return []certificateProblem{{severity: expired, message: fmt.Sprintf("%s expired at %s: renew it", name, end)}}
 	case now.Before(c.NotBefore): // the clock may not have been set yet
-		return []certificateProblem{{impaired, fmt.Sprintf("%s is not valid before %s: check the clock", name, c.NotBefore.UTC().Format(time.RFC3339))}}
+		return []certificateProblem{{severity: impaired, message: fmt.Sprintf(
+			"%s is not valid before %s: check the clock", name, c.NotBefore.UTC().Format(time.RFC3339))}}
 	case c.NotAfter.Sub(now) < min(expiryNoticeMax, c.NotAfter.Sub(c.NotBefore)/5):
-		return []certificateProblem{{expiring, fmt.Sprintf("%s expires at %s: renew it", name, end)}}
+		return []certificateProblem{{severity: expiring, message: fmt.Sprintf("%s expires at %s: renew it", name, end)}}
 	}
 	return nil
 }
@@ -128,11 +143,18 @@ func (all Set) Check(now time.Time, least severity) error {
 }
 
 // Warnings returns the messages of all present problems.
-func (all Set) Warnings() (messages []string) {
+func (all Set) Warnings() []string { return slices.Concat(all.MistakesAndDoubts()) }
+
+// MistakesAndDoubts divides the warnings into those that fail a strict check, and those that it passes.
+func (all Set) MistakesAndDoubts() (mistakes, doubts []string) {
 	for _, problem := range all.problems(time.Now()) {
-		messages = append(messages, problem.message)
+		if problem.isDoubt {
+			doubts = append(doubts, problem.message)
+		} else {
+			mistakes = append(mistakes, problem.message)
+		}
 	}
-	return messages
+	return mistakes, doubts
 }
 
 // CheckInterval is how often a running server looks at its files.

@@ -41,17 +41,19 @@ func (c *configCheck) Run(s cli.Streams) error {
 		return s.Fail(cli.ExitUsage, err)
 	}
 	found := c.review(false)
-	warnings := slices.Concat(c.certificates.Warnings(), found.mistakes, c.settingWarnings())
+	mistakes, doubts := c.certificates.MistakesAndDoubts()
+	warnings := slices.Concat(mistakes, found.mistakes, c.settingWarnings())
+	doubts = append(doubts, found.doubts...)
 	for _, warning := range warnings {
 		fmt.Fprintln(s.Err, "driftless: "+warning)
 	}
-	for _, doubt := range found.doubts {
+	for _, doubt := range doubts {
 		fmt.Fprintln(s.Err, "driftless: "+doubt+" (only a note, which --strict passes)")
 	}
 	if c.Strict && len(warnings) > 0 {
 		return cli.ExitError(cli.ExitUsage)
 	}
-	return s.Print(c.JSON, &configCheckResult{string(c.File), append(warnings, found.doubts...)})
+	return s.Print(c.JSON, &configCheckResult{string(c.File), append(warnings, doubts...)})
 }
 
 // A configCheckResult is the output of `config check` for a valid file. Errors go to standard error.
