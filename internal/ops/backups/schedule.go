@@ -96,6 +96,7 @@ func (s *Schedule) Run(ctx context.Context) {
 	}
 	list := s.problems
 	defer list.Clear(problems.FailedBackup, "")
+	defer list.Clear(problems.VanishedBackups, "")
 	for delay := statusInterval; ; {
 		wait := statusInterval
 		if err := s.step(ctx); err != nil && ctx.Err() == nil {
@@ -111,9 +112,6 @@ func (s *Schedule) Run(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-			if !s.vanishedAt.IsZero() {
-				list.Clear(problems.VanishedBackups, "")
-			}
 			return
 		case <-time.After(wait):
 		}
@@ -136,12 +134,12 @@ func (s *Schedule) step(ctx context.Context) error {
 	if cluster == 0 || s.hasRecentListing() && !leads {
 		return nil
 	}
-	files, err := s.config.files(ctx, cluster, s.seen)
+	files, isEmpty, err := s.config.files(ctx, cluster, s.seen)
 	if err != nil {
 		s.listed = time.Time{}
 		return err
 	}
-	s.checkMounted(ctx, cluster, files)
+	s.checkMounted(files, isEmpty)
 	if s.remember(files); !leads || s.config.hasBackupFor(files, s.now()) {
 		return nil
 	}
@@ -200,24 +198,16 @@ func (c *Config) isInCharge(ctx context.Context, own *api.StatusResponse) bool {
 const vanishedTime = 24 * time.Hour
 
 // checkMounted takes in a listing. A share that is no longer mounted looks like an empty folder.
-func (s *Schedule) checkMounted(ctx context.Context, cluster uint64, files []file) {
+func (s *Schedule) checkMounted(files []file, isEmpty bool) {
 	isGood := func(f file) bool { return f.suffix == goodSuffix }
 	isBack := slices.ContainsFunc(files, func(f file) bool { return isGood(f) && f.taken.Before(s.vanishedAt) })
 	switch {
-	case len(files) == 0 && slices.ContainsFunc(s.known, isGood) && s.config.isEmpty(ctx, cluster):
+	case isEmpty && slices.ContainsFunc(s.known, isGood):
 		s.vanishedAt = s.now().Truncate(time.Second)
 		s.problems.Set(problems.VanishedBackups, "", s.config.To.String())
 	case isBack, s.now().Sub(s.vanishedAt) >= vanishedTime:
 		s.problems.Clear(problems.VanishedBackups, "")
 	}
-}
-
-// isEmpty reports whether the destination has no file of a cluster, not even one that [Config.files] leaves out.
-func (c *Config) isEmpty(ctx context.Context, cluster uint64) bool {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	names, err := c.To.list(ctx, namePrefix(cluster))
-	return err == nil && len(names) == 0
 }
 
 // remember notes what the destination holds.
@@ -273,21 +263,20 @@ func (s *Schedule) remove(ctx context.Context, files []file) {
 }
 
 // files returns a cluster's scheduled backups at the destination, except for those that are older than their names say, or that
-// have changes which the cluster lacks.
-func (c *Config) files(ctx context.Context, cluster uint64, seen progress) ([]file, error) {
+// have changes which the cluster lacks. The destination is empty if it has not even those.
+func (c *Config) files(ctx context.Context, cluster uint64, seen progress) (files []file, isEmpty bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	names, err := c.To.list(ctx, namePrefix(cluster))
 	if err != nil {
-		return nil, fmt.Errorf("the destination can't be listed: %w", err)
+		return nil, false, fmt.Errorf("the destination can't be listed: %w", err)
 	}
-	var files []file
 	for _, name := range names {
 		if f, is := parseName(name); is && f.cluster == cluster && !seen.contradicts(f, c.Every) {
 			files = append(files, f)
 		}
 	}
-	return c.withoutForeign(ctx, files), nil
+	return c.withoutForeign(ctx, files), len(names) == 0, nil
 }
 
 // withoutForeign drops, at a leader, the verified backups whose revision the cluster has not reached. They come from a copy of

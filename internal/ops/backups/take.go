@@ -51,7 +51,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	if err := a.readBack(ctx, a.verify); err != nil {
 		return err
 	}
-	switch now, err := a.files(ctx, a.cluster, a.seen); {
+	switch now, _, err := a.files(ctx, a.cluster, a.seen); {
 	case err != nil:
 		return err
 	case a.hasBackupFor(now, a.taken):
