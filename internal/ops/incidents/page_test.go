@@ -109,3 +109,17 @@ func TestFailedAnswersOfAnUnknownCauseHaveTheirReasonsAsEvidence(t *testing.T) {
 		t.Errorf("got %q, want %q in it", got, want)
 	}
 }
+
+func TestAnOutageHasNoWritesOnlyIfNoneWasCommitted(t *testing.T) {
+	for writes, want := range map[uint64]string{0: "No writes for 20 s.", 3: "Writes stopped again and again for 20 s."} {
+		var s scene
+		s.saw(1, 1, 0, 10, sign(recording.Stalled, 0, 5, 10)).Writes = 100
+		s.saw(1, 1, 10, 20, sign(recording.Stalled, 0, 10, 20)).Writes = writes
+		s.saw(1, 1, 20, 30, sign(recording.Stalled, 0, 20, 25)).Writes = 100
+		s.saw(2, 1, 0, 30)
+		s.saw(3, 1, 0, 30)
+		if got := s.page().Headline; !strings.HasPrefix(got, want) {
+			t.Errorf("with %d writes: got %q, want %q", writes, got, want)
+		}
+	}
+}

@@ -141,7 +141,7 @@ func (h *History) effectOf(i *Incident) string {
 		return "the recording ends"
 	case i.Effect == NoWrites && 2*witnesses < len(h.votersAt(i.window)):
 		return "no leader for " + lasted + ", as far as a minority can tell"
-	case i.Effect == NoWrites && 5*h.outages.within(i.window).length() < 4*i.window.length():
+	case i.Effect == NoWrites && h.isIntermittent(i.window):
 		return "writes stopped again and again for " + lasted
 	case i.Effect == NoWrites:
 		return "no writes for " + lasted
@@ -161,6 +161,19 @@ func (h *History) effectOf(i *Incident) string {
 		return fmt.Sprintf("writes took up to %s for %s", lengthOf(slowest), lasted)
 	}
 	return "a fault for " + lasted + " that did not stop writes"
+}
+
+// isIntermittent reports whether some writes got through in a time of outages, or could have for a fifth of it.
+func (h *History) isIntermittent(window span) bool {
+	hasWritesWithin := func(p period) bool {
+		return p.Writes > 0 && p.span().from > window.from+blur && p.span().to < window.to-blur
+	}
+	for _, s := range h.servers {
+		if slices.ContainsFunc(s.during(window), hasWritesWithin) {
+			return true
+		}
+	}
+	return 5*h.outages.within(window).length() < 4*window.length()
 }
 
 func (h *History) transfersDuring(window span) (evidence []string) {
