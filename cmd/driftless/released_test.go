@@ -95,9 +95,11 @@ func TestReleasedSummariesStillExplainTheirIncident(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	for sample, want := range map[string]string{
-		"0.8.0/incident.tar": "Server 1 had crashed.",
-		"0.9.0/incident.tar": "Server 1 had crashed.",
-		"0.9.0/refusals.tar": "Server 1 refused 3 requests that would have exceeded its quota.",
+		"0.8.0/incident.tar":  "Server 1 had crashed.",
+		"0.9.0/incident.tar":  "Server 1 had crashed.",
+		"0.9.0/refusals.tar":  "Server 1 refused 3 requests that would have exceeded its quota.",
+		"0.10.0/incident.tar": "Server 1 had crashed.",
+		"0.10.0/refusals.tar": "Server 1 refused 3 requests that would have exceeded its quota.",
 	} {
 		file := filepath.Join(t.TempDir(), "incident.tar")
 		clitest.WriteText(t, file, string(released.Read(t, sample)))

@@ -120,6 +120,13 @@ func TestAReleasedHistoryIsReadWhole(t *testing.T) {
 	}
 }
 
+func TestAReleasedHistoryKeepsTheTimeoutOfItsLeases(t *testing.T) {
+	const want = 700 * time.Millisecond
+	if got := Read(directoryAt(released.Unpack(t, "0.10.0/problems"))).LeaseTimeout; got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestARefusalIsStoredAtOnce(t *testing.T) {
 	k := openKeeper(t, "")
 	answer := oldcopy.Answer{From: 2, Remembered: oldcopy.PeerRecord{Generation: oldcopy.Generation{BootID: 1, Count: 1}}}
