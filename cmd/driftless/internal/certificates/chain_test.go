@@ -19,7 +19,8 @@ import (
 const year = 365 * 24 * time.Hour
 
 // openChain loads a certificate whose file also has an intermediate one for each of some remaining lifetimes.
-func openChain(t *testing.T, lifetimes []time.Duration) Set {
+// The file of authorities has their root, and another one.
+func openChain(t *testing.T, lifetimes []time.Duration, root, other time.Duration) Set {
 	t.Helper()
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	issue := func(name, issuer string, left time.Duration) []byte {
@@ -39,7 +40,8 @@ func openChain(t *testing.T, lifetimes []time.Duration) Set {
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	own = append(own, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
 	files := certificate.Files{Authority: filepath.Join(t.TempDir(), "ca"), Certificate: filepath.Join(t.TempDir(), "own")}
-	err = errors.Join(err, os.WriteFile(files.Authority, issue("root", "root", year), 0o600))
+	authorities := append(issue("root", "root", root), issue("other", "other", other)...)
+	err = errors.Join(err, os.WriteFile(files.Authority, authorities, 0o600))
 	if err := errors.Join(err, os.WriteFile(files.Certificate, own, 0o600)); err != nil {
 		t.Fatal(err)
 	}
@@ -54,17 +56,26 @@ func TestTheExpiryOfANeededIntermediateCertificateIsWarnedOf(t *testing.T) {
 	for want, lifetimes := range map[string][]time.Duration{
 		"expires at": {time.Hour}, "expired at": {-time.Hour}, "": {-time.Hour, year},
 	} {
-		got := strings.Join(openChain(t, lifetimes).Warnings(), "\n")
+		got := strings.Join(openChain(t, lifetimes, year, year).Warnings(), "\n")
 		if !strings.Contains(got, want) || strings.Contains(got, `"middle"`) != (want != "") {
 			t.Errorf("%v: got %q, want %q", lifetimes, got, want)
 		}
 	}
 }
 
-// The strict check of 0.8.0 and 0.9.0 passes these files.
-func TestAnExpiringIntermediateCertificateFailsNoStrictCheck(t *testing.T) {
-	mistakes, doubts := openChain(t, []time.Duration{time.Hour}).MistakesAndDoubts()
-	if len(mistakes) != 0 || len(doubts) != 1 {
-		t.Errorf("got the mistakes %q and the doubts %q, want only one doubt", mistakes, doubts)
+func TestAChainFailsAStrictCheckOnlyIfItFailedThatOfEarlierReleases(t *testing.T) {
+	for _, row := range []struct {
+		middle, root, other time.Duration
+		mistakes, doubts    int
+	}{
+		{time.Hour, year, year, 0, 1},
+		{year, time.Hour, year, 0, 1},
+		{year, time.Hour, 2 * time.Hour, 1, 1},
+		{year, 2 * time.Hour, time.Hour, 1, 0},
+	} {
+		mistakes, doubts := openChain(t, []time.Duration{row.middle}, row.root, row.other).MistakesAndDoubts()
+		if len(mistakes) != row.mistakes || len(doubts) != row.doubts {
+			t.Errorf("got the mistakes %q and the doubts %q, want %+v", mistakes, doubts, row)
+		}
 	}
 }

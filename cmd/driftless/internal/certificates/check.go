@@ -84,7 +84,8 @@ func (c *InUse) problems(now time.Time) []certificateProblem {
 	case issuers.authority == nil || !now.Before(authority.NotAfter):
 		return append(found, validityProblems(name, authority, now, fatal)...)
 	case len(issuers.intermediates) > 0 && !issuers.authority.Equal(authority):
-		return append(found, validityDoubts(name, issuers.authority, now)...)
+		found = append(found, validityDoubts(name, issuers.authority, now)...)
+		return append(found, validityProblems(name, authority, now, fatal)...)
 	}
 	return append(found, validityProblems(name, issuers.authority, now, impaired)...)
 }
