@@ -47,18 +47,20 @@ func TestOnlyTheRepeatedLossOfALeaderIsAProblem(t *testing.T) {
 	}
 }
 
-func TestAFailedBackupIsOnTheListOfItsServer(t *testing.T) {
+func TestAFailedBackupIsOnTheListOfItsServerAlsoAfterAnotherScheduleHasEnded(t *testing.T) {
 	notAFolder := filepath.Join(t.TempDir(), "file")
 	expect.Success(t, os.WriteFile(notAFolder, nil, 0o600))
 	fixtures.WithCluster(t, 1, fixtures.ShortLog, func(c *fixtures.Cluster) {
-		to, err := backups.ParseDestination(notAFolder)
-		expect.Success(c, err)
-		schedule := backups.New(&backups.Config{
-			Source: c.Services[1].Cluster(), To: to, Every: time.Minute, Keep: 1, Logger: slog.New(slog.DiscardHandler),
-		})
 		var running sync.WaitGroup
 		defer running.Wait()
-		running.Go(func() { schedule.Run(fixtures.WithTimeout(c, 10*time.Second)) })
+		for folder, lasts := range map[string]time.Duration{notAFolder: 10 * time.Second, t.TempDir(): 4900 * time.Millisecond} {
+			to, err := backups.ParseDestination(folder)
+			expect.Success(c, err)
+			schedule := backups.New(&backups.Config{
+				Source: c.Services[1].Cluster(), To: to, Every: time.Minute, Keep: 1, Logger: slog.New(slog.DiscardHandler),
+			})
+			running.Go(func() { schedule.Run(fixtures.WithTimeout(c, lasts)) })
+		}
 		time.Sleep(5 * time.Second)
 		if !hasProblem(c, problems.FailedBackup) {
 			c.Error("got no problem, want a failed backup")

@@ -60,6 +60,7 @@ const (
 // A Schedule takes backups while its server leads.
 type Schedule struct {
 	problems   *problems.List
+	subject    string    // of its problems, since a server may have several schedules
 	vanishedAt time.Time // when the destination was last found without its backups
 
 	config            Config
@@ -74,7 +75,7 @@ type Schedule struct {
 
 // New returns a schedule that is yet to be run.
 func New(config *Config) *Schedule {
-	s := &Schedule{config: *config}
+	s := &Schedule{config: *config, subject: config.To.String()}
 	s.problems = problems.New(s.config.Logger)
 	s.lastSuccess.Store(-1)
 	s.lastName.Store(new(""))
@@ -95,8 +96,8 @@ func (s *Schedule) Run(ctx context.Context) {
 		s.problems = source.Problems().LoggingTo(s.config.Logger)
 	}
 	list := s.problems
-	defer list.Clear(problems.FailedBackup, "")
-	defer list.Clear(problems.VanishedBackups, "")
+	defer list.Clear(problems.FailedBackup, s.subject)
+	defer list.Clear(problems.VanishedBackups, s.subject)
 	for delay := statusInterval; ; {
 		wait := statusInterval
 		if err := s.step(ctx); err != nil && ctx.Err() == nil {
@@ -104,10 +105,10 @@ func (s *Schedule) Run(ctx context.Context) {
 			s.problem.Store(new(strings.ToValidUTF8(err.Error(), "?")))
 			s.lastSuccess.CompareAndSwap(-1, 0)
 			wait, delay = delay, min(2*delay, s.config.Every, maxRetryDelay)
-			list.Set(problems.FailedBackup, "", err, wait)
+			list.Set(problems.FailedBackup, s.subject, err, wait)
 		} else {
 			delay = statusInterval
-			list.Clear(problems.FailedBackup, "")
+			list.Clear(problems.FailedBackup, s.subject)
 			s.problem.Store(new(""))
 		}
 		select {
@@ -144,7 +145,7 @@ func (s *Schedule) step(ctx context.Context) error {
 		return nil
 	}
 	if local, is := s.config.To.(folder); is && local.isMissing() {
-		s.problems.Set(problems.NewBackupFolder, "", local.String())
+		s.problems.Set(problems.NewBackupFolder, s.subject, local.String())
 	}
 	err = s.take(ctx, cluster)
 	if _, leads := s.role(ctx); !leads || errors.Is(err, errSuperseded) {
@@ -204,9 +205,9 @@ func (s *Schedule) checkMounted(files []file, isEmpty bool) {
 	switch {
 	case isEmpty && slices.ContainsFunc(s.known, isGood):
 		s.vanishedAt = s.now().Truncate(time.Second)
-		s.problems.Set(problems.VanishedBackups, "", s.config.To.String())
+		s.problems.Set(problems.VanishedBackups, s.subject, s.config.To.String())
 	case isBack, s.now().Sub(s.vanishedAt) >= vanishedTime:
-		s.problems.Clear(problems.VanishedBackups, "")
+		s.problems.Clear(problems.VanishedBackups, s.subject)
 	}
 }
 
