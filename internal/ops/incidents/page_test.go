@@ -123,3 +123,11 @@ func TestAnOutageHasNoWritesOnlyIfNoneWasCommitted(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoStallsWithABreakAreNotCalledOneOutage(t *testing.T) {
+	var s scene
+	s.steady([]recording.Sign{sign(recording.Stalled, 0, 2, 8), sign(recording.Stalled, 0, 9, 18)})
+	if got, want := s.page().Headline, "Writes stopped again and again for 16 s."; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

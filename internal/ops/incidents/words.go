@@ -163,7 +163,7 @@ func (h *History) effectOf(i *Incident) string {
 	return "a fault for " + lasted + " that did not stop writes"
 }
 
-// isIntermittent reports whether some writes got through in a time of outages, or could have for a fifth of it.
+// isIntermittent reports whether some writes got through in a time of outages, or could have between them.
 func (h *History) isIntermittent(window span) bool {
 	hasWritesWithin := func(p period) bool {
 		return p.Writes > 0 && p.span().from > window.from+blur && p.span().to < window.to-blur
@@ -173,7 +173,8 @@ func (h *History) isIntermittent(window span) bool {
 			return true
 		}
 	}
-	return 5*h.outages.within(window).length() < 4*window.length()
+	outages := h.outages.within(window)
+	return len(join(blur, outages)) > 1 || 5*outages.length() < 4*window.length()
 }
 
 func (h *History) transfersDuring(window span) (evidence []string) {
