@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/compaction"
@@ -24,6 +25,18 @@ func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	}
 }
 
+// recheckSpace ends the problem of a snapshot that did not fit, once it would. No further try may come to show that, as
+// when an operator had asked for it.
+func (s *snapshotTask) recheckSpace() {
+	if !s.isSpaceProblem || s.space.NoneForSnapshot || time.Now().Before(s.recheckAt) {
+		return
+	}
+	s.recheckAt = time.Now().Add(s.config.ElectionTimeout)
+	if free, known := s.disk.Free(); !known || free >= s.neededBytes {
+		s.reportSpace(nil)
+	}
+}
+
 // hasSpaceFor reports whether there is space for a message. A snapshot that does not fit would use up the space of the
 // log, or end the server.
 func (s *snapshotTask) hasSpaceFor(in *peers.Inbound) bool {
@@ -39,6 +52,7 @@ func (s *snapshotTask) hasSpaceFor(in *peers.Inbound) bool {
 	if !known || needed <= free {
 		return true
 	}
+	s.neededBytes = needed
 	s.setNoSpace(fmt.Errorf("%d bytes are free, and the rest of the leader's snapshot needs %d", free, needed))
 	return false
 }

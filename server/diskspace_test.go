@@ -310,6 +310,22 @@ func TestASnapshotIsAcceptedIfTheRestOfItFits(t *testing.T) {
 	})
 }
 
+func TestTheProblemOfARequestedSnapshotEndsOnceItWouldFit(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.replicate(10, commandsOf(10, 1)...)
+		s.device.full = true
+		s.compactNow()
+		needed := uint64(len(fixtures.SnapshotOf(s.wholeState()))) + compaction.MarginBytes
+		isOfSpace := func(p problems.Problem) bool { return p.Kind == problems.NoSpaceForSnapshot }
+		for _, free := range []uint64{needed - 1, needed} {
+			s.device.free, s.device.freeKnown = free, true
+			s.sleep(steppedTimeout)
+			s.snapshot.advance()
+			s.Equal("it is on the list", slices.ContainsFunc(s.config.problems.Present(), isOfSpace), free < needed)
+		}
+	})
+}
+
 // withoutNextSegment is for startStepped: no further segment can be reserved.
 func withoutNextSegment(s *steppedServer) { s.device.full = true }
 

@@ -42,6 +42,8 @@ type snapshotTask struct {
 	retryCompactAt time.Time // no other try to have the core accept this one before
 	noSpace        error     // why there was no space for the last one, or nil
 	isSpaceProblem bool      // that is on the list of problems
+	neededBytes    uint64    // by the snapshot that did not fit
+	recheckAt      time.Time // no other look at the free space before
 	unsaved        error     // why the state machine has not saved the last one, or nil
 
 	arrivingSince time.Time // zero: the leader sends none
@@ -64,6 +66,8 @@ func (s *snapshotTask) advance() {
 			_ = s.start(cutAt) // it fails if nothing was applied since the last one
 		} else if s.first.needsSnapshot() {
 			s.startFirst()
+		} else {
+			s.recheckSpace()
 		}
 	}
 }
@@ -199,6 +203,7 @@ func (s *snapshotTask) complete() {
 		// Tries take a tenth of the time. A cheap one is repeated soon, since a full log refuses writes until then.
 		timeout := s.config.ElectionTimeout
 		s.retryAt = time.Now().Add(max(timeout, 10*min(timeout, time.Since(s.since))))
+		s.neededBytes = s.result.Size + compaction.MarginBytes
 		s.setNoSpace(err)
 	case durable && !time.Now().Before(s.retryCompactAt):
 		refusal := raft.Refusal{Code: raft.SnapshotPinned}

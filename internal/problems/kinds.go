@@ -165,7 +165,7 @@ var (
 	})
 	UnsavedState = add(Kind{
 		Name: "unsaved-state", Text: "its state machine has not saved a snapshot: {reason}",
-		Remedy: "Mend the program or its disk, or the log fills up.",
+		Remedy: "Mend the program or its disk, or the log fills up. The next snapshot that succeeds ends this warning.",
 		Event:  "the state machine has not saved as many bytes as it said", LogLevel: slog.LevelError,
 		Attributes: []string{"index", "reason"},
 	})
