@@ -191,7 +191,9 @@ func (f *fault) freeze(m *world.Machine, duration time.Duration) {
 	f.Logf(m.Name, "FROZEN for %v", duration)
 	f.Disturb(duration)
 	repair := f.isolate(m)
-	m.Process.Pause(duration)
+	if m.Process != nil { // Its next start may still be ahead.
+		m.Process.Pause(duration)
+	}
 	time.Sleep(duration)
 	time.AfterFunc(f.upTo(200*time.Millisecond), repair)
 }
