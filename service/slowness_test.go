@@ -52,6 +52,24 @@ func TestALeaderWhoseMachineHangsYields(t *testing.T) {
 	})
 }
 
+func TestAServerWithAHungMachineAndNoLeaderStillGivesItsStatus(t *testing.T) {
+	fixtures.WithCluster(t, 3, fixtures.Sleepy, func(c *fixtures.Cluster) {
+		follower, resume := c.Leader()%3+1, make(chan struct{})
+		defer close(resume)
+		go c.Services[follower].Server().Read(c.Ctx, raft.Stale, func() { <-resume })
+		c.Until("it hangs", func() bool { return reports(c, follower, protocol.SlowMachine) })
+		if _, err := c.Services[c.Leader()].Server().Propose(c.Ctx, nil); err != nil {
+			c.Fatal(err)
+		}
+		c.Until("it is behind", func() bool { return c.Status(follower).Commit > c.Status(follower).Applied })
+		c.Isolate(follower)
+		time.Sleep(5 * time.Second) // It has given up its leader by then.
+		if got, err := c.Services[follower].StatusAt(c.Ctx, ""); err != nil || len(got.GetProblems()) == 0 {
+			c.Errorf("got the problems %v and %v, want a status with problems", got.GetProblems(), err)
+		}
+	})
+}
+
 func TestTwiceTheLoadIsShedAtOnceAndTheRestIsServed(t *testing.T) {
 	fixtures.WithCluster(t, 3, fixtures.Sleepy, func(c *fixtures.Cluster) {
 		const offered, apply = 2000, 10 * time.Millisecond

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"runtime/debug"
@@ -33,7 +34,6 @@ type statusReporter struct {
 	server   *server.Server
 	config   *Config
 	problems *problems.List
-	requests *requests.Handler
 	members  *members.Manager
 	guard    *guard.Guard
 	restorer *keyrestore.Restorer
@@ -75,10 +75,7 @@ func (s *statusReporter) Status(ctx context.Context, r *api.StatusRequest) (*api
 	if status.Identity.Cluster == 0 {
 		response.FreeBytes, _ = env.Files().FreeBytes(s.config.Server.Directory)
 	} else {
-		// This waits for what is committed, but not for a machine that is slow or loads a snapshot.
-		brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-		defer cancel()
-		if err := s.requests.ReadMachine(brief, api.Freshness_STALE, 0, nil); err != nil && brief.Err() == nil {
+		if err := s.awaitCommitted(ctx); err != nil {
 			return nil, err
 		}
 		var view kv.View
@@ -89,6 +86,19 @@ func (s *statusReporter) Status(ctx context.Context, r *api.StatusRequest) (*api
 		response.StoredBytes, response.Restoring = view.SnapshotBytes(), s.restorer.Refusal() != nil
 	}
 	return response, nil
+}
+
+// awaitCommitted gives the machine a moment to apply what is committed. It is no error if the machine is too slow for
+// that, or if the server ends the wait because it has lost its leader: the status is needed most at such times.
+func (s *statusReporter) awaitCommitted(ctx context.Context) error {
+	brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	err := s.server.Read(brief, raft.Stale, nil)
+	refusal, isRefused := errors.AsType[*server.Error](err)
+	if brief.Err() != nil || isRefused && refusal.Code == raft.NotLeader {
+		return nil
+	}
+	return apierror.Of(err)
 }
 
 // askProgram puts the sentences of [Config.Warnings] on the list of problems. A sentence stays the same problem
