@@ -41,7 +41,7 @@ func (g *Gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Requ
 			poll.AwaitChange(ctx, changed, apierror.ShortRetryDelay)
 	}
 	if err != nil {
-		return permitted.Outcome(err)
+		return permitted.Outcome(withReason(err))
 	}
 	request.After = &after
 	stream := jsonLinesTo(w, permitted, r.URL.Query().Has("progress"))
@@ -114,14 +114,20 @@ func (l *jsonLines) end(err error) error {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.ended = true
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = apierror.Of(&server.Error{Err: err})
-	}
-	if err = l.permit.Outcome(err); !l.begun || err == nil {
+	err = l.permit.Outcome(withReason(err))
+	if !l.begun || err == nil {
 		return err
 	}
 	_, last := errorJSON(err)
 	_ = l.encoder.Encode(last) // it fails only if the client is gone
 	l.lastLine = lastLineError{err}
 	return nil
+}
+
+// withReason gives the end of a watch's context its reason. Without one, it would be reported as a fault of the server.
+func withReason(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		return apierror.Of(&server.Error{Err: err})
+	}
+	return err
 }

@@ -143,3 +143,19 @@ func TestNoLineIsWrittenAfterAWatchHasEnded(t *testing.T) {
 		t.Errorf("got %v and %v; %q became %q", ended, late, written, w.Body)
 	}
 }
+
+// A client that has closed only its own half of the connection still reads the answer.
+func TestACancelledWatchIsNotCalledAFaultOfTheServer(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		handler := c.Services[c.Leader()].Handler()
+		ctx, cancel := context.WithCancel(c.Ctx)
+		time.AfterFunc(time.Second, cancel)
+		for _, when := range []string{"while it runs", "before it begins"} {
+			w := httptest.NewRecorder()
+			handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/watch?after=0", nil))
+			if got, want := w.Body.String(), `"reason":"CANCELLED"`; !strings.Contains(got, want) {
+				c.Errorf("%s: got %s, want %s", when, got, want)
+			}
+		}
+	})
+}
