@@ -72,12 +72,17 @@ func Goroutines() int { return edited.goroutines() }
 type scheduler struct {
 	Options
 	now         time.Time
-	checkpoints int // since time last passed
-	visits      int // since the last checkpoint
+	outsideAt   time.Time // of the last checkpoint without a process
+	checkpoints int       // since time last passed
+	visits      int       // since the last checkpoint
 }
 
-// checkpoint is called before a goroutine of a process locks or selects.
+// checkpoint is called before a goroutine of a process locks or selects, and now and then for one without a process.
 func (s *scheduler) checkpoint(p *Process) {
+	if p == nil {
+		s.checkpointOutside()
+		return
+	}
 	s.visits = 0
 	if now := time.Now(); !now.Equal(s.now) {
 		s.now, s.checkpoints = now, 0
@@ -100,6 +105,15 @@ func (s *scheduler) checkpoint(p *Process) {
 	for time.Now().Before(p.pausedUntil) {
 		time.Sleep(min(time.Until(p.pausedUntil), time.Second))
 	}
+}
+
+// checkpointOutside lets a stall end while gRPC spins in a goroutine without a process. Clients start such goroutines
+// during the simulator's own requests. Only a spin gets here twice in one instant.
+func (s *scheduler) checkpointOutside() {
+	if time.Now().Equal(s.outsideAt) {
+		time.Sleep(time.Until(s.StallEnd()))
+	}
+	s.outsideAt = time.Now()
 }
 
 // A Process is a goroutine with all its descendants.
