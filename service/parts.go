@@ -157,7 +157,7 @@ func (s *Service) connectClients(a *assembly) {
 	s.cluster = &clusterServer{
 		Manager: s.members, Restorer: s.restorer, Streams: s.bulk, testHooks: testHooks{s},
 		statusReporter: &statusReporter{
-			server: s.server, config: c, problems: a.owned.Problems(), members: s.members,
+			server: s.server, config: c, problems: a.owned.Problems(), requests: s.requests, members: s.members,
 			guard: s.guard, restorer: s.restorer, keys: a.keys, started: time.Now(),
 		},
 	}
