@@ -141,8 +141,15 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 	} else if len(i.faults) == 0 {
 		i.faults = h.overloadDuring(window)
 	}
-	for _, f := range ofLeader { // The last writes behind a slow leader may stay just under the limit of a sign.
-		if effect == SlowWrites && f.isSlowness() && f.to < window.to+lull {
+	// The first and the last writes behind a slow leader may stay just under the limit of a sign.
+	for _, f := range ofLeader {
+		if effect != SlowWrites || !f.isSlowness() {
+			continue
+		}
+		if f.from > window.from-lull && len(h.outages.touching(span{f.from, window.to})) == 0 {
+			i.window.from = min(i.window.from, f.from)
+		}
+		if f.to < window.to+lull {
 			i.window.to = max(i.window.to, f.to)
 		}
 	}

@@ -131,3 +131,11 @@ func TestTwoStallsWithABreakAreNotCalledOneOutage(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestSlowWritesBeginAndEndWithTheSlownessOfTheLeader(t *testing.T) {
+	var s scene
+	s.steady([]recording.Sign{sign(recording.SlowDisk, 0, 5, 17), sign(recording.SlowWrites, 0, 6, 16)})
+	if got, want := s.page().Headline, " for 12 s."; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q in it", got, want)
+	}
+}
