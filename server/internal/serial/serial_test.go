@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 // busyGate returns a gate in which a call has just begun that takes a second.
@@ -16,7 +18,7 @@ func busyGate() *Gate {
 
 func TestARunningCallIsWaitedFor(t *testing.T) {
 	for name, next := range map[string]func(*Gate){"Do": func(g *Gate) { g.Do(func() {}) }, "Close": (*Gate).Close} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			start := time.Now()
 			next(busyGate())
 			if got := time.Since(start); got != time.Second {
@@ -27,7 +29,7 @@ func TestARunningCallIsWaitedFor(t *testing.T) {
 }
 
 func TestCloseDropsACallThatWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		g := busyGate()
 		go g.Do(func() { t.Error("got a call after Close had begun, want none") })
 		synctest.Wait()
