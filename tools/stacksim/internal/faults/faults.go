@@ -152,8 +152,9 @@ func Run(w *world.World, clients *workload.Workload) {
 			in.running.Wait()
 			_ = clients.Write(context.Background(), plan.GoClient, 0, failoverTime) // A fault at a site may be under way.
 		}
-		// A client changes to a restored cluster only while most of its addresses answer, and drills leave it idle.
-		if planned.IsDrill && w.Plan.Entry == plan.SomeAddresses {
+		// By docs/reference/api.md, a client changes to a restored cluster only while most of its addresses answer.
+		// It must do so now if a drill will leave it idle, or if a fault may demand service with a server down.
+		if w.Plan.Entry == plan.SomeAddresses && (planned.IsDrill || kinds[planned.Kind].overlap == alone) {
 			in.running.Wait()
 			clients.AwaitService()
 		}
