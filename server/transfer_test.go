@@ -13,15 +13,22 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
+// useLargerSegments leaves a full log room for its snapshots and an election. The rest of a segment of the smallest size
+// holds only six such records, and a server that needs a seventh ends.
+func useLargerSegments(c *Config) { c.Storage.SegmentBytes = 256 << 10 }
+
 func TestALeaderWithAFullDiskTransfersLeadership(t *testing.T) {
-	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
+	withProgram(t, 3, program{adapt: useLargerSegments}, func(ctx context.Context, c *testCluster) error {
 		full := c.leader(ctx)
 		full.disk.fill()
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 			for _, s := range c.servers {
 				if _, err := s.server.Propose(ctx, make([]byte, 1000)); err == nil && s != full {
 					said := false
-					err := full.server.inLoop(ctx, func(*mainLoop) { said = full.machine.reportedFull }) // it must not have ended
+					err := full.server.inLoop(ctx, func(*mainLoop) { said = full.machine.reportedFull })
+					if errors.Is(err, ErrClosed) {
+						return fmt.Errorf("the server without space has ended: %w", full.server.Wait())
+					}
 					if err == nil && !said {
 						err = errors.New("the server without space does not say why it does not lead")
 					}
