@@ -25,6 +25,13 @@ const volumeBytes = 4 << 20 // 4,096 entries would take up to 12 times as much
 // withVolumes is withCluster with disks of a limited size.
 func withVolumes(t *testing.T, servers int, bytes uint64, do func(ctx context.Context, c *testCluster) error) {
 	t.Helper()
+	withVolumesAndSegments(t, servers, bytes, 256<<10, do)
+}
+
+func withVolumesAndSegments(
+	t *testing.T, servers int, bytes uint64, segmentBytes uint32, do func(ctx context.Context, c *testCluster) error,
+) {
+	t.Helper()
 	withCluster(t, servers, func(ctx context.Context, c *testCluster) error {
 		for _, s := range c.servers {
 			s.crash()
@@ -32,7 +39,7 @@ func withVolumes(t *testing.T, servers int, bytes uint64, do func(ctx context.Co
 			defer volumes.Delete(s.directory())
 		}
 		for _, s := range c.servers {
-			s.segmentBytes = 256 << 10
+			s.segmentBytes = segmentBytes
 			if err := s.start(nil); err != nil {
 				return err
 			}
@@ -186,7 +193,8 @@ func readWithoutSpace(ctx context.Context, c *testCluster, bytes int) error {
 }
 
 func TestServersThatRestartOnFullDisksServeReadsAndRecover(t *testing.T) {
-	withVolumes(t, 3, volumeBytes, func(ctx context.Context, c *testCluster) error {
+	const bytes, segmentBytes = 4 * volumeBytes, 1 << 20 // Three elections can use up the reserve of smaller segments.
+	withVolumesAndSegments(t, 3, bytes, segmentBytes, func(ctx context.Context, c *testCluster) error {
 		if err := proposeMany(c.leader(ctx), 64); err != nil {
 			return err
 		}
@@ -204,8 +212,10 @@ func TestServersThatRestartOnFullDisksServeReadsAndRecover(t *testing.T) {
 				return err
 			}
 		}
+		reading, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
 		for served := false; !served; {
-			err := c.leader(ctx).server.Read(ctx, raft.Linearizable, func() { served = true })
+			err := c.leader(ctx).server.Read(reading, raft.Linearizable, func() { served = true })
 			if why, is := errors.AsType[*Error](err); err != nil && (!is || why.Code != raft.NotLeader) { // a full leader may give up leadership
 				return err
 			}
@@ -214,7 +224,7 @@ func TestServersThatRestartOnFullDisksServeReadsAndRecover(t *testing.T) {
 			return err
 		}
 		for _, s := range c.servers {
-			s.disk.resize(volumeBytes)
+			s.disk.resize(bytes)
 		}
 		time.Sleep(time.Second)
 		return proposePromptly(ctx, c.leader(ctx).server, make([]byte, 5000))
