@@ -442,13 +442,7 @@ func TestTheReserveOfAFullLogIsUsedOnlyToGetALeader(t *testing.T) {
 // withoutSpaceForASnapshot gives the leader's log files with space, while only a snapshot can remove any entries.
 func withoutSpaceForASnapshot(t *testing.T, servers int, do func(context.Context, *testCluster, *testServer) error) {
 	t.Helper()
-	withVolumes(t, servers, 100*volumeBytes, func(ctx context.Context, c *testCluster) error {
-		for _, s := range c.servers {
-			s.segmentBytes = 4 * volumeBytes
-			if err := s.restart(false); err != nil {
-				return err
-			}
-		}
+	withVolumesAndSegments(t, servers, 100*volumeBytes, 4*volumeBytes, func(ctx context.Context, c *testCluster) error {
 		full := c.leader(ctx)
 		if err := proposeSingly(ctx, full, 100); err != nil { // The log then has a long segment.
 			return err
