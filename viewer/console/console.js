@@ -1,6 +1,6 @@
 // The live console: the server's picture of the whole cluster, and its history. It is read-only, and keeps nothing.
 
-import { button, byID, make } from "../page/element.js";
+import { button, byID, make, put } from "../page/element.js";
 import { Incidents } from "../page/incidents.js";
 import { readRecording } from "../page/viewer.js";
 import { charts } from "./chart.js";
@@ -19,19 +19,6 @@ const timeoutMs = 5000;
 /** The parts of the page, by the IDs of their places. */
 const parts = { findings, topology, members, quota, standing, history, charts, elections };
 const marks = { healthy: "✓", unknown: "?", degraded: "!", failing: "✕" };
-
-/**
- * Replaces an element's content only if it has changed, which preserves the user's
- * selection.
- *
- * @param {HTMLElement} place
- * @param {Element} shown
- */
-function put(place, shown) {
-	if (!place.firstElementChild?.isEqualNode(shown)) {
-		place.replaceChildren(shown);
-	}
-}
 
 /** @param {View} view */
 function show(view) {

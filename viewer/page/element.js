@@ -49,6 +49,25 @@ export function button(label, attributes, act) {
 	return made;
 }
 
+/**
+ * Replaces those children of an element that have changed. The others keep the user's selection, the focus, and a
+ * click that has begun. They keep their listeners too.
+ *
+ * @param {Element} place
+ * @param {...Node} shown
+ */
+export function put(place, ...shown) {
+	const before = [...place.childNodes];
+	shown.forEach((node, i) => {
+		if (!before[i]) {
+			place.append(node);
+		} else if (!before[i].isEqualNode(node)) {
+			before[i].replaceWith(node);
+		}
+	});
+	before.slice(shown.length).forEach((node) => node.remove());
+}
+
 /** @param {string} id */
 export const byID = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 

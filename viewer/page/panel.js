@@ -1,6 +1,6 @@
 // The detail panel for one step: logs, server states and events.
 
-import { make, onRowClick } from "./element.js";
+import { make, onRowClick, put } from "./element.js";
 import { Grid } from "./grid.js";
 import { momentAt } from "./moment.js";
 import { configurationsAt, serversAt } from "./servers.js";
@@ -23,7 +23,7 @@ export class Panel {
 	show(row) {
 		this.grid.show(row);
 		const configurations = make("p", { class: "configuration" }, configurationsAt(this.model, row));
-		this.servers.replaceChildren(serversAt(this.model, row), configurations);
-		this.moment.replaceChildren(...momentAt(this.model, row));
+		put(this.servers, serversAt(this.model, row), configurations);
+		put(this.moment, ...momentAt(this.model, row));
 	}
 }

@@ -5,7 +5,7 @@ import { menuOf, onMessage, onServer } from "./actions.js";
 import { addressOf, read, defaultSetup } from "./address.js";
 import { coach } from "./coach.js";
 import { Diagram } from "./diagram.js";
-import { button, byID, copied, make } from "./element.js";
+import { button, byID, copied, make, put } from "./element.js";
 import { Game } from "./game.js";
 import { fetchSimulator, WasmSimulator } from "./simulator.js";
 import { Overview } from "./overview.js";
@@ -38,7 +38,7 @@ const speeds = [
 	{ rate: 1 / 40, name: "very slow" }, { rate: 1 / 15, name: "slow" }, { rate: 1 / 6, name: "brisk" }, { rate: 1, name: "real time" }, { rate: 10, name: "fast" },
 ];
 
-/** The interval between redraws of the details. */
+/** The interval between redraws of the details, while the session runs. */
 const detailsIntervalMs = 120;
 
 /** How long the reader has for each letter of a caption, in milliseconds. */
@@ -159,7 +159,7 @@ class Playground {
 		this.bug = bug;
 		this.time = game.edge;
 		this.reading = this.unsaid = 0;
-		this.caption = "";
+		this.caption = this.shown = "";
 		this.notice.text = "";
 		/** @param {number} row */
 		const choose = (row) => this.look(game.model.steps[row].at);
@@ -212,7 +212,7 @@ class Playground {
 			this.reading = caption && this.playing ? now + 600 + caption.length * msPerLetter : 0;
 			this.looked = 0;
 		}
-		if (now - this.looked > detailsIntervalMs) {
+		if (!this.playing || now - this.looked > detailsIntervalMs) {
 			this.looked = now;
 			this.details(game);
 		}
@@ -224,7 +224,7 @@ class Playground {
 		const { verdict } = game.model;
 		const past = this.time < game.edge - 1e6;
 		const state = [row, game.model.events.length, game.hash, past, this.playing, game.story, this.notice.text].join();
-		this.buttons.time.textContent = timeOf(this.time);
+		put(this.buttons.time, new Text(timeOf(this.time)));
 		if (state === this.shown) {
 			return;
 		}
@@ -268,17 +268,18 @@ class Playground {
 	/** @param {Game} game */
 	footer(game) {
 		const { core, seed } = game.model.heading;
-		document.querySelector("footer")?.replaceChildren(
+		put(
+			byID("session"),
 			make("span", {}, "core ", make("code", { title: "The fingerprint of the Raft that runs here, and on servers and boards" }, core)),
 			make("span", {}, "seed ", make("code", {}, String(seed ?? 0))),
 			make("span", {}, "hash ", make("code", { id: "hash", title: "Of all that has happened" }, game.hash)),
 			make("span", {}, `event ${game.events}`),
-			button("Save tape", { title: "Keep the tape: driftless replay runs it again, to the same hash" }, () => this.saveTape(game)),
+			button("Save tape", { title: "Keep the tape: driftless replay runs it again, to the same hash" }, () => this.saveTape()),
 		);
 	}
 
-	/** @param {Game} game */
-	saveTape(game) {
+	saveTape() {
+		const game = /** @type {Game} */ (this.game);
 		const link = /** @type {HTMLAnchorElement} */ (make("a", { download: `session-${game.hash}.tape`, href: URL.createObjectURL(new Blob([game.tape()])) }));
 		link.click();
 		URL.revokeObjectURL(link.href);
@@ -293,7 +294,6 @@ class Playground {
 		this.run(false);
 		this.notice.text = "";
 		this.time = Math.max(0, time);
-		this.looked = 0;
 	}
 
 	/** @param {boolean} playing */

@@ -106,6 +106,31 @@ func (t *tab) eventually(expression string) bool {
 	})`, expression)
 }
 
+// click clicks on an element.
+func (t *tab) click(selector string) {
+	t.Helper()
+	release := t.press(selector)
+	release()
+}
+
+// press holds the mouse's button down on an element, once the page has drawn its next frame. It aims at a point, as a
+// hand does. chromedp.Click keeps a node over several calls, and fails if the page draws it anew in between.
+func (t *tab) press(selector string) (release func()) {
+	t.Helper()
+	if !t.eventually(fmt.Sprintf(`document.querySelector(%q)?.checkVisibility()`, selector)) {
+		t.Fatalf("got no visible %s, want one to click on", selector)
+	}
+	at := ask[[2]float64](t, `new Promise(requestAnimationFrame).then(() => {
+		const element = document.querySelector(%q);
+		element.scrollIntoViewIfNeeded();
+		const { x, y, width, height } = element.getBoundingClientRect();
+		return [x + width / 2, y + height / 2];
+	})`, selector)
+	once := []chromedp.MouseOption{chromedp.ButtonLeft, chromedp.ClickCount(1)}
+	t.do(chromedp.MouseEvent(chromedp.MousePressed, at[0], at[1], once...))
+	return func() { t.do(chromedp.MouseEvent(chromedp.MouseReleased, at[0], at[1], once...)) }
+}
+
 // picture keeps what the window looks like in the folder that PICTURES names.
 func (t *tab) picture(name string) {
 	t.Helper()

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 // A running cluster is `driftless up` in a process.
@@ -83,7 +84,7 @@ func TestTheConsoleShowsALiveClusterAndWhoLeadsAfterACrash(t *testing.T) {
 	if found := ask[string](leads, "%s", faint); found != "" {
 		t.Errorf("hard to read:\n%s", found)
 	}
-	leads.do(chromedp.Click(chromedp.CSS("#latest")))
+	leads.do(chromedp.Focus("#latest"), chromedp.KeyEvent(kb.Enter)) // The live parts above it move it about.
 	if !leads.eventually(`document.querySelector("#stage .row")`) {
 		t.Errorf("the latest steps are not shown: %q", ask[string](leads, `document.querySelector("#stage").textContent`))
 	}

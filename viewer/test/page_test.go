@@ -142,11 +142,11 @@ func TestAReportThatWasCutOffSaysSo(t *testing.T) {
 
 func TestAStepThatIsReferredToIsShownInItsRecording(t *testing.T) {
 	page := open(t, aFailure(t), 1280, 800, "light")
-	page.do(chromedp.Click(chromedp.CSS("#recordings button:last-child")))
+	page.click("#recordings button:last-child")
 	if !page.eventually(`document.querySelector("#recordings button:last-child").ariaPressed === "true"`) {
 		t.Error("the chosen recording is not marked")
 	}
-	page.do(chromedp.Click(chromedp.CSS("#parts .step")))
+	page.click("#parts .step")
 	if !page.eventually(`document.querySelector("#recordings button:first-child").ariaPressed === "true"`) {
 		t.Error("the recording of the step is not marked")
 	}
@@ -193,7 +193,7 @@ func TestTheBrokenRuleAndTheReasonAreOnTheFirstScreen(t *testing.T) {
 
 func TestALongFailureEndsOnTheFirstScreen(t *testing.T) {
 	page := open(t, aFailure(t), 1280, 800, "light")
-	page.do(chromedp.Click(chromedp.CSS("#recordings button:last-child")))
+	page.click("#recordings button:last-child")
 	if !page.eventually(`(() => {
 		const box = document.querySelector(".row.broken")?.getBoundingClientRect();
 		return document.querySelectorAll(".row").length > 20 && Boolean(box) && box.top > 0 && box.bottom <= innerHeight;
@@ -376,7 +376,7 @@ func TestEveryControlDoesSomething(t *testing.T) {
 	page := open(t, aFailure(t), 1280, 800, "light")
 	for _, control := range []string{".first", ".next", ".last", ".before", ".all", ".cone", "#recordings button:last-child", "#recordings button:first-child", ".because .step", "#parts .step"} {
 		ask[int](page, `(window.before = document.querySelector("#stage").innerHTML).length`)
-		page.do(chromedp.Click(chromedp.CSS(control)))
+		page.click(control)
 		if !page.eventually(`document.querySelector("#stage").innerHTML !== before`) {
 			t.Errorf("%s changes nothing", control)
 		}

@@ -123,15 +123,42 @@ func TestASessionContinuesWhenAnotherCannotBeOpened(t *testing.T) {
 func TestTheReasonsOfAStepLeadToIt(t *testing.T) {
 	page := open(t, playground(t)+"#seed=2&servers=5&event=200", 1280, 800, "light")
 	ask[any](page, `playground.run(false)`)
-	page.do(chromedp.Click(chromedp.CSS("#closer .because .step")))
+	page.click("#closer .because .step")
 	if !page.eventually(`playground.time < playground.game.edge`) {
 		t.Error("a click on the reason changes nothing")
 	}
 }
 
+func TestAClickOutlastsARedraw(t *testing.T) {
+	for control, change := range map[string]string{
+		"#closer .because .step": `playground.notice.text += "."`,
+		"footer button":          `playground.forth()`,
+	} {
+		page := open(t, playground(t)+"#seed=2&servers=5&event=200", 1280, 800, "light")
+		ask[any](page, `addEventListener("click", (event) => {
+			window.clicked = event.target.closest(%q);
+			event.stopPropagation(); // Otherwise a tape would be left among the downloads.
+		}, true)`, control)
+		release := page.press(control)
+		ask[any](page, `%s, playground.details(playground.game)`, change)
+		release()
+		if !page.eventually(`window.clicked`) {
+			t.Errorf("got no click on %s after %s, want one", control, change)
+		}
+	}
+}
+
+func TestASessionThatIsOpenedAgainShowsItsDetails(t *testing.T) {
+	page := open(t, playground(t), 1280, 800, "light")
+	for range 2 {
+		ask[any](page, `playground.run(false), playground.open("#seed=2&servers=5")`)
+	}
+	page.shows("#closer", "Step ")
+}
+
 func TestASharedAddressOpensTheSameSession(t *testing.T) {
 	page := open(t, playground(t)+"#seed=5&servers=3+2", 1280, 800, "dark")
-	page.do(chromedp.Click(chromedp.CSS(".run")))
+	page.click(".run")
 	for _, time := range []string{"3e9", "5e9"} {
 		ask[any](page, `playground.game.reach(%s), playground.look(%s), playground.act("crash", playground.game.events %% 3)`, time, time)
 	}
@@ -148,9 +175,11 @@ func TestASharedAddressOpensTheSameSession(t *testing.T) {
 
 func TestAServerIsTakenByAClickAndByAKey(t *testing.T) {
 	page := open(t, playground(t)+"#seed=2&servers=5", 1280, 800, "light")
-	page.do(chromedp.Click(chromedp.CSS(`[data-server="2"] .body`)), chromedp.WaitVisible(".menu"))
+	page.click(`[data-server="2"] .body`)
+	page.do(chromedp.WaitVisible(".menu"))
 	page.picture("menu")
-	page.do(chromedp.Click(chromedp.CSS(".menu .actions button")), chromedp.WaitReady(`.down[data-server="2"]`))
+	page.click(".menu .actions button")
+	page.do(chromedp.WaitReady(`.down[data-server="2"]`))
 	page.do(chromedp.KeyEvent("3"), chromedp.WaitVisible(".menu"), chromedp.KeyEvent("p"), chromedp.WaitReady(`.paused[data-server="3"]`))
 }
 
@@ -191,7 +220,7 @@ func TestLinksAreCutByDrawingAndMessagesAreTakenOnTheirWay(t *testing.T) {
 	})()`)
 	page.do(chromedp.WaitVisible(".menu"))
 	page.picture("message")
-	page.do(chromedp.Click(chromedp.CSS(".menu .actions button")))
+	page.click(".menu .actions button")
 	if said := ask[string](page, `playground.game.model.steps.at(-1).story`); !strings.Contains(said, "is lost") {
 		t.Errorf("a click on a message has come to %q", said)
 	}
@@ -255,6 +284,9 @@ func TestTheCommandServesThePlayground(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := open(t, regexp.MustCompile(`http://\S+`).FindString(said), 1280, 800, "dark")
+	if !page.eventually(`performance.getEntriesByName("first-contentful-paint")[0]`) {
+		t.Fatal("got a blank page, want it painted")
+	}
 	t.Logf("first paint after %.0f ms, the simulator after %.0f ms", ask[float64](page, `performance.getEntriesByName("first-contentful-paint")[0].startTime`), ask[float64](page, `performance.getEntriesByName("ready")[0].startTime`))
 	ask[any](page, `playground.start({ seed: 1, servers: 5, spares: 0, story: "3-half-deaf", moves: [], event: 0 }, "")`)
 	page.do(chromedp.WaitVisible(".machine.leader"), chromedp.WaitVisible(".message.call"))

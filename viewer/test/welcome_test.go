@@ -42,7 +42,7 @@ func TestFreePlayLeadsFromGoalToGoal(t *testing.T) {
 func TestKeysWorkAfterAClickOnAStoryOrTheTimeline(t *testing.T) {
 	page := open(t, playground(t), 1280, 800, "light")
 	for _, control := range []string{"#stories button:nth-child(2)", ".timeline input"} {
-		page.do(chromedp.Click(chromedp.CSS(control)))
+		page.click(control)
 		ask[any](page, `playground.run(false)`)
 		if page.do(chromedp.KeyEvent(" ")); !page.eventually(`playground.playing`) {
 			t.Errorf("got no effect of Space after %s, want it to run", control)
