@@ -168,6 +168,7 @@ class Playground {
 		this.panel = new Panel(game.model, choose);
 		byID("waiting")?.remove();
 		byID("signs").hidden = false;
+		byID("caption").replaceChildren(); // Its buttons belong to the session before.
 		byID("told").replaceChildren(byID("caption"), this.diagram.element);
 		this.buttons.timeline.replaceChildren(this.overview.element);
 		byID("closer").replaceChildren(this.panel.element);
@@ -237,7 +238,8 @@ class Playground {
 		const broken = verdict && verdict.row <= row ? verdict.event : undefined;
 		const story = this.stories.find(({ name }) => name === game.setup.story);
 		const hint = past ? "This is the past: whatever you do now begins another future." : game.full ? "A session can't be longer than that. Go back, or begin a new one." : "";
-		byID("caption").replaceChildren(
+		put(
+			byID("caption"),
 			...this.noticeElements(),
 			...(broken ? [make("p", { class: "rule broken" }, `${broken.rule} is broken`), make("p", { class: "verdict" }, broken.text ?? ""), make("p", { class: "why" }, broken.why ?? "")] : []),
 			...(this.caption && !broken ? [make("p", { class: "says" }, this.caption)] : []),

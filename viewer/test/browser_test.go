@@ -106,6 +106,14 @@ func (t *tab) eventually(expression string) bool {
 	})`, expression)
 }
 
+// waitFor waits until an element is visible, even if each frame draws it anew.
+func (t *tab) waitFor(selector string) {
+	t.Helper()
+	for !t.eventually(fmt.Sprintf(`document.querySelector(%q)?.checkVisibility()`, selector)) { // until pageTimeout
+		t.Logf("got no visible %s yet, want one", selector)
+	}
+}
+
 // click clicks on an element.
 func (t *tab) click(selector string) {
 	t.Helper()
@@ -117,9 +125,7 @@ func (t *tab) click(selector string) {
 // hand does. chromedp.Click keeps a node over several calls, and fails if the page draws it anew in between.
 func (t *tab) press(selector string) (release func()) {
 	t.Helper()
-	if !t.eventually(fmt.Sprintf(`document.querySelector(%q)?.checkVisibility()`, selector)) {
-		t.Fatalf("got no visible %s, want one to click on", selector)
-	}
+	t.waitFor(selector)
 	at := ask[[2]float64](t, `new Promise(requestAnimationFrame).then(() => {
 		const element = document.querySelector(%q);
 		element.scrollIntoViewIfNeeded();

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/driftless-raft/driftless/viewer"
 )
 
@@ -28,7 +26,7 @@ func TestACrashIsShownByTheConsoleAndLeadsToItsMessagesInTheReport(t *testing.T)
 	for colours, width := range map[string]int64{"light": 1280, "dark": 400} {
 		page := open(t, "file://"+report, width, 1500, colours)
 		ask[any](page, `[...document.querySelectorAll(".lanes button")].find(({ title }) => title.includes(%q)).click()`, want)
-		page.do(chromedp.WaitVisible(".incidents .row"))
+		page.waitFor(".incidents .row")
 		page.picture("incident-" + colours)
 		if got := ask[int64](page, `document.documentElement.scrollWidth`); got > width {
 			t.Errorf("got a width of %d pixels, want %d", got, width)

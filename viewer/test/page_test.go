@@ -142,7 +142,9 @@ func TestAReportThatWasCutOffSaysSo(t *testing.T) {
 
 func TestAStepThatIsReferredToIsShownInItsRecording(t *testing.T) {
 	page := open(t, aFailure(t), 1280, 800, "light")
+	ask[any](page, `document.querySelector(".viewer").id = "first"`)
 	page.click("#recordings button:last-child")
+	page.waitFor(".viewer:not(#first)") // It moves the parts below it.
 	if !page.eventually(`document.querySelector("#recordings button:last-child").ariaPressed === "true"`) {
 		t.Error("the chosen recording is not marked")
 	}

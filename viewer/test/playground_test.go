@@ -131,10 +131,13 @@ func TestTheReasonsOfAStepLeadToIt(t *testing.T) {
 
 func TestAClickOutlastsARedraw(t *testing.T) {
 	for control, change := range map[string]string{
-		"#closer .because .step": `playground.notice.text += "."`,
+		"#closer .because .step": `playground.shown = ""`,
+		"#caption .again":        `playground.forth()`,
 		"footer button":          `playground.forth()`,
 	} {
-		page := open(t, playground(t)+"#seed=2&servers=5&event=200", 1280, 800, "light")
+		// The window is so high that the page does not scroll when its length changes.
+		page := open(t, playground(t)+"#story=5-figure-8", 1280, 1600, "light")
+		ask[any](page, `playground.simulators.push({ name: "commit-counts-old-terms" }), playground.last()`)
 		ask[any](page, `addEventListener("click", (event) => {
 			window.clicked = event.target.closest(%q);
 			event.stopPropagation(); // Otherwise a tape would be left among the downloads.
@@ -229,7 +232,7 @@ func TestLinksAreCutByDrawingAndMessagesAreTakenOnTheirWay(t *testing.T) {
 func TestThePlaygroundFitsOnATelephone(t *testing.T) {
 	for _, colours := range []string{"light", "dark"} {
 		page := open(t, playground(t)+"#story=1-election", 400, 800, colours)
-		ask[any](page, `playground.last()`)
+		ask[any](page, `playground.last(), new Promise(requestAnimationFrame)`)
 		page.picture("playground-400-" + colours)
 		if width := ask[int](page, `document.documentElement.scrollWidth`); width > 400 {
 			t.Errorf("it is %d pixels wide", width)
@@ -255,7 +258,7 @@ func TestASeededBugBreaksItsRuleInTheStoryThatIsAboutIt(t *testing.T) {
 		page := open(t, playground(t), 1280, 800, "light")
 		ask[any](page, `playground.simulators.push({ name: %q, address: %q })`, bug.name, bug.name+".wasm.gz")
 		ask[any](page, `playground.start({ seed: 1, servers: 5, spares: 0, story: %q, moves: [], event: 0 }, %q).then(() => playground.last())`, bug.story, bug.name)
-		page.do(chromedp.WaitVisible(".verdict"))
+		page.waitFor(".verdict")
 		page.picture("bug-" + bug.name)
 		if said := ask[string](page, `document.querySelector("#caption").textContent`); !strings.Contains(said, bug.rule) {
 			t.Errorf("%s: the page says %q", bug.name, said)
@@ -289,14 +292,15 @@ func TestTheCommandServesThePlayground(t *testing.T) {
 	}
 	t.Logf("first paint after %.0f ms, the simulator after %.0f ms", ask[float64](page, `performance.getEntriesByName("first-contentful-paint")[0].startTime`), ask[float64](page, `performance.getEntriesByName("ready")[0].startTime`))
 	ask[any](page, `playground.start({ seed: 1, servers: 5, spares: 0, story: "3-half-deaf", moves: [], event: 0 }, "")`)
-	page.do(chromedp.WaitVisible(".machine.leader"), chromedp.WaitVisible(".message.call"))
+	page.waitFor(".machine.leader")
+	page.waitFor(".message.call")
 	page.picture("playing")
 }
 
 func TestEveryTextOfThePlaygroundCanBeRead(t *testing.T) {
 	for _, colours := range []string{"light", "dark"} {
 		page := open(t, playground(t)+"#story=5-figure-8", 1280, 800, colours)
-		ask[any](page, `playground.last()`)
+		ask[any](page, `playground.last(), new Promise(requestAnimationFrame)`)
 		page.do(chromedp.KeyEvent("1"), chromedp.WaitVisible(".menu"))
 		if found := ask[string](page, "%s", faint); found != "" {
 			t.Errorf("hard to read in %s colours:\n%s", colours, found)

@@ -61,6 +61,7 @@ func TestAnotherFutureIsAnnouncedAndCanBeLeft(t *testing.T) {
 func TestOnSmallScreensTheCaptionIsInSightAndNothingCoversAServer(t *testing.T) {
 	for name, size := range map[string][2]int64{"zoomed": {640, 400}, "phone": {400, 800}} {
 		page := open(t, playground(t)+"#seed=2&servers=7&event=400", size[0], size[1], "light")
+		page.shows("#caption", "A saved session", "Goal")
 		if !ask[bool](page, `document.querySelector("#caption").getBoundingClientRect().bottom <= innerHeight`) {
 			t.Errorf("%s: got a caption below the fold, want it in sight", name)
 		}
