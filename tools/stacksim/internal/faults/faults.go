@@ -154,7 +154,8 @@ func Run(w *world.World, clients *workload.Workload) {
 		}
 		// By docs/reference/api.md, a client changes to a restored cluster only while most of its addresses answer.
 		// It must do so now if a drill will leave it idle, or if a fault may demand service with a server down.
-		if w.Plan.Entry == plan.SomeAddresses && (planned.IsDrill || kinds[planned.Kind].overlap == alone) {
+		mayStrand := kinds[planned.Kind].overlap == alone && !w.Plan.KeepsCluster()
+		if w.Plan.Entry == plan.SomeAddresses && (planned.IsDrill || mayStrand) {
 			in.running.Wait()
 			clients.AwaitService()
 		}
