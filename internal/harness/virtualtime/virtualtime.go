@@ -1,4 +1,5 @@
-// Package virtualtime runs tests in the virtual time of package synctest, also under the race detector.
+// Package virtualtime runs tests in the virtual time of package synctest, also under the race detector. Its [Limit]
+// tests a promised duration from both sides.
 package virtualtime
 
 import (
