@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// clusterMetadata keeps the members' addresses and the cluster version in the replicated state.
+// clusterMetadata keeps the members' addresses and the feature level in the replicated state.
 type clusterMetadata struct {
 	*replica
 	addresses *addressBook
@@ -27,7 +27,7 @@ type proposedMetadata struct {
 }
 
 // propose has a leader replicate addresses of members that the replicated state lacks, and in a new cluster the
-// first cluster version.
+// first feature level.
 func (c *clusterMetadata) propose() {
 	n, p := c.driver.Node(), &c.proposed
 	if n.Role() != raft.Leader || c.state.Applied < n.Commit() || !hasAppliedEarlierTerms(n, c.state.Applied) {
@@ -62,7 +62,7 @@ func (c *clusterMetadata) proposeInternal(command []byte) bool {
 	return refusal.Code == raft.OK
 }
 
-// readLogged reads addresses and cluster versions from entries that may be uncommitted. After a start only entries from
+// readLogged reads addresses and feature levels from entries that may be uncommitted. After a start only entries from
 // before the last election are known to be committed, and servers that have all restarted must find each other to
 // commit more.
 func (c *clusterMetadata) readLogged() {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -35,7 +36,7 @@ func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *tes
 		s.electByTransfer()
 		s.expectMetadata("before its first entry is committed")
 		s.commitAll()
-		s.expectMetadata("afterwards", fmt.Sprint("release ", applier.NewestClusterVersion), "1 at peer-1", "2 at peer-2", "3 at peer-3")
+		s.expectMetadata("afterwards", fmt.Sprint("release ", protocol.NewestFeatureLevel), "1 at peer-1", "2 at peer-2", "3 at peer-3")
 		s.Equal("the first leader", s.status().FirstLeader, true)
 		s.hear(2, raft.Message{Kind: raft.AppendReply, Index: 1}, raft.Payload{})
 		s.expectMetadata("while they are not committed")

@@ -12,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -135,8 +136,9 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 	if marked, _ := directory.Read(datadir.Removed); s.Warning == nil && string(marked) == fmt.Sprint(s.Identity) {
 		s.Warning = errors.New("its server was removed from the cluster, or replaced")
 	}
-	if to.ClusterVersion > applier.NewestClusterVersion {
-		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one", to.ClusterVersion, directory, applier.NewestClusterVersion)
+	if to.ClusterVersion > protocol.NewestFeatureLevel {
+		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one",
+			to.ClusterVersion, directory, protocol.NewestFeatureLevel)
 	}
 	return s, nil
 }

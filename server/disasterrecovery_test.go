@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -179,9 +180,9 @@ func TestRecoverySaysWhyNothingCanBeSaved(t *testing.T) {
 		store *storeBuilder
 		want  string
 	}{
-		{three().clusterVersion(applier.NewestClusterVersion), "<nil>"},
-		{three().clusterVersion(applier.NewestClusterVersion + 1), tooNew},
-		{three().clusterVersion(applier.NewestClusterVersion + 1).snapshot(1).removeSegments(), tooNew},
+		{three().clusterVersion(protocol.NewestFeatureLevel), "<nil>"},
+		{three().clusterVersion(protocol.NewestFeatureLevel + 1), tooNew},
+		{three().clusterVersion(protocol.NewestFeatureLevel + 1).snapshot(1).removeSegments(), tooNew},
 		{three().letters("?").snapshot(1), "the snapshot at index 1, 29 bytes: " + statemachine.WrongFormat.String()},
 		{three().removeSegments(), "found no segment at all, and there is no undamaged snapshot"},
 		{emptyStore(t, inMemory(new(Config))), ErrNoStore.Error()},

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -14,7 +14,7 @@ import (
 // storeWithDigests has ten entries, and digests from the second on.
 func storeWithDigests(t *testing.T) *storeBuilder {
 	t.Helper()
-	return buildStore(t, membersOf("vvv")).letters("a").clusterVersion(applier.DigestClusterVersion).letters("cdefghij")
+	return buildStore(t, membersOf("vvv")).letters("a").clusterVersion(protocol.DigestsFeatureLevel).letters("cdefghij")
 }
 
 // digestFrom returns a peer's digest of an entry. It differs from the right one by an offset.

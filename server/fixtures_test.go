@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
@@ -49,7 +50,7 @@ func membersOf(roles string) *raft.Configuration {
 // peerHandshake returns the handshake of a member whose addresses are peer-N and client-N.
 func peerHandshake(member raft.Member) *peers.Handshake {
 	return &peers.Handshake{
-		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: raft.Identity{Cluster: clusterNumber, Self: member}, NewestClusterVersion: applier.NewestClusterVersion,
+		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: raft.Identity{Cluster: clusterNumber, Self: member}, NewestClusterVersion: protocol.NewestFeatureLevel,
 		Addresses: peers.Addresses{Peer: fmt.Sprint("peer-", member.ID), Client: fmt.Sprint("client-", member.ID)},
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/platform"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
@@ -66,6 +66,6 @@ func (h *host) setDefaults(env environment.Environment, leases bool) {
 		h.disk = func(d *osfile.Directory) disk { return osfile.NewWorker(d) }
 	}
 	if h.probeRelease(); h.newestClusterVersion == 0 {
-		h.newestClusterVersion = applier.NewestClusterVersion
+		h.newestClusterVersion = protocol.NewestFeatureLevel
 	}
 }

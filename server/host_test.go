@@ -7,8 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/platform"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 )
 
@@ -29,7 +29,7 @@ func TestOnlyLeasesOnAMachineThatMayBeVirtualDoubtTheClock(t *testing.T) {
 func TestAHostHasAllRealPartsByDefault(t *testing.T) {
 	var w host
 	w.setDefaults(environment.Environment{}, true)
-	if w.dial == nil || w.disk == nil || w.sharedFileSystem == nil || w.newestClusterVersion != applier.NewestClusterVersion {
+	if w.dial == nil || w.disk == nil || w.sharedFileSystem == nil || w.newestClusterVersion != protocol.NewestFeatureLevel {
 		t.Errorf("got %+v", w)
 	}
 }

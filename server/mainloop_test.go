@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -165,7 +166,7 @@ func TestAnIdleServerSendsItsDigestAfterASecond(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("lv")
 		s.disk.hold() // so that there is nothing else to report
-		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)})
+		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(protocol.DigestsFeatureLevel)})
 		s.commitEntries(commandEntry("a"))
 		s.Equal("at first", s.digestsSent(), 1)
 		s.Sleep(divergence.SendInterval)
@@ -206,7 +207,7 @@ func TestTheLeadersSnapshotIsLoadedReportedAndCompared(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
 		s.must(s.files.MkdirAll(filepath.Join(s.settings.Directory, datadir.Mismatch, "can't be written"), 0o700))
-		same := s.sendSnapshot(5, raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)}, commandEntry("a"))
+		same := s.sendSnapshot(5, raft.Entry{Data: applier.EncodeClusterVersion(protocol.DigestsFeatureLevel)}, commandEntry("a"))
 		s.write(2, same.Encode(nil))
 		f := s.currentMetrics()
 		s.Equal("applied, installed, equal", []any{f.Applied, f.SnapshotsInstalled, f.Members[1].Equal}, []any{5, 1, 5})

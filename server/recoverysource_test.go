@@ -3,6 +3,7 @@ package server
 import (
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
@@ -11,7 +12,7 @@ import (
 func TestRecoveryOfADamagedLogPrefersItToASnapshotThatHasLess(t *testing.T) {
 	for index, want := range map[raft.Index]string{0: "|ab", 2: "|ab", 4: "abc|"} {
 		b := buildStore(t, membersOf("vvv")).
-			add(raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)}, commandEntry("a"), commandEntry("b")).letters("c").letters("d").damageBatch()
+			add(raft.Entry{Data: applier.EncodeClusterVersion(protocol.DigestsFeatureLevel)}, commandEntry("a"), commandEntry("b")).letters("c").letters("d").damageBatch()
 		snapshot := []byte("damaged")
 		if index > 0 {
 			snapshot = fixtures.SnapshotOf(b.stateAt(index))

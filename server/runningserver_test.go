@@ -15,8 +15,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/harness/leaks"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/storage/wal"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
@@ -37,7 +37,7 @@ type runningServer struct {
 // volumes holds the volume of each directory whose disk has a limited size.
 var volumes sync.Map
 
-// startServer starts a server on a directory. earlier: it supports only the previous cluster version.
+// startServer starts a server on a directory. earlier: it supports only the previous feature level.
 // Without newMachine it runs the contract's machine.
 func startServer(
 	directory string, earlier bool, config *Config, newMachine func() statemachine.Machine,
@@ -63,7 +63,7 @@ func startServer(
 	config.Version = "earlier"
 	if !earlier {
 		config.Version = "newest"
-		config.host.newestClusterVersion = applier.NewestClusterVersion + 1 // a cluster version without changes
+		config.host.newestClusterVersion = protocol.NewestFeatureLevel + 1 // a feature level without changes
 	}
 	var err error
 	s.hosted = hosting.Describe(s.machine)

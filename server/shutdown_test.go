@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
@@ -98,7 +99,7 @@ func TestWhatPeersHaveAcknowledgedIsStoredAtTheEnd(t *testing.T) {
 func TestAServerWhoseDataDiffersServesNothingAndTellsItsPeers(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
-		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(applier.DigestClusterVersion)}, commandEntry("a"))
+		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(protocol.DigestsFeatureLevel)}, commandEntry("a"))
 		var read *startedCall
 		s.together(func() {
 			s.write(2, (&divergence.IndexDigest{Index: 2}).Encode(nil))

@@ -20,13 +20,13 @@ type Status struct {
 	// Snapshot is the last entry that the newest durable snapshot contains. Like First, it rises only once a crash
 	// can't undo that.
 	Snapshot raft.Index
-	// Release is the cluster version, which the manual calls the release in force: see [Server.FinalizeUpgrade].
-	// NewestRelease is the newest that this program supports.
+	// Release is the feature level that is in force: see [Server.FinalizeUpgrade].
+	// NewestRelease is the newest feature level that this program supports.
 	Release, NewestRelease uint32
 	// MachineVersion is the one in force: see [statemachine.Versioned].
 	MachineVersion uint32
 	// FirstLeader: this server is the first leader of a new cluster. It is about to set the first
-	// cluster version.
+	// feature level.
 	FirstLeader bool
 	// Replaying: it leads, but has not applied all that earlier leaders have committed. Its data, Release and
 	// MachineVersion may be old.
@@ -57,14 +57,14 @@ type MemberStatus struct {
 	// Address is its address for peers, and ClientAddress the one for clients; empty if they are
 	// not known.
 	Address, ClientAddress string
-	// NewestRelease is the newest cluster version that its program supports, and Version the program's own
+	// NewestRelease is the newest feature level that its program supports, and Version the program's own
 	// [Config.Version]; 0 and empty if they are not known. Programs up to 0.6.0 don't tell their version.
 	NewestRelease uint32
 	Version       string
 	// NewestMachineVersion is the newest that its state machine supports; 0 if that is not known.
 	NewestMachineVersion uint32
 	// Equal is the newest index at which its data is known to be the same as this server's. Differs is the
-	// index at which its data was found to be different, or 0. Data is compared since cluster version 2.
+	// index at which its data was found to be different, or 0. Data is compared since feature level 2.
 	// For this server itself, it is a difference from any peer, also before a restart, until a majority confirms its data.
 	Equal, Differs raft.Index
 	// Stalled: it is heard, but acknowledges no writes, because its disk or machine hangs, its disk is full, or it is far

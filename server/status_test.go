@@ -8,7 +8,6 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -18,7 +17,7 @@ func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.Sleep(protocol.DialledByWindow / 2)
 		s.connectAs(firstIncarnation(2), "peer-2")
-		want := Status{Release: 1, NewestRelease: applier.NewestClusterVersion, DialledBy: []string{"client-2"}, JustStarted: true}
+		want := Status{Release: 1, NewestRelease: protocol.NewestFeatureLevel, DialledBy: []string{"client-2"}, JustStarted: true}
 		s.Sleep(2*scriptedTimeout - 1)
 		s.Equal("the status", s.currentMetrics().Status, want)
 		s.Sleep(1)
@@ -31,7 +30,7 @@ func TestAServerWithoutAClusterSaysWhoHasDialledIt(t *testing.T) {
 
 func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
-		s.lead("vvl") // a no-op, the cluster version, and three addresses
+		s.lead("vvl") // a no-op, the feature level, and three addresses
 		s.must(s.Compact(s.T.Context()))
 		s.propose("a")
 		s.acknowledge(2)
@@ -43,7 +42,7 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		status, err := s.Status(s.T.Context())
 		s.must(err)
 		member := func(id raft.ID, m MemberStatus) MemberStatus {
-			m.Member, m.Heard, m.NewestRelease = firstIncarnation(id), true, applier.NewestClusterVersion
+			m.Member, m.Heard, m.NewestRelease = firstIncarnation(id), true, protocol.NewestFeatureLevel
 			m.NewestMachineVersion = 1
 			m.Address, m.ClientAddress, m.Version = fmt.Sprint("peer-", id), fmt.Sprint("client-", id), fmt.Sprint("version-", id)
 			return m
@@ -51,7 +50,7 @@ func TestTheStatusShowsTheLogAndTheMembers(t *testing.T) {
 		s.Equal("the status", status, Status{
 			MachineVersion: 1,
 			Identity:       identityOfServer1, Role: raft.Leader, Term: 1, Leader: firstIncarnation(1), FirstLeader: true, Settled: true,
-			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: applier.NewestClusterVersion, NewestRelease: applier.NewestClusterVersion,
+			First: 6, Last: 8, Durable: 7, Commit: 6, Applied: 6, Snapshot: 5, Release: protocol.NewestFeatureLevel, NewestRelease: protocol.NewestFeatureLevel,
 			Members: []MemberStatus{
 				member(1, MemberStatus{Voter: true, Match: 7, Differs: 5}), member(2, MemberStatus{Voter: true, Match: 6, Differs: 5}),
 				member(3, MemberStatus{Learner: true, Match: 5, Equal: 6}),

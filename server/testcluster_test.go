@@ -54,7 +54,7 @@ type testServer struct {
 	cluster       *testCluster
 	number        int
 	wipes         int  // how often its disk was replaced
-	earlier       bool // it supports only the previous cluster version
+	earlier       bool // it supports only the previous feature level
 	up            bool
 	addressOffset int           // its address is its number and this offset
 	segmentBytes  uint32        // of its log; 0: the shortest possible
@@ -297,7 +297,7 @@ func proposeMany(leader *testServer, count int) error {
 	return nil
 }
 
-// restart restarts the server. earlier: it supports only the previous cluster version.
+// restart restarts the server. earlier: it supports only the previous feature level.
 func (s *testServer) restart(earlier bool) error {
 	s.crash()
 	s.earlier = earlier

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/oldcopy"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
@@ -18,7 +18,7 @@ func TestAServerPresentsItselfWithItsSettings(t *testing.T) {
 		s.Equal("the handshake", s.transport.handshake.Encode(nil), want.Encode(nil))
 		s.Equal("the identity", s.acceptor.Identity.Load(), &want.Identity)
 		own := s.status().Members[0]
-		s.Equal("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer-1", "client-1", "v1", applier.NewestClusterVersion})
+		s.Equal("the status", []any{own.Address, own.ClientAddress, own.Version, own.NewestRelease}, []any{"peer-1", "client-1", "v1", protocol.NewestFeatureLevel})
 
 		s.replicate(2, commandsOf(3, 1)...)
 		takeFrames(s.transport.linkTo(2))

@@ -13,11 +13,11 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// ErrNotUpgraded says that a member's program does not support the newest cluster version that another one supports, or that the
+// ErrNotUpgraded says that a member's program does not support the newest feature level that another one supports, or that the
 // member does not answer.
 var ErrNotUpgraded = errors.New("the upgrade is not complete")
 
-// FinalizeUpgrade raises the cluster version, [Status.Release], to the newest that any member supports, and returns it. From
+// FinalizeUpgrade raises the feature level, [Status.Release], to the newest that any member supports, and returns it. From
 // then on members with older programs end with an error, and can't be started again. It is refused with [ErrNotUpgraded] unless
 // all members support that version, and does nothing if it is in force already. Only the leader can do it.
 //
@@ -131,7 +131,7 @@ func notInForce(what string) *Error {
 		ErrNotUpgraded, what)}
 }
 
-// finalClusterVersion returns the newest cluster version that any member supports, or an error if not all do.
+// finalClusterVersion returns the newest feature level that any member supports, or an error if not all do.
 func (s *Status) finalClusterVersion() (uint32, error) {
 	newest := s.Release
 	for i := range s.Members {
@@ -153,14 +153,14 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 	return newest, nil
 }
 
-// A loggedClusterVersion is an entry that raises the cluster version, and was not known to be committed when this server started.
+// A loggedClusterVersion is an entry that raises the feature level, and was not known to be committed when this server started.
 type loggedClusterVersion struct {
 	clusterVersion uint32
 	index          raft.Index
 }
 
 // isOutdatedVoter reports whether a message is a vote, or a request for one, from a program that does not support the
-// cluster version. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
+// feature level. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
 // A program of 0.6.0 does not notice that itself.
 func (c *clusterMetadata) isOutdatedVoter(in *peers.Inbound) bool {
 	inForce := c.state.ClusterVersion
@@ -170,7 +170,7 @@ func (c *clusterMetadata) isOutdatedVoter(in *peers.Inbound) bool {
 	return in.Sender.NewestClusterVersion < inForce && isOfElection(in.Frame.Message.Kind)
 }
 
-// checkNewVoters refuses a vote to a learner whose program is too old. That ends once it applies the cluster version, which may
+// checkNewVoters refuses a vote to a learner whose program is too old. That ends once it applies the feature level, which may
 // be after it has caught up, and the cluster could then lack a majority.
 func (c *clusterMetadata) checkNewVoters(next *raft.Configuration) error {
 	if c.driver.Node().Role() != raft.Leader { // the core refuses, and names the leader

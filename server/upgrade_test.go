@@ -15,6 +15,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
@@ -22,7 +23,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// expectClusterVersion expects a cluster version to be in force on all servers that are up, after a second.
+// expectClusterVersion expects a feature level to be in force on all servers that are up, after a second.
 func (c *testCluster) expectClusterVersion(ctx context.Context, version uint32) error {
 	time.Sleep(time.Second)
 	for _, s := range c.servers {
@@ -36,12 +37,12 @@ func (c *testCluster) expectClusterVersion(ctx context.Context, version uint32) 
 	return nil
 }
 
-// finalize has the leader finalize the upgrade to the newest cluster version.
+// finalize has the leader finalize the upgrade to the newest feature level.
 func (c *testCluster) finalize(ctx context.Context, leader *testServer) error {
-	if version, err := leader.server.FinalizeUpgrade(ctx); err != nil || version != applier.NewestClusterVersion+1 {
+	if version, err := leader.server.FinalizeUpgrade(ctx); err != nil || version != protocol.NewestFeatureLevel+1 {
 		return fmt.Errorf("release %d is final (%w)", version, err)
 	}
-	return c.expectClusterVersion(ctx, applier.NewestClusterVersion+1)
+	return c.expectClusterVersion(ctx, protocol.NewestFeatureLevel+1)
 }
 
 // expectUpgradeRefused expects a leader to refuse to finalize an upgrade, and to name the reason.
@@ -67,7 +68,7 @@ func TestEveryServerCanGoBackUntilTheUpgradeIsFinalized(t *testing.T) {
 				if err := leader.server.Compact(ctx); err != nil { // which the other program has to read
 					return err
 				}
-				if err := c.expectClusterVersion(ctx, applier.NewestClusterVersion); err != nil {
+				if err := c.expectClusterVersion(ctx, protocol.NewestFeatureLevel); err != nil {
 					return err
 				}
 			}
@@ -85,13 +86,13 @@ func TestEveryServerCanGoBackUntilTheUpgradeIsFinalized(t *testing.T) {
 				return err
 			}
 		}
-		return c.expectClusterVersion(ctx, applier.NewestClusterVersion+1)
+		return c.expectClusterVersion(ctx, protocol.NewestFeatureLevel+1)
 	})
 }
 
 func TestAnUpgradeIsFinalizedOnlyWhenAllMembersSupportIt(t *testing.T) {
 	withSetup(t, contract.Setup{Servers: 3, Founders: 3, Earlier: true}, func(ctx context.Context, c *testCluster) error {
-		if version, err := c.leader(ctx).server.FinalizeUpgrade(ctx); version != applier.NewestClusterVersion || err != nil {
+		if version, err := c.leader(ctx).server.FinalizeUpgrade(ctx); version != protocol.NewestFeatureLevel || err != nil {
 			return fmt.Errorf("without an upgrade release %d is final (%w)", version, err)
 		}
 		if err := c.upgrade(ctx, 1, 2); err != nil {
@@ -112,7 +113,7 @@ func TestAnUpgradeIsFinalizedOnlyWhenAllMembersSupportIt(t *testing.T) {
 		if err := expectUpgradeRefused(ctx, c.at(1), "server 2 does not answer"); err != nil {
 			return err
 		}
-		if err := c.expectClusterVersion(ctx, applier.NewestClusterVersion); err != nil {
+		if err := c.expectClusterVersion(ctx, protocol.NewestFeatureLevel); err != nil {
 			return err
 		}
 		if err := c.at(2).start(nil); err != nil {
@@ -162,9 +163,9 @@ func TestEveryServerKnowsWhichProgramsTheMembersRun(t *testing.T) {
 				return err
 			}
 			for i := range status.Members {
-				expected := MemberStatus{NewestRelease: applier.NewestClusterVersion, Version: "earlier"}
+				expected := MemberStatus{NewestRelease: protocol.NewestFeatureLevel, Version: "earlier"}
 				if status.Members[i].ID == 2 {
-					expected = MemberStatus{NewestRelease: applier.NewestClusterVersion + 1, Version: "newest"}
+					expected = MemberStatus{NewestRelease: protocol.NewestFeatureLevel + 1, Version: "newest"}
 				}
 				if m := status.Members[i]; m.NewestRelease != expected.NewestRelease || m.Version != expected.Version {
 					return fmt.Errorf("server %d knows of server %d: program %q, release %d", s.number, m.ID, m.Version, m.NewestRelease)
@@ -178,7 +179,7 @@ func TestEveryServerKnowsWhichProgramsTheMembersRun(t *testing.T) {
 func TestANewClusterBeginsWithTheNewestClusterVersionThatItsInitialMembersSupport(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		c.leader(ctx)
-		return c.expectClusterVersion(ctx, applier.NewestClusterVersion+1)
+		return c.expectClusterVersion(ctx, protocol.NewestFeatureLevel+1)
 	})
 }
 
@@ -191,10 +192,10 @@ func TestAnInitialMemberWithAnOlderProgramLeavesTheFirstClusterVersionToTheOpera
 			}
 			c.at(3).earlier = earlier
 			if err := c.at(3).start(nil); err != nil || !earlier {
-				return errors.Join(err, c.expectClusterVersion(ctx, applier.NewestClusterVersion+1))
+				return errors.Join(err, c.expectClusterVersion(ctx, protocol.NewestFeatureLevel+1))
 			}
 			c.leader(ctx)
-			return errors.Join(c.at(3).restart(false), c.expectClusterVersion(ctx, applier.NewestClusterVersion))
+			return errors.Join(c.at(3).restart(false), c.expectClusterVersion(ctx, protocol.NewestFeatureLevel))
 		})
 	}
 }
@@ -252,7 +253,7 @@ func TestAProgramTooOldForItsClusterSaysSo(t *testing.T) {
 	})
 }
 
-// upgrade restarts servers with the newest cluster version, one after the other.
+// upgrade restarts servers with the newest feature level, one after the other.
 func (c *testCluster) upgrade(ctx context.Context, numbers ...int) error {
 	for _, number := range numbers {
 		if err := c.at(number).restart(false); err != nil {
@@ -331,7 +332,7 @@ func TestFinalizingAnUpgradeWritesOneEntryOrSaysWhyNot(t *testing.T) {
 			before, _ := s.server.Status(t.Context())
 			for range 2 {
 				version, err := s.server.FinalizeUpgrade(t.Context())
-				if !strings.Contains(fmt.Sprint(err), cmp.Or(c.want, "<nil>")) || (version == applier.NewestClusterVersion) != (c.want == "") {
+				if !strings.Contains(fmt.Sprint(err), cmp.Or(c.want, "<nil>")) || (version == protocol.NewestFeatureLevel) != (c.want == "") {
 					t.Errorf("%s: release %d, %v; want %v", name, version, err, c.want)
 				}
 			}
@@ -371,7 +372,7 @@ func TestALearnerGetsNoVoteWhileItsProgramIsTooOld(t *testing.T) {
 	withCluster(t, 3, func(ctx context.Context, c *testCluster) error {
 		leader, learner := c.leader(ctx), c.follower(ctx).member()
 		var all raft.Configuration
-		err := errors.Join(c.expectClusterVersion(ctx, applier.NewestClusterVersion+1), leader.server.inLoop(ctx, func(m *mainLoop) {
+		err := errors.Join(c.expectClusterVersion(ctx, protocol.NewestFeatureLevel+1), leader.server.inLoop(ctx, func(m *mainLoop) {
 			now, _ := m.driver.Node().Configuration()
 			all = *now
 		}))
@@ -387,9 +388,9 @@ func TestALearnerGetsNoVoteWhileItsProgramIsTooOld(t *testing.T) {
 				h.NewestClusterVersion, m.transport.addresses.handshakes[learner.ID] = supports, &h
 			}), leader.server.Change(ctx, &all))
 		}
-		if err := promote(applier.NewestClusterVersion); !errors.Is(err, ErrNotUpgraded) {
+		if err := promote(protocol.NewestFeatureLevel); !errors.Is(err, ErrNotUpgraded) {
 			return fmt.Errorf("the older program's vote was not refused: %w", err)
 		}
-		return promote(applier.NewestClusterVersion + 1)
+		return promote(protocol.NewestFeatureLevel + 1)
 	})
 }

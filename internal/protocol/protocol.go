@@ -1,5 +1,5 @@
 // Package protocol holds what clients and servers agree on beside the messages of package api: the reasons of
-// errors, the metadata of requests and errors, and the limits of keys and values.
+// errors, the metadata of requests and errors, the limits of keys and values, and the feature levels.
 package protocol
 
 import (
@@ -143,10 +143,7 @@ const (
 	MaxTTL = 366 * 24 * time.Hour
 )
 
-// RestoringRelease is the first whose servers begin a cluster with a backup, and report their settings.
-const RestoringRelease = 3
-
-// The first bytes of the store's commands that release 3 has added.
+// The first bytes of the store's commands that [CoordinationFeatureLevel] has added.
 const (
 	TransactCommand = 6
 	RenewCommand    = 7

@@ -190,7 +190,8 @@ func (c *Config) isInCharge(ctx context.Context, own *api.StatusResponse) bool {
 		ctx, cancel := context.WithTimeout(ctx, 2*statusInterval)
 		defer cancel()
 		other, _ := c.StatusAt(ctx, m.GetClientAddress())
-		mayHaveOne := isLeader && other.GetNewestRelease() < protocol.RestoringRelease // It is silent, or too old to tell.
+		// Such a leader is silent, or too old to tell.
+		mayHaveOne := isLeader && other.GetNewestRelease() < protocol.RestoreFeatureLevel
 		return mayHaveOne || other.GetBackups() != nil && other.GetLeader() != 0
 	})
 }

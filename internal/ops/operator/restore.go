@@ -93,7 +93,7 @@ func (r *restoreRun) run(ctx context.Context) (*RestoreResult, error) {
 
 func (r *restoreRun) restore(ctx context.Context, seen []formation.Observed) (*RestoreResult, error) {
 	isOld := func(s formation.Observed) bool {
-		return s.Status != nil && s.Status.GetNewestRelease() < protocol.RestoringRelease
+		return s.Status != nil && s.Status.GetNewestRelease() < protocol.RestoreFeatureLevel
 	}
 	if len(r.Servers) == 0 || r.KeyByKey || slices.ContainsFunc(seen, isOld) {
 		return r.putKeys(ctx)

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -15,7 +16,7 @@ import (
 // readBackup is [State.read] for the first snapshot of a restored cluster.
 func (s *State) readBackup(from io.Reader, ofStore bool, metadata *loadedMetadata) (damage statemachine.Damage) {
 	metadata.Addresses, metadata.MachineVersion = map[raft.ID]peers.Addresses{}, 1
-	metadata.ClusterVersion, metadata.HasDigest = streamClusterVersion, true
+	metadata.ClusterVersion, metadata.HasDigest = protocol.StreamsFeatureLevel, true
 	defer s.hosted.Sessions.LoadSessions(nil)
 	if ofStore {
 		damage, metadata.refusal = s.hosted.LoadProgram(from, metadata.Applied)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/ledger"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -19,7 +20,7 @@ func recoveredLog(snapshot []byte) []byte {
 }
 
 func TestARecoveredLogThatEndsWithinAnyPartIsDamaged(t *testing.T) {
-	for _, snapshot := range [][]byte{nil, fixtures.SnapshotOf(stateWithAddresses(streamClusterVersion))} {
+	for _, snapshot := range [][]byte{nil, fixtures.SnapshotOf(stateWithAddresses(protocol.StreamsFeatureLevel))} {
 		log := recoveredLog(snapshot)
 		for length := range len(log) + 1 {
 			got, _ := NewState(new(fixtures.Letters)).replayBackup(bytes.NewReader(log[:length]))

@@ -11,7 +11,7 @@ import (
 const (
 	ProgramCommand        = 1 // the program's command
 	addressCommand        = 2 // id (4 bytes), length (2 bytes), address for peers, address for clients
-	clusterVersionCommand = 3 // cluster version (4 bytes)
+	clusterVersionCommand = 3 // feature level (4 bytes)
 	machineVersionCommand = 4 // version of the program's machine (4 bytes)
 
 	CommandHeaderBytes = 1 // in front of a program's command
@@ -38,7 +38,7 @@ func DecodeAddress(command []byte) (id raft.ID, a peers.Addresses, valid bool) {
 	return id, peers.Addresses{Peer: string(rest[:length]), Client: string(rest[length:])}, true
 }
 
-// EncodeClusterVersion returns the command that raises the cluster version.
+// EncodeClusterVersion returns the command that raises the feature level.
 func EncodeClusterVersion(version uint32) []byte {
 	return binary.LittleEndian.AppendUint32([]byte{clusterVersionCommand}, version)
 }

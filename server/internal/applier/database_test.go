@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/harness/ledger"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -32,7 +33,7 @@ func (l *recordedLedger) Record(key string) ([]byte, error) {
 // applierOf returns one without a driver and a log.
 func applierOf(m statemachine.Machine) *Applier {
 	return New(hosting.Describe(m), nil, &Settings{
-		NewestClusterVersion: NewestClusterVersion,
+		NewestClusterVersion: protocol.NewestFeatureLevel,
 		Diverged:             func() error { return nil }, BeforeLoad: func(*raft.Snapshot) error { return nil },
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/harness/ledger"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -30,7 +31,7 @@ func TestAMalformedCommandRaisesNoVersionOfTheMachine(t *testing.T) {
 }
 
 func TestTheStateOfANewerMachineIsNotLoaded(t *testing.T) {
-	newer := stateWithAddresses(streamClusterVersion)
+	newer := stateWithAddresses(protocol.StreamsFeatureLevel)
 	newer.MachineVersion = 2
 	var backup bytes.Buffer
 	err := backupfile.Write(&backup, backupfile.Header{MachineVersion: 2}, func(io.Writer) error { return nil })

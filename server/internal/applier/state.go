@@ -7,6 +7,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -90,8 +91,9 @@ func (s *State) applyMetadata(index raft.Index, command []byte) {
 		if version, valid := DecodeClusterVersion(command); valid {
 			before := s.ClusterVersion
 			s.ClusterVersion = max(before, version)
-			s.HasDigest = s.HasDigest || before < DigestClusterVersion && s.ClusterVersion >= DigestClusterVersion ||
-				s.ClusterVersion >= streamClusterVersion
+			s.HasDigest = s.HasDigest ||
+				before < protocol.DigestsFeatureLevel && s.ClusterVersion >= protocol.DigestsFeatureLevel ||
+				s.ClusterVersion >= protocol.StreamsFeatureLevel
 		}
 	case machineVersionCommand:
 		if len(command) == 5 {

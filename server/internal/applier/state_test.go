@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -75,7 +76,7 @@ func TestTheClusterVersionOnlyRisesAndDigestsBeginWhenItReachesTheirs(t *testing
 	}
 }
 
-// stateWithAddresses has applied a cluster version, the addresses of servers 2 and 3, and the letter a.
+// stateWithAddresses has applied a feature level, the addresses of servers 2 and 3, and the letter a.
 func stateWithAddresses(version uint32) *State {
 	r := NewState(new(fixtures.Letters))
 	for _, command := range [][]byte{
@@ -102,7 +103,7 @@ func TestEntriesAndSnapshotsReportOnlyAddressesThatChange(t *testing.T) {
 }
 
 func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
-	for _, version := range []uint32{1, DigestClusterVersion} {
+	for _, version := range []uint32{1, protocol.DigestsFeatureLevel} {
 		saved, loaded := stateWithAddresses(version), NewState(new(fixtures.Letters))
 		damage := loaded.Load(bytes.NewReader(fixtures.SnapshotOf(saved)))
 		if !saved.HasDigest {
@@ -116,7 +117,7 @@ func TestALoadedSnapshotIsTheStateThatWasSaved(t *testing.T) {
 }
 
 func TestASnapshotWithIncompleteMetadataOrARefusedStateIsDamaged(t *testing.T) {
-	body, _ := stateFormat.Open(fixtures.SnapshotOf(stateWithAddresses(streamClusterVersion)))
+	body, _ := stateFormat.Open(fixtures.SnapshotOf(stateWithAddresses(protocol.StreamsFeatureLevel)))
 	load := func(body []byte) statemachine.Damage {
 		frame := make([]byte, statemachine.FrameBytes+len(body))
 		copy(stateFormat.Frame(frame, len(body)), body)
@@ -144,7 +145,7 @@ func (n *nthWriteFails) Write(p []byte) (int, error) {
 }
 
 func TestEachFailedWriteOfASnapshotIsReturned(t *testing.T) {
-	write := stateWithAddresses(DigestClusterVersion).Freeze().Write
+	write := stateWithAddresses(protocol.DigestsFeatureLevel).Freeze().Write
 	for failing := range nthWriteFails(4) {
 		to := failing
 		if err := write(&to); !errors.Is(err, io.ErrShortWrite) {

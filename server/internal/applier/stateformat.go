@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/divergence"
 	"github.com/driftless-raft/driftless/server/internal/peers"
@@ -20,7 +21,7 @@ import (
 //
 //	8 + 8    the digests of commands and responses, since version 2
 //	4 bytes  the version of the machine, since version 3
-//	4 bytes  cluster version
+//	4 bytes  feature level
 //	4 bytes  number of members with addresses
 //	         for each, by rising id:
 //	4 bytes    id
@@ -29,7 +30,7 @@ import (
 //	4 bytes  the length of a service's sessions, and then those, since version 3. Before, the next part includes them
 //	…        the program's snapshot, whose length may be unknown since version 3
 //
-// The version that is written is one that all programs of the cluster version can read. The first snapshot of a
+// The version that is written is one that all programs of the feature level can read. The first snapshot of a
 // restored cluster is a backup instead: see backup.go.
 var (
 	stateFormat              = statemachine.Format{Name: [4]byte{'r', 'o', 's', 't'}, Version: 3}
@@ -152,7 +153,7 @@ func (m *Metadata) format() *statemachine.Format {
 	switch {
 	case !m.HasDigest:
 		return &stateFormatWithoutDigest
-	case m.ClusterVersion < streamClusterVersion:
+	case m.ClusterVersion < protocol.StreamsFeatureLevel:
 		return &stateFormatWithDigest
 	}
 	return &stateFormat

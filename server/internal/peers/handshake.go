@@ -19,7 +19,7 @@ import (
 //	2+2 oldest and newest protocol          2  the protocol that both use; 0: refused
 //	8   cluster                             2  length of what follows the ID
 //	4+4 ID and incarnation of the sender    4  ID of the sender
-//	4   its newest cluster version          …  why it refuses, as text; or else
+//	4   its newest feature level            …  why it refuses, as text; or else
 //	2+2 lengths of the addresses            8  its election timeout, in nanoseconds
 //	…   address for peers, and for clients  8  its heartbeat interval, in nanoseconds
 //	                                        32 what it remembers of the other server's data directory:

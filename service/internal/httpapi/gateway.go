@@ -239,7 +239,7 @@ func (g *Gateway) openSession(ctx context.Context) (any, error) {
 		forwarding.Member.OpenSession)
 	// Until release 2 is in force, members may run 0.6.0, which ignores a session's parameters and applies a repeated
 	// change again.
-	if err == nil && (!requests.IsEncoded(opened.GetId()) || !g.awaitRelease(ctx, requests.EncodingRelease)) {
+	if err == nil && (!requests.IsEncoded(opened.GetId()) || !g.awaitRelease(ctx, protocol.SessionNumbersFeatureLevel)) {
 		if _, stopped := g.server.Status(ctx); stopped != nil { // Then nothing is known about the release.
 			return nil, apierror.Of(stopped)
 		}

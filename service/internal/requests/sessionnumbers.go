@@ -24,15 +24,13 @@ import (
 //     chance that it is one of them is 2^-36 at most.
 //   - In the table, the sequence numbers of such a session have [encodedSequence] set.
 //
-// A number below 2^52 is an unencoded index, as 0.6.0 assigns it. Newer servers do the same until release 2 is in force,
+// A number below 2^52 is an unencoded index, as 0.6.0 assigns it. Newer servers do the same below feature level 2,
 // because members may go back to 0.6.0. Such a session keeps working for good. An unencoded number of another cluster can
 // be mistaken only for a session whose number is unencoded, too: the sequence numbers of any other session are higher in
 // the table, and the command is refused.
 const (
 	encodedSession  = 1 << 52
 	encodedSequence = 1 << 63
-
-	EncodingRelease = 2
 )
 
 // A sessionCodec converts between the session numbers of a cluster's clients and the indexes in its table.
@@ -82,7 +80,7 @@ func (h *Handler) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*
 		return nil, apierror.Of(err)
 	}
 	if h.ownHold() != nil { // all initial members know encoded numbers
-		now.Release = EncodingRelease
+		now.Release = protocol.SessionNumbersFeatureLevel
 	}
 	return &api.OpenSessionResponse{Id: sessionNumber(&now, index)}, nil
 }
@@ -91,8 +89,10 @@ func (h *Handler) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*
 // itself as long as a member may go back to 0.6.0. A new cluster opens its first sessions before its first release is
 // in force.
 func sessionNumber(now *server.Status, index uint64) uint64 {
-	older := func(m server.MemberStatus) bool { return m.NewestRelease > 0 && m.NewestRelease < EncodingRelease }
-	if now.Release >= EncodingRelease || now.FirstLeader && !slices.ContainsFunc(now.Members, older) {
+	older := func(m server.MemberStatus) bool {
+		return m.NewestRelease > 0 && m.NewestRelease < protocol.SessionNumbersFeatureLevel
+	}
+	if now.Release >= protocol.SessionNumbersFeatureLevel || now.FirstLeader && !slices.ContainsFunc(now.Members, older) {
 		return sessionCodecOf(now.Identity.Cluster).encode(index)
 	}
 	return index

@@ -28,9 +28,6 @@ const (
 	snapshotSessionsMax = 1 << 20
 )
 
-// coordinationRelease has added transactions and keys that expire.
-const coordinationRelease = 3
-
 // A Machine is the hosted key-value store.
 type Machine struct {
 	hosted.SessionMachine
@@ -107,7 +104,7 @@ func (m *Machine) measure() {
 func (m *Machine) Unwrap(command []byte) (inner []byte, release uint32) {
 	inner, _ = m.SessionMachine.Unwrap(command)
 	if len(inner) > 0 && inner[0] >= protocol.TransactCommand {
-		release = coordinationRelease
+		release = protocol.CoordinationFeatureLevel
 	}
 	return inner, release
 }

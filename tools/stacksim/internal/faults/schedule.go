@@ -110,7 +110,7 @@ func (f *fault) scheduleBackups() {
 // includeOldLeader gives the schedule to a leader before 0.8.0. It can't say that it has none, so no follower steps in.
 func (f *fault) includeOldLeader() {
 	if leader := f.Leader(); leader != nil && f.Plan.Cluster.Held != 0 {
-		if now, _ := leader.Status(); now != nil && now.GetNewestRelease() < protocol.RestoringRelease {
+		if now, _ := leader.Status(); now != nil && now.GetNewestRelease() < protocol.RestoreFeatureLevel {
 			f.servers = append(without(f.servers, leader), leader)
 		}
 	}

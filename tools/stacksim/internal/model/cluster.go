@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
@@ -169,7 +170,7 @@ func (c *cluster) advance(r *Replica, e entry) {
 	s := &step{entry: e, effect: c.machine.apply(&e), at: c.judge.Now(), served: c.Served}
 	s.store = c.machine.store
 	c.steps, c.events = append(c.steps, s), append(c.events, s.events...)
-	c.hasOldSessions = c.hasOldSessions || e.opens && r.Release < CoordinationRelease
+	c.hasOldSessions = c.hasOldSessions || e.opens && r.Release < protocol.CoordinationFeatureLevel
 	if !s.executed {
 		return
 	}

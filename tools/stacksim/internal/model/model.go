@@ -15,6 +15,7 @@ package model
 import (
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
@@ -114,11 +115,8 @@ func (m *Model) Versions() (release, version uint32) { return m.present().releas
 
 // KeepsDigests reports whether all sessions were opened under a release that refuses a number's second use for good.
 func (m *Model) KeepsDigests() bool {
-	return m.present().release >= CoordinationRelease && !m.present().hasOldSessions
+	return m.present().release >= protocol.CoordinationFeatureLevel && !m.present().hasOldSessions
 }
 
 // HasEndedSessions reports whether any session of the run has ended.
 func (m *Model) HasEndedSessions() bool { return m.Generation() > 0 || m.present().machine.hasEvicted }
-
-// CoordinationRelease has added transactions and keys that expire.
-const CoordinationRelease = 3

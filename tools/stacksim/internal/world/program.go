@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
@@ -65,7 +66,7 @@ func (w *World) Needs(c *model.Command) (release, version uint32) {
 	switch cluster := &w.Plan.Cluster; {
 	case c.Kind != model.Transact && c.Kind != model.Renew && c.Kind != model.Tick:
 	case cluster.Machine == plan.Store:
-		return model.CoordinationRelease, 0
+		return protocol.CoordinationFeatureLevel, 0
 	case cluster.Versioned:
 		return 0, 2
 	}
