@@ -3,9 +3,8 @@
 // Command mutate changes the code in many small ways, one at a time, and reports the
 // changes that no test notices. tools/mutate/README.md explains its use.
 //
-// Each test set runs as many tests as fit the budget without a mutation. A test that has caught a mutation of the same
-// function runs first. The reasons in survivors.txt are model-labelled: one model gave each, and another tried to
-// refute it.
+// All drawn mutations are in one build, and a variable of the environment chooses among them. Each test first runs
+// without a mutation, which shows its cost and the mutations that it reaches.
 package main
 
 import (
@@ -28,15 +27,17 @@ import (
 
 // options is the command line.
 type options struct {
-	Packages  []string       `arg:"" optional:"" help:"Packages to mutate; otherwise service, server, client, wire, statemachine, storage and raft."`
+	Packages  []string       `arg:"" optional:"" help:"Packages to mutate; otherwise all of the product."`
 	Sample    int            `placeholder:"N" help:"Draw this many mutations; otherwise all are tried."`
 	Seed      uint64         `default:"1" help:"Seed of the draw (${default})."`
 	Changed   string         `placeholder:"COMMIT" help:"Mutate only the functions that have changed since this commit."`
 	Only      string         `placeholder:"FILE" help:"Try only the mutations that this file lists."`
-	TestSets  []string       `placeholder:"NAME" help:"After the mutated package's tests, run only these test sets of testsets.go; 'none' runs none."`
+	TestSets  []string       `placeholder:"NAME" help:"After the mutated package's tests, run these instead of its users' tests: folders, simulator, contract, processes or none."`
+	Slow      bool           `help:"Run the slow tests too."`
+	Race      bool           `help:"Also draw mutations that omit a lock, which need a build with the race detector."`
 	Tests     *regexp.Regexp `default:"." placeholder:"REGEXP" help:"Run only the tests that match."`
-	Budget    time.Duration  `default:"1m" help:"For each mutation and test set, run tests that take this much processor time unmutated (${default})."`
-	Jobs      int            `default:"2" help:"Mutations tried at the same time (${default})."`
+	Budget    time.Duration  `default:"40s" help:"For each mutation, run tests that take at most this much CPU time unmutated (${default})."`
+	Jobs      int            `default:"4" help:"Mutations tried at the same time (${default})."`
 	State     string         `type:"path" placeholder:"DIRECTORY" help:"Keep verdicts here, and resume from them. Use a new directory when code, tests, test sets or budget have changed."`
 	Earlier   string         `type:"existingfile" placeholder:"FILE" help:"The verdicts.jsonl of an earlier --state. The test that caught a mutation then runs first."`
 	Survivors string         `default:"tools/mutate/survivors.txt" help:"The list of known survivors (${default})."`
@@ -48,12 +49,15 @@ func (o *options) Validate() error {
 	if o.Jobs < 1 || o.Sample < 0 || o.Budget <= 0 {
 		return errors.New("--jobs, --sample and --budget have to be positive")
 	}
-	for _, name := range o.TestSets {
-		if name != "none" && name != "race" && !slices.ContainsFunc(testSets(), func(set testSet) bool { return set.name == name }) {
-			return fmt.Errorf("there is no test set %q: see tools/mutate/testsets.go", name)
-		}
-	}
 	return nil
+}
+
+// buildTags returns the tags with which the tests of packages are listed and built.
+func (o *options) buildTags() string {
+	if o.Slow {
+		return "slow"
+	}
+	return ""
 }
 
 var errSurvivors = errors.New("mutations survive that are not listed: add a test for each, or a line to the list of survivors")
@@ -63,12 +67,13 @@ func main() {
 	var o options
 	parsed := kong.Parse(&o, kong.Name("mutate"), kong.Description("Change the code in small ways, and report the changes that no test notices."))
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := o.run(ctx, testSets(), os.Stdout)
+	err := o.run(ctx, os.Stdout)
 	stop()
 	parsed.FatalIfErrorf(err)
 }
 
-func (o *options) run(ctx context.Context, testSets []testSet, out io.Writer) error {
+func (o *options) run(ctx context.Context, out io.Writer) error {
+	began := time.Now()
 	module, err := findModule(ctx)
 	if err != nil {
 		return err
@@ -77,19 +82,27 @@ func (o *options) run(ctx context.Context, testSets []testSet, out io.Writer) er
 	if err != nil {
 		return err
 	}
-	if len(o.Packages) == 0 {
-		o.Packages = []string{
-			"./service", "./server", "./client", "./wire", "./statemachine/...", "./storage/...", "./raft",
-			"./server/internal/compaction", "./server/internal/divergence", "./server/internal/history",
-			"./server/internal/peers", "./internal/oldcopy",
-		}
-		for _, part := range serviceParts {
-			o.Packages = append(o.Packages, "./"+part)
-		}
-	}
-	all, err := module.mutations(ctx, o.Packages)
+	layout, err := module.readLayout(ctx, o.buildTags())
 	if err != nil {
 		return err
+	}
+	if err := layout.checkTestSets(o.TestSets); err != nil {
+		return err
+	}
+	patterns := o.Packages
+	if len(patterns) == 0 {
+		for _, folder := range layout.product {
+			patterns = append(patterns, "./"+folder)
+		}
+	}
+	all, err := module.mutations(ctx, patterns)
+	if err != nil {
+		return err
+	}
+	if len(o.Packages) == 0 {
+		for _, name := range missing(remarks, all) {
+			fmt.Fprintf(out, "# Remove from the list, since its code is gone: %s\n", name)
+		}
 	}
 	drawn, err := o.draw(ctx, module.root, all)
 	if err != nil {
@@ -102,7 +115,8 @@ func (o *options) run(ctx context.Context, testSets []testSet, out io.Writer) er
 		}
 		return nil
 	}
-	r := &runner{options: o, module: module, testSets: testSets, out: out, suites: map[string]*suite{}}
+	r := &runner{options: o, module: module, layout: layout, out: out, suites: map[string]*suite{}}
+	defer reportTime(out, began)
 	verdicts, err := r.tryAll(ctx, all, drawn)
 	if report(out, drawn, verdicts, remarks) > 0 && err == nil {
 		return errSurvivors
@@ -144,7 +158,7 @@ func (r *runner) tryAll(ctx context.Context, all, drawn []*mutation) (verdicts m
 		}
 		r.mutex.Lock()
 		defer r.mutex.Unlock()
-		if verdicts[v.Mutation] = v; len(verdicts)%100 == 0 {
+		if verdicts[v.Mutation] = v; len(verdicts)%20 == 0 {
 			fmt.Fprintf(r.out, "# %d are done.\n", len(verdicts))
 		}
 		return appendVerdict(file, v)

@@ -28,7 +28,7 @@ func inModule(t *testing.T, files map[string]string) *options {
 	needSandbox(t)
 	t.Chdir(t.TempDir())
 	t.Setenv("GOWORK", "off")
-	write(t, map[string]string{"go.mod": "module example.com/m\ngo 1.26\n", "survivors.txt": ""})
+	write(t, map[string]string{"go.mod": "module example.com/m\ngo 1.26\n", "survivors.txt": "", layersFile: "parts:\n\t.\n"})
 	write(t, files)
 	return &options{Packages: []string{"./low"}, Tests: regexp.MustCompile("."), Budget: time.Hour, Jobs: 1, Survivors: "survivors.txt", State: t.TempDir()}
 }
@@ -43,10 +43,10 @@ func write(t *testing.T, files map[string]string) {
 }
 
 // expect runs the command, and compares its error and parts of its output.
-func expect(t *testing.T, o *options, testSets []testSet, want error, parts ...string) string {
+func expect(t *testing.T, o *options, want error, parts ...string) string {
 	t.Helper()
 	var out strings.Builder
-	if err := o.run(t.Context(), testSets, &out); !errors.Is(err, want) {
+	if err := o.run(t.Context(), &out); !errors.Is(err, want) {
 		t.Fatalf("the run ends with %v, want %v:\n%s", err, want, &out)
 	}
 	for _, part := range parts {
@@ -112,13 +112,15 @@ func TestAll(t *testing.T) {
 
 func TestEachKindOfMutationChangesWhatTheCodeDoesOnlyIfItIsChosen(t *testing.T) {
 	o := inModule(t, map[string]string{"low/low.go": everyKind, "low/low_test.go": everyKindTest})
-	o.TestSets = []string{"none"}
-	expect(t, o, nil, nil, "draws 17 of 17", "17 caught by low")
-	o.List = true
-	expect(t, o, nil, nil,
+	o.List, o.Race = true, true
+	listed := expect(t, o, nil,
 		"low All: no lock mutex\tlow/low.go:10", "omit out[0]++", "never mine == theirs", "without && a < b", "without || mine != theirs",
 		"<= in a < b", "> in min(a, 3, len(out)) >= 1", ">= in a > b", "< in a <= b", "max for min(a, 3, len(out))", "min for max(a, min(1, 2))",
 		">= in mine == theirs", "> in mine != theirs")
+	// A list can ask for the lock's mutation without the costly build that --race makes.
+	write(t, map[string]string{"list": listed})
+	o.List, o.Race, o.Only = false, false, "list"
+	expect(t, o, nil, "draws 17 of 17", "17 caught by low")
 	if text, _ := os.ReadFile("low/low.go"); string(text) != everyKind {
 		t.Errorf("the checkout has changed:\n%s", text)
 	}
@@ -133,16 +135,15 @@ func TestASurvivorOfAllTestSetsFailsTheRunUntilItIsListed(t *testing.T) {
 		"low/low_test.go":   "package low\nimport \"testing\"\nfunc TestA(t *testing.T) { if Count(); A == 0 { t.Fail() } }\nfunc TestNothing(*testing.T) {}",
 		"high/high_test.go": "package high\nimport (\"testing\"; \"example.com/m/low\")\nfunc TestAB(t *testing.T) { if low.Count(); low.A*low.B == 0 { panic(0) } }",
 	})
-	above := []testSet{{name: "high", folder: "high"}}
-	expect(t, o, above, errSurvivors, "1 caught by low", "1 caught by high", "low Count: omit C++\topen: line 8; 2 tests passed", "66.7 %")
+	expect(t, o, errSurvivors, "1 caught by low", "1 caught by high", "low Count: omit C++\topen: line 8; 2 tests passed", "66.7 %")
 
 	// These runs resume: they would fail if they built the tests.
 	write(t, map[string]string{"high/high_test.go": "no Go", "survivors.txt": "low Count: omit C++\topen: no test reads C\n"})
-	expect(t, o, above, nil, "1 are open", "66.7 %")
+	expect(t, o, nil, "1 are open", "66.7 %")
 	write(t, map[string]string{"survivors.txt": "# A comment.\nlow Count: omit C++\tNothing reads C.\n"})
-	expect(t, o, above, nil, "1 change nothing", "100.0 %")
+	expect(t, o, nil, "1 change nothing", "100.0 %")
 	write(t, map[string]string{"survivors.txt": "low Count: omit A++\tNothing reads A.\n"})
-	expect(t, o, above, errSurvivors, "Remove from the list, since low TestA catches it: low Count: omit A++")
+	expect(t, o, errSurvivors, "Remove from the list, since low TestA catches it: low Count: omit A++")
 }
 
 func TestATestThatFailsByChanceCatchesNothing(t *testing.T) {
@@ -176,7 +177,7 @@ func TestATestThatFailsByChanceCatchesNothing(t *testing.T) {
 			os.Remove(file)
 		}
 		t.Log(results)
-		expect(t, o, nil, want)
+		expect(t, o, want)
 		pipe.Close()
 	}
 }
@@ -184,7 +185,7 @@ func TestATestThatFailsByChanceCatchesNothing(t *testing.T) {
 func TestADrawDependsOnTheSeedAndNotOnLines(t *testing.T) {
 	o := inModule(t, map[string]string{"low/low.go": everyKind})
 	o.List, o.Sample = true, 5
-	names := func() string { return regexp.MustCompile("\t.*").ReplaceAllString(expect(t, o, nil, nil), "") }
+	names := func() string { return regexp.MustCompile("\t.*").ReplaceAllString(expect(t, o, nil), "") }
 	first := names()
 	write(t, map[string]string{"low/low.go": "// Moved.\n" + everyKind})
 	if again := names(); again != first || strings.Count(first, "\nlow ") != 5 {
@@ -205,12 +206,12 @@ func TestARunCanBeNarrowedToAChangeOrAList(t *testing.T) {
 	}
 	write(t, map[string]string{"low/low.go": counting + "func Other() { B-- }\n", "low/new.go": "package low\nfunc New() { C-- }"})
 	o.List, o.Changed = true, "HEAD"
-	expect(t, o, nil, nil, "draws 2 of 5", "Other: omit B--", "New: omit C--")
+	expect(t, o, nil, "draws 2 of 5", "Other: omit B--", "New: omit C--")
 	o.Changed, o.Only = "", "list"
-	expect(t, o, nil, nil, "draws 1 of 5", "Count: omit B++")
-	write(t, map[string]string{"list": "low Gone: omit B++\n"})
-	if err := o.run(t.Context(), nil, new(strings.Builder)); err == nil {
-		t.Error("a list of which nothing exists passes")
+	expect(t, o, nil, "draws 1 of 5", "Count: omit B++")
+	write(t, map[string]string{"list": "low Count: omit A++\nlow Count: omit B++\nlow Gone: omit B++\n"})
+	if err := o.run(t.Context(), new(strings.Builder)); err == nil {
+		t.Error("a list with a mutation that does not exist passes")
 	}
 }
 

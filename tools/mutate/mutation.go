@@ -73,6 +73,9 @@ func (f *finder) visit(node ast.Node) bool {
 	case *ast.CommClause:
 		f.statements(n.Body)
 	case *ast.IfStmt:
+		if strings.HasPrefix(f.file.code(n.Cond), "probe.Enabled") {
+			return false // only the simulator's build has this code
+		}
 		f.falsifyCondition(n.Init, n.Cond)
 	case *ast.SwitchStmt:
 		f.cases(n)
@@ -81,9 +84,13 @@ func (f *finder) visit(node ast.Node) bool {
 		f.comparison(n)
 	case *ast.CallExpr:
 		f.swapMinMax(n)
-		return f.file.code(n.Fun) != "assert" // no input makes an assertion fail, so no test can miss it
+		return !isAssertion(f.file.code(n)) // no input makes an assertion fail, so no test can miss it
 	}
 	return true
+}
+
+func isAssertion(code string) bool {
+	return strings.HasPrefix(code, "assert(") || strings.HasPrefix(code, "probe.Invariant(")
 }
 
 // statements leaves out each statement that the compiler can do without.
@@ -105,7 +112,7 @@ func (f *finder) optional(statement ast.Stmt) bool {
 	switch s := statement.(type) {
 	case *ast.ExprStmt:
 		code := f.file.code(s)
-		return !strings.HasPrefix(code, "panic(") && !strings.HasPrefix(code, "assert(")
+		return !strings.HasPrefix(code, "panic(") && !isAssertion(code)
 	case *ast.AssignStmt:
 		return s.Tok != token.DEFINE
 	case *ast.BranchStmt:

@@ -11,6 +11,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
+	"time"
 )
 
 // readVerdicts returns those of earlier runs, by mutation.
@@ -77,4 +79,16 @@ func report(out io.Writer, drawn []*mutation, verdicts map[string]verdict, remar
 		fmt.Fprintf(out, "That is %.1f %% of those that may change behaviour.\n", 100*float64(caught)/float64(counted))
 	}
 	return len(unlisted)
+}
+
+// reportTime prints how long the run took. The CPU time includes the builds and the tests.
+func reportTime(out io.Writer, began time.Time) {
+	var used time.Duration
+	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
+		var usage syscall.Rusage
+		if syscall.Getrusage(who, &usage) == nil {
+			used += time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+		}
+	}
+	fmt.Fprintf(out, "The run took %v, and %v of CPU time.\n", time.Since(began).Round(time.Second), used.Round(time.Second))
 }

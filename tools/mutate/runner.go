@@ -15,9 +15,9 @@ import (
 )
 
 // Tests hang if they take hangFactor times their unmutated cost and hangMargin more.
-const hangFactor = 10
+const hangFactor = 4
 
-var hangMargin = cost{time.Second, 30 * time.Second}
+var hangMargin = cost{2 * time.Second, 30 * time.Second}
 
 // firstGroupWeight is how much of the quickest tests shares one process. Later groups
 // weigh as much as all before them.
@@ -37,7 +37,7 @@ type verdict struct {
 type runner struct {
 	*options
 	module             module
-	testSets           []testSet
+	layout             *layout
 	overlay, temporary string
 	out                io.Writer
 
@@ -53,39 +53,53 @@ func (r *runner) printf(format string, arguments ...any) {
 	fmt.Fprintf(r.out, format, arguments...)
 }
 
-// try runs one test set after another with a mutation, until one catches it.
+// try runs one test set after another with a mutation, until one catches it. A set may spend half of the budget that
+// is left, and the last set all of it. So the nearest sets get the most, and each runs at least its quickest tests.
 func (r *runner) try(ctx context.Context, m *mutation) (verdict, error) {
-	v := verdict{Mutation: m.name}
-	for _, set := range testSetsOf(m, r.testSets) {
-		if set.name != m.file.folder && len(r.TestSets) > 0 && !slices.Contains(r.TestSets, set.name) {
-			continue
+	v, left, sets := verdict{Mutation: m.name}, r.Budget, r.testSetsOf(m)
+	for i, set := range sets {
+		share := left / 2
+		if i == len(sets)-1 {
+			share = left
 		}
 		s := r.suiteOf(ctx, set)
-		imports, err := s.imports()
-		if err == nil && slices.Contains(imports, r.module.path+"/"+m.file.folder) {
-			err = s.try(ctx, m, &v)
+		tests, err := s.reaching(m)
+		if err != nil {
+			return v, err
 		}
-		if err != nil || v.TestSet != "" {
+		groups, skipped := groupTests(tests, r.catchers.likely(m.name), share)
+		v.Skipped += skipped
+		if err := s.try(ctx, m, groups, &v); err != nil || v.TestSet != "" {
 			r.catchers.add(v)
 			return v, err
 		}
+		left -= min(share, weightOf(groups))
 	}
 	return v, nil
 }
 
-// try runs the tests that reach a mutation and fit the budget, in groups that share a process.
-func (s *suite) try(ctx context.Context, m *mutation, v *verdict) error {
+func weightOf(groups [][]*test) (sum time.Duration) {
+	for _, t := range slices.Concat(groups...) {
+		sum += t.weight()
+	}
+	return sum
+}
+
+// reaching returns the tests that reach a mutation and pass without it, quickest first.
+func (s *suite) reaching(m *mutation) ([]*test, error) {
 	tests, err := s.tests()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	tests = slices.DeleteFunc(slices.Clone(tests), func(t *test) bool {
+	return slices.DeleteFunc(slices.Clone(tests), func(t *test) bool {
 		_, reaches := slices.BinarySearch(t.Reaches, m.number)
 		_, unreliable := s.unreliable.Load(t)
 		return !reaches || t.Fails || unreliable
-	})
-	groups, skipped := groupTests(tests, s.catchers.likely(m.name), s.Budget)
-	v.Skipped += skipped
+	}), nil
+}
+
+// try runs groups of tests with a mutation, each group in one process.
+func (s *suite) try(ctx context.Context, m *mutation, groups [][]*test, v *verdict) error {
 	for _, group := range groups {
 		for len(group) > 0 {
 			result, err := s.run(ctx, m.number, group)
@@ -102,7 +116,7 @@ func (s *suite) try(ctx context.Context, m *mutation, v *verdict) error {
 				v.TestSet, v.Test, v.Hung = s.name, strings.Join(namesOf(suspects), "|"), result.hung
 				return err
 			}
-			group = slices.DeleteFunc(group, func(t *test) bool { return slices.Contains(suspects, t) })
+			group = slices.DeleteFunc(slices.Clone(group), func(t *test) bool { return slices.Contains(suspects, t) })
 		}
 	}
 	return nil

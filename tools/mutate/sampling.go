@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,10 +27,12 @@ func (o *options) draw(ctx context.Context, root string, all []*mutation) (drawn
 		if err != nil {
 			return nil, err
 		}
-		drawn = slices.DeleteFunc(drawn, func(m *mutation) bool { _, is := listed[m.name]; return !is })
-		if o.Changed == "" && 2*len(drawn) <= len(listed) {
-			return nil, fmt.Errorf("only %d of the %d mutations in %s exist in these packages: renew the list", len(drawn), len(listed), o.Only)
+		if names := missing(listed, all); len(names) > 0 {
+			return nil, fmt.Errorf("%s lists mutations that these packages do not have:\n%s", o.Only, strings.Join(names, "\n"))
 		}
+		drawn = slices.DeleteFunc(drawn, func(m *mutation) bool { _, is := listed[m.name]; return !is })
+	} else if !o.Race {
+		drawn = slices.DeleteFunc(drawn, func(m *mutation) bool { return m.lock })
 	}
 	ranks := map[*mutation]string{}
 	for _, m := range drawn {
@@ -41,6 +44,15 @@ func (o *options) draw(ctx context.Context, root string, all []*mutation) (drawn
 		drawn = drawn[:min(o.Sample, len(drawn))]
 	}
 	return drawn, nil
+}
+
+// missing returns the listed names that no mutation has, sorted.
+func missing(listed map[string]string, all []*mutation) []string {
+	rest := maps.Clone(listed)
+	for _, m := range all {
+		delete(rest, m.name)
+	}
+	return slices.Sorted(maps.Keys(rest))
 }
 
 // changedSince keeps the mutations of functions that their file did not hold at a commit.

@@ -95,7 +95,7 @@ func (p *listedPackage) mutations(folder string, files *token.FileSet, imports t
 		if err != nil {
 			return nil, err
 		}
-		tree, err := parser.ParseFile(files, path, text, 0)
+		tree, err := parser.ParseFile(files, path, text, parser.ParseComments)
 		if err != nil {
 			return nil, err
 		}
@@ -106,6 +106,9 @@ func (p *listedPackage) mutations(folder string, files *token.FileSet, imports t
 		return nil, err
 	}
 	for _, f.file = range sources {
+		if ast.IsGenerated(f.file.syntax) {
+			continue
+		}
 		for _, f.declared = range f.file.syntax.Decls {
 			ast.Inspect(f.declared, f.visit)
 		}

@@ -44,7 +44,6 @@ func (t *test) weight() time.Duration {
 type suite struct {
 	testSet
 	*runner
-	imports func() ([]string, error)
 	tests   func() ([]*test, error) // quickest first
 	program string
 }
@@ -55,10 +54,6 @@ func (r *runner) suiteOf(ctx context.Context, set testSet) *suite {
 	key := strings.ReplaceAll(set.name+"@"+set.folder, "/", "+")
 	if r.suites[key] == nil {
 		s := &suite{testSet: set, runner: r, program: filepath.Join(r.State, key+".test")}
-		s.imports = sync.OnceValues(func() ([]string, error) {
-			out, err := output(ctx, r.module.root, "go", "list", "-tags=slow", "-deps", "-test", "-f", "{{.ImportPath}}", "./"+set.folder)
-			return strings.Fields(out), err
-		})
 		s.tests = sync.OnceValues(func() ([]*test, error) { return s.prepare(ctx) })
 		r.suites[key] = s
 	}
@@ -67,15 +62,16 @@ func (r *runner) suiteOf(ctx context.Context, set testSet) *suite {
 
 // prepare builds the tests, and runs each without a mutation.
 func (s *suite) prepare(ctx context.Context) ([]*test, error) {
+	tags := s.buildTags()
+	if s.pattern != "" {
+		tags = "slow" // a costly set runs only on request
+	}
 	_, err := output(ctx, s.module.root, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-race="+strconv.FormatBool(s.race),
-		"-tags=slow", "-overlay="+s.overlay, "-o="+s.program, "./"+s.folder)
+		"-tags="+tags, "-overlay="+s.overlay, "-o="+s.program, "./"+s.folder)
 	if err != nil {
 		return nil, err
 	}
 	program, err := os.ReadFile(s.program)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil // the package has no tests
-	}
 	names, listErr := s.list(ctx)
 	if err := errors.Join(err, listErr); err != nil {
 		return nil, err
@@ -102,7 +98,7 @@ func (s *suite) list(ctx context.Context) ([]string, error) {
 	out, err := output(ctx, filepath.Join(s.module.root, s.folder), s.program, "-test.list="+cmp.Or(s.pattern, "^(Test|Fuzz|Example)"))
 	names := slices.DeleteFunc(strings.Fields(out), func(name string) bool {
 		return !s.Tests.MatchString(name) ||
-			s.pattern == "" && slices.ContainsFunc(s.testSets, func(set testSet) bool { return set.folder == s.folder && set.pattern == name })
+			s.pattern == "" && slices.ContainsFunc(costlySets(), func(set testSet) bool { return set.folder == s.folder && set.pattern == name })
 	})
 	if err == nil && out == "" && s.pattern != "" {
 		err = fmt.Errorf("%s has no %s: correct the list of test sets", s.folder, s.pattern)

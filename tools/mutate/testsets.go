@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 )
@@ -11,51 +12,59 @@ import (
 type testSet struct {
 	name    string
 	folder  string
-	pattern string   // of the tests; empty: those that no other set of the folder has
+	pattern string   // of the tests; empty: those that no costly set of the folder has
 	parts   []string // subtests of the test that pattern names, to be run one by one
 	race    bool     // built with the race detector, and asked only about locks
 }
 
-// testSets returns those of Driftless, cheapest first.
-func testSets() []testSet {
+// costlySets returns the test sets that run only if --test-sets names them.
+func costlySets() []testSet {
 	var blocks []string
 	for block := range 40 {
 		blocks = append(blocks, strconv.Itoa(block))
 	}
-	packages := func(folders ...string) (list []testSet) {
-		for _, folder := range folders {
-			list = append(list, testSet{name: folder, folder: folder})
-		}
-		return list
+	return []testSet{
+		{name: "simulator", folder: "tools/mutate/internal/seeds", pattern: "TestEveryRuleHolds", parts: blocks},
+		{name: "contract", folder: "server", pattern: "TestTheContractHoldsForServersInOneProcess"},
+		{name: "processes", folder: "server", pattern: "TestTheContractHoldsForServersAsProcesses"},
 	}
-	return slices.Concat(
-		packages("statemachine/session", "statemachine/register", "statemachine/kv", "wire", "storage/memory", "storage/wal/osfile", "embedded"),
-		[]testSet{{name: "simulator", folder: "tools/mutate/internal/seeds", pattern: "TestEveryRuleHolds", parts: blocks}},
-		packages("server", "client", "service", "admin"),
-		packages(serviceParts...),
-		[]testSet{
-			{name: "contract", folder: "server", pattern: "TestTheContractHoldsForServersInOneProcess"},
-			{name: "processes", folder: "server", pattern: "TestTheContractHoldsForServersAsProcesses"},
-		},
-		packages("cmd/driftless"),
-	)
+}
+
+// testSetNamed returns a costly set, or else the tests of the package in a folder.
+func testSetNamed(name string) testSet {
+	for _, set := range costlySets() {
+		if set.name == name {
+			return set
+		}
+	}
+	return testSet{name: name, folder: name}
+}
+
+// checkTestSets refuses a misspelt name, which would otherwise be noticed only when a mutation has survived.
+func (l *layout) checkTestSets(names []string) error {
+	for _, name := range names {
+		if name != "none" && !l.packages[testSetNamed(name).folder].hasTests {
+			return fmt.Errorf("there is no test set %q: name the folder of a package with tests, or a set of tools/mutate/testsets.go", name)
+		}
+	}
+	return nil
 }
 
 // testSetsOf returns the test sets for a mutation, in order: its package's tests come first.
-func testSetsOf(m *mutation, all []testSet) []testSet {
-	own := testSet{name: m.file.folder, folder: m.file.folder}
-	others := slices.DeleteFunc(slices.Clone(all), func(set testSet) bool { return set.name == own.name })
-	if m.lock {
-		return append([]testSet{{name: "race", folder: own.folder, race: true}, own}, others...)
+func (r *runner) testSetsOf(m *mutation) (sets []testSet) {
+	own, others := m.file.folder, r.TestSets
+	if len(others) == 0 {
+		others = r.layout.usersOf(own)
 	}
-	return append([]testSet{own}, others...)
-}
-
-// serviceParts are the packages of a service that have tests of their own.
-var serviceParts = []string{
-	"service/internal/apierror", "service/internal/bulk", "service/internal/failures",
-	"service/internal/forwarding", "service/internal/guard", "service/internal/hosted",
-	"service/internal/httpapi", "service/internal/keyrestore", "service/internal/members",
-	"service/internal/operations", "service/internal/port", "service/internal/requests",
-	"service/internal/store",
+	others = slices.DeleteFunc(slices.Clone(others), func(name string) bool { return name == own || name == "none" })
+	if r.layout.packages[own].hasTests {
+		sets = append(sets, testSet{name: own, folder: own})
+	}
+	for _, name := range others {
+		sets = append(sets, testSetNamed(name))
+	}
+	if m.lock && r.Race && len(sets) > 0 {
+		sets = slices.Insert(sets, 0, testSet{name: "race", folder: sets[0].folder, race: true})
+	}
+	return sets
 }
