@@ -86,6 +86,14 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 	return refusal
 }
 
+// ClusterID implements [hosting.Server].
+func (s ownedServer) ClusterID() uint64 {
+	if identity := s.loop.acceptor.Identity.Load(); identity != nil {
+		return identity.Cluster
+	}
+	return 0
+}
+
 // Change asks the leader to change the members: see [raft.Driver.Change]. It returns when the change has begun;
 // [Server.Status] shows its progress. A vote for a learner whose program is too old is refused with [ErrNotUpgraded].
 //

@@ -94,16 +94,19 @@ func (s *Service) connectData(serving context.Context, a *assembly) {
 	c := s.config
 	s.failures = a.owned.FailedAnswer
 	s.requests = requests.New(serving, &requests.Config{
-		Server: s.server, Proposer: a.owned, Machine: a.machine, Keys: a.keys, Query: c.Query,
+		Server: s.server, Proposer: a.owned, ClusterID: a.owned.ClusterID, Machine: a.machine, Keys: a.keys, Query: c.Query,
 		Limits:   requests.Limits{CommandBytes: c.CommandBytes, ResponseBytes: c.ResponseBytes},
 		Problems: a.owned.Problems(), Traces: a.traces, Causes: a.owned.TurnedAway, Failures: s.failures,
 	})
-	restoring := &keyrestore.Config{Server: s.server, Requests: s.requests, Directory: c.directory(), Record: a.restore}
+	restoring := &keyrestore.Config{
+		Server: s.server, ClusterID: a.owned.ClusterID, Requests: s.requests, Directory: c.directory(), Record: a.restore,
+	}
 	a.store = store.Absent{Requests: s.requests}
 	if machine, is := a.machine.(*store.Machine); is {
 		s.store = store.New(&store.Config{
-			Machine: machine, Server: s.server, Proposer: a.owned, Requests: s.requests, Problems: a.owned.Problems(),
-			Causes: a.owned.TurnedAway, Events: c.Events, ClockErrorPPM: c.Server.MaxClockErrorPPM,
+			Machine: machine, Server: s.server, Proposer: a.owned, ClusterID: a.owned.ClusterID, Requests: s.requests,
+			Problems: a.owned.Problems(), Causes: a.owned.TurnedAway, Events: c.Events,
+			ClockErrorPPM: c.Server.MaxClockErrorPPM,
 		})
 		a.store = s.store
 		restoring.View, restoring.QuotaBytes = machine.View, machine.BackupBytesMax()
@@ -111,7 +114,7 @@ func (s *Service) connectData(serving context.Context, a *assembly) {
 	s.restorer = keyrestore.New(restoring)
 	s.bulk = bulk.New(s.server, a.owned, s.requests)
 	s.guard = guard.New(&guard.Config{
-		Operators: c.Operators, File: a.rulesFile, Rules: a.rules, Cluster: s.requests.KnownCluster,
+		Operators: c.Operators, File: a.rulesFile, Rules: a.rules, Cluster: a.owned.ClusterID,
 		Logger: s.logger, Problems: a.owned.Problems(), Causes: a.owned.TurnedAway,
 	})
 }
@@ -157,7 +160,7 @@ func (s *Service) connectClients(a *assembly) {
 	s.cluster = &clusterServer{
 		Manager: s.members, Restorer: s.restorer, Streams: s.bulk, testHooks: testHooks{s},
 		statusReporter: &statusReporter{
-			server: s.server, config: c, problems: a.owned.Problems(), requests: s.requests, members: s.members,
+			server: s.server, config: c, problems: a.owned.Problems(), members: s.members,
 			guard: s.guard, restorer: s.restorer, keys: a.keys, started: time.Now(),
 		},
 	}

@@ -34,7 +34,6 @@ type statusReporter struct {
 	server   *server.Server
 	config   *Config
 	problems *problems.List
-	requests *requests.Handler
 	members  *members.Manager
 	guard    *guard.Guard
 	restorer *keyrestore.Restorer
@@ -76,10 +75,6 @@ func (s *statusReporter) Status(ctx context.Context, r *api.StatusRequest) (*api
 	if status.Identity.Cluster == 0 {
 		response.FreeBytes, _ = env.Files().FreeBytes(s.config.Server.Directory)
 	} else {
-		// The restorer can tell whether its record applies only once the cluster's number is known.
-		if _, err := s.requests.Cluster(ctx); err != nil {
-			return nil, err
-		}
 		if err := s.awaitCommitted(ctx); err != nil {
 			return nil, err
 		}

@@ -24,6 +24,8 @@ type Server[Call, Calls any] interface {
 	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error
 	// Recording passes on some journals of the flight recorder, and its summaries up to an age.
 	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error
+	// ClusterID returns the ID of the server's cluster, or 0 while it belongs to none. It does not wait.
+	ClusterID() uint64
 	// Leader returns the one that this server knows, and a channel that is closed when that changes.
 	Leader() (Leader, <-chan struct{})
 	// TurnedAway records that the service has refused a client. It does not wait.

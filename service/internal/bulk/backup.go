@@ -34,7 +34,7 @@ func (s *Streams) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer
 	disputed := false
 	err := s.writeBackup(stream.Context(), freshness, func(revision uint64) io.Writer {
 		disputed = s.isDisputed(stream.Context()) // the server may be stopped before the end
-		return backupWriter{stream, s.requests.KnownCluster(), revision}
+		return backupWriter{stream, s.disk.ClusterID(), revision}
 	})
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 // A Disk is a server that gives and takes its stored data. See [hosting.Server].
 type Disk interface {
+	ClusterID() uint64
 	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error
 	Stage(ctx context.Context, backup io.Reader) (id string, err error)
 	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error

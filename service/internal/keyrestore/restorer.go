@@ -31,6 +31,7 @@ import (
 // A Config has all that a [Restorer] uses.
 type Config struct {
 	Server     *server.Server
+	ClusterID  func() uint64 // of the same server
 	Requests   *requests.Handler
 	Directory  *datadir.Directory
 	Record     *Record        // in the directory, or nil
@@ -49,7 +50,7 @@ type Restorer struct {
 // New returns the restorer of a server that serves no client yet.
 func New(c *Config) *Restorer {
 	k := &Restorer{server: c.Server, requests: c.Requests, quotaBytes: c.QuotaBytes}
-	k.gate.directory, k.gate.cluster, k.gate.view = c.Directory, c.Requests.KnownCluster, c.View
+	k.gate.directory, k.gate.cluster, k.gate.view = c.Directory, c.ClusterID, c.View
 	if c.Record != nil {
 		k.gate.record.Store(c.Record)
 		k.requests.SetHold(k)

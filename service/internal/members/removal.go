@@ -20,12 +20,7 @@ const monitorInterval = 2 * time.Second
 // monitor reports when the server was removed from its cluster.
 func (c *Manager) monitor(ctx context.Context) {
 	directory, mayBeMarked, isMarked := c.config.Directory, true, false
-	for {
-		_, _ = c.config.Requests.Cluster(ctx) // Then refusals name the cluster, also if no request was ever admitted.
-		if poll.Pause(ctx, monitorInterval) != nil {
-			return
-		}
-
+	for poll.Pause(ctx, monitorInterval) == nil {
 		status, err := c.server.Status(ctx)
 		if err != nil {
 			return

@@ -117,7 +117,7 @@ func awaitingVoters() error {
 }
 
 // admit returns why a request is refused now, or nil. An admitted command is pending until the caller calls
-// removePending. The caller has called [Handler.Cluster].
+// removePending.
 func (h *Handler) admit(d *demand) error {
 	// The command is counted first, so that Close either sees it or has it refused.
 	own := int64(len(d.command))

@@ -33,8 +33,6 @@ func (h *Handler) TakePlace(ctx context.Context) error { return h.acquire(ctx) }
 
 func (h *Handler) RunningQueries() int { return len(h.beside.running) }
 
-func (h *Handler) ClusterID() *atomic.Uint64 { return &h.clusterID }
-
 func (h *Handler) InProgress() *chan struct{} { return &h.inProgress }
 
 func (h *Handler) PendingBytes() *atomic.Int64 { return &h.pendingBytes }

@@ -53,31 +53,32 @@ type Keys interface {
 
 // A Config has all that a [Handler] uses.
 type Config struct {
-	Server   *server.Server
-	Proposer Proposer // the same server
-	Machine  hosted.Machine
-	Keys     Keys // nil for a custom machine
-	Limits   Limits
-	Query    func(ctx context.Context, question []byte) []byte // service.Config.Query, or nil
-	Problems *problems.List
-	Traces   *tracing.Tracer // or nil
-	Causes   failures.Causes
-	Failures failures.Counter
+	Server    *server.Server
+	Proposer  Proposer      // the same server
+	ClusterID func() uint64 // of the same server
+	Machine   hosted.Machine
+	Keys      Keys // nil for a custom machine
+	Limits    Limits
+	Query     func(ctx context.Context, question []byte) []byte // service.Config.Query, or nil
+	Problems  *problems.List
+	Traces    *tracing.Tracer // or nil
+	Causes    failures.Causes
+	Failures  failures.Counter
 }
 
 // A Handler answers the writes, reads and queries of one server's clients.
 type Handler struct {
-	server   *server.Server
-	proposer Proposer
-	machine  hosted.Machine
-	keys     Keys
-	limits   Limits
-	traces   *tracing.Tracer
-	causes   failures.Causes
-	failures failures.Counter
-	ended    <-chan struct{}
+	server    *server.Server
+	proposer  Proposer
+	clusterID func() uint64
+	machine   hosted.Machine
+	keys      Keys
+	limits    Limits
+	traces    *tracing.Tracer
+	causes    failures.Causes
+	failures  failures.Counter
+	ended     <-chan struct{}
 
-	clusterID  atomic.Uint64 // 0: not known yet
 	inProgress chan struct{} // holds an element for each unary request at the server
 	beside     besideQueries
 	caughtUp   atomic.Bool // see [Handler.CheckCaughtUp]
@@ -91,7 +92,7 @@ type Handler struct {
 // New returns the handler of a running server. The context must end with the server.
 func New(serving context.Context, c *Config) *Handler {
 	return &Handler{
-		server: c.Server, proposer: c.Proposer, machine: c.Machine, keys: c.Keys, limits: c.Limits,
+		server: c.Server, proposer: c.Proposer, clusterID: c.ClusterID, machine: c.Machine, keys: c.Keys, limits: c.Limits,
 		traces: c.Traces, causes: c.Causes, failures: c.Failures, ended: serving.Done(),
 		inProgress: make(chan struct{}, requestsMax),
 		beside: besideQueries{
@@ -114,14 +115,12 @@ func (h *Handler) InUse() (pendingBytes, unary int64) {
 	return h.pendingBytes.Load(), int64(len(h.inProgress))
 }
 
-// KnownCluster returns the number that [Handler.Cluster] has returned, or 0. It does not wait.
-func (h *Handler) KnownCluster() uint64 { return h.clusterID.Load() }
-
-// Cluster returns the number of the server's cluster, which never changes while the server runs.
+// Cluster returns the ID of the server's cluster, or the refusal for the clients of a server that belongs to none.
 func (h *Handler) Cluster(ctx context.Context) (uint64, error) {
-	if cluster := h.clusterID.Load(); cluster != 0 {
+	if cluster := h.clusterID(); cluster != 0 {
 		return cluster, nil
 	}
+	// The status waits for a bootstrap that is in progress, and reports a server that has stopped.
 	status, err := h.server.Status(ctx)
 	if err != nil {
 		return 0, apierror.Of(err)
@@ -132,7 +131,6 @@ func (h *Handler) Cluster(ctx context.Context) (uint64, error) {
 	if status.Identity.Cluster == 0 {
 		return 0, apierror.Of(&server.Error{Code: raft.EmptyStore})
 	}
-	h.clusterID.Store(status.Identity.Cluster)
 	return status.Identity.Cluster, nil
 }
 

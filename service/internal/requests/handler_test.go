@@ -58,7 +58,6 @@ func TestARequestWaitsWhile4096OthersAreAtTheServer(t *testing.T) {
 func TestAServerThatAwaitsVotersServesReadsOnceItHasACluster(t *testing.T) {
 	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
 		k := fixtures.RequestsOf(c.Services[1])
-		k.ClusterID().Store(0) // as before the first request
 		k.SetAwaitsVoters(true)
 		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{{"GET /v1/keys", "", 200, ""}})
 	})

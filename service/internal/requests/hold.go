@@ -23,7 +23,7 @@ type Hold interface {
 // SetHold has admission ask a hold from now on.
 func (h *Handler) SetHold(hold Hold) { h.hold.Store(&hold) }
 
-// ownHold returns the hold of this cluster, or nil. The caller has called [Handler.Cluster].
+// ownHold returns the hold of this cluster, or nil.
 func (h *Handler) ownHold() Hold {
 	if hold := h.hold.Load(); hold != nil && (*hold).Applies() {
 		return *hold

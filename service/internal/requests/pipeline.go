@@ -257,12 +257,12 @@ func (p *pipeline) send() error {
 	p.finished, p.running = nil, nil
 	p.mutex.Unlock()
 	if len(running) > 0 {
-		if err := p.stream.Send(&api.PipelineResponse{Cluster: p.handler.clusterID.Load(), Running: running}); err != nil {
+		if err := p.stream.Send(&api.PipelineResponse{Cluster: p.handler.clusterID(), Running: running}); err != nil {
 			return err
 		}
 	}
 	for len(finished) > 0 {
-		cluster := p.handler.clusterID.Load()
+		cluster := p.handler.clusterID()
 		view := sync.OnceValue(func() kv.View { return p.handler.keys.View() }) // Only reads of the store need one.
 		response := &api.PipelineResponse{Cluster: cluster}
 		for bytes := 0; len(response.Answers) < len(finished) && bytes < operations.PageBytes(); {

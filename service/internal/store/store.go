@@ -34,6 +34,7 @@ type Config struct {
 	Machine       *Machine
 	Server        *server.Server
 	Proposer      requests.Proposer // the same server
+	ClusterID     func() uint64     // of the same server
 	Requests      *requests.Handler
 	Problems      *problems.List
 	Causes        failures.Causes
@@ -61,7 +62,7 @@ type Store struct {
 // New returns the store of a running server. The caller calls [Store.Run].
 func New(c *Config) *Store {
 	return &Store{
-		machine: c.Machine, server: c.Server, proposer: c.Proposer, requests: c.Requests, cluster: c.Requests.KnownCluster,
+		machine: c.Machine, server: c.Server, proposer: c.Proposer, requests: c.Requests, cluster: c.ClusterID,
 		problems: c.Problems, causes: c.Causes, remembered: c.Events, clockErrorPPM: c.ClockErrorPPM,
 	}
 }
