@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/outcome"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -94,6 +95,9 @@ func (s *servers) searchElsewhere(asked *server) bool {
 // endSearch lets another caller search.
 func (s *servers) endSearch(searching bool) {
 	if searching {
+		if probe.Enabled {
+			s.search.probeSearcher()
+		}
 		<-s.search.searching
 	}
 }
@@ -108,6 +112,9 @@ func (s *servers) leaderFound(leader *server, searching bool) {
 		close(s.search.found)
 	}
 	s.search.leader, s.search.failed = leader, nil
+	if probe.Enabled {
+		s.probeInvariants()
+	}
 	s.mutex.Unlock()
 	s.endSearch(true)
 }

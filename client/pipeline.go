@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -267,6 +268,9 @@ func (p *pipeline) confirmLeader(ctx context.Context, over route) {
 func (p *pipeline) tick() (timedOut, suspect, slow bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
+	if probe.Enabled {
+		p.probeInvariants()
+	}
 	p.ticks++
 	for number, c := range p.waiting {
 		if p.runs(c) {
@@ -411,6 +415,9 @@ func (p *pipeline) next() (encoded, error) {
 // takeQuestions takes the requests of the next message from the queue. It refuses sessions of another cluster than the
 // message names: the server may have one with the same number, and a lost refusal would make the outcome unknown.
 func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
+	if probe.Enabled {
+		p.probeInvariants()
+	}
 	var questions []*api.Question
 	bytes, count := 0, 0
 	for _, c := range p.queue {

@@ -19,6 +19,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -158,6 +159,9 @@ func (s *servers) next(failed *server) (*server, error) {
 
 // nextLocked is next, for callers that hold the mutex.
 func (s *servers) nextLocked(failed *server) *server {
+	if probe.Enabled {
+		s.probeInvariants()
+	}
 	s.last = choose(len(s.known), s.last, func(index int) addressFacts { return s.known[index].facts(failed) })
 	if failed != nil {
 		s.connectAll()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/outcome"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -62,6 +63,9 @@ func (s *sessionPool) admit(ctx context.Context) *Error {
 func (s *sessionPool) put(idle *session) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
+	if probe.Enabled {
+		s.probeReturned(idle)
+	}
 	s.idle = append(s.idle, idle)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/outcome"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -154,6 +156,9 @@ func (o *ownSessions) take(ctx context.Context) (*api.Session, error) {
 
 func (o *ownSessions) put(idle *api.Session) {
 	o.mutex.Lock()
+	if probe.Enabled {
+		probe.Invariant(!slices.Contains(o.idle, idle), "a session belongs to one call of Apply at a time")
+	}
 	o.idle = append(o.idle, idle)
 	o.mutex.Unlock()
 	<-o.inUse

@@ -2,12 +2,17 @@
 //
 //	if probe.Enabled {
 //		probe.Observe(func(o probe.Observer) { … })
+//		probe.Invariant(a == b, "a and b agree")
 //	}
 //
 // Enabled is a constant, and false without the build tag stacksim. So a shipped program has none of that code.
 package probe
 
-import "github.com/driftless-raft/driftless/raft"
+import (
+	"sync"
+
+	"github.com/driftless-raft/driftless/raft"
+)
 
 // An Observer is told what one server does.
 type Observer interface {
@@ -36,14 +41,25 @@ type Replica struct {
 	Ahead                   bool   // the machine may have carried out later commands of a batch
 }
 
-// The simulator sets Observe and Visit, and package kv sets ViewOf.
+// The simulator sets Observe, Invariant and Visit, and package kv sets ViewOf.
 var (
 	// Observe calls a function with the observer of the calling goroutine's server, if there is one. No other goroutine
 	// runs meanwhile.
 	Observe = func(func(Observer)) {}
+	// Invariant fails the run unless a statement holds. Any goroutine may call it, also one of a client.
+	Invariant = func(_ bool, _ string) {}
 	// Visit is called at each site. The outcome is 1 for a guard that holds, and otherwise 0.
 	Visit = func(_ *Site, _ int) {}
 	// ViewOf returns the kv.View of a *kv.Store, for use before its next change. Store.View would have that change copy
 	// its nodes, and so hide the code that changes them in place.
 	ViewOf func(store any) any
 )
+
+// Locked is [Invariant] for the statement that the caller holds a mutex.
+func Locked(mutex *sync.Mutex, statement string) {
+	isFree := mutex.TryLock()
+	if isFree {
+		mutex.Unlock()
+	}
+	Invariant(!isFree, statement)
+}

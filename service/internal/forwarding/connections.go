@@ -19,6 +19,7 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
@@ -148,6 +149,9 @@ func (c *Connections) probe(ctx context.Context, address string) {
 
 // closeAll closes all connections. The caller holds the mutex.
 func (c *Connections) closeAll() {
+	if probe.Enabled {
+		probe.Locked(&c.mutex, "the mutex guards the connections to other members")
+	}
 	for address, connection := range c.byAddress {
 		_ = connection.Close()
 		delete(c.byAddress, address)

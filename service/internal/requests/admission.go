@@ -8,6 +8,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
@@ -150,7 +151,12 @@ func (h *Handler) admit(d *demand) error {
 	return err
 }
 
-func (h *Handler) removePending(command []byte) { h.pendingBytes.Add(-int64(len(command))) }
+func (h *Handler) removePending(command []byte) {
+	left := h.pendingBytes.Add(-int64(len(command)))
+	if probe.Enabled {
+		probe.Invariant(left >= 0, "only an admitted command is removed from the pending bytes, and only once")
+	}
+}
 
 // SetAwaitsVoters has writes refused while too few voters have joined a new cluster.
 func (h *Handler) SetAwaitsVoters(awaits bool) { h.awaitsVoters.Store(awaits) }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -157,4 +158,9 @@ func (h *Handler) acquire(ctx context.Context) error {
 	}
 }
 
-func (h *Handler) release() { <-h.inProgress }
+func (h *Handler) release() {
+	if probe.Enabled {
+		probe.Invariant(len(h.inProgress) > 0, "only a request in progress releases its place at the server")
+	}
+	<-h.inProgress
+}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -239,6 +240,9 @@ func (p *pipeline) callsDone(calls []*server.Call) {
 func (p *pipeline) finish(requests ...*pipelinedRequest) {
 	p.mutex.Lock()
 	p.finished = append(p.finished, requests...)
+	if probe.Enabled {
+		probe.Invariant(len(p.finished) <= len(p.inProgress), "a request has a place until its answer is sent")
+	}
 	p.mutex.Unlock()
 	p.wakeSender()
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -34,6 +35,9 @@ func (m *Machine) inQueues(do func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	do()
+	if probe.Enabled {
+		m.probeInvariants()
+	}
 }
 
 // openQueues admits waiters during one term.

@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/internal/hosted"
@@ -90,6 +91,9 @@ func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 	m.measure()
 	inner, _ := m.Unwrap(command)
 	m.expiry.applied(m.store, index, inner)
+	if probe.Enabled {
+		m.probeInvariants()
+	}
 	return response
 }
 

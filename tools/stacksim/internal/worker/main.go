@@ -12,6 +12,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/faults"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
@@ -40,6 +41,7 @@ func main() {
 	}
 	exit(seeded.Run(options, func() {
 		w = world.New(p, os.Stderr, func(r *result.Result) { exit(json.NewEncoder(os.Stdout).Encode(r)) })
+		probe.Invariant = w.Invariant
 		run(w)
 	}))
 }

@@ -162,6 +162,14 @@ func (w *World) Evaluate(rules ...result.Rule) {
 	}
 }
 
+// Invariant is [probe.Invariant].
+func (w *World) Invariant(holds bool, statement string) {
+	w.Evaluate(result.Invariants)
+	if !holds {
+		w.Fail(result.Invariants, "it is not true that %s", statement)
+	}
+}
+
 // Exempt counts the use of an exemption.
 func (w *World) Exempt(exemption result.Exemption) { w.Result.Exemptions[string(exemption)]++ }
 
