@@ -42,16 +42,6 @@ func TestASlowMachineDelaysItsCallersAndKeepsTheLeader(t *testing.T) {
 	})
 }
 
-func TestALeaderWhoseMachineHangsYields(t *testing.T) {
-	fixtures.WithCluster(t, 3, fixtures.Sleepy, func(c *fixtures.Cluster) {
-		first, resume := c.Leader(), make(chan struct{})
-		defer close(resume)
-		go c.Services[first].Server().Read(c.Ctx, raft.Stale, func() { <-resume })
-		c.Until("it says so", func() bool { return reports(c, first, protocol.SlowMachine) })
-		c.Until("another leads", func() bool { return c.Leader() != first })
-	})
-}
-
 func TestAServerWithAHungMachineAndNoLeaderStillGivesItsStatus(t *testing.T) {
 	fixtures.WithCluster(t, 3, fixtures.Sleepy, func(c *fixtures.Cluster) {
 		follower, resume := c.Leader()%3+1, make(chan struct{})

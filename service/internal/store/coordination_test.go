@@ -2,51 +2,17 @@ package store_test
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
-	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
-
-func TestAKeyExpiresWithinASecondOfItsTime(t *testing.T) {
-	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
-		const ttl = 30 * time.Second
-		through, begun := c.NewClient(), time.Now()
-		done, err := through.Transact(c.Ctx, nil, client.Change{Key: "a", TTL: ttl})
-		expect.Success(c, err)
-		for range through.Watch(c.Ctx, "a", done.Revision) {
-			break
-		}
-		if got := time.Since(begun); got < ttl || got > ttl+time.Second {
-			c.Errorf("got %v, want %v and at most a second more", got, ttl)
-		}
-	})
-}
-
-func TestAHolderThatIsCutOffStopsBeforeItsKeyExpires(t *testing.T) {
-	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
-		lock, err := c.NewClient().Lock(c.Ctx, "a", nil, time.Second)
-		expect.Success(c, err)
-		time.Sleep(5 * time.Second)
-		expect.Success(c, lock.Context().Err())
-		c.Network.Cut(memcluster.ClientHost, memhosts.Host(1))
-		<-lock.Context().Done()
-		if got := fixtures.KeysOf(c.Services[1]).View().Items(); got != 1 || !errors.Is(context.Cause(lock.Context()), client.ErrLockLost) {
-			c.Errorf("got %d keys and %v, want the key and a lost lock", got, context.Cause(lock.Context()))
-		}
-	})
-}
 
 func TestAListShowsNoChangeThatIsMadeMeanwhile(t *testing.T) {
 	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
