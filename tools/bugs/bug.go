@@ -31,7 +31,6 @@ const (
 	unspecified kind = "" // nothing is expected of it
 	safety      kind = "safety"
 	liveness    kind = "liveness"
-	preserving  kind = "preserving" // it breaks nothing
 )
 
 // readBugs reads the diffs of a directory, in the order of their names. Those that
@@ -70,9 +69,6 @@ func readBug(file string) (*bug, error) {
 	}
 	if b.name == "" {
 		b.name = strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
-	}
-	if directory, _ := filepath.Abs(filepath.Dir(file)); b.kind == unspecified && filepath.Base(directory) == string(preserving) {
-		b.kind = preserving
 	}
 	return b, nil
 }
@@ -124,7 +120,7 @@ var keyOf = map[string]string{
 	"kind": "kind", "class": "kind", "type": "kind", "breaks": "kind", "property": "kind", "category": "kind",
 	"expected": "expected", "expect": "expected", "oracle": "expected", "oracles": "expected",
 	"expected oracles": "expected", "expected-oracles": "expected", "expected_oracles": "expected",
-	"bug": "bug", "change": "bug", "sentence": "bug", "description": "bug", "summary": "bug", "what": "bug",
+	"bug": "bug", "sentence": "bug", "description": "bug", "summary": "bug", "what": "bug",
 	"seed": "seed", "test": "test",
 	"source": "source", "sources": "source", "origin": "source", "reference": "source", "see": "source",
 }
@@ -132,8 +128,6 @@ var keyOf = map[string]string{
 // kindOf parses the kind header.
 func kindOf(text string) kind {
 	switch {
-	case strings.Contains(text, "preserv"):
-		return preserving
 	case strings.Contains(text, "safe"):
 		return safety
 	case strings.Contains(text, "live"):

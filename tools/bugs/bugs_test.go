@@ -16,30 +16,28 @@ import (
 const root = "../.."
 
 func TestEveryDiffAppliesAndSaysWhatItIsAbout(t *testing.T) {
-	for _, directory := range []string{"corpus", "behaviour-preserving"} {
-		bugs, failures := readBugs(directory)
-		for _, failure := range failures {
-			t.Error(failure)
+	bugs, failures := readBugs("corpus")
+	for _, failure := range failures {
+		t.Error(failure)
+	}
+	for _, b := range bugs {
+		if _, err := b.patch.Apply(root); err != nil {
+			t.Errorf("%s: %v", b.file, err)
 		}
-		for _, b := range bugs {
-			if _, err := b.patch.Apply(root); err != nil {
-				t.Errorf("%s: %v", b.file, err)
-			}
-			if b.name+".diff" != filepath.Base(b.file) {
-				t.Errorf("%s calls itself %s", b.file, b.name)
-			}
-			if b.sentence == "" || (directory == "corpus") != (b.kind == safety || b.kind == liveness) {
-				t.Errorf("%s: the kind is %q, the sentence %q", b.file, b.kind, b.sentence)
-			}
-			if directory == "corpus" && (b.source == "" || len(b.expected) == 0) {
-				t.Errorf("%s: the source is %q, expected are %q", b.file, b.source, b.expected)
-			}
-			if b.test != "" && !hasTest(filepath.Dir(b.patch.FirstFile()), b.test) {
-				t.Errorf("%s names %s, which is no test of the package that it changes", b.file, b.test)
-			}
-			if _, unknown := oraclesOf(b.expected); len(unknown) > 0 {
-				t.Errorf("%s expects %q, which are no oracles", b.file, unknown)
-			}
+		if b.name+".diff" != filepath.Base(b.file) {
+			t.Errorf("%s calls itself %s", b.file, b.name)
+		}
+		if b.sentence == "" || b.kind == unspecified {
+			t.Errorf("%s: the kind is %q, the sentence %q", b.file, b.kind, b.sentence)
+		}
+		if b.source == "" || len(b.expected) == 0 {
+			t.Errorf("%s: the source is %q, expected are %q", b.file, b.source, b.expected)
+		}
+		if b.test != "" && !hasTest(filepath.Dir(b.patch.FirstFile()), b.test) {
+			t.Errorf("%s names %s, which is no test of the package that it changes", b.file, b.test)
+		}
+		if _, unknown := oraclesOf(b.expected); len(unknown) > 0 {
+			t.Errorf("%s expects %q, which are no oracles", b.file, unknown)
 		}
 	}
 }
@@ -79,7 +77,7 @@ func TestAHeaderMayBeSparse(t *testing.T) {
 			name: "other", kind: safety, expected: []string{"one-vote", "vote-quorum"}, sentence: "It is wrong.", source: "me",
 		},
 		"# class: liveness bug\n# oracles: [liveness_leader]\nthe author wrote: this\n": {name: "found", kind: liveness, expected: []string{"liveness-leader"}},
-		"From: the author\nSubject: nothing\n\nkind: behaviour-preserving\n\n":          {name: "found", kind: preserving},
+		"From: the author\nSubject: nothing\n\nkind: safety\n\n":                        {name: "found", kind: safety},
 	} {
 		b, err := readBug(filepath.Join(writeFiles(t, map[string]string{"found.diff": head + diff}), "found.diff"))
 		if err != nil {
@@ -89,14 +87,6 @@ func TestAHeaderMayBeSparse(t *testing.T) {
 		if b.name != want.name || b.kind != want.kind || !slices.Equal(b.expected, want.expected) || b.sentence != want.sentence || b.source != want.source {
 			t.Errorf("%q is read as %+v", head, b)
 		}
-	}
-}
-
-func TestDiffsOfADirectoryOfThatNameBreakNothing(t *testing.T) {
-	directory := writeFiles(t, map[string]string{"preserving/a.patch": "--- x.go\n+++ x.go\n@@ -1 +1 @@\n-a\n+b\n"})
-	bugs, failures := readBugs(filepath.Join(directory, "preserving"))
-	if len(bugs) != 1 || len(failures) != 0 || bugs[0].kind != preserving {
-		t.Errorf("%v, %v", bugs, failures)
 	}
 }
 
@@ -179,7 +169,7 @@ func TestABugIsFoundAndWhatBreaksNothingIsNot(t *testing.T) {
 		Dir: []string{writeFiles(t, map[string]string{
 			"a.diff": "kind: safety\nexpected: own-term-commit\n--- raft/commit.go\n+++ raft/commit.go\n@@ -19 +19 @@\n" +
 				"-	if term, known := n.log.termAt(highest); !known || term != n.term {\n+	if term, known := n.log.termAt(highest); !known || term > n.term {\n",
-			"b.diff": "kind: preserving\n--- raft/commit.go\n+++ raft/commit.go\n@@ -16 +16 @@\n-	if highest <= n.commit {\n+	if n.commit >= highest {\n",
+			"b.diff": "--- raft/commit.go\n+++ raft/commit.go\n@@ -16 +16 @@\n-	if highest <= n.commit {\n+	if n.commit >= highest {\n",
 			"c.diff": "--- raft/commit.go\n+++ raft/commit.go\n@@ -16 +16 @@\n-	if highest <= n.commit {\n+	if n.commit >= nothing {\n",
 			"d.diff": "kind: safety\nexpected: stability\n--- raft/commit.go\n+++ raft/commit.go\n@@ -19 +19 @@\n" +
 				"-	if term, known := n.log.termAt(highest); !known || term != n.term {\n+	if term, known := n.log.termAt(highest); !known || term > n.term {\n",
@@ -200,13 +190,13 @@ func TestABugIsFoundAndWhatBreaksNothingIsNot(t *testing.T) {
 	if found.err != nil || !found.Caught || !found.AsExpected || found.Oracle != "own-term-commit" || found.Seeds == 0 || found.CPUSeconds == 0 {
 		t.Errorf("the bug: %+v", found)
 	}
-	if harmless.err != nil || harmless.Caught || !harmless.hasExpectedVerdict() {
+	if harmless.err != nil || harmless.Caught || harmless.AsExpected {
 		t.Errorf("what breaks nothing: %+v", harmless)
 	}
 	if broken.err == nil || !strings.Contains(broken.err.Error(), "c.diff") || !strings.Contains(broken.err.Error(), "nothing") {
 		t.Errorf("what does not compile: %+v", broken)
 	}
-	if !other.Caught || other.AsExpected || other.hasExpectedVerdict() {
+	if !other.Caught || other.AsExpected {
 		t.Errorf("a bug that another oracle than expected notices: %+v", other)
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 // The exit codes; 2 is bad usage.
 const (
-	exitMissed = 1 // with --strict: a bug was missed, or an alarm raised without reason
+	exitMissed = 1 // with --strict: a bug was missed
 	exitBroken = 3 // a diff can't be read, applied or compiled
 )
 
@@ -38,7 +38,7 @@ type options struct {
 	Output    string        `short:"o" placeholder:"FILE" help:"Where that report or simulator goes; otherwise NAME.html or NAME.wasm."`
 	JSON      bool          `xor:"format" help:"Print one JSON object a bug."`
 	Markdown  bool          `xor:"format" help:"Print the table of bugs and oracles for tools/bugs/RESULTS.md."`
-	Strict    bool          `help:"Exit with 1 if a bug is missed by the oracles expected to notice, or an alarm is raised where nothing is broken."`
+	Strict    bool          `help:"Exit with 1 if a bug is missed by the oracles expected to notice."`
 }
 
 // A sample is every of-th bug, from a number on.
@@ -111,7 +111,7 @@ func (o *options) run() int {
 	switch {
 	case len(failures) > 0:
 		return exitBroken
-	case o.Strict && slices.ContainsFunc(results, func(r *result) bool { return !r.hasExpectedVerdict() }):
+	case o.Strict && slices.ContainsFunc(results, func(r *result) bool { return !r.AsExpected }):
 		return exitMissed
 	}
 	return 0

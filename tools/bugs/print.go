@@ -50,11 +50,9 @@ func (r *result) verdict() string {
 	switch {
 	case r.err != nil:
 		return "ERROR"
-	case r.bug.kind == preserving && !r.Caught:
-		return "none, rightly"
 	case !r.Caught:
 		return "MISSED"
-	case r.bug.kind == preserving || !r.AsExpected:
+	case !r.AsExpected:
 		return "UNEXPECTED " + r.Oracle
 	}
 	return r.Oracle
@@ -91,25 +89,19 @@ func printSummary(results []*result) {
 
 // summary describes the totals.
 func summary(results []*result) string {
-	var bugs, caught, outcome, alarms, harmless int
+	var bugs, caught, outcome int
 	var spent []float64
 	for _, r := range results {
-		switch {
-		case r.err != nil:
-		case r.bug.kind == preserving:
-			harmless++
-			if r.Caught {
-				alarms++
-			}
-		default:
-			bugs++
-			if r.AsExpected {
-				caught++
-				spent = append(spent, r.CPUSeconds)
-			}
-			if r.OutcomeCaught {
-				outcome++
-			}
+		if r.err != nil {
+			continue
+		}
+		bugs++
+		if r.AsExpected {
+			caught++
+			spent = append(spent, r.CPUSeconds)
+		}
+		if r.OutcomeCaught {
+			outcome++
 		}
 	}
 	var sentences []string
@@ -120,9 +112,6 @@ func summary(results []*result) string {
 	if len(spent) > 0 {
 		slices.Sort(spent)
 		sentences = append(sentences, fmt.Sprintf("A bug takes %.2f CPU seconds (median), and %.1f at most.", spent[len(spent)/2], spent[len(spent)-1]))
-	}
-	if harmless > 0 {
-		sentences = append(sentences, fmt.Sprintf("%d of %d diffs that break nothing raise an alarm.", alarms, harmless))
 	}
 	return strings.Join(sentences, " ")
 }
@@ -137,9 +126,6 @@ func printMarkdown(results []*result) {
 	fmt.Println("| bug | kind | noticed by | seeds | CPU s | steps | by its outcome alone | seeds | CPU s |")
 	fmt.Println("|---|---|---|--:|--:|--:|---|--:|--:|")
 	for _, r := range results {
-		if r.bug.kind == preserving {
-			continue
-		}
 		fmt.Printf("| `%s` | %s | %s | %s | %s | %s | %s | %s | %s |\n", r.Name, r.Kind, r.verdict(), count(r.Seeds), seconds(r.CPUSeconds),
 			count(uint64(r.ShrunkSteps)), r.outcomeVerdict(), count(r.OutcomeSeeds), seconds(r.OutcomeCPUSeconds))
 	}

@@ -50,7 +50,7 @@ func (w *mutantBuilder) try(b *bug, outcomes bool) *result {
 	case !mutant.simulated:
 		err = r.tryTests(w, mutant)
 	default:
-		if err = r.tryAll(w, mutant); err == nil && outcomes && b.kind != preserving {
+		if err = r.tryAll(w, mutant); err == nil && outcomes {
 			err = r.tryOutcomes(w, mutant)
 		}
 	}
@@ -130,14 +130,6 @@ func (r *result) tryOutcomes(w *mutantBuilder, mutant *build) error {
 		}
 	}
 	return nil
-}
-
-// hasExpectedVerdict reports whether the harness did what it should.
-func (r *result) hasExpectedVerdict() bool {
-	if r.bug.kind == preserving {
-		return !r.Caught
-	}
-	return r.AsExpected
 }
 
 // otherOracles are the findings besides the simulator's rules: an endless loop, a crash,
