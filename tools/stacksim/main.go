@@ -63,6 +63,8 @@ type options struct {
 	Profile   string        `placeholder:"FILE" help:"Write those outcomes as a profile for go tool cover."`
 	Unreached bool          `help:"List the guards of which the seeds have not reached both outcomes."`
 	JSON      bool          `help:"Print a JSON object for each failed seed, and then the summary."`
+
+	goVersion string // that builds the worker
 }
 
 type seeds struct{ first, last uint64 }
@@ -108,7 +110,8 @@ func (o *options) run(ctx context.Context, out io.Writer) (*summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintln(os.Stderr, "Building the simulator, which takes minutes the first time …")
+	o.goVersion = b.goVersion
+	fmt.Fprintf(os.Stderr, "Building the simulator with %s, which takes minutes the first time …\n", b.goVersion)
 	w := &worker{timeout: o.Timeout}
 	if w.program, err = b.build(ctx, o.Patch); err != nil {
 		return nil, err
@@ -161,6 +164,9 @@ func (o *options) plan(seed uint64) plan.Plan {
 // replay returns the command that runs a plan again.
 func (o *options) replay(p plan.Plan, rule result.Rule) string {
 	command := fmt.Sprint("go run ./tools/stacksim --no-shrink --logs --seeds ", p.Seed)
+	if o.goVersion != "" { // Another release of Go gives the same seed another run.
+		command = "GOTOOLCHAIN=" + o.goVersion + " " + command
+	}
 	if len(p.Faults) < len(o.draw(p.Seed).Faults) {
 		command += " --faults " + cmp.Or(commaList(p.Numbers()), "0")
 	}

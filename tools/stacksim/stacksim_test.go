@@ -93,6 +93,13 @@ func TestThePrintedCommandLeadsToTheShrunkPlan(t *testing.T) {
 	}
 }
 
+func TestThePrintedCommandNamesTheReleaseOfGo(t *testing.T) {
+	o := options{goVersion: "go1.27.3"}
+	if got, want := o.replay(o.plan(1), ""), "GOTOOLCHAIN=go1.27.3 go run "; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want it to begin with %q", got, want)
+	}
+}
+
 func TestTwoRunsThatDifferFailWhereTheirLogsPart(t *testing.T) {
 	var runs uint64
 	unsteady := runner(func(context.Context, plan.Plan) (*run, error) {

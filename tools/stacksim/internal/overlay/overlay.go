@@ -18,8 +18,13 @@ import (
 	"regexp"
 )
 
-// Toolchain is the release of Go with which the edits were tested. They fit the others of its series.
-const Toolchain = "go1.26.8"
+// The releases of Go with which the edits were tested. The edits also fit the other releases of these two series.
+const (
+	// Toolchain takes the place of an installed Go that the edits don't fit.
+	Toolchain = "go1.26.8"
+	// newestToolchain is the release that .ci/newestgo runs seeds with.
+	newestToolchain = "go1.27.3"
+)
 
 //go:embed runtime.go.txt
 var addedToRuntime []byte
@@ -88,13 +93,17 @@ var edits = []edit{
 }
 
 // Fits reports whether the edits fit a version of Go.
-func Fits(goVersion string) bool { return version.Lang(goVersion) == version.Lang(Toolchain) }
+func Fits(goVersion string) bool {
+	series := version.Lang(goVersion)
+	return series == version.Lang(Toolchain) || series == version.Lang(newestToolchain)
+}
 
 // Files returns the edited files of an installed Go, by their paths.
 func Files(goroot, goVersion string) (map[string][]byte, error) {
 	const remedy = "run it with GOTOOLCHAIN=" + Toolchain
-	if series := version.Lang(Toolchain); !Fits(goVersion) {
-		return nil, fmt.Errorf("the simulator edits the runtime of %s, and this is %s: %s", series, goVersion, remedy)
+	if !Fits(goVersion) {
+		return nil, fmt.Errorf("the simulator edits the runtime of %s or %s, and this is %s: %s",
+			version.Lang(Toolchain), version.Lang(newestToolchain), goVersion, remedy)
 	}
 	files := map[string][]byte{filepath.Join(goroot, "src", "runtime", "seeded.go"): addedToRuntime}
 	for _, e := range edits {

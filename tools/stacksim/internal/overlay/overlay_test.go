@@ -9,10 +9,18 @@ import (
 )
 
 func TestAnotherVersionOfGoIsToldWhichToUse(t *testing.T) {
-	for _, other := range []string{"go1.25.3", "go1.27.0", "go1.27rc1", "devel"} {
+	for _, other := range []string{"go1.25.3", "go1.28.0", "go1.28rc1", "devel"} {
 		_, err := Files(t.TempDir(), other)
 		if want := "GOTOOLCHAIN=" + Toolchain; err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %s", other, err, want)
+		}
+	}
+}
+
+func TestEveryReleaseOfBothTestedSeriesFits(t *testing.T) {
+	for _, release := range []string{"go1.26.0", Toolchain, "go1.27.0", newestToolchain} {
+		if !Fits(release) {
+			t.Errorf("%s does not fit", release)
 		}
 	}
 }
