@@ -25,7 +25,7 @@ import (
 type options struct {
 	verdict.Flags
 
-	Release string   `placeholder:"NAME" help:"Compare with this release alone, such as 0.6.0. Otherwise with all in tools/compat/released.txt."`
+	Release []string `placeholder:"NAME,…" help:"Compare only with these releases, such as 0.6.0, oldest or newest."`
 	Rounds  int      `default:"1" placeholder:"N" help:"Rounds of rolling upgrade and downgrade (${default})."`
 	Helm    string   `placeholder:"FILE" help:"Path of helm, which the chart check needs."`
 	Only    []string `placeholder:"CHECK,…" help:"Run only these checks."`
@@ -33,7 +33,8 @@ type options struct {
 
 // Help returns the text that --help prints in addition to the flags.
 func (options) Help() string {
-	return `It needs git, and a clone with the released commits. The checks are ` + checkNames() + `.
+	return `It needs git, and a clone with the released commits. Without --release, it compares with every release in
+tools/compat/released.txt. The checks are ` + checkNames() + `.
 
 Exit codes: 0 passed, 1 a check failed, 2 bad usage, 3 no verdict because something of this
 machine has failed, 130 interrupted.`
@@ -49,7 +50,7 @@ func (o *options) Validate() error {
 			return fmt.Errorf("there is no check %q: there are %s", name, checkNames())
 		}
 	}
-	_, err := releases(released, o.Release)
+	_, err := releases(released, o.Release...)
 	return err
 }
 
@@ -156,7 +157,7 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 	if err != nil {
 		return fmt.Errorf("released programs are built from the repository's history, and there is none here: %w", err)
 	}
-	old, err := releases(released, o.Release)
+	old, err := releases(released, o.Release...)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -28,24 +30,30 @@ type release struct {
 	buildError error
 }
 
-// releases reads the list of released programs, or of the one with a name.
-func releases(list, name string) ([]*release, error) {
-	var found []*release
+// releases returns the wanted releases of a list, in the list's order, or all of them if none is named. The names
+// "oldest" and "newest" stand for the ends of the list, so that CI need not change with each release.
+func releases(list string, wanted ...string) ([]*release, error) {
+	var all []*release
 	var names []string
 	for line := range strings.Lines(list) {
-		words := strings.Fields(line)
-		if len(words) != 2 || strings.HasPrefix(line, "#") {
-			continue
-		}
-		names = append(names, words[0])
-		if name == "" || name == words[0] {
-			found = append(found, &release{name: words[0], commit: words[1]})
+		if words := strings.Fields(line); len(words) == 2 && !strings.HasPrefix(line, "#") {
+			all, names = append(all, &release{name: words[0], commit: words[1]}), append(names, words[0])
 		}
 	}
-	if len(found) == 0 {
-		return nil, fmt.Errorf("there is no release %q in tools/compat/released.txt: it has %s", name, strings.Join(names, ", "))
+	if len(all) == 0 {
+		return nil, errors.New("tools/compat/released.txt names no release")
 	}
-	return found, nil
+	ends := map[string]string{"oldest": names[0], "newest": names[len(names)-1]}
+	isWanted := map[string]bool{}
+	for _, name := range wanted {
+		name = cmp.Or(ends[name], name)
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("there is no release %q in tools/compat/released.txt: it has %s",
+				name, strings.Join(names, ", "))
+		}
+		isWanted[name] = true
+	}
+	return slices.DeleteFunc(all, func(r *release) bool { return len(wanted) > 0 && !isWanted[r.name] }), nil
 }
 
 // output runs a command in a directory and returns what it prints.
