@@ -274,6 +274,67 @@ func TestTheCoreAndTheChartChooseTheirChecks(t *testing.T) {
 	}
 }
 
+// newEquippedRepository has the real stages, on a machine that lacks nothing that they need.
+func newEquippedRepository(t *testing.T) *repository {
+	t.Helper()
+	r := newRepository(t, read(t, ".ci/stages"))
+	r.write(".ci/needs", "")
+	return r
+}
+
+func TestAChangeOfTheCoreGetsItsOwnChecksHoweverLargeItIs(t *testing.T) {
+	const kept = planned + `\S+$` // A stage that is left out has the reason after its path.
+	everything := []string{"raft/commit.go"}
+	for _, line := range regexp.MustCompile(`(?m)^[ @].*`).FindAllString(read(t, ".ci/stages"), -1) {
+		for path := range strings.FieldsSeq(line) {
+			if info, err := os.Stat(filepath.Join(root, path)); err == nil && info.IsDir() {
+				everything = append(everything, path+"/changed")
+			}
+		}
+	}
+	for _, paths := range [][]string{everything[:1], everything} {
+		r := newEquippedRepository(t)
+		r.commit(0, paths...)
+		// As the first of the optional stages, they also start within the hour on a much slower machine.
+		if got, want := r.ci(kept, "--plan"), "build lint test proof noheap bugs "; !strings.HasPrefix(got, want) {
+			t.Errorf("%d changed files: got the stages %q, want them to begin with %q", len(paths), got, want)
+		}
+	}
+}
+
+// goCommands returns the arguments with which a real stage calls go, with a line for each call.
+func goCommands(t *testing.T, stage string, flags ...string) string {
+	t.Helper()
+	r := newEquippedRepository(t)
+	for _, script := range []string{".ci/stack", ".ci/diagnosis", ".ci/tests"} {
+		r.write(script, read(t, script))
+		r.run("chmod", "+x", script)
+	}
+	r.environment = append(r.environment, `BASH_FUNC_go%%=() { echo "called ${GOMAXPROCS:+threads=$GOMAXPROCS }$*"; }`)
+	return r.ci(`^called (.*\n)`, append([]string{"--stage", stage}, flags...)...)
+}
+
+func TestOnlyANightComparesWithEveryRelease(t *testing.T) {
+	expect(t, goCommands(t, "compat"), "run ./tools/compat --release=oldest,newest\n")
+	expect(t, goCommands(t, "compat", "--night"), "run ./tools/compat\n")
+}
+
+func TestTheScoreOfTheDiagnosisCannotFailTheStageStack(t *testing.T) {
+	for stage, want := range map[string]bool{"stack": false, "diagnosis": true} {
+		if got := goCommands(t, stage); strings.Contains(got, "--diagnose") != want {
+			t.Errorf("%s: got the commands %q, want --diagnose among them: %v", stage, got, want)
+		}
+	}
+}
+
+func TestANightRunsTheTestsAgainWithEightThreads(t *testing.T) {
+	// The cache of test results does not know the number of threads, so it would answer in place of the tests.
+	got := goCommands(t, "threads", "--night")
+	if !strings.HasPrefix(got, "threads=8 test ") || !strings.HasSuffix(got, " -count=1 ./...\n") {
+		t.Errorf("got the command %q, want all tests with eight threads and without the cache", got)
+	}
+}
+
 func TestEveryPathOfAStageExists(t *testing.T) {
 	for _, line := range regexp.MustCompile(`(?m)^[ @].*`).FindAllString(read(t, ".ci/stages"), -1) {
 		for path := range strings.FieldsSeq(line) {
