@@ -62,7 +62,7 @@ func (t *comparison) manual(ctx context.Context) error {
 
 // helpPlan has a line parsed and not run: unknown commands and flags are refused before --help is looked at.
 func helpPlan(line string) *plan {
-	missingValues := map[string]string{"--from": "HOST:PORT ", "--ttl": "1m ", "--once": "NAME "}
+	missingValues := map[string]string{"--from": "HOST:PORT ", "--ttl": "1m ", "--once": "NAME ", "--backup": "FILE "}
 	return &plan{flags: missingValues[line[strings.LastIndex(line, " ")+1:]] + "--help"}
 }
 

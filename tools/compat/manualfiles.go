@@ -97,7 +97,7 @@ func (f *manualFiles) provide(s *setup, line string) (err error) {
 	return s.writeCertificates(s.home, line)
 }
 
-// writeSettings writes the manual's settings file, which is that of server 1, and the certificates that it names.
+// writeSettings writes the manual's settings file, which is that of server 1, and the files that it names.
 func (f *manualFiles) writeSettings(s *setup, path string, joins bool) error {
 	text, err := relocate(f.settings, s.cluster.Subnet, s.home)
 	if err != nil {
@@ -106,7 +106,10 @@ func (f *manualFiles) writeSettings(s *setup, path string, joins bool) error {
 	if joins {
 		text = strings.ReplaceAll(text, s.cluster.Subnet+".1:", s.cluster.Subnet+".4:")
 	}
-	return errors.Join(writeFile(path, []byte(text)), s.writeCertificates(filepath.Dir(path), text))
+	if strings.Contains(text, "access: access.txt") {
+		err = writeFile(filepath.Join(filepath.Dir(path), "access.txt"), []byte("shop write shop/\n"))
+	}
+	return errors.Join(err, writeFile(path, []byte(text)), s.writeCertificates(filepath.Dir(path), text))
 }
 
 var certificateName = regexp.MustCompile(`[\w/-]+\.(pem|key)\b`)

@@ -29,7 +29,7 @@ var plans = []plan{
 	{pattern: `^driftless (kv (put|get|del|cas)|context (add|use|remove)|config check|completion|replay|explain|serve|` +
 		`certificates|cluster (bootstrap|add|replace|promote|remove|backup|restore|recover|rollout))$`, notRun: incomplete},
 	{pattern: `^driftless (kv get --stale 0|cluster backup --from|kv del --prefix|config check --strict)$`, notRun: incomplete},
-	{pattern: `^driftless (kv (transact|renew|import|diff|revert|put --ttl)|lock)$`, notRun: incomplete},
+	{pattern: `^driftless (kv (transact|renew|import|diff|revert|put --ttl|export --backup)|lock)$`, notRun: incomplete},
 	{pattern: `^driftless cluster( inspect| bootstrap --once)?$`, notRun: incomplete},
 	{pattern: `^driftless (playground|soak)`, notRun: "they take minutes; only their words are checked"},
 	{pattern: `^driftless check ports`, notRun: "they use fixed ports, and the check local runs them"},
@@ -65,7 +65,7 @@ var plans = []plan{
 	{pattern: `^driftless kv get (\S+) --context (\w+)$`, members: []int{1}, before: "kv put $1 1; context add $2 {1}"},
 	{pattern: `^driftless kv del --prefix (\S+)`, members: []int{1}, before: "kv put ${1}a 1", flags: "--yes"},
 	{pattern: `^driftless kv renew (\S+)`, members: []int{1}, before: "kv put $1 1 --ttl 1h"},
-	{pattern: `^driftless kv (?:get|del|cas) (db/\w+|hello|primary|KEY)`, members: []int{1}, before: "kv put $1 1"},
+	{pattern: `^driftless kv (?:get|del|cas) (db/\w+|shop/\w+|hello|primary|KEY)`, members: []int{1}, before: "kv put $1 1"},
 	{pattern: `^driftless kv transact --if ([\w/]+)`, members: []int{1}, before: "kv put $1 1"},
 	{pattern: `^driftless kv list (\S+) --watch`, members: []int{1}, before: "kv put ${1}a 1", lines: 1},
 	{pattern: `^driftless lock .* sh -ec$`, members: []int{1}, flags: "true"}, // The script's lines run one by one.
@@ -74,6 +74,7 @@ var plans = []plan{
 	{pattern: `^driftless (kv|cluster|lock) `, members: []int{1}},
 	{pattern: `^driftless `},
 
+	{pattern: `^curl --cacert .*/v1/keys/(shop/\w+)$`, members: []int{1, 2}, secure: true, before: "kv put $1 1"},
 	{pattern: `^curl --cacert .*:7400/`, members: []int{1, 2}, secure: true},
 	{pattern: `^curl .*/v1/watch`, members: []int{1}, lines: 1},
 	{pattern: `^curl .*(:7[45]00|ADMIN-ADDRESS)/`, members: []int{1}},

@@ -23,7 +23,10 @@
 //  5. Run go run ./tools/release --out with an empty directory. Tag the commit as v0.8.0, and again as
 //     adapters/v0.8.0 for that module. Push the tags, and publish that directory's files.
 //  6. Write the next number with -dev into VERSION, have the other places follow, add the release to
-//     tools/compat/released.txt, and commit. Until then each build of main calls itself the release.
+//     tools/compat/released.txt, name its commit in docs/compatibility.md, and commit. Until then each build of main
+//     calls itself the release.
+//  7. Run "go run ./tools/compat --release newest". It asks for a plan for each new kind of command in the manual, and
+//     for the release's number in uncompiledMax.
 package main
 
 import (
