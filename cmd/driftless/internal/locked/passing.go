@@ -29,7 +29,7 @@ type testimony int
 const (
 	witnessMissed testimony = iota
 	witnessHit
-	noWitness // the system lacks sh or cat
+	noWitness // the system lacks sh
 )
 
 // An arrival is all that is known of one signal from outside.

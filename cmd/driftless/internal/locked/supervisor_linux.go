@@ -72,7 +72,7 @@ func (j job) run(s cli.Streams, updates <-chan update) result {
 }
 
 // relay sends updates to the supervisor until that has ended. Signals wait for [gatherTime], in which repetitions count
-// once, and then get the witness's testimony.
+// once. Then each signal gets a testimony of its own, because one may have gone to the group and the next to the holder.
 func (j *job) relay(updates <-chan update, witness *groupWitness, ended <-chan result, send func(update)) result {
 	var gathered []syscall.Signal
 	var gatheringEnds <-chan time.Time
@@ -92,13 +92,16 @@ func (j *job) relay(updates <-chan update, witness *groupWitness, ended <-chan r
 				gathered = append(gathered, u.Signal)
 			}
 		case <-gatheringEnds:
-			seen := witness.testify(gathered)
+			testimonyOn := witness.stop()
 			for _, number := range gathered {
 				isHangUp := mayHangUp && number == syscall.SIGHUP && !hasTerminal()
 				mayHangUp = mayHangUp && !isHangUp
-				send(update{Signal: number, Witness: seen, IsHangUp: isHangUp})
+				send(update{Signal: number, Witness: testimonyOn(number), IsHangUp: isHangUp})
 			}
 			gathered = nil
+			// The next witness starts only now, because that can take long on a busy machine. A supervisor that waits
+			// for the report beyond its [reportPatience] passes the signal on by itself, and the job gets it twice.
+			witness.start()
 		case r := <-ended:
 			return r
 		}

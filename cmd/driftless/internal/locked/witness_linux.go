@@ -4,60 +4,62 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"slices"
+	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
-// A groupWitness is an idle cat in the holder's process group, which dies of any signal. See passing.go. Like the job's
-// first process it is a grandchild of the holder, so that a signal to the holder's children misses both.
+// A groupWitness is an idle shell in the holder's process group, which names each signal that it gets. See passing.go.
+// Like the job's first process it is a grandchild of the holder, so that a signal to the holder's children misses both.
 type groupWitness struct {
-	shell *exec.Cmd // nil if none runs
-	cat   int
-	input io.Closer
+	parent *exec.Cmd // nil if none runs
+	pid    int
+	input  io.Closer
+	output io.Reader
 }
 
-const witnessScript = `command -v cat >/dev/null || exit; ulimit -c 0; trap : HUP INT QUIT TERM USR1 USR2
-/bin/sh -c 'echo $$; exec cat'; exit $?`
+const (
+	witnessParentScript = `trap : HUP INT QUIT TERM USR1 USR2; /bin/sh -c "$1"; exit`
+	// The witness survives its signals, because a process that dies of one signal can't tell of a second one. A signal
+	// makes read fail just as the end of the input does, so the variable tells the two cases apart.
+	witnessScript = `for s in HUP INT QUIT TERM USR1 USR2; do trap "echo SIG$s; hit=1" $s; done
+echo $$; while hit=; read -r line || [ "$hit" ]; do :; done`
+)
 
 func (w *groupWitness) start() {
-	shell := exec.Command("/bin/sh", "-c", witnessScript)
-	input, err := shell.StdinPipe()
+	parent := exec.Command("/bin/sh", "-c", witnessParentScript, "sh", witnessScript)
+	input, err := parent.StdinPipe()
 	if err != nil {
 		return
 	}
-	output, err := shell.StdoutPipe()
-	if err != nil || shell.Start() != nil {
+	output, err := parent.StdoutPipe()
+	if err != nil || parent.Start() != nil {
 		return
 	}
-	*w = groupWitness{shell: shell, input: input}
-	if _, err := fmt.Fscanln(output, &w.cat); err != nil {
+	*w = groupWitness{parent: parent, input: input, output: output}
+	if _, err := fmt.Fscanln(output, &w.pid); err != nil {
 		w.stop()
 	}
 }
 
-// stop returns the signal that has ended the cat, or 0. It needs no delay, because a pending signal takes effect before
-// the end of the input does.
-func (w *groupWitness) stop() syscall.Signal {
-	if w.shell == nil {
-		return 0
+// stop ends the witness, and returns its testimony on each signal since its start. It needs no delay, because a pending
+// signal takes effect before the end of the input does.
+func (w *groupWitness) stop() func(syscall.Signal) testimony {
+	if w.parent == nil {
+		return func(syscall.Signal) testimony { return noWitness }
 	}
-	_, _ = w.input.Close(), w.shell.Process.Signal(syscall.SIGCONT)
-	if w.cat > 0 {
-		_ = syscall.Kill(w.cat, syscall.SIGCONT)
+	_, _ = w.input.Close(), w.parent.Process.Signal(syscall.SIGCONT)
+	if w.pid > 0 {
+		_ = syscall.Kill(w.pid, syscall.SIGCONT)
 	}
-	code := waitFor(w.shell).ExitStatus()
-	w.shell = nil
-	return syscall.Signal(max(0, code-128))
-}
-
-// testify says whether one of some signals has hit the witness since the last call.
-func (w *groupWitness) testify(signals []syscall.Signal) testimony {
-	defer w.start()
-	switch {
-	case w.shell == nil:
-		return noWitness
-	case slices.Contains(signals, w.stop()):
-		return witnessHit
+	names, _ := io.ReadAll(w.output) // A signal that is missing here is passed on, which is the safe side.
+	waitFor(w.parent)
+	w.parent = nil
+	return func(number syscall.Signal) testimony {
+		if strings.Contains(string(names), unix.SignalName(number)+"\n") {
+			return witnessHit
+		}
+		return witnessMissed
 	}
-	return witnessMissed
 }
