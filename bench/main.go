@@ -4,6 +4,7 @@
 //	go run . core            a table
 //	go run . core --json     a JSON object a line
 //	go run . failover        how soon writes resume after the leader is lost
+//	go run . fleet           what many clients cost, and how they recover
 //
 // The work of core is done in memory. A commit is over when every node has
 // applied the command; both sides keep the bytes, and compact every 4096 entries.
@@ -23,6 +24,46 @@
 // one as often; on SIGTERM its leader calls LeadershipTransfer. To measure the
 // servers of another commit beside these, build bench there and name that
 // program with --older. They are called by the client of this commit.
+//
+// # Fleet
+//
+// The command fleet starts three servers of Driftless or etcd, with an election
+// timeout of 500 ms and mutual TLS for clients. Each client has its own
+// connections and all three addresses, and all clients run in this process.
+// There are two loads: 1,000 watchers that mirror one prefix, and 600 holders of
+// a lock each, with a TTL of 10 s. A holder that loses its lock releases it and
+// takes it again. The command needs Linux.
+//
+// It first measures the idle cost: the CPU of all servers in percent of one core,
+// and their resident memory. Then the same clients live through these events:
+//
+//	pause      all servers are stopped with SIGSTOP for 3 s
+//	crash      the leader is killed, and is started again once the clients are current
+//	restart    each server is stopped gracefully and started again, the leader last
+//	outage     the leader and a follower are killed, and are started again after 30 s
+//
+// A probe with a connection to each server then tries a write every 20 ms. Each
+// event gets a row with these columns:
+//
+//	serving    seconds from the end of the event to the probe's first write
+//	current    seconds from that write until all clients are current
+//	stale      clients that were not current within --patience
+//	connected  dials that got a TCP connection, which a paused server also grants
+//	refused    dials that met a closed port
+//	failed     dials that ended in another way, as when the client gave up
+//	lost       locks that were lost, or watches that ended with an error
+//
+// A watcher is current once it has seen a write that follows the probe's. A
+// holder is current once it has renewed its lock or taken it again after the
+// event. Our client renews every 2 s and etcd's every 3.5 s or so, which means
+// that even undisturbed holders can take that long. Our holder gives its lock up
+// 6 s after the last renewal and etcd's after 10 s, so the outage costs both
+// systems all locks. Dials and losses are counted until --settle after the
+// recovery. If clients stay stale, the next event gets a new cluster and new
+// clients.
+//
+// To measure another release, copy the Go files of this folder and of servers
+// into a checkout of that release, and run the command there.
 package main
 
 import (
@@ -61,6 +102,8 @@ func run(args []string, out io.Writer) error {
 			return runDegraded(args[1:], out)
 		case "failover":
 			return runFailover(args[1:], out)
+		case "fleet":
+			return runFleet(args[1:], out)
 		case "jobs":
 			return runJobs(args[1:], out)
 		case "memory":
@@ -71,7 +114,7 @@ func run(args []string, out io.Writer) error {
 			return servers.Node(args[1:])
 		}
 	}
-	usages := []string{usage, clusterUsage, degradedUsage, failoverUsage, jobsUsage, memoryUsage, tailUsage}
+	usages := []string{usage, clusterUsage, degradedUsage, failoverUsage, fleetUsage, jobsUsage, memoryUsage, tailUsage}
 	return errors.New(strings.Join(usages, "\n"))
 }
 

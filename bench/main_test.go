@@ -185,6 +185,33 @@ func TestEverySystemTakesWritesAgainAfterEachLossOfItsLeader(t *testing.T) {
 	}
 }
 
+func TestTheFleetsOfBothSystemsBecomeCurrentAfterEachEvent(t *testing.T) {
+	// The holders get one event only, because each event waits for their next renewal.
+	for load, events := range map[string]string{"watchers": "pause,crash,restart,outage", "holders": "crash"} {
+		for _, system := range []string{"driftless", "etcd"} {
+			t.Run(load+" of "+system, func(t *testing.T) {
+				t.Parallel()
+				var out bytes.Buffer
+				args := strings.Fields("fleet --json --watchers 3 --holders 3 --idle 50ms --pause 50ms --outage 50ms --settle 0")
+				err := run(append(args, "--systems", system, "--loads", load, "--events", events, "--dir", t.TempDir()), &out)
+				var r servers.FleetResult
+				if err := errors.Join(err, json.Unmarshal(out.Bytes(), &r)); err != nil {
+					t.Fatal(err)
+				}
+				var recovered []string
+				for _, e := range r.Events {
+					if e.Current != nil && e.Stale == 0 {
+						recovered = append(recovered, e.Event)
+					}
+				}
+				if got := strings.Join(recovered, ","); got != events {
+					t.Errorf("got recoveries from %q, want from %q, in %s", got, events, &out)
+				}
+			})
+		}
+	}
+}
+
 func TestBadUsageIsRefused(t *testing.T) {
 	for _, args := range [][]string{
 		{},
@@ -202,6 +229,13 @@ func TestBadUsageIsRefused(t *testing.T) {
 		{"failover", "--peer-rounds", "-1"},
 		{"failover", "--kinds", "crash,flood"},
 		{"failover", "--systems", "("},
+		{"fleet", "more"},
+		{"fleet", "--watchers", "0"},
+		{"fleet", "--idle", "0s"},
+		{"fleet", "--loads", "readers"},
+		{"fleet", "--events", "pause,flood"},
+		{"fleet", "--systems", "("},
+		{"fleet", "--systems", "zookeeper"},
 		{"memory", "more"},
 		{"memory", "--keys", "0"},
 		{"tail", "more"},

@@ -51,7 +51,8 @@ func Node(args []string) error {
 		return err
 	}
 	defer stopProfile()
-	for _, known := range slices.Concat(systems(), inProcess(), onBolt(), withAccessRules()) {
+	forFleets := []system{driftlessForFleet().system, etcdForFleet().system}
+	for _, known := range slices.Concat(systems(), inProcess(), onBolt(), withAccessRules(), forFleets) {
 		if known.name != args[0] {
 			continue
 		}

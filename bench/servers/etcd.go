@@ -25,7 +25,9 @@ func etcd() system {
 	}
 }
 
-func serveEtcd(s *nodeConfig) (func() error, error) {
+func serveEtcd(s *nodeConfig) (func() error, error) { return serveEtcdWith(s, configOfEtcd(s)) }
+
+func configOfEtcd(s *nodeConfig) *embed.Config {
 	config := embed.NewConfig()
 	config.Name, config.Dir = fmt.Sprint("n", s.number), s.directory
 	config.LogLevel = "fatal" // it calls it an error when its listeners are closed
@@ -41,6 +43,10 @@ func serveEtcd(s *nodeConfig) (func() error, error) {
 		members = append(members, fmt.Sprintf("n%d=http://%s", i+1, address))
 	}
 	config.InitialCluster = strings.Join(members, ",")
+	return config
+}
+
+func serveEtcdWith(s *nodeConfig, config *embed.Config) (func() error, error) {
 	node, err := embed.StartEtcd(config)
 	if err != nil {
 		return nil, err

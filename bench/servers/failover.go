@@ -285,7 +285,7 @@ func (c *failoverCluster) write(ctx context.Context) (time.Time, error) {
 	}
 }
 
-func (c *failoverCluster) killAll() {
+func (c *cluster) killAll() {
 	for _, p := range c.processes {
 		_ = p.command.Process.Kill() // The former leader may have ended already.
 	}
