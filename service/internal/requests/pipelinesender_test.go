@@ -24,7 +24,7 @@ type PipelineStream = samples.RecordedStream[api.PipelineRequest, api.PipelineRe
 // pipelineWithFinishedReads returns a pipeline without a server, and allowed reads of keys that it counts as in progress.
 func pipelineWithFinishedReads(t *testing.T, k *kv.Store, keys ...string) (p *pipeline, s *PipelineStream, reads []*pipelinedRequest) {
 	s = &PipelineStream{Ctx: t.Context()}
-	p = &pipeline{handler: &Handler{keys: viewedKeys{store: k}}, stream: s, inProgress: make(chan struct{}, len(keys))}
+	p = &pipeline{handler: &Handler{clusterID: func() uint64 { return 0 }, keys: viewedKeys{store: k}}, stream: s, inProgress: make(chan struct{}, len(keys))}
 	p.reserve(t.Context(), len(keys))
 	for _, key := range keys {
 		reads = append(reads, &pipelinedRequest{operation: operations.Get{GetRequest: &api.GetRequest{Key: key}}})
