@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
@@ -19,5 +21,19 @@ func TestASilenceIsDatedFromTheFirstMissingAnswer(t *testing.T) {
 		if previous = views; views[0].Since.Unix() != step.since || views[0].Earlier != step.earlier {
 			t.Errorf("step %d: %+v", i, views[0])
 		}
+	}
+}
+
+func TestTheHealthOfAClusterListsEachServer(t *testing.T) {
+	own := &api.StatusResponse{Cluster: 7, Id: 1, Members: []*api.Member{
+		{Id: 1, Part: api.Member_VOTER}, {Id: 2, Part: api.Member_VOTER},
+	}}
+	replies := clusterview.Poll(t.Context(), clusterview.Query{Own: own})
+	var got []uint32
+	for _, s := range healthOf(replies.StatusFrom(clusterview.Viewpoint{Own: own, Alone: true})).Servers {
+		got = append(got, s.ID)
+	}
+	if want := []uint32{1, 2}; !slices.Equal(got, want) {
+		t.Errorf("got servers %v, want %v", got, want)
 	}
 }

@@ -3,6 +3,7 @@ package service_test
 import (
 	"bytes"
 	"errors"
+	"strconv"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
@@ -68,5 +69,14 @@ func TestOnlyTheRepetitionOfACommandLacksItsLongResponse(t *testing.T) {
 		expect.Success(c, err)
 		_, _, err = c.Services[1].ApplyIn(c.Ctx, own, command)
 		expect.Outcome(c, err, protocol.ResponseTooLong, "was applied")
+	})
+}
+
+func TestTheStatusHasTheLimitOfResponsesSoThatServersCanBeCompared(t *testing.T) {
+	withRaisedLimits(t, func(c *fixtures.Cluster) {
+		status, err := c.Services[1].StatusAt(c.Ctx, "")
+		if got, want := status.GetSettings()["response-bytes"], strconv.Itoa(2*protocol.CommandLimitMax); got != want {
+			c.Errorf("got %q and %v, want %q", got, err, want)
+		}
 	})
 }

@@ -2,8 +2,10 @@ package service_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/meter"
+	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
@@ -138,6 +143,59 @@ func TestAServerThatHasLostItsMajorityAnswersStaleQueries(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		if got, err := typed.Query[int](c.Ctx, c.NewClient(), 0, client.Stale(0)); got != 5 {
 			c.Errorf("got %d and %v, want 5", got, err)
+		}
+	})
+}
+
+// restoreAsOperator runs the procedure of `driftless cluster restore` on two empty servers.
+func restoreAsOperator(
+	ctx context.Context, c *fixtures.Cluster, created func(context.Context, uint64), progress func(meter.Step),
+) (*operator.RestoreResult, error) {
+	c.Start()
+	servers := []operator.Server{{ID: 1, Address: memhosts.Address(1)}, {ID: 2, Address: memhosts.Address(2)}}
+	session, err := operator.Open(operator.Target{
+		Servers: []string{servers[0].Address, servers[1].Address}, Environment: c.Environment(9),
+	})
+	expect.Success(c, err)
+	defer session.Close()
+	backup, err := operator.OpenBackup("a backup", func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(fixtures.BackupWithKeys("a"))), nil
+	})
+	expect.Success(c, err)
+	session.Created = created
+	return session.Restore(ctx, backup, operator.RestoreRequest{Servers: servers, Progress: progress})
+}
+
+func TestARestoreAnnouncesTheClusterThatItHasCreated(t *testing.T) {
+	fixtures.WithServices(t, 2, nil, func(c *fixtures.Cluster) {
+		var got uint64
+		_, err := restoreAsOperator(c.Ctx, c, func(_ context.Context, cluster uint64) { got = cluster }, nil)
+		if want := c.Status(1).Identity.Cluster; got != want || err != nil {
+			c.Errorf("got cluster %x and %v, want %x", got, err, want)
+		}
+	})
+}
+
+func TestAnInterruptedRestoreNamesTheServerThatIsNoMemberYet(t *testing.T) {
+	fixtures.WithServices(t, 2, nil, func(c *fixtures.Cluster) {
+		ctx, interrupt := context.WithCancel(c.Ctx)
+		defer interrupt()
+		_, err := restoreAsOperator(ctx, c, nil, func(step meter.Step) {
+			if step.Text == "server 2 becomes a member" {
+				interrupt()
+			}
+		})
+		if want := memhosts.Address(2) + " is not a member yet"; !strings.Contains(fmt.Sprint(err), want) {
+			c.Errorf("got %v, want %q in it", err, want)
+		}
+	})
+}
+
+func TestARestoreRefusesABackupThatExceedsTheQuota(t *testing.T) {
+	fixtures.WithServices(t, 2, func(_ raft.ID, c *service.Config) { c.QuotaBytes = 10 }, func(c *fixtures.Cluster) {
+		_, err := restoreAsOperator(c.Ctx, c, nil, nil)
+		if want := "the servers' quota is 10"; !strings.Contains(fmt.Sprint(err), want) {
+			c.Errorf("got %v, want %q in it", err, want)
 		}
 	})
 }

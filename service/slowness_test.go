@@ -17,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
@@ -56,6 +57,30 @@ func TestAServerWithAHungMachineAndNoLeaderStillGivesItsStatus(t *testing.T) {
 		time.Sleep(5 * time.Second) // It has given up its leader by then.
 		if got, err := c.Services[follower].StatusAt(c.Ctx, ""); err != nil || len(got.GetProblems()) == 0 {
 			c.Errorf("got the problems %v and %v, want a status with problems", got.GetProblems(), err)
+		}
+	})
+}
+
+func TestACompactionWaitsForASlowCallOfTheMachine(t *testing.T) {
+	fixtures.WithCluster(t, 1, fixtures.Sleepy, func(c *fixtures.Cluster) {
+		const call = 3 * time.Second
+		s, begun := c.Services[1].Server(), time.Now()
+		go s.Read(c.Ctx, raft.Stale, func() { time.Sleep(call) })
+		time.Sleep(time.Second)
+		if err := s.Compact(c.Ctx); err != nil || time.Since(begun) < call {
+			c.Errorf("got %v after %v, want success after %v", err, time.Since(begun), call)
+		}
+	})
+}
+
+func TestASlowDiskIsInTheSummariesOfTheFlightRecorder(t *testing.T) {
+	fixtures.WithCluster(t, 1, fixtures.WithRecorder, func(c *fixtures.Cluster) {
+		c.Disk(1).Hang()
+		time.AfterFunc(2*time.Second, c.Disk(1).Resume)
+		fixtures.PutKeys(c.T, c.Services[1], "a")
+		got := fixtures.CountedRefusals(c, c.Services[1])
+		if _, has := got[recording.SlowDisk]; !has {
+			c.Errorf("got the signs %v, want %v among them", got, recording.SlowDisk)
 		}
 	})
 }

@@ -107,6 +107,7 @@ func TestALockFitsIntoAScript(t *testing.T) {
 	const other = "{ driftless put k v; driftless context add other $UNUSED; } >&2;"
 	for name, c := range map[string]struct{ script, want string }{
 		"descriptors":  {`driftless lock L -- sh -c 'echo a >&3; echo b >&4' 3>&1 4>&1`, "a\nb"},
+		"no socket":    {`driftless lock L -- sh -c 'ls -l /proc/$$/fd' | grep -c socket: || true`, "0"},
 		"late log":     {`driftless lock L -- bash -c 'exec > >(sleep 0.1; cat >log); echo last'; cat log`, "last"},
 		"nohup":        {`nohup driftless lock L -- sh -c 'kill -HUP $PPID $$; echo runs'`, "runs"},
 		"no program":   {`echo x >bad; chmod +x bad; driftless lock L -- ./bad || echo $?`, "2"},

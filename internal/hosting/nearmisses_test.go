@@ -110,3 +110,13 @@ func TestABatchWithinSessionsEndsBeforeARepetition(t *testing.T) {
 		t.Errorf("got %v, want %v", inner.expected, want)
 	}
 }
+
+func TestOnlyAServiceRefusesADatabaseWithinTheProgramsOwnSessions(t *testing.T) {
+	for kind, want := range map[Kind]bool{Direct: false, Custom: true} {
+		d := Describe(withTable(statemachine.Adapt(new(ledger.Ledger))))
+		d.Kind = kind
+		if _, err := d.Check(); (err != nil) != want {
+			t.Errorf("%s: got %v, want a refusal: %t", kind, err, want)
+		}
+	}
+}

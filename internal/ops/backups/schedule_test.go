@@ -421,3 +421,29 @@ func TestBackupsThatNoLongerCountHaveNotVanished(t *testing.T) {
 		}
 	})
 }
+
+// A listCounter is a destination that counts its listings, for each of which an object store charges.
+type listCounter struct {
+	Destination
+
+	listings atomic.Int64
+}
+
+func (l *listCounter) list(ctx context.Context, prefix string) ([]string, error) {
+	l.listings.Add(1)
+	return l.Destination.list(ctx, prefix)
+}
+
+func TestAFollowerListsTheDestinationOnceAMinuteWhileABackupIsDue(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		to := &listCounter{Destination: folderAt(t.TempDir())}
+		config, from := leaderConfig(t, to, storeOf())
+		from.leads.Store(false)
+		start(t, config)
+		first := to.listings.Load()
+		pass(10 * listInterval)
+		if got, want := to.listings.Load()-first, 10*first; got != want {
+			t.Errorf("got %d listings in ten minutes, want %d", got, want)
+		}
+	})
+}

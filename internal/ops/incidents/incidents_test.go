@@ -195,6 +195,14 @@ var scenes = map[string]struct {
 		s.saw(1, 3, 19, 30)
 		s.saw(2, 2, 10, 19)
 	}},
+	"answers that fail at a handover, and again long after it": {
+		play: func(s *scene) {
+			s.saw(1, 1, 0, 10)
+			s.saw(1, 2, 10, 30, failed(protocol.LeaderChanged, 10, 20))
+			s.saw(2, 2, 10, 30)
+		},
+		want: "12: requests were refused for 8.0 s. The cause is unknown.",
+	},
 	"answers that fail late, right after a handover": {
 		play: func(s *scene) {
 			late := failed(protocol.NoLeader, 10, 12)

@@ -139,3 +139,44 @@ func TestSlowWritesBeginAndEndWithTheSlownessOfTheLeader(t *testing.T) {
 		t.Errorf("got %q, want %q in it", got, want)
 	}
 }
+
+func TestAnOutageIsIntermittentIfItFillsLessThanFourFifthsOfItsIncident(t *testing.T) {
+	for lasted, want := range map[int64]bool{8*second - 1: true, 8 * second: false} {
+		h := &History{outages: spans{{0, lasted}}}
+		if got := h.isIntermittent(span{0, 10 * second}); got != want {
+			t.Errorf("an outage of %d ms in 10 s: got %t, want %t", lasted, got, want)
+		}
+	}
+}
+
+func TestALeaderLeadsFromWhenTheFirstServerKnewOfIt(t *testing.T) {
+	var s scene
+	s.saw(2, 1, 0, 11, sign(recording.Silent, 1, 10, 11))
+	s.saw(2, 2, 11, 13, sign(recording.Silent, 1, 11, 13))
+	s.saw(2, 2, 13, 30, sign(recording.Silent, 1, 13, 20))
+	s.saw(3, 1, 0, 12, sign(recording.Silent, 1, 10, 12))
+	s.saw(3, 2, 12, 30)
+	got := Read([]recording.File{{Content: s.text()}}).electionsDuring(span{sceneStart + 10*second, sceneStart + 20*second})
+	want := []string{"Server 2 led from " + timeOfDay(sceneStart+11*second) + ", after 1 election."}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestNothingIsRecordedForATimeThatBeginsWhereTheRecordingsEnd(t *testing.T) {
+	var s scene
+	s.steady(nil)
+	h := Read([]recording.File{{Content: s.text()}})
+	page := h.Page(nil, time.UnixMilli(h.whole.to), time.Time{})
+	if got, want := page.Headline, "Nothing is recorded for that time."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAFaultThatNobodyNoticedRanksAboveRefusalsByRules(t *testing.T) {
+	var s scene
+	s.steady(nil, refusals(recording.NotAllowed, 9, 15, 25), sign(recording.SlowDisk, 0, 5, 9))
+	if got, want := s.page().Headline, "The disk of server 2 was slow."; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/harness/ledger"
@@ -104,4 +105,16 @@ func TestTheStandInCannotUseTheMachineDuringAnotherCall(t *testing.T) {
 	a := applierOf(new(fixtures.Letters))
 	readInATurn := func() { a.standIn.takeTurn(func() { a.Call(func() {}) }) }
 	expectPanic(t, "while it is not free", func() { a.Interruptibly(func() { a.Call(readInATurn) }) })
+}
+
+func TestTheTimeOfACallDoesNotIncludeEarlierCallsOfItsTurn(t *testing.T) {
+	a := applierOf(new(fixtures.Letters))
+	var got time.Duration
+	a.Interruptibly(func() {
+		a.Call(func() { a.standIn.takeTurn(func() {}) })
+		a.Call(func() { got = a.CallTime(time.Now().Add(time.Hour)) })
+	})
+	if got != 0 {
+		t.Errorf("got %v for a call that the stand-in has not seen yet, want 0", got)
+	}
 }

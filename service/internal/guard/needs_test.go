@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -46,5 +47,12 @@ func TestFieldsThatWereNotDecidedAreNotForwarded(t *testing.T) {
 	got.GetQuestions()[0].ProtoReflect().SetUnknown([]byte{15 << 3, 1})
 	if dropUndecided(got); !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestARefusalQuotesOnlyTheStartOfALongKey(t *testing.T) {
+	start := strings.Repeat("k", 200)
+	if got, want := shownKey(start+"k"), start+"…"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

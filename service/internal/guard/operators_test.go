@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/access"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/samples"
 )
@@ -53,6 +54,17 @@ func TestOnlyACertificateWithAListedNameReachesTheServiceForOperators(t *testing
 			if c.owner == "" && (err != nil || handled != 2) || c.owner != "" && (!refused || handled != 0) {
 				t.Errorf("client %d: got %v, and %d calls were handled", i, err, handled)
 			}
+		}
+	}
+}
+
+func TestAWildcardMakesAnOperatorOnlyWithoutRules(t *testing.T) {
+	wildcard := &x509.Certificate{DNSNames: []string{"*.example"}}
+	for file, want := range map[*access.File]bool{nil: true, new(access.File): false} {
+		guarded := New(&Config{Operators: []string{"admin.example"}, Logger: slog.New(slog.DiscardHandler)})
+		guarded.file = file
+		if _, err := guarded.Admit(t.Context(), wildcard, "Remove", operatorsOnly); (err == nil) != want {
+			t.Errorf("with rules: %t: got %v, want admission: %t", file != nil, err, want)
 		}
 	}
 }

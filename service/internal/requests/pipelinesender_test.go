@@ -1,11 +1,19 @@
 package requests
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/operations"
 	"github.com/driftless-raft/driftless/service/internal/samples"
 	"github.com/driftless-raft/driftless/statemachine/kv"
@@ -57,4 +65,30 @@ func TestARequestMayFinishWhileAnswersAreSent(t *testing.T) {
 	if sent := s.TakeSent(); err != nil || len(sent) != 1 {
 		t.Errorf("got %v and %v", err, sent)
 	}
+}
+
+func TestAQuickFailureIsNotCountedIfItsCallerHasGivenUp(t *testing.T) {
+	ended, end := context.WithCancel(t.Context())
+	end()
+	refusal, _ := proto.Marshal(status.New(codes.Unavailable, "no leader").Proto())
+	virtualtime.Test(t, func(t *testing.T) {
+		for name, c := range map[string]struct {
+			stream   context.Context
+			deadline time.Time
+			want     int
+		}{
+			"the caller waits":        {t.Context(), time.Now().Add(time.Second), 1},
+			"the deadline has passed": {t.Context(), time.Now(), 0},
+			"the stream has ended":    {ended, time.Time{}, 0},
+		} {
+			got := 0
+			counting := &Handler{failures: func(string, time.Duration) { got++ }}
+			request := &pipelinedRequest{begun: time.Now(), call: server.Call{Deadline: c.deadline}}
+			p := &pipeline{handler: counting, stream: &PipelineStream{Ctx: c.stream}}
+			p.countFailure(request, &api.Answer{Response: &api.Answer_Error{Error: refusal}})
+			if got != c.want {
+				t.Errorf("%s: got %d failures, want %d", name, got, c.want)
+			}
+		}
+	})
 }

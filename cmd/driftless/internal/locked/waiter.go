@@ -47,7 +47,7 @@ func (l *Command) acquire(
 }
 
 // printNotice explains a long wait.
-func (l *Command) printNotice(ctx context.Context, s cli.Streams, c *client.Client) {
+func (l *Command) printNotice(ctx context.Context, s cli.Streams, c waitingClient) {
 	if !environment.Sleep(ctx, cli.FirstNoticeAfter) {
 		return
 	}

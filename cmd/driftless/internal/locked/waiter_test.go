@@ -6,9 +6,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 type closesWith struct{ err error }
@@ -40,4 +42,27 @@ func TestAWaiterExitsWithFiveOnlyIfClosingLeavesItsRequestUnsettled(t *testing.T
 			}
 		}
 	}
+}
+
+// A keyWithTTL is a client that finds the key of a lock.
+type keyWithTTL struct {
+	io.Closer
+
+	ttl time.Duration
+}
+
+func (k keyWithTTL) Get(context.Context, string, client.Freshness) (client.Item, bool, error) {
+	return client.Item{TTL: k.ttl}, true, nil
+}
+
+func TestAWaiterIsAdvisedToDeleteOnlyAKeyThatNeverExpires(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		for ttl, want := range map[time.Duration]bool{0: true, time.Minute: false} {
+			var printed strings.Builder
+			(&Command{Name: "a"}).printNotice(t.Context(), cli.Streams{Err: &printed}, keyWithTTL{ttl: ttl})
+			if got := strings.Contains(printed.String(), "kv del"); got != want {
+				t.Errorf("with a TTL of %v: got %q, want the advice: %t", ttl, &printed, want)
+			}
+		}
+	})
 }
