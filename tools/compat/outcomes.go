@@ -29,7 +29,7 @@ var variable = map[string]bool{
 	"cluster": true, "leader": true, "term": true, "role": true, "applied": true, "last": true, "durable": true, "commit": true, "match": true, "first": true,
 	"incarnation": true, "index": true, "bytes": true, "version": true, "core": true, "release": true, "message": true, "problem": true, "go": true,
 	"Cluster": true, "process": true, "newest_release": true, "supported_release": true,
-	"time_us": true, "free_bytes": true, "uptime_ms": true, "restarts": true,
+	"time_us": true, "free_bytes": true, "uptime_ms": true, "restarts": true, "lasted_ms": true,
 }
 
 // counted lists fields that map event names to counts. Their keys vary between
