@@ -295,7 +295,7 @@ func TestAMirrorLeavesAServerThatIsCutOffFromItsPeers(t *testing.T) {
 	})
 }
 
-func TestWaitersThatFallSilentTogetherLeaveTheQueueTogether(t *testing.T) {
+func TestWaitersThatFallSilentTogetherArePassedOverTogether(t *testing.T) {
 	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		through, gone := c.NewClient(), memhosts.Host(77)
 		held, err := through.Lock(c.Ctx, "a", nil, time.Hour)
@@ -310,6 +310,7 @@ func TestWaitersThatFallSilentTogetherLeaveTheQueueTogether(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		c.Network.PowerOff(gone)
+		defer c.Network.PowerOn(gone) // Then the server learns that they are gone.
 		expect.Success(c, held.Unlock(c.Ctx))
 		expectWithin(c, 5*time.Second, func() { expect.Success(c, expect.ErrOf(through.Lock(c.Ctx, "a", nil, time.Hour))) })
 	})

@@ -46,9 +46,9 @@ func (s *Service) newGRPCServer(a *assembly) *grpc.Server {
 	served := grpc.NewServer(append(port.GRPCOptions(a.owned.PathTo),
 		grpc.MaxRecvMsgSize(requests.MessageBytes+s.config.CommandBytes),
 		grpc.ChainUnaryInterceptor(counted.unary, port.UnaryPacing, a.traces.Unary, apierror.UnaryTrailers,
-			s.guard.Unary, check.Unary, port.UnaryWaiters, s.forwarder.Unary),
+			s.guard.Unary, check.Unary, s.forwarder.Unary),
 		grpc.ChainStreamInterceptor(counted.stream, port.StreamPacing, apierror.StreamTrailers,
-			s.guard.Stream, check.Stream, port.StreamWaiters, s.forwarder.Stream),
+			s.guard.Stream, check.Stream, s.forwarder.Stream),
 	)...)
 	data := &dataServer{Handler: s.requests, API: a.store}
 	api.RegisterKeyValueServer(served, data)

@@ -33,9 +33,10 @@ type connection struct {
 
 	closed     bool
 	silenced   bool
-	maxSilence time.Duration // 0: the network's
-	failure    error         // why this end's host has forgotten the connection, without telling the other
-	expiresAt  time.Time     // when it will, since nothing is acknowledged; or zero
+	probes     net.KeepAliveConfig // zero: the network says how long a silence may last
+	silentFrom time.Time           // zero while the other end's host answers
+	failure    error               // why this end's host has forgotten the connection, without telling the other
+	expiresAt  time.Time           // when it will, since nothing is acknowledged; or zero
 }
 
 type packet struct {
@@ -160,11 +161,14 @@ func (c *connection) fail(why error) {
 
 // noteSilence starts or stops the time after which the connection expires.
 func (c *connection) noteSilence() {
+	if c.silentFrom.IsZero() {
+		c.silentFrom = time.Now()
+	}
 	switch {
 	case c.answered() && c.other.failure == nil:
-		c.expiresAt = time.Time{}
-	case c.expiresAt.IsZero() && c.maxSilence != 0:
-		c.expiresAt = time.Now().Add(c.maxSilence)
+		c.expiresAt, c.silentFrom = time.Time{}, time.Time{}
+	case c.expiresAt.IsZero() && c.probes.Interval != 0:
+		c.expiresAt = time.Now().Add(c.probes.Idle + time.Duration(c.probes.Count)*c.probes.Interval)
 	case c.expiresAt.IsZero() && c.network.MaxSilence != nil:
 		c.expiresAt = time.Now().Add(c.network.MaxSilence(c.remote))
 	}
@@ -175,8 +179,18 @@ func (c *connection) noteSilence() {
 func (c *connection) SetKeepAliveConfig(probes net.KeepAliveConfig) error {
 	c.network.mutex.Lock()
 	defer c.network.mutex.Unlock()
-	c.maxSilence = probes.Idle + time.Duration(probes.Count)*probes.Interval
+	c.probes = probes
 	return nil
+}
+
+// UnansweredProbes returns how many keepalive probes were sent in the present silence, as TCP_INFO does on Linux.
+func (c *connection) UnansweredProbes() int {
+	c.network.mutex.Lock()
+	defer c.network.mutex.Unlock()
+	if c.silentFrom.IsZero() || c.probes.Interval == 0 || time.Since(c.silentFrom) < c.probes.Idle {
+		return 0
+	}
+	return 1 + int((time.Since(c.silentFrom)-c.probes.Idle)/c.probes.Interval)
 }
 
 // Close implements [net.Conn].

@@ -22,6 +22,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
+	"github.com/driftless-raft/driftless/service/internal/port"
 	"github.com/driftless-raft/driftless/service/internal/tracing"
 )
 
@@ -78,8 +79,7 @@ func (f *Forwarder) Unary(
 		forwarded, end = whileLeading(ctx, f.Leader, leader, formerLeaderTimeout)
 		defer end()
 	}
-	answer := new(emptypb.Empty) // it keeps all fields as unknown ones
-	err = connection.Invoke(tracing.Outgoing(forwarded), call.FullMethod, request, answer)
+	answer, err := invoke(tracing.Outgoing(forwarded), connection, call.FullMethod, request)
 	f.Connections.noteMisdirected(leader, err)
 	// gRPC reports a connection that this server closes as Canceled, and a stream that was reset as Internal.
 	code := status.Code(err)
@@ -88,6 +88,19 @@ func (f *Forwarder) Unary(
 		err = forwardingError(forwarded, err)
 	}
 	return answer, err
+}
+
+// invoke sends a request of any kind to a member.
+func invoke(ctx context.Context, member *grpc.ClientConn, method string, request any) (any, error) {
+	if acquire, is := request.(*api.AcquireRequest); is {
+		answer, err := Member{LocksClient: api.NewLocksClient(member)}.AcquireForCaller(ctx, acquire)
+		if status.Code(err) == codes.Canceled { // The leader may have granted the lock at the last moment.
+			err = forwardingError(ctx, err)
+		}
+		return answer, err
+	}
+	answer := new(emptypb.Empty) // it keeps all fields as unknown ones
+	return answer, member.Invoke(ctx, method, request, answer)
 }
 
 // forwardingError returns the error of a forwarded request. If it does not come from the other server, the answer was
@@ -126,7 +139,15 @@ func (f *Forwarder) Stream(
 		}
 	}()
 	go func() { ended <- copyMessages(member, client, anyMessage) }()
+	var silences <-chan bool
+	if call.FullMethod == api.Locks_Wait_FullMethodName {
+		var stop func()
+		silences, stop = port.WatchCaller(client.Context())
+		defer stop()
+	}
 	select {
+	case <-silences: // The stream holds only a place in the queue, and its client takes another when it is back.
+		return errSilentWaiter
 	case err := <-ended:
 		if errors.Is(err, io.EOF) {
 			client.SetTrailer(metadata.MD{protocol.DisputedTrailer: member.Trailer().Get(protocol.DisputedTrailer)})

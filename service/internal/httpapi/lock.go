@@ -65,7 +65,6 @@ func (g *Gateway) lock(w http.ResponseWriter, r *http.Request) (any, error) {
 		g.causes.Note(recording.TooManyClients)
 		return nil, apierror.New(protocol.Busy, fmt.Sprintf("%d requests wait for locks at this server", lockWaitersMax))
 	}
-	defer port.ProbeWaiter(r)()
 	ctx, cancel := context.WithTimeout(r.Context(), wait+gatewayTimeout)
 	defer cancel()
 	begun, earlier := time.Now(), time.Duration(0)
@@ -74,7 +73,7 @@ func (g *Gateway) lock(w http.ResponseWriter, r *http.Request) (any, error) {
 		request.WaitMs = new(uint64(max(0, wait-earlier).Milliseconds())) // A forwarded attempt follows this one.
 		return g.store.Acquire(ctx, request)
 	}
-	done, err := forwarding.Serve(ctx, g.forwarder, request, attempt, forwarding.Member.Acquire)
+	done, err := forwarding.Serve(ctx, g.forwarder, request, attempt, forwarding.Member.AcquireForCaller)
 	if err == nil && done.GetRevision() == 0 {
 		err = apierror.New(protocol.Mismatch, fmt.Sprintf("the lock %q was not free within %v", request.GetKey(), wait))
 	}

@@ -63,7 +63,7 @@ type callerKey struct{}
 
 // withCaller is for [http.Server.ConnContext]. Package http sees no TLS in a [peekedConnection].
 func withCaller(ctx context.Context, connection net.Conn) context.Context {
-	return context.WithValue(withProbes(ctx, connection), callerKey{}, callerOf(handshakeOf(connection)))
+	return context.WithValue(withSocket(ctx, connection), callerKey{}, callerOf(handshakeOf(connection)))
 }
 
 // HTTPCaller trusts a certificate at a program's own HTTP server only if that has verified it, and while it is valid.

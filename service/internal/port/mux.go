@@ -50,7 +50,7 @@ type Config struct {
 func New(c *Config) *Mux {
 	listener, settings := c.Listener, c.TLS
 	if settings != nil {
-		settings = withProtocols(settings)
+		settings = newHandshakeTurns().limit(withProtocols(settings))
 	}
 	return &Mux{
 		listener: listener, tls: settings, expires: c.Expires, problems: c.Problems, causes: c.Causes,
@@ -144,7 +144,7 @@ func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn
 		return nil, nil, err
 	}
 	if m.tls != nil {
-		secured := tls.Server(connection, m.tls)
+		secured := tls.Server(&queuedConnection{Conn: connection}, m.tls)
 		if err := secured.HandshakeContext(ctx); err != nil {
 			if _, plaintext := errors.AsType[tls.RecordHeaderError](err); plaintext {
 				err = errPlaintext

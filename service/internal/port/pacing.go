@@ -28,14 +28,18 @@ type pacedConnection struct {
 	reads  atomic.Uint64          // that have returned
 	// unanswered is how many bytes were written since the last of those.
 	unanswered atomic.Int64
+	isPinged   atomic.Bool // A ping was begun since then.
 
-	// gRPC writes in one goroutine at a time.
-	find PathFinder
-	path hosting.Path
+	// writing holds an element during a write, and guards the other fields. It is no mutex, because a write may wait for
+	// long, and virtual time stands still while a goroutine waits for a mutex.
+	writing chan struct{}
+	sent    frames // Only those of the accepting end make sense: a client begins with a preface.
+	find    PathFinder
+	path    hosting.Path
 }
 
 func newPacedConnection(plain net.Conn, find PathFinder) *pacedConnection {
-	c := &pacedConnection{Conn: plain, find: find}
+	c := &pacedConnection{Conn: plain, find: find, writing: make(chan struct{}, 1)}
 	c.open, c.cancel = context.WithCancelCause(context.Background())
 	return c
 }
@@ -43,10 +47,18 @@ func newPacedConnection(plain net.Conn, find PathFinder) *pacedConnection {
 func (c *pacedConnection) Read(into []byte) (int, error) {
 	defer c.reads.Add(1)
 	defer c.unanswered.Store(0)
+	defer c.isPinged.Store(false)
 	return c.Conn.Read(into)
 }
 
 func (c *pacedConnection) Write(data []byte) (int, error) {
+	c.writing <- struct{}{}
+	defer func() { <-c.writing }()
+	c.sent.advance(data)
+	return c.write(data)
+}
+
+func (c *pacedConnection) write(data []byte) (int, error) {
 	c.unanswered.Add(int64(len(data)))
 	if member := c.member.Load(); member != nil && c.path == nil {
 		c.path = c.find(c.open, *member)
@@ -144,8 +156,11 @@ func (SenderAddress) RequireTransportSecurity() bool { return false }
 // paceAnswers has the connection of a request paced from now on, if a member has sent the request.
 func paceAnswers(ctx context.Context) {
 	from := metadata.ValueFromIncomingContext(ctx, fromMetadata)
-	if connection := connectionOf(ctx); connection != nil && len(from) > 0 {
-		connection.member.Store(&from[0])
+	if connection := connectionOf(ctx); connection != nil && len(from) > 0 && connection.member.Swap(&from[0]) == nil {
+		go func() { // It ends with the connection. The member would close a connection that stays silent.
+			for range connection.pingWhileSilent(connection.open) { //nolint:revive // Only the pings matter.
+			}
+		}()
 	}
 }
 

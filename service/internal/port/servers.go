@@ -16,6 +16,10 @@ const (
 	// windowBytes is how many bytes a client may send before they are read. The size is fixed: to adapt it, gRPC
 	// would send a ping with most messages.
 	windowBytes = 4 << 20
+	// pingInterval is after how much silence any client is pinged, and pingTimeout after how much more its connection is
+	// closed. The pings also keep firewalls and balancers from dropping an idle connection.
+	pingInterval = 20 * time.Second
+	pingTimeout  = time.Minute
 )
 
 // GRPCOptions returns the options of a server for the connections of [Mux.GRPC].

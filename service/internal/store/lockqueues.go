@@ -6,7 +6,8 @@ import "container/list"
 // condition of that write keeps the lock safe, also beside clients that don't queue.
 //
 // While a key is missing, the first waiter that is ready has the turn. It keeps its place until it leaves, but must say
-// again that it is ready. So one that has died holds up the others only once.
+// again that it is ready. So one that has died holds up the others only once. A waiter whose connection is silent is
+// passed over at once, and keeps its place too.
 type lockQueues struct {
 	termEnded <-chan struct{} // nil unless the server leads
 	byKey     map[string]*lockQueue
@@ -23,6 +24,7 @@ type lockWaiter struct {
 	queue     *lockQueue
 	place     *list.Element
 	ready     bool
+	isSilent  bool
 	turn      chan struct{} // gets an element with each
 	termEnded <-chan struct{}
 }
@@ -71,6 +73,13 @@ func (w *lockWaiter) askAgain() {
 	w.endTurn()
 }
 
+func (w *lockWaiter) setSilent(isSilent bool) {
+	w.isSilent = isSilent
+	w.queue.callNext()
+}
+
+func (w *lockWaiter) canTakeTurn() bool { return w.ready && !w.isSilent }
+
 func (w *lockWaiter) endTurn() {
 	if w.queue.called == w {
 		w.queue.called = nil
@@ -86,7 +95,7 @@ func (q *lockQueue) callNext() {
 
 func (q *lockQueue) callFirstReady() {
 	for place := q.waiters.Front(); place != nil && q.called == nil; place = place.Next() {
-		if w, _ := place.Value.(*lockWaiter); w.ready {
+		if w, _ := place.Value.(*lockWaiter); w.canTakeTurn() {
 			q.called, w.ready = w, false
 			select {
 			case w.turn <- struct{}{}:

@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 	"github.com/driftless-raft/driftless/service/internal/operations"
+	"github.com/driftless-raft/driftless/service/internal/port"
 )
 
 const (
@@ -85,21 +86,26 @@ func (m *Machine) Admitted(w operations.Write) {
 	}
 }
 
-// awaitTurn reports whether a waiter has its turn, now or within a time.
-func (w *lockWaiter) awaitTurn(ctx context.Context, within time.Duration) (bool, error) {
+// awaitTurn reports whether a waiter has its turn, now or within a time. Meanwhile it tells the queue when the waiter's
+// caller falls silent, and when that caller is back.
+func (m *Machine) awaitTurn(ctx context.Context, w *lockWaiter, silences <-chan bool, within time.Duration) (bool, error) {
 	var late <-chan time.Time
 	if len(w.turn) == 0 {
 		late = time.After(within)
 	}
-	select {
-	case <-w.turn:
-		return true, nil
-	case <-late:
-		return false, nil
-	case <-w.termEnded:
-		return false, errQueueEnded
-	case <-ctx.Done():
-		return false, apierror.Of(&server.Error{Err: ctx.Err()})
+	for {
+		select {
+		case <-w.turn:
+			return true, nil
+		case <-late:
+			return false, nil
+		case isSilent := <-silences:
+			m.inQueues(func() { w.setSilent(isSilent) })
+		case <-w.termEnded:
+			return false, errQueueEnded
+		case <-ctx.Done():
+			return false, apierror.Of(&server.Error{Err: ctx.Err()})
+		}
 	}
 }
 
@@ -115,13 +121,15 @@ func (s *Store) Wait(stream grpc.BidiStreamingServer[api.WaitRequest, api.WaitRe
 	}
 	m := s.machine
 	defer m.leaveQueue(w)
+	silences, stop := port.WatchCaller(stream.Context())
+	defer stop()
 	go func() { // It ends with the stream.
 		for _, err := stream.Recv(); err == nil; _, err = stream.Recv() {
 			m.inQueues(w.askAgain)
 		}
 	}()
 	for within := time.Duration(0); ; within = turnTime {
-		turn, err := w.awaitTurn(stream.Context(), within)
+		turn, err := m.awaitTurn(stream.Context(), w, silences, within)
 		if err != nil {
 			return err
 		}
@@ -151,8 +159,10 @@ func (s *Store) Acquire(ctx context.Context, r *api.AcquireRequest) (*api.Acquir
 		return nil, err
 	}
 	defer s.machine.leaveQueue(w)
+	silences, stop := port.WatchCaller(ctx)
+	defer stop()
 	for ; ; s.machine.inQueues(w.askAgain) {
-		if turn, err := w.awaitTurn(ctx, wait-time.Since(begun)); !turn {
+		if turn, err := s.machine.awaitTurn(ctx, w, silences, wait-time.Since(begun)); !turn {
 			return &api.AcquireResponse{}, err
 		}
 		waited := time.Since(begun)

@@ -46,7 +46,7 @@ func (q *lockQueue) probeInvariants() {
 	isAnyReady, hasCalled := false, q.called == nil
 	for place := q.waiters.Front(); place != nil; place = place.Next() {
 		w, _ := place.Value.(*lockWaiter)
-		isAnyReady, hasCalled = isAnyReady || w.ready, hasCalled || w == q.called
+		isAnyReady, hasCalled = isAnyReady || w.canTakeTurn(), hasCalled || w == q.called
 	}
 	probe.Invariant(q.waiters.Len() > 0, "a queue ends with its last waiter")
 	probe.Invariant(hasCalled, "the turn belongs to a waiter in the queue")

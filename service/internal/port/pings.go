@@ -1,0 +1,74 @@
+package port
+
+import (
+	"context"
+	"iter"
+)
+
+// Every living client answers a ping of HTTP/2. But gRPC pings either all idle connections of a server or none, and
+// frequent pings to thousands of clients cost more than all their other traffic. So this file sends pings of its own,
+// between gRPC's frames, on the few connections whose silence matters. gRPC ignores the answers.
+
+// The layout of a frame is in RFC 9113, section 4.1.
+const (
+	frameHeaderBytes                           = 9
+	headersFrame, pingFrame, continuationFrame = 0x1, 0x6, 0x9
+	endHeadersFlag                             = 0x4
+)
+
+var ping = [frameHeaderBytes + 8]byte{2: 8, 3: pingFrame}
+
+// frames follows the bytes that a server sends, to know where a ping fits in.
+type frames struct {
+	header        [frameHeaderBytes]byte
+	headerBytes   int // that were sent of the next frame's header
+	payloadLeft   int
+	inHeaderBlock bool // No other frame may come before its last one.
+}
+
+// advance takes in the next bytes.
+func (f *frames) advance(data []byte) {
+	for len(data) > 0 {
+		skipped := min(f.payloadLeft, len(data))
+		copied := copy(f.header[f.headerBytes:], data[skipped:])
+		f.payloadLeft -= skipped
+		f.headerBytes += copied
+		data = data[skipped+copied:]
+		if f.headerBytes == frameHeaderBytes {
+			kind, flags := f.header[3], f.header[4]
+			f.headerBytes, f.payloadLeft = 0, int(f.header[0])<<16|int(f.header[1])<<8|int(f.header[2])
+			f.inHeaderBlock = (kind == headersFrame || kind == continuationFrame) && flags&endHeadersFlag == 0
+		}
+	}
+}
+
+// hasRoomForPing reports whether a ping may be sent next.
+func (f *frames) hasRoomForPing() bool {
+	return f.headerBytes == 0 && f.payloadLeft == 0 && !f.inHeaderBlock
+}
+
+// pingWhileSilent is silentSeconds for a connection that this server has accepted. It pings the client after each
+// silent second, unless an earlier ping is still unanswered.
+func (c *pacedConnection) pingWhileSilent(ctx context.Context) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for silent := range c.silentSeconds(ctx) {
+			if silent > 0 && c.isPinged.CompareAndSwap(false, true) {
+				go c.sendPing() // It ends with the connection, at the latest.
+			}
+			if !yield(silent) {
+				return
+			}
+		}
+	}
+}
+
+// sendPing waits as long as the client reads nothing. If gRPC is in the middle of a frame, the next second tries again.
+func (c *pacedConnection) sendPing() {
+	c.writing <- struct{}{}
+	defer func() { <-c.writing }()
+	if !c.sent.hasRoomForPing() {
+		c.isPinged.Store(false)
+		return
+	}
+	_, _ = c.write(ping[:]) // gRPC notices a broken connection by itself.
+}
