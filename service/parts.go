@@ -161,7 +161,7 @@ func (s *Service) connectClients(a *assembly) {
 		Manager: s.members, Restorer: s.restorer, Streams: s.bulk, testHooks: testHooks{s},
 		statusReporter: &statusReporter{
 			server: s.server, config: c, problems: a.owned.Problems(), members: s.members,
-			guard: s.guard, restorer: s.restorer, keys: a.keys, started: time.Now(),
+			guard: s.guard, restorer: s.restorer, keys: a.keys, started: time.Now(), shared: newSharedStatus(),
 		},
 	}
 	s.grpc = s.newGRPCServer(a)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unicode"
@@ -39,6 +40,7 @@ type statusReporter struct {
 	restorer *keyrestore.Restorer
 	keys     requests.Keys // nil for a custom machine
 	started  time.Time
+	shared   *sharedStatus
 
 	describeBackups atomic.Pointer[func(*api.StatusResponse)] // or nil
 }
@@ -50,6 +52,19 @@ func (s *statusReporter) Status(ctx context.Context, r *api.StatusRequest) (*api
 			return nil, apierror.Of(err)
 		}
 	}
+	return s.shared.get(ctx, s.collect)
+}
+
+// moduleVersion returns the version of the binary's main module. The runtime parses all its build information for that.
+var moduleVersion = sync.OnceValue(func() string {
+	if build, known := debug.ReadBuildInfo(); known {
+		return build.Main.Version
+	}
+	return ""
+})
+
+// collect asks all parts.
+func (s *statusReporter) collect(ctx context.Context) (*api.StatusResponse, error) {
 	status, err := s.server.Status(ctx)
 	if err != nil {
 		return nil, apierror.Of(err)
@@ -62,10 +77,7 @@ func (s *statusReporter) Status(ctx context.Context, r *api.StatusRequest) (*api
 	response.UptimeMs = uint64(max(1, time.Since(s.started).Milliseconds()))
 	s.askProgram()
 	apistatus.AddProblems(response, s.problems.Present())
-	response.Version = s.config.Server.Version
-	if build, known := debug.ReadBuildInfo(); known && response.Version == "" {
-		response.Version = build.Main.Version
-	}
+	response.Version = cmp.Or(s.config.Server.Version, moduleVersion())
 	env := environment.Of(&s.config.Server)
 	response.TimeUs, response.Settings = env.TimeOfDay().UnixMicro(), s.sharedSettings()
 	s.guard.Describe(response)
