@@ -1571,8 +1571,12 @@ type WatchRequest struct {
 	After *uint64 `protobuf:"varint,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	// The cluster that `after` belongs to, as responses name it. Another cluster refuses it with
 	// OUT_OF_RANGE. 0: not known.
-	Cluster       uint64 `protobuf:"varint,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Exact         bool   `protobuf:"varint,4,opt,name=exact,proto3" json:"exact,omitempty"` // leaves out longer keys than the prefix; servers before 0.9.0 send them all the same
+	Cluster uint64 `protobuf:"varint,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Exact   bool   `protobuf:"varint,4,opt,name=exact,proto3" json:"exact,omitempty"` // leaves out longer keys than the prefix; servers before 0.9.0 send them all the same
+	// Asks for heartbeats: responses without events, one soon after the first response and then one every
+	// second. A server sends them only while it has a leader and keeps up with that leader. If they stop, watch
+	// at another server too. Servers before 0.11.0 ignore this.
+	Heartbeats    bool `protobuf:"varint,5,opt,name=heartbeats,proto3" json:"heartbeats,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1635,15 +1639,24 @@ func (x *WatchRequest) GetExact() bool {
 	return false
 }
 
+func (x *WatchRequest) GetHeartbeats() bool {
+	if x != nil {
+		return x.Heartbeats
+	}
+	return false
+}
+
 // The first response comes at once, and may have no events: it gives the revision at which the
 // watch starts.
 type WatchResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Events        []*Event               `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
-	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // all changes up to this revision have been sent
-	Cluster       uint64                 `protobuf:"varint,3,opt,name=cluster,proto3" json:"cluster,omitempty"`   // that the revision belongs to
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Events          []*Event               `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	Revision        uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`                                      // all changes up to this revision have been sent
+	Cluster         uint64                 `protobuf:"varint,3,opt,name=cluster,proto3" json:"cluster,omitempty"`                                        // that the revision belongs to
+	Heartbeats      bool                   `protobuf:"varint,4,opt,name=heartbeats,proto3" json:"heartbeats,omitempty"`                                  // in the first response: the server will send the heartbeats that were asked for
+	MembersChecksum uint32                 `protobuf:"varint,5,opt,name=members_checksum,json=membersChecksum,proto3" json:"members_checksum,omitempty"` // in a heartbeat: it changes with the client addresses of the members
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *WatchResponse) Reset() {
@@ -1693,6 +1706,20 @@ func (x *WatchResponse) GetRevision() uint64 {
 func (x *WatchResponse) GetCluster() uint64 {
 	if x != nil {
 		return x.Cluster
+	}
+	return 0
+}
+
+func (x *WatchResponse) GetHeartbeats() bool {
+	if x != nil {
+		return x.Heartbeats
+	}
+	return false
+}
+
+func (x *WatchResponse) GetMembersChecksum() uint32 {
+	if x != nil {
+		return x.MembersChecksum
 	}
 	return 0
 }
@@ -1827,7 +1854,7 @@ func (x *AcquireRequest) GetWaitMs() uint64 {
 
 type AcquireResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`                 // the token, or 0 if the lock was not free in time
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`                 // the token, or 0 if the caller did not get the lock in time
 	WaitedMs      uint64                 `protobuf:"varint,2,opt,name=waited_ms,json=waitedMs,proto3" json:"waited_ms,omitempty"` // the time to live has begun no earlier than this after the request
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4653,17 +4680,24 @@ const file_driftless_proto_rawDesc = "" +
 	"\x05items\x18\x01 \x03(\v2\x12.driftless.v1.ItemR\x05items\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x18\n" +
-	"\acluster\x18\x04 \x01(\x04R\acluster\"{\n" +
+	"\acluster\x18\x04 \x01(\x04R\acluster\"\x9b\x01\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x19\n" +
 	"\x05after\x18\x02 \x01(\x04H\x00R\x05after\x88\x01\x01\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\x04R\acluster\x12\x14\n" +
-	"\x05exact\x18\x04 \x01(\bR\x05exactB\b\n" +
-	"\x06_after\"r\n" +
+	"\x05exact\x18\x04 \x01(\bR\x05exact\x12\x1e\n" +
+	"\n" +
+	"heartbeats\x18\x05 \x01(\bR\n" +
+	"heartbeatsB\b\n" +
+	"\x06_after\"\xbd\x01\n" +
 	"\rWatchResponse\x12+\n" +
 	"\x06events\x18\x01 \x03(\v2\x13.driftless.v1.EventR\x06events\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x18\n" +
-	"\acluster\x18\x03 \x01(\x04R\acluster\"]\n" +
+	"\acluster\x18\x03 \x01(\x04R\acluster\x12\x1e\n" +
+	"\n" +
+	"heartbeats\x18\x04 \x01(\bR\n" +
+	"heartbeats\x12)\n" +
+	"\x10members_checksum\x18\x05 \x01(\rR\x0fmembersChecksum\"]\n" +
 	"\x05Event\x12&\n" +
 	"\x04item\x18\x01 \x01(\v2\x12.driftless.v1.ItemR\x04item\x12\x18\n" +
 	"\adeleted\x18\x02 \x01(\bR\adeleted\x12\x12\n" +

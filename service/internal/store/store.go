@@ -55,6 +55,7 @@ type Store struct {
 	clockErrorPPM uint32
 
 	progress       watchProgress
+	heartbeats     *heartbeats
 	leaderSilences atomic.Uint64 // how often sleeping watchers were woken because no leader was heard
 	lists          atomic.Int32  // that are being sent
 }
@@ -64,6 +65,7 @@ func New(c *Config) *Store {
 	return &Store{
 		machine: c.Machine, server: c.Server, proposer: c.Proposer, requests: c.Requests, cluster: c.ClusterID,
 		problems: c.Problems, causes: c.Causes, remembered: c.Events, clockErrorPPM: c.ClockErrorPPM,
+		heartbeats: newHeartbeats(),
 	}
 }
 
@@ -72,6 +74,7 @@ func (s *Store) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { s.tendWatchers(ctx) })
+	tasks.Go(func() { s.sendHeartbeats(ctx) })
 	tasks.Go(func() { s.monitor(ctx) })
 	_ = s.server.Lead(ctx, func(ctx context.Context, l server.LeaderTerm) { // It ends with the server.
 		closeQueues := s.machine.openQueues(ctx.Done())

@@ -50,6 +50,7 @@ type watcher struct {
 	events  []kv.Event
 	// keepAlive: an empty response is sent when there was none for a while, because proxies close idle connections.
 	keepAlive bool
+	listener  heartbeatListener // nil unless the client has asked for heartbeats
 }
 
 // SendChanges sends changes until the context or the server ends, sending fails, or the watcher is too slow. The last send
@@ -70,6 +71,11 @@ func (s *Store) SendChanges(
 	w.exact = r.GetExact()
 	if isLeaderless {
 		return w.sendRest(ctx, after, send)
+	}
+	if r.GetHeartbeats() {
+		var leave func()
+		w.listener, leave = s.heartbeats.join()
+		defer leave()
 	}
 	responses, failed := make(chan *api.WatchResponse), make(chan error, 1)
 	defer close(responses)
@@ -146,12 +152,17 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 		if err != nil {
 			return err
 		}
+		response.Heartbeats = sentAt.IsZero() && w.listener != nil
 		due := sentAt.IsZero() || w.keepAlive && time.Since(sentAt) >= requests.LeaderSilenceMax
 		if due || len(response.Events) > 0 || response.Revision-w.sent >= unmatchedMax {
 			sentAt, err = time.Now(), w.deliver(ctx, response, responses, failed)
 		}
-		if err == nil {
-			err = w.sleep(ctx, sentAt)
+		for err == nil {
+			var heartbeat *api.WatchResponse
+			if heartbeat, err = w.sleep(ctx, sentAt); err != nil || heartbeat == nil {
+				break
+			}
+			err = w.deliver(ctx, heartbeat, responses, failed)
 		}
 		if err != nil {
 			return err
@@ -159,8 +170,9 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 	}
 }
 
-// sleep returns when there may be something to send, or the watch must end.
-func (w *watcher) sleep(ctx context.Context, sentAt time.Time) (err error) {
+// sleep returns when there may be changes to send, or the watch must end. It also returns with a heartbeat, for which
+// the watcher need not ask the server's main loop.
+func (w *watcher) sleep(ctx context.Context, sentAt time.Time) (heartbeat *api.WatchResponse, err error) {
 	var keepAlive <-chan time.Time
 	if w.keepAlive {
 		keepAlive = time.After(requests.LeaderSilenceMax - time.Since(sentAt))
@@ -171,6 +183,8 @@ func (w *watcher) sleep(ctx context.Context, sentAt time.Time) (err error) {
 	select {
 	case <-own.woken:
 	case <-keepAlive:
+	case members := <-w.listener:
+		heartbeat = &api.WatchResponse{Cluster: w.cluster(), MembersChecksum: members}
 	case <-w.requests.Ended():
 		err = apierror.Of(&server.Error{Err: server.ErrClosed})
 	case <-ctx.Done():
@@ -179,9 +193,12 @@ func (w *watcher) sleep(ctx context.Context, sentAt time.Time) (err error) {
 	w.machine.withSleepers(func(all *sleepers) { all.wake(own) })
 	w.after = own.revision
 	if err == nil && w.leaderSilences.Load() != silences {
-		return errLeaderSilent
+		return nil, errLeaderSilent
 	}
-	return err
+	if heartbeat != nil {
+		heartbeat.Revision = w.after
+	}
+	return heartbeat, err
 }
 
 // tendWatchers ends the sleeping watchers if no leader is heard. Otherwise each would need a timer.
