@@ -7,14 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-const (
-	// searchPatience is how long a search waits for a server that runs, but can't tell yet: it catches up, or is frozen.
-	searchPatience = 13 * time.Second
-	// forwardedWatchTimeout ends a watch through another member. Nothing would show that its server has fallen silent.
-	forwardedWatchTimeout = uselessLooks * lookInterval
-	// servedTime ends a search without a later change. A server that lacks a leader is left sooner.
-	servedTime = 2 * uselessLooks * lookInterval
-)
+// searchPatience is how long a search waits for a server that runs, but can't tell yet: it catches up, or is frozen.
+const searchPatience = 13 * time.Second
 
 // A changeSearch asks each server for the next change of a watch, after one has forgotten it. A server that has
 // restarted remembers less than the others, and one that lags remembers older changes.
@@ -36,22 +30,20 @@ func (c *changeSearch) note(asked *server, failure *Error, isRunning bool) {
 	c.hasDoubt = c.hasDoubt || isRunning && failure.Reason != protocol.NoCluster
 }
 
-// next returns whom to ask next, or nil if the change is forgotten.
-func (c *changeSearch) next(candidates []*server, mayWait bool) *server {
-	isOpen := func(s *server) bool { return !slices.Contains(c.forgotten, s) && !slices.Contains(c.asked, s) }
-	at := slices.IndexFunc(candidates, isOpen)
-	if at < 0 && c.hasDoubt && mayWait && time.Since(c.begun) < searchPatience {
+// next returns whom to ask next, or nil. Some servers may have been asked, and have not answered yet. If the caller can
+// read again, it does not wait for those, nor for a server that is not connected.
+func (c *changeSearch) next(candidates, pending []*server, mayReadAgain bool) (_ *server, isForgotten bool) {
+	isOpen := func(s *server) bool {
+		isAsked := slices.Contains(c.forgotten, s) || slices.Contains(c.asked, s) || slices.Contains(pending, s)
+		return !isAsked && (!mayReadAgain || s.isUsable() && !s.link().isSilent())
+	}
+	at, mayWait := slices.IndexFunc(candidates, isOpen), !mayReadAgain && time.Since(c.begun) < searchPatience
+	if at < 0 && c.hasDoubt && mayWait {
 		c.asked, c.hasDoubt = nil, false
 		at = slices.IndexFunc(candidates, isOpen)
 	}
-	if at < 0 {
-		return nil
+	if at >= 0 {
+		return candidates[at], false
 	}
-	return candidates[at]
-}
-
-// isRecentlySilent reports whether the server may be frozen for a moment. One that refuses connections is down.
-func (s *server) isRecentlySilent() bool {
-	from := s.watch.silentFrom.Load()
-	return from != nil && time.Since(*from) < searchPatience
+	return nil, !mayWait || len(pending) == 0
 }

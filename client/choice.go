@@ -7,13 +7,14 @@ import "google.golang.org/grpc/connectivity"
 // An address is not a server: a balancer leads to any, and a name follows one that moves. Nor is the configuration the
 // cluster, whose members may all be replaced. So the client chooses among the configured addresses and those of the
 // present members. A member's address may be one that only other servers can reach, so no request waits for it: it is
-// dialled in the background once an attempt has failed, and chosen only while it is connected.
+// dialled in the background once an attempt has failed, and chosen only while it is connected and has named
+// the client's cluster.
 
 // addressFacts are what the client knows of an address.
 type addressFacts struct {
 	isConfigured, isMember bool
 	state                  connectivity.State
-	isInDoubt              bool // Its server has not answered a probe, or has no leader in the client's cluster.
+	isInDoubt              bool // Its link is being examined, and has not served yet.
 	hasJustFailed          bool // The caller's last attempt went there.
 }
 

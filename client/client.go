@@ -118,7 +118,7 @@ func (c *Client) At(address string) (grpc.ClientConnInterface, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.connection, nil
+	return presentLink{s}, nil
 }
 
 // Member is At for the address of a member of the cluster: if the client can't reach it, another
@@ -163,8 +163,8 @@ func (s *server) checkCluster(ctx context.Context) (*observedConnection, error) 
 	ctx, end := context.WithTimeout(ctx, requestTimeout)
 	defer end()
 	chosen := s.route(ctx)
-	defer chosen.via.whileUseful(end)()
-	answer, err := statusOf(ctx, chosen)
+	defer stall{over: chosen}.endOnBetterWay(ctx, 0, end)()
+	answer, err := statusOf(ctx, chosen, &api.StatusRequest{})
 	if err != nil {
 		failure := errorOf(err)
 		failure.Unknown = false // the request itself was not sent
@@ -181,7 +181,7 @@ func (s *server) checkCluster(ctx context.Context) (*observedConnection, error) 
 	}
 	checked := &observedConnection{ClientConnInterface: chosen}
 	if own, old := s.servers.cluster.Load(), oldServerOf(answer); own != 0 && old != nil {
-		checked.options = []grpc.CallOption{grpc.PerRPCCredentials(sameConnection{chosen.via, chosen.via.connections.Load()})}
+		checked.options = []grpc.CallOption{grpc.PerRPCCredentials(sameConnection{chosen.via, chosen.via.socket.Load()})}
 		return checked, old.check(own)
 	}
 	return checked, nil

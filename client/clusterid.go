@@ -60,12 +60,13 @@ func (s *servers) handleClusterRefusal(asked *server, failure *Error) {
 		s.clusterRefusedSince = time.Now()
 	}
 	asked.outsideCluster, asked.otherCluster = true, failure.cluster
-	if asked.connection.GetState() == connectivity.TransientFailure { // a server of 0.6.0 answers what it should forward
+	if asked.link().GetState() == connectivity.TransientFailure { // a server of 0.6.0 answers what it should forward
 		asked.otherCluster = 0
 	}
 	for _, known := range s.known {
-		gone := known.connection.GetState() == connectivity.TransientFailure && time.Since(s.clusterRefusedSince) > requestTimeout
-		if known.isCandidate() && !known.outsideCluster && !gone {
+		gone := known.link().GetState() == connectivity.TransientFailure && time.Since(s.clusterRefusedSince) > requestTimeout
+		isOutside := known.outsideCluster || !known.configured && known.link().isForeign() // That gets no request to refuse.
+		if known.isCandidate() && !isOutside && !gone {
 			return
 		}
 	}

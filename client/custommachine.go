@@ -75,7 +75,7 @@ func (s *server) checkLength(ctx context.Context, what string, bytes int) error 
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	own, err := statusOf(ctx, s.route(ctx))
+	own, err := statusOf(ctx, s.route(ctx), &api.StatusRequest{})
 	if err != nil && errorOf(err).code != codes.Unimplemented { // A proxy may have no route for it.
 		return &Error{Message: errorOf(err).Message, code: codes.Unavailable}
 	}

@@ -15,41 +15,51 @@ import (
 // briefWait is for a member's address if that of the last one was unreachable. Most likely they all are.
 const briefWait = 100 * time.Millisecond
 
-// connect waits for a connection to the server, and returns false if the attempt fails.
+// connect waits for a connection to the server that may get requests, and returns false if the attempt fails.
 func (s *server) connect(ctx context.Context) bool {
+	dialling := ctx
 	if s.servers.isForwarded.Load() {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, briefWait)
+		dialling, cancel = context.WithTimeout(ctx, briefWait)
 		defer cancel()
 	}
-	return clientconn.Connect(ctx, s.connection)
+	s.isNeeded.Store(true)
+	return clientconn.Connect(dialling, s.link()) && s.awaitIntroduction(ctx)
 }
 
-// A route leads to a server over the connection to one: the same, or a member that forwards the requests.
-type route struct{ to, via *server }
+// A route leads to a server over a link: the server's own, or that of a member that forwards the requests.
+type route struct {
+	to  *server
+	via *link
+}
 
-// route returns the direct route to the server or, if that fails and other members may forward the requests, one through them.
+func (s *server) direct() route { return route{s, s.link()} }
+
+func (r route) isDirect() bool { return r.via.server == r.to }
+
+// route returns the direct route to the server. If its link fails or is silent, and other members may forward the
+// requests, it returns a route through one of them.
 func (s *server) route(ctx context.Context) route {
-	if s.allowForwarding.Load() && !s.connect(ctx) {
-		if other := s.servers.connected(); other != nil {
-			return route{s, other}
+	if s.allowForwarding.Load() && (s.link().isSilent() || !s.connect(ctx)) {
+		if other := s.servers.connected(); other != nil && (!s.isUsable() || !other.link().isInDoubt()) {
+			return route{s, other.link()}
 		}
 	}
-	return route{s, s}
+	return s.direct()
 }
 
-// noteRoute takes in one that has led to its server.
+// noteRoute takes in a route that has led to its server.
 func (s *servers) noteRoute(r route) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if r.to.isMember {
-		s.isForwarded.Store(r.via != r.to)
+		s.isForwarded.Store(!r.isDirect())
 	}
 }
 
 // address returns the context that requests on the route need.
 func (r route) address(ctx context.Context) context.Context {
-	if r.via == r.to {
+	if r.isDirect() {
 		return ctx
 	}
 	return metadata.AppendToOutgoingContext(ctx, protocol.ForMetadata, r.to.address)
@@ -66,12 +76,12 @@ func (r route) addressInCluster(ctx context.Context) context.Context {
 
 // Invoke implements [grpc.ClientConnInterface].
 func (r route) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
-	return r.via.connection.Invoke(r.addressInCluster(ctx), method, request, response, options...)
+	return r.via.Invoke(r.addressInCluster(ctx), method, request, response, options...)
 }
 
 // NewStream implements [grpc.ClientConnInterface].
 func (r route) NewStream(ctx context.Context, description *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
-	return r.via.connection.NewStream(r.addressInCluster(ctx), description, method, options...)
+	return r.via.NewStream(r.addressInCluster(ctx), description, method, options...)
 }
 
 // Invoke implements [grpc.ClientConnInterface].

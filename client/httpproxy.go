@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/clientconn"
@@ -18,45 +19,64 @@ import (
 // A dialer connects to the server at an address.
 type dialer func(ctx context.Context, address string) (net.Conn, error)
 
+// dialers are the two ways to a server.
+type dialers struct{ direct, tunnel dialer }
+
 // dialerFor returns the dialer for [Config.Proxy]. gRPC's own uses the environment's proxy or none, and can't try both.
-func dialerFor(direct dialer, setting string) (dialer, error) {
+// Each way is passed through outlast, so that a slow name lookup or a slow proxy can serve a later dial.
+func dialerFor(direct dialer, setting string, outlast func(dialer) dialer) (dialer, error) {
 	switch setting {
 	case "":
-		return direct.dialByEnvironment, nil
+		return dialers{outlast(direct), outlast(func(ctx context.Context, address string) (net.Conn, error) {
+			return direct.dialThrough(ctx, clientconn.EnvironmentProxy(address), address)
+		})}.dialByEnvironment, nil
 	case clientconn.NoProxy:
-		return direct, nil
+		return outlast(direct), nil
 	}
 	proxy, err := url.Parse(setting)
 	if err != nil || proxy.Scheme != "http" || proxy.Host == "" {
 		return nil, errors.New("driftless: the proxy must be none, or a URL such as http://proxy.example.com:3128") // the setting may hold a password
 	}
-	return func(ctx context.Context, address string) (net.Conn, error) {
+	tunnel := outlast(func(ctx context.Context, address string) (net.Conn, error) {
 		return direct.dialThrough(ctx, proxy, address)
+	})
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		connection, err := tunnel(ctx, address)
+		return connection, nameProxy(ctx, proxy, address, err)
 	}, nil
+}
+
+// nameProxy says who is late if a tunnel is still being opened when the time of its dial is up.
+func nameProxy(ctx context.Context, proxy *url.URL, address string, err error) error {
+	if err != nil && ctx.Err() != nil && !strings.Contains(err.Error(), "the proxy "+proxy.Host) {
+		return fmt.Errorf("the proxy %s does not connect to %s: %w", proxy.Host, address, context.Cause(ctx))
+	}
+	return err
 }
 
 // dialByEnvironment uses the proxy of HTTPS_PROXY, and connects directly if that fails or is silent for three quarters of the
 // time: most such proxies are meant for the internet.
-func (direct dialer) dialByEnvironment(ctx context.Context, address string) (net.Conn, error) {
+func (d dialers) dialByEnvironment(ctx context.Context, address string) (net.Conn, error) {
 	proxy := clientconn.EnvironmentProxy(address)
 	if proxy == nil {
-		return direct(ctx, address)
+		return d.direct(ctx, address)
 	}
-	return direct.dialThroughOrDirectly(ctx, proxy, address)
+	return d.dialThroughOrDirectly(ctx, proxy, address)
 }
 
-func (direct dialer) dialThroughOrDirectly(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
+func (d dialers) dialThroughOrDirectly(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
 	limited := ctx
 	if deadline, is := ctx.Deadline(); is {
 		var cancel context.CancelFunc
 		limited, cancel = context.WithTimeout(ctx, time.Until(deadline)/4*3)
 		defer cancel()
 	}
-	connection, proxyErr := direct.dialThrough(limited, proxy, address)
+	connection, proxyErr := d.tunnel(limited, address)
 	if proxyErr == nil {
 		return connection, nil
 	}
-	connection, err := direct(ctx, address)
+	proxyErr = nameProxy(limited, proxy, address, proxyErr)
+	connection, err := d.direct(ctx, address)
 	if err != nil {
 		return nil, fmt.Errorf("%w; and by HTTPS_PROXY, %w", err, proxyErr)
 	}

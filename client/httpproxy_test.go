@@ -19,6 +19,15 @@ import (
 
 var direct dialer = environment.Environment{}.Dial
 
+func unchanged(dial dialer) dialer { return dial }
+
+func dialThroughOrDirectly(ctx context.Context, proxy *url.URL, address string) (net.Conn, error) {
+	tunnel := func(ctx context.Context, address string) (net.Conn, error) {
+		return direct.dialThrough(ctx, proxy, address)
+	}
+	return dialers{direct, tunnel}.dialThroughOrDirectly(ctx, proxy, address)
+}
+
 // greeter returns the address of a server that sends a word to each connection.
 func greeter(t *testing.T, word string) string {
 	t.Helper()
@@ -57,7 +66,7 @@ func TestTheEnvironmentsProxyIsUsedIfItConnects(t *testing.T) {
 	t.Parallel()
 	for answer, expected := range map[string]string{"HTTP/1.1 200 OK\r\n\r\nproxied": "proxied", "HTTP/1.1 403 Forbidden\r\n\r\n": "direct", "": "direct"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
-		connection, err := direct.dialThroughOrDirectly(ctx, fakeProxy(t, answer), greeter(t, "direct"))
+		connection, err := dialThroughOrDirectly(ctx, fakeProxy(t, answer), greeter(t, "direct"))
 		if cancel(); err != nil {
 			t.Fatalf("after %q: %v", answer, err)
 		}
@@ -68,7 +77,7 @@ func TestTheEnvironmentsProxyIsUsedIfItConnects(t *testing.T) {
 func TestAConfiguredProxyIsNeverBypassedAndErrorsNameIt(t *testing.T) {
 	t.Parallel()
 	proxy := fakeProxy(t, "HTTP/1.1 403 Forbidden\r\n\r\n")
-	dial, err := dialerFor(direct, proxy.String())
+	dial, err := dialerFor(direct, proxy.String(), unchanged)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +102,7 @@ func expectGreeting(t *testing.T, connection net.Conn, err error, want string) {
 
 func TestALocalServerIsDialledDirectlyUnlessAProxyIsConfigured(t *testing.T) {
 	for setting, want := range map[string]string{"": "direct", "none": "direct", fakeProxy(t, "HTTP/1.1 200 OK\r\n\r\nproxied").String(): "proxied"} {
-		dial, err := dialerFor(direct, setting)
+		dial, err := dialerFor(direct, setting, unchanged)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -115,11 +124,11 @@ func (c *nearDeadlineContext) Deadline() (time.Time, bool) {
 }
 
 func TestASilentProxyLeavesTimeForADirectConnection(t *testing.T) {
-	connection, err := direct.dialThroughOrDirectly(t.Context(), fakeProxy(t, "HTTP/1.1 200 OK\r\n\r\nproxied"), greeter(t, "direct"))
+	connection, err := dialThroughOrDirectly(t.Context(), fakeProxy(t, "HTTP/1.1 200 OK\r\n\r\nproxied"), greeter(t, "direct"))
 	expectGreeting(t, connection, err, "proxied")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	connection, err = direct.dialThroughOrDirectly(&nearDeadlineContext{Context: ctx}, fakeProxy(t, ""), greeter(t, "direct"))
+	connection, err = dialThroughOrDirectly(&nearDeadlineContext{Context: ctx}, fakeProxy(t, ""), greeter(t, "direct"))
 	expectGreeting(t, connection, err, "direct")
 }
 
@@ -127,7 +136,7 @@ func TestAnErrorNamesBothTheDirectAttemptAndTheProxy(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	proxy, address := fakeProxy(t, ""), greeter(t, "direct")
-	_, err := direct.dialThroughOrDirectly(ctx, proxy, address)
+	_, err := dialThroughOrDirectly(ctx, proxy, address)
 	if err == nil || !strings.Contains(err.Error(), address) || !strings.Contains(err.Error(), "; and by HTTPS_PROXY, the proxy "+proxy.Host+" can't be reached: ") {
 		t.Errorf("got %v", err)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/probe"
-	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A leaderSearch keeps the leader, or finds it. One caller at a time searches: it sends its own request to one
@@ -25,7 +24,9 @@ type leaderSearch struct {
 	failed     *server       // the last one that did not answer as the leader, or nil
 	redirect   *server       // named as the leader by a server that is not; nil: none
 	redirected bool          // the last candidate was a redirect
-	pause      time.Duration // after the next failure
+	pause      time.Duration // after the next failure, until that has reached retryPause
+	pauses     backoff       // from then on
+	failedAt   time.Time
 }
 
 func newLeaderSearch() leaderSearch {
@@ -34,6 +35,19 @@ func newLeaderSearch() leaderSearch {
 
 // firstPause is that after the loss of a leader. One that hands over has a successor within a few syncs.
 const firstPause = retryPause / 8
+
+// nextPause returns how long the caller that searches pauses after a failure.
+func (l *leaderSearch) nextPause() time.Duration {
+	if time.Since(l.failedAt) > 2*requestTimeout { // Callers had stopped searching.
+		l.pauses = backoff{}
+	}
+	l.failedAt = time.Now()
+	if wait := l.pause; wait < retryPause {
+		l.pause = wait * 3 / 2
+		return wait
+	}
+	return l.pauses.next(requestBackoff)
+}
 
 // leader returns the leader if it is known. Otherwise it waits until the search succeeds, or until the caller may
 // search itself: then it returns the next candidate. A caller that searches must then call leaderFound,
@@ -122,16 +136,14 @@ func (s *servers) leaderFound(leader *server, searching bool) {
 // attemptFailed notes that a server did not answer as the leader, and pauses before the next attempt unless the server
 // named the leader.
 func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bool, failure *Error) {
-	if failure.Reason != protocol.NotLeader {
-		asked.suspect()
-	}
-	if present := asked.watch.present.Load(); present != nil && failure.Reason == protocol.NoLeader {
-		present.lacksLeader.Store(true) // A probe would say so up to a second and a half later.
+	if failure.blamesLink() {
+		asked.link().suspect(time.Now())
 	}
 	s.mutex.Lock()
 	s.search.failed = asked
 	if s.search.leader == asked {
 		s.search.leader, s.search.found, s.search.pause = nil, make(chan struct{}), firstPause
+		s.search.pauses = backoff{}
 	}
 	follow := false
 	if failure.leader != "" && failure.leader != asked.address {
@@ -139,9 +151,9 @@ func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bo
 			follow, s.search.redirect = !s.search.redirected, named // two servers may name each other for a while
 		}
 	}
-	wait := s.search.pause
+	var wait time.Duration
 	if searching && !follow {
-		s.search.pause = min(wait*3/2, retryPause)
+		wait = s.search.nextPause()
 	}
 	s.mutex.Unlock()
 	if searching {

@@ -34,7 +34,7 @@ func (c *Client) list(ctx context.Context, r Range, mayBeginAgain bool) iter.Seq
 		}
 		defer list.end()
 		for yield(pageOf(list.page, r.After), nil) && list.page.GetMore() {
-			if err := list.next(); err != nil {
+			if err := list.next(ctx); err != nil {
 				yield(Page{}, err)
 				return
 			}
@@ -50,7 +50,7 @@ type pageStream struct {
 	stream api.Coordination_ListClient
 	end    context.CancelFunc
 	page   *api.RangeResponse
-	via    *server
+	over   route
 	// leavesSilence says that the list can begin again elsewhere, and so need not wait for a silent server.
 	leavesSilence bool
 }
@@ -58,11 +58,10 @@ type pageStream struct {
 // open receives the first page.
 func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) {
 	ctx, p.end = context.WithCancel(ctx)
-	chosen := s.route(ctx)
-	p.via = chosen.via
-	defer p.via.whileUseful(p.end)()
-	if p.stream, err = api.NewCoordinationClient(chosen).List(ctx, r.request()); err == nil {
-		err = p.next()
+	p.over = s.route(ctx)
+	defer stall{over: p.over}.endOnBetterWay(ctx, 0, p.end)()
+	if p.stream, err = api.NewCoordinationClient(p.over).List(ctx, r.request()); err == nil {
+		err = p.receive()
 	}
 	if err != nil {
 		p.end()
@@ -70,11 +69,16 @@ func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) 
 	return err
 }
 
-func (p *pageStream) next() (err error) {
-	defer time.AfterFunc(pageTimeout, p.end).Stop()
+// next receives a later page.
+func (p *pageStream) next(ctx context.Context) error {
 	if p.leavesSilence {
-		defer p.via.whileUseful(p.end)()
+		defer stall{over: p.over}.endOnBetterWay(ctx, 0, p.end)()
 	}
+	return p.receive()
+}
+
+func (p *pageStream) receive() (err error) {
+	defer time.AfterFunc(pageTimeout, p.end).Stop()
 	if p.page, err = p.stream.Recv(); err != nil {
 		return errorOf(err)
 	}

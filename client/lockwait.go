@@ -63,6 +63,7 @@ type lockWaiter struct {
 	races       int // that it has entered without a place
 
 	leader  *server
+	over    route
 	stream  api.Locks_WaitClient // nil: it has no place
 	end     context.CancelFunc
 	hasTurn bool
@@ -79,7 +80,7 @@ func (w *lockWaiter) awaitTurn(ctx context.Context) error {
 		return w.awaitRelease(ctx)
 	}
 	for !w.hasTurn {
-		if err := w.receive(); err != nil {
+		if err := w.receive(ctx); err != nil {
 			return w.lose(ctx, errorOf(err))
 		}
 	}
@@ -99,12 +100,10 @@ func (w *lockWaiter) join(ctx context.Context) (err error) {
 	}
 	open, end := context.WithCancel(ctx)
 	defer time.AfterFunc(requestTimeout, end).Stop()
-	chosen := w.leader.route(open)
-	stop := chosen.via.whileUseful(end)
-	w.end = func() { stop(); end() }
-	if w.stream, err = api.NewLocksClient(chosen).Wait(open); err == nil {
+	w.over, w.end = w.leader.route(open), end
+	if w.stream, err = api.NewLocksClient(w.over).Wait(open); err == nil {
 		w.ask()
-		err = w.receive()
+		err = w.receive(ctx)
 	}
 	if err == nil {
 		w.failedJoins = 0
@@ -163,9 +162,17 @@ func (w *lockWaiter) ask() {
 	_ = w.stream.Send(&api.WaitRequest{Key: w.name}) // The next receive gets the error.
 }
 
-// receive gives up a leader that has fallen silent.
-func (w *lockWaiter) receive() error {
-	defer time.AfterFunc(requestTimeout, w.end).Stop()
+// waitHeartbeat is how often the leader answers a waiter.
+const waitHeartbeat = time.Second
+
+// receive gives up the place at a leader that has fallen silent, once something has proved better.
+func (w *lockWaiter) receive(ctx context.Context) error {
+	defer time.AfterFunc(slowRequestTimeout, w.end).Stop()
+	silence := stall{over: w.over, needsLeader: true}
+	if named := w.leader.link().socket.Load().identity.Load(); named != nil {
+		silence.id = named.id
+	}
+	defer silence.endOnBetterWay(ctx, waitHeartbeat, w.end)()
 	response, err := w.stream.Recv()
 	w.hasTurn = response.GetTurn()
 	return err

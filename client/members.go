@@ -1,24 +1,22 @@
 package client
 
 import (
-	"context"
 	"slices"
 	"time"
-
-	"google.golang.org/grpc/connectivity"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// followInterval is how often a client asks for the members, if no status has told it. A client follows any replacement
-// of servers that leaves it one member for so long.
+// followInterval is how often a client asks for the members, unless a status or a heartbeat has confirmed them. A client
+// follows any replacement of servers that leaves it one member for so long.
 const followInterval = 5 * time.Second
 
 // memberLists are what statuses have said of the members. The mutex of [servers] guards them.
 type memberLists struct {
 	byCluster   map[uint64]*api.StatusResponse // A status may come before the client has chosen its cluster.
 	confirmedAt time.Time                      // by a server of the client's cluster that has a leader
+	checksum    uint32                         // of the list of the client's cluster, as heartbeats carry it
 	isFollowed  bool
 }
 
@@ -47,6 +45,15 @@ func (s *servers) noteMembers(status *api.StatusResponse) {
 	}
 }
 
+// noteHeartbeat takes in the checksum of the members that a server with a leader has sent.
+func (s *servers) noteHeartbeat(checksum uint32) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if checksum == s.members.checksum {
+		s.members.confirmedAt = time.Now()
+	}
+}
+
 // adoptMembers makes the members of the client's cluster known, and forgets the former ones that are gone. The caller
 // holds the mutex.
 func (s *servers) adoptMembers() {
@@ -57,17 +64,19 @@ func (s *servers) adoptMembers() {
 	for _, known := range s.known {
 		known.isMember = false
 	}
-	for _, m := range listed {
-		if address := m.GetClientAddress(); address != "" {
-			_, _ = s.memberAt(address) // Nothing answers at an invalid one.
+	addresses := make([]string, len(listed))
+	for i, m := range listed {
+		if addresses[i] = m.GetClientAddress(); addresses[i] != "" {
+			_, _ = s.memberAt(addresses[i]) // Nothing answers at an invalid one.
 		}
 	}
+	s.members.checksum = protocol.MembersChecksum(addresses)
 	s.known = slices.DeleteFunc(slices.Clone(s.known), func(known *server) bool {
-		isInUse := known.isLent || known == s.search.leader || known.connection.GetState() == connectivity.Ready
+		isInUse := known.isLent.Load() || known == s.search.leader || known.link().isReady()
 		if known.configured || known.isMember || isInUse {
 			return false
 		}
-		s.tasks.Go(func() { _ = known.connection.Close() }) // Its callers try another.
+		s.tasks.Go(func() { _ = known.link().close() }) // Its callers try another.
 		return true
 	})
 	if !s.members.isFollowed {
@@ -92,16 +101,17 @@ func (s *server) learnMembers(cluster uint64) {
 	isListed := s.servers.members.byCluster[cluster] != nil
 	s.servers.mutex.Unlock()
 	if cluster != 0 && !isListed {
-		s.servers.start(func() { _, _ = s.probe(s.servers.context, func() {}) }) // The next look asks again.
+		s.servers.start(func() { _, _ = s.direct().probe(s.servers.context) }) // The next heartbeat asks again.
 	}
 }
 
 // followMembers keeps the list up to date, also while the client is idle or all its requests succeed.
 func (s *servers) followMembers() {
 	var failed *server
+	var pauses backoff
 	for wait := followInterval; pause(s.context, wait) == nil; {
 		if wait = s.untilMembersAreDue(); wait > 0 {
-			failed = nil
+			failed, pauses = nil, backoff{}
 			continue
 		}
 		asked := s.connected()
@@ -111,7 +121,7 @@ func (s *servers) followMembers() {
 		if asked == nil || !asked.askForMembers() {
 			break
 		}
-		failed, wait = asked, time.Second // Unless it has confirmed them.
+		failed, wait = asked, pauses.next(membersBackoff) // Unless it has confirmed them.
 	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -126,12 +136,10 @@ func (s *servers) untilMembersAreDue() time.Duration {
 
 // askForMembers reports whether the client may ask again. Each refusal by the access rules is an incident for operators.
 func (s *server) askForMembers() bool {
-	ctx, cancel := context.WithCancel(s.servers.context)
-	defer cancel()
-	defer s.whileUseful(cancel)()
-	status, err := s.probe(ctx, func() {})
-	if err == nil && status.GetLeader() == 0 {
-		s.suspect()
+	over, askedAt := s.direct(), time.Now()
+	status, err := over.probe(s.servers.context)
+	if !over.via.isGoodNews(status, err) {
+		over.via.suspect(askedAt)
 	}
 	return err == nil || errorOf(err).Reason != protocol.NotAllowed
 }

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/api"
@@ -20,13 +19,12 @@ import (
 // An oldServer is a server of 0.6.0. Nil stands for a later one, which checks requests itself.
 type oldServer struct{ cluster uint64 }
 
-// identify returns the status of the server behind a connection, or nil if that can't be asked. A stream that was opened
-// before, and works afterwards, leads to the same server.
-func (s *servers) identify(ctx context.Context, connection *grpc.ClientConn) (*api.StatusResponse, error) {
+// identify returns the status of the route's server, or nil if that can't be asked. A stream that was opened before, and
+// works afterwards, leads to the same server.
+func (r route) identify(ctx context.Context) (*api.StatusResponse, error) {
 	for range 2 { // a connection that has just broken may still look ready
-		answer, err := statusOf(ctx, connection)
-		if status.Code(err) != codes.Unavailable || !errorOf(err).withoutReason() || connection.GetState() != connectivity.Ready {
-			s.noteMembers(answer)
+		answer, err := r.status(ctx, &api.StatusRequest{})
+		if status.Code(err) != codes.Unavailable || !errorOf(err).withoutReason() || !r.via.isReady() {
 			return answer, err
 		}
 	}
@@ -35,8 +33,8 @@ func (s *servers) identify(ctx context.Context, connection *grpc.ClientConn) (*a
 
 // statusOf returns a server's status, or nil if it offers only the store, as a proxy or a program's test may. Those
 // refuse with any code.
-func statusOf(ctx context.Context, connection grpc.ClientConnInterface) (*api.StatusResponse, error) {
-	answer, err := api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{})
+func statusOf(ctx context.Context, connection grpc.ClientConnInterface, r *api.StatusRequest) (*api.StatusResponse, error) {
+	answer, err := api.NewClusterClient(connection).Status(ctx, r)
 	transient := []codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Canceled}
 	if err != nil && errorOf(err).withoutReason() && !slices.Contains(transient, status.Code(err)) {
 		err = nil
@@ -66,14 +64,14 @@ func (o *oldServer) check(requested uint64) error {
 // sameConnection refuses requests once the connection over which an old server was checked has been replaced: the next
 // may lead to another cluster. gRPC asks for credentials after it has chosen the connection, and before it sends.
 type sameConnection struct {
-	server      *server
-	connections uint64 // at the time of the check
+	link   *link
+	socket *socket // at the time of the check
 }
 
 // GetRequestMetadata implements [credentials.PerRPCCredentials].
 func (c sameConnection) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	if c.server.connections.Load() != c.connections {
-		return nil, status.Error(codes.Unavailable, "the connection to "+c.server.address+" was lost")
+	if c.link.socket.Load() != c.socket || c.link.isReplaced() {
+		return nil, status.Error(codes.Unavailable, "the connection to "+c.link.server.address+" was lost")
 	}
 	return nil, nil
 }

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/status"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/connectivity"
 	grpcstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -27,7 +26,8 @@ import (
 // until the stream breaks.
 type pipeline struct {
 	server *server
-	wake   chan struct{}
+	wake   chan struct{} // of the sender
+	begun  chan struct{} // holds an element after a call has ended a time without any
 	old    *oldServer    // set before anything is sent
 	id     atomic.Uint32 // of the server; 0: unknown
 
@@ -152,7 +152,7 @@ func (s *server) enqueue(question *api.Question, cluster uint64) *call {
 		c.running = make(chan struct{})
 	}
 	if s.pipeline == nil || !s.pipeline.add(c) {
-		p := &pipeline{server: s, wake: make(chan struct{}, 1), waiting: map[uint64]*call{}}
+		p := &pipeline{server: s, wake: make(chan struct{}, 1), begun: make(chan struct{}, 1), waiting: map[uint64]*call{}}
 		p.add(c)
 		s.pipeline = p
 		if !s.servers.start(p.run) {
@@ -173,14 +173,18 @@ func (p *pipeline) add(c *call) bool {
 	c.pipeline, c.question.Number, c.queuedAt = p, p.number, p.ticks
 	p.waiting[p.number] = c
 	p.queue = append(p.queue, c)
+	if len(p.waiting) == 1 {
+		signal(p.begun)
+	}
 	p.mutex.Unlock()
-	p.wakeSender()
+	signal(p.wake)
 	return true
 }
 
-func (p *pipeline) wakeSender() {
+// signal puts an element into a channel, unless it holds one.
+func signal(channel chan struct{}) {
 	select {
-	case p.wake <- struct{}{}:
+	case channel <- struct{}{}:
 	default:
 	}
 }
@@ -199,109 +203,12 @@ func (p *pipeline) drop(number uint64, c *call) {
 		c.question = nil // next skips it
 	} else if c.running != nil {
 		p.cancelled = append(p.cancelled, number)
-		p.wakeSender()
+		signal(p.wake)
 	}
 }
 
 // runs reports whether the server has lately said that it works on a call. That would occupy another server as well.
 func (p *pipeline) runs(c *call) bool { return c.isRunning && p.ticks-c.runningAt <= ticksPerTimeout }
-
-// retireIf leaves further calls to a new pipeline. It reports whether a retired one has answered its last call.
-func (p *pipeline) retireIf(hasBetterRoute bool) (isDone bool) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	p.isRetired = p.isRetired || hasBetterRoute
-	return p.isRetired && len(p.waiting) == 0
-}
-
-// monitor ends calls that time out, or whose server is no longer the leader, until the pipeline breaks. It retires the
-// pipeline when its connection is replaced. One through another member is also retired as soon as the server itself can
-// be reached, and after a timeout.
-func (p *pipeline) monitor(ctx context.Context, over route) {
-	replaced := over.via.watch.replaced.Load()
-	ticker := time.NewTicker(tickInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		if p.retireIf(over.via.watch.replaced.Load() != replaced) {
-			return
-		}
-		timedOut, suspect, slow := p.tick()
-		if slow {
-			p.server.servers.tasks.Go(func() { p.confirmLeader(ctx, over) })
-		}
-		if over.via != over.to {
-			p.server.connection.Connect() // gRPC gives up a connection that is idle for half an hour
-			if p.retireIf(timedOut || p.server.connection.GetState() == connectivity.Ready) {
-				return
-			}
-		}
-		if !suspect {
-			continue
-		}
-		over.via.suspect()
-		asking, cancel := context.WithTimeout(ctx, tickInterval)
-		if leader := p.server.servers.askForNewLeader(asking, p.server, p.id.Load()); leader != "" {
-			p.redirect(leader)
-		}
-		cancel()
-	}
-}
-
-// confirmLeader gives the calls more time if their server still leads.
-func (p *pipeline) confirmLeader(ctx context.Context, over route) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	if own, err := statusOf(ctx, over); err == nil && own.GetRole() == "leader" {
-		p.mutex.Lock()
-		defer p.mutex.Unlock()
-		p.ledAt = p.ticks
-	}
-}
-
-// tick ends the calls that have timed out, and reports whether there were any. The server is suspect if calls wait
-// and none was answered for a while. If it is slow, it is time to ask whether it leads.
-func (p *pipeline) tick() (timedOut, suspect, slow bool) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	if probe.Enabled {
-		p.probeInvariants()
-	}
-	p.ticks++
-	for number, c := range p.waiting {
-		if p.runs(c) {
-			continue
-		}
-		waited := p.ticks - c.queuedAt
-		slow = slow || waited > confirmAfterTicks && p.ticks%confirmAfterTicks == 0
-		switch {
-		case min(waited, p.ticks-p.ledAt) > ticksPerTimeout || waited > int(slowRequestTimeout/tickInterval):
-			timedOut = true
-			p.fail(number, c, &Error{Message: p.server.address + " does not answer", code: codes.Unavailable})
-		case waited > suspectAfterTicks && p.ticks-p.lastAnswer > suspectAfterTicks:
-			suspect = true
-		}
-	}
-	// The answer for a retired pipeline could come over a new connection, while its own is dead.
-	return timedOut, suspect, slow && !p.isRetired
-}
-
-// redirect ends all calls because another server leads. Those that were sent may have taken effect: changes are
-// repeated within their session.
-func (p *pipeline) redirect(leader string) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	for number, c := range p.waiting {
-		if p.runs(c) {
-			continue
-		}
-		p.fail(number, c, &Error{Message: p.server.address + " does not answer, and another server leads", code: codes.Unavailable, leader: leader})
-	}
-}
 
 // fail ends a call with an error.
 func (p *pipeline) fail(number uint64, c *call, why *Error) {
@@ -338,11 +245,10 @@ func (p *pipeline) run() {
 func (p *pipeline) serve(ctx context.Context, over route) *Error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	routed, connection := over.address(ctx), over.via.connection
-	stream, err := api.NewKeyValueClient(connection).Pipeline(routed, grpc.ForceCodecV2(codec{}))
+	stream, err := api.NewKeyValueClient(over.via).Pipeline(over.address(ctx), grpc.ForceCodecV2(codec{}))
 	var own *api.StatusResponse
 	if err == nil {
-		own, err = p.server.servers.identify(routed, connection)
+		own, err = over.identify(ctx)
 	}
 	if err != nil && errorOf(err).Reason == protocol.NotAllowed {
 		return errorOf(err)
@@ -356,7 +262,7 @@ func (p *pipeline) serve(ctx context.Context, over route) *Error {
 	p.server.servers.noteRoute(over)
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
-		p.end(p.receive(ctx, stream, over.via))
+		p.end(p.receive(ctx, stream))
 	})
 	for {
 		select {
@@ -442,7 +348,7 @@ func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 }
 
 // receive hands answers to the callers until the stream ends.
-func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClient, via *server) error {
+func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClient) error {
 	for {
 		response, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -451,7 +357,6 @@ func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClie
 		if err != nil {
 			return err
 		}
-		via.watch.noteAnswer()
 		p.old.nameCluster(response)
 		refusal := p.server.acceptCluster(ctx, response.GetCluster())
 		p.mutex.Lock()

@@ -27,7 +27,7 @@ func getQuestion(key string) *api.Question {
 
 // manualPipeline returns a pipeline without goroutines: the test takes its messages and advances its time.
 func manualPipeline(s *server) *pipeline {
-	return &pipeline{server: s, wake: make(chan struct{}, 1), waiting: map[uint64]*call{}}
+	return &pipeline{server: s, wake: make(chan struct{}, 1), begun: make(chan struct{}, 1), waiting: map[uint64]*call{}}
 }
 
 func detachedServer() *server { return &server{address: "a", servers: &servers{}} }
@@ -80,8 +80,8 @@ func TestACallThatEndsBeforeItIsSentIsNeverSent(t *testing.T) {
 		t.Errorf("cancel misreports what was sent, or %d calls wait", len(p.waiting))
 	}
 	queued := queueGet(p, "key")
-	p.redirect("b")
 	const text = "a does not answer, and another server leads"
+	p.giveUp(&Error{Message: text, leader: "b"})
 	expectFailure(t, sent.failure, "", "it may or may not have happened: "+text)
 	expectFailure(t, queued.failure, "", text)
 	queueGet(p, "key")
@@ -105,7 +105,8 @@ func TestAServerIsSuspectAfterTwoTicksAndACallTimesOutAfterThirty(t *testing.T) 
 		if tick == 11 {
 			p.lastAnswer = p.ticks // to another call
 		}
-		timedOut, suspect, _ := p.tick()
+		timedOut, stalledTicks, _ := p.tick()
+		suspect := stalledTicks > suspectAfterTicks
 		if timedOut != (tick == 31) || suspect != (tick > 2 && tick <= 10 || tick > 12 && tick <= 30) {
 			t.Errorf("tick %d: timed out: %v, suspect: %v", tick, timedOut, suspect)
 		}
@@ -294,7 +295,7 @@ func TestEveryCallEndsWhileManyGoroutinesUseAPipeline(t *testing.T) {
 	var calls []*call
 	concurrently(
 		func() { calls = append(calls, queueGet(p, "key")) }, func() { p.cancel(cancelled) }, func() { p.next() },
-		func() { p.tick() }, func() { p.redirect("b") }, func() { p.receive(t.Context(), &answeringStream{}, p.server) },
+		func() { p.tick() }, func() { p.giveUp(&Error{leader: "b"}) }, func() { p.receive(t.Context(), &answeringStream{}) },
 	)
 	concurrently(func() { p.end(errNoAnswer) }, func() { p.tick() })
 	if i := slices.IndexFunc(calls, func(c *call) bool { return c.failure == nil && c.answer == nil }); i >= 0 {
@@ -337,7 +338,10 @@ func TestCallsBehindAMessageThatCannotBeSentHaveAKnownOutcome(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer connection.Close()
-		p := manualPipeline(&server{address: "a", connection: connection, servers: &c.servers})
+		s := f.serverOf(c, "a")
+		s.link().Close()
+		s.link().ClientConn = connection
+		p := manualPipeline(s)
 		sent, behind := queueGet(p, strings.Repeat("k", batchBytes)), queueGet(p, "key")
 		p.run()
 		c.tasks.Wait()

@@ -73,6 +73,7 @@ func nextBackoff(last time.Duration, refusal *Error) time.Duration {
 // retryAtAnyServer makes attempts at one server after another until one succeeds or no further one can.
 func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*api.Answer, error)) (*api.Answer, *Error) {
 	var bootstrap bootstrapWait
+	var pauses backoff
 	for failed := (*server)(nil); ; {
 		s, err := c.servers.next(failed)
 		if err != nil {
@@ -88,8 +89,10 @@ func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*a
 		if last.permanent() && !bootstrap.pause(ctx, last) {
 			return nil, last
 		}
-		s.suspect()
-		if pause(ctx, max(last.retryDelay, retryPause)) != nil {
+		if last.blamesLink() {
+			s.link().suspect(time.Now())
+		}
+		if pause(ctx, max(last.retryDelay, pauses.next(requestBackoff))) != nil {
 			return nil, gaveUp(outcome.Cause(ctx), last, false)
 		}
 	}

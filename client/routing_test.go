@@ -90,7 +90,7 @@ func TestAForwardedPipelineEndsAfterATimeoutOrOnceItsServerConnects(t *testing.T
 			if address == "down" {
 				queueGet(p, "key")
 			}
-			p.monitor(f.ctx, route{to: p.server, via: f.serverOf(f.client("down"), "down")})
+			p.monitor(f.ctx, route{to: p.server, via: f.serverOf(f.client("down"), "down").link()})
 			if got := time.Since(f.begun); got <= within[0] || got > within[1] {
 				t.Errorf("it ends after %v", got)
 			}

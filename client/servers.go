@@ -3,18 +3,15 @@ package client
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"net"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/resolver/manual"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/clientconn"
@@ -41,6 +38,9 @@ type servers struct {
 	last    int // index of the server that was chosen last
 	search  leaderSearch
 	members memberLists
+	links   map[*link]struct{} // all that are not closed
+	spares  sparePacing
+	served  chan struct{} // see [servers.nextService]
 
 	// isForwarded says that the last pipeline to a member has worked only through another.
 	isForwarded atomic.Bool
@@ -49,24 +49,30 @@ type servers struct {
 // A server is whatever answers at one address.
 type server struct {
 	address         string
-	connection      *grpc.ClientConn
-	resolver        *manual.Resolver
 	servers         *servers
-	dialer          dialer
-	connections     atomic.Uint64 // how often it was connected to
-	allowForwarding atomic.Bool   // other members may forward requests that can't reach it
+	configured      bool // it is one of [Config.Servers]
+	present         atomic.Pointer[link]
+	patience        clientconn.Patience
+	allowForwarding atomic.Bool // other members may forward requests that can't reach it
+	isLent          atomic.Bool // a caller has its connection
+	isNeeded        atomic.Bool // a request has wanted it since its last dial
+	isExamined      atomic.Bool
+	suspectedAt     atomic.Pointer[time.Time]
 
 	// The mutex of [servers] guards these.
-	configured     bool   // it is one of [Config.Servers]
+	introduction   chan struct{} // nil unless [server.introduce] is at work
+	lastPatience   time.Duration // see [server.streamPatience]
+	gaveUpStreamAt time.Time
 	isMember       bool   // by the last list, or since it was named as the leader
-	isLent         bool   // a caller has its connection
 	outsideCluster bool   // it has answered that it does not belong to the client's cluster
 	otherCluster   uint64 // the cluster that it named then; 0: none
 
 	mutex    sync.Mutex
 	pipeline *pipeline // nil: none is open
-	watch    connectionWatch
 }
+
+// link returns the server's present link.
+func (s *server) link() *link { return s.present.Load() }
 
 // messageBytesMax is the size of the longest answer: a page whose last item is the longest response of a machine.
 const messageBytesMax = 8<<20 + protocol.ResponseLimitMax
@@ -77,6 +83,7 @@ const windowBytes = 4 << 20
 
 func (s *servers) init(ctx context.Context, tasks *sync.WaitGroup, config *Config) {
 	s.context, s.tasks, s.search = ctx, tasks, newLeaderSearch()
+	s.links, s.served = map[*link]struct{}{}, make(chan struct{})
 	s.members.byCluster = map[uint64]*api.StatusResponse{}
 	s.cluster.Store(config.Cluster)
 	s.clusterFixed = config.Cluster != 0
@@ -99,7 +106,7 @@ func (s *servers) lend(address string) (*server, error) {
 	defer s.mutex.Unlock()
 	lent, err := s.atLocked(address)
 	if err == nil {
-		lent.isLent = true
+		lent.isLent.Store(true)
 	}
 	return lent, err
 }
@@ -111,69 +118,45 @@ func (s *servers) atLocked(address string) (*server, error) {
 			return known, nil
 		}
 	}
-	if s.context.Err() != nil {
-		return nil, ErrClosed
-	}
-	// A Redialer has one caller for each address, and all servers may be dialled through that of one proxy.
-	dial, err := dialerFor(environment.NewRedialer(s.context, s.direct).Dial, s.proxy)
+	added := &server{address: address, servers: s}
+	first, err := added.newLink()
 	if err != nil {
 		return nil, err
 	}
-	added := &server{address: address, servers: s, dialer: dial, resolver: manual.NewBuilderWithScheme("passthrough")}
-	added.resolver.InitialState(resolved(address, 0))
-	connection, err := grpc.NewClient("passthrough:///"+address, append(clientconn.Options(added.dial),
-		grpc.WithResolvers(added.resolver), grpc.WithTransportCredentials(s.security), grpc.WithDisableRetry(),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMax)),
-		grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
-	)...)
-	if err != nil {
-		return nil, fmt.Errorf("driftless: %q is not a server's address: %w", address, err)
-	}
-	added.connection = connection
+	added.present.Store(first)
 	s.known = append(s.known, added)
 	return added, nil
 }
 
-// dial connects to the server, and counts that.
-func (s *server) dial(ctx context.Context, address string) (net.Conn, error) {
-	connection, err := s.dialer(ctx, address)
-	if err != nil {
-		return nil, err
-	}
-	s.connections.Add(1)
-	watched := &watchedConnection{Conn: connection, watch: &s.watch}
-	s.watch.present.Store(watched)
-	watched.closeIfSilenceContinues()
-	return watched, nil
-}
-
-// next returns the server for a caller's next attempt, after one that has failed or nil.
-func (s *servers) next(failed *server) (*server, error) {
+// next returns the server for a caller's next attempt, after those that have failed, if any.
+func (s *servers) next(failed ...*server) (*server, error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.context.Err() != nil {
 		return nil, ErrClosed
 	}
-	return s.nextLocked(failed), nil
+	return s.nextLocked(failed...), nil
 }
 
 // nextLocked is next, for callers that hold the mutex.
-func (s *servers) nextLocked(failed *server) *server {
+func (s *servers) nextLocked(failed ...*server) *server {
 	if probe.Enabled {
 		s.probeInvariants()
 	}
 	s.last = choose(len(s.known), s.last, func(index int) addressFacts { return s.known[index].facts(failed) })
-	if failed != nil {
+	// A connection that has merely broken is dialled again, and is no reason to dial all others.
+	if slices.ContainsFunc(failed, func(f *server) bool { return f != nil && f.link().GetState() != connectivity.Idle }) {
 		s.connectAll()
 	}
 	return s.known[s.last]
 }
 
 // facts needs the mutex of [servers].
-func (s *server) facts(failed *server) addressFacts {
+func (s *server) facts(failed []*server) addressFacts {
+	l := s.link()
 	return addressFacts{
-		isConfigured: s.configured, isMember: s.isMember, state: s.connection.GetState(),
-		isInDoubt: s.watch.isInDoubt(), hasJustFailed: s == failed,
+		isConfigured: s.configured, isMember: s.isMember && l.hasNamedOwnCluster(), state: l.GetState(),
+		isInDoubt: l.isInDoubt(), hasJustFailed: slices.Contains(failed, s),
 	}
 }
 
@@ -181,8 +164,9 @@ func (s *server) facts(failed *server) addressFacts {
 // holds the mutex.
 func (s *servers) connectAll() {
 	for _, known := range s.known {
-		if known.isCandidate() && known.connection.GetState() == connectivity.Idle {
-			known.connection.Connect()
+		if known.isCandidate() {
+			known.isNeeded.Store(true)
+			known.introduce()
 		}
 	}
 }
@@ -210,33 +194,17 @@ func (s *servers) connected() *server {
 	defer s.mutex.Unlock()
 	s.last = choose(len(s.known), s.last, func(index int) addressFacts {
 		facts := s.known[index].facts(nil)
-		facts.isConfigured, facts.isMember = false, s.known[index].isCandidate()
+		facts.isConfigured, facts.isMember = false, facts.isConfigured || facts.isMember
 		return facts
 	})
-	if chosen := s.known[s.last]; chosen.isCandidate() && chosen.connection.GetState() == connectivity.Ready {
+	if chosen := s.known[s.last]; chosen.isCandidate() && chosen.isUsable() {
 		return chosen
 	}
 	return nil
 }
 
-// askForNewLeader asks another server for the leader, and returns its address unless it is still the server that does
-// not answer. That one may have two addresses, so it is also known by its ID, unless that is 0.
-func (s *servers) askForNewLeader(ctx context.Context, silent *server, silentID uint32) string {
-	other, err := s.next(silent)
-	if err != nil || other == silent {
-		return ""
-	}
-	status, err := api.NewClusterClient(other.connection).Status(ctx, &api.StatusRequest{})
-	if err != nil || s.cluster.Load() != 0 && status.GetCluster() != s.cluster.Load() {
-		return ""
-	}
-	for _, m := range status.GetMembers() {
-		if m.GetId() == status.GetLeader() && m.GetId() != silentID && m.GetClientAddress() != silent.address {
-			return m.GetClientAddress()
-		}
-	}
-	return ""
-}
+// isUsable reports whether the server's link is connected, and may get requests.
+func (s *server) isUsable() bool { return s.link().isReady() && s.link().mayGetRequests() }
 
 // start runs a task, or returns false if the client is closed. A WaitGroup may panic if it gets a task while
 // [Client.Close] waits for it. Close takes the mutex before it waits.
@@ -253,13 +221,14 @@ func (s *servers) start(task func()) bool {
 // close ends all connections.
 func (s *servers) close() error {
 	s.mutex.Lock()
-	all := s.known
-	s.mutex.Unlock() // A close may wait for its connection.
+	known, links := s.known, slices.Collect(maps.Keys(s.links))
+	s.mutex.Unlock()
 	var first error
-	for _, known := range all {
-		if err := known.connection.Close(); err != nil && first == nil {
-			first = err
-		}
+	for _, one := range known {
+		first = cmp.Or(first, one.link().close())
+	}
+	for _, l := range links {
+		_ = l.close() // Links that are spare or replaced may be closing already.
 	}
 	return first
 }

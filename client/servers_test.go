@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
@@ -34,12 +35,12 @@ func TestOnlyAnotherServerOfTheSameClusterCanNameANewLeader(t *testing.T) {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
 			f.start("a").leader, f.start("b").leader = c.leader, c.leader
 			client := f.clientWith(&c.config)
-			a := f.serverOf(client, "a")
-			if got := client.servers.askForNewLeader(f.ctx, a, 0); got != c.want {
+			silent := stall{over: f.serverOf(client, "a").direct(), since: time.Now()}
+			if got, _ := silent.askAnother(f.ctx); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			client.Close()
-			if got := client.servers.askForNewLeader(f.ctx, a, 0); got != "" {
+			if got, _ := silent.askAnother(f.ctx); got != "" {
 				t.Errorf("a closed client got %q", got)
 			}
 		})

@@ -3,8 +3,10 @@ package clientconn
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -14,12 +16,48 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 )
 
-// stepTimeout is how long a dial may take, and then the server's first byte. A process that is frozen accepts
-// connections, and never answers.
-const stepTimeout = 2 * time.Second
+const (
+	// stepTimeout is how long a dial may take, and then at first the server's first byte. A process that is frozen accepts
+	// connections, and never answers.
+	stepTimeout = 2 * time.Second
+	// firstByteMax allows for a tunnel that needs as long as the slowest name lookup.
+	firstByteMax = 16 * time.Second
+)
+
+// Patience remembers how long the first byte from each address may take. A busy server or a slow tunnel looks like a
+// frozen server at first, so each connection that is closed for its silence doubles the time of the next one. The zero
+// value is ready.
+type Patience struct {
+	mutex     sync.Mutex
+	byAddress map[string]time.Duration // only those above stepTimeout
+}
+
+func (p *Patience) limit(address string) time.Duration {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return max(p.byAddress[address], stepTimeout)
+}
+
+// note takes in for how long a connection has waited for its first byte, in vain or not.
+func (p *Patience) note(address string, waited time.Duration) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if 2*waited <= stepTimeout {
+		delete(p.byAddress, address)
+		return
+	}
+	if p.byAddress == nil {
+		p.byAddress = map[string]time.Duration{}
+	}
+	// The jitter keeps clients that have lost their connections together from returning together.
+	p.byAddress[address] = min(2*waited, firstByteMax) + rand.N(stepTimeout/4)
+}
 
 // Options are those of every connection to a server's client address. The dialer should use an [environment.Redialer].
-func Options(dial environment.Dialer) []grpc.DialOption {
+func Options(dial environment.Dialer) []grpc.DialOption { return new(Patience).Options(dial) }
+
+// Options is [Options] for connections that share what they learn about their addresses.
+func (p *Patience) Options(dial environment.Dialer) []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, stepTimeout)
@@ -28,11 +66,16 @@ func Options(dial environment.Dialer) []grpc.DialOption {
 			if err != nil {
 				return nil, err
 			}
-			return &newConnection{connection, time.AfterFunc(stepTimeout, func() { _ = connection.Close() })}, nil
+			begun, limit := time.Now(), p.limit(address)
+			closer := time.AfterFunc(limit, func() {
+				p.note(address, limit)
+				_ = connection.Close()
+			})
+			return &newConnection{connection, closer, func() { p.note(address, time.Since(begun)) }}, nil
 		}),
 		grpc.WithConnectParams(grpc.ConnectParams{ // By default gRPC pauses for up to two minutes between attempts.
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},
-			MinConnectTimeout: 3 * stepTimeout,
+			MinConnectTimeout: firstByteMax + 2*stepTimeout,
 		}),
 		// A machine without power does not close its connections.
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
@@ -43,7 +86,8 @@ func Options(dial environment.Dialer) []grpc.DialOption {
 // A newConnection is closed unless its server says something in time.
 type newConnection struct {
 	net.Conn
-	closer *time.Timer // nil after the first read
+	closer   *time.Timer // nil after the first read
+	answered func()
 }
 
 // Read implements [net.Conn].
@@ -53,7 +97,9 @@ func (c *newConnection) Read(into []byte) (int, error) {
 		if !c.closer.Stop() {
 			return 0, errNoAnswer
 		}
-		c.closer = nil
+		if c.closer = nil; count > 0 {
+			c.answered()
+		}
 	}
 	return count, err
 }

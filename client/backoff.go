@@ -1,0 +1,40 @@
+package client
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// A backoff gives the pauses between attempts that keep failing. Each pause is a share of all earlier ones. So the first
+// attempts follow each other quickly, and backing off prolongs an outage only by that share. The zero value has not
+// paused yet.
+type backoff struct{ paused time.Duration }
+
+// A backoffRule says how pauses grow.
+type backoffRule struct {
+	least, most time.Duration
+	share       time.Duration // the divisor of the earlier pauses
+}
+
+var (
+	// requestBackoff grows slowly, because a caller waits for the end of an election.
+	requestBackoff = backoffRule{least: retryPause, most: 500 * time.Millisecond, share: 8}
+	// watchBackoff grows faster, because a whole fleet watches. A watch still resumes within seconds of any outage.
+	watchBackoff = backoffRule{least: retryPause, most: 1500 * time.Millisecond, share: 2}
+	// statusBackoff is for the status requests that a client makes by itself while something is wrong.
+	statusBackoff = backoffRule{least: 100 * time.Millisecond, most: 2 * time.Second, share: 3}
+	// membersBackoff is for a list of members that no server confirms.
+	membersBackoff = backoffRule{least: time.Second, most: followInterval, share: 2}
+	// unneededDialBackoff is for the address of a member that can't be reached, while the client does without it.
+	unneededDialBackoff = backoffRule{least: retryPause, most: time.Minute, share: 1}
+)
+
+// next returns the next pause. Its jitter keeps clients that have failed together from returning together.
+func (b *backoff) next(rule backoffRule) time.Duration {
+	pause := max(rule.least, jittered(min(b.paused/rule.share, rule.most)))
+	b.paused += pause
+	return pause
+}
+
+// jittered shortens a duration by up to a third.
+func jittered(duration time.Duration) time.Duration { return duration - rand.N(1+duration/3) }

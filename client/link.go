@@ -1,0 +1,235 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
+
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/probe"
+)
+
+// A link is one gRPC connection to an address, which gRPC dials again when it breaks. Each address has one present link.
+// While that is in doubt, the address may also have spare links, and one of those may replace it: see suspicion.go.
+//
+// A link that was replaced stays open until its last call has ended, so replacing a link ends nothing.
+type link struct {
+	*grpc.ClientConn
+	server  *server
+	dialer  dialer
+	endDial context.CancelFunc     // ends the dials that have outlasted their attempts
+	socket  atomic.Pointer[socket] // the last one that was opened; never nil
+
+	verdict  atomic.Int32              // of its examination
+	servedAt atomic.Pointer[time.Time] // when it was last asked a question that only a serving cluster answers
+	polls    statusPolls
+
+	mutex     sync.Mutex
+	calls     int
+	isRetired bool
+	redials   backoff // since a server of the client's cluster has last answered
+	redialAt  time.Time
+	dialError error // of the last dial, or nil
+}
+
+// A socket is one TCP connection of a link.
+type socket struct {
+	net.Conn
+	reads      atomic.Uint64
+	unanswered atomic.Int64 // how many bytes were written since the last read
+	isSilent   atomic.Bool  // An examination has heard nothing, and nothing has arrived since.
+	isClosed   atomic.Bool
+
+	identity atomic.Pointer[identity] // nil until a status has told it
+	// isBalanced says that several servers have answered: a balancer leads each stream to a server of its own.
+	isBalanced atomic.Bool
+}
+
+// Read implements [net.Conn].
+func (s *socket) Read(into []byte) (int, error) {
+	count, err := s.Conn.Read(into)
+	if count > 0 {
+		s.reads.Add(1)
+		s.unanswered.Store(0)
+		s.isSilent.Store(false)
+	}
+	return count, err
+}
+
+// Write implements [net.Conn].
+func (s *socket) Write(data []byte) (int, error) {
+	s.unanswered.Add(int64(len(data)))
+	return s.Conn.Write(data)
+}
+
+// Close implements [net.Conn].
+func (s *socket) Close() error {
+	s.isClosed.Store(true)
+	return s.Conn.Close()
+}
+
+// newLink returns a link that connects with its first call. The caller holds the mutex of [servers].
+func (s *server) newLink() (*link, error) {
+	all := s.servers
+	if all.context.Err() != nil {
+		return nil, ErrClosed
+	}
+	ctx, endDial := context.WithCancel(all.context)
+	l, none := &link{server: s, endDial: endDial, polls: newStatusPolls()}, new(socket)
+	none.isClosed.Store(true)
+	l.socket.Store(none)
+	var err error
+	l.dialer, err = dialerFor(dialer(all.direct), all.proxy, func(dial dialer) dialer {
+		return environment.NewRedialer(ctx, environment.Dialer(dial)).Dial
+	})
+	if err != nil {
+		return nil, err
+	}
+	l.ClientConn, err = grpc.NewClient("passthrough:///"+s.address, append(s.patience.Options(l.dial),
+		grpc.WithTransportCredentials(all.security), grpc.WithPerRPCCredentials(ownClusterOnly{l}), grpc.WithDisableRetry(),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMax)),
+		grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
+	)...)
+	if err != nil {
+		return nil, fmt.Errorf("driftless: %q is not a server's address: %w", s.address, err)
+	}
+	all.links[l] = struct{}{}
+	return l, nil
+}
+
+// dial opens the link's next socket.
+func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
+	if err := l.postponeDial(); err != nil {
+		return nil, err
+	}
+	connection, err := l.dialer(ctx, address)
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if l.dialError = err; err != nil {
+		return nil, err
+	}
+	opened := &socket{Conn: connection}
+	l.socket.Store(opened)
+	return opened, nil
+}
+
+// postponeDial returns an error if a learned address is not to be dialled yet. gRPC would dial it every second for ever,
+// although a client behind a balancer never reaches the members' own addresses, and does not need them.
+func (l *link) postponeDial() error {
+	if !l.server.isLearned() {
+		return nil
+	}
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if !l.server.isNeeded.Swap(false) && time.Now().Before(l.redialAt) {
+		return cmp.Or(l.dialError, errNotReconnected)
+	}
+	l.redialAt = time.Now().Add(l.redials.next(unneededDialBackoff))
+	return nil
+}
+
+var errNotReconnected = errors.New("the last connection has failed")
+
+func (l *link) resetRedials() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.redials, l.redialAt = backoff{}, time.Time{}
+}
+
+func (l *link) isReady() bool { return l.GetState() == connectivity.Ready }
+
+// isOpen reports whether the link has a socket, which may still wait for its handshake.
+func (l *link) isOpen() bool { return !l.socket.Load().isClosed.Load() }
+
+func (l *link) isSilent() bool { return l.socket.Load().isSilent.Load() }
+
+func (l *link) isReplaced() bool { return l.server.link() != l }
+
+// Invoke implements [grpc.ClientConnInterface].
+func (l *link) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	used := l.beginCall()
+	defer used.endCall()
+	return used.ClientConn.Invoke(ctx, method, request, response, options...)
+}
+
+// NewStream implements [grpc.ClientConnInterface].
+func (l *link) NewStream(
+	ctx context.Context, description *grpc.StreamDesc, method string, options ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	used := l.beginCall()
+	end := sync.OnceFunc(used.endCall)
+	options = append(slices.Clip(options), grpc.OnFinish(func(error) { end() }))
+	stream, err := used.ClientConn.NewStream(ctx, description, method, options...)
+	if err != nil {
+		end()
+	}
+	return stream, err
+}
+
+// beginCall returns the link that a call uses: this one or, if this one was replaced and closed, the present one.
+func (l *link) beginCall() *link {
+	l.mutex.Lock()
+	if l.isRetired && l.calls == 0 && l.isReplaced() {
+		l.mutex.Unlock()
+		return l.server.link().beginCall()
+	}
+	l.calls++
+	l.mutex.Unlock()
+	return l
+}
+
+func (l *link) endCall() {
+	l.mutex.Lock()
+	l.calls--
+	if probe.Enabled {
+		probe.Invariant(l.calls >= 0, "each call on a link ends once")
+	}
+	isUnused := l.isRetired && l.calls == 0
+	l.mutex.Unlock()
+	if isUnused {
+		l.server.servers.start(func() { _ = l.close() }) // gRPC may hold its own locks. A closed client closes all links.
+	}
+}
+
+// retire closes the link after its last call.
+func (l *link) retire() {
+	l.mutex.Lock()
+	l.isRetired = true
+	l.calls++
+	l.mutex.Unlock()
+	l.endCall()
+}
+
+// close ends the link's calls.
+func (l *link) close() error {
+	all := l.server.servers
+	all.mutex.Lock()
+	delete(all.links, l)
+	all.mutex.Unlock() // A close may wait for its socket.
+	defer l.endDial()
+	return l.Close()
+}
+
+// A presentLink sends each call over the link that its server has at that time.
+type presentLink struct{ server *server }
+
+// Invoke implements [grpc.ClientConnInterface].
+func (p presentLink) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	return p.server.link().Invoke(ctx, method, request, response, options...)
+}
+
+// NewStream implements [grpc.ClientConnInterface].
+func (p presentLink) NewStream(
+	ctx context.Context, description *grpc.StreamDesc, method string, options ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	return p.server.link().NewStream(ctx, description, method, options...)
+}

@@ -1,0 +1,130 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/driftless-raft/driftless/api"
+)
+
+// A request that has no answer yet may be at a server that is slow, frozen or cut off, or on a dead connection. Leaving
+// a slow server would only add to its load, and a waiter for a lock would lose its place. So a caller stays until
+// something has proved better: another leader, another connection, or another server.
+
+// A stall is the wait of a stream or a request on a route.
+type stall struct {
+	over  route
+	since time.Time
+	// needsLeader says that the wait is in vain once another server leads. Its server is also known by its ID, unless
+	// that is 0, since a server may have two addresses.
+	needsLeader bool
+	id          uint32
+}
+
+// stallFacts are what a caller knows of its stall.
+type stallFacts struct {
+	lasted               time.Duration
+	isSilent, isRefusing bool // its link
+	isReplaced           bool // its link, by one that has served
+	otherHasLeader       bool // A server at another address has just said so.
+	// othersAreServed says that a balancer leads each stream of the link to a server of its own, and that another
+	// stream was served during the stall. The caller's server may also just be slow, so it gets some time.
+	othersAreServed bool
+	streamPatience  time.Duration
+}
+
+// hasBetterWay reports whether another attempt has a way that has proved better.
+func (f stallFacts) hasBetterWay() bool {
+	return f.isReplaced && (f.isSilent || f.isRefusing) ||
+		f.isSilent && f.otherHasLeader && f.lasted >= uselessTime ||
+		f.othersAreServed && f.lasted >= f.streamPatience
+}
+
+// streamPatience returns how long a stream behind such a balancer may stall. The time doubles with each stream that is
+// given up, and halves with each minute without one.
+func (s *server) streamPatience() time.Duration {
+	s.servers.mutex.Lock()
+	defer s.servers.mutex.Unlock()
+	return max(uselessTime, s.lastPatience>>uint(time.Since(s.gaveUpStreamAt)/time.Minute))
+}
+
+func (s *server) noteStreamGivenUp(after time.Duration) {
+	s.servers.mutex.Lock()
+	defer s.servers.mutex.Unlock()
+	s.lastPatience, s.gaveUpStreamAt = min(2*after, slowRequestTimeout), time.Now()
+}
+
+// awaitBetterWay returns why the caller should make another attempt, or nil if the context ends first.
+func (s stall) awaitBetterWay(ctx context.Context) *Error {
+	to, via := s.over.to, s.over.via
+	for pauses := (backoff{}); ctx.Err() == nil; {
+		served, next := to.servers.nextService(), time.After(pauses.next(statusBackoff))
+		if time.Since(s.since) >= lateTime {
+			via.suspect(s.since)
+		}
+		leader, otherHasLeader := s.askAnother(ctx)
+		if s.needsLeader && leader != "" {
+			return &Error{Message: to.address + " does not answer, and another server leads", code: codes.Unavailable, leader: leader}
+		}
+		facts := stallFacts{
+			lasted: time.Since(s.since), isSilent: via.isSilent(), isRefusing: via.verdict.Load() == refusing,
+			isReplaced: via.isReplaced(), otherHasLeader: otherHasLeader, streamPatience: via.server.streamPatience(),
+			othersAreServed: via.socket.Load().isBalanced.Load() && via.server.link().hasServedSince(s.since),
+		}
+		if facts.hasBetterWay() {
+			if facts.othersAreServed {
+				via.server.noteStreamGivenUp(facts.streamPatience)
+			}
+			return &Error{Message: to.address + " does not answer", code: codes.Unavailable}
+		}
+		select {
+		case <-ctx.Done():
+		case <-served:
+		case <-next:
+		}
+	}
+	return nil
+}
+
+// askAnother asks a server at another address for the leader. It returns the leader's address, unless that is still the
+// server that does not answer. The time for the answer grows with the stall, so that a distant server is heard too.
+func (s stall) askAnother(ctx context.Context) (newLeader string, hasLeader bool) {
+	silent := s.over.to
+	other, err := silent.servers.next(silent)
+	if err != nil || other == silent {
+		return "", false
+	}
+	ctx, cancel := context.WithTimeout(untraced(ctx), min(max(tickInterval, time.Since(s.since)/4), requestTimeout))
+	defer cancel()
+	status, err := other.direct().status(ctx, &api.StatusRequest{})
+	if err != nil || !silent.servers.hasLeader(status) {
+		return "", false
+	}
+	for _, m := range status.GetMembers() {
+		if m.GetId() == status.GetLeader() && m.GetId() != s.id && m.GetClientAddress() != silent.address {
+			return m.GetClientAddress(), true
+		}
+	}
+	return "", true
+}
+
+// endOnBetterWay calls end if the wait for one response outlasts its due time, and something proves better. The caller
+// calls the returned function when the response has come.
+func (s stall) endOnBetterWay(ctx context.Context, due time.Duration, end func()) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	s.since = time.Now().Add(due)
+	timer := time.AfterFunc(due+lateTime, func() {
+		s.over.to.servers.start(func() {
+			defer context.AfterFunc(s.over.to.servers.context, cancel)()
+			if s.awaitBetterWay(ctx) != nil && ctx.Err() == nil {
+				end()
+			}
+		})
+	})
+	return func() {
+		timer.Stop()
+		cancel()
+	}
+}

@@ -1,0 +1,208 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/outcome"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// A watch judges a server by its stream alone: changes and heartbeats show that the stream is served. If neither comes,
+// the watch opens further streams at other servers, and keeps the silent one. It takes each change from whichever
+// stream has it first, and closes the others once one is served again. So a pause of all servers costs a watch nothing.
+
+const (
+	// watchSilenceMax allows for one heartbeat that is missing.
+	watchSilenceMax = 2 * protocol.WatchHeartbeat
+	// streamWait is how long a further stream has to itself, at least.
+	streamWait = 750 * time.Millisecond
+	// homeAdvantage is for how long a further stream must have been served until the first one is closed. After an
+	// outage, all watches would otherwise move to the server that recovers first.
+	homeAdvantage = protocol.WatchHeartbeat / 2
+)
+
+// A watch follows a prefix at one server after another.
+type watch struct {
+	client  *Client
+	request *api.WatchRequest // where to continue
+	yield   func(Event, error) bool
+	// mayReadAgain says that the caller needs only the present state, and so need not wait for a silent server.
+	mayReadAgain bool
+
+	streams   []*watchStream // the oldest first
+	news      chan watchNews
+	receivers sync.WaitGroup
+	timer     *time.Timer // for the next stream
+
+	// These describe the time since a stream was last served.
+	served    <-chan struct{} // nil, or see [servers.nextService]
+	search    *changeSearch   // nil unless a server has forgotten the next change
+	failed    *server         // of the last failure, or nil
+	failure   *Error
+	pauses    backoff
+	bootstrap bootstrapWait
+}
+
+// follow returns nil when the caller stops.
+func (w *watch) follow(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer w.receivers.Wait()
+	defer cancel()
+	w.news, w.timer = make(chan watchNews), time.NewTimer(watchSilenceMax)
+	defer w.timer.Stop()
+	for err := w.addStream(ctx); ; {
+		if ctx.Err() != nil {
+			return gaveUp(outcome.Cause(ctx), w.failure, false)
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+		case <-w.client.servers.context.Done():
+			err = gaveUp(ErrClosed, nil, false)
+		case <-w.timer.C:
+			err = w.addStream(ctx)
+		case <-w.served:
+			err = w.addStream(ctx)
+		case news := <-w.news:
+			switch {
+			case !slices.Contains(w.streams, news.from):
+			case news.err != nil:
+				err = w.streamFailed(ctx, news.from, errorOf(news.err))
+			case !w.deliver(news):
+				return nil
+			}
+		}
+	}
+}
+
+// addStream opens the first stream, or a further one because none is served.
+func (w *watch) addStream(ctx context.Context) error {
+	all := &w.client.servers
+	var pending []*server
+	for _, s := range w.streams {
+		pending = append(pending, s.to)
+	}
+	if w.served = nil; len(w.streams) > 0 {
+		w.served = all.nextService()
+	}
+	for _, s := range w.streams {
+		if via := s.via.Load(); via != nil {
+			via.suspect(s.heardAt)
+		}
+	}
+	if len(w.streams) > 0 || w.search != nil {
+		w.timer.Reset(max(streamWait, w.pauses.next(watchBackoff)))
+	} else {
+		w.timer.Reset(watchSilenceMax)
+	}
+	if w.search != nil {
+		asked, isForgotten := w.search.next(all.candidates(), pending, w.mayReadAgain)
+		if isForgotten {
+			return w.search.refusal
+		}
+		if asked != nil {
+			w.open(ctx, asked)
+		}
+		return nil
+	}
+	chosen, err := all.next(append(pending, w.failed)...)
+	if err != nil {
+		return gaveUp(err, nil, false)
+	}
+	if w.makeRoomAt(chosen) {
+		w.open(ctx, chosen)
+	}
+	return nil
+}
+
+// makeRoomAt reports whether another stream at a server could do better than those that are open there. It could if the
+// server's link has served something else meanwhile. Those streams are then closed, except for the watch's first one.
+func (w *watch) makeRoomAt(chosen *server) bool {
+	if slices.ContainsFunc(w.streams, func(s *watchStream) bool {
+		return s.to == chosen && !chosen.link().hasServedSince(s.heardAt)
+	}) {
+		return false
+	}
+	w.closeIf(func(s *watchStream) bool { return s.to == chosen && s != w.streams[0] })
+	return true
+}
+
+func (w *watch) closeIf(isUnwanted func(*watchStream) bool) {
+	var kept []*watchStream
+	for _, s := range w.streams {
+		if isUnwanted(s) {
+			s.end()
+		} else {
+			kept = append(kept, s)
+		}
+	}
+	w.streams = kept
+}
+
+// streamFailed plans the next stream, or returns the error that ends the watch. No refusal of one server ends a watch
+// that is still open at another.
+func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error) error {
+	isServed := slices.ContainsFunc(w.streams, func(other *watchStream) bool { return other != s && other.isServed() })
+	w.closeIf(func(other *watchStream) bool { return other == s })
+	w.client.servers.handleClusterRefusal(s.to, failure)
+	if isServed || ctx.Err() != nil {
+		return nil
+	}
+	w.failed, w.failure = s.to, failure
+	if w.search == nil && failure.Reason == protocol.Forgotten {
+		w.search = &changeSearch{begun: time.Now()}
+	}
+	if w.search != nil {
+		w.search.note(s.to, failure, s.to.isUsable())
+	} else if failure.permanent() && len(w.streams) == 0 && !w.bootstrap.pause(ctx, failure) {
+		return failure
+	}
+	wait := retryPause
+	if failure.Reason != protocol.Forgotten {
+		wait = w.pauses.next(watchBackoff)
+	}
+	if via := s.via.Load(); via != nil && failure.blamesLink() {
+		if wait > tickInterval { // A long pause ends when the cluster is seen to serve.
+			w.served = w.client.servers.nextService()
+		}
+		via.suspect(time.Now())
+	}
+	w.timer.Reset(max(wait, failure.retryDelay))
+	return nil
+}
+
+// deliver yields the changes that no other stream has had yet. It returns false when the caller stops.
+func (w *watch) deliver(news watchNews) bool {
+	s, response := news.from, news.response
+	after := w.request.GetAfter()
+	for _, event := range response.GetEvents() {
+		isRepeated := s.revision < after && event.GetItem().GetRevision() <= after
+		if !isRepeated && !w.yield(Event{itemOf(event.GetItem()), event.GetDeleted(), event.GetMore()}, nil) {
+			return false
+		}
+	}
+	s.revision = max(s.revision, response.GetRevision())
+	if s.revision > after { // This server has the changes that follow, and does not just wait for them.
+		w.request.After, w.search = new(s.revision), nil
+	}
+	w.request.Cluster = cmp.Or(response.GetCluster(), w.request.GetCluster())
+	if s.heardAt = time.Now(); !news.isProof {
+		return true
+	}
+	if s.servedFrom.IsZero() {
+		s.servedFrom = s.heardAt
+	}
+	if len(w.streams) > 1 && (s == w.streams[0] || time.Since(s.servedFrom) >= homeAdvantage) {
+		w.closeIf(func(other *watchStream) bool { return other != s })
+	}
+	w.served, w.search, w.failed, w.failure, w.pauses = nil, nil, nil, nil, backoff{}
+	w.timer.Reset(watchSilenceMax)
+	return true
+}

@@ -1,0 +1,160 @@
+package client
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// A watchStream is a watch at one server. Its own goroutine receives the responses, and hands them to the watch.
+type watchStream struct {
+	to   *server
+	via  atomic.Pointer[link] // nil until its route is chosen
+	end  context.CancelFunc
+	news chan<- watchNews
+
+	// These belong to the watch's goroutine.
+	revision   uint64    // up to which it has sent all changes
+	heardAt    time.Time // when it was opened, or has last had news
+	servedFrom time.Time // when it has first had proof; zero: never
+}
+
+// watchNews is a response of a stream, or its end.
+type watchNews struct {
+	from     *watchStream
+	response *api.WatchResponse // nil for a status that stands in for a heartbeat
+	// isProof says that the server serves the stream. The first response proves nothing unless it has changes, since a
+	// server that has just been cut off sends it too.
+	isProof bool
+	err     error
+}
+
+func (s *watchStream) isServed() bool {
+	return !s.servedFrom.IsZero() && time.Since(s.heardAt) < watchSilenceMax
+}
+
+// open adds a stream at a server. Only a search lets other members forward it, since any member can serve a watch.
+func (w *watch) open(ctx context.Context, to *server) {
+	ctx, cancel := context.WithCancel(ctx)
+	s := &watchStream{to: to, end: cancel, news: w.news, revision: w.request.GetAfter(), heardAt: time.Now()}
+	w.streams = append(w.streams, s)
+	request, mayForward := proto.CloneOf(w.request), w.search != nil
+	request.Heartbeats = true
+	w.receivers.Go(func() {
+		over := to.direct()
+		if mayForward {
+			over = to.route(ctx)
+		}
+		s.via.Store(over.via)
+		s.report(ctx, watchNews{err: s.receive(ctx, over, request, &w.receivers)})
+	})
+}
+
+// report waits until the watch takes some news, and returns false if the stream ends first.
+func (s *watchStream) report(ctx context.Context, news watchNews) bool {
+	news.from = s
+	select {
+	case s.news <- news:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// receive reports the responses, and returns why the stream has ended.
+func (s *watchStream) receive(ctx context.Context, over route, request *api.WatchRequest, tasks *sync.WaitGroup) error {
+	stream, err := api.NewKeyValueClient(over.via).Watch(over.address(ctx), request)
+	if err != nil {
+		return err
+	}
+	var hasChanges atomic.Bool
+	for isFirst := true; ; isFirst = false {
+		response, err := stream.Recv()
+		if err == nil && isFirst {
+			err = over.checkFirstResponse(ctx, request, response)
+		}
+		if err != nil {
+			return err
+		}
+		s.to.servers.confirmCluster(response.GetCluster())
+		if checksum := response.GetMembersChecksum(); isFirst || checksum != 0 {
+			s.to.servers.noteHeartbeat(checksum)
+			over.via.server.learnMembers(response.GetCluster())
+		}
+		hasChanges.Store(len(response.GetEvents()) > 0)
+		if !s.report(ctx, watchNews{response: response, isProof: !isFirst || len(response.GetEvents()) > 0}) {
+			return ctx.Err()
+		}
+		if isFirst && !response.GetHeartbeats() {
+			tasks.Go(func() { s.pollStatus(ctx, over, &hasChanges) })
+		}
+	}
+}
+
+// checkFirstResponse returns an error if a server of another cluster has accepted the watch. It adds the cluster to the
+// response of a server that has not named it.
+func (r route) checkFirstResponse(ctx context.Context, request *api.WatchRequest, response *api.WatchResponse) error {
+	if response.GetCluster() == 0 {
+		status, err := r.identify(ctx)
+		if old := oldServerOf(status); old != nil {
+			response.Cluster, err = old.cluster, old.checkWatch(request)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if request.GetCluster() == 0 { // Any cluster would have served it.
+		if refusal := r.to.acceptCluster(ctx, response.GetCluster()); refusal != nil {
+			return refusal
+		}
+	}
+	return nil
+}
+
+// pollStatus stands in for the heartbeats of a server before 0.11.0, while the stream has no changes.
+func (s *watchStream) pollStatus(ctx context.Context, over route, hasChanges *atomic.Bool) {
+	for {
+		if !hasChanges.Swap(false) && over.pollStatus(ctx) {
+			s.report(ctx, watchNews{isProof: true})
+		}
+		if pause(ctx, protocol.WatchHeartbeat) != nil {
+			return
+		}
+	}
+}
+
+// statusPolls lets the watches on one link share a status.
+type statusPolls struct {
+	turn   chan struct{} // holds an element while a watch has its turn, and guards the other fields
+	at     time.Time
+	isGood bool
+}
+
+func newStatusPolls() statusPolls { return statusPolls{turn: make(chan struct{}, 1)} }
+
+// pollStatus reports whether the route's server has a leader.
+func (r route) pollStatus(ctx context.Context) bool {
+	if !r.isDirect() {
+		return r.via.isGoodNews(r.probe(ctx))
+	}
+	polls := &r.via.polls
+	select {
+	case polls.turn <- struct{}{}:
+	case <-ctx.Done():
+		return false
+	}
+	defer func() { <-polls.turn }()
+	if time.Since(polls.at) >= protocol.WatchHeartbeat*3/4 {
+		askedAt := time.Now()
+		if isGood := r.via.isGoodNews(r.probe(ctx)); ctx.Err() == nil {
+			polls.at, polls.isGood = askedAt, isGood
+		}
+	}
+	return polls.isGood && ctx.Err() == nil
+}
