@@ -137,7 +137,7 @@ func (s *servers) leaderFound(leader *server, searching bool) {
 // named the leader.
 func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bool, failure *Error) {
 	if failure.blamesLink() {
-		asked.link().suspect(time.Now())
+		asked.suspect(time.Now())
 	}
 	s.mutex.Lock()
 	s.search.failed = asked

@@ -101,7 +101,7 @@ func (s *server) learnMembers(cluster uint64) {
 	isListed := s.servers.members.byCluster[cluster] != nil
 	s.servers.mutex.Unlock()
 	if cluster != 0 && !isListed {
-		s.servers.start(func() { _, _ = s.direct().probe(s.servers.context) }) // The next heartbeat asks again.
+		s.servers.start(func() { s.direct().pollStatus(s.servers.context) }) // The next heartbeat asks again.
 	}
 }
 
@@ -139,7 +139,7 @@ func (s *server) askForMembers() bool {
 	over, askedAt := s.direct(), time.Now()
 	status, err := over.probe(s.servers.context)
 	if !over.via.isGoodNews(status, err) {
-		over.via.suspect(askedAt)
+		s.suspect(askedAt)
 	}
 	return err == nil || errorOf(err).Reason != protocol.NotAllowed
 }

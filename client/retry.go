@@ -90,7 +90,7 @@ func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*a
 			return nil, last
 		}
 		if last.blamesLink() {
-			s.link().suspect(time.Now())
+			s.suspect(time.Now())
 		}
 		if pause(ctx, max(last.retryDelay, pauses.next(requestBackoff))) != nil {
 			return nil, gaveUp(outcome.Cause(ctx), last, false)

@@ -27,7 +27,7 @@ type stall struct {
 type stallFacts struct {
 	lasted               time.Duration
 	isSilent, isRefusing bool // its link
-	isReplaced           bool // its link, by one that has served
+	isReplaced           bool // its link, by one that has served during the stall
 	otherHasLeader       bool // A server at another address has just said so.
 	// othersAreServed says that a balancer leads each stream of the link to a server of its own, and that another
 	// stream was served during the stall. The caller's server may also just be slow, so it gets some time.
@@ -59,20 +59,18 @@ func (s *server) noteStreamGivenUp(after time.Duration) {
 // awaitBetterWay returns why the caller should make another attempt, or nil if the context ends first.
 func (s stall) awaitBetterWay(ctx context.Context) *Error {
 	to, via := s.over.to, s.over.via
+	reads := via.socket.Load().reads.Load()
 	for pauses := (backoff{}); ctx.Err() == nil; {
 		served, next := to.servers.nextService(), time.After(pauses.next(statusBackoff))
 		if time.Since(s.since) >= lateTime {
-			via.suspect(s.since)
+			via.server.suspect(s.since)
 		}
 		leader, otherHasLeader := s.askAnother(ctx)
 		if s.needsLeader && leader != "" {
 			return &Error{Message: to.address + " does not answer, and another server leads", code: codes.Unavailable, leader: leader}
 		}
-		facts := stallFacts{
-			lasted: time.Since(s.since), isSilent: via.isSilent(), isRefusing: via.verdict.Load() == refusing,
-			isReplaced: via.isReplaced(), otherHasLeader: otherHasLeader, streamPatience: via.server.streamPatience(),
-			othersAreServed: via.socket.Load().isBalanced.Load() && via.server.link().hasServedSince(s.since),
-		}
+		facts := s.facts(reads)
+		facts.otherHasLeader = otherHasLeader
 		if facts.hasBetterWay() {
 			if facts.othersAreServed {
 				via.server.noteStreamGivenUp(facts.streamPatience)
@@ -86,6 +84,19 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 		}
 	}
 	return nil
+}
+
+// facts takes how often the link had been read when the stall was noticed.
+func (s stall) facts(reads uint64) stallFacts {
+	via, lasted := s.over.via, time.Since(s.since)
+	used, hasServed := via.socket.Load(), via.server.link().hasServedSince(s.since)
+	// Only the present link is examined, so the silence of a replaced link is judged here.
+	own := linkFacts{asked: lasted, isHeard: used.reads.Load() != reads, unansweredSize: used.unanswered.Load()}
+	return stallFacts{
+		lasted: lasted, isSilent: via.isSilent() || via.isReplaced() && own.isSilent(),
+		isRefusing: via.verdict.Load() == refusing, isReplaced: via.isReplaced() && hasServed,
+		othersAreServed: used.isBalanced.Load() && hasServed, streamPatience: via.server.streamPatience(),
+	}
 }
 
 // askAnother asks a server at another address for the leader. It returns the leader's address, unless that is still the

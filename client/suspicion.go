@@ -68,10 +68,9 @@ func (e *Error) blamesLink() bool {
 	return false
 }
 
-// suspect has the link examined, because a caller has not been served since some time. It does not wait.
-func (l *link) suspect(since time.Time) {
-	s := l.server
-	if l.isReplaced() || !l.isOpen() { // gRPC dials a link that is broken by itself.
+// suspect has the server's present link examined, because a caller has not been served since some time. It does not wait.
+func (s *server) suspect(since time.Time) {
+	if !s.link().isOpen() { // gRPC dials a link that is broken by itself.
 		return
 	}
 	s.suspectedAt.Store(new(time.Now()))

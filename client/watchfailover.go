@@ -57,7 +57,7 @@ func (w *watch) follow(ctx context.Context) error {
 	defer w.timer.Stop()
 	for err := w.addStream(ctx); ; {
 		if ctx.Err() != nil {
-			return gaveUp(outcome.Cause(ctx), w.failure, false)
+			return gaveUp(outcome.Cause(ctx), cmp.Or(w.failure, &Error{Message: ctx.Err().Error()}), false)
 		}
 		if err != nil {
 			return err
@@ -94,7 +94,7 @@ func (w *watch) addStream(ctx context.Context) error {
 	}
 	for _, s := range w.streams {
 		if via := s.via.Load(); via != nil {
-			via.suspect(s.heardAt)
+			via.server.suspect(s.heardAt)
 		}
 	}
 	if len(w.streams) > 0 || w.search != nil {
@@ -123,10 +123,12 @@ func (w *watch) addStream(ctx context.Context) error {
 }
 
 // makeRoomAt reports whether another stream at a server could do better than those that are open there. It could if the
-// server's link has served something else meanwhile. Those streams are then closed, except for the watch's first one.
+// server has a new link, or if its link has served something else meanwhile. Those streams are then closed, except for
+// the watch's first one.
 func (w *watch) makeRoomAt(chosen *server) bool {
 	if slices.ContainsFunc(w.streams, func(s *watchStream) bool {
-		return s.to == chosen && !chosen.link().hasServedSince(s.heardAt)
+		via := s.via.Load()
+		return s.to == chosen && (via == nil || !via.isReplaced() && !via.hasServedSince(s.heardAt))
 	}) {
 		return false
 	}
@@ -172,7 +174,7 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 		if wait > tickInterval { // A long pause ends when the cluster is seen to serve.
 			w.served = w.client.servers.nextService()
 		}
-		via.suspect(time.Now())
+		via.server.suspect(time.Now())
 	}
 	w.timer.Reset(max(wait, failure.retryDelay))
 	return nil

@@ -212,6 +212,27 @@ func TestAHolderOpensNoConnectionForALateRenewalAndReplacesADeadOneInTime(t *tes
 	})
 }
 
+func TestAWaiterLeavesADeadConnectionThatAWatchHasAlreadyReplaced(t *testing.T) {
+	fixtures.WithCluster(t, 1, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		one, other := clientOfMembers(c), c.NewClient()
+		follow(c, one)
+		for range 5 {
+			held, err := other.Lock(c.Ctx, "lock", nil, time.Hour)
+			expect.Success(c, err)
+			time.AfterFunc(2200*time.Millisecond, func() {
+				c.Network.Silence(memhosts.Host(1), fleetHost)
+				_ = held.Unlock(c.Ctx) // The waiter shows whether that has worked.
+			})
+			var next *client.Lock
+			// The dead stream keeps its turn for a second.
+			expectWithin(c, (2200+3500)*time.Millisecond, func() { next, err = one.Lock(c.Ctx, "lock", nil, time.Hour) })
+			expect.Success(c, err)
+			expect.Success(c, next.Unlock(c.Ctx))
+		}
+		time.Sleep(90 * time.Second) // The server closes the dead connections.
+	})
+}
+
 func TestAPauseOfAllServersCostsNoLockNoConnectionAndAtMostTwoDials(t *testing.T) {
 	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		one, writer := clientOfMembers(c), c.NewClient()
