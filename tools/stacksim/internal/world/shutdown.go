@@ -16,9 +16,20 @@ import (
 // some.
 const lingerTime = time.Minute
 
+// silentConnectionTime is how long a waiter whose machine is gone keeps its place (docs/reference/limits.md#clients).
+const silentConnectionTime = 150 * time.Second
+
+func (m *Machine) hasWaiters() bool {
+	return m.Process != nil && memcluster.InUse(m.Process.Service)["queues for locks"] > 0
+}
+
 // CheckIdle checks a healthy cluster whose clients have ended.
 func (w *World) CheckIdle() {
+	closedAt := time.Now().Add(silentConnectionTime)
 	for _, m := range w.Members() {
+		for m.hasWaiters() && time.Now().Before(closedAt) {
+			time.Sleep(time.Second)
+		}
 		w.Await(result.NoLeak, m.Name+" to count no requests", func() error {
 			if _, err := m.Metrics(); err != nil {
 				return err
