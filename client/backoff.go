@@ -18,11 +18,14 @@ type backoffRule struct {
 
 var (
 	// requestBackoff grows slowly, because a caller waits for the end of an election.
-	requestBackoff = backoffRule{least: retryPause, most: 500 * time.Millisecond, share: 8}
+	requestBackoff = backoffRule{least: retryPause, most: 500 * time.Millisecond, share: 4}
 	// watchBackoff grows faster, because a whole fleet watches. A watch still resumes within seconds of any outage.
 	watchBackoff = backoffRule{least: retryPause, most: 1500 * time.Millisecond, share: 2}
-	// statusBackoff is for the status requests that a client makes by itself while something is wrong.
-	statusBackoff = backoffRule{least: 100 * time.Millisecond, most: 2 * time.Second, share: 3}
+	// leaderBackoff is for asking who leads, while a request has no answer.
+	leaderBackoff = backoffRule{least: 100 * time.Millisecond, most: 2 * time.Second, share: 3}
+	// examinationBackoff follows a refusal. It is long, since all clients get those while the servers need their CPUs
+	// for an election.
+	examinationBackoff = backoffRule{least: 750 * time.Millisecond, most: 3 * time.Second, share: 1}
 	// membersBackoff is for a list of members that no server confirms.
 	membersBackoff = backoffRule{least: time.Second, most: followInterval, share: 2}
 	// unneededDialBackoff is for the address of a member that can't be reached, while the client does without it.

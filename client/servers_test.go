@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 	"time"
@@ -35,12 +36,15 @@ func TestOnlyAnotherServerOfTheSameClusterCanNameANewLeader(t *testing.T) {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
 			f.start("a").leader, f.start("b").leader = c.leader, c.leader
 			client := f.clientWith(&c.config)
-			silent := stall{over: f.serverOf(client, "a").direct(), since: time.Now()}
-			if got, _ := silent.askAnother(f.ctx); got != c.want {
+			silent := stall{over: f.serverOf(client, "a").direct(), since: time.Now(), needsLeader: true}
+			leaderAfter := func(wait time.Duration) string {
+				return cmp.Or(silent.awaitBetterWay(f.withTimeout(wait)), &Error{}).leader
+			}
+			if got := leaderAfter(time.Millisecond); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			client.Close()
-			if got, _ := silent.askAnother(f.ctx); got != "" {
+			if got := leaderAfter(time.Second); got != "" {
 				t.Errorf("a closed client got %q", got)
 			}
 		})

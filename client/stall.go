@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -58,32 +59,39 @@ func (s *server) noteStreamGivenUp(after time.Duration) {
 
 // awaitBetterWay returns why the caller should make another attempt, or nil if the context ends first.
 func (s stall) awaitBetterWay(ctx context.Context) *Error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	to, via := s.over.to, s.over.via
-	reads := via.socket.Load().reads.Load()
-	for pauses := (backoff{}); ctx.Err() == nil; {
-		served, next := to.servers.nextService(), time.After(pauses.next(statusBackoff))
-		if time.Since(s.since) >= lateTime {
-			via.server.suspect(s.since)
+	reads, others := via.socket.Load().reads.Load(), leaderInquiry{answers: make(chan leaderAnswer)}
+	next := time.NewTimer(0)
+	defer next.Stop()
+	for pauses := (backoff{}); ; {
+		var answer leaderAnswer
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-to.servers.nextService():
+		case answer = <-others.answers:
+			others.pending = slices.DeleteFunc(others.pending, func(asked *server) bool { return asked == answer.from })
+		case <-next.C:
+			next.Reset(pauses.next(leaderBackoff))
+			others.ask(ctx, s)
+			if time.Since(s.since) >= lateTime {
+				via.server.suspect(s.since)
+			}
 		}
-		leader, otherHasLeader := s.askAnother(ctx)
-		if s.needsLeader && leader != "" {
-			return &Error{Message: to.address + " does not answer, and another server leads", code: codes.Unavailable, leader: leader}
+		if s.needsLeader && answer.newLeader != "" {
+			message := to.address + " does not answer, and another server leads"
+			return &Error{Message: message, code: codes.Unavailable, leader: answer.newLeader}
 		}
 		facts := s.facts(reads)
-		facts.otherHasLeader = otherHasLeader
-		if facts.hasBetterWay() {
+		if facts.otherHasLeader = answer.hasLeader; facts.hasBetterWay() {
 			if facts.othersAreServed {
 				via.server.noteStreamGivenUp(facts.streamPatience)
 			}
 			return &Error{Message: to.address + " does not answer", code: codes.Unavailable}
 		}
-		select {
-		case <-ctx.Done():
-		case <-served:
-		case <-next:
-		}
 	}
-	return nil
 }
 
 // facts takes how often the link had been read when the stall was noticed.
@@ -99,26 +107,47 @@ func (s stall) facts(reads uint64) stallFacts {
 	}
 }
 
-// askAnother asks a server at another address for the leader. It returns the leader's address, unless that is still the
-// server that does not answer. The time for the answer grows with the stall, so that a distant server is heard too.
-func (s stall) askAnother(ctx context.Context) (newLeader string, hasLeader bool) {
-	silent := s.over.to
-	other, err := silent.servers.next(silent)
-	if err != nil || other == silent {
-		return "", false
+// A leaderInquiry asks the servers at other addresses who leads. Each has one question at a time, so that no questions
+// pile up at servers that are paused.
+type leaderInquiry struct {
+	pending []*server
+	answers chan leaderAnswer
+}
+
+type leaderAnswer struct {
+	from      *server
+	hasLeader bool
+	newLeader string // its address, unless that is still the server that does not answer
+}
+
+// ask asks the next server in the background.
+func (l *leaderInquiry) ask(ctx context.Context, about stall) {
+	all, avoided := about.over.to.servers, append(slices.Clip(l.pending), about.over.to)
+	other, err := all.next(avoided...)
+	if err != nil || slices.Contains(avoided, other) {
+		return
 	}
-	ctx, cancel := context.WithTimeout(untraced(ctx), min(max(tickInterval, time.Since(s.since)/4), requestTimeout))
+	l.pending = append(l.pending, other)
+	all.start(func() {
+		select {
+		case l.answers <- about.askForLeader(ctx, other):
+		case <-ctx.Done():
+		}
+	})
+}
+
+func (s stall) askForLeader(ctx context.Context, other *server) leaderAnswer {
+	ctx, cancel := context.WithTimeout(untraced(ctx), requestTimeout)
 	defer cancel()
-	status, err := other.direct().status(ctx, &api.StatusRequest{})
-	if err != nil || !silent.servers.hasLeader(status) {
-		return "", false
-	}
+	status, _ := other.direct().status(ctx, &api.StatusRequest{}) // Without a status there is no leader.
+	answer := leaderAnswer{from: other, hasLeader: other.servers.hasLeader(status)}
 	for _, m := range status.GetMembers() {
-		if m.GetId() == status.GetLeader() && m.GetId() != s.id && m.GetClientAddress() != silent.address {
-			return m.GetClientAddress(), true
+		isNew := m.GetId() != s.id && m.GetClientAddress() != s.over.to.address
+		if answer.hasLeader && m.GetId() == status.GetLeader() && isNew {
+			answer.newLeader = m.GetClientAddress()
 		}
 	}
-	return "", true
+	return answer
 }
 
 // endOnBetterWay calls end if the wait for one response outlasts its due time, and something proves better. The caller

@@ -99,15 +99,19 @@ func (f linkFacts) isSilent() bool {
 	return !f.isHeard && !f.hasRefused && f.asked >= lateTime+clientconn.SendingTime(f.unansweredSize)
 }
 
-// needsSpare reports whether another connection to the same address could do better.
+// hasUseForSpares reports whether another connection to the same address could do better. At a member's own address,
+// it could not once the server answers.
+func (f linkFacts) hasUseForSpares() bool {
+	return f.isSuspected && (!f.isMember || !f.isHeard && !f.hasRefused)
+}
+
+// needsSpare reports whether it is time for such a connection.
 func (f linkFacts) needsSpare() bool {
-	switch {
-	case !f.isSuspected || f.useless < uselessTime:
-		return false
-	case f.isHeard || f.hasRefused:
-		return !f.isMember && f.asked >= headStart
+	due := headStart
+	if !f.isHeard && !f.hasRefused {
+		due += clientconn.SendingTime(f.unansweredSize)
 	}
-	return f.asked >= headStart+clientconn.SendingTime(f.unansweredSize)
+	return f.hasUseForSpares() && f.useless >= uselessTime && f.asked >= due
 }
 
 // sparePacing spaces out spare links. The zero value allows one at once.
@@ -204,8 +208,8 @@ func (e *examination) look(ctx context.Context) bool {
 	if facts.needsSpare() && e.pacing.isDue() {
 		e.addSpare(ctx, facts.isMember)
 	}
-	if !facts.isSuspected {
-		e.keepSpares(0)
+	if !facts.hasUseForSpares() {
+		e.keepSpares(0) // A server skips the handshakes that have not begun yet.
 	}
 	// The question on a silent link stays, since its answer shows when the link works again.
 	return e.link.isOpen() && (facts.isSuspected || e.link.isSilent())
@@ -277,7 +281,7 @@ func (e *examination) ask(ctx context.Context, l *link) {
 	var pauses backoff
 	for l.GetState() != connectivity.Shutdown {
 		serves := l.serves(ctx)
-		if !report(linkAnswer{l, serves, !serves}) || pause(ctx, pauses.next(statusBackoff)) != nil ||
+		if !report(linkAnswer{l, serves, !serves}) || pause(ctx, pauses.next(examinationBackoff)) != nil ||
 			!report(linkAnswer{link: l}) {
 			return
 		}

@@ -120,8 +120,8 @@ func TestASearchWithoutALeaderSlowsDownAndBeginsQuicklyNextTime(t *testing.T) {
 			c.Get(f.withTimeout(time.Second), "key", Linearizable)
 			early := len(f.received())
 			c.Get(f.withTimeout(19*time.Second), "key", Linearizable)
-			if late := len(f.received()); early < 25 || early > 45 || late < 40 || late > 75 {
-				t.Errorf("round %d: got %d attempts in a second and %d in 19 more, want about 33 and 55", round, early, late)
+			if late := len(f.received()); early < 17 || early > 28 || late < 40 || late > 60 {
+				t.Errorf("round %d: got %d attempts in a second and %d in 19 more, want about 22 and 48", round, early, late)
 			}
 			time.Sleep(10 * time.Second)
 		}

@@ -204,7 +204,10 @@ func (w *watch) deliver(news watchNews) bool {
 	if len(w.streams) > 1 && (s == w.streams[0] || time.Since(s.servedFrom) >= homeAdvantage) {
 		w.closeIf(func(other *watchStream) bool { return other != s })
 	}
-	w.served, w.search, w.failed, w.failure, w.pauses = nil, nil, nil, nil, backoff{}
+	if response != nil || time.Since(s.servedFrom) >= watchSilenceMax { // One status may be that of a server that lags.
+		w.search = nil
+	}
+	w.served, w.failed, w.failure, w.pauses = nil, nil, nil, backoff{}
 	w.timer.Reset(watchSilenceMax)
 	return true
 }
