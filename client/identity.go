@@ -27,6 +27,7 @@ type identity struct {
 	at      time.Time
 	// isHidden says that a proxy refuses the status. The server still refuses requests for other clusters.
 	isHidden bool
+	isOld    bool // The server runs 0.6.0.
 }
 
 const (
@@ -137,14 +138,17 @@ func (r route) status(ctx context.Context, request *api.StatusRequest) (*api.Sta
 	if !r.isDirect() || r.via.socket.Load() != asked {
 		return answer, err
 	}
-	named := &identity{cluster: answer.GetCluster(), id: answer.GetId(), at: time.Now(), isHidden: answer == nil}
+	named := &identity{
+		cluster: answer.GetCluster(), id: answer.GetId(), at: time.Now(), isHidden: answer == nil,
+		isOld: oldServerOf(answer) != nil,
+	}
 	if err != nil {
 		if named.cluster, named.isHidden = errorOf(err).cluster, false; named.cluster == 0 {
 			return nil, err // Only a refusal by the access rules names the cluster.
 		}
 	}
 	if earlier := asked.identity.Swap(named); earlier != nil && earlier.id != 0 && named.id != 0 && earlier.id != named.id {
-		asked.isBalanced.Store(true)
+		r.to.isBalanced.Store(true)
 	}
 	if r.via.hasNamedOwnCluster() {
 		r.via.resetRedials()

@@ -50,8 +50,6 @@ type socket struct {
 	isClosed   atomic.Bool
 
 	identity atomic.Pointer[identity] // nil until a status has told it
-	// isBalanced says that several servers have answered: a balancer leads each stream to a server of its own.
-	isBalanced atomic.Bool
 }
 
 // Read implements [net.Conn].

@@ -169,7 +169,7 @@ const waitHeartbeat = time.Second
 func (w *lockWaiter) receive(ctx context.Context) error {
 	defer time.AfterFunc(slowRequestTimeout, w.end).Stop()
 	silence := stall{over: w.over, needsLeader: true}
-	if named := w.leader.link().socket.Load().identity.Load(); named != nil {
+	if named := w.leader.link().socket.Load().identity.Load(); named != nil && !w.leader.isBalanced.Load() {
 		silence.id = named.id
 	}
 	defer silence.endOnBetterWay(ctx, waitHeartbeat, w.end)()

@@ -110,7 +110,9 @@ func (c *call) await(ctx context.Context) (*api.Answer, error) {
 	select {
 	case <-c.done:
 		if c.failure == nil {
-			return c.answer, errorIn(c.answer)
+			err := errorIn(c.answer)
+			p.leaveIfRefused(err)
+			return c.answer, err
 		}
 	case <-ctx.Done():
 		c.failure = &Error{Message: p.server.address + " has not answered yet", Unknown: p.cancel(c), code: codes.DeadlineExceeded}
@@ -247,7 +249,7 @@ func (p *pipeline) serve(ctx context.Context, over route) *Error {
 	defer cancel()
 	stream, err := api.NewKeyValueClient(over.via).Pipeline(over.address(ctx), grpc.ForceCodecV2(codec{}))
 	var own *api.StatusResponse
-	if err == nil {
+	if err == nil && over.needsIdentifying() {
 		own, err = over.identify(ctx)
 	}
 	if err != nil && errorOf(err).Reason == protocol.NotAllowed {
@@ -262,7 +264,7 @@ func (p *pipeline) serve(ctx context.Context, over route) *Error {
 	p.server.servers.noteRoute(over)
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
-		p.end(p.receive(ctx, stream))
+		p.end(p.receive(ctx, stream, over.via.server))
 	})
 	for {
 		select {
@@ -348,7 +350,7 @@ func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 }
 
 // receive hands answers to the callers until the stream ends.
-func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClient) error {
+func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClient, via *server) error {
 	for {
 		response, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -368,6 +370,9 @@ func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClie
 			case c.unnamed && refusal != nil:
 				p.fail(answer.GetNumber(), c, refusal)
 			default:
+				if c.cluster != 0 && answer.GetError() == nil && p.ticks-c.queuedAt <= suspectAfterTicks {
+					via.noteQuickChange()
+				}
 				delete(p.waiting, answer.GetNumber())
 				c.answer = answer
 				close(c.done)

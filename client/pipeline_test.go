@@ -295,7 +295,7 @@ func TestEveryCallEndsWhileManyGoroutinesUseAPipeline(t *testing.T) {
 	var calls []*call
 	concurrently(
 		func() { calls = append(calls, queueGet(p, "key")) }, func() { p.cancel(cancelled) }, func() { p.next() },
-		func() { p.tick() }, func() { p.giveUp(&Error{leader: "b"}) }, func() { p.receive(t.Context(), &answeringStream{}) },
+		func() { p.tick() }, func() { p.giveUp(&Error{leader: "b"}) }, func() { p.receive(t.Context(), &answeringStream{}, p.server) },
 	)
 	concurrently(func() { p.end(errNoAnswer) }, func() { p.tick() })
 	if i := slices.IndexFunc(calls, func(c *call) bool { return c.failure == nil && c.answer == nil }); i >= 0 {

@@ -56,16 +56,17 @@ type server struct {
 	allowForwarding atomic.Bool // other members may forward requests that can't reach it
 	isLent          atomic.Bool // a caller has its connection
 	isNeeded        atomic.Bool // a request has wanted it since its last dial
-	isExamined      atomic.Bool
-	suspectedAt     atomic.Pointer[time.Time]
+	// isBalanced says that several servers have answered on one socket: see streambalancer.go.
+	isBalanced     atomic.Bool
+	streamsGivenUp atomic.Int32
+	isExamined     atomic.Bool
+	suspectedAt    atomic.Pointer[time.Time]
 
 	// The mutex of [servers] guards these.
 	introduction   chan struct{} // nil unless [server.introduce] is at work
-	lastPatience   time.Duration // see [server.streamPatience]
-	gaveUpStreamAt time.Time
-	isMember       bool   // by the last list, or since it was named as the leader
-	outsideCluster bool   // it has answered that it does not belong to the client's cluster
-	otherCluster   uint64 // the cluster that it named then; 0: none
+	isMember       bool          // by the last list, or since it was named as the leader
+	outsideCluster bool          // it has answered that it does not belong to the client's cluster
+	otherCluster   uint64        // the cluster that it named then; 0: none
 
 	mutex    sync.Mutex
 	pipeline *pipeline // nil: none is open

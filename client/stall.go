@@ -43,20 +43,6 @@ func (f stallFacts) hasBetterWay() bool {
 		f.othersAreServed && f.lasted >= f.streamPatience
 }
 
-// streamPatience returns how long a stream behind such a balancer may stall. The time doubles with each stream that is
-// given up, and halves with each minute without one.
-func (s *server) streamPatience() time.Duration {
-	s.servers.mutex.Lock()
-	defer s.servers.mutex.Unlock()
-	return max(uselessTime, s.lastPatience>>uint(time.Since(s.gaveUpStreamAt)/time.Minute))
-}
-
-func (s *server) noteStreamGivenUp(after time.Duration) {
-	s.servers.mutex.Lock()
-	defer s.servers.mutex.Unlock()
-	s.lastPatience, s.gaveUpStreamAt = min(2*after, slowRequestTimeout), time.Now()
-}
-
 // awaitBetterWay returns why the caller should make another attempt, or nil if the context ends first.
 func (s stall) awaitBetterWay(ctx context.Context) *Error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -87,7 +73,7 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 		facts := s.facts(reads)
 		if facts.otherHasLeader = answer.hasLeader; facts.hasBetterWay() {
 			if facts.othersAreServed {
-				via.server.noteStreamGivenUp(facts.streamPatience)
+				via.server.streamsGivenUp.Add(1)
 			}
 			return &Error{Message: to.address + " does not answer", code: codes.Unavailable}
 		}
@@ -103,7 +89,8 @@ func (s stall) facts(reads uint64) stallFacts {
 	return stallFacts{
 		lasted: lasted, isSilent: via.isSilent() || via.isReplaced() && own.isSilent(),
 		isRefusing: via.verdict.Load() == refusing, isReplaced: via.isReplaced() && hasServed,
-		othersAreServed: used.isBalanced.Load() && hasServed, streamPatience: via.server.streamPatience(),
+		othersAreServed: via.server.isBalanced.Load() && hasServed,
+		streamPatience:  streamPatience(via.server.streamsGivenUp.Load()),
 	}
 }
 

@@ -29,6 +29,10 @@ const (
 	// uselessTime is for how long callers must not have been served until a spare link is dialled. A lock of ten seconds
 	// then leaves time for three spare links.
 	uselessTime = 1500 * time.Millisecond
+	// While no other server answers either, the cluster has probably paused, and a handshake from each client would
+	// delay its recovery. So the first spare link then waits this long after the question, and a random part of the
+	// spread. That still saves a lock of ten seconds if a firewall has forgotten all connections.
+	commonSilenceTime, commonSilenceSpread = 2200 * time.Millisecond, 600 * time.Millisecond
 	// headStart is how long the present link has the question to itself, at least.
 	headStart = 200 * time.Millisecond
 	// suspicionTime is how long a suspicion lasts. Callers that still wait repeat it sooner.
@@ -78,6 +82,7 @@ func (s *server) suspect(since time.Time) {
 		s.servers.start(func() {
 			defer s.isExamined.Store(false)
 			e := examination{link: s.link(), uselessSince: since, begun: time.Now(), answers: make(chan linkAnswer)}
+			e.commonUntil = e.begun.Add(commonSilenceTime + rand.N(commonSilenceSpread))
 			e.run()
 			_ = pause(s.servers.context, lateTime) // A link that has just answered is not asked again at once.
 		})
@@ -89,8 +94,10 @@ type linkFacts struct {
 	asked, useless time.Duration // for how long it has been asked, and has not served its callers
 	isHeard        bool          // Bytes have arrived since the last question was sent.
 	hasRefused     bool
-	isSuspected    bool  // Callers still wait for it.
-	isMember       bool  // Its address is a member's own, and so is no balancer's.
+	isSuspected    bool // Callers still wait for it.
+	isMember       bool // Its address is a member's own, and so is no balancer's.
+	// mayBeCommon says that the links to other servers have lately been just as useless, as far as is known.
+	mayBeCommon    bool
 	unansweredSize int64 // The question waits behind so many bytes.
 }
 
@@ -111,7 +118,7 @@ func (f linkFacts) needsSpare() bool {
 	if !f.isHeard && !f.hasRefused {
 		due += clientconn.SendingTime(f.unansweredSize)
 	}
-	return f.hasUseForSpares() && f.useless >= uselessTime && f.asked >= due
+	return f.hasUseForSpares() && f.useless >= uselessTime && f.asked >= due && (!f.isMember || !f.mayBeCommon)
 }
 
 // sparePacing spaces out spare links. The zero value allows one at once.
@@ -136,6 +143,8 @@ func (p *sparePacing) note(isMember bool) {
 type examination struct {
 	link                *link // the present one
 	uselessSince, begun time.Time
+	commonUntil         time.Time // until when the silence may be that of all servers
+	furtherQuestions    int
 	reads               uint64 // of the present link's socket, when its last question was sent
 	askedAt             time.Time
 	hasRefused          bool // the present link's last question
@@ -195,6 +204,11 @@ func (e *examination) look(ctx context.Context) bool {
 		asked: time.Since(e.askedAt), useless: time.Since(e.uselessSince), hasRefused: e.hasRefused,
 		isHeard: present.reads.Load() != e.reads, unansweredSize: present.unanswered.Load(),
 		isSuspected: time.Since(*s.suspectedAt.Load()) < suspicionTime, isMember: s.allowForwarding.Load(),
+		mayBeCommon: e.mayBeCommon(),
+	}
+	if s.isBalanced.Load() && e.furtherQuestions < min(furtherQuestions, int(time.Since(e.begun)/furtherQuestionPause)) {
+		e.furtherQuestions++
+		e.askers.Go(func() { e.ask(ctx, e.link) })
 	}
 	if facts.asked >= lateTime {
 		e.link.verdict.CompareAndSwap(trusted, late)
@@ -213,6 +227,19 @@ func (e *examination) look(ctx context.Context) bool {
 	}
 	// The question on a silent link stays, since its answer shows when the link works again.
 	return e.link.isOpen() && (facts.isSuspected || e.link.isSilent())
+}
+
+// mayBeCommon reports whether the client has links to other servers, which have not shown yet that the cluster serves.
+// When they have, this link still gets a moment, since servers do not resume at the same instant.
+func (e *examination) mayBeCommon() bool {
+	all := e.link.server.servers
+	all.mutex.Lock()
+	defer all.mutex.Unlock()
+	if all.members.confirmedAt.After(e.begun) && time.Until(e.commonUntil) > lateTime {
+		e.commonUntil = time.Now().Add(lateTime)
+	}
+	return time.Now().Before(e.commonUntil) &&
+		slices.ContainsFunc(all.known, func(other *server) bool { return other != e.link.server && other.isUsable() })
 }
 
 // addSpare dials the address again, if the whole client may. Its addresses share one pace while no server has a leader,

@@ -30,6 +30,8 @@ func TestASpareLinkIsDialledOnlyIfAnotherConnectionCouldDoBetter(t *testing.T) {
 		"a balancer whose server lags":     {func(f *linkFacts) { f.isHeard = true }, true},
 		"a member that refuses":            {func(f *linkFacts) { f.hasRefused, f.isMember = true, true }, false},
 		"a member that is slow":            {func(f *linkFacts) { f.isHeard, f.isMember = true, true }, false},
+		"all members are silent":           {func(f *linkFacts) { f.isMember, f.mayBeCommon = true, true }, false},
+		"a balancer and all members are":   {func(f *linkFacts) { f.mayBeCommon = true }, true},
 		"nobody waits any more":            {func(f *linkFacts) { f.isSuspected = false }, false},
 		"callers have only begun to wait":  {func(f *linkFacts) { f.useless -= time.Millisecond }, false},
 		"the question has just been asked": {func(f *linkFacts) { f.asked -= time.Millisecond }, false},
@@ -78,20 +80,12 @@ func TestACallerLeavesAStallOnlyForAWayThatHasProvedBetter(t *testing.T) {
 	}
 }
 
-func TestThePatienceWithStreamsDoublesAndShrinksAgain(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		s := f.serverOf(f.client("a"), "a")
-		got := []time.Duration{s.streamPatience()}
-		for range 2 {
-			s.noteStreamGivenUp(s.streamPatience())
-			got = append(got, s.streamPatience())
+func TestThePatienceWithStreamsDoublesAfterThreeQuickOnes(t *testing.T) {
+	for givenUp, want := range map[int32]time.Duration{0: 800, 2: 800, 3: 1600, 4: 3200, 99: 51200} {
+		if got := streamPatience(givenUp); got != want*time.Millisecond {
+			t.Errorf("after %d: got %v, want %d ms", givenUp, got, want)
 		}
-		time.Sleep(time.Minute)
-		got = append(got, s.streamPatience())
-		if want := []time.Duration{1500 * time.Millisecond, 3 * time.Second, 6 * time.Second, 3 * time.Second}; !slices.Equal(got, want) {
-			t.Errorf("got %v, want %v", got, want)
-		}
-	})
+	}
 }
 
 func TestPausesGrowByTheirShareUpToTheirLimitAndDiffer(t *testing.T) {

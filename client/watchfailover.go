@@ -19,8 +19,8 @@ import (
 const (
 	// watchSilenceMax allows for one heartbeat that is missing.
 	watchSilenceMax = 2 * protocol.WatchHeartbeat
-	// streamWait is how long a further stream has to itself, at least.
-	streamWait = 750 * time.Millisecond
+	// streamWait is how long a further stream has to itself, and searchWait the same in a [changeSearch].
+	streamWait, searchWait = 1500 * time.Millisecond, 750 * time.Millisecond
 	// homeAdvantage is for how long a further stream must have been served until the first one is closed. After an
 	// outage, all watches would otherwise move to the server that recovers first.
 	homeAdvantage = protocol.WatchHeartbeat / 2
@@ -93,13 +93,16 @@ func (w *watch) addStream(ctx context.Context) error {
 		w.served = all.nextService()
 	}
 	for _, s := range w.streams {
-		if via := s.via.Load(); via != nil {
+		if via := s.via.Load(); via != nil && time.Since(s.heardAt) >= watchSilenceMax {
 			via.server.suspect(s.heardAt)
 		}
 	}
-	if len(w.streams) > 0 || w.search != nil {
-		w.timer.Reset(max(streamWait, w.pauses.next(watchBackoff)))
-	} else {
+	switch {
+	case w.search != nil:
+		w.timer.Reset(searchWait)
+	case len(w.streams) > 0:
+		w.timer.Reset(streamWait)
+	default:
 		w.timer.Reset(watchSilenceMax)
 	}
 	if w.search != nil {

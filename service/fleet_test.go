@@ -233,7 +233,7 @@ func TestAWaiterLeavesADeadConnectionThatAWatchHasAlreadyReplaced(t *testing.T) 
 	})
 }
 
-func TestAPauseOfAllServersCostsNoLockNoConnectionAndAtMostTwoDials(t *testing.T) {
+func TestAPauseOfAllServersCostsNoLockNoConnectionAndAtMostOneDial(t *testing.T) {
 	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		one, writer := clientOfMembers(c), c.NewClient()
 		watched := follow(c, one)
@@ -247,8 +247,8 @@ func TestAPauseOfAllServersCostsNoLockNoConnectionAndAtMostTwoDials(t *testing.T
 			time.Sleep(time.Second)
 			expect.Success(c, errors.Join(watched.hasSeen(revision), lock.Context().Err()))
 			time.Sleep(5 * time.Second)
-			if got, now := one.dials.Load()-dials, one.opened.Load()-one.closed.Load(); got > 2 || now > open+1 {
-				c.Errorf("round %d: got %d dials and %d connections, want at most 2 and %d", round, got, now, open+1)
+			if got, now := one.dials.Load()-dials, one.opened.Load()-one.closed.Load(); got > 1 || now > open+1 {
+				c.Errorf("round %d: got %d dials and %d connections, want at most 1 and %d", round, got, now, open+1)
 			}
 		}
 	})
@@ -338,28 +338,49 @@ func startStreamBalancer(c *fixtures.Cluster, isUp func(raft.ID) bool) {
 	c.Cleanup(balancer.Stop)
 }
 
-func TestWatchesAndWritesLeaveAServerThatIsFrozenBehindABalancerOfStreams(t *testing.T) {
-	for frozen := raft.ID(1); frozen <= 3; frozen++ {
-		fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
-			var ejected atomic.Uint32
-			startStreamBalancer(c, func(id raft.ID) bool { return uint32(id) != ejected.Load() })
-			through := clientOfBalancer(c, func() raft.ID { return 9 })
-			watched := []*follower{follow(c, through), follow(c, through), follow(c, through)}
+func TestWatchesAndWritesLeaveAServerThatFailsBehindABalancerOfStreams(t *testing.T) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		var ejected atomic.Uint32
+		startStreamBalancer(c, func(id raft.ID) bool { return uint32(id) != ejected.Load() })
+		through := clientOfBalancer(c, func() raft.ID { return 9 })
+		watched := []*follower{follow(c, through), follow(c, through), follow(c, through)}
+		for round := range 24 {
 			change(c, through.Client)
-			silence(c, frozen)
-			defer c.Network.Heal()
-			defer time.AfterFunc(2*time.Second, func() { ejected.Store(uint32(frozen)) }).Stop()
+			change(c, through.Client)
+			failed, isFrozen := raft.ID(round%3+1), round%2 == 0
+			if c.Isolate(failed); isFrozen {
+				silence(c, failed)
+			}
+			time.AfterFunc(3*time.Second, func() { ejected.Store(uint32(failed)) })
 			begun := time.Now()
 			revision := change(c, through.Client)
-			time.Sleep(time.Until(begun.Add(4 * time.Second)))
-			if got := time.Since(begun); got > 4*time.Second {
-				c.Errorf("with server %d frozen, got a write after %v, want at most 4s", frozen, got)
+			if got := time.Since(begun); got > 3900*time.Millisecond {
+				c.Errorf("round %d: got a write after %v, want one in time for a lock of ten seconds", round, got)
 			}
+			time.Sleep(time.Until(begun.Add(5 * time.Second)))
 			for _, f := range watched {
 				expect.Success(c, f.hasSeen(revision))
 			}
-		})
-	}
+			c.Network.Heal()
+			ejected.Store(0)
+			time.Sleep(4 * time.Second)
+		}
+	})
+}
+
+func TestAHolderKeepsItsLockWhenAFirewallForgetsAllItsConnections(t *testing.T) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		lock, err := clientOfMembers(c).Lock(c.Context(), "lock", nil, 10*time.Second)
+		expect.Success(c, err)
+		for round := range 7 {
+			for id := range c.Services {
+				c.Network.Silence(memhosts.Host(id), fleetHost)
+			}
+			if time.Sleep(30*time.Second + 300*time.Millisecond); lock.Context().Err() != nil {
+				c.Fatalf("round %d: got %v, want a lock", round, context.Cause(lock.Context()))
+			}
+		}
+	})
 }
 
 func TestAWriteIsForwardedSoonAfterTheLinkToTheLeaderIsCut(t *testing.T) {

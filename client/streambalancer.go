@@ -1,0 +1,46 @@
+package client
+
+import "time"
+
+// A balancer that understands gRPC leads each stream of a connection to a server of its own. The client recognizes such
+// a balancer when statuses on one socket name different servers. Behind it, the status of one stream says nothing about
+// another, and a new stream is as good as a new connection.
+
+const (
+	// firstStreamPatience is how long a stream may stall while others are served. The balancer may choose a frozen server
+	// several times before its health check fails, and a lock of ten seconds has time for quickStreams such choices.
+	firstStreamPatience = 800 * time.Millisecond
+	quickStreams        = 3
+	// An examination asks further questions beside its first, since that may be at the frozen server too.
+	furtherQuestions, furtherQuestionPause = 2, 200 * time.Millisecond
+)
+
+// streamPatience returns how long a stream may stall, after some were given up since the last quick change. If new
+// streams do no better, the cluster is probably slow, and each repetition adds to its load.
+func streamPatience(givenUp int32) time.Duration {
+	const doublingsMax = 6
+	return firstStreamPatience << min(max(0, givenUp+1-quickStreams), doublingsMax)
+}
+
+// noteQuickChange takes in that a change was carried out without a stall.
+func (s *server) noteQuickChange() {
+	if s.streamsGivenUp.Load() != 0 {
+		s.streamsGivenUp.Store(0)
+	}
+}
+
+// needsIdentifying reports whether a new pipeline on the route should ask for the status of its server. Behind such a
+// balancer the status would be another server's, and a second chance to meet a frozen one.
+func (r route) needsIdentifying() bool {
+	named := r.via.socket.Load().identity.Load()
+	return !r.via.server.isBalanced.Load() || named == nil || named.isOld
+}
+
+// leaveIfRefused leaves further calls to a new pipeline, if its server has refused a call and the balancer may choose a
+// better one.
+func (p *pipeline) leaveIfRefused(err error) {
+	if err != nil && p.server.isBalanced.Load() && errorOf(err).blamesLink() {
+		p.retireIf(true)
+		signal(p.begun) // The monitor closes the stream.
+	}
+}
