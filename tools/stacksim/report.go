@@ -105,7 +105,11 @@ func (r *report) add(one *run) {
 }
 
 func settingsOf(p plan.Plan) string {
-	return fmt.Sprintf("%+v, by %s, %+v %+v %v", p.Cluster, p.Entry, p.Load, p.Timing, p.Limits)
+	entry := string(p.Entry)
+	if p.Entry == plan.Balancer {
+		entry += fmt.Sprintf(" (the members' addresses lead %s)", p.OwnAddresses)
+	}
+	return fmt.Sprintf("%+v, by %s, %+v %+v %v", p.Cluster, entry, p.Load, p.Timing, p.Limits)
 }
 
 func (r *report) failureOf(one *run) *failure {

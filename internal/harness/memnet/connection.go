@@ -193,6 +193,23 @@ func (c *connection) UnansweredProbes() int {
 	return 1 + int((time.Since(c.silentFrom)-c.probes.Idle)/c.probes.Interval)
 }
 
+// A Health is the true state of a connection, which its program may not know yet.
+type Health struct {
+	// IsEnded says that the other end has closed it, or that it has failed at this end.
+	IsEnded bool
+	// Works says that data passes in both directions.
+	Works bool
+}
+
+// HealthOf returns that of a connection of this package.
+func HealthOf(end net.Conn) Health {
+	c := end.(*connection) //nolint:errcheck // Any other type is a mistake of the test.
+	c.network.mutex.Lock()
+	defer c.network.mutex.Unlock()
+	isEnded := c.failure != nil || c.other.closed && c.other.failure == nil
+	return Health{IsEnded: isEnded, Works: !isEnded && c.other.failure == nil && c.answered()}
+}
+
 // Close implements [net.Conn].
 func (c *connection) Close() error {
 	c.network.mutex.Lock()

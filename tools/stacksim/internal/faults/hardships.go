@@ -139,6 +139,7 @@ func (f *fault) slowCalls() {
 		for _, m := range f.servers {
 			m.SlowCalls = maps.Clone(slow)
 		}
+		f.Unsettle(time.Duration(len(slow)+3) * delay)
 		for range 2 {
 			f.clients.AwaitService()
 			f.clients.Ask(context.Background(), plan.GoClient, 0)

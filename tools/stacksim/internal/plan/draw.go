@@ -74,7 +74,23 @@ func Draw(seed uint64) Plan {
 	}
 	p.addDrills(random)
 	p.Cluster.ExistingData = p.Cluster.Machine != Store && p.Cluster.Machine != Typed && random.IntN(2) == 0
+	p.OwnAddresses = OneOf(random, Reachable, Refused, Dropped, Foreign, Foreign)
+	if random.IntN(longOutageOneIn) == 0 && !p.Has(Degradation) {
+		p.addLongOutage(random)
+	}
 	return p
+}
+
+const longOutageOneIn = 4
+
+// addLongOutage ends a plan with most of a minute without a quorum. Other faults end before a client's backoff has
+// reached its limit. Watchers go on during a drill, and even an idle client asks for the members.
+func (p *Plan) addLongOutage(random *rand.Rand) {
+	f := OneOf(random, Fault{Kind: Pause, Target: All}, Fault{Kind: OneOf(random, Pause, Crash), Target: Followers})
+	f.AwaitsService, f.IsDrill, f.Details = true, true, random.Uint64()
+	f.Lasts = 45*time.Second + drawDuration(random, 15_000)
+	p.Faults = append(p.Faults, f)
+	p.numberFaults()
 }
 
 // DrawAdvice returns a shorter plan that always leaves damage to the operator.

@@ -21,9 +21,11 @@ type Plan struct {
 	Schedule uint64
 	Cluster  Cluster
 	Entry    Entry
-	Load     Load
-	Timing   Timing
-	Faults   []Fault
+	// OwnAddresses matters only with a [Balancer].
+	OwnAddresses Reach
+	Load         Load
+	Timing       Timing
+	Faults       []Fault
 	// Limits are the product's that differ from the usual ones, by name.
 	Limits map[string]int
 	// Lacks are the parts that were taken out of the seed's plan.
@@ -41,6 +43,17 @@ const (
 	SomeAddresses Entry = "some addresses"
 	Names         Entry = "names"      // one for each server, which follows it when it moves
 	Balancer      Entry = "a balancer" // one address, which leads to any server that is ready
+)
+
+// A Reach is where the members' own addresses lead for a Go client that is given a balancer.
+type Reach string
+
+// The reaches.
+const (
+	Reachable Reach = "to the members"
+	Refused   Reach = "to closed ports"
+	Dropped   Reach = "to a firewall that drops all packets"
+	Foreign   Reach = "to another cluster"
 )
 
 // A Machine is a kind of state machine.

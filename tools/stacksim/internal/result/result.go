@@ -40,6 +40,8 @@ const (
 	RefusalsTrue   Rule = "refusals-true"
 	Access         Rule = "access"
 	Prompt         Rule = "prompt"
+	KeepsHealthy   Rule = "keeps-healthy"
+	DialBudget     Rule = "dial-budget"
 	Invariants     Rule = "invariants"
 	NoLeak         Rule = "no-leak"
 	NoPanic        Rule = "no-panic"
@@ -52,7 +54,7 @@ var Rules = []Rule{
 	Linearizable, StaleBound, AppliedOnce, RefusedNever, WatchComplete, WatchTimely, ReplicasEqual, OneCluster,
 	BadDataRefused, ReportsTrue, KeepsRunning, Recovers, Advice, ClaimsHold, SlowServes, SlowStable, SlowCatchesUp,
 	RevisionsRise, AllOrNothing, NeverEarly, Expires, OneHolder, Fenced, Durable, Members, RefusalsTrue, Access,
-	Prompt, Invariants, NoLeak, NoPanic, NoSpin, Deterministic,
+	Prompt, KeepsHealthy, DialBudget, Invariants, NoLeak, NoPanic, NoSpin, Deterministic,
 }
 
 // An Exemption is a limit of a guarantee. It names a row of the table "What may be lost" in docs/reference/limits.md.

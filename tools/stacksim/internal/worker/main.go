@@ -63,10 +63,12 @@ func run(w *world.World) {
 		}
 	}()
 	go w.MeasureService(ctx)
+	stopForeigner := w.StartForeignServer()
 	clients := workload.Start(w)
 
 	faults.Run(w, clients)
 	clients.Stop()
+	stopForeigner()
 	w.CheckIdle()
 	stopCollecting()
 	w.ShutDown()

@@ -18,7 +18,7 @@ import (
 // A contender takes locks again and again, in a process of its own that is sometimes paused.
 type contender struct {
 	*host
-	own  *client.Client
+	own  *goClient
 	self seeded.Process
 }
 
@@ -49,7 +49,9 @@ func (c *contender) hold(ctx context.Context, wanted *claim) {
 	pauseSometimes := func() {
 		if rand.N(4) == 0 {
 			c.world.Result.Events["holders paused"]++
-			c.self.Pause(rand.N(2 * wanted.ttl))
+			duration := rand.N(2 * wanted.ttl)
+			c.world.Hold(duration)
+			c.self.Pause(duration)
 		}
 	}
 	wanted.taken = pauseSometimes

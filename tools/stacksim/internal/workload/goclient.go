@@ -31,14 +31,17 @@ func (h *host) viaNewClient(ctx context.Context, r *request) (model.Outcome, err
 	return h.sendWith(ctx, c, r)
 }
 
-func (h *host) sendWith(ctx context.Context, c *client.Client, r *request) (model.Outcome, error) {
-	send := readStore
+func (h *host) sendWith(ctx context.Context, c *goClient, r *request) (model.Outcome, error) {
+	send, generation := readStore, h.world.Model.Generation()
 	if h.custom() {
 		send = h.sendToMachine
 	} else if r.writes() {
 		send = writeStore
 	}
-	err := send(ctx, c, r)
+	err := send(ctx, c.Client, r)
+	if err == nil && r.writes() {
+		c.sockets.Generation = generation
+	}
 	if err == nil || errors.Is(err, client.ErrResponseTooLong) {
 		return model.Answered, err
 	}

@@ -91,6 +91,7 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	doomed := l.newHost(doomedHost, h.tls)
 	var failing seeded.Process
 	var program sync.WaitGroup
+	var own *goClient
 	defer doomed.close()
 	defer program.Wait()
 	defer doomed.network.Kill()
@@ -98,7 +99,7 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	defer cancel()
 	program.Go(func() {
 		failing.Enter()
-		own := doomed.newClient(l.entrances(), w.Cluster)
+		own = doomed.newClient(l.entrances(), w.Cluster)
 		defer own.Close() //nolint:errcheck // as in host.close
 		var calls sync.WaitGroup
 		for range 1 + waiters {
@@ -112,6 +113,7 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 		<-ctx.Done()
 	})
 	time.Sleep(2 * arrivalTime)
+	own.sockets.IsClosed, doomed.client.sockets.IsClosed = true, true // They run again only to be closed.
 	failing.Pause(time.Minute)
 	defer failing.Resume()
 	if losesPower {

@@ -32,7 +32,7 @@ type host struct {
 	network *memnet.Process
 	dial    memnet.Dialer
 	tls     *tls.Config
-	client  *client.Client
+	client  *goClient
 	served  bool                        // that has had an answer, and so has a cluster
 	grpc    map[string]*grpc.ClientConn // by address
 	http    *http.Client
@@ -80,13 +80,26 @@ func (h *host) connection(address string) *grpc.ClientConn {
 	return h.grpc[address]
 }
 
-func (h *host) newClient(servers []string, cluster uint64) *client.Client {
+// A goClient is a Go client whose connections the world checks.
+type goClient struct {
+	*client.Client
+	sockets *world.ClientSockets
+}
+
+// Close is that of the Go client.
+func (c *goClient) Close() error {
+	c.sockets.IsClosed = true
+	return c.Client.Close()
+}
+
+func (h *host) newClient(servers []string, cluster uint64) *goClient {
+	sockets := h.world.NewClientSockets(h.world.ClientDialer(h.dial, servers))
 	config := &client.Config{
 		Servers: servers, Cluster: cluster, TLS: h.tls, Proxy: clientconn.NoProxy,
 		Tracing: h.world.Tracing(), TraceRate: 5,
 	}
-	environment.Set(config, environment.Environment{Dialer: h.dial})
-	return world.Must(client.New(config))
+	environment.Set(config, environment.Environment{Dialer: sockets.Dial})
+	return &goClient{world.Must(client.New(config)), sockets}
 }
 
 // close ignores errors, since the world checks that no connection stays open.

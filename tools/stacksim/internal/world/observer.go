@@ -185,7 +185,8 @@ func (w *World) MeasureService(ctx context.Context) {
 			}
 		}
 		now.leads = now.leads && w.Troubles == 0 && time.Since(w.disturbedUntil) > interval
-		if now.leads && before.leads && now.term == before.term && now.applied >= before.last {
+		hasServed := now.leads && before.leads && now.term == before.term && now.applied >= before.last
+		if w.noteCalm(hasServed); hasServed {
 			w.Model.Serve(interval)
 		}
 		before = now

@@ -39,6 +39,7 @@ type Process struct {
 	stop, abort  context.CancelFunc
 	closeWithin  time.Duration
 	metDiskFault bool
+	isStopping   bool   // its service may ask clients to close their connections
 	rules        string // the line with which it has last logged that rules are in force
 }
 
@@ -88,6 +89,7 @@ func (p *Process) serve(aborted context.Context) (err error) {
 		_ = p.Service.Lead(p.stopped, p.lead)
 	}
 	<-p.stopped.Done()
+	p.isStopping = true
 	p.tasks.Wait()
 	ctx, cancel := context.WithTimeout(aborted, p.closeWithin)
 	defer cancel()

@@ -66,6 +66,8 @@ type World struct {
 
 	begun          time.Time
 	disturbedUntil time.Time
+	troubledAt     time.Duration // when a client last had a reason to suspect a connection
+	heldUntil      time.Duration // see [World.Hold]
 	log            io.Writer
 	end            func(*result.Result)
 	authority      *certificate.Authority // nil without TLS

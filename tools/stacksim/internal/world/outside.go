@@ -1,0 +1,73 @@
+package world
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"syscall"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+// foreignAddress is that of the server to which the members' addresses lead with [plan.Foreign].
+var foreignAddress = memhosts.Address(210)
+
+// ClientDialer returns the dialer of a Go client that is given some addresses. A client that is given the balancer runs
+// outside of the members' network, where their own addresses lead wherever the plan says.
+func (w *World) ClientDialer(inside memnet.Dialer, given []string) memnet.Dialer {
+	if given[0] != balancerAddress || w.Plan.OwnAddresses == plan.Reachable {
+		return inside
+	}
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		switch {
+		case address == balancerAddress:
+			return inside(ctx, address)
+		case w.Plan.OwnAddresses == plan.Foreign:
+			return inside(ctx, foreignAddress)
+		case w.Plan.OwnAddresses == plan.Dropped:
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		return nil, fmt.Errorf("dial %s: %w", address, syscall.ECONNREFUSED)
+	}
+}
+
+// StartForeignServer starts the server of another cluster, if the plan has one. Any request but that for the status fails
+// the run, so the server needs no other method. Its certificate is valid for the addresses of all members.
+func (w *World) StartForeignServer() (stop func()) {
+	if w.Plan.Entry != plan.Balancer || w.Plan.OwnAddresses != plan.Foreign {
+		return func() {}
+	}
+	options := []grpc.ServerOption{grpc.UnknownServiceHandler(w.answerAsForeigner)}
+	var hosts []string
+	for _, m := range w.Machines {
+		hosts = append(hosts, m.Host, m.otherHost)
+	}
+	if settings := w.TLS(OperatorName, hosts...); settings != nil {
+		options = append(options, grpc.Creds(credentials.NewTLS(settings)))
+	}
+	foreign := grpc.NewServer(options...)
+	go foreign.Serve(w.Network.Listen(foreignAddress)) //nolint:errcheck // It ends only with Stop.
+	return foreign.Stop
+}
+
+// answerAsForeigner is the leader of a cluster whose members have the same IDs and addresses as the simulated ones.
+func (w *World) answerAsForeigner(_ any, stream grpc.ServerStream) error {
+	w.Evaluate(result.OneCluster)
+	if method, _ := grpc.MethodFromServerStream(stream); method != api.Cluster_Status_FullMethodName {
+		w.Fail(result.OneCluster, "a member's address leads to another cluster, and a client has sent %s there", method)
+	}
+	w.Result.Events["statuses of another cluster"]++
+	status := &api.StatusResponse{Cluster: 0xf0e1, Id: 1, Leader: 1, Role: "leader"}
+	for i, address := range w.Addresses() {
+		status.Members = append(status.Members, &api.Member{Id: uint32(i + 1), Incarnation: 1, ClientAddress: address})
+	}
+	return stream.SendMsg(status)
+}
