@@ -21,8 +21,6 @@ var (
 	requestBackoff = backoffRule{least: retryPause, most: 500 * time.Millisecond, share: 4}
 	// watchBackoff grows faster, because a whole fleet watches. A watch still resumes within seconds of any outage.
 	watchBackoff = backoffRule{least: retryPause, most: 1500 * time.Millisecond, share: 2}
-	// leaderBackoff is for asking who leads, while a request has no answer.
-	leaderBackoff = backoffRule{least: 100 * time.Millisecond, most: 2 * time.Second, share: 3}
 	// examinationBackoff follows a refusal. It is long, since all clients get those while the servers need their CPUs
 	// for an election.
 	examinationBackoff = backoffRule{least: 750 * time.Millisecond, most: 3 * time.Second, share: 1}

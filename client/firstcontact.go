@@ -74,7 +74,7 @@ func (s *server) survey(ctx context.Context, named uint64) map[uint64]int {
 	clusters, asked := make(chan uint64, len(known)), 0
 	for _, other := range known {
 		ask := func() {
-			answer, _ := statusOf(ctx, other.link(), &api.StatusRequest{}) // 0 without one
+			answer, _ := other.direct().status(ctx, &api.StatusRequest{}) // 0 without one
 			clusters <- answer.GetCluster()
 		}
 		if other == s {

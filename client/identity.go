@@ -130,6 +130,24 @@ func (s *server) awaitIntroduction(ctx context.Context) bool {
 	return s.link().mayGetRequests()
 }
 
+// identityAge is how old a status may be that stands in for that of a new pipeline. The access rules may change.
+const identityAge = 2 * time.Second
+
+// recentIdentity returns what a new pipeline on the route may assume instead of asking, or nil. That spares a recovering
+// member a request. Behind a balancer of streams, the request would be a second chance to meet a frozen server.
+func (r route) recentIdentity() *identity {
+	named, isBalanced := r.via.socket.Load().identity.Load(), r.via.server.isBalanced.Load()
+	switch {
+	case named == nil || named.isOld || named.id == 0 || time.Since(named.at) > identityAge:
+		return nil
+	case isBalanced:
+		return &identity{} // The stream may reach any server.
+	case r.isDirect() && r.to.allowForwarding.Load():
+		return named
+	}
+	return nil
+}
+
 // status returns the status of the route's server, or nil if a proxy refuses that. It notes what the status says.
 func (r route) status(ctx context.Context, request *api.StatusRequest) (*api.StatusResponse, error) {
 	asked := r.via.socket.Load()

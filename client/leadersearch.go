@@ -136,9 +136,7 @@ func (s *servers) leaderFound(leader *server, searching bool) {
 // attemptFailed notes that a server did not answer as the leader, and pauses before the next attempt unless the server
 // named the leader.
 func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bool, failure *Error) {
-	if failure.blamesLink() {
-		asked.suspect(time.Now())
-	}
+	asked.noteFailure(failure)
 	s.mutex.Lock()
 	s.search.failed = asked
 	if s.search.leader == asked {
@@ -153,7 +151,7 @@ func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bo
 	}
 	var wait time.Duration
 	if searching && !follow {
-		wait = s.search.nextPause()
+		wait = max(s.search.nextPause(), s.trouble.searchPause())
 	}
 	s.mutex.Unlock()
 	if searching {

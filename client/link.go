@@ -29,9 +29,10 @@ type link struct {
 	endDial context.CancelFunc     // ends the dials that have outlasted their attempts
 	socket  atomic.Pointer[socket] // the last one that was opened; never nil
 
-	verdict  atomic.Int32              // of its examination
-	servedAt atomic.Pointer[time.Time] // when it was last asked a question that only a serving cluster answers
-	polls    statusPolls
+	refusedAt atomic.Pointer[time.Time] // when its server has last refused a caller for lack of a leader
+	verdict   atomic.Int32              // of its examination
+	servedAt  atomic.Pointer[time.Time] // when it was last asked a question that only a serving cluster answers
+	polls     statusPolls
 
 	mutex     sync.Mutex
 	calls     int
@@ -44,7 +45,8 @@ type link struct {
 // A socket is one TCP connection of a link.
 type socket struct {
 	net.Conn
-	reads      atomic.Uint64
+	heardAt    atomic.Int64 // when bytes have last arrived, counted from openedAt; 0: never
+	openedAt   time.Time
 	unanswered atomic.Int64 // how many bytes were written since the last read
 	isSilent   atomic.Bool  // An examination has heard nothing, and nothing has arrived since.
 	isClosed   atomic.Bool
@@ -56,7 +58,7 @@ type socket struct {
 func (s *socket) Read(into []byte) (int, error) {
 	count, err := s.Conn.Read(into)
 	if count > 0 {
-		s.reads.Add(1)
+		s.heardAt.Store(max(1, int64(time.Since(s.openedAt))))
 		s.unanswered.Store(0)
 		s.isSilent.Store(false)
 	}
@@ -115,7 +117,7 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 	if l.dialError = err; err != nil {
 		return nil, err
 	}
-	opened := &socket{Conn: connection}
+	opened := &socket{Conn: connection, openedAt: time.Now()}
 	l.socket.Store(opened)
 	return opened, nil
 }
@@ -147,6 +149,13 @@ func (l *link) isReady() bool { return l.GetState() == connectivity.Ready }
 
 // isOpen reports whether the link has a socket, which may still wait for its handshake.
 func (l *link) isOpen() bool { return !l.socket.Load().isClosed.Load() }
+
+// isHeardSince reports whether bytes have arrived after some time.
+func (l *link) isHeardSince(since time.Time) bool {
+	last := l.socket.Load()
+	heardAt := time.Duration(last.heardAt.Load())
+	return heardAt != 0 && last.openedAt.Add(heardAt).After(since)
+}
 
 func (l *link) isSilent() bool { return l.socket.Load().isSilent.Load() }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -249,7 +250,8 @@ func (p *pipeline) serve(ctx context.Context, over route) *Error {
 	defer cancel()
 	stream, err := api.NewKeyValueClient(over.via).Pipeline(over.address(ctx), grpc.ForceCodecV2(codec{}))
 	var own *api.StatusResponse
-	if err == nil && over.needsIdentifying() {
+	recent := over.recentIdentity()
+	if err == nil && recent == nil {
 		own, err = over.identify(ctx)
 	}
 	if err != nil && errorOf(err).Reason == protocol.NotAllowed {
@@ -260,7 +262,7 @@ func (p *pipeline) serve(ctx context.Context, over route) *Error {
 		return nil
 	}
 	p.old = oldServerOf(own)
-	p.id.Store(own.GetId())
+	p.id.Store(cmp.Or(recent, &identity{id: own.GetId()}).id)
 	p.server.servers.noteRoute(over)
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
@@ -370,8 +372,8 @@ func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClie
 			case c.unnamed && refusal != nil:
 				p.fail(answer.GetNumber(), c, refusal)
 			default:
-				if c.cluster != 0 && answer.GetError() == nil && p.ticks-c.queuedAt <= suspectAfterTicks {
-					via.noteQuickChange()
+				if answer.GetError() == nil && p.ticks-c.queuedAt <= suspectAfterTicks {
+					via.noteQuickAnswer(c.cluster != 0)
 				}
 				delete(p.waiting, answer.GetNumber())
 				c.answer = answer

@@ -89,9 +89,7 @@ func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*a
 		if last.permanent() && !bootstrap.pause(ctx, last) {
 			return nil, last
 		}
-		if last.blamesLink() {
-			s.suspect(time.Now())
-		}
+		s.noteFailure(last)
 		if pause(ctx, max(last.retryDelay, pauses.next(requestBackoff))) != nil {
 			return nil, gaveUp(outcome.Cause(ctx), last, false)
 		}

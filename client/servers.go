@@ -40,6 +40,7 @@ type servers struct {
 	members memberLists
 	links   map[*link]struct{} // all that are not closed
 	spares  sparePacing
+	trouble trouble
 	served  chan struct{} // see [servers.nextService]
 
 	// isForwarded says that the last pipeline to a member has worked only through another.

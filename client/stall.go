@@ -28,8 +28,8 @@ type stall struct {
 type stallFacts struct {
 	lasted               time.Duration
 	isSilent, isRefusing bool // its link
-	isReplaced           bool // its link, by one that has served during the stall
-	otherHasLeader       bool // A server at another address has just said so.
+	isReplaced           bool // its link, by one that has answered during the stall
+	otherHasLeader       bool // A server at another address has said so in its last answer.
 	// othersAreServed says that a balancer leads each stream of the link to a server of its own, and that another
 	// stream was served during the stall. The caller's server may also just be slow, so it gets some time.
 	othersAreServed bool
@@ -48,10 +48,10 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	to, via := s.over.to, s.over.via
-	reads, others := via.socket.Load().reads.Load(), leaderInquiry{answers: make(chan leaderAnswer)}
+	others := leaderInquiry{answers: make(chan leaderAnswer)}
 	next := time.NewTimer(0)
 	defer next.Stop()
-	for pauses := (backoff{}); ; {
+	for otherHasLeader := false; ; {
 		var answer leaderAnswer
 		select {
 		case <-ctx.Done():
@@ -60,8 +60,10 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 		case answer = <-others.answers:
 			others.pending = slices.DeleteFunc(others.pending, func(asked *server) bool { return asked == answer.from })
 		case <-next.C:
-			next.Reset(pauses.next(leaderBackoff))
-			others.ask(ctx, s)
+			next.Reset(tickInterval)
+			if to.servers.trouble.takeInquiry(s.since) {
+				others.ask(ctx, s)
+			}
 			if time.Since(s.since) >= lateTime {
 				via.server.suspect(s.since)
 			}
@@ -70,8 +72,11 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			message := to.address + " does not answer, and another server leads"
 			return &Error{Message: message, code: codes.Unavailable, leader: answer.newLeader}
 		}
-		facts := s.facts(reads)
-		if facts.otherHasLeader = answer.hasLeader; facts.hasBetterWay() {
+		facts := s.facts()
+		if answer.from != nil {
+			otherHasLeader = answer.hasLeader
+		}
+		if facts.otherHasLeader = otherHasLeader; facts.hasBetterWay() {
 			if facts.othersAreServed {
 				via.server.streamsGivenUp.Add(1)
 			}
@@ -80,15 +85,15 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 	}
 }
 
-// facts takes how often the link had been read when the stall was noticed.
-func (s stall) facts(reads uint64) stallFacts {
+func (s stall) facts() stallFacts {
 	via, lasted := s.over.via, time.Since(s.since)
-	used, hasServed := via.socket.Load(), via.server.link().hasServedSince(s.since)
+	used, present := via.socket.Load(), via.server.link()
+	hasServed := present.hasServedSince(s.since)
 	// Only the present link is examined, so the silence of a replaced link is judged here.
-	own := linkFacts{asked: lasted, isHeard: used.reads.Load() != reads, unansweredSize: used.unanswered.Load()}
+	own := linkFacts{asked: lasted, isHeard: via.isHeardSince(s.since), unansweredSize: used.unanswered.Load()}
 	return stallFacts{
 		lasted: lasted, isSilent: via.isSilent() || via.isReplaced() && own.isSilent(),
-		isRefusing: via.verdict.Load() == refusing, isReplaced: via.isReplaced() && hasServed,
+		isRefusing: via.verdict.Load() == refusing, isReplaced: via.isReplaced() && (hasServed || present.isHeardSince(s.since)),
 		othersAreServed: via.server.isBalanced.Load() && hasServed,
 		streamPatience:  streamPatience(via.server.streamsGivenUp.Load()),
 	}

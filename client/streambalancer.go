@@ -22,20 +22,6 @@ func streamPatience(givenUp int32) time.Duration {
 	return firstStreamPatience << min(max(0, givenUp+1-quickStreams), doublingsMax)
 }
 
-// noteQuickChange takes in that a change was carried out without a stall.
-func (s *server) noteQuickChange() {
-	if s.streamsGivenUp.Load() != 0 {
-		s.streamsGivenUp.Store(0)
-	}
-}
-
-// needsIdentifying reports whether a new pipeline on the route should ask for the status of its server. Behind such a
-// balancer the status would be another server's, and a second chance to meet a frozen one.
-func (r route) needsIdentifying() bool {
-	named := r.via.socket.Load().identity.Load()
-	return !r.via.server.isBalanced.Load() || named == nil || named.isOld
-}
-
 // leaveIfRefused leaves further calls to a new pipeline, if its server has refused a call and the balancer may choose a
 // better one.
 func (p *pipeline) leaveIfRefused(err error) {

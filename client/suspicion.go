@@ -55,7 +55,10 @@ const (
 	refusing       // Its server has answered that it can't serve the client's cluster.
 )
 
-func (l *link) isInDoubt() bool { return l.verdict.Load() != trusted || l.isSilent() }
+func (l *link) isInDoubt() bool {
+	refusedAt := l.refusedAt.Load()
+	return l.verdict.Load() != trusted || l.isSilent() || refusedAt != nil && time.Since(*refusedAt) < suspicionTime
+}
 
 // hasServedSince reports whether the link has answered a question that was asked after some time.
 func (l *link) hasServedSince(since time.Time) bool {
@@ -72,9 +75,24 @@ func (e *Error) blamesLink() bool {
 	return false
 }
 
+// noteFailure takes in that the server has refused a caller, or that the caller could not reach it.
+func (s *server) noteFailure(failure *Error) {
+	if !failure.blamesLink() {
+		return
+	}
+	if !failure.withoutReason() {
+		s.link().refusedAt.Store(new(time.Now()))
+	}
+	s.suspect(time.Now().Add(-tickInterval))
+}
+
 // suspect has the server's present link examined, because a caller has not been served since some time. It does not wait.
 func (s *server) suspect(since time.Time) {
-	if !s.link().isOpen() { // gRPC dials a link that is broken by itself.
+	present := s.link()
+	// gRPC dials a broken link by itself. A member that is heard is only busy or without a leader, and another connection
+	// would reach the same server.
+	if !present.isOpen() || s.allowForwarding.Load() && present.isHeardSince(since) &&
+		present.isHeardSince(time.Now().Add(-uselessTime)) {
 		return
 	}
 	s.suspectedAt.Store(new(time.Now()))
@@ -82,7 +100,6 @@ func (s *server) suspect(since time.Time) {
 		s.servers.start(func() {
 			defer s.isExamined.Store(false)
 			e := examination{link: s.link(), uselessSince: since, begun: time.Now(), answers: make(chan linkAnswer)}
-			e.commonUntil = e.begun.Add(commonSilenceTime + rand.N(commonSilenceSpread))
 			e.run()
 			_ = pause(s.servers.context, lateTime) // A link that has just answered is not asked again at once.
 		})
@@ -145,9 +162,8 @@ type examination struct {
 	uselessSince, begun time.Time
 	commonUntil         time.Time // until when the silence may be that of all servers
 	furtherQuestions    int
-	reads               uint64 // of the present link's socket, when its last question was sent
-	askedAt             time.Time
-	hasRefused          bool // the present link's last question
+	askedAt             time.Time // when the present link's last question was sent
+	hasRefused          bool      // the present link's last question
 
 	answers chan linkAnswer
 	askers  sync.WaitGroup
@@ -164,7 +180,8 @@ type linkAnswer struct {
 func (e *examination) run() {
 	ctx, cancel := context.WithCancel(e.link.server.servers.context)
 	defer e.end(cancel)
-	e.askedAt, e.reads = e.begun, e.link.socket.Load().reads.Load()
+	e.noteQuestion(false)
+	e.expectCommonSilence()
 	e.askers.Go(func() { e.ask(ctx, e.link) })
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
@@ -193,7 +210,7 @@ func (e *examination) noteQuestion(hasFailed bool) {
 	if e.hasRefused = hasFailed; hasFailed {
 		e.link.verdict.Store(refusing)
 	} else {
-		e.askedAt, e.reads = time.Now(), e.link.socket.Load().reads.Load()
+		e.askedAt = time.Now()
 	}
 }
 
@@ -202,9 +219,13 @@ func (e *examination) look(ctx context.Context) bool {
 	s, present := e.link.server, e.link.socket.Load()
 	facts := linkFacts{
 		asked: time.Since(e.askedAt), useless: time.Since(e.uselessSince), hasRefused: e.hasRefused,
-		isHeard: present.reads.Load() != e.reads, unansweredSize: present.unanswered.Load(),
+		isHeard: e.link.isHeardSince(e.askedAt), unansweredSize: present.unanswered.Load(),
 		isSuspected: time.Since(*s.suspectedAt.Load()) < suspicionTime, isMember: s.allowForwarding.Load(),
 		mayBeCommon: e.mayBeCommon(),
+	}
+	if facts.isMember && (facts.isHeard || facts.hasRefused) { // A server that is only busy must not get handshakes too.
+		e.uselessSince = time.Now()
+		e.expectCommonSilence()
 	}
 	if s.isBalanced.Load() && e.furtherQuestions < min(furtherQuestions, int(time.Since(e.begun)/furtherQuestionPause)) {
 		e.furtherQuestions++
@@ -215,7 +236,7 @@ func (e *examination) look(ctx context.Context) bool {
 	}
 	if facts.isSilent() {
 		present.isSilent.Store(true)
-		if present.reads.Load() != e.reads { // Bytes have arrived since the facts were collected.
+		if e.link.isHeardSince(e.askedAt) { // Bytes have arrived since the facts were collected.
 			present.isSilent.Store(false)
 		}
 	}
@@ -227,6 +248,10 @@ func (e *examination) look(ctx context.Context) bool {
 	}
 	// The question on a silent link stays, since its answer shows when the link works again.
 	return e.link.isOpen() && (facts.isSuspected || e.link.isSilent())
+}
+
+func (e *examination) expectCommonSilence() {
+	e.commonUntil = time.Now().Add(commonSilenceTime + rand.N(commonSilenceSpread))
 }
 
 // mayBeCommon reports whether the client has links to other servers, which have not shown yet that the cluster serves.
@@ -316,13 +341,14 @@ func (e *examination) ask(ctx context.Context, l *link) {
 }
 
 // serves reports whether a server at the end of the link keeps up with a leader of the client's cluster. Servers before
-// 0.9.0 only tell whether they know a leader.
+// 0.9.0 only tell whether they know a leader. A member is asked no more than that, because it then answers at once, and
+// its answer shows that no spare link is needed.
 func (l *link) serves(ctx context.Context) bool {
 	ctx, cancel := context.WithCancel(untraced(ctx))
 	defer cancel()
 	defer time.AfterFunc(questionTimeout, cancel).Stop()
 	askedAt := time.Now()
-	status, err := route{l.server, l}.status(ctx, &api.StatusRequest{NeedsMajority: true})
+	status, err := route{l.server, l}.status(ctx, &api.StatusRequest{NeedsMajority: !l.server.allowForwarding.Load()})
 	if ctx.Err() != nil || !l.isGoodNews(status, err) {
 		return false
 	}

@@ -177,7 +177,7 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 		if wait > tickInterval { // A long pause ends when the cluster is seen to serve.
 			w.served = w.client.servers.nextService()
 		}
-		via.server.suspect(time.Now())
+		via.server.noteFailure(failure)
 	}
 	w.timer.Reset(max(wait, failure.retryDelay))
 	return nil

@@ -1,0 +1,68 @@
+package client
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Trouble lasts from a request that stalls or fails until one is answered quickly. What the client does about it backs
+// off over that whole time, and does not begin anew with each attempt. Otherwise a cluster that is slow because it
+// recovers would get the most questions, and they would keep it slow.
+type trouble struct {
+	isOn atomic.Bool // It spares quick answers the mutex.
+
+	mutex         sync.Mutex
+	since, latest time.Time
+	inquiryAt     time.Time // before which no server is asked who leads
+}
+
+// troubleGap is after how long without a sign of trouble the next sign begins a new one.
+const troubleGap = 2 * requestTimeout
+
+// note takes in a request that has not been served since some time. It returns how long the trouble has lasted.
+func (t *trouble) note(since time.Time) time.Duration {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	if !t.isOn.Swap(true) || time.Since(t.latest) > troubleGap {
+		t.since, t.inquiryAt = since, time.Time{}
+	}
+	t.latest = time.Now()
+	return time.Since(t.since)
+}
+
+func (t *trouble) end() {
+	if t.isOn.Load() {
+		t.isOn.Store(false)
+	}
+}
+
+// takeInquiry reports whether the caller may ask a server who leads. An election takes about half a second, so the
+// questions come at each tick until then.
+func (t *trouble) takeInquiry(since time.Time) bool {
+	lasted := t.note(since)
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	if time.Now().Before(t.inquiryAt) {
+		return false
+	}
+	t.inquiryAt = time.Now().Add(jittered(min(max(0, lasted-lateTime)/2, inquiryPauseMax)))
+	return true
+}
+
+const inquiryPauseMax = 2 * time.Second
+
+// searchPause returns the shortest pause of a search for the leader, after an attempt has failed.
+func (t *trouble) searchPause() time.Duration {
+	const share = 20
+	return jittered(min(t.note(time.Now())/share, requestBackoff.most))
+}
+
+// noteQuickAnswer takes in that a request over the server's link has succeeded without a stall. Only a change shows that
+// the cluster is not slow, since reads need no disk.
+func (s *server) noteQuickAnswer(isChange bool) {
+	s.servers.trouble.end()
+	if isChange && s.streamsGivenUp.Load() != 0 {
+		s.streamsGivenUp.Store(0)
+	}
+}
