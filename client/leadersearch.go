@@ -151,7 +151,7 @@ func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bo
 	}
 	var wait time.Duration
 	if searching && !follow {
-		wait = max(s.search.nextPause(), s.trouble.searchPause())
+		wait = asked.pauseAfterFailure(max(s.search.nextPause(), s.trouble.searchPause()))
 	}
 	s.mutex.Unlock()
 	if searching {

@@ -47,6 +47,7 @@ type socket struct {
 	net.Conn
 	heardAt    atomic.Int64 // when bytes have last arrived, counted from openedAt; 0: never
 	openedAt   time.Time
+	received   atomic.Int64 // bytes
 	unanswered atomic.Int64 // how many bytes were written since the last read
 	isSilent   atomic.Bool  // An examination has heard nothing, and nothing has arrived since.
 	isClosed   atomic.Bool
@@ -59,6 +60,7 @@ func (s *socket) Read(into []byte) (int, error) {
 	count, err := s.Conn.Read(into)
 	if count > 0 {
 		s.heardAt.Store(max(1, int64(time.Since(s.openedAt))))
+		s.received.Add(int64(count))
 		s.unanswered.Store(0)
 		s.isSilent.Store(false)
 	}

@@ -39,7 +39,7 @@ type pipeline struct {
 	waiting    map[uint64]*call // calls without an answer, by number
 	ticks      int              // since the pipeline was opened
 	lastAnswer int              // the tick of the last answer
-	ledAt      int              // the last tick at which the server is known to have led
+	ledAt      int              // the last tick at which the server is known to have led, or all servers were silent
 	isRetired  bool
 	broken     *Error // why the pipeline has ended; nil: it has not
 

@@ -19,11 +19,16 @@ func (p *pipeline) monitor(ctx context.Context, over route) {
 	var endStall context.CancelFunc // nil unless the pipeline stalls
 	for p.awaitTick(ctx, over, ticker) {
 		timedOut, stalledTicks, slow := p.tick()
-		if slow {
+		since := time.Now().Add(-time.Duration(stalledTicks) * tickInterval)
+		switch {
+		case !slow:
+		case stalledTicks > 0 && over.via.server.holdsBack(since):
+			p.giveMoreTime() // No other server would answer either.
+		default:
 			p.server.servers.tasks.Go(func() { p.confirmLeader(ctx, over) })
 		}
 		if stalledTicks > suspectAfterTicks && endStall == nil {
-			endStall = p.beginStall(ctx, over, time.Now().Add(-time.Duration(stalledTicks)*tickInterval))
+			endStall = p.beginStall(ctx, over, since)
 		} else if stalledTicks <= suspectAfterTicks && endStall != nil {
 			endStall()
 			endStall = nil
@@ -98,10 +103,14 @@ func (p *pipeline) confirmLeader(ctx context.Context, over route) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if own, err := over.status(ctx, &api.StatusRequest{}); err == nil && own.GetRole() == "leader" {
-		p.mutex.Lock()
-		defer p.mutex.Unlock()
-		p.ledAt = p.ticks
+		p.giveMoreTime()
 	}
+}
+
+func (p *pipeline) giveMoreTime() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.ledAt = p.ticks
 }
 
 // tick ends the calls that have timed out, and reports whether there were any. It returns for how many ticks calls have

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,6 +30,7 @@ type servers struct {
 	proxy    string // the setting
 
 	cluster             atomic.Uint64 // the client's cluster; 0: unknown
+	holdBackTime        time.Duration // Each client draws its own.
 	clusterFixed        bool          // the configuration names the cluster: it never changes
 	clusterRefused      atomic.Bool   // a server has refused the client's cluster since it was confirmed last
 	clusterRefusedSince time.Time
@@ -86,6 +88,7 @@ const windowBytes = 4 << 20
 func (s *servers) init(ctx context.Context, tasks *sync.WaitGroup, config *Config) {
 	s.context, s.tasks, s.search = ctx, tasks, newLeaderSearch()
 	s.links, s.served = map[*link]struct{}{}, make(chan struct{})
+	s.holdBackTime = holdBackTime + rand.N(holdBackSpread)
 	s.members.byCluster = map[uint64]*api.StatusResponse{}
 	s.cluster.Store(config.Cluster)
 	s.clusterFixed = config.Cluster != 0

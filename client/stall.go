@@ -61,12 +61,7 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			others.pending = slices.DeleteFunc(others.pending, func(asked *server) bool { return asked == answer.from })
 		case <-next.C:
 			next.Reset(tickInterval)
-			if to.servers.trouble.takeInquiry(s.since) {
-				others.ask(ctx, s)
-			}
-			if time.Since(s.since) >= lateTime {
-				via.server.suspect(s.since)
-			}
+			s.investigate(ctx, &others)
 		}
 		if s.needsLeader && answer.newLeader != "" {
 			message := to.address + " does not answer, and another server leads"
@@ -82,6 +77,18 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			}
 			return &Error{Message: to.address + " does not answer", code: codes.Unavailable}
 		}
+	}
+}
+
+// investigate asks what is due. While the client holds back, it asks only so many servers that one of them must answer
+// if the cluster can serve.
+func (s stall) investigate(ctx context.Context, others *leaderInquiry) {
+	all, holdsBack := s.over.to.servers, s.over.via.server.holdsBack(s.since)
+	if (!holdsBack || len(others.pending) < max(1, all.failuresTolerated())) && all.trouble.takeInquiry(s.since) {
+		others.ask(ctx, s)
+	}
+	if !holdsBack && time.Since(s.since) >= lateTime {
+		s.over.via.server.suspect(s.since)
 	}
 }
 

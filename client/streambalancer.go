@@ -9,8 +9,8 @@ import "time"
 const (
 	// firstStreamPatience is how long a stream may stall while others are served. The balancer may choose a frozen server
 	// several times before its health check fails, and a lock of ten seconds has time for quickStreams such choices.
-	firstStreamPatience = 800 * time.Millisecond
-	quickStreams        = 3
+	firstStreamPatience = 700 * time.Millisecond
+	quickStreams        = 5
 	// An examination asks further questions beside its first, since that may be at the frozen server too.
 	furtherQuestions, furtherQuestionPause = 2, 200 * time.Millisecond
 )

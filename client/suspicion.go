@@ -29,11 +29,7 @@ const (
 	// uselessTime is for how long callers must not have been served until a spare link is dialled. A lock of ten seconds
 	// then leaves time for three spare links.
 	uselessTime = 1500 * time.Millisecond
-	// While no other server answers either, the cluster has probably paused, and a handshake from each client would
-	// delay its recovery. So the first spare link then waits this long after the question, and a random part of the
-	// spread. That still saves a lock of ten seconds if a firewall has forgotten all connections.
-	commonSilenceTime, commonSilenceSpread = 2200 * time.Millisecond, 600 * time.Millisecond
-	// headStart is how long the present link has the question to itself, at least.
+	// headStart is how long the present link has the question to itself. A member has lateTime, since it may be busy.
 	headStart = 200 * time.Millisecond
 	// suspicionTime is how long a suspicion lasts. Callers that still wait repeat it sooner.
 	suspicionTime = 3 * time.Second
@@ -111,10 +107,8 @@ type linkFacts struct {
 	asked, useless time.Duration // for how long it has been asked, and has not served its callers
 	isHeard        bool          // Bytes have arrived since the last question was sent.
 	hasRefused     bool
-	isSuspected    bool // Callers still wait for it.
-	isMember       bool // Its address is a member's own, and so is no balancer's.
-	// mayBeCommon says that the links to other servers have lately been just as useless, as far as is known.
-	mayBeCommon    bool
+	isSuspected    bool  // Callers still wait for it.
+	isMember       bool  // Its address is a member's own, and so is no balancer's.
 	unansweredSize int64 // The question waits behind so many bytes.
 }
 
@@ -132,10 +126,13 @@ func (f linkFacts) hasUseForSpares() bool {
 // needsSpare reports whether it is time for such a connection.
 func (f linkFacts) needsSpare() bool {
 	due := headStart
+	if f.isMember {
+		due = lateTime
+	}
 	if !f.isHeard && !f.hasRefused {
 		due += clientconn.SendingTime(f.unansweredSize)
 	}
-	return f.hasUseForSpares() && f.useless >= uselessTime && f.asked >= due && (!f.isMember || !f.mayBeCommon)
+	return f.hasUseForSpares() && f.useless >= uselessTime && f.asked >= due
 }
 
 // sparePacing spaces out spare links. The zero value allows one at once.
@@ -160,7 +157,6 @@ func (p *sparePacing) note(isMember bool) {
 type examination struct {
 	link                *link // the present one
 	uselessSince, begun time.Time
-	commonUntil         time.Time // until when the silence may be that of all servers
 	furtherQuestions    int
 	askedAt             time.Time // when the present link's last question was sent
 	hasRefused          bool      // the present link's last question
@@ -181,7 +177,6 @@ func (e *examination) run() {
 	ctx, cancel := context.WithCancel(e.link.server.servers.context)
 	defer e.end(cancel)
 	e.noteQuestion(false)
-	e.expectCommonSilence()
 	e.askers.Go(func() { e.ask(ctx, e.link) })
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
@@ -221,11 +216,9 @@ func (e *examination) look(ctx context.Context) bool {
 		asked: time.Since(e.askedAt), useless: time.Since(e.uselessSince), hasRefused: e.hasRefused,
 		isHeard: e.link.isHeardSince(e.askedAt), unansweredSize: present.unanswered.Load(),
 		isSuspected: time.Since(*s.suspectedAt.Load()) < suspicionTime, isMember: s.allowForwarding.Load(),
-		mayBeCommon: e.mayBeCommon(),
 	}
 	if facts.isMember && (facts.isHeard || facts.hasRefused) { // A server that is only busy must not get handshakes too.
 		e.uselessSince = time.Now()
-		e.expectCommonSilence()
 	}
 	if s.isBalanced.Load() && e.furtherQuestions < min(furtherQuestions, int(time.Since(e.begun)/furtherQuestionPause)) {
 		e.furtherQuestions++
@@ -248,23 +241,6 @@ func (e *examination) look(ctx context.Context) bool {
 	}
 	// The question on a silent link stays, since its answer shows when the link works again.
 	return e.link.isOpen() && (facts.isSuspected || e.link.isSilent())
-}
-
-func (e *examination) expectCommonSilence() {
-	e.commonUntil = time.Now().Add(commonSilenceTime + rand.N(commonSilenceSpread))
-}
-
-// mayBeCommon reports whether the client has links to other servers, which have not shown yet that the cluster serves.
-// When they have, this link still gets a moment, since servers do not resume at the same instant.
-func (e *examination) mayBeCommon() bool {
-	all := e.link.server.servers
-	all.mutex.Lock()
-	defer all.mutex.Unlock()
-	if all.members.confirmedAt.After(e.begun) && time.Until(e.commonUntil) > lateTime {
-		e.commonUntil = time.Now().Add(lateTime)
-	}
-	return time.Now().Before(e.commonUntil) &&
-		slices.ContainsFunc(all.known, func(other *server) bool { return other != e.link.server && other.isUsable() })
 }
 
 // addSpare dials the address again, if the whole client may. Its addresses share one pace while no server has a leader,

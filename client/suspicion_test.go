@@ -25,13 +25,12 @@ func TestASpareLinkIsDialledOnlyIfAnotherConnectionCouldDoBetter(t *testing.T) {
 		want   bool
 	}{
 		"a silent link":                    {func(*linkFacts) {}, true},
-		"a silent link to a member":        {func(f *linkFacts) { f.isMember = true }, true},
+		"a silent link to a member":        {func(f *linkFacts) { f.isMember, f.asked = true, time.Second/2 }, true},
+		"a member that may be busy":        {func(f *linkFacts) { f.isMember = true }, false},
 		"a balancer whose server refuses":  {func(f *linkFacts) { f.hasRefused = true }, true},
 		"a balancer whose server lags":     {func(f *linkFacts) { f.isHeard = true }, true},
-		"a member that refuses":            {func(f *linkFacts) { f.hasRefused, f.isMember = true, true }, false},
-		"a member that is slow":            {func(f *linkFacts) { f.isHeard, f.isMember = true, true }, false},
-		"all members are silent":           {func(f *linkFacts) { f.isMember, f.mayBeCommon = true, true }, false},
-		"a balancer and all members are":   {func(f *linkFacts) { f.mayBeCommon = true }, true},
+		"a member that refuses":            {func(f *linkFacts) { f.hasRefused, f.isMember, f.asked = true, true, time.Hour }, false},
+		"a member that is slow":            {func(f *linkFacts) { f.isHeard, f.isMember, f.asked = true, true, time.Hour }, false},
 		"nobody waits any more":            {func(f *linkFacts) { f.isSuspected = false }, false},
 		"callers have only begun to wait":  {func(f *linkFacts) { f.useless -= time.Millisecond }, false},
 		"the question has just been asked": {func(f *linkFacts) { f.asked -= time.Millisecond }, false},
@@ -80,8 +79,8 @@ func TestACallerLeavesAStallOnlyForAWayThatHasProvedBetter(t *testing.T) {
 	}
 }
 
-func TestThePatienceWithStreamsDoublesAfterThreeQuickOnes(t *testing.T) {
-	for givenUp, want := range map[int32]time.Duration{0: 800, 2: 800, 3: 1600, 4: 3200, 99: 51200} {
+func TestThePatienceWithStreamsDoublesAfterFiveQuickOnes(t *testing.T) {
+	for givenUp, want := range map[int32]time.Duration{0: 700, 4: 700, 5: 1400, 6: 2800, 99: 44800} {
 		if got := streamPatience(givenUp); got != want*time.Millisecond {
 			t.Errorf("after %d: got %v, want %d ms", givenUp, got, want)
 		}

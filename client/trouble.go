@@ -31,6 +31,13 @@ func (t *trouble) note(since time.Time) time.Duration {
 	return time.Since(t.since)
 }
 
+// isRecent reports whether a request has stalled or failed within the last moment.
+func (t *trouble) isRecent() bool {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	return t.isOn.Load() && time.Since(t.latest) < requestTimeout
+}
+
 func (t *trouble) end() {
 	if t.isOn.Load() {
 		t.isOn.Store(false)
@@ -65,4 +72,37 @@ func (s *server) noteQuickAnswer(isChange bool) {
 	if isChange && s.streamsGivenUp.Load() != 0 {
 		s.streamsGivenUp.Store(0)
 	}
+}
+
+// If all members fall silent together, the cluster has probably paused. Whatever a thousand clients send meanwhile is
+// waiting for the servers when they resume, and delays the election and the renewals of locks. So the client holds
+// back for a while. It then still saves a lock of ten seconds, if a firewall has forgotten all its connections.
+const holdBackTime, holdBackSpread = 2700 * time.Millisecond, 300 * time.Millisecond
+
+// holdsBack reports whether a caller that has not been served since some time should still just wait. That takes a
+// member with links to other members beside it, on none of which anything has arrived since.
+func (s *server) holdsBack(since time.Time) bool {
+	all := s.servers
+	if !s.allowForwarding.Load() || time.Since(since) >= all.holdBackTime {
+		return false
+	}
+	all.mutex.Lock()
+	defer all.mutex.Unlock()
+	usable := 0
+	for _, known := range all.known {
+		if known.link().isHeardSince(since) {
+			return false
+		}
+		if known.isMember && known.isUsable() {
+			usable++
+		}
+	}
+	return usable > 1
+}
+
+// failuresTolerated returns how many members may fail while the others serve.
+func (s *servers) failuresTolerated() int {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return (len(s.members.byCluster[s.cluster.Load()].GetMembers()) - 1) / 2
 }

@@ -92,10 +92,9 @@ func (w *watch) addStream(ctx context.Context) error {
 	if w.served = nil; len(w.streams) > 0 {
 		w.served = all.nextService()
 	}
-	for _, s := range w.streams {
-		if via := s.via.Load(); via != nil && time.Since(s.heardAt) >= watchSilenceMax {
-			via.server.suspect(s.heardAt)
-		}
+	if w.investigate() {
+		w.timer.Reset(streamWait)
+		return nil
 	}
 	switch {
 	case w.search != nil:
@@ -123,6 +122,25 @@ func (w *watch) addStream(ctx context.Context) error {
 		w.open(ctx, chosen)
 	}
 	return nil
+}
+
+// investigate has the links of silent streams examined. It reports whether the watch should wait without another stream.
+func (w *watch) investigate() (shouldWait bool) {
+	for _, s := range w.streams {
+		via := s.via.Load()
+		if via == nil {
+			continue
+		}
+		// A watch has no deadline, so it counts from when its silence has become suspect.
+		holdsBack := via.server.holdsBack(s.heardAt.Add(watchSilenceMax - headStart))
+		if !holdsBack && time.Since(s.heardAt) >= watchSilenceMax {
+			via.server.suspect(s.heardAt)
+		}
+		// One question shows when the servers are back: a request of this client, or a second stream.
+		isAsked := len(w.streams) > 1 || via.server.servers.trouble.isRecent()
+		shouldWait = s.mayBeReceiving(via) || shouldWait || holdsBack && isAsked && s == w.streams[0] && w.search == nil
+	}
+	return shouldWait
 }
 
 // makeRoomAt reports whether another stream at a server could do better than those that are open there. It could if the
@@ -171,7 +189,7 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 	}
 	wait := retryPause
 	if failure.Reason != protocol.Forgotten {
-		wait = w.pauses.next(watchBackoff)
+		wait = s.to.pauseAfterFailure(w.pauses.next(watchBackoff))
 	}
 	if via := s.via.Load(); via != nil && failure.blamesLink() {
 		if wait > tickInterval { // A long pause ends when the cluster is seen to serve.
@@ -198,7 +216,7 @@ func (w *watch) deliver(news watchNews) bool {
 		w.request.After, w.search = new(s.revision), nil
 	}
 	w.request.Cluster = cmp.Or(response.GetCluster(), w.request.GetCluster())
-	if s.heardAt = time.Now(); !news.isProof {
+	if s.noteHeard(); !news.isProof {
 		return true
 	}
 	if s.servedFrom.IsZero() {

@@ -39,7 +39,7 @@ const (
 // A countedClient is a Go client on its own host, whose dials and bytes are counted.
 type countedClient struct {
 	*client.Client
-	dials, opened, closed, written atomic.Int64
+	dials, opened, closed, written, read atomic.Int64
 }
 
 type countedConnection struct {
@@ -51,6 +51,12 @@ type countedConnection struct {
 func (c *countedConnection) Write(data []byte) (int, error) {
 	c.of.written.Add(int64(len(data)))
 	return c.Conn.Write(data)
+}
+
+func (c *countedConnection) Read(into []byte) (int, error) {
+	count, err := c.Conn.Read(into)
+	c.of.read.Add(int64(count))
+	return count, err
 }
 
 func (c *countedConnection) Close() error {
@@ -394,6 +400,29 @@ func TestAWriteIsForwardedSoonAfterTheLinkToTheLeaderIsCut(t *testing.T) {
 			time.Sleep(10 * time.Second)
 		}
 	})
+}
+
+func TestALongChangeOnANarrowLinkIsFetchedOnce(t *testing.T) {
+	for name, connect := range map[string]func(*fixtures.Cluster) *countedClient{
+		"the members' addresses": clientOfMembers,
+		"a balancer": func(c *fixtures.Cluster) *countedClient {
+			return clientOfBalancer(c, func() raft.ID { return 1 })
+		},
+	} {
+		fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+			watcher := connect(c)
+			watched := follow(c, watcher)
+			for id := range c.Services {
+				defer c.Network.Impair(memhosts.Host(id), fleetHost, memnet.Impairment{ByteTime: 10 * time.Microsecond})()
+			}
+			revision, err := c.NewClient().Put(c.Ctx, "a", make([]byte, 1_000_000))
+			expect.Success(c, err)
+			time.Sleep(11 * time.Second)
+			if expect.Success(c, watched.hasSeen(revision)); watcher.read.Load() > 1_100_000 {
+				c.Errorf("%s: got %d bytes, want the value once", name, watcher.read.Load())
+			}
+		})
+	}
 }
 
 func TestAListOutlastsACutThatAWatchOfItsClientSuspects(t *testing.T) {
