@@ -28,6 +28,7 @@ type identity struct {
 	// isHidden says that a proxy refuses the status. The server still refuses requests for other clusters.
 	isHidden bool
 	isOld    bool // The server runs 0.6.0.
+	hasRules bool
 }
 
 const (
@@ -130,7 +131,8 @@ func (s *server) awaitIntroduction(ctx context.Context) bool {
 	return s.link().mayGetRequests()
 }
 
-// identityAge is how old a status may be that stands in for that of a new pipeline. The access rules may change.
+// identityAge is how old the status of a server with access rules may be, to stand in for that of a new pipeline. The
+// rules may change, and only a refused status shows that no request on the pipeline had an effect.
 const identityAge = 2 * time.Second
 
 // recentIdentity returns what a new pipeline on the route may assume instead of asking, or nil. That spares a recovering
@@ -138,7 +140,7 @@ const identityAge = 2 * time.Second
 func (r route) recentIdentity() *identity {
 	named, isBalanced := r.via.socket.Load().identity.Load(), r.via.server.isBalanced.Load()
 	switch {
-	case named == nil || named.isOld || named.id == 0 || time.Since(named.at) > identityAge:
+	case named == nil || named.isOld || named.id == 0 || named.hasRules && time.Since(named.at) > identityAge:
 		return nil
 	case isBalanced:
 		return &identity{} // The stream may reach any server.
@@ -158,7 +160,7 @@ func (r route) status(ctx context.Context, request *api.StatusRequest) (*api.Sta
 	}
 	named := &identity{
 		cluster: answer.GetCluster(), id: answer.GetId(), at: time.Now(), isHidden: answer == nil,
-		isOld: oldServerOf(answer) != nil,
+		isOld: oldServerOf(answer) != nil, hasRules: answer.GetSettings()[protocol.AccessSetting] != "",
 	}
 	if err != nil {
 		if named.cluster, named.isHidden = errorOf(err).cluster, false; named.cluster == 0 {

@@ -84,7 +84,7 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 // if the cluster can serve.
 func (s stall) investigate(ctx context.Context, others *leaderInquiry) {
 	all, holdsBack := s.over.to.servers, s.over.via.server.holdsBack(s.since)
-	if (!holdsBack || len(others.pending) < max(1, all.failuresTolerated())) && all.trouble.takeInquiry(s.since) {
+	if all.trouble.takeInquiry(s.since) && (!holdsBack || len(others.pending) < max(1, all.failuresTolerated())) {
 		others.ask(ctx, s)
 	}
 	if !holdsBack && time.Since(s.since) >= lateTime {
