@@ -143,7 +143,10 @@ func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bo
 		s.search.leader, s.search.found, s.search.pause = nil, make(chan struct{}), firstPause
 		s.search.pauses = backoff{}
 	}
-	follow := false
+	follow := failure.hasNewWay && !s.search.redirected
+	if failure.hasNewWay && (asked.allowForwarding.Load() || !asked.link().isSilent()) {
+		s.search.redirect = asked
+	}
 	if failure.leader != "" && failure.leader != asked.address {
 		if named, err := s.memberAt(failure.leader); err == nil {
 			follow, s.search.redirect = !s.search.redirected, named // two servers may name each other for a while

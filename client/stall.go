@@ -75,7 +75,7 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			if facts.othersAreServed {
 				via.server.streamsGivenUp.Add(1)
 			}
-			return &Error{Message: to.address + " does not answer", code: codes.Unavailable}
+			return &Error{Message: to.address + " does not answer", code: codes.Unavailable, hasNewWay: !facts.othersAreServed}
 		}
 	}
 }

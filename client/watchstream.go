@@ -146,7 +146,10 @@ func (r route) checkFirstResponse(ctx context.Context, request *api.WatchRequest
 }
 
 // pollStatus stands in for the heartbeats of a server before 0.11.0, while the stream has no changes.
-func (s *watchStream) pollStatus(ctx context.Context, over route, hasChanges *atomic.Bool) {
+func (s *watchStream) pollStatus(stream context.Context, over route, hasChanges *atomic.Bool) {
+	ctx, cancel := context.WithCancel(s.to.servers.context) // Watches share a status, so it has no caller's deadline.
+	defer cancel()
+	defer context.AfterFunc(stream, cancel)()
 	for {
 		if !hasChanges.Swap(false) && over.pollStatus(ctx) {
 			s.report(ctx, watchNews{isProof: true})
