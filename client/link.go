@@ -29,10 +29,10 @@ type link struct {
 	endDial context.CancelFunc     // ends the dials that have outlasted their attempts
 	socket  atomic.Pointer[socket] // the last one that was opened; never nil
 
-	refusedAt atomic.Pointer[time.Time] // when its server has last refused a caller for lack of a leader
-	verdict   atomic.Int32              // of its examination
-	servedAt  atomic.Pointer[time.Time] // when it was last asked a question that only a serving cluster answers
-	polls     statusPolls
+	refusals atomic.Pointer[refusals]  // nil: there were none
+	verdict  atomic.Int32              // of its examination
+	servedAt atomic.Pointer[time.Time] // when it was last sent a health check that it has passed
+	polls    statusPolls
 
 	mutex     sync.Mutex
 	calls     int

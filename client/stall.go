@@ -75,7 +75,8 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			if facts.othersAreServed {
 				via.server.streamsGivenUp.Add(1)
 			}
-			return &Error{Message: to.address + " does not answer", code: codes.Unavailable, hasNewWay: !facts.othersAreServed}
+			message := to.address + " does not answer"
+			return &Error{Message: message, code: codes.Unavailable, hasNewWay: !facts.othersAreServed}
 		}
 	}
 }
@@ -100,13 +101,14 @@ func (s stall) facts() stallFacts {
 	own := linkFacts{asked: lasted, isHeard: via.isHeardSince(s.since), unansweredSize: used.unanswered.Load()}
 	return stallFacts{
 		lasted: lasted, isSilent: via.isSilent() || via.isReplaced() && own.isSilent(),
-		isRefusing: via.verdict.Load() == refusing, isReplaced: via.isReplaced() && (hasServed || present.isHeardSince(s.since)),
+		isRefusing:      via.verdict.Load() == refusing,
+		isReplaced:      via.isReplaced() && (hasServed || present.isHeardSince(s.since)),
 		othersAreServed: via.server.isBalanced.Load() && hasServed,
 		streamPatience:  streamPatience(via.server.streamsGivenUp.Load()),
 	}
 }
 
-// A leaderInquiry asks the servers at other addresses who leads. Each has one question at a time, so that no questions
+// A leaderInquiry asks the servers at other addresses who leads. Each has one request at a time, so that no requests
 // pile up at servers that are paused.
 type leaderInquiry struct {
 	pending []*server

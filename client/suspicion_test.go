@@ -24,17 +24,17 @@ func TestASpareLinkIsDialledOnlyIfAnotherConnectionCouldDoBetter(t *testing.T) {
 		change func(*linkFacts)
 		want   bool
 	}{
-		"a silent link":                    {func(*linkFacts) {}, true},
-		"a silent link to a member":        {func(f *linkFacts) { f.isMember, f.asked = true, time.Second/2 }, true},
-		"a member that may be busy":        {func(f *linkFacts) { f.isMember = true }, false},
-		"a balancer whose server refuses":  {func(f *linkFacts) { f.hasRefused = true }, true},
-		"a balancer whose server lags":     {func(f *linkFacts) { f.isHeard = true }, true},
-		"a member that refuses":            {func(f *linkFacts) { f.hasRefused, f.isMember, f.asked = true, true, time.Hour }, false},
-		"a member that is slow":            {func(f *linkFacts) { f.isHeard, f.isMember, f.asked = true, true, time.Hour }, false},
-		"nobody waits any more":            {func(f *linkFacts) { f.isSuspected = false }, false},
-		"callers have only begun to wait":  {func(f *linkFacts) { f.useless -= time.Millisecond }, false},
-		"the question has just been asked": {func(f *linkFacts) { f.asked -= time.Millisecond }, false},
-		"a long request is being sent":     {func(f *linkFacts) { f.unansweredSize = 1 << 20 }, false},
+		"a silent link":                   {func(*linkFacts) {}, true},
+		"a silent link to a member":       {func(f *linkFacts) { f.isMember, f.asked = true, time.Second/2 }, true},
+		"a member that may be busy":       {func(f *linkFacts) { f.isMember = true }, false},
+		"a balancer whose server refuses": {func(f *linkFacts) { f.hasRefused = true }, true},
+		"a balancer whose server lags":    {func(f *linkFacts) { f.isHeard = true }, true},
+		"a member that refuses":           {func(f *linkFacts) { f.hasRefused, f.isMember, f.asked = true, true, time.Hour }, false},
+		"a member that is slow":           {func(f *linkFacts) { f.isHeard, f.isMember, f.asked = true, true, time.Hour }, false},
+		"nobody waits any more":           {func(f *linkFacts) { f.isSuspected = false }, false},
+		"callers have only begun to wait": {func(f *linkFacts) { f.useless -= time.Millisecond }, false},
+		"the check has just been sent":    {func(f *linkFacts) { f.asked -= time.Millisecond }, false},
+		"a long request is being sent":    {func(f *linkFacts) { f.unansweredSize = 1 << 20 }, false},
 	} {
 		facts := linkFacts{asked: 200 * time.Millisecond, useless: 1500 * time.Millisecond, isSuspected: true}
 		if c.change(&facts); facts.needsSpare() != c.want {
@@ -229,6 +229,32 @@ func TestALearnedAddressRefusesRequestsUntilItsPresentSocketHasNamedTheCluster(t
 			t.Errorf("got %v, want %v", got, want)
 		}
 	})
+}
+
+func TestAClientFollowsANameThatMovesAwayFromAServerWithoutALeader(t *testing.T) {
+	for cluster, within := range map[uint64]time.Duration{7: 8 * time.Second, 9: 15 * time.Second} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			var hasLeader atomic.Bool
+			old := f.start("a")
+			old.script = func(*api.Question) error {
+				if hasLeader.Load() {
+					return nil
+				}
+				return serverError(protocol.NoLeader, time.Millisecond)
+			}
+			old.status = old.script
+			hasLeader.Store(true)
+			c := f.client("a")
+			f.get(c)
+			hasLeader.Store(false)
+			f.start("a").cluster = cluster
+			begun := time.Now()
+			_, _, err := c.Get(f.withTimeout(within), "key", Linearizable)
+			if got := time.Since(begun); err != nil || got < 5*time.Second {
+				t.Errorf("cluster %d: got %v after %v, want an answer after 5s to %v", cluster, err, got, within)
+			}
+		})
+	}
 }
 
 // A slowTunnel passes on the server's first byte late.

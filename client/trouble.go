@@ -8,7 +8,7 @@ import (
 
 // Trouble lasts from a request that stalls or fails until one is answered quickly. What the client does about it backs
 // off over that whole time, and does not begin anew with each attempt. Otherwise a cluster that is slow because it
-// recovers would get the most questions, and they would keep it slow.
+// recovers would get the most requests, and they would keep it slow.
 type trouble struct {
 	isOn atomic.Bool // It spares quick answers the mutex.
 
@@ -45,7 +45,7 @@ func (t *trouble) end() {
 }
 
 // takeInquiry reports whether the caller may ask a server who leads. An election takes about half a second, so the
-// questions come at each tick until then.
+// requests come at each tick until then.
 func (t *trouble) takeInquiry(since time.Time) bool {
 	lasted := t.note(since)
 	t.mutex.Lock()

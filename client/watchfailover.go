@@ -136,7 +136,7 @@ func (w *watch) investigate() (shouldWait bool) {
 		if !holdsBack && time.Since(s.heardAt) >= watchSilenceMax {
 			via.server.suspect(s.heardAt)
 		}
-		// One question shows when the servers are back: a request of this client, or a second stream.
+		// One request shows when the servers are back: a request of this client, or a second stream.
 		isAsked := len(w.streams) > 1 || via.server.servers.trouble.isRecent()
 		shouldWait = s.mayBeReceiving(via) || shouldWait || holdsBack && isAsked && s == w.streams[0] && w.search == nil
 	}

@@ -55,7 +55,7 @@ const (
 	responseTimeMax  = time.Minute
 )
 
-// mayBeReceiving reports whether a long response may be arriving. Behind a balancer of streams, a question that
+// mayBeReceiving reports whether a long response may be arriving. Behind a balancer of streams, a check that
 // the link has answered since shows that the link is not clogged.
 func (s *watchStream) mayBeReceiving(via *link) bool {
 	received := via.socket.Load().received.Load()
