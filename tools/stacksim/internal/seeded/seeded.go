@@ -103,7 +103,7 @@ func (s *scheduler) checkpoint(p *Process) {
 		runtime.Gosched()
 	}
 	for time.Now().Before(p.pausedUntil) {
-		time.Sleep(min(time.Until(p.pausedUntil), time.Second))
+		time.Sleep(min(time.Until(p.pausedUntil), time.Until(nextSecond())))
 	}
 }
 
@@ -141,8 +141,16 @@ func (p *Process) Pause(duration time.Duration) {
 	}
 }
 
-// Resume ends a pause within a second.
-func (p *Process) Resume() { p.pausedUntil = time.Time{} }
+// Resume ends a pause within a second, and for all goroutines at once. If some continued earlier, gRPC could spin in
+// them until the others have returned from a broken connection.
+func (p *Process) Resume() {
+	if next := nextSecond(); p.pausedUntil.After(next) {
+		p.pausedUntil = next
+	}
+}
+
+// nextSecond returns when paused goroutines next look whether their pause has been cut short.
+func nextSecond() time.Time { return time.Now().Truncate(time.Second).Add(time.Second) }
 
 // Sleep waits for a duration, and returns false if the context ends first.
 func Sleep(ctx context.Context, duration time.Duration) bool {
