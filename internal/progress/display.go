@@ -27,7 +27,7 @@ func (d *Display) Show(step meter.Step) {
 	defer d.mutex.Unlock()
 	d.text.Store(&step.Text)
 	if d.shown.bar == nil {
-		d.shown.container = mpb.New(mpb.WithOutput(d.Terminal), mpb.ForceTTY())
+		d.shown.container = mpb.New(mpb.WithOutput(d.Terminal), mpb.WithAutoRefresh(), mpb.ForceTTY())
 		d.shown.bar = d.shown.container.AddBar(0,
 			mpb.BarWidth(30), mpb.BarFillerMiddleware(onlyWithTotal),
 			mpb.PrependDecorators(decor.Any(func(decor.Statistics) string { return *d.text.Load() })),
