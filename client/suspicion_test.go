@@ -80,8 +80,8 @@ func TestACallerLeavesAStallOnlyForAWayThatHasProvedBetter(t *testing.T) {
 }
 
 func TestThePatienceWithStreamsDoublesAfterFiveQuickOnes(t *testing.T) {
-	for givenUp, want := range map[int32]time.Duration{0: 700, 4: 700, 5: 1400, 6: 2800, 99: 44800} {
-		if got := streamPatience(givenUp); got != want*time.Millisecond {
+	for givenUp, want := range map[int32]int64{0: 700, 4: 700, 5: 1400, 6: 2800, 99: 44800} {
+		if got := streamPatience(givenUp); got.Milliseconds() != want {
 			t.Errorf("after %d: got %v, want %d ms", givenUp, got, want)
 		}
 	}
@@ -178,14 +178,14 @@ func TestTwoStreamsYieldEachChangeOnceAndTheFirstStreamStays(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		var open atomic.Int32
 		begun := time.Now()
-		sendAt := func(times ...time.Duration) func(api.KeyValue_WatchServer) error {
+		sendAt := func(timesMs ...int) func(api.KeyValue_WatchServer) error {
 			return func(stream api.KeyValue_WatchServer) error {
 				open.Add(1)
 				defer open.Add(-1)
 				stream.Send(&api.WatchResponse{Cluster: 7, Heartbeats: true})
-				for i, at := range times {
+				for i, at := range timesMs {
 					revision := uint64(i + 1)
-					if pause(stream.Context(), time.Until(begun.Add(at*time.Millisecond))) == nil {
+					if pause(stream.Context(), time.Until(begun.Add(time.Duration(at)*time.Millisecond))) == nil {
 						stream.Send(&api.WatchResponse{Cluster: 7, Revision: revision, Events: []*api.Event{{Item: &api.Item{Revision: revision}}}})
 					}
 				}

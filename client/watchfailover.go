@@ -176,7 +176,7 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 	w.closeIf(func(other *watchStream) bool { return other == s })
 	w.client.servers.handleClusterRefusal(s.to, failure)
 	if isServed || ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // The caller reports the end of the context.
 	}
 	w.failed, w.failure = s.to, failure
 	if w.search == nil && failure.Reason == protocol.Forgotten {

@@ -158,7 +158,7 @@ func paceAnswers(ctx context.Context) {
 	from := metadata.ValueFromIncomingContext(ctx, fromMetadata)
 	if connection := connectionOf(ctx); connection != nil && len(from) > 0 && connection.member.Swap(&from[0]) == nil {
 		go func() { // It ends with the connection. The member would close a connection that stays silent.
-			for range connection.pingWhileSilent(connection.open) { //nolint:revive // Only the pings matter.
+			for range connection.pingWhileSilent(connection.open) { // Only the pings matter.
 			}
 		}()
 	}

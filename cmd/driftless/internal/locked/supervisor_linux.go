@@ -36,7 +36,7 @@ func (j job) run(s cli.Streams, updates <-chan update) result {
 	}
 	var witness groupWitness
 	witness.start()
-	defer witness.stop()
+	defer func() { witness.stop() }() // No signal needs its testimony any more.
 	if !j.AtTerminal {
 		signal.Ignore(suspending...) // No shell would resume the job, which inherits this.
 	}
