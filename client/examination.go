@@ -15,7 +15,8 @@ import (
 
 // An examination asks one address until a link has served, or no caller waits any more.
 type examination struct {
-	link                *link // the present one
+	link                *link  // the present one
+	cluster             uint64 // the client's, when the examination began
 	uselessSince, begun time.Time
 	furtherChecks       int
 	askedAt             time.Time // when the present link's last check was sent
@@ -36,6 +37,7 @@ type linkAnswer struct {
 func (e *examination) run() {
 	ctx, cancel := context.WithCancel(e.link.server.servers.context)
 	defer e.end(cancel)
+	e.cluster = e.link.server.servers.cluster.Load()
 	e.noteCheck(false)
 	e.askers.Go(func() { e.ask(ctx, e.link) })
 	ticker := time.NewTicker(tickInterval)
@@ -72,6 +74,9 @@ func (e *examination) noteCheck(hasFailed bool) {
 // look acts on the facts, and reports whether the examination continues.
 func (e *examination) look(ctx context.Context) bool {
 	s, present := e.link.server, e.link.socket.Load()
+	if e.cluster != 0 && e.cluster != s.servers.cluster.Load() {
+		return false // The client has changed to another cluster, so earlier refusals mean nothing.
+	}
 	facts := linkFacts{
 		asked: time.Since(e.askedAt), useless: time.Since(e.uselessSince), hasRefused: e.hasRefused,
 		isHeard: e.link.isHeardSince(e.askedAt), unansweredSize: present.unanswered.Load(),
