@@ -56,6 +56,7 @@ type fakeServer struct {
 	cluster  uint64
 	old      bool                      // as in 0.6.0, only its status tells the cluster, and it refuses no other
 	leader   string                    // in its status; a change during a request needs the cluster's mutex
+	role     string                    // in its status
 	status   func(*api.Question) error // the error of a status, if set
 	script   func(*api.Question) error // may wait; nil as the result: the question succeeds
 	pipeline func(api.KeyValue_PipelineServer) error
@@ -223,7 +224,9 @@ func (s *fakeServer) Status(ctx context.Context, r *api.StatusRequest) (*api.Sta
 	s.fake.mutex.Lock()
 	defer s.fake.mutex.Unlock()
 	members := []*api.Member{{Id: 1, ClientAddress: s.address}, {Id: 2, ClientAddress: s.leader}}
-	return &api.StatusResponse{Core: "core", NewestRelease: release, Cluster: s.cluster, Leader: 2, Members: members}, nil
+	return &api.StatusResponse{
+		Core: "core", NewestRelease: release, Cluster: s.cluster, Leader: 2, Members: members, Role: s.role,
+	}, nil
 }
 
 func (s *fakeServer) Transfer(ctx context.Context, r *api.TransferRequest) (*api.TransferResponse, error) {

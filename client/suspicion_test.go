@@ -257,6 +257,28 @@ func TestAClientFollowsANameThatMovesAwayFromAServerWithoutALeader(t *testing.T)
 	}
 }
 
+func TestASlowRequestOnARetiredPipelineIsNotSentAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		var sent atomic.Int32
+		leader := f.start("a")
+		leader.role, leader.script = "leader", func(*api.Question) error {
+			sent.Add(1)
+			time.Sleep(8 * time.Second)
+			return nil
+		}
+		c := f.client("a")
+		time.AfterFunc(time.Second, func() {
+			s := f.serverOf(c, "a")
+			s.mutex.Lock()
+			defer s.mutex.Unlock()
+			s.pipeline.retireIf(true)
+		})
+		if f.get(c); sent.Load() != 1 {
+			t.Errorf("got %d requests, want 1", sent.Load())
+		}
+	})
+}
+
 // A slowTunnel passes on the server's first byte late.
 type slowTunnel struct {
 	net.Conn
