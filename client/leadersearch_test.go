@@ -66,3 +66,14 @@ func TestCallersWaitForASearchOnlyWhileTheLeaderIsUnknown(t *testing.T) {
 		}
 	})
 }
+
+// Only the short pauses after the loss of a leader precede the backoff.
+func TestEveryPauseOfAClientsFirstSearchCountsTowardsItsBackoff(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, _ *fakeCluster) {
+		search := newLeaderSearch()
+		want := search.nextPause() + search.nextPause()
+		if got := search.pauses.paused; got != want {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}

@@ -160,3 +160,12 @@ func TestAnOldServerIsCheckedThoughItsStatusFailsAtFirst(t *testing.T) {
 		expectRefusal(t, errOf(c.Put(f.ctx, "key", nil)), protocol.WrongCluster)
 	})
 }
+
+func TestAServerThatIsUnavailableForAReasonIsNotTakenForAProxyWithoutAStatus(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		stopped := status.Convert(serverError(protocol.Stopped, retryPause)).Proto()
+		stopped.Code = int32(codes.Unavailable)
+		f.start("a").status = always(status.ErrorProto(stopped))
+		expectRefusal(t, withoutEffect(errOf(f.serverOf(f.client("a"), "a").direct().identify(f.ctx))), protocol.Stopped)
+	})
+}

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 func getQuestion(key string) *api.Question {
@@ -348,4 +349,40 @@ func TestCallsBehindAMessageThatCannotBeSentHaveAKnownOutcome(t *testing.T) {
 		expectFailure(t, sent.failure, "", "it may or may not have happened: closed")
 		expectFailure(t, behind.failure, "", "closed")
 	})
+}
+
+func TestBehindABalancerOnlyARefusalThatAnotherServerMayNotGiveRetiresAPipeline(t *testing.T) {
+	for reason, want := range map[string]bool{protocol.NoLeader: true, protocol.BadKey: false, protocol.Busy: false} {
+		p := manualPipeline(detachedServer())
+		p.server.isBalanced.Store(true)
+		if p.leaveIfRefused(serverError(reason, 0)); p.isRetired != want {
+			t.Errorf("%s: got %t, want %t", reason, p.isRetired, want)
+		}
+	}
+}
+
+// A call begins between two ticks, so it has waited for the whole time only one tick later.
+func TestACallAtAServerThatStillLeadsGetsTheWholeSlowTimeout(t *testing.T) {
+	const want = int(slowRequestTimeout/tickInterval) + 1
+	p := manualPipeline(detachedServer())
+	queueGet(p, "key")
+	for timedOut := false; !timedOut && p.ticks < 2*want; timedOut, _, _ = p.tick() {
+		p.giveMoreTime()
+	}
+	if p.ticks != want {
+		t.Errorf("got a timeout after %d ticks, want %d", p.ticks, want)
+	}
+}
+
+func TestAServerIsNotAskedWhetherItLeadsForACallThatHasJustBegun(t *testing.T) {
+	const want = 2 * confirmAfterTicks
+	p := manualPipeline(detachedServer())
+	p.ticks = confirmAfterTicks - 1
+	queueGet(p, "key")
+	for slow := false; !slow && p.ticks < 2*want; {
+		_, _, slow = p.tick()
+	}
+	if p.ticks != want {
+		t.Errorf("got the first question at tick %d, want %d", p.ticks, want)
+	}
 }

@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 
@@ -149,5 +151,34 @@ func TestOfRequestsWithoutAnAnswerOnlyChangesHaveAnUnknownOutcome(t *testing.T) 
 		expectFailure(t, errOf(c.Put(f.withTimeout(wait), "key", nil)), "", text) // it has no session yet
 		expectFailure(t, errOf(c.Put(f.withTimeout(wait), "key", nil)), "", "it may or may not have happened: "+text)
 		f.expectRequests("0s a get, 300ms a open_session, 600ms a open_session, 600ms a put")
+	})
+}
+
+// A failingLister sends the first of several pages, and then stops.
+type failingLister struct {
+	api.UnimplementedCoordinationServer
+}
+
+func (failingLister) List(_ *api.RangeRequest, stream api.Coordination_ListServer) error {
+	stream.Send(&api.RangeResponse{Revision: 8, More: true, Cluster: 7})
+	return serverError(protocol.Stopped, retryPause)
+}
+
+func TestAListEndsWithAnErrorIfItsServerFailsAfterTheFirstPage(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		s, server := f.start("a"), grpc.NewServer(grpc.WaitForHandlers(true))
+		s.listener = bufconn.Listen(16 << 10) // The fake's own gRPC server has no lists.
+		api.RegisterKeyValueServer(server, s)
+		api.RegisterClusterServer(server, s)
+		api.RegisterCoordinationServer(server, failingLister{})
+		go server.Serve(s.listener)
+		t.Cleanup(server.Stop)
+		var got []error
+		for _, err := range f.client("a").List(f.ctx, Range{}) {
+			got = append(got, err)
+		}
+		if want := "[<nil> driftless: stopped]"; fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %s", got, want)
+		}
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"os/signal"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 // startWitness returns a witness that some signals have hit.
@@ -52,4 +54,18 @@ func TestAWitnessTellsOfEverySignalThatHasHitIt(t *testing.T) {
 			t.Errorf("%v: got the testimony %v, want %v", number, got, witnessHit)
 		}
 	}
+}
+
+func TestAHolderThatLeadsNoSessionTakesNoSignalForAHangUp(t *testing.T) {
+	if session, _ := unix.Getsid(0); session == syscall.Getpid() {
+		t.Skip("the test leads its session")
+	}
+	updates, ended := make(chan update, 1), make(chan result, 1)
+	updates <- update{Signal: syscall.SIGHUP}
+	(&job{AtTerminal: true}).relay(updates, startWitness(t), ended, func(u update) {
+		if u.IsHangUp {
+			t.Error("got a hang-up, want an ordinary signal")
+		}
+		ended <- result{}
+	})
 }

@@ -1,0 +1,163 @@
+package client
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// manualWatch returns a watch without goroutines, with a connected stream at each address. The test gives it its news.
+func (f *fakeCluster) manualWatch(addresses ...string) *watch {
+	c := f.clientWith(&Config{Servers: addresses, Cluster: 7})
+	w := &watch{client: c, request: &api.WatchRequest{}, timer: time.NewTimer(time.Hour)}
+	for _, address := range addresses {
+		s := &watchStream{to: f.serverOf(c, address), end: func() {}}
+		if !s.to.connect(f.ctx) {
+			f.t.Fatalf("got no connection to %s, want one", address)
+		}
+		s.via.Store(s.to.link())
+		s.noteHeard()
+		w.streams = append(w.streams, s)
+	}
+	return w
+}
+
+func TestASearchAsksEveryServerBeforeItAsksOneAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, _ *fakeCluster) {
+		a, b := &server{address: "a"}, &server{address: "b"}
+		search := changeSearch{begun: time.Now()}
+		search.note(a, &Error{Reason: protocol.NoLeader}, true)
+		if got, _ := search.next([]*server{a, b}, nil, false); got != b {
+			t.Errorf("got %+v, want server b", got)
+		}
+	})
+}
+
+func TestASearchSoonAsksTheNextServerIfOneIsSilent(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.scriptWatches("a", watchStep{nil, serverError(protocol.Forgotten, 0)})
+		for _, address := range []string{"b", "c"} {
+			f.start(address).watch = func(stream api.KeyValue_WatchServer) error {
+				<-stream.Context().Done()
+				return nil
+			}
+		}
+		c := f.clientWith(&Config{Servers: []string{"a", "b", "c"}, Cluster: 7})
+		collectEvents(c.Watch(f.withTimeout(time.Second), "", 5))
+		var got []string
+		for _, r := range f.received() {
+			if strings.HasSuffix(r.summary, "watch") {
+				got = append(got, strings.Fields(r.summary)[0])
+			}
+		}
+		if want := []string{"0s", "10ms", "760ms"}; !slices.Equal(got, want) {
+			t.Errorf("got streams after %v, want %v", got, want)
+		}
+	})
+}
+
+func TestAStreamThatOvertakesAnotherWithinAResponseYieldsJustTheNewChanges(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a")
+		f.start("b")
+		w := f.manualWatch("a", "b")
+		var got []uint64
+		w.yield = func(e Event, _ error) bool {
+			got = append(got, e.Revision)
+			return true
+		}
+		events := []*api.Event{{Item: &api.Item{Revision: 1}}, {Item: &api.Item{Revision: 2}}}
+		w.deliver(watchNews{from: w.streams[0], response: &api.WatchResponse{Revision: 1, Events: events[:1]}})
+		w.deliver(watchNews{from: w.streams[1], response: &api.WatchResponse{Revision: 2, Events: events}})
+		if want := []uint64{1, 2}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
+
+func TestWhileAllMembersAreSilentAWatchOpensASecondStreamButNoThird(t *testing.T) {
+	for streams, want := range map[int]bool{1: false, 2: true} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			f.start("a")
+			f.start("b")
+			w := f.manualWatch("a", "b")
+			w.client.servers.mutex.Lock()
+			for _, s := range w.streams {
+				s.to.isMember = true
+				s.to.allowForwarding.Store(true)
+			}
+			w.client.servers.mutex.Unlock()
+			w.streams = w.streams[:streams]
+			time.Sleep(watchSilenceMax)
+			if got := w.investigate(); got != want {
+				t.Errorf("whether a watch with %d streams waits: got %t, want %t", streams, got, want)
+			}
+		})
+	}
+}
+
+func TestALongPauseOfAWatchEndsWhenTheClusterIsSeenToServe(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a")
+		w := f.manualWatch("a")
+		w.pauses = backoff{paused: time.Minute}
+		w.streamFailed(f.ctx, w.streams[0], errorOf(serverError(protocol.NoLeader, time.Millisecond)))
+		w.client.servers.announceService()
+		select {
+		case <-w.served:
+		case <-w.timer.C:
+			t.Error("got the whole pause, want its end at once")
+		}
+	})
+}
+
+func TestALinkIsInDoubtOnceItsServerHasRefusedAWatchForLackOfALeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		refusal := serverError(protocol.NoLeader, time.Millisecond)
+		f.start("a").status = always(refusal)
+		w := f.manualWatch("a")
+		refused := w.streams[0]
+		w.streamFailed(f.ctx, refused, errorOf(refusal))
+		if !refused.to.link().isInDoubt() {
+			t.Error("got a trusted link, want one in doubt")
+		}
+	})
+}
+
+func TestAClientThatOnlyWatchesChangesToTheSuccessorOfItsCluster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.scriptWatches("a", watchStep{nil, serverError(protocol.Forgotten, 0, protocol.ServerCluster, "9")})
+		f.servers["a"].cluster = 9
+		c := f.client("a")
+		c.servers.confirmCluster(7)
+		collectEvents(c.Watch(f.ctx, "", 5))
+		if got := c.servers.cluster.Load(); got != 9 {
+			t.Errorf("got cluster %d, want 9", got)
+		}
+	})
+}
+
+func TestAStreamMayBeReceivingOnlyWhileManyBytesArriveAndForALimitedTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		bytes   int64
+		silence time.Duration
+		want    bool
+	}{
+		"just enough bytes": {bulkBytes, responseTimeMax - 1, true},
+		"too few bytes":     {bulkBytes - 1, time.Second, false},
+		"too long a time":   {2 * bulkBytes, responseTimeMax, false},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, _ *fakeCluster) {
+			via, s := &link{server: detachedServer()}, watchStream{heardAt: time.Now().Add(-c.silence)}
+			via.socket.Store(new(socket))
+			via.socket.Load().received.Store(c.bytes)
+			if got := s.mayBeReceiving(via); got != c.want {
+				t.Errorf("got %t, want %t", got, c.want)
+			}
+		})
+	}
+}
