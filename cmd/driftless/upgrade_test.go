@@ -23,7 +23,7 @@ func nextProgram(t *testing.T) string {
 	}
 	directory := t.TempDir()
 	overlay := clitest.OverlayOf(t, directory, clitest.Mutated(t, root, directory,
-		"server/internal/applier/metadata.go", "NewestClusterVersion = ", "NewestClusterVersion = 1 + "))
+		"internal/protocol/featurelevels.go", "NewestFeatureLevel = ", "NewestFeatureLevel = 1 + "))
 	program := filepath.Join(directory, "driftless")
 	if out, code := clitest.RunProgram(t, root, "go", "build", "-overlay", overlay, "-o", program, "./cmd/driftless"); code != 0 {
 		t.Fatalf("%s", out)
