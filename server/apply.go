@@ -8,6 +8,9 @@ import (
 
 // apply has the committed entries applied, and notes how long that has taken.
 func (m *mainLoop) apply() {
+	if !m.first.allowsApplying() {
+		return
+	}
 	if count, begun := m.applier.Apply(); count > 0 {
 		took := time.Since(begun)
 		m.counters.ApplyTimes.add(took)

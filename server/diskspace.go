@@ -15,7 +15,9 @@ func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	log, disk := s.facts(), compaction.Disk{FreeBytes: done.Free, Full: done.Err != nil}
 	disk.Segments, disk.SegmentBytes = s.log.Segments()
 	lackedSpace := s.space.NoneForSnapshot
-	s.space = log.SpaceOn(disk, func() int { return s.applier.StateBytes(int(log.SnapshotBytes)) })
+	s.space = log.SpaceOn(disk, func() int {
+		return int(s.spaceFor(uint64(s.applier.StateBytes(int(log.SnapshotBytes)))) - compaction.MarginBytes)
+	})
 	s.diskFull, s.diskTight = disk.Full, disk.IsTight(s.space)
 	s.log.KeepFree(s.space.NeededBytes)
 	if s.space.NoneForSnapshot {
@@ -23,6 +25,12 @@ func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	} else if lackedSpace {
 		s.reportSpace(nil) // No snapshot may be due that would show it.
 	}
+}
+
+// spaceFor returns how much space must be free for a snapshot of a size.
+func (s *snapshotTask) spaceFor(bytes uint64) uint64 {
+	budget := compaction.Budget{Bytes: bytes, OfDatabase: s.applier.HasDatabase()}
+	return max(budget.NeededBytes(), bytes+compaction.MarginBytes)
 }
 
 // recheckSpace ends the problem of a snapshot that did not fit, once it would. No further try may come to show that, as
@@ -48,7 +56,7 @@ func (s *snapshotTask) hasSpaceFor(in *peers.Inbound) bool {
 		return false
 	}
 	free, known := s.disk.Free()
-	needed := snapshot.Size - min(snapshot.Size, in.Frame.Message.Offset) + compaction.MarginBytes
+	needed := s.spaceFor(snapshot.Size) - min(snapshot.Size, in.Frame.Message.Offset)
 	if !known || needed <= free {
 		return true
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -95,7 +96,7 @@ func newMainLoop(
 	m.comparison = comparison{
 		replica: r, history: m.history, transport: &m.transport, leaders: &m.leaders,
 	}
-	m.first = firstState{replica: r}
+	m.first = firstState{replica: r, addresses: &m.transport.addresses}
 	m.snapshot = snapshotTask{
 		replica: r, background: &m.background, leaders: &m.leaders, counters: &m.counters,
 		transport: &m.transport, first: &m.first, sent: map[raft.Member]raft.Index{},
@@ -105,11 +106,11 @@ func newMainLoop(
 	m.lostFiles = lostFiles{replica: r, background: &m.background, snapshot: &m.snapshot}
 	m.proposals = proposals{
 		replica: r, transport: &m.transport, snapshot: &m.snapshot, fullLog: &m.fullLog,
-		traced: &m.traced, counters: &m.counters,
+		first: &m.first, traced: &m.traced, counters: &m.counters,
 	}
 	m.reads = reads{
 		replica: r, transport: &m.transport, leaders: &m.leaders, comparison: &m.comparison,
-		counters: &m.counters,
+		first: &m.first, counters: &m.counters,
 	}
 	m.proposals.throttle = throttle{replica: r, transport: &m.transport, leaders: &m.leaders}
 	m.health = health{
@@ -139,6 +140,9 @@ func (m *mainLoop) open(hosted *hosting.Descriptor) error {
 		return err
 	}
 	m.log = log
+	if m.applier.HasDatabase() {
+		_ = m.directory.Remove(datadir.Spool) // A spool that a crash has left only wastes space.
+	}
 	m.log.Stored(&m.stored)
 	if err := m.history.CheckLog(&m.stored); err != nil || m.stored.Identity == (raft.Identity{}) {
 		return err
@@ -158,7 +162,7 @@ func (m *mainLoop) open(hosted *hosting.Descriptor) error {
 func (m *mainLoop) start(isNew bool) error {
 	settings := m.config.settings()
 	m.driver.HintAtSilence()
-	refusal := m.driver.Start(&settings, m.config.host.clock, m.log, m)
+	refusal := m.driver.Start(&settings, m.config.host.clock, logOfCore{m.log, &m.first.choice}, m)
 	if refusal.Code == raft.EmptyStore {
 		m.comparison.start()
 		return m.applier.Resume(m.log, &raft.Stored{}, false)
@@ -220,6 +224,9 @@ func (m *mainLoop) start(isNew bool) error {
 // run handles events until the context ends, or the server can't continue: then it returns the reason.
 func (m *mainLoop) run(ctx context.Context) error {
 	m.applier.Run(ctx.Done(), m.takeTurns)
+	if errors.Is(m.failed, applier.ErrAbandoned) {
+		m.failed = nil
+	}
 	return m.failed
 }
 
@@ -408,6 +415,7 @@ func (m *mainLoop) maintain() {
 	m.health.transferIfMachineHangs()
 	m.upkeep.handleDamage()
 	m.comparison.transferIfUnverified()
+	m.first.transferIfLacking(&m.leaders)
 	m.transport.connectMembers()
 	m.metadata.propose()
 	m.summaries.update()

@@ -36,7 +36,7 @@ func (m *mainLoop) receive(in *peers.Inbound) {
 		if link := m.transport.byPeer[message.From.ID]; link != nil {
 			link.Observe(message)
 		}
-		m.driver.Receive(message, &in.Frame.Payload)
+		m.first.receive(message, &in.Frame.Payload)
 	}
 }
 

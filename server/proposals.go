@@ -11,6 +11,7 @@ import (
 type proposals struct {
 	*replica
 	transport *transport
+	first     *firstState
 	snapshot  *snapshotTask
 	fullLog   *fullLog
 	traced    *tracedCommands
@@ -57,6 +58,9 @@ func (p *proposals) count() int { return len(p.queue) + len(p.waiting) + len(p.s
 
 // submit proposes the queued commands in batches. They stay in the queue while the cluster has enough to do.
 func (p *proposals) submit() {
+	if p.first.proposeSource(); p.first.holdsCommands(p.snapshot.sent) {
+		return
+	}
 	proposed, held := 0, false
 	for len(p.queue) > 0 && !held {
 		if first := p.queue[0]; p.throttle.sheds(first, 0) {

@@ -13,6 +13,7 @@ type reads struct {
 	transport  *transport
 	leaders    *leaders
 	comparison *comparison
+	first      *firstState
 	counters   *Tally
 	lacksLease bool // that is on the list of problems
 
@@ -62,7 +63,7 @@ func (q *reads) start() {
 			r.answer(nil, refused)
 			continue
 		}
-		if r.mode == raft.Stale && r.read != nil && q.isEmptyJoiner() {
+		if r.mode == raft.Stale && r.read != nil && q.lacksClusterState() {
 			r.answer(nil, &Error{Code: raft.NoLeader, Err: errNoStateYet})
 			continue
 		}
@@ -73,11 +74,11 @@ func (q *reads) start() {
 	q.arrived = q.arrived[:0]
 }
 
-// isEmptyJoiner reports whether this server has joined a cluster, and has nothing of its state yet. The machine's first
-// state may be one that the cluster has never had.
-func (q *reads) isEmptyJoiner() bool {
+// lacksClusterState reports whether the machine's initial state may be one that the cluster has never had. That is so
+// if this server has joined and has applied nothing yet, or if the cluster has chosen another member's state.
+func (q *reads) lacksClusterState() bool {
 	members, _ := q.driver.Node().Configuration()
-	return q.state.Applied == 0 && members.Find(q.driver.Node().Self()) == 0
+	return q.state.Applied == 0 && members.Find(q.driver.Node().Self()) == 0 || q.first.choice.lacks
 }
 
 // readPoint returns what a read that starts now must wait for.

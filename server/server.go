@@ -43,7 +43,7 @@ type Server struct {
 
 // New starts a server with the data in its directory. The machine belongs to the server from then on. Unless it is
 // [statemachine.Durable], it must be in its first state, because the log may be applied to it again. That need not be
-// empty: it is replicated, and those who call [Server.Bootstrap] must all begin with the same. A
+// empty: it is replicated, and one state among those who call [Server.Bootstrap] becomes the cluster's. A
 // [statemachine.Digester] that is still as the directory's last server in this process has left it is refused, unless a
 // snapshot replaces its state.
 //
@@ -174,9 +174,13 @@ func (s *Server) Wait() error {
 }
 
 // Close transfers leadership, if the server leads, and ends the server. When the context ends
-// before the transfer has succeeded, or the context of another call of Close does, the server ends without it.
+// before the transfer has succeeded, or the context of another call of Close does, the server ends without it. If the
+// state machine is restoring a snapshot then, its stream ends with an error, and the next start restores it again.
 func (s *Server) Close(ctx context.Context) error {
-	defer context.AfterFunc(ctx, s.cancel)()
+	defer context.AfterFunc(ctx, func() {
+		s.cancel()
+		s.loop.applier.Abandon()
+	})()
 	s.closing.Do(func() {
 		s.transferAway(ctx)
 		s.cancel()

@@ -43,6 +43,7 @@ type snapshotTask struct {
 	noSpace        error     // why there was no space for the last one, or nil
 	isSpaceProblem bool      // that is on the list of problems
 	neededBytes    uint64    // by the snapshot that did not fit
+	measureAt      time.Time // Before this time, a snapshot of unknown size that did not fit waits for neededBytes.
 	recheckAt      time.Time // no other look at the free space before
 	unsaved        error     // why the state machine has not saved the last one, or nil
 
@@ -62,7 +63,7 @@ func (s *snapshotTask) advance() {
 		_ = s.compact() // Its caller is gone.
 	default:
 		log := s.facts()
-		if cutAt, due := log.Due(); due {
+		if cutAt, due := log.Due(); due && s.mayTry() {
 			_ = s.start(cutAt) // it fails if nothing was applied since the last one
 		} else if s.first.needsSnapshot() {
 			s.startFirst()
@@ -75,7 +76,7 @@ func (s *snapshotTask) advance() {
 // startFirst starts the snapshot that replicates the first state, unless there is one. It cuts one entry, which is
 // enough for that.
 func (s *snapshotTask) startFirst() {
-	isDue := !s.hasCut && s.first.isOnlyAssumed() && !s.space.NoneForSnapshot && !time.Now().Before(s.retryAt)
+	isDue := !s.hasCut && !s.active && s.first.wantsSnapshot() && !s.space.NoneForSnapshot && s.mayTry()
 	if isDue && s.start(1) == nil {
 		s.isFirst = true
 	}
@@ -153,16 +154,26 @@ func (s *snapshotTask) start(cutAt raft.Index) error {
 		return &Error{Code: raft.SnapshotPending}
 	}
 	s.since = time.Now()
-	state, err := s.applier.Freeze()
+	budget := s.newBudget()
+	state, err := s.applier.Freeze(budget.spool(s.directory))
 	if err != nil {
 		return &Error{Err: err}
+	}
+	if state.Bytes != statemachine.UnknownLength {
+		budget.Bytes = state.Bytes
+		if free, known := s.disk.Free(); known && budget.NeededBytes() > free {
+			state.Release()
+			s.postponeForSpace(budget.Budget)
+			return nil // As with any snapshot that has begun, only the status and later calls show the failure.
+		}
+		budget = nil
 	}
 	s.log.BeginSnapshot(s.state.Applied, state.Bytes)
 	if s.first.isOnlyAssumed() {
 		cutAt = max(cutAt, 1)
 	}
 	s.active, s.index, s.cutAt, s.requested, s.isFirst = true, s.state.Applied, cutAt, false, false
-	s.stream = s.background.streamState(state)
+	s.stream = s.background.streamState(state, budget)
 	s.retryAt = time.Now().Add(s.config.ElectionTimeout)
 	return nil
 }
@@ -174,25 +185,36 @@ func (s *snapshotTask) storeState() {
 	awaited := s.requested || s.isFirst || s.stream.length == statemachine.UnknownLength
 	pause := log.Pause(compaction.Running{Index: s.index, Written: s.stream.progress(), Requested: awaited})
 	ended, complete := s.stream.writeTo(s.log, &s.result, pause)
+	stream := s.stream
+	if stream.isOverBudget() && !stream.isDropped {
+		stream.isDropped = true
+		s.log.BeginSnapshot(0, 0) // It removes the file.
+	}
 	if !ended {
 		return
 	}
-	reason := "it wrote another length"
-	if err := s.stream.failure.Load(); err != nil {
-		reason = (*err).Error()
-	}
-	s.stream.stop()
-	s.stream, s.unsaved = nil, nil
-	if complete {
+	stream.stop()
+	s.stream, s.unsaved, s.active = nil, nil, complete // The log must not be cut for an incomplete snapshot.
+	switch failure := stream.failure.Load(); {
+	case complete:
 		s.config.problems.Clear(problems.UnsavedState, "")
-	} else { // the log must not be cut for it
-		s.active = false
-		if s.background.context.Err() == nil { // else the stream has ended with the server
-			s.config.problems.Set(problems.UnsavedState, "", uint64(s.index), reason)
-			s.unsaved = fmt.Errorf("the state machine has not saved its state: %s", reason)
-			s.retryAt = time.Now().Add(s.config.ElectionTimeout) // the server may stand still for each try
-		}
+		s.first.noteSaved(true)
+	case s.background.context.Err() != nil: // The stream has ended with the server.
+	case failure != nil:
+		s.noteUnsaved((*failure).Error())
+	case stream.isOverBudget():
+		s.postponeForSpace(stream.budget.Budget)
+		s.measureAt = time.Now().Add(100 * time.Since(s.since))
+	default:
+		s.noteUnsaved("it wrote another length")
 	}
+}
+
+func (s *snapshotTask) noteUnsaved(reason string) {
+	s.config.problems.Set(problems.UnsavedState, "", uint64(s.index), reason)
+	s.unsaved = fmt.Errorf("the state machine has not saved its state: %s", reason)
+	s.first.noteSaved(false)
+	s.retryAt = time.Now().Add(s.config.ElectionTimeout) // The server may stand still for each try.
 }
 
 // complete has the core cut the log once the snapshot is durable.
@@ -203,7 +225,7 @@ func (s *snapshotTask) complete() {
 		// Tries take a tenth of the time. A cheap one is repeated soon, since a full log refuses writes until then.
 		timeout := s.config.ElectionTimeout
 		s.retryAt = time.Now().Add(max(timeout, 10*min(timeout, time.Since(s.since))))
-		s.neededBytes = s.result.Size + compaction.MarginBytes
+		s.neededBytes = s.spaceFor(s.result.Size)
 		s.setNoSpace(err)
 	case durable && !time.Now().Before(s.retryCompactAt):
 		refusal := raft.Refusal{Code: raft.SnapshotPinned}

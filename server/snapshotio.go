@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"context"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 // there is never a whole copy of it in memory.
 type snapshotStream struct {
 	length    uint64
+	budget    *snapshotBudget       // nil if the length is known, and so was checked before
+	isDropped bool                  // The log no longer has the snapshot, whose bytes are only counted.
 	bytesLeft uint64                // that the log has not taken
 	chunk     []byte                // the present chunk, or the part of it that the log has not taken
 	chunks    <-chan []byte         // closed after the last one
@@ -29,23 +32,29 @@ type snapshotStream struct {
 const streamChunkBytes = 256 << 10
 
 // streamState starts to encode a state, and releases it in the end.
-func (b *backgroundTasks) streamState(state hosting.Frozen) *snapshotStream {
+func (b *backgroundTasks) streamState(state hosting.Frozen, budget *snapshotBudget) *snapshotStream {
 	chunks, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
 	s := &snapshotStream{length: state.Bytes, bytesLeft: state.Bytes, chunks: chunks, taken: taken, stop: stop}
+	var toLog io.Writer = snapshotStreamWriter{ctx, b.events, chunks, taken}
+	if s.budget = budget; budget != nil {
+		budget.context, toLog = ctx, budget.limit(toLog)
+	}
 	b.tasks.Go(func() {
 		defer b.events.signal()
 		defer close(chunks)
 		defer state.Release()
-		to := bufio.NewWriterSize(snapshotStreamWriter{ctx, b.events, chunks, taken}, streamChunkBytes)
+		to := bufio.NewWriterSize(toLog, streamChunkBytes)
 		if err := state.Write(to); err == nil {
-			s.written.Store(to.Flush() == nil) // it fails only when the server ends
+			s.written.Store(to.Flush() == nil && !s.isOverBudget()) // Flush fails only when the server ends.
 		} else if ctx.Err() == nil {
 			s.failure.Store(&err)
 		}
 	})
 	return s
 }
+
+func (s *snapshotStream) isOverBudget() bool { return s.budget != nil && s.budget.isSpent.Load() }
 
 // progress is the share of the state that the log has taken, from 0 to 1.
 func (s *snapshotStream) progress() float64 { return 1 - float64(s.bytesLeft)/float64(s.length) }

@@ -64,5 +64,5 @@ func TestAStateReachesTheLogInChunksAsFastAsPausesAndTheDiskAllow(t *testing.T) 
 }
 
 func (b *backgroundTasks) streamOf(length uint64, write func(io.Writer) error) *snapshotStream {
-	return b.streamState(hosting.Frozen{Bytes: length, Write: write, Release: func() {}})
+	return b.streamState(hosting.Frozen{Bytes: length, Write: write, Release: func() {}}, nil)
 }

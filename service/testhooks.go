@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -32,13 +33,23 @@ func (h testHooks) InUse() map[string]int64 {
 // OpenConnections returns how many connections of clients count towards their limit.
 func (h testHooks) OpenConnections() int64 { return h.service.mux.OpenConnections() }
 
-// StateHash returns a hash of a snapshot of the state machine and its sessions.
+// StateHash returns a hash of a snapshot of the state machine and its sessions. Equal databases may be saved as
+// different bytes, so a database counts with its digest.
 func (h testHooks) StateHash(ctx context.Context) (string, error) {
 	var state statemachine.State
-	if err := h.service.server.Read(ctx, raft.Stale, func() { state = statemachine.Freeze(h.service.machine) }); err != nil {
+	hash, hosted := sha256.New(), h.service.machine.Described()
+	err := h.service.server.Read(ctx, raft.Stale, func() {
+		if hosted.Program.Database == nil {
+			state = statemachine.Freeze(h.service.machine)
+		} else {
+			hash.Write(binary.LittleEndian.AppendUint64(hosted.Sessions.AppendSessions(nil), hosted.Program.Digest()))
+		}
+	})
+	if err != nil {
 		return "", err
 	}
-	hash := sha256.New()
-	err := statemachine.WriteState(state, hash)
+	if state != nil {
+		err = statemachine.WriteState(state, hash)
+	}
 	return fmt.Sprintf("%.8x", hash.Sum(nil)), err
 }

@@ -14,7 +14,7 @@ package statemachine
 // Each server ends its transactions at other commands. So no command may undo an earlier one, act differently after a
 // Commit, or make Commit fail. [Declared.CommitEachCommand] lifts the first two of these rules.
 //
-// The database belongs to one member, like the data directory. Empty both together.
+// The database belongs to one member, like the data directory. To replace the member, move both aside together.
 type Durable interface {
 	// Commit stores the record under the key, in place of an earlier one, in the same transaction as all changes since
 	// the last Commit. Records hold the applied index and the clients' sessions, under at most 1,024 short keys.

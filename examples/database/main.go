@@ -5,6 +5,12 @@
 //	curl localhost:7402/v1/query -d 'colour'
 //	curl localhost:7501/metrics
 //
+// To replicate an existing file, put it at database-1/database/store.db, and let that server begin alone. The other two
+// start empty. Once they have joined, restart the first server without -members.
+//
+//	go run . -id 1 -members 127.0.0.1:7401 &
+//	for id in 2 3; do go run . -id $id & done
+//
 // If all three are lost, start them in an empty folder with -restore and the newest backup.
 package main
 
@@ -62,7 +68,7 @@ func main() {
 
 // run serves until the context ends or the server fails.
 func run(ctx context.Context, o *options) (err error) {
-	machine, err := store.Open(filepath.Join(o.service.Server.Directory, "database")) // So both are emptied together.
+	machine, err := store.Open(filepath.Join(o.service.Server.Directory, "database")) // It belongs to this member.
 	if err != nil {
 		return err
 	}

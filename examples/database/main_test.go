@@ -2,34 +2,71 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net"
 	"path/filepath"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/examples/database/store"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 )
 
 func TestABackupFromAfterTheLossOfAServerIsRestored(t *testing.T) {
 	backups := t.TempDir()
-	c, stops := startThree(t, backups, "")
+	c, stops := startThree(t, backups, "", nil)
 	for _, command := range []string{"colour=red", "colour=blue"} {
 		if _, err := c.Apply(t.Context(), []byte(command)); err != nil {
 			t.Fatal(err)
 		}
 		stops[0]()
 	}
-	restored, _ := startThree(t, t.TempDir(), awaitBackup(backups))
+	restored, _ := startThree(t, t.TempDir(), awaitBackup(backups), nil)
 	if got, err := restored.Query(t.Context(), []byte("colour"), client.Linearizable); string(got) != "blue" {
 		t.Errorf("got %q and %v, want blue", got, err)
 	}
 }
 
-// startThree runs three servers. Each function stops one.
-func startThree(t *testing.T, backups, restore string) (c *client.Client, stops []func()) {
+func TestAnExistingFileOutlivesTheServerThatBeganWithIt(t *testing.T) {
+	c, stops := startThree(t, t.TempDir(), "", func(first *options) {
+		existing, err := store.Open(filepath.Join(first.service.Server.Directory, "database"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		existing.Apply(0, []byte("colour=green"))
+		if err := errors.Join(existing.Commit("not a record", nil), existing.Close()); err != nil {
+			t.Fatal(err)
+		}
+		first.service.Members = first.service.Members[:1]
+	})
+	for voters := 0; voters < 3; time.Sleep(50 * time.Millisecond) {
+		voters = countVoters(t, c)
+	}
+	stops[0]()
+	if got, err := c.Query(t.Context(), []byte("colour"), client.Linearizable); string(got) != "green" {
+		t.Errorf("got %q and %v, want green", got, err)
+	}
+}
+
+func countVoters(t *testing.T, c *client.Client) (voters int) {
+	_ = c.Cluster(t.Context(), func(cluster api.ClusterClient) error { // After an error the caller asks again.
+		status, err := cluster.Status(t.Context(), &api.StatusRequest{})
+		for _, member := range status.GetMembers() {
+			if member.GetPart() == api.Member_VOTER {
+				voters++
+			}
+		}
+		return err
+	})
+	return voters
+}
+
+// startThree runs three servers. Each function that it returns stops one. Unless it is nil, prepare changes the first.
+func startThree(t *testing.T, backups, restore string, prepare func(*options)) (c *client.Client, stops []func()) {
 	var all [3]options
 	var members []string
 	for i := range all {
@@ -44,6 +81,9 @@ func startThree(t *testing.T, backups, restore string) (c *client.Client, stops 
 		o := &all[i]
 		o.backups, o.backupEvery, o.service.Members = backups, time.Second, members
 		o.service.Server = server.Config{Directory: filepath.Join(t.TempDir(), "data"), Address: "127.0.0.1:0"}
+		if i == 0 && prepare != nil {
+			prepare(o)
+		}
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() {

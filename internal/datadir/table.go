@@ -34,6 +34,8 @@ const (
 	// FirstState is a backup of what the machine held at its first start. It is written only if the cluster's snapshot
 	// replaces data that may be different.
 	FirstState = "first-state.backup"
+	// Spool holds a database while a snapshot is taken in a format that must begin with its length.
+	Spool = "spool"
 
 	// JournalPrefix begins the names of the flight recorder's files.
 	JournalPrefix = "journal-"
@@ -136,6 +138,11 @@ var table = []row{
 		pattern: FirstState, format: "a backup of data that the cluster's state has replaced", durability: growing,
 		belongsTo: "the user, who may remove it",
 		ifAbsent:  "normal", ifDamaged: "never read",
+	},
+	{
+		pattern: Spool, format: "a database on its way into a snapshot, below feature level 3", durability: unsynced,
+		belongsTo: "the running server",
+		ifAbsent:  "normal", ifDamaged: "removed at the start",
 	},
 	{
 		pattern: JournalPrefix + "*", format: "the flight recorder's inputs of the core", durability: unsynced,

@@ -1,7 +1,9 @@
-// Package firststate compares the data that machines hold before their first command. It does no I/O.
+// Package firststate compares the data that state machines hold before their first command. It does no I/O.
 //
 // Only the saved bytes are known, and equal states need not be saved alike: a map has no order, and a database's file
-// may hold the time at which it was opened. So a [Verdict] has a middle.
+// may hold the time at which it was opened. Equal bytes therefore prove that two states are equal, but different bytes
+// prove nothing. Safety rests on that proof alone: a member whose bytes differ loads the state of the [Source].
+// [Compare] is a courtesy that stops the creation of a cluster from copies that are obviously wrong.
 package firststate
 
 import (
@@ -14,28 +16,38 @@ import (
 	"io"
 )
 
-// A Fingerprint sums up a first state. The zero value stands for one that is not known.
+// A Fingerprint sums up an initial state. The zero value stands for a state that is not known.
 type Fingerprint struct {
-	Version uint32 // of the machine. Another one may save the same state otherwise
+	Version uint32 // of the state machine. Another version may save the same state differently.
 	Bytes   uint64
-	Filled  uint64 // those that are not zero
+	Filled  uint64 // counts the bytes that are not zero, because a database's file has free space.
 	Sum     [16]byte
-	Digest  uint64 // the machine's own, or 0
-	Varies  bool   // Two saves of the state had different lengths.
-	Fails   bool   // The machine can't save its state, and nothing else is known.
+	Digest  uint64 // is the state machine's own, or 0.
+	// Varies makes servers of 0.10.0 tolerate a small difference in length. Later releases always set it.
+	Varies bool
+	Fails  bool // The state machine can't save its state, so its data is unknown.
+	Kind   Kind
 }
 
-// Measure has a state saved twice, and returns its fingerprint.
+// A Kind says where a state machine keeps its state.
+type Kind uint8
+
+// The kinds. A server that names a kind also loads the state of the [Source] if its own state differs.
+const (
+	Unnamed Kind = iota // Servers of 0.10.0 name no kind.
+	InMemory
+	InDatabase
+)
+
+// Measure has a state saved, and returns its fingerprint without a kind.
 func Measure(version uint32, ownDigest uint64, save func(io.Writer) error) (Fingerprint, error) {
-	first, second := summer{Hash: sha256.New()}, summer{Hash: sha256.New()}
-	for _, to := range []*summer{&first, &second} {
-		if err := save(to); err != nil {
-			return Fingerprint{Fails: true}, err
-		}
+	saved := summer{Hash: sha256.New()}
+	if err := save(&saved); err != nil {
+		return Fingerprint{Fails: true}, err
 	}
 	return Fingerprint{
-		Version: version, Bytes: first.bytes, Filled: first.filled, Sum: [16]byte(first.Sum(nil)), Digest: ownDigest,
-		Varies: first.bytes != second.bytes,
+		Version: version, Bytes: saved.bytes, Filled: saved.filled, Sum: [16]byte(saved.Sum(nil)), Digest: ownDigest,
+		Varies: true,
 	}, nil
 }
 
@@ -45,6 +57,12 @@ func (f Fingerprint) IsOf(saved io.Reader) bool {
 	_, err := io.Copy(&read, saved)
 	return err == nil && f.Version != 0 && [16]byte(read.Sum(nil)) == f.Sum
 }
+
+// smallBytes is more than most empty databases fill.
+const smallBytes = 1 << 10
+
+// IsSmall reports whether a state looks empty. The guess only decides whether a difference is worth a warning.
+func (f Fingerprint) IsSmall() bool { return !f.Fails && f.Filled <= smallBytes }
 
 type summer struct {
 	hash.Hash
@@ -58,44 +76,31 @@ func (s *summer) Write(data []byte) (int, error) {
 	return s.Hash.Write(data)
 }
 
-// A Verdict says how two first states compare.
+// A Verdict says how two initial states compare.
 type Verdict int
 
 // The verdicts.
 const (
-	Unknown   Verdict = iota // one is not known, or they are of different versions
-	Same                     // they are saved alike
-	Doubtful                 // they are saved differently, and may be equal all the same
-	Different                // one would be lost if the other replaced it
+	Unknown   Verdict = iota // One state is not known, or they are of different versions.
+	Same                     // They are saved alike.
+	Doubtful                 // They are saved differently, and may be equal all the same.
+	Different                // Their digests differ, or one is much larger than the other.
 )
 
-const (
-	// A file of pages has free space, so its length says little. Opening it changes fewer than counterBytes.
-	pageBytes    = 512
-	counterBytes = 256
-)
-
-// Compare returns the verdict about two first states.
+// Compare returns the verdict about two initial states.
 func Compare(a, b Fingerprint) Verdict {
 	least, most := min(a.Filled, b.Filled), max(a.Filled, b.Filled)
-	arePaged := a.Bytes%pageBytes == 0 && b.Bytes%pageBytes == 0 && least > 0
+	tolerance := least / 2
+	if a.Kind != InMemory || b.Kind != InMemory { // The free pages of a database still hold old rows.
+		const pageBytes = 4 << 10
+		tolerance = least + min(least, pageBytes)
+	}
 	switch {
 	case a.Version == 0 || a.Version != b.Version:
 		return Unknown
-	case a.Digest != b.Digest:
-		return Different
-	case a.Sum == b.Sum:
+	case a.Digest == b.Digest && a.Sum == b.Sum:
 		return Same
-	case a.Varies || b.Varies:
-		return differentIf(most/2 > least)
-	case arePaged:
-		return differentIf(most-least > counterBytes)
-	}
-	return differentIf(a.Bytes != b.Bytes)
-}
-
-func differentIf(isCertain bool) Verdict {
-	if isCertain {
+	case a.Digest != b.Digest || most-least > tolerance:
 		return Different
 	}
 	return Doubtful
@@ -104,10 +109,23 @@ func differentIf(isCertain bool) Verdict {
 // ErrDifferent is part of the error of [Difference].
 var ErrDifferent = errors.New("begin with different data")
 
-// Difference returns the error for two servers whose first states are [Different].
+// WayOut ends every refusal that concerns an initial state.
+const WayOut = "start only the server with the right data, as a cluster of one, and then add empty servers"
+
+// Difference returns the error for two servers whose initial states are [Different].
 func Difference(one string, a Fingerprint, other string, b Fingerprint) error {
-	return fmt.Errorf("the state machines of %s and %s %w (about %d and %d bytes): "+
-		"give all first members the same, and start them again", one, other, ErrDifferent, a.Filled, b.Filled)
+	return fmt.Errorf("the state machines of %s and %s %w (about %d and %d bytes): give all initial members the same "+
+		"data, or %s", one, other, ErrDifferent, a.Filled, b.Filled, WayOut)
+}
+
+// CheckSaved returns an error if a server's database can't be saved, while another server's state can. The other state
+// might become the cluster's, and no copy of the database could be kept.
+func CheckSaved(server string, own, other Fingerprint) error {
+	if !own.Fails || own.Kind != InDatabase || other.Version == 0 {
+		return nil
+	}
+	return fmt.Errorf("the database of %s can't be saved, so the servers may %w: fix the error in that server's log "+
+		"and restart it, or %s", server, ErrDifferent, WayOut)
 }
 
 // Encode returns the fingerprint as servers send it, or nothing for one that is not known.
@@ -119,8 +137,11 @@ func (f Fingerprint) Encode() []byte {
 	return encoded
 }
 
-// Decode reads a fingerprint from the start of some bytes. One that is cut short is not known.
+// Decode reads a fingerprint from the start of some bytes. A fingerprint that is cut short is not known.
 func Decode(from []byte) (f Fingerprint) {
+	if len(from) == binary.Size(f)-1 { // Servers of 0.10.0 send no kind.
+		from = append(bytes.Clone(from), byte(Unnamed))
+	}
 	if _, err := binary.Decode(from, binary.LittleEndian, &f); err != nil {
 		return Fingerprint{}
 	}

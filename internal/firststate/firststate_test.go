@@ -4,42 +4,48 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/driftless-raft/driftless/raft"
 )
 
-// savedAs returns the fingerprint of a state whose saves take turns between some texts.
-func savedAs(texts ...string) Fingerprint {
-	saves := 0
+// savedAs returns the fingerprint of a state in memory.
+func savedAs(text string) Fingerprint {
 	f, _ := Measure(1, 0, func(to io.Writer) error {
-		saves++
-		_, err := io.WriteString(to, texts[saves%len(texts)])
+		_, err := io.WriteString(to, text)
 		return err
 	})
+	f.Kind = InMemory
 	return f
 }
 
-func TestFirstStatesAreDifferentOnlyIfNoEmptyMachinesAreSavedSo(t *testing.T) {
+// database returns the fingerprint of a file with so many bytes of rows.
+func database(filled int) Fingerprint {
+	f := savedAs(strings.Repeat("r", filled) + strings.Repeat("\x00", 4096))
+	f.Kind = InDatabase
+	return f
+}
+
+func TestOnlyObviouslyDifferentStatesAreCalledDifferent(t *testing.T) {
 	newer, withDigest := savedAs("longer"), savedAs("a")
-	pages := func(count int, text string) Fingerprint {
-		return savedAs(text + strings.Repeat("\x00", count*pageBytes-len(text)))
-	}
 	newer.Version, withDigest.Digest = 2, 7
 	for name, test := range map[string]struct {
 		a, b Fingerprint
 		want Verdict
 	}{
-		"one is not known":          {savedAs("a"), Fingerprint{}, Unknown},
-		"neither is known":          {Fingerprint{}, Fingerprint{}, Unknown},
-		"another version":           {savedAs("a"), newer, Unknown},
-		"a map in any order":        {savedAs("ab", "ba"), savedAs("ab"), Doubtful},
-		"the same bytes":            {savedAs("ab"), savedAs("ab"), Same},
-		"swapped values":            {savedAs("a1b2"), savedAs("a2b1"), Doubtful},
-		"another digest":            {savedAs("a"), withDigest, Different},
-		"one more row":              {savedAs("a,b"), savedAs("a,b,c"), Different},
-		"a counter in a small file": {savedAs("opened 1"), savedAs("opened 2"), Doubtful},
-		"rows in a page":            {pages(2, "head"), pages(2, strings.Repeat("row", 100)), Different},
-		"one more free page":        {pages(2, "opened 9"), pages(3, "opened 10"), Doubtful},
-		"the time of the save":      {savedAs("at 1.25", "at 1.5"), savedAs("at 1.375", "at 2"), Doubtful},
-		"the time, and data":        {savedAs("1", "10"), savedAs("3 and rows", "40 and rows"), Different},
+		"one is not known":           {savedAs("a"), Fingerprint{}, Unknown},
+		"neither is known":           {Fingerprint{}, Fingerprint{}, Unknown},
+		"one can't be saved":         {savedAs(""), Fingerprint{Fails: true}, Unknown},
+		"another version":            {savedAs("a"), newer, Unknown},
+		"the same bytes":             {savedAs("ab"), savedAs("ab"), Same},
+		"swapped values":             {savedAs("a1b2"), savedAs("a2b1"), Doubtful},
+		"another digest":             {savedAs("a"), withDigest, Different},
+		"half as much again":         {savedAs("1234"), savedAs("123456"), Doubtful},
+		"more than that":             {savedAs("1234"), savedAs("1234567"), Different},
+		"a blank file and one row":   {database(0), database(1), Different},
+		"two stale copies of a page": {database(1000), database(3000), Doubtful},
+		"more than that, in a file":  {database(1000), database(3001), Different},
+		"a large file with old rows": {database(10_000), database(24_096), Doubtful},
+		"a much larger file":         {database(10_000), database(24_097), Different},
 	} {
 		if got, reverse := Compare(test.a, test.b), Compare(test.b, test.a); got != test.want || reverse != got {
 			t.Errorf("%s: got %d and %d, want %d", name, got, reverse, test.want)
@@ -47,8 +53,40 @@ func TestFirstStatesAreDifferentOnlyIfNoEmptyMachinesAreSavedSo(t *testing.T) {
 	}
 }
 
+func TestOnlyEqualBytesProveThatAMemberHoldsTheSourcesState(t *testing.T) {
+	source, other, fails := raft.Member{ID: 1}, raft.Member{ID: 2}, Fingerprint{Fails: true}
+	withDigest := savedAs("a")
+	withDigest.Digest = 7
+	for name, test := range map[string]struct {
+		chosen, own Fingerprint
+		member      raft.Member
+		want        bool
+	}{
+		"the source after a restart": {savedAs("a"), savedAs("b"), source, true},
+		"the same bytes":             {savedAs("a"), savedAs("a"), other, true},
+		"the same length":            {savedAs("a"), savedAs("b"), other, false},
+		"another digest":             {savedAs("a"), withDigest, other, false},
+		"neither was measured":       {Fingerprint{}, Fingerprint{}, other, false},
+		"the member can't save":      {savedAs(""), fails, other, false},
+		"the source can't save":      {fails, savedAs(""), other, false},
+		"neither can save":           {fails, fails, other, true},
+	} {
+		if got := (Source{source, test.chosen}).IsHeldBy(test.member, test.own); got != test.want {
+			t.Errorf("%s: got %t, want %t", name, got, test.want)
+		}
+	}
+}
+
+func TestAFingerprintOfTheLastReleaseIsReadWithoutAKind(t *testing.T) {
+	want := savedAs("a")
+	got := Decode(want.Encode()[:46])
+	if want.Kind = Unnamed; got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 func FuzzAFingerprintIsDecodedAsItWasEncoded(f *testing.F) {
-	f.Add(savedAs("a", "b").Encode())
+	f.Add(savedAs("a").Encode())
 	f.Add([]byte("short"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if want := Decode(data); Decode(want.Encode()) != want {

@@ -1,6 +1,7 @@
 package formation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -70,6 +71,9 @@ func checkFirstStates(seen Observations) error {
 			a, b := firststate.Decode(other.Status.GetFirstState()), firststate.Decode(one.Status.GetFirstState())
 			if firststate.Compare(a, b) == firststate.Different {
 				return firststate.Difference(other.Address, a, one.Address, b)
+			}
+			if err := cmp.Or(firststate.CheckSaved(other.Address, a, b), firststate.CheckSaved(one.Address, b, a)); err != nil {
+				return err
 			}
 		}
 	}

@@ -29,9 +29,15 @@ type Kind struct {
 // Kinds are all, in the order of the manual.
 var Kinds []*Kind
 
+// levelInfo stands for [slog.LevelInfo] in the kinds below, because that level is zero, and zero means a warning.
+const levelInfo slog.Level = 1
+
 func add(k Kind) *Kind {
-	if k.LogLevel == 0 {
+	switch k.LogLevel {
+	case 0:
 		k.LogLevel = slog.LevelWarn
+	case levelInfo:
+		k.LogLevel = slog.LevelInfo
 	}
 	Kinds = append(Kinds, &k)
 	return &k
@@ -163,6 +169,12 @@ var (
 		Remedy: "Compare their data. If it has loaded a snapshot, its own is in first-state.backup.",
 		Event:  "this server's state machine may begin with other data than a peer's", Attributes: []string{"peer"},
 	})
+	AwaitedFirstState = add(Kind{
+		Name: "awaited-first-state", Text: "it waits for the cluster's initial state, which is that of server {peer}",
+		Remedy: "Keep that server running, with disk space for a snapshot. A large state takes a while.",
+		Event:  "this server waits for the cluster's initial state", LogLevel: levelInfo,
+		Attributes: []string{"peer"}, ShownAfter: 10 * time.Second,
+	})
 	UnsavedState = add(Kind{
 		Name: "unsaved-state", Text: "its state machine has not saved a snapshot: {reason}",
 		Remedy: "Mend the program or its disk, or the log fills up. The next snapshot that succeeds ends this warning.",
@@ -227,7 +239,7 @@ var (
 	})
 	Removed = add(Kind{
 		Name: "removed", Text: "it was removed from its cluster, or replaced", HasField: true,
-		Remedy: "Stop it, and empty its directory before it joins again.",
+		Remedy: "Stop it, and move its directory aside before it joins again.",
 		Event: "this server was removed from its cluster, or replaced: " +
 			"stop it, and empty its directory before it joins again",
 	})

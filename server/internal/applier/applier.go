@@ -13,6 +13,7 @@ package applier
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -116,6 +117,9 @@ func (a *Applier) MeasureFirstState() (firststate.Fingerprint, error) {
 	}
 	var err error
 	a.state.first, err = firststate.Measure(a.NewestVersion(), a.state.hosted.Program.Digest(), a.SaveProgram)
+	if a.state.first.Kind = firststate.InMemory; a.HasDatabase() {
+		a.state.first.Kind = firststate.InDatabase
+	}
 	return a.state.first, err
 }
 
@@ -156,6 +160,15 @@ func (a *Applier) Err() error {
 	}
 	return a.database.failure
 }
+
+// ErrAbandoned ends the stream of a snapshot after [Applier.Abandon].
+var ErrAbandoned = errors.New("the server is closing")
+
+// Abandon ends the present load of a snapshot, and all later ones. Any goroutine may call it.
+func (a *Applier) Abandon() { a.state.abandoned.Store(true) }
+
+// Abandoned returns [ErrAbandoned] after [Applier.Abandon], and otherwise nil. Any goroutine may call it.
+func (a *Applier) Abandoned() error { return a.state.checkAbandoned() }
 
 // IsWhole reports whether the machine may be read. It may not once it has loaded a part of a snapshot.
 func (a *Applier) IsWhole() bool { return a.unreadable == nil }
@@ -198,10 +211,14 @@ func (a *Applier) Deadline() time.Time {
 // committed.
 func (a *Applier) Call(function func()) { a.standIn.call(function) }
 
-// Freeze returns the present state as a snapshot. The machine must be free.
-func (a *Applier) Freeze() (hosting.Frozen, error) {
+// Freeze returns the present state as a snapshot. The machine must be free. A database passes through the spool if
+// the feature level needs its length first.
+func (a *Applier) Freeze(spool hosting.Spool) (hosting.Frozen, error) {
 	if err := cmp.Or(a.Commit(), a.settings.Diverged()); err != nil {
 		return hosting.Frozen{}, err
+	}
+	if p := a.state.hosted.Program; p.Database != nil && p.Streaming != nil && a.state.format() != &stateFormat {
+		return a.state.freezeSpooled(spool), nil
 	}
 	return a.state.Freeze(), nil
 }

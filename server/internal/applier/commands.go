@@ -3,6 +3,7 @@ package applier
 import (
 	"encoding/binary"
 
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
@@ -13,6 +14,7 @@ const (
 	addressCommand        = 2 // id (4 bytes), length (2 bytes), address for peers, address for clients
 	clusterVersionCommand = 3 // feature level (4 bytes)
 	machineVersionCommand = 4 // version of the program's machine (4 bytes)
+	sourceCommand         = 5 // a [firststate.Source]. Releases before 0.11.0 ignore it, like any unknown command.
 
 	CommandHeaderBytes = 1 // in front of a program's command
 )
@@ -54,6 +56,21 @@ func DecodeClusterVersion(command []byte) (version uint32, valid bool) {
 // EncodeMachineVersion returns the command that raises the version of the program's machine.
 func EncodeMachineVersion(version uint32) []byte {
 	return binary.LittleEndian.AppendUint32([]byte{machineVersionCommand}, version)
+}
+
+// EncodeSource returns the command that chooses the cluster's initial state.
+func EncodeSource(source firststate.Source) []byte {
+	command, _ := binary.Append([]byte{sourceCommand}, binary.LittleEndian, &source) // Its size is fixed.
+	return command
+}
+
+// DecodeSource returns false if the command is another one.
+func DecodeSource(command []byte) (source firststate.Source, valid bool) {
+	if len(command) == 0 || command[0] != sourceCommand {
+		return source, false
+	}
+	_, err := binary.Decode(command[1:], binary.LittleEndian, &source)
+	return source, err == nil
 }
 
 // IsForProgram reports whether an entry holds a command of the program.

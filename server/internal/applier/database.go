@@ -113,7 +113,8 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 		return errors.New("server: a recovery has used the state machine's database: give the server an empty one")
 	case !isOwn:
 		return fmt.Errorf("server: the state machine's database belongs to server %d of cluster %016x, and the data "+
-			"directory does not: give it that server's directory, or empty both", first.Identity.Self.ID, first.Identity.Cluster)
+			"directory does not: give it that server's directory, or empty both if you no longer need their data",
+			first.Identity.Self.ID, first.Identity.Cluster)
 	}
 	load := d.state.hosted.Recorded().LoadSessions
 	for key, head := 0, first; rest != nil && head.Chain == first.Chain; key++ {

@@ -48,9 +48,13 @@ func (s *State) loadSnapshot(log *wal.Log, snapshot *raft.Snapshot, sparesProgra
 	metadata := loadedMetadata{Metadata: Metadata{Applied: snapshot.Index}, sparesProgram: sparesProgram}
 	var damage statemachine.Damage
 	s.standIn.call(func() {
-		damage = image.load(func(from io.Reader) statemachine.Damage { return s.read(from, &metadata) })
+		damage = image.load(func(from io.Reader) statemachine.Damage {
+			return s.read(abandonableReader{from, s}, &metadata)
+		})
 	})
 	switch {
+	case damage != statemachine.Intact && s.checkAbandoned() != nil:
+		return ErrAbandoned
 	case image.failed:
 		return fmt.Errorf("the snapshot at index %d can't be read: %w", snapshot.Index, log.Cause())
 	case metadata.refusal != nil:
@@ -60,6 +64,27 @@ func (s *State) loadSnapshot(log *wal.Log, snapshot *raft.Snapshot, sparesProgra
 	}
 	s.adopt(&metadata.Metadata)
 	return nil
+}
+
+func (s *State) checkAbandoned() error {
+	if s.abandoned.Load() {
+		return ErrAbandoned
+	}
+	return nil
+}
+
+// An abandonableReader ends a stream early. It stands after the buffers, which a slow machine would take long to empty.
+type abandonableReader struct {
+	from  io.Reader
+	state *State
+}
+
+// Read implements [io.Reader].
+func (r abandonableReader) Read(into []byte) (int, error) {
+	if err := r.state.checkAbandoned(); err != nil {
+		return 0, err
+	}
+	return r.from.Read(into)
 }
 
 // load calls a function that loads the snapshot, while another goroutine reads ahead.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/hosting"
@@ -25,6 +26,7 @@ type State struct {
 	first      firststate.Fingerprint                     // of the program's machine at its start, or zero
 	recovered  hosting.Transaction                        // of commands that no server commits
 	standIn    *standIn                                   // nil in a recovery
+	abandoned  atomic.Bool                                // see [Applier.Abandon]
 }
 
 // NewState returns the state before the first entry.

@@ -54,6 +54,14 @@ func (s *State) Freeze() (frozen hosting.Frozen) {
 	return frozen.Framed(format, head)
 }
 
+// freezeSpooled is Freeze for a streaming machine, in a format that begins with the length.
+func (s *State) freezeSpooled(spool hosting.Spool) (frozen hosting.Frozen) {
+	format := s.format()
+	head := s.appendMetadata(nil, format.Version)
+	s.standIn.call(func() { frozen = s.hosted.FreezeSpooled(spool, format, head) })
+	return frozen
+}
+
 // loadedMetadata are those of a snapshot that is being read.
 type loadedMetadata struct {
 	Metadata

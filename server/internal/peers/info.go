@@ -20,7 +20,7 @@ import (
 //	…  the newest version of its state machine (4), since 0.8.0
 //	…  1 if it is stopping because its disk has failed (1), and otherwise 0 or nothing
 //	…  1 if it finds the versions of a machine in all their forms (1), since 0.9.0
-//	…  the fingerprint of a founder's first state (46), or that a server can't save its own, since 0.10.0, or nothing
+//	…  the fingerprint of a founder's first state (47), or that a server can't save its own, or nothing; 0.10.0 sends 46
 //	…  fields of newer programs
 //
 // It is sent again when its generation or index has changed.

@@ -34,6 +34,7 @@ func NewCustom(inner statemachine.Machine) *Custom {
 	}, &m.tap)
 	m.Descriptor = hosting.Descriptor{
 		Machine: m, Kind: hosting.Custom, Program: program, Sessions: m, HeaderBytes: HeaderBytes, Reply: m.tap.reply,
+		FreezeAround: m.freezeAround,
 	}
 	return m
 }
@@ -50,6 +51,13 @@ func (m *Custom) Apply(index raft.Index, command []byte) []byte {
 // Freeze implements [statemachine.Freezer].
 func (m *Custom) Freeze() statemachine.State { return sourcedState{m.Machine.Freeze(), m} }
 
+// freezeAround is [hosting.Descriptor.FreezeAround].
+func (m *Custom) freezeAround(program statemachine.State) statemachine.State {
+	m.tap.frozen = program
+	defer func() { m.tap.frozen = nil }()
+	return m.Freeze()
+}
+
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *Custom) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
 
@@ -57,7 +65,8 @@ func (m *Custom) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStr
 type responseTap struct {
 	statemachine.Machine
 
-	last []byte // to the present command, if that has reached the program in a session
+	last   []byte             // to the present command, if that has reached the program in a session
+	frozen statemachine.State // stands for the program's state while the sessions are frozen around it, or is nil
 }
 
 // Apply implements [statemachine.Machine].
@@ -76,6 +85,9 @@ func (t *responseTap) reply(response []byte) []byte {
 
 // Freeze implements [statemachine.Freezer].
 func (t *responseTap) Freeze() statemachine.State {
+	if t.frozen != nil {
+		return sourcedState{t.frozen, t}
+	}
 	return sourcedState{statemachine.Freeze(t.Machine), t}
 }
 

@@ -1,7 +1,9 @@
 package faults
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -46,8 +48,28 @@ func (f *fault) attempt(c creation, machines []*world.Machine) error {
 
 // bootstrap creates an empty cluster, unless the servers do.
 func (f *fault) bootstrap() {
-	if !f.Plan.Cluster.AutoJoin {
+	switch {
+	case f.Plan.Cluster.AutoJoin:
+	case f.Plan.Cluster.StartsAlone && f.Model.Generation() == 0:
+		f.startAlone()
+	default:
 		f.create(plan.OneOf(f.random, plainBootstrap, bootScript))
+	}
+}
+
+// startAlone creates a cluster of the only server that has the existing data, and adds the empty ones.
+func (f *fault) startAlone() {
+	first, others := f.Members()[:1], f.Members()[1:]
+	f.Result.Events["clusters that started alone"]++
+	f.Await(result.Recovers, "a cluster of one", func() error {
+		if now, _ := first[0].Status(); len(now.GetMembers()) > 0 {
+			f.Cluster = now.GetCluster()
+			return nil
+		}
+		return cmp.Or(f.attempt(plainBootstrap, first), errors.New("it was only just created"))
+	})
+	for _, m := range others {
+		f.add(m)
 	}
 }
 

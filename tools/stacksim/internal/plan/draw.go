@@ -78,7 +78,16 @@ func Draw(seed uint64) Plan {
 	if random.IntN(longOutageOneIn) == 0 && !p.Has(Degradation) {
 		p.addLongOutage(random)
 	}
+	p.Cluster.drawCopies(random)
 	return p
+}
+
+// drawCopies decides how existing data reaches the first members.
+func (c *Cluster) drawCopies(random *rand.Rand) {
+	if c.ExistingData {
+		c.UnequalCopies = c.Machine == Custom
+		c.StartsAlone = !c.AutoJoin && random.IntN(3) == 0
+	}
 }
 
 const longOutageOneIn = 4

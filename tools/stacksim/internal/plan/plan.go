@@ -85,6 +85,8 @@ type Cluster struct {
 
 	SnapshotEvery uint32
 	ExistingData  bool // the first members of a custom machine begin with a copy of earlier data
+	UnequalCopies bool // those copies differ at equal length, which only a machine without a digest can hide
+	StartsAlone   bool // only the first member has the data, and the operator adds the others to its cluster
 	Batching      bool // a custom machine carries out batches of commands at once
 	Versioned     bool // a custom machine's transactions need its version 2
 	// A machine on disk may be Declared behind a wrapper, have a transaction for each command, or answer beside those.

@@ -80,6 +80,7 @@ func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
 
 // Applying implements [probe.Observer].
 func (o *observer) Applying(r *probe.Replica, e *raft.Entry) {
+	o.process.machine.noteApplying()
 	o.process.machine.world.Model.Applying(o.position(r), e)
 }
 

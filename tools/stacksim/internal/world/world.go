@@ -73,6 +73,7 @@ type World struct {
 	authority      *certificate.Authority // nil without TLS
 	mustClose      []*memnet.Process
 	disks          int  // that have been wiped
+	choosesCopy    bool // It is still open whose existing data the cluster begins with.
 	ending         bool // the servers are being stopped for good
 }
 

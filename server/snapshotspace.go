@@ -1,0 +1,105 @@
+package server
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/server/internal/compaction"
+)
+
+// A snapshotBudget lets a snapshot of unknown size reach the disk only while a margin stays free, because a database on
+// the same disk could not commit otherwise. Once the budget is spent it only counts the bytes, so that the next try can
+// wait until the whole snapshot fits.
+type snapshotBudget struct {
+	compaction.Budget
+
+	context context.Context // ends with the snapshot
+	disk    disk
+	events  *eventQueue
+	isSpent atomic.Bool
+}
+
+// newBudget returns the budget for a snapshot that begins now. A snapshot that is not expected to fit is only counted.
+func (s *snapshotTask) newBudget() *snapshotBudget {
+	b := &snapshotBudget{disk: s.disk, events: s.background.events}
+	b.OfDatabase = s.applier.HasDatabase()
+	b.FreeAtStart, _ = s.disk.Free()
+	b.isSpent.Store(!s.expectsToFit())
+	return b
+}
+
+// limit returns a writer that spends the budget. Only one goroutine may use such writers.
+func (b *snapshotBudget) limit(to io.Writer) io.Writer {
+	return writerFunc(func(data []byte) (int, error) {
+		b.Bytes += uint64(len(data))
+		if !b.isSpent.Load() {
+			if free, known := b.disk.Free(); !known || b.Allows(uint64(len(data)), free) {
+				return to.Write(data)
+			}
+			b.isSpent.Store(true)
+			b.events.signal()
+		}
+		return len(data), b.context.Err()
+	})
+}
+
+// spool returns a spool that uses a file in the data directory.
+func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
+	return func(write func(io.Writer) error, read func(io.Reader, uint64) error) (err error) {
+		file, err := directory.Create(datadir.Spool)
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, directory.Remove(datadir.Spool)) }()
+		out := bufio.NewWriterSize(b.limit(file), streamChunkBytes)
+		if err := errors.Join(write(out), out.Flush(), file.Close()); err != nil {
+			return err
+		}
+		if b.isSpent.Load() {
+			b.Bytes *= 2 // The snapshot itself would have followed.
+			return nil
+		}
+		spooled, err := directory.Reader(datadir.Spool)
+		if err != nil {
+			return err
+		}
+		return errors.Join(read(spooled, b.Bytes), spooled.Close())
+	}
+}
+
+// expectsToFit reports whether the disk has as much space as the last snapshot that did not fit has needed.
+func (s *snapshotTask) expectsToFit() bool {
+	if s.noSpace == nil {
+		return true
+	}
+	free, known := s.disk.Free()
+	return !known || free >= s.neededBytes
+}
+
+// mayTry reports whether a snapshot may begin by itself. A snapshot that did not fit waits for space. Now and then it
+// is measured again, since the state may have shrunk.
+func (s *snapshotTask) mayTry() bool {
+	now := time.Now()
+	switch {
+	case now.Before(s.retryAt):
+		return false
+	case !now.Before(s.measureAt) || s.expectsToFit():
+		return true
+	}
+	s.retryAt = now.Add(s.config.ElectionTimeout)
+	return false
+}
+
+// postponeForSpace gives up a snapshot that has so many bytes, and needs more space than there is.
+func (s *snapshotTask) postponeForSpace(b compaction.Budget) {
+	s.neededBytes = b.NeededBytes()
+	s.retryAt = time.Now().Add(s.config.ElectionTimeout)
+	s.setNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", b.FreeAtStart, s.neededBytes))
+}
