@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -47,6 +48,8 @@ type summaries struct {
 	callsBefore           uint64    // of the machine, when it became busy
 	slowReplies           map[raft.ID]slowReplies
 	members               []raft.Member // all that this run has known
+	// admittedAt is when this run first saw each present member. A member can't be silent before it is one.
+	admittedAt map[raft.Member]time.Time
 }
 
 // slowReplies are a peer's late replies to heartbeats, with no timely one in between.
@@ -71,6 +74,8 @@ func (s *summaries) start(recorder *flightRecorder) {
 	s.writer.Store(writer)
 	s.writing.Go(writer.Run)
 	s.recorder, s.slowReplies, s.lookedAt, s.sleep = recorder, map[raft.ID]slowReplies{}, s.now, starting
+	s.admittedAt = map[raft.Member]time.Time{}
+	s.noteAdmissions()
 	now, zero := s.readClocks()
 	s.period = recording.Summary{Run: rand.Uint32(), Number: -1, To: now}
 	s.beginPeriod(zero)
@@ -157,8 +162,10 @@ func (s *summaries) update() {
 	s.lookAtReads()
 	s.lookAtRefusals()
 	s.lookAtMembers()
+	s.noteAdmissions()
 	s.lookAtDisk()
 	s.lookAtMachine()
+	s.lookAtLeader()
 	s.lookAtPeers()
 	s.lookAtProblems()
 	begins := hasChanged || s.troubleAt > troubleAt && (troubleAt == 0 || s.troubleAt-troubleAt > periodLength)
@@ -269,6 +276,16 @@ func (s *summaries) lookAtMembers() {
 	}
 }
 
+func (s *summaries) noteAdmissions() {
+	members, _ := s.driver.Node().Configuration()
+	maps.DeleteFunc(s.admittedAt, func(member raft.Member, _ time.Time) bool { return members.Find(member) == 0 })
+	for slot, member := range members.Members {
+		if members.AllMembers()>>slot&1 == 1 && s.admittedAt[member].IsZero() {
+			s.admittedAt[member] = s.lookedAt
+		}
+	}
+}
+
 func (s *summaries) lookAtDisk() {
 	if from, to := s.diskWatch.TakeSlow(s.lookedAt); !to.IsZero() {
 		s.add(recording.SlowDisk, 0, from, to, to.Sub(from).Milliseconds())
@@ -299,6 +316,21 @@ func (s *summaries) pausedFrom() time.Duration {
 	return min(noticeable, s.silentFrom()-s.config.Heartbeat)
 }
 
+// silenceOf returns a peer's silence at the time of the last look. The process may have been paused since.
+func (s *summaries) silenceOf(peer raft.ID) time.Duration {
+	return s.leaders.silence(peer) - time.Since(s.lookedAt)
+}
+
+// lookAtLeader does not depend on the configuration, which a joining server may not have yet. Such a server never
+// campaigns, so it goes on naming a dead leader, and its summaries would testify that the leader still works.
+func (s *summaries) lookAtLeader() {
+	if leader := s.period.Leader; leader != 0 && leader != s.period.Server {
+		if silence := s.silenceOf(raft.ID(leader)); silence >= s.silentFrom() {
+			s.note(recording.Silent, raft.ID(leader), silence)
+		}
+	}
+}
+
 func (s *summaries) lookAtPeers() {
 	members, _ := s.driver.Node().Configuration()
 	leads, heard, shortest := s.period.Leader == s.period.Server, members.AllMembers(), time.Duration(math.MaxInt64)
@@ -307,8 +339,8 @@ func (s *summaries) lookAtPeers() {
 		if members.AllMembers()>>slot&1 == 0 || link == nil {
 			continue
 		}
-		silence := s.leaders.silence(member.ID) - time.Since(s.lookedAt) // The process may have been paused meanwhile.
-		if silence >= s.silentFrom() && (leads || uint32(member.ID) == s.period.Leader) {
+		silence := min(s.silenceOf(member.ID), s.lookedAt.Sub(s.admittedAt[member]))
+		if leads && silence >= s.silentFrom() {
 			s.note(recording.Silent, member.ID, silence)
 			heard, shortest = heard&^(1<<slot), min(shortest, silence)
 		}

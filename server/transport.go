@@ -51,8 +51,12 @@ func (t *transport) present(identity *raft.Identity, first firststate.Fingerprin
 	t.addresses.handshakes[own.Self.ID], t.addresses.latest[own.Self.ID] = t.handshake, at
 }
 
-// linkTo returns the link to a peer, or nil if its address is not known.
+// linkTo returns the link to a peer, or nil if its address is not known. It also returns nil for this server's own ID,
+// which a configuration may list for the member that this server has replaced: that link would lead back here.
 func (t *transport) linkTo(id raft.ID) *peers.Link {
+	if t.handshake != nil && id == t.handshake.Identity.Self.ID {
+		return nil
+	}
 	peer := t.byPeer[id]
 	if address := t.addresses.of(id).Peer; peer == nil && address != "" {
 		peer = peers.NewLink(id, t.settings, t.handshake, address)
@@ -93,7 +97,7 @@ func (t *transport) connectMembers() {
 	t.members, t.connected = *members, true
 	wanted := map[raft.ID]bool{}
 	for slot, member := range members.Members {
-		if members.AllMembers()>>slot&1 == 1 && member != n.Self() {
+		if members.AllMembers()>>slot&1 == 1 && member.ID != n.Self().ID {
 			t.linkTo(member.ID)
 			wanted[member.ID] = true
 		}

@@ -135,7 +135,12 @@ func (h *History) findImpairments(s *server) {
 	add := func(cause Cause, set spans, evidence func(worst int64, during span) string) {
 		for _, one := range join(lull, set) {
 			worst := s.worst(signKey{recording.Kind(cause), 0}, one)
-			h.faults = append(h.faults, &fault{cause: cause, server: s, span: one, evidence: evidence(worst, one)})
+			f := &fault{cause: cause, server: s, span: one, evidence: evidence(worst, one)}
+			if cause == SlowDisk && worst >= failingOperationMin && h.stoppedByDiskAfter(s, one) {
+				f.cause = DiskError
+				f.evidence = fmt.Sprintf("An operation on the disk of server %d failed after %s", s.id, lengthOf(worst))
+			}
+			h.faults = append(h.faults, f)
 		}
 	}
 	add(Pause, s.paused, func(_ int64, during span) string {
@@ -151,5 +156,16 @@ func (h *History) findImpairments(s *server) {
 	})
 	add(SlowMachine, s.own(recording.SlowMachine).minus(absent, slowDisk).atLeast(blur/2), func(worst int64, during span) string {
 		return fmt.Sprintf("For %s, calls of the state machine of server %d took up to %s", lengthOf(during.length()), s.id, lengthOf(worst))
+	})
+}
+
+// failingOperationMin is from when an operation that ends in an error is part of that error, and no sign of a slow disk.
+// A server retries an operation that was refused, as for lack of permission, for longer than this before it stops.
+const failingOperationMin = 10 * second
+
+// stoppedByDiskAfter reports whether an error of its disk has ended a server right after a time.
+func (h *History) stoppedByDiskAfter(s *server, during span) bool {
+	return slices.ContainsFunc(h.faults, func(f *fault) bool {
+		return f.server == s && f.isDown && f.cause == DiskError && distance(f.from, during.to) <= lull
 	})
 }

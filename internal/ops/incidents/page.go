@@ -58,27 +58,51 @@ func (h *History) Page(found []*Incident, since, until time.Time) *Page {
 	return p
 }
 
-// sumUp writes the headline and the summary.
+// sumUp writes the headline and the summary. The examined period opens its sentence, because after "affected clients"
+// it would read as the length of the outage.
 func (h *History) sumUp(p *Page, found []*Incident, window span) {
 	const layout = "Mon 2 Jan 15:04:05"
-	period := fmt.Sprintf("from %s to %s %s",
+	period := fmt.Sprintf("between %s and %s %s",
 		time.UnixMilli(p.Timeline.From).Format(layout), time.UnixMilli(p.Timeline.To).Format(layout), p.Zone)
+	caveat := ""
+	if ids := h.unrecordedVoters(window); len(ids) > 0 {
+		caveat = fmt.Sprintf(", but the recordings of %s are missing or incomplete", namesOf(ids))
+	}
 	switch {
 	case window.length() <= 0:
 		p.Headline = "Nothing is recorded for that time."
 	case len(p.Groups) == 0 || p.Groups[0].Section == Planned:
-		p.Headline = "There was no incident " + period + "."
+		if p.Headline = "There was no incident " + period + "."; caveat != "" {
+			p.Headline = "There was no incident in the available recordings " + period + caveat + "."
+		}
 	case p.Groups[0].Section != Noticed:
 		p.Headline = capitalized(p.Groups[0].incidents[0].why) + "."
-		p.Summary = "The servers recorded no outage " + period + "."
+		p.Summary = "The servers recorded no outage " + period + caveat + "."
 	default:
 		noticed := slices.DeleteFunc(slices.Clone(found), func(i *Incident) bool { return i.section() != Noticed })
 		p.Headline = capitalized(p.Groups[0].incidents[0].Text)
-		p.Summary = fmt.Sprintf("%s affected clients %s.", wording.Plural(uint64(len(noticed)), "incident"), period)
+		count := wording.Plural(uint64(len(noticed)), "incident")
+		p.Summary = fmt.Sprintf("%s, %s affected clients.", capitalized(period), count)
 		if total := h.outages.within(window).length(); total > 0 && len(noticed) > 1 {
 			p.Summary += fmt.Sprintf(" Writes stopped for %s in all.", lengthOf(total))
 		}
 	}
+}
+
+// unrecordedVoters returns the voters at the end of a window whose recordings miss it, or break off well before its
+// end. Only a server itself records the requests that it fails, so nothing is known about those.
+func (h *History) unrecordedVoters(window span) (ids []uint32) {
+	voters := h.votersAt(span{window.to, window.to})
+	for _, s := range h.servers {
+		recorded := s.recorded.hull()
+		isMissing := len(s.periods) == 0 || !recorded.overlaps(window)
+		if isMissing || recorded.to < window.to-minute && s.periods[len(s.periods)-1].Ended == "" {
+			if slices.Contains(voters, s.id) {
+				ids = append(ids, s.id)
+			}
+		}
+	}
+	return ids
 }
 
 // WriteText writes the page for a terminal.

@@ -180,3 +180,61 @@ func TestAFaultThatNobodyNoticedRanksAboveRefusalsByRules(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestTheExaminedPeriodDoesNotReadAsTheLengthOfAnOutage(t *testing.T) {
+	var s scene
+	s.failover()
+	p := s.page()
+	if !strings.HasPrefix(p.Headline, "No writes for 1.0 s.") ||
+		!strings.HasPrefix(p.Summary, "Between ") || !strings.HasSuffix(p.Summary, ", 1 incident affected clients.") {
+		t.Errorf("got %q and %q", p.Headline, p.Summary)
+	}
+}
+
+func TestAnAllClearNamesTheVotersWhoseRecordingsAreMissing(t *testing.T) {
+	const caveat = ", but the recordings of server 3 are missing or incomplete."
+	for name, test := range map[string]struct {
+		play        func(*scene)
+		isQualified bool
+	}{
+		"complete":     {func(s *scene) { s.saw(3, 1, 0, 300) }, false},
+		"copied early": {func(s *scene) { s.saw(3, 1, 0, 290) }, false},
+		"missing":      {func(*scene) {}, true},
+		"broken off":   {func(s *scene) { s.saw(3, 1, 0, 100) }, true},
+		"removed": {func(s *scene) {
+			s.saw(1, 1, 300, 400).Voters, s.saw(2, 1, 300, 400).Voters = []uint32{1, 2}, []uint32{1, 2}
+		}, false},
+	} {
+		var s scene
+		s.saw(1, 1, 0, 300)
+		s.saw(2, 1, 0, 300)
+		test.play(&s)
+		got := s.page().Headline
+		if !strings.HasPrefix(got, "There was no incident") || strings.HasSuffix(got, caveat) != test.isQualified {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
+
+func TestALeaderThatHasRecordedItsOwnSilenceHadNoOutage(t *testing.T) {
+	var s scene
+	s.steady([]recording.Sign{sign(recording.Silent, 1, 0, 30)})
+	if got := s.page().Incidents; len(got) > 0 {
+		t.Errorf("got %q", got[0].Text)
+	}
+}
+
+func TestAnOperationThatWasRetriedUntilItFailedIsNoSlowDisk(t *testing.T) {
+	for ending, blamesSlowness := range map[recording.Ending]bool{recording.DiskError: false, recording.Stopped: true} {
+		var s scene
+		for id := range uint32(3) {
+			stuck := sign(recording.SlowDisk, 0, 10, 40)
+			stuck.Worst = 30 * second
+			s.saw(id+1, 1, 0, 40, stuck, sign(recording.Stalled, 0, 10, 40)).Ended = ending
+		}
+		got := s.printed()
+		if strings.Contains(got, "slow") != blamesSlowness || strings.Contains(got, "permissions") == blamesSlowness {
+			t.Errorf("%s: got %q", ending, got)
+		}
+	}
+}
