@@ -1,7 +1,9 @@
 package server
 
 import (
+	"fmt"
 	"io/fs"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +18,8 @@ const lostFilesInterval = time.Second
 
 // lostFiles notices that a file was removed without which the server can't start again. The server continues in the
 // open file: to stop would lose its contents for good, perhaps on all servers. It never wakes the loop for a listing.
+//
+// It also notices that the path no longer leads to the open directory, so that the next start would find other files.
 type lostFiles struct {
 	*replica
 	background *backgroundTasks
@@ -26,11 +30,14 @@ type lostFiles struct {
 	listed    atomic.Pointer[listing]
 	needed    fileCounts // when the listing began
 	suspected string     // by the listing before
+	hadMoved  bool       // according to the listing before
 }
 
 type listing struct {
-	entries []fs.DirEntry
-	err     error
+	entries   []fs.DirEntry
+	err       error
+	hasMoved  bool
+	lookupErr error // Unless it is nil, hasMoved is unknown.
 }
 
 // fileCounts are those of the kinds of files that a start needs.
@@ -40,7 +47,12 @@ type fileCounts struct{ segments, snapshots, owners int }
 func (l *lostFiles) check() {
 	if result := l.listed.Swap(nil); result != nil {
 		l.isListing = false
-		if result.err == nil {
+		if result.lookupErr == nil {
+			l.reportMove(result.hasMoved)
+		}
+		if l.hadMoved {
+			l.report("") // The listing is of another directory, so it says nothing about this server's files.
+		} else if result.err == nil {
 			l.report(lacking(countFiles(result.entries), l.needed, l.neededFiles()))
 		}
 	}
@@ -49,13 +61,18 @@ func (l *lostFiles) check() {
 	}
 	l.listedAt, l.isListing, l.needed = l.now, true, l.neededFiles()
 	l.background.tasks.Go(func() { // The disk may hang.
-		entries, err := l.directory.List()
-		l.listed.Store(&listing{entries, err})
+		var result listing
+		result.entries, result.err = l.directory.List()
+		result.hasMoved, result.lookupErr = l.directory.HasMoved()
+		l.listed.Store(&result)
 		l.background.events.signal()
 	})
 }
 
 func (l *lostFiles) neededFiles() (needed fileCounts) {
+	if !l.running {
+		return needed
+	}
 	segments, _ := l.log.Segments()
 	needed.segments = int(segments)
 	if l.snapshot.updateCompaction().Snapshot > 0 {
@@ -103,4 +120,27 @@ func (l *lostFiles) report(lost string) {
 		l.config.problems.Set(problems.LostFile, "", l.directory.String(), lost)
 	}
 	l.suspected = lost
+}
+
+// reportMove believes two lookups in a row, since one may fall into the moment in which a link is being replaced.
+func (l *lostFiles) reportMove(hasMoved bool) {
+	switch {
+	case !hasMoved:
+		l.config.problems.Clear(problems.MovedDirectory, "")
+	case l.hadMoved:
+		l.config.problems.Set(problems.MovedDirectory, "", l.directory.String())
+	}
+	l.hadMoved = hasMoved
+}
+
+// checkNotMoved keeps an empty server from becoming a member in a directory that its next start would not find. It
+// looks for itself, because the volume may have been mounted since the last listing.
+func (l *lostFiles) checkNotMoved() error {
+	for range 2 {
+		if hasMoved, _ := l.directory.HasMoved(); !hasMoved { // A lookup that fails proves nothing.
+			return nil
+		}
+	}
+	return fmt.Errorf("the path %s no longer leads to the data directory that this server has open. %s",
+		l.directory, strings.TrimSuffix(problems.MovedDirectory.Remedy, "."))
 }

@@ -381,6 +381,7 @@ func (m *mainLoop) processPending() {
 		m.answer()
 		m.maintain()
 	}
+	m.lostFiles.check() // An empty server needs this too, since its volume may be mounted late.
 	m.finish()
 }
 
@@ -423,7 +424,6 @@ func (m *mainLoop) maintain() {
 	m.fullLog.allowReserve()
 	m.updateHistory()
 	m.health.reportIfDue()
-	m.lostFiles.check()
 	if m.recorder != nil {
 		m.recorder.flush()
 	}

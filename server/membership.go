@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -59,7 +60,7 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 			refusal = &Error{Code: raft.NotEmpty}
 			return
 		}
-		if err := m.history.CheckIdentity(*identity); err != nil {
+		if err := cmp.Or(m.lostFiles.checkNotMoved(), m.history.CheckIdentity(*identity)); err != nil {
 			refusal = &Error{Err: err}
 			return
 		}

@@ -29,6 +29,8 @@ type Directory struct {
 	// These two are nil unless it was opened.
 	log  *osfile.Directory
 	root environment.Directory
+	// watchedPath led to root when that was opened. It is empty if the file system could not confirm that.
+	watchedPath string
 }
 
 // At returns the directory at a path, without creating or locking it.
@@ -47,7 +49,43 @@ func Open(env environment.Environment, path string) (*Directory, error) {
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
-	return &Directory{files: env.Files(), path: path, log: log, root: root}, nil
+	d := &Directory{files: env.Files(), path: path, log: log, root: root}
+	absolute, _ := filepath.Abs(path) // This is tried first, because the application may change its working directory.
+	for _, candidate := range []string{absolute, path} {
+		if leads, _ := d.leadsToRoot(candidate); leads {
+			d.watchedPath = candidate
+			break
+		}
+	}
+	return d, nil
+}
+
+// HasMoved reports whether the path of an opened directory now leads to another one, or nowhere, as after a mount over
+// it or a rename. An error means that the lookup has failed, which proves nothing.
+func (d *Directory) HasMoved() (bool, error) {
+	if d.watchedPath == "" {
+		return false, nil
+	}
+	leads, err := d.leadsToRoot(d.watchedPath)
+	return !leads && err == nil, err
+}
+
+// leadsToRoot looks at the open directory anew each time, because some file systems renumber their directories.
+func (d *Directory) leadsToRoot(path string) (bool, error) {
+	root, err := d.root.OpenFile(".", os.O_RDONLY, 0)
+	if err != nil {
+		return false, err
+	}
+	defer root.Close() //nolint:errcheck // Nothing was written.
+	open, err := root.Stat()
+	if err != nil {
+		return false, err
+	}
+	named, err := d.files.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil && d.files.SameFile(open, named), err
 }
 
 // Log returns the log's files in a directory that was opened.

@@ -1,8 +1,10 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -88,4 +90,29 @@ func TestTheManualHasTheTable(t *testing.T) {
 	if !strings.Contains(string(manual), "---|\n"+want.String()+"\n") {
 		t.Errorf("docs/internals/wal.md (%v) should have the rows\n%s", err, &want)
 	}
+}
+
+func TestADirectoryHasMovedOnlyIfItsPathLeadsElsewhere(t *testing.T) {
+	t.Chdir(t.TempDir())
+	link, _ := filepath.Abs("link")
+	if err := errors.Join(os.Mkdir("data", 0o700), os.Symlink("data", link)); err != nil {
+		t.Skip(err) // Windows lets few users create links.
+	}
+	d, err := Open(environment.Environment{}, "link")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	expect := func(what string, err error, want bool) {
+		t.Helper()
+		if got, lookupErr := d.HasMoved(); got != want || err != nil || lookupErr != nil {
+			t.Errorf("%s: got %t, %v, %v", what, got, err, lookupErr)
+		}
+	}
+	expect("behind a symbolic link", nil, false)
+	t.Chdir(t.TempDir())
+	expect("from another working directory", nil, false)
+	expect("without the link", os.Remove(link), true)
+	expect("with the link again", os.Symlink("data", link), false)
+	expect("with another directory in its place", errors.Join(os.Remove(link), os.Mkdir(link, 0o700)), true)
 }

@@ -12,6 +12,8 @@ type Kind struct {
 	Name string
 	// Text is a clause about the server, in which each {attribute} stands for its value. Remedy is whole sentences.
 	Text, Remedy string
+	// remedyIfDenied replaces Remedy if the problem's error is a lack of permission.
+	remedyIfDenied string
 	// IsNotice says that a healthy server may have it for good, so that it raises no alert.
 	IsNotice bool
 	// HasField says that the status of earlier releases has a field for it, from which operators' tools present it.
@@ -111,8 +113,18 @@ var (
 	})
 )
 
+const fixPermissions = "Correct the owner and the permissions of the data directory and its files, " +
+	"so that the server's user can write there. Otherwise the server stops when it next needs a new file."
+
 // What is wrong with the data directory.
 var (
+	MovedDirectory = add(Kind{
+		Name: "moved-directory", Text: "the path {directory} no longer leads to the data directory that it has open",
+		Remedy: "A volume was mounted over the directory, or it was renamed. " +
+			"Make sure that the path leads to the server's data, and then restart the server.",
+		Event: "the path no longer leads to the open data directory", LogLevel: slog.LevelError,
+		Attributes: []string{"directory"},
+	})
 	LostFile = add(Kind{
 		Name: "lost-file", Text: "a file {file} of its directory was removed, so it can't start again",
 		Remedy: "Back up now. Copy a missing file 'package' from another server. Otherwise stop the server, " +
@@ -138,12 +150,12 @@ var (
 	UnwrittenHistory = add(Kind{
 		Name: "unwritten-history", Text: "it can't write {file}: {error}",
 		Remedy: "Free space, and look at the volume. Until then, an older copy of its directory may go unnoticed.",
-		Event:  "the history of this directory can't be written", Attributes: fileError,
+		Event:  "the history of this directory can't be written", Attributes: fileError, remedyIfDenied: fixPermissions,
 	})
 	NoRecording = add(Kind{
 		Name: "no-recording", Text: "its flight recorder can't write: {error}", IsNotice: true,
 		Remedy: "Free space, and look at the volume.",
-		Event:  "nothing is recorded for now", Attributes: anError,
+		Event:  "nothing is recorded for now", Attributes: anError, remedyIfDenied: fixPermissions,
 	})
 	SharedFileSystem = add(Kind{
 		Name: "shared-file-system", Text: "its directory may be on a network file system ({kind})", IsNotice: true,
@@ -195,6 +207,11 @@ var (
 		Name: "failed-backup", Text: "its last backup has failed: {error}", HasField: true,
 		Remedy: "Check the destination, and the server's right to write there.",
 		Event:  "a backup has failed", LogLevel: slog.LevelError, Attributes: []string{"error", "retry"},
+	})
+	OverdueBackup = add(Kind{
+		Name: "overdue-backup", Text: "its scheduled backup to {destination} is overdue: {reason}",
+		Remedy: "Check that the destination responds, because a share may hang. The next good backup ends this warning.",
+		Event:  "a backup is overdue", LogLevel: slog.LevelError, Attributes: []string{"destination", "reason"},
 	})
 	VanishedBackups = add(Kind{
 		Name: "vanished-backups", Text: "all earlier backups have vanished from {destination}",

@@ -10,7 +10,9 @@ package problems
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"strings"
@@ -53,6 +55,14 @@ func (p *Problem) Text() string {
 		replacements = append(replacements, "{"+attribute+"}", fmt.Sprint(p.Fact(attribute)))
 	}
 	return strings.ToValidUTF8(strings.NewReplacer(replacements...).Replace(p.Kind.Text), "?")
+}
+
+// Remedy says what to do. It is the kind's, unless the error shows that another one applies.
+func (p *Problem) Remedy() string {
+	if err, _ := p.Fact("error").(error); errors.Is(err, fs.ErrPermission) && p.Kind.remedyIfDenied != "" {
+		return p.Kind.remedyIfDenied
+	}
+	return p.Kind.Remedy
 }
 
 // cause is the part of the facts whose change is worth another line in the log.

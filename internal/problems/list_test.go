@@ -3,8 +3,10 @@ package problems
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -72,6 +74,20 @@ func TestEachTextNamesOnlyItsOwnAttributes(t *testing.T) {
 	for _, kind := range Kinds {
 		if got := (&Problem{Kind: kind}).Text(); strings.Contains(got, "{") {
 			t.Errorf("%s: got %q, want no placeholder", kind.Name, got)
+		}
+	}
+}
+
+func TestTheRemedyNamesPermissionsOnlyIfTheyAreTheCause(t *testing.T) {
+	for cause, isDenied := range map[error]bool{syscall.EACCES: true, syscall.EPERM: true, syscall.ENOSPC: false} {
+		err := &fs.PathError{Op: "open", Path: "history", Err: cause}
+		for _, p := range []Problem{
+			{Kind: UnwrittenHistory, Facts: []any{"history", err}}, {Kind: NoRecording, Facts: []any{cause}},
+		} {
+			got := p.Remedy()
+			if strings.Contains(got, "permissions") != isDenied || strings.Contains(got, "Free space") == isDenied {
+				t.Errorf("%s after %v: got %q", p.Kind.Name, cause, got)
+			}
 		}
 	}
 }

@@ -16,7 +16,7 @@ func AddProblems(status *api.StatusResponse, present []problems.Problem) {
 		peer, _ := p.Fact("peer").(raft.ID)
 		status.Problems = append(status.Problems, &api.Problem{
 			Kind: p.Kind.Name, Peer: uint32(peer), LastedMs: uint64(max(0, time.Since(p.Since).Milliseconds())),
-			Text: p.Text(), Remedy: p.Kind.Remedy, Notice: p.Kind.IsNotice,
+			Text: p.Text(), Remedy: p.Remedy(), Notice: p.Kind.IsNotice,
 		})
 		// Those tools already report a server that does not answer, and would repeat that for each link to it.
 		if !p.Kind.IsNotice && !p.Kind.HasField && p.Kind != problems.NoLink {

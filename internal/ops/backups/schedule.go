@@ -14,6 +14,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,6 +42,8 @@ type Config struct {
 	Spool string
 	// Environment tells the time of day, and the room on that disk.
 	Environment environment.Environment
+
+	activity *activity // nil outside of a schedule
 }
 
 const (
@@ -76,6 +79,7 @@ type Schedule struct {
 // New returns a schedule that is yet to be run.
 func New(config *Config) *Schedule {
 	s := &Schedule{config: *config, subject: config.To.String()}
+	s.config.activity = new(activity)
 	s.problems = problems.New(s.config.Logger)
 	s.lastSuccess.Store(-1)
 	s.lastName.Store(new(""))
@@ -98,6 +102,9 @@ func (s *Schedule) Run(ctx context.Context) {
 	list := s.problems
 	defer list.Clear(problems.FailedBackup, s.subject)
 	defer list.Clear(problems.VanishedBackups, s.subject)
+	var watchdog sync.WaitGroup
+	defer watchdog.Wait()
+	watchdog.Go(func() { s.watchOverdue(ctx) })
 	for delay := statusInterval; ; {
 		wait := statusInterval
 		if err := s.step(ctx); err != nil && ctx.Err() == nil {
@@ -150,6 +157,9 @@ func (s *Schedule) step(ctx context.Context) error {
 	err = s.take(ctx, cluster)
 	if _, leads := s.role(ctx); !leads || errors.Is(err, errSuperseded) {
 		return nil // the next leader takes over, and deletes this server's unverified file
+	}
+	if err != nil {
+		s.config.activity.failedAttempts.Add(1)
 	}
 	return err
 }
@@ -221,7 +231,9 @@ func (s *Schedule) remember(files []file) {
 			newest, name = f.taken.Unix(), f.name()
 		}
 	}
-	s.lastSuccess.Store(newest)
+	if s.lastSuccess.Swap(newest) < newest {
+		s.config.activity.failedAttempts.Store(0)
+	}
 	s.lastName.Store(&name)
 }
 
@@ -239,6 +251,7 @@ func (s *Schedule) take(ctx context.Context, cluster uint64) error {
 	s.remember(append(s.known, a.file))
 	if a.suffix == disputedSuffix {
 		s.failures.Add(1)
+		s.config.activity.failedAttempts.Add(1)
 		s.config.Logger.Error("a backup may hold wrong data", "file", a.name())
 		return nil // the older ones may be the only correct ones
 	}

@@ -58,7 +58,7 @@ func (c *Config) exportBySpool(ctx context.Context, receive func(*api.BackupResp
 	var unwritten error
 	err = export(ctx, c.Source, func(piece *api.BackupResponse) error {
 		revision = piece.GetRevision()
-		_, unwritten = spool.Write(piece.GetPiece())
+		_, unwritten = io.MultiWriter(spool, c.activity).Write(piece.GetPiece())
 		return unwritten
 	})
 	if unwritten != nil {

@@ -87,7 +87,7 @@ func (a *attempt) store(ctx context.Context) error {
 				written <- err
 			}()
 		}
-		n, err := io.MultiWriter(sum, writer).Write(piece.GetPiece())
+		n, err := io.MultiWriter(sum, writer, a.activity).Write(piece.GetPiece())
 		a.bytes += int64(n)
 		return err
 	})
@@ -107,7 +107,7 @@ func (a *attempt) readBack(ctx context.Context, use func(io.Reader) error) error
 	}
 	defer stored.Close() //nolint:errcheck // it was only read
 	sum, from := sha256.New(), &failureReader{Reader: stored}
-	err = use(io.TeeReader(from, sum))
+	err = use(io.TeeReader(from, io.MultiWriter(sum, a.activity)))
 	switch {
 	case from.failure != nil:
 		return fmt.Errorf("%w: %w", errUnreadable, from.failure)
