@@ -29,6 +29,7 @@ const impairmentMemory = problems.ImpairmentMemory
 type health struct {
 	*replica
 	transport *transport
+	leaders   *leaders
 	snapshot  *snapshotTask
 	fullLog   *fullLog
 	throttle  *throttle
@@ -36,6 +37,9 @@ type health struct {
 	checkedAt  time.Time
 	transferAt time.Time     // no transfer before
 	asked      []raft.Member // to lead, since the machine hangs
+
+	matches    [raft.MaxMembers]raft.Index
+	progressAt [raft.MaxMembers]time.Time // is when each peer last was not stalled.
 }
 
 func (h *health) diskHangs() bool {
@@ -96,7 +100,26 @@ func (h *health) reportIfDue() {
 	if h.now.Sub(h.checkedAt) >= h.config.ElectionTimeout {
 		h.checkedAt = h.now
 		h.report()
+		h.reportReplication()
 	}
+}
+
+// reportReplication lists the voters that answer this leader, and still store nothing. A server that is down has its
+// own signs, and a learner may be receiving a large snapshot.
+func (h *health) reportReplication() {
+	var stalled []problems.Problem
+	n := h.driver.Node()
+	members, _ := n.Configuration()
+	for slot, peer := range members.Members {
+		answers := members.Voters>>slot&1 == 1 && peer != n.Self() && h.leaders.hears(peer.ID)
+		hasEntries := n.Match(slot) >= h.stored.Base // Otherwise it needs a snapshot, which the status tells.
+		if match := n.Match(slot); !answers || !hasEntries || match != h.matches[slot] || !h.isStalled(slot, peer) {
+			h.matches[slot], h.progressAt[slot] = match, h.now
+		} else if h.now.Sub(h.progressAt[slot]) >= h.config.stallTimeout()/2 {
+			stalled = append(stalled, problems.Problem{Subject: fmt.Sprint(peer.ID), Facts: []any{peer.ID}})
+		}
+	}
+	h.config.problems.Replace(problems.StalledReplication, stalled...)
 }
 
 // report brings the impairments on the list of problems up to date.

@@ -115,6 +115,7 @@ func newMainLoop(
 	m.proposals.throttle = throttle{replica: r, transport: &m.transport, leaders: &m.leaders}
 	m.health = health{
 		replica: r, transport: &m.transport, snapshot: &m.snapshot, fullLog: &m.fullLog, throttle: &m.proposals.throttle,
+		leaders: &m.leaders,
 	}
 	m.summaries = summaries{
 		replica: r, transport: &m.transport, leaders: &m.leaders, proposals: &m.proposals, health: &m.health,

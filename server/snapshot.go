@@ -31,6 +31,7 @@ type snapshotTask struct {
 	requested bool            // by Compact: a caller may wait for it
 	isFirst   bool            // it only replicates the first state
 	hasCut    bool            // the core has accepted one, which the log may not show yet
+	isOverdue bool            // that is on the list of problems
 	again     bool            // Compact was called during the first one
 	index     raft.Index      // of the last entry in the snapshot
 	stream    *snapshotStream // nil once the log has all of it
@@ -52,6 +53,7 @@ type snapshotTask struct {
 
 // advance does the next step of the snapshot that is being taken, or starts one if the log is filling up.
 func (s *snapshotTask) advance() {
+	s.reportIfOverdue()
 	switch {
 	case s.stream != nil:
 		s.storeState()
@@ -71,6 +73,20 @@ func (s *snapshotTask) advance() {
 			s.recheckSpace()
 		}
 	}
+}
+
+// overdueAfter leaves time for a database that copies itself to a temporary file before it writes the first byte.
+const overdueAfter = 5 * time.Minute
+
+// reportIfOverdue lists a snapshot that the state machine or the disk has stopped writing.
+func (s *snapshotTask) reportIfOverdue() {
+	isOverdue := s.stream != nil && s.stream.idleFor(s.now) >= overdueAfter
+	if isOverdue && !s.isOverdue {
+		s.config.problems.Set(problems.OverdueSnapshot, "")
+	} else if s.isOverdue && !isOverdue {
+		s.config.problems.Clear(problems.OverdueSnapshot, "")
+	}
+	s.isOverdue = isOverdue
 }
 
 // startFirst starts the snapshot that replicates the first state, unless there is one. It cuts one entry, which is

@@ -18,6 +18,7 @@ import (
 type snapshotStream struct {
 	length    uint64
 	budget    *snapshotBudget       // nil if the length is known, and so was checked before
+	movedAt   time.Time             // is when the log has last taken a chunk.
 	isDropped bool                  // The log no longer has the snapshot, whose bytes are only counted.
 	bytesLeft uint64                // that the log has not taken
 	chunk     []byte                // the present chunk, or the part of it that the log has not taken
@@ -36,6 +37,7 @@ func (b *backgroundTasks) streamState(state hosting.Frozen, budget *snapshotBudg
 	chunks, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
 	s := &snapshotStream{length: state.Bytes, bytesLeft: state.Bytes, chunks: chunks, taken: taken, stop: stop}
+	s.movedAt = time.Now()
 	var toLog io.Writer = snapshotStreamWriter{ctx, b.events, chunks, taken}
 	if s.budget = budget; budget != nil {
 		budget.context, toLog = ctx, budget.limit(toLog)
@@ -55,6 +57,14 @@ func (b *backgroundTasks) streamState(state hosting.Frozen, budget *snapshotBudg
 }
 
 func (s *snapshotStream) isOverBudget() bool { return s.budget != nil && s.budget.isSpent.Load() }
+
+// idleFor returns for how long the snapshot has made no progress. One that is only counted has its own problem.
+func (s *snapshotStream) idleFor(now time.Time) time.Duration {
+	if s.isDropped {
+		return 0
+	}
+	return now.Sub(s.movedAt)
+}
 
 // progress is the share of the state that the log has taken, from 0 to 1.
 func (s *snapshotStream) progress() float64 { return 1 - float64(s.bytesLeft)/float64(s.length) }
@@ -83,7 +93,7 @@ func (s *snapshotStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time
 			s.chunk = rest
 			return false, false // the disk has enough to do
 		}
-		s.chunk = nil
+		s.chunk, s.movedAt = nil, time.Now()
 		s.taken <- pause
 	}
 	return true, true

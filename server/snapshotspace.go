@@ -101,5 +101,9 @@ func (s *snapshotTask) mayTry() bool {
 func (s *snapshotTask) postponeForSpace(b compaction.Budget) {
 	s.neededBytes = b.NeededBytes()
 	s.retryAt = time.Now().Add(s.config.ElectionTimeout)
-	s.setNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", b.FreeAtStart, s.neededBytes))
+	free := b.FreeAtStart
+	if free >= s.neededBytes { // Something else has used the space meanwhile.
+		free, _ = s.disk.Free()
+	}
+	s.setNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", free, s.neededBytes))
 }

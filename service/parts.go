@@ -14,6 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/bulk"
+	"github.com/driftless-raft/driftless/service/internal/failures"
 	"github.com/driftless-raft/driftless/service/internal/forwarding"
 	"github.com/driftless-raft/driftless/service/internal/guard"
 	"github.com/driftless-raft/driftless/service/internal/hosted"
@@ -39,6 +40,8 @@ type assembly struct {
 
 	owned hosting.Server[server.Call, server.Calls] // the server, with the methods that only its service may call
 	store store.API
+
+	symptoms *failures.Symptoms
 }
 
 // start starts the server, and connects the parts around it from the inside out.
@@ -92,7 +95,17 @@ func newAssembly(c *Config) (_ *assembly, err error) {
 // connectData makes the parts that read and change the machine.
 func (s *Service) connectData(serving context.Context, a *assembly) {
 	c := s.config
-	s.failures = a.owned.FailedAnswer
+	a.symptoms = &failures.Symptoms{
+		Problems: a.owned.Problems(), ElectionTimeout: c.Server.ElectionTimeout,
+		LeaderSince: func() time.Time {
+			leader, _ := a.owned.Leader()
+			return leader.Since
+		},
+	}
+	s.failures = func(reason string, took time.Duration) {
+		a.owned.FailedAnswer(reason, took)
+		a.symptoms.FailedAnswer(reason, took)
+	}
 	s.requests = requests.New(serving, &requests.Config{
 		Server: s.server, Proposer: a.owned, ClusterID: a.owned.ClusterID, Machine: a.machine, Keys: a.keys, Query: c.Query,
 		Limits:   requests.Limits{CommandBytes: c.CommandBytes, ResponseBytes: c.ResponseBytes},
@@ -128,7 +141,7 @@ func (s *Service) connectMembers(serving context.Context, a *assembly) {
 	s.connections = forwarding.NewConnections(&forwarding.ConnectionsConfig{
 		Requests: s.requests, OwnAddress: c.Server.ClientAddress, TLS: c.ForwardTLS,
 		Dial:  environment.NewRedialer(serving, env.Dial).Dial,
-		Paths: a.owned.PathTo, Leader: a.owned.Leader, Causes: a.owned.TurnedAway,
+		Paths: a.owned.PathTo, Leader: a.owned.Leader, Causes: a.owned.TurnedAway, Symptoms: a.symptoms,
 	})
 	membership := &members.Config{
 		Server: s.server, Owned: a.owned, Settings: &c.Server, Directory: c.directory(), Requests: s.requests,

@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
+	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
@@ -61,13 +64,8 @@ func withFileThatDoesNotFit(t *testing.T, test func(c *fixtures.Cluster, file *l
 }
 
 func listsProblem(c *fixtures.Cluster, id raft.ID, kind string) bool {
-	status, _ := c.Services[id].StatusAt(c.Ctx, c.ClientConfig(id).Servers[0])
-	for _, problem := range status.GetProblems() {
-		if problem.GetKind() == kind {
-			return true
-		}
-	}
-	return false
+	present := hosting.ServerOf(c.Services[id].Server()).Problems().Present()
+	return slices.ContainsFunc(present, func(p problems.Problem) bool { return p.Kind.Name == kind })
 }
 
 func TestASnapshotOfUnknownSizeStopsWhileAMarginIsFree(t *testing.T) {
@@ -144,6 +142,48 @@ func TestEmptyDatabasesThatAreSavedDifferentlyCauseNoWarning(t *testing.T) {
 				if logged := l.Logged(id).String(); strings.Contains(logged, "began with") || strings.Contains(logged, "begin with") {
 					l.Errorf("%s: got the log %s, want no warning about the initial state", way, logged)
 				}
+			}
+		})
+	}
+}
+
+func TestASnapshotThatHangsIsAProblemUntilItContinues(t *testing.T) {
+	withLedgerFiles(t, [3]string{}, [3]string{}, func(l *ledgerFiles) {
+		l.Start()
+		l.files[1].saveTime = 6 * time.Minute
+		l.bootstrap(1, 2, 3)
+		var got [3]bool
+		for i, after := range []time.Duration{290 * time.Second, 20 * time.Second, time.Minute} {
+			time.Sleep(after)
+			got[i] = listsProblem(l.Cluster, 1, "overdue-snapshot")
+		}
+		if want := [3]bool{false, true, false}; got != want {
+			l.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
+
+func TestALeaderListsAPeerThatAnswersAndStoresNothingButNotOneThatIsDown(t *testing.T) {
+	for _, isDown := range []bool{false, true} {
+		fixtures.WithCluster(t, 3, func(raft.ID, *service.Config) {}, func(c *fixtures.Cluster) {
+			leader, peer := c.Leader(), c.Follower()
+			if isDown {
+				c.Kill(peer)
+			} else {
+				c.Disk(peer).SetDelay(func(o memfs.Operation) time.Duration {
+					if o.Kind == memfs.Sync && strings.Contains(o.Path, "log-") {
+						return 40 * time.Second
+					}
+					return 0
+				})
+				defer c.Disk(peer).SetDelay(nil)
+			}
+			if _, err := c.NewClient(leader).Put(c.Ctx, "k", nil); err != nil {
+				c.Fatal(err)
+			}
+			time.Sleep(30 * time.Second)
+			if got := listsProblem(c, leader, "stalled-replication"); got == isDown {
+				c.Errorf("the peer is down: %t; got the problem: %t, want %t", isDown, got, !isDown)
 			}
 		})
 	}

@@ -38,11 +38,12 @@ func (h testHooks) OpenConnections() int64 { return h.service.mux.OpenConnection
 func (h testHooks) StateHash(ctx context.Context) (string, error) {
 	var state statemachine.State
 	hash, hosted := sha256.New(), h.service.machine.Described()
+	table, _ := h.service.machine.(interface{ AppendTable(to []byte) []byte })
 	err := h.service.server.Read(ctx, raft.Stale, func() {
 		if hosted.Program.Database == nil {
 			state = statemachine.Freeze(h.service.machine)
 		} else {
-			hash.Write(binary.LittleEndian.AppendUint64(hosted.Sessions.AppendSessions(nil), hosted.Program.Digest()))
+			hash.Write(binary.LittleEndian.AppendUint64(table.AppendTable(nil), hosted.Program.Digest()))
 		}
 	})
 	if err != nil {

@@ -56,7 +56,7 @@ func countVoters(t *testing.T, c *client.Client) (voters int) {
 	_ = c.Cluster(t.Context(), func(cluster api.ClusterClient) error { // After an error the caller asks again.
 		status, err := cluster.Status(t.Context(), &api.StatusRequest{})
 		for _, member := range status.GetMembers() {
-			if member.GetPart() == api.Member_VOTER {
+			if member.GetPart() == api.Member_VOTER && status.GetSettled() {
 				voters++
 			}
 		}

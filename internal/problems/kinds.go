@@ -16,8 +16,10 @@ type Kind struct {
 	remedyIfDenied string
 	// IsNotice says that a healthy server may have it for good, so that it raises no alert.
 	IsNotice bool
-	// HasField says that the status of earlier releases has a field for it, from which operators' tools present it.
+	// HasField says that the status of earlier releases has a field for it, from which their tools present it.
 	HasField bool
+	// FollowsFullDisk says that a full disk causes it, so that the status shows it below that cause.
+	FollowsFullDisk bool
 
 	Event      string // in the log
 	LogLevel   slog.Level
@@ -99,6 +101,31 @@ var (
 		"Clients send more than the cluster can take: write less, or mend what is slow."))
 )
 
+// The duties that keep failing, whatever the cause.
+var (
+	FailingRequests = add(Kind{
+		Name: "failing-requests", Text: "valid requests keep failing with {reason} ({meaning})",
+		Remedy: "Fix any other problem first. Otherwise run 'driftless explain --cluster', and read the server's log.",
+		Event:  "requests keep failing", Attributes: []string{"reason", "meaning"},
+	})
+	FailingForwarding = add(Kind{
+		Name: "failing-forwarding", Text: "it can't forward requests to the leader at {address}: {error}",
+		Remedy: "Check that the servers can reach each other's client ports, and that their certificates and the " +
+			"setting 'advertise' fit that address.",
+		Event: "requests can't be forwarded", Attributes: []string{"address", "error"},
+	})
+	StalledReplication = add(Kind{
+		Name: "stalled-replication", Text: "server {peer} answers its heartbeats, but stores no entries", HasField: true,
+		Remedy: "Check that server's disk, and that the link to it also carries long packets.",
+		Event:  "replication to a peer has stalled", Attributes: []string{"peer"},
+	})
+	OverdueSnapshot = add(Kind{
+		Name: "overdue-snapshot", Text: "its snapshot has made no progress for five minutes",
+		Remedy: "Look at the volume, and at the state machine's function that writes snapshots, or the log fills up.",
+		Event:  "a snapshot makes no progress",
+	})
+)
+
 // What comes and goes.
 var (
 	UnstableLeader = add(Kind{
@@ -133,12 +160,12 @@ var (
 		Event: "the files of the log were removed", LogLevel: slog.LevelError, Attributes: []string{"directory", "file"},
 	})
 	FullLog = add(Kind{
-		Name: "full-log", Text: "its log is full, and no space becomes free",
+		Name: "full-log", Text: "its log is full, and no space becomes free", FollowsFullDisk: true,
 		Remedy: "Free space, and look at the volume.",
 		Event:  "nothing can be written here: the log is full, and no space becomes free",
 	})
 	NoSpaceForSnapshot = add(Kind{
-		Name: "no-space-for-snapshot", Text: "it has no space for a snapshot: {error}",
+		Name: "no-space-for-snapshot", Text: "it has no space for a snapshot: {error}", FollowsFullDisk: true,
 		Remedy: "Free space or enlarge the volume, or the log fills up.",
 		Event:  "there is no space for a snapshot", Attributes: anError,
 	})
@@ -148,12 +175,12 @@ var (
 		Event:  "an entry can't be read", Attributes: []string{"index"},
 	})
 	UnwrittenHistory = add(Kind{
-		Name: "unwritten-history", Text: "it can't write {file}: {error}",
+		Name: "unwritten-history", Text: "it can't write {file}: {error}", FollowsFullDisk: true,
 		Remedy: "Free space, and look at the volume. Until then, an older copy of its directory may go unnoticed.",
 		Event:  "the history of this directory can't be written", Attributes: fileError, remedyIfDenied: fixPermissions,
 	})
 	NoRecording = add(Kind{
-		Name: "no-recording", Text: "its flight recorder can't write: {error}", IsNotice: true,
+		Name: "no-recording", Text: "its flight recorder can't write: {error}", IsNotice: true, FollowsFullDisk: true,
 		Remedy: "Free space, and look at the volume.",
 		Event:  "nothing is recorded for now", Attributes: anError, remedyIfDenied: fixPermissions,
 	})

@@ -93,6 +93,7 @@ type entry struct {
 	logger           *slog.Logger
 	seenAt, loggedAt time.Time
 	endedAt          time.Time // zero: it lasts
+	lingers          time.Duration
 	loggedCauses     []string
 }
 
@@ -114,6 +115,11 @@ func (l *List) Adopt(early *List) {
 
 // Set reports that a problem has begun, or still lasts.
 func (l *List) Set(kind *Kind, subject string, facts ...any) {
+	l.SetFor(kind.Lingers, kind, subject, facts...)
+}
+
+// SetFor is Set for a problem that ends by itself after some time, unless it is reported again. 0: it does not.
+func (l *List) SetFor(lingers time.Duration, kind *Kind, subject string, facts ...any) {
 	now := time.Now()
 	l.mutex.Lock()
 	ended := l.sweep(now)
@@ -124,7 +130,7 @@ func (l *List) Set(kind *Kind, subject string, facts ...any) {
 			l.all = append(l.all, e)
 		}
 	}
-	e.Facts, e.seenAt, e.endedAt = facts, now, time.Time{}
+	e.Facts, e.seenAt, e.endedAt, e.lingers = facts, now, time.Time{}, lingers
 	problem, isNews := e.Problem, e.takeNews(now)
 	l.mutex.Unlock()
 	logEnds(ended)
@@ -208,7 +214,7 @@ func (l *entries) find(kind *Kind, subject string) *entry {
 // sweep removes the problems that are over for good, and returns them.
 func (l *entries) sweep(now time.Time) (ended []*entry) {
 	l.all = slices.DeleteFunc(l.all, func(e *entry) bool {
-		hasExpired := e.Kind.Lingers > 0 && now.Sub(e.seenAt) >= e.Kind.Lingers
+		hasExpired := e.lingers > 0 && now.Sub(e.seenAt) >= e.lingers
 		if hasExpired || !e.endedAt.IsZero() && now.Sub(e.seenAt) >= e.Kind.Memory {
 			ended = append(ended, e)
 			return true

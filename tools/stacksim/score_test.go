@@ -85,6 +85,8 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 		return p.Has(plan.OldDisk)
 	case result.DialBudget: // Only a long outage uses up the budget.
 		return p.Faults[len(p.Faults)-1].Lasts > 30*time.Second
+	case result.ShowsSymptoms: // Few other refusals last long enough.
+		return p.Cluster.Machine == plan.Store && p.Cluster.QuotaBytes == 64<<10
 	case result.ClaimsHold:
 		return p.Has(plan.SlowNames)
 	case result.Access:

@@ -21,7 +21,9 @@
  * @property {string} text
  * @property {number[]} [servers]
  * @property {string} advice
- * @property {string} command
+ * @property {string[]} [steps] They repeat the advice, and are to be tried in their order.
+ * @property {string} command It belongs to the last step.
+ * @property {string[]} [details] What servers list because of the same cause.
  */
 
 /**

@@ -3,6 +3,8 @@ package clusterview
 import (
 	"fmt"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 // noteBackups finds the newest backup that any server knows of.
@@ -21,6 +23,7 @@ func checkBackups(c *Status) (found []Finding) {
 			found = append(found, Finding{
 				Level: Degraded, Text: fmt.Sprintf("Backups fail at server %d.", c.Servers[i].ID),
 				Advice: "The last attempt has ended with: " + problem + ".",
+				kind:   problems.FailedBackup.Name, statedFor: []uint32{c.Servers[i].ID},
 			})
 		}
 	}

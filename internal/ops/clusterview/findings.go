@@ -6,37 +6,38 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // checks find what needs attention. Findings of one level keep this order.
 var checks = []func(*Status) []Finding{
-	checkOwnMembership, checkWritable, checkLeader, checkData, checkRestore, checkImpairments, checkStates,
-	checkLinks, checkDirectories, checkSuccessors, checkJoins, checkRestarts, checkAddresses, checkSnapshots,
-	checkLearners, checkQuota, checkSettings, checkBackups, checkProblems,
+	checkOwnMembership, checkLeader, checkData, checkRestore, checkImpairments, checkStates, checkDirectories,
+	checkSuccessors, checkJoins, checkRestarts, checkAddresses, checkSnapshots, checkLearners, checkQuota, checkSettings,
+	checkBackups,
 }
 
-func findingsOf(c *Status) []Finding {
-	found := []Finding{}
+func findingsOf(c *Status) (findings, notices []Finding) {
+	findings = []Finding{}
 	for _, check := range checks {
-		found = append(found, check(c)...)
+		findings = append(findings, check(c)...)
 	}
-	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(b.Level.Severity(), a.Level.Severity()) })
-	return found
+	findings, notices = c.withProblems(findings)
+	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(b.Level.Severity(), a.Level.Severity()) })
+	return findings, notices
 }
 
 func checkOwnMembership(c *Status) []Finding {
 	switch own := c.from.Own; {
 	case own == nil:
 	case own.GetCluster() == 0:
-		return []Finding{{
-			Level: Failing, Text: "This server belongs to no cluster yet.",
-			Advice: "If it has lost its disk, check that the volume is mounted. " +
-				"If it is, 'driftless cluster status' says how to bring the server or its cluster back. " +
-				"Only a new, empty cluster begins with 'driftless cluster bootstrap'. To add this server to a cluster:",
-			Command: "driftless cluster add ID=HOST:PORT",
-		}}
+		f := Finding{Level: Failing, Text: "This server belongs to no cluster yet."}
+		return []Finding{f.advise("driftless cluster add ID=HOST:PORT",
+			"If it has lost its disk, check that the volume is mounted, and restart the server after you mount it.",
+			"If its data is gone, 'driftless cluster status' says how to bring the server or its cluster back.",
+			"Only a new, empty cluster begins with 'driftless cluster bootstrap'. To add this server to a cluster:",
+		)}
 	case own.GetRemoved() || !c.lists(own):
 		return []Finding{{
 			Level: Failing, Text: "This server is not a member of the cluster.",
@@ -58,15 +59,16 @@ func checkData(c *Status) []Finding {
 	if slices.Sort(different); len(different) == 0 {
 		return nil
 	}
-	return []Finding{{
-		Level: Failing, Text: formatServers(slices.Compact(different)) + " do not all hold the same data.",
-		Advice: details.String() + "Replace the server whose data is wrong: one that differs from a majority stops by itself. " +
-			"If no majority agrees, stop the writers, and save each server's data with " +
-			"'driftless cluster backup FILE --from HOST:PORT' before you replace any. " +
-			"A new server copies the leader, so make a correct one lead with 'driftless cluster transfer ID'. " +
-			"Move each wrong one's directory away in turn, start it with an empty one, and run:",
-		Command: "driftless cluster replace ID=HOST:PORT",
-	}}
+	different = slices.Compact(different)
+	f := Finding{Level: Failing, Text: formatServers(different) + " do not all hold the same data."}
+	f.kind, f.statedFor = problems.DataDiffers.Name, different
+	return []Finding{f.advise("driftless cluster replace ID=HOST:PORT",
+		details.String()+"Find the server whose data is wrong: one that differs from a majority stops by itself.",
+		"If no majority agrees, stop the writers, and save each server's data with "+
+			"'driftless cluster backup FILE --from HOST:PORT' before you replace any.",
+		"A new server copies the leader, so make a correct one lead with 'driftless cluster transfer ID'.",
+		"Move each wrong server's directory away in turn, start it with an empty one, and run:",
+	)}
 }
 
 func checkRestore(c *Status) []Finding {
@@ -81,46 +83,50 @@ func checkRestore(c *Status) []Finding {
 
 // stateFindings describe the states that need attention, the most urgent first.
 var stateFindings = []struct {
-	state           State
-	level           Level
-	one, many       string
-	advice, command string
+	state     State
+	level     Level
+	one, many string
+	steps     []string
+	command   string
 }{
 	{
 		state: Silent, level: Degraded, one: "does not answer", many: "do not answer",
-		advice: "Start each silent server again, and restart no other one meanwhile. " +
-			"If it runs already, check its network and its disk. " +
-			"If it does not start, its log says what to do. " +
-			"Only if its machine or disk is lost for good, or that log says to replace it, start an empty server and run:",
+		steps: []string{
+			"Start each silent server again, and restart no other one meanwhile.",
+			"If it runs already, check its network and its disk.",
+			mountStep,
+			"If it does not start, its log says what to do.",
+			"Only if its machine or disk is permanently lost, or that log says to replace it, start an empty server and run:",
+		},
 	},
 	{
 		state: Refusing, level: Degraded, one: "refuses to tell its status", many: "refuse to tell their status",
-		advice: "Such a server runs. Ask it with a certificate that it accepts.",
+		steps: []string{"Such a server runs. Ask it with a certificate that it accepts."},
 	},
 	{
 		state: Stalled, level: Degraded,
 		one: "answers, but acknowledges no writes", many: "answer, but acknowledge no writes",
-		advice: "Such a server does not count towards a majority until its disk works, and it has caught up.",
+		steps: []string{"Such a server does not count towards a majority until its disk works, and it has caught up."},
 	},
 	{
 		state: CutOff, level: Degraded,
 		one: "runs, but has no contact with the leader", many: "run, but have no contact with the leader",
-		advice: "Check the peer ports and the certificates.",
+		steps: []string{"Check the peer ports and the certificates."},
 	},
 	{
 		state: Behind, level: Degraded, one: "is behind the leader", many: "are behind the leader",
-		advice:  "A server catches up after a restart. If the lag does not shrink, check its network, and measure its disk:",
+		steps:   []string{"A server catches up after a restart. If the lag does not shrink, check its network, and measure its disk:"},
 		command: "driftless check disk DIRECTORY",
 	},
 	{
 		state: Unreachable, level: Degraded,
 		one: "does not answer, although it takes part", many: "do not answer, although they take part",
-		advice: "Requests can't be forwarded there. " +
-			"Check that servers can reach each other's client ports, and accept each other's certificates.",
+		steps: []string{"Requests can't be forwarded there. " +
+			"Check that servers can reach each other's client ports, and accept each other's certificates."},
 	},
 	{
 		state: NotAsked, level: Unknown, one: "can't be asked from here", many: "can't be asked from here",
-		advice: "Look at the leader's console, or set Config.StatusAt of package admin.",
+		steps: []string{"Look at the leader's console, or set Config.StatusAt of package admin."},
 	},
 }
 
@@ -132,13 +138,20 @@ func checkStates(c *Status) (found []Finding) {
 		}
 		f := Finding{Level: about.level, Servers: ids}
 		f.Text = formatServers(ids) + " " + plural(len(ids), about.one, about.many) + "."
-		if about.state == Refusing {
+		switch {
+		case about.state == Refusing:
 			refusing := c.Servers[slices.IndexFunc(c.Servers, func(s Server) bool { return s.ID == ids[0] })]
-			f.Advice = fmt.Sprintf("%s Server %d says: %s.", about.advice, refusing.ID, refusing.Problem)
-		} else if c.canChangeMembers() { // Otherwise checkLeader gives the advice.
-			if f.Advice, f.Command = about.advice, about.command; about.state == Silent {
-				f.Command = c.replacementOf(ids[0])
-			}
+			f.Advice = fmt.Sprintf("%s Server %d says: %s.", about.steps[0], refusing.ID, refusing.Problem)
+		case about.state == Stalled && c.isMajorityStalled():
+			f.Level = Failing
+			f.Text = "No majority can store writes. " + formatServers(ids) +
+				plural(len(ids), " acknowledges none.", " acknowledge none.")
+			f.Advice = "Nothing acknowledged is lost. Writes continue once a majority has working disks with space."
+		case !c.canChangeMembers(): // The advice for a cluster without a leader is one list, that of checkLeader.
+		case about.state == Silent:
+			f = f.advise(c.replacementOf(ids[0]), about.steps...)
+		default:
+			f = f.advise(about.command, about.steps...)
 		}
 		found = append(found, f)
 	}
@@ -197,10 +210,11 @@ func checkQuota(c *Status) []Finding {
 	if percent >= fullPercent {
 		f = Finding{Level: Failing, Text: "The quota is used up: writes that exceed it are refused."}
 	}
-	f.Advice = fmt.Sprintf("The store holds %d%% of its quota. "+
-		"Delete keys with 'driftless kv del --prefix PREFIX', "+
-		"or give all servers more memory, and raise 'quota-bytes' if it is set.", percent)
-	return []Finding{f}
+	f.kind, f.statedFor = problems.NearQuota.Name, []uint32{c.Newest.GetId()}
+	return []Finding{f.advise("",
+		fmt.Sprintf("The store holds %d%% of its quota. Give all servers more memory, and raise 'quota-bytes' if it is set.", percent),
+		"Or delete keys with 'driftless kv del --prefix PREFIX'.",
+	)}
 }
 
 func plural(count int, one, many string) string {

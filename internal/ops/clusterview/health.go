@@ -22,18 +22,6 @@ func (l Level) Severity() int {
 	return slices.Index([]Level{Healthy, Unknown, Degraded, Failing}, l)
 }
 
-// A Finding is something wrong with a cluster, and its remedy.
-type Finding struct {
-	Level   Level    `json:"level"`
-	Text    string   `json:"text"`
-	Servers []uint32 `json:"servers,omitempty"`
-	Advice  string   `json:"advice"`
-	Command string   `json:"command"` // it holds no text that a server has sent
-}
-
-// Line returns all of a finding as one line.
-func (f Finding) Line() string { return strings.TrimSpace(f.Text + " " + f.Advice + " " + f.Command) }
-
 // Health returns the level of the worst finding, and a summary that stays the same as long as the situation does.
 func (c *Status) Health() (Level, string) {
 	level, summary := Healthy, fmt.Sprintf("Server %d leads a cluster of %d.", c.Leader, len(c.Servers))

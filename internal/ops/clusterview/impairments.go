@@ -2,6 +2,7 @@ package clusterview
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,15 +13,27 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// impairmentTexts say what servers of any release report as impairments. ID, PEER and TIME stand for the details.
-var impairmentTexts = map[string]string{
-	protocol.HungDisk:    "The disk of server ID hangs: an operation has not ended for TIME.",
-	protocol.FullDisk:    "The disk of server ID is full.",
-	protocol.SlowDisk:    "The disk of server ID is slow: a sync takes TIME.",
-	protocol.SlowLink:    "The link from server ID to server PEER is slow: a round trip takes TIME.",
-	protocol.NarrowLink:  "The link from server ID to server PEER carries all that it can.",
-	protocol.SlowMachine: "The state machine of server ID is slow: it was busy for TIME at a stretch.",
-	protocol.Overload:    "Server ID is overloaded, and refuses some writes.",
+// impairmentTexts say what servers of any release report as impairments: for one server, and for several if they can
+// share a sentence. ID, PEER and TIME stand for the details.
+var impairmentTexts = map[string]struct{ one, many string }{
+	protocol.HungDisk: {
+		"The disk of ID hangs: an operation has not ended for TIME.",
+		"The disks of ID hang: an operation has not ended for up to TIME.",
+	},
+	protocol.FullDisk: {"The disk of ID is full.", "The disks of ID are full."},
+	protocol.SlowDisk: {"The disk of ID is slow: a sync takes TIME.", "The disks of ID are slow: a sync takes up to TIME."},
+	protocol.SlowLink: {
+		"The link from ID to server PEER is slow: a round trip takes TIME.",
+		"The links from ID to server PEER are slow: a round trip takes up to TIME.",
+	},
+	protocol.NarrowLink: {
+		"The link from ID to server PEER carries all that it can.", "The links from ID to server PEER carry all that they can.",
+	},
+	protocol.SlowMachine: {
+		"The state machine of ID is slow: it was busy for TIME at a stretch.",
+		"The state machines of ID are slow: they were busy for up to TIME at a stretch.",
+	},
+	protocol.Overload: {"ID is overloaded, and refuses some writes.", "ID are overloaded, and refuse some writes."},
 }
 
 func remedyFor(kind string) (f Finding) {
@@ -36,19 +49,27 @@ func remedyFor(kind string) (f Finding) {
 // AdviceFor returns what to do about a kind of impairment, also after it has passed.
 func AdviceFor(kind string) string { return remedyFor(kind).Line() }
 
+// checkImpairments has one finding for each kind of impairment, and for links one for each peer at their far end.
 func checkImpairments(c *Status) (found []Finding) {
 	for _, kind := range protocol.Impairments {
+		servers, longest := map[uint32][]uint32{}, map[uint32]time.Duration{}
 		for i := range c.Servers {
-			s := &c.Servers[i]
-			for _, one := range s.Answer.GetImpairments() {
-				if one.GetKind() != kind {
-					continue
+			for _, one := range c.Servers[i].Answer.GetImpairments() {
+				if peer := one.GetPeer(); one.GetKind() == kind {
+					servers[peer] = append(servers[peer], c.Servers[i].ID)
+					longest[peer] = max(longest[peer], time.Duration(one.GetTakesMs())*time.Millisecond)
 				}
-				f, takes := remedyFor(kind), time.Duration(one.GetTakesMs())*time.Millisecond
-				details := strings.NewReplacer("ID", fmt.Sprint(s.ID), "PEER", fmt.Sprint(one.GetPeer()), "TIME", takes.String())
-				f.Level, f.Servers, f.Text = Degraded, []uint32{s.ID}, details.Replace(impairmentTexts[kind])
-				found = append(found, f)
 			}
+		}
+		for _, peer := range slices.Sorted(maps.Keys(servers)) {
+			f, ids := remedyFor(kind), servers[peer]
+			text, names := plural(len(ids), impairmentTexts[kind].one, impairmentTexts[kind].many), formatServers(ids)
+			if !strings.HasPrefix(text, "ID") {
+				names = strings.ToLower(names)
+			}
+			f.Text = strings.NewReplacer("ID", names, "PEER", fmt.Sprint(peer), "TIME", longest[peer].String()).Replace(text)
+			f.Level, f.Servers, f.kind, f.statedFor = Degraded, ids, kind, ids
+			found = append(found, f)
 		}
 	}
 	return found
@@ -65,16 +86,9 @@ func hasSlowDisk(answer *api.StatusResponse) bool {
 	return slices.ContainsFunc(answer.GetImpairments(), func(one *api.Impairment) bool { return one.GetKind() == protocol.SlowDisk })
 }
 
-// checkWritable finds a majority that answers, and still can't acknowledge a write.
-func checkWritable(c *Status) []Finding {
+// isMajorityStalled reports whether a majority answers, and still can't acknowledge a write.
+func (c *Status) isMajorityStalled() bool {
 	stalled := c.idsOf(func(s *Server) bool { return s.State == Stalled && s.Part != "learner" })
-	if quorum := c.Quorum(); len(stalled) == 0 || quorum.Spare() >= 0 || quorum.Spare()+len(stalled) < 0 {
-		return nil
-	}
-	return []Finding{{
-		Level: Failing, Servers: stalled,
-		Text: "No majority can store writes. " + formatServers(stalled) +
-			plural(len(stalled), " acknowledges none.", " acknowledge none."),
-		Advice: "Nothing acknowledged is lost. Writes continue once a majority has working disks with space.",
-	}}
+	quorum := c.Quorum()
+	return quorum.Spare() < 0 && quorum.Spare()+len(stalled) >= 0
 }

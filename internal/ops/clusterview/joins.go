@@ -55,9 +55,9 @@ func checkSuccessors(c *Status) (found []Finding) {
 			f := Finding{Level: Degraded, Servers: []uint32{s.ID}}
 			f.Text = fmt.Sprintf("Server %d does not answer, and server %d has its address.", s.ID, s.instead.GetId())
 			if c.canChangeMembers() {
-				f.Advice = fmt.Sprintf("If server %d runs elsewhere, name its address with 'driftless context add', and "+
-					"look again. If it does not run, start it, or run this if it is gone for good:", s.ID)
-				f.Command = fmt.Sprintf("driftless cluster remove %d", s.ID)
+				f = f.advise(fmt.Sprintf("driftless cluster remove %d", s.ID),
+					fmt.Sprintf("If server %d runs elsewhere, name its address with 'driftless context add', and look again.", s.ID),
+					"If it does not run, start it, or run this if it is permanently gone:")
 			}
 			found = append(found, f)
 		}
@@ -80,9 +80,9 @@ func checkDirectories(c *Status) (found []Finding) {
 			continue
 		}
 		if c.canChangeMembers() {
-			f.Advice = "Check that the volume is mounted, and that its network reaches all other servers. " +
-				"Restart none of those meanwhile. If its data is lost for good, " + remedy
-			f.Command = c.replacementOf(s.ID)
+			f = f.advise(c.replacementOf(s.ID), mountStep,
+				"Check that its network reaches all other servers. Restart none of those meanwhile.",
+				"Only if its data is permanently lost, "+remedy)
 		}
 		found = append(found, f)
 	}

@@ -8,12 +8,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// recoveryAdvice is the last resort. It has every server emptied, since one that has begun to join belongs to the lost
-// cluster, too. Its second sentence repeats the condition, so that a hurried reader does not take it for an order.
+// recoveryStep is the last resort. It only points to the procedure, so that a hurried reader does not take the
+// procedure's destructive steps for an order. That procedure restarts every server, since one that has begun to join
+// belongs to the lost cluster too.
 const (
-	recoveryAdvice = "recover the cluster, which loses the writes that no survivor has. " +
-		"Only for a recovery: stop every server, move its directory aside, and start it empty. " +
-		"Keep the survivors' directories, which usually are newer than any backup. Then see:"
+	recoveryStep = "recover the cluster, which loses the writes that no survivor has. " +
+		"Keep the survivors' directories. The procedure restarts every server:"
 	recoveryCommand = "driftless cluster recover --help"
 )
 
@@ -21,14 +21,15 @@ const (
 func checkLeader(c *Status) []Finding {
 	switch quorum := c.Quorum(); {
 	case c.Leader == 0 && c.from.Own == nil && c.unfinishedJoin(c.Newest) != "":
-		return []Finding{{
-			Level: Failing, Text: "No member answers with its data. Only a server that has begun to join knows the cluster.",
-			Advice: "Ask the members themselves. If you did, start each silent server and check its network. " +
-				"At the others, check that the volume is mounted. Nothing acknowledged is lost then. " +
-				"If the data of all is lost for good, restore a backup, which loses the writes since it was made:",
-			Command: "driftless cluster restore --help",
-		}}
-	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved() || checkWritable(c) != nil:
+		f := Finding{Level: Failing}
+		f.Text = "No member answers with its data. Only a server that has begun to join knows the cluster."
+		return []Finding{f.advise("driftless cluster restore --help",
+			"Ask the members themselves. If you did, start each silent server and check its network.",
+			"At the others, check that the volume is mounted, and restart the server after you mount it. "+
+				"Nothing acknowledged is lost then.",
+			"Only if the data of all is permanently lost, restore a backup, which loses the writes since it was made:",
+		)}
+	case c.Leader != 0 || quorum.Voters == 0 || c.Newest.GetRemoved() || c.isMajorityStalled():
 		return nil
 	case len(c.idsOf(func(s *Server) bool { return s.State == Refusing })) > 0 && quorum.Spare() >= 0:
 		return []Finding{{
@@ -57,29 +58,32 @@ func (c *Status) EmptiedMajority() []uint32 {
 
 func (c *Status) noMajority(quorum Quorum) Finding {
 	left := quorum.Voters - len(quorum.Missing)
-	f := Finding{Level: Failing, Command: recoveryCommand}
+	f := Finding{Level: Failing}
 	f.Text = fmt.Sprintf("No majority: no writes. Only %d of %d voters %s.",
 		left, quorum.Voters, plural(left, "answers", "answer"))
 	emptied := c.EmptiedMajority()
 	if emptied == nil {
-		f.Advice = "A leader needs a majority of the voters: " + adviceToBringBack(quorum.Missing) +
-			"If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones. " +
-			"If a majority is lost for good, " + recoveryAdvice
-		return f
+		return f.advise(recoveryCommand, append(stepsToBringBack("A leader needs a majority of the voters", quorum.Missing),
+			"If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones.",
+			"Only if a majority is permanently lost, "+recoveryStep)...)
 	}
+	var steps []string
 	// A cluster begins without a term, or in the first with nothing but a backup.
 	if c.Term <= 1 && c.Newest.GetLast() < max(1, c.Newest.GetFirst()) {
-		f.Advice = "If the creation of this cluster was interrupted, run that command again. "
+		steps = []string{"If the creation of this cluster was interrupted, run that command again."}
 	}
-	f.Advice += "No server can be replaced without a majority. " +
-		"Check that the volume is mounted at " + wording.Servers(emptied) + ". Nothing acknowledged is lost then. " +
-		"If the data there is lost for good, " + recoveryAdvice
-	return f
+	return f.advise(recoveryCommand, append(steps,
+		"Check that the volume is mounted at "+wording.Servers(emptied)+", and restart each after you mount it. "+
+			"Nothing acknowledged is lost then.",
+		"No server can be replaced without a majority. Only if the data there is permanently lost, "+recoveryStep)...)
 }
 
-func adviceToBringBack(missing []uint32) string {
-	return "start " + wording.Servers(missing) + ". Nothing acknowledged is lost then. " +
-		"If a server runs already, check its network and its disk, and that the volume is mounted. "
+func stepsToBringBack(reason string, missing []uint32) []string {
+	return []string{
+		reason + ": start " + wording.Servers(missing) + ". Nothing acknowledged is lost then.",
+		"If a server runs already, check its network and its disk.",
+		mountStep,
+	}
 }
 
 func (c *Status) noElection(quorum Quorum) Finding {
@@ -96,16 +100,18 @@ func (c *Status) noElection(quorum Quorum) Finding {
 			isChanging = isChanging || !s.Answer.GetSettled()
 		}
 	}
-	f.Advice = "An election takes a few seconds. If this lasts, the servers can't reach each other's peer ports, or " +
-		"their disks hang. Their logs say 'no link' and why. " +
-		"If all addresses have changed, restart the servers with --peers " + strings.Join(peers, ",")
-	// A status does not show which voters are new, and a change also needs a majority of the earlier ones (§4.3).
-	if isChanging && len(quorum.Missing) > 0 {
-		f.Advice += " as a flag. An unfinished change of members may need more voters: " +
-			adviceToBringBack(quorum.Missing) + "Only if none of that helps, " + recoveryAdvice
-		f.Command = recoveryCommand
-	} else if len(quorum.Missing) > 0 {
-		f.Advice += " as a flag. It may be enough to start " + wording.Servers(quorum.Missing) + "."
+	steps := []string{
+		"An election takes a few seconds. If this lasts, the servers can't reach each other's peer ports, or " +
+			"their disks hang. Their logs say 'no link' and why.",
+		"If all addresses have changed, restart the servers with --peers " + strings.Join(peers, ",") + " as a flag.",
 	}
-	return f
+	switch {
+	case len(quorum.Missing) == 0:
+		return f.advise("", steps...)
+	case !isChanging:
+		return f.advise("", append(steps, "It may be enough to start "+wording.Servers(quorum.Missing)+".")...)
+	}
+	// A status does not show which voters are new, and a change also needs a majority of the earlier ones (§4.3).
+	steps = append(steps, stepsToBringBack("An unfinished change of members may need more voters", quorum.Missing)...)
+	return f.advise(recoveryCommand, append(steps, "Only if none of that helps, "+recoveryStep)...)
 }

@@ -5,6 +5,8 @@ import (
 	"math/bits"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
@@ -67,24 +69,21 @@ func hasClique(links []uint, candidates uint, size int) bool {
 	return size <= 0
 }
 
-// checkLinks finds the broken links between servers that run. One to a silent server says nothing new.
-func checkLinks(c *Status) (found []Finding) {
-	for i := range c.Servers {
-		s := &c.Servers[i]
-		for _, p := range s.Answer.GetProblems() {
-			at := slices.IndexFunc(c.Servers, func(peer Server) bool { return peer.ID == p.GetPeer() })
-			if p.GetKind() != problems.NoLink.Name || at < 0 || c.Servers[at].State == Silent {
-				continue
-			}
-			f := findingOf([]uint32{s.ID}, p)
-			if peer := &c.Servers[at]; peer.Answer != nil && peer.Answer.GetAddress() != addressKnownTo(s, peer.ID) {
-				f.Advice = fmt.Sprintf("Server %d has moved. Restart server %d with --peers %d=%s as a flag.",
-					peer.ID, s.ID, peer.ID, peer.Answer.GetAddress())
-			}
-			found = append(found, f)
-		}
+// withAdvice returns a listed problem. If it is a missing link to a peer that has moved, it gets better advice than the
+// server itself can give.
+func (c *Status) withAdvice(s *Server, p *api.Problem) *api.Problem {
+	at := slices.IndexFunc(c.Servers, func(peer Server) bool { return peer.ID == p.GetPeer() && peer.Answer != nil })
+	if p.GetKind() != problems.NoLink.Name || at < 0 {
+		return p
 	}
-	return found
+	peer := &c.Servers[at]
+	if peer.Answer.GetAddress() == addressKnownTo(s, peer.ID) {
+		return p
+	}
+	advised := proto.CloneOf(p)
+	advised.Remedy = fmt.Sprintf("Server %d has moved. Restart server %d with --peers %d=%s as a flag.",
+		peer.ID, s.ID, peer.ID, peer.Answer.GetAddress())
+	return advised
 }
 
 func addressKnownTo(s *Server, peer uint32) string {

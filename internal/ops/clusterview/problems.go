@@ -2,10 +2,12 @@ package clusterview
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 // A Problem is one on a server's own list.
@@ -37,38 +39,82 @@ func listedProblems(answer *api.StatusResponse) (listed []Problem) {
 	return listed
 }
 
-// checkProblems passes on all that servers say about themselves, unless another check presents it with what it knows
-// of the whole cluster.
-func checkProblems(c *Status) []Finding {
-	return c.findProblems(func(p *api.Problem) bool {
-		kind := problems.Named(p.GetKind()) // A later release may have more.
-		return !p.GetNotice() && (kind == nil || !kind.HasField && kind != problems.NoLink)
-	})
+// A listing is one problem as one or more servers list it.
+type listing struct {
+	*api.Problem // as the first of the servers words it
+
+	servers []uint32
+	differs bool // The other servers have other figures.
 }
 
-// findProblems returns a finding for each selected problem. Servers that have the same notice share it.
-func (c *Status) findProblems(isSelected func(*api.Problem) bool) (found []Finding) {
-	var texts []string
+func (l *listing) sentence() string {
+	if l.differs {
+		return fmt.Sprintf("%s: %s (the figures are those of server %d).", formatServers(l.servers), l.GetText(), l.servers[0])
+	}
+	return fmt.Sprintf("%s: %s.", formatServers(l.servers), l.GetText())
+}
+
+var figures = regexp.MustCompile(`[0-9]+`)
+
+// isSameProblem reports whether two servers list the same problem, although perhaps with other figures.
+func isSameProblem(a, b *api.Problem) bool {
+	return a.GetKind() == b.GetKind() && a.GetPeer() == b.GetPeer() && a.GetRemedy() == b.GetRemedy() &&
+		figures.ReplaceAllString(a.GetText(), "") == figures.ReplaceAllString(b.GetText(), "")
+}
+
+// addListing adds a server's problem to the listing of other servers that have it too, or else begins a new listing.
+func addListing(all []listing, server uint32, p *api.Problem) []listing {
+	for i := range all {
+		if l := &all[i]; !slices.Contains(l.servers, server) && isSameProblem(l.Problem, p) {
+			l.servers, l.differs = append(l.servers, server), l.differs || l.GetText() != p.GetText()
+			return all
+		}
+	}
+	return append(all, listing{Problem: p, servers: []uint32{server}})
+}
+
+// withProblems adds every problem that a server lists to the findings of the checks, so that no check can hide one. A
+// problem becomes a detail of the finding for its cause, or else a finding or a notice of its own.
+func (c *Status) withProblems(found []Finding) (findings, notices []Finding) {
+	const unexplained = -1
+	byFinding := map[int][]listing{}
 	for i := range c.Servers {
 		s := &c.Servers[i]
 		for _, p := range problemsOf(s.Answer) {
-			switch at := slices.Index(texts, p.GetText()); {
-			case !isSelected(p):
-			case at >= 0 && p.GetNotice():
-				found[at] = findingOf(append(found[at].Servers, s.ID), p)
-			default:
-				texts, found = append(texts, p.GetText()), append(found, findingOf([]uint32{s.ID}, p))
+			states := func(f Finding) bool { return f.kind == p.GetKind() && slices.Contains(f.statedFor, s.ID) }
+			if !slices.ContainsFunc(found, states) {
+				at := slices.IndexFunc(found, func(f Finding) bool { return c.isCause(&f, s.ID, p) })
+				byFinding[at] = addListing(byFinding[at], s.ID, c.withAdvice(s, p))
 			}
 		}
 	}
-	return found
+	for at := range found {
+		for _, l := range byFinding[at] {
+			found[at].Details = append(found[at].Details, l.sentence())
+		}
+	}
+	for _, l := range byFinding[unexplained] {
+		f := Finding{Level: Degraded, Text: l.sentence(), Servers: l.servers, Advice: l.GetRemedy()}
+		if l.GetNotice() {
+			f.Level = Healthy
+			notices = append(notices, f)
+		} else {
+			found = append(found, f)
+		}
+	}
+	return found, notices
 }
 
-func findingOf(servers []uint32, p *api.Problem) Finding {
-	f := Finding{Level: Degraded, Servers: servers, Advice: p.GetRemedy()}
-	f.Text = fmt.Sprintf("%s: %s.", formatServers(servers), p.GetText())
-	if p.GetNotice() {
-		f.Level = Healthy
+// isCause reports whether a finding names the cause of a problem that a server lists.
+func (c *Status) isCause(f *Finding, server uint32, p *api.Problem) bool {
+	kind := problems.Named(p.GetKind()) // A later release may have more.
+	switch {
+	case f.kind == p.GetKind():
+		return true
+	case f.kind == protocol.FullDisk:
+		return kind != nil && kind.FollowsFullDisk && slices.Contains(f.statedFor, server)
 	}
-	return f
+	isAway := func(s Server) bool { return s.ID == p.GetPeer() && (s.State == Silent || s.State == Stalled) }
+	isAboutPeer := kind == problems.NoLink || kind == problems.StalledReplication
+	return isAboutPeer && slices.Contains(f.Servers, p.GetPeer()) && f.kind == "" && slices.ContainsFunc(c.Servers, isAway)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/wording"
 )
@@ -59,6 +60,9 @@ func checkAccess(c *Status) (found []Finding) {
 			Level: Degraded, Text: "The access rules differ between servers.",
 			Advice: "Their checksum is " + valuesAt(servers) + ". Copy the right file to all. That needs no restart.",
 		})
+	}
+	for i := range found {
+		found[i].kind = problems.OtherRules.Name
 	}
 	return found
 }

@@ -130,7 +130,7 @@ func (s Replies) StatusFrom(from Viewpoint) *Status {
 	c.noteBackups()
 	c.planUpgrade()
 	c.planMachineUpgrade()
-	c.Findings, c.Notices = findingsOf(c), c.findProblems((*api.Problem).GetNotice)
+	c.Findings, c.Notices = findingsOf(c)
 	for _, f := range c.Findings {
 		c.Warnings = append(c.Warnings, f.Line())
 	}

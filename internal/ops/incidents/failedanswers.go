@@ -14,13 +14,6 @@ import (
 // Servers count every failed answer. The failures that no other incident tells of are an incident of their own. So
 // the lists in this file name only exceptions, and a reason that nobody has thought of is reported.
 
-// invalidRequests are the reasons for which a healthy cluster refuses a request, too.
-var invalidRequests = []string{
-	protocol.BadKey, protocol.BadRequest, protocol.ValueTooLong, protocol.ResponseTooLong, protocol.WrongMethod,
-	protocol.WrongMachine, protocol.WrongCluster, protocol.WrongHost, protocol.SessionEnded, protocol.SessionOvertaken,
-	protocol.Forgotten, protocol.TooSlow,
-}
-
 // reasonsOfRefusals are the answers that an incident of refusals tells of. It must not hide any other failure.
 var reasonsOfRefusals = map[Cause][]string{
 	FullQuota:         {protocol.QuotaExceeded, protocol.Busy},
@@ -75,7 +68,7 @@ func (h *History) untoldFailures(s *server, told []*Incident) (untold []failures
 	excuses := map[class]spans{}
 	for _, p := range s.periods {
 		for _, sign := range p.Signs {
-			if sign.Kind != recording.FailedAnswer || slices.Contains(invalidRequests, sign.Reason) {
+			if sign.Kind != recording.FailedAnswer || slices.Contains(protocol.CallersMistakes, sign.Reason) {
 				continue
 			}
 			c := class{sign.Reason, sign.Worst >= recording.Noticeable.Milliseconds()}

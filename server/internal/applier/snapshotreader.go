@@ -2,6 +2,7 @@ package applier
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -81,10 +82,8 @@ type abandonableReader struct {
 
 // Read implements [io.Reader].
 func (r abandonableReader) Read(into []byte) (int, error) {
-	if err := r.state.checkAbandoned(); err != nil {
-		return 0, err
-	}
-	return r.from.Read(into)
+	count, err := r.from.Read(into)
+	return count, cmp.Or(r.state.checkAbandoned(), err)
 }
 
 // load calls a function that loads the snapshot, while another goroutine reads ahead.

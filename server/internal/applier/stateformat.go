@@ -91,7 +91,7 @@ func (s *State) read(from io.Reader, metadata *loadedMetadata) (damage statemach
 		damage = s.readBackup(buffered, backupfile.IsOfStore(start), metadata)
 	} else {
 		damage = stateFormat.Read(buffered, func(version uint32, body io.Reader) statemachine.Damage {
-			return s.readBody(version, body, metadata)
+			return s.readBody(version, abandonableReader{body, s}, metadata)
 		})
 	}
 	if damage == statemachine.Intact {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -189,6 +190,12 @@ func Describe(reason string) *Description {
 		}
 	}
 	return &errorReasons[len(errorReasons)-1]
+}
+
+// Explanation returns the first sentence of the explanation, without its full stop.
+func (d *Description) Explanation() string {
+	first, _, _ := strings.Cut(d.explanation, ". ")
+	return strings.TrimSuffix(first, ".")
 }
 
 // New returns the error for a client. Metadata are pairs of names and values.

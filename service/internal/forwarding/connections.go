@@ -3,6 +3,7 @@ package forwarding
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -33,8 +34,8 @@ import (
 type Connections struct {
 	security    credentials.TransportCredentials
 	options     []grpc.DialOption
-	paths       port.PathFinder      // nil: nothing is paced
-	unreachable func(address string) // is told when a request does not reach its member
+	paths       port.PathFinder                   // nil: nothing is paced
+	unreachable func(address string, cause error) // is told when a request does not reach its member
 	mutex       sync.Mutex
 	byAddress   map[string]*grpc.ClientConn // nil: closed
 }
@@ -54,6 +55,7 @@ type ConnectionsConfig struct {
 	Paths      port.PathFinder
 	Leader     LeaderSource
 	Causes     failures.Causes
+	Symptoms   *failures.Symptoms
 }
 
 // NewConnections returns connections that are opened when they are needed. The caller closes them.
@@ -61,9 +63,10 @@ func NewConnections(config *ConnectionsConfig) *Connections {
 	options := slices.Concat(ClusterCheck{config.Requests}.dialOptions(), clientconn.Options(config.Dial))
 	c := newConnections(config.TLS, append(options, grpc.WithPerRPCCredentials(port.SenderAddress(config.OwnAddress)))...)
 	c.paths = config.Paths
-	c.unreachable = func(address string) {
+	c.unreachable = func(address string, cause error) {
 		if leader, _ := config.Leader(); leader.Address == address {
 			config.Causes.Note(recording.NotForwarded)
+			config.Symptoms.FailedForwarding(address, cause)
 		}
 	}
 	return c
@@ -71,7 +74,7 @@ func NewConnections(config *ConnectionsConfig) *Connections {
 
 func newConnections(settings func() *tls.Config, options ...grpc.DialOption) *Connections {
 	c := &Connections{security: insecure.NewCredentials(), options: options, byAddress: map[string]*grpc.ClientConn{}}
-	c.unreachable = func(string) {}
+	c.unreachable = func(string, error) {}
 	if settings != nil {
 		c.security = reloadedCredentials{clientconn.Credentials(settings()), settings}
 	}
@@ -134,7 +137,7 @@ func (c *Connections) connect(ctx context.Context, address string) (*grpc.Client
 		_, err := grpc_health_v1.NewHealthClient(connection).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
 		if err != nil {
 			if status.Code(err) == codes.Unavailable {
-				c.unreachable(address)
+				c.unreachable(address, errors.New(status.Convert(err).Message()))
 			}
 			return nil, apierror.New(protocol.NoLeader, fmt.Sprintf("no server can be reached at %s: %s", address,
 				status.Convert(err).Message()))
@@ -181,6 +184,6 @@ func (c *Connections) StatusAt(ctx context.Context, address string) (*api.Status
 func (c *Connections) noteMisdirected(leader string, err error) {
 	reason, details := errorinfo.Reason(err)
 	if reason == protocol.NotLeader && leader != "" && details[protocol.LeaderAddress] == leader {
-		c.unreachable(leader)
+		c.unreachable(leader, errors.New("another server answers there"))
 	}
 }

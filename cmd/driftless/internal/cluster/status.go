@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -64,7 +65,7 @@ type statusResult struct{ *clusterview.Status }
 // WriteText implements [cli.Result].
 func (c statusResult) WriteText(out io.Writer) {
 	if c.Cluster == wording.ClusterName(0) {
-		fmt.Fprintln(out, strings.Join(append(c.Warnings, noClusterAdvice), "\n"))
+		fmt.Fprintln(out, strings.Join(append(c.paragraphs(), noClusterAdvice), "\n"))
 		return
 	}
 	leads := "no leader"
@@ -72,7 +73,7 @@ func (c statusResult) WriteText(out io.Writer) {
 		leads = fmt.Sprintf("server %d leads in term %d", c.Leader, c.Term)
 	}
 	if len(c.Servers) == 0 {
-		fmt.Fprintf(out, "cluster %s: no member answers\n\n%s\n", c.Cluster, strings.Join(c.Warnings, "\n"))
+		fmt.Fprintf(out, "cluster %s: no member answers\n\n%s\n", c.Cluster, strings.Join(c.paragraphs(), "\n"))
 		return
 	}
 	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s",
@@ -109,7 +110,7 @@ func (c statusResult) WriteText(out io.Writer) {
 		fmt.Fprintf(out, "\n%s\n", c.FailureTolerance())
 	}
 	if len(c.Warnings) > 0 {
-		fmt.Fprintf(out, "\n%s\n", strings.Join(c.Warnings, "\n"))
+		fmt.Fprintf(out, "\n%s\n", strings.Join(c.paragraphs(), "\n"))
 	}
 	for _, notice := range c.Notices {
 		fmt.Fprintf(out, "\nNote. %s\n", notice.Line())
@@ -117,6 +118,15 @@ func (c statusResult) WriteText(out io.Writer) {
 	if c.NextStep != "" {
 		fmt.Fprintf(out, "\n%s\n", c.NextStep)
 	}
+}
+
+// paragraphs returns the warnings for a terminal. Those of the client itself follow the findings.
+func (c statusResult) paragraphs() []string {
+	all := slices.Clone(c.Warnings)
+	for i, f := range c.Findings {
+		all[i] = f.Paragraph()
+	}
+	return all
 }
 
 // figures describes the cluster's data. After a start, a server knows only what its last snapshot has.

@@ -31,7 +31,8 @@ var (
 	memberCommand = regexp.MustCompile(`driftless cluster (replace|add|promote|remove)`)
 	namedServers  = regexp.MustCompile(`[Ss]ervers? (\d+(?:(?:, | and )\d+)*)`)
 	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over.
-	ofTheWorld = regexp.MustCompile(`^The (quota|setting|access rules) |keeps restarting|^The [^.]* is slow`)
+	ofTheWorld = regexp.MustCompile(`^The (quota|setting|access rules) |keeps restarting|^The [^.]* (is|are) slow|` +
+		`^[^.]*(the store holds|keep failing with QUOTA_EXCEEDED)`)
 
 	instructions = []instruction{
 		{regexp.MustCompile(`[Ss]tart (each silent server|servers? \d|it,)`), (*wreck).startServers},

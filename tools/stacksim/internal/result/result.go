@@ -26,6 +26,7 @@ const (
 	Recovers       Rule = "recovers"
 	Advice         Rule = "advice"
 	ClaimsHold     Rule = "claims-hold"
+	ShowsSymptoms  Rule = "shows-symptoms"
 	SlowServes     Rule = "slow-serves"
 	SlowStable     Rule = "slow-stable"
 	SlowCatchesUp  Rule = "slow-catches-up"
@@ -54,7 +55,7 @@ var Rules = []Rule{
 	Linearizable, StaleBound, AppliedOnce, RefusedNever, WatchComplete, WatchTimely, ReplicasEqual, OneCluster,
 	BadDataRefused, ReportsTrue, KeepsRunning, Recovers, Advice, ClaimsHold, SlowServes, SlowStable, SlowCatchesUp,
 	RevisionsRise, AllOrNothing, NeverEarly, Expires, OneHolder, Fenced, Durable, Members, RefusalsTrue, Access,
-	Prompt, KeepsHealthy, DialBudget, Invariants, NoLeak, NoPanic, NoSpin, Deterministic,
+	ShowsSymptoms, Prompt, KeepsHealthy, DialBudget, Invariants, NoLeak, NoPanic, NoSpin, Deterministic,
 }
 
 // An Exemption is a limit of a guarantee. It names a row of the table "What may be lost" in docs/reference/limits.md.

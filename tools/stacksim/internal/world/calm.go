@@ -34,6 +34,7 @@ func (w *World) noteCalm(hasServed bool) {
 		w.Unsettle(0)
 	} else if w.isCalm() {
 		w.Evaluate(result.KeepsHealthy)
+		w.expectNoSymptoms()
 	}
 }
 

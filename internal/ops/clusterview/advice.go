@@ -1,0 +1,61 @@
+package clusterview
+
+import (
+	"fmt"
+	"strings"
+)
+
+// A Finding is something wrong with a cluster, and its remedy.
+type Finding struct {
+	Level   Level    `json:"level"`
+	Text    string   `json:"text"`
+	Servers []uint32 `json:"servers,omitempty"`
+	// Advice is all of the advice in one line. If there are Steps, it repeats them.
+	Advice string `json:"advice"`
+	// Steps are to be tried in their order. The least destructive step comes first.
+	Steps []string `json:"steps,omitempty"`
+	// Command belongs to the last step. It holds no text that a server has sent.
+	Command string `json:"command"`
+	// Details are the problems that servers list because of the same cause.
+	Details []string `json:"details,omitempty"`
+
+	// kind is that of the listed problem which this finding reports in its own words, for the servers in statedFor.
+	kind      string
+	statedFor []uint32
+}
+
+// advise sets the steps of a finding, and the command of the last step.
+func (f Finding) advise(command string, steps ...string) Finding {
+	if f.Advice, f.Command = strings.Join(steps, " "), command; len(steps) > 1 {
+		f.Steps = steps
+	}
+	return f
+}
+
+// Line returns all of a finding as one line.
+func (f Finding) Line() string {
+	line := strings.TrimSpace(f.Text + " " + f.Advice + " " + f.Command)
+	return strings.Join(append([]string{line}, f.Details...), " ")
+}
+
+// Paragraph returns all of a finding for a terminal, with a line for each detail and each step.
+func (f Finding) Paragraph() string {
+	if len(f.Steps) == 0 && len(f.Details) == 0 {
+		return f.Line()
+	}
+	lines := append([]string{f.Text}, f.Details...)
+	for i, step := range f.Steps {
+		lines = append(lines, fmt.Sprintf("%d. %s", i+1, step))
+	}
+	if len(f.Steps) == 0 && f.Advice != "" {
+		lines = append(lines, f.Advice)
+	}
+	if f.Command != "" {
+		lines = append(lines, "   "+f.Command)
+	}
+	return strings.Join(lines, "\n  ")
+}
+
+// mountStep comes before any step that gives up a server's data. A server keeps using the directory that it has opened,
+// so mounting the volume alone changes nothing.
+const mountStep = "Check that the volume is mounted, and restart the server after you mount it."

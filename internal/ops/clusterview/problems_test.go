@@ -1,0 +1,87 @@
+package clusterview
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/protocol"
+)
+
+// printed returns the findings and the notices as a terminal shows them.
+func (all answers) printed(t *testing.T, asked uint32) string {
+	view := Poll(t.Context(), Query{Own: all[asked], AskMember: all.statusAt}).StatusFrom(Viewpoint{})
+	var paragraphs []string
+	for _, f := range append(view.Findings, view.Notices...) {
+		paragraphs = append(paragraphs, f.Paragraph())
+	}
+	return strings.Join(paragraphs, "\n")
+}
+
+func TestEveryKindOfProblemThatAFollowerListsIsPrinted(t *testing.T) {
+	for name, situation := range map[string]func(answers){
+		"otherwise healthy":     func(answers) {},
+		"beside a dead server":  func(a answers) { a.kill(3) },
+		"beside a full quota":   func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 99, 100 },
+		"beside a stalled peer": func(a answers) { a[1].Members[2].Stalled = true },
+	} {
+		for _, kind := range append([]*problems.Kind{{Name: "of-a-later-release"}}, problems.Kinds...) {
+			virtualtime.Test(t, func(t *testing.T) {
+				all := inOrder(3)
+				situation(all)
+				all[2].Problems = []*api.Problem{{Kind: kind.Name, Peer: 3, Text: "its own words", Notice: kind.IsNotice}}
+				if got := all.printed(t, 1); strings.Count(got, "Server 2: its own words.") != 1 {
+					t.Errorf("%s, %s: got %q, want the problem once", kind.Name, name, got)
+				}
+			})
+		}
+	}
+}
+
+func TestThreeFullDisksArePrintedAsOneCause(t *testing.T) {
+	all := inOrder(3)
+	all.each(func(a *api.StatusResponse) {
+		a.Members[a.GetId()-1].Stalled, a.Impairments = true, []*api.Impairment{{Kind: protocol.FullDisk}}
+		a.Problems = []*api.Problem{
+			{Kind: protocol.FullDisk, Text: "its disk is full"},
+			{Kind: problems.FullLog.Name, Text: "its log is full"},
+			{Kind: problems.NoSpaceForSnapshot.Name, Text: fmt.Sprint(a.GetId(), "00 bytes are free")},
+		}
+	})
+	const want = `No majority can store writes. Servers 1, 2 and 3 acknowledge none. Nothing acknowledged is lost. ` +
+		`Writes continue once a majority has working disks with space.
+The disks of servers 1, 2 and 3 are full.
+  Servers 1, 2 and 3: its log is full.
+  Servers 1, 2 and 3: 100 bytes are free (the figures are those of server 1).
+  Free space or enlarge the volume`
+	if got := all.printed(t, 1); !strings.HasPrefix(got, want) || strings.Count(got, "\n") != 4 {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestAdviceGivesUpDataOnlyAfterARestartAndALookAtTheVolume(t *testing.T) {
+	for name, situation := range map[string]func(answers){
+		"a silent server":   func(a answers) { a.kill(3) },
+		"an empty server":   func(a answers) { a.kill(3); a[3] = &api.StatusResponse{} },
+		"no majority":       func(a answers) { a.kill(1, 3); a.each(loseLeader) },
+		"an empty majority": func(a answers) { a.kill(1, 3); a.each(loseLeader); a[1], a[3] = &api.StatusResponse{}, &api.StatusResponse{} },
+	} {
+		virtualtime.Test(t, func(t *testing.T) {
+			all := inOrder(3)
+			situation(all)
+			got := all.printed(t, 2)
+			before, _, isOffered := strings.Cut(got, "     driftless cluster re")
+			if !isOffered || !strings.Contains(before, "\n  2. ") || !strings.Contains(before, "after you mount it") {
+				t.Errorf("%s: got\n%s\nwant numbered steps with the volume, and then the command", name, got)
+			}
+			for line := range strings.Lines(got) {
+				if words := len(strings.Fields(line)); words > 40 {
+					t.Errorf("%s: got a line of %d words, want at most 40: %s", name, words, line)
+				}
+			}
+		})
+	}
+}
