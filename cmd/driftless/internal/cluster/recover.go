@@ -33,6 +33,8 @@ type recoverCommand struct {
 // Help returns the long description for `driftless cluster recover --help`.
 func (recoverCommand) Help() string {
 	return `If a majority of the servers can be started again, start them instead: nothing is lost then.
+Otherwise stop every server, move its directory aside, and start it empty. Keep the survivors' directories,
+which usually are newer than any backup.
 
 Without servers or --backup the command only reports which directory is the best, and what it holds.
 One server can't know which of its last entries were committed, so the new cluster gets all of them.
