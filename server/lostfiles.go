@@ -141,6 +141,6 @@ func (l *lostFiles) checkNotMoved() error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the path %s no longer leads to the data directory that this server has open. %s",
-		l.directory, strings.TrimSuffix(problems.MovedDirectory.Remedy, "."))
+	return fmt.Errorf("the path %s %w. %s",
+		l.directory, datadir.ErrMoved, strings.TrimSuffix(problems.MovedDirectory.Remedy, "."))
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/problems"
 )
@@ -60,7 +61,8 @@ func TestAnEmptyServerBecomesNoMemberInAHiddenDirectory(t *testing.T) {
 		s.Sleep(time.Minute)
 		s.Equal("a problem before", s.listsProblem(problems.MovedDirectory), false)
 		undo := s.hideDirectory()
-		if err := s.Join(s.T.Context(), &identityOfServer1); err == nil || !strings.Contains(err.Error(), "restart") {
+		err := s.Join(s.T.Context(), &identityOfServer1)
+		if !errors.Is(err, datadir.ErrMoved) || !strings.Contains(err.Error(), "restart") {
 			t.Errorf("got %v, want the advice to restart", err)
 		}
 		s.Sleep(5 * time.Second)

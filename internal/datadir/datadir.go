@@ -60,6 +60,9 @@ func Open(env environment.Environment, path string) (*Directory, error) {
 	return d, nil
 }
 
+// ErrMoved is the refusal to begin a member in a directory for which [Directory.HasMoved] holds.
+var ErrMoved = errors.New("no longer leads to the data directory that this server has open")
+
 // HasMoved reports whether the path of an opened directory now leads to another one, or nowhere, as after a mount over
 // it or a rename. An error means that the lookup has failed, which proves nothing.
 func (d *Directory) HasMoved() (bool, error) {

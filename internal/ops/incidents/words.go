@@ -32,8 +32,8 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 	},
 	DiskError: {
 		"the disk of %s had failed", "the disks of %s had failed",
-		"The server's log has the error. If it says 'permission denied', correct the data directory's owner and permissions. " +
-			"Check the volume, and use 'driftless cluster replace' if it is damaged.",
+		"The server's log has the error. If it says 'permission denied', correct the data directory's owner and " +
+			"permissions. Check the volume, and use 'driftless cluster replace' if it is damaged.",
 	},
 	Unknown: {
 		"%s was silent for an unknown reason", "%s were silent for an unknown reason",

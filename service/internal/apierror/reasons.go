@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -277,6 +278,8 @@ func ofServer(e *server.Error) error {
 		reason = protocol.LeaderChanged
 	case e.Code == raft.NotLeader && e.Leader == 0:
 		reason = protocol.NoLeader
+	case errors.Is(e.Err, datadir.ErrMoved): // After an internal error, callers assume that the server may have joined.
+		reason = protocol.BadMembers
 	case !known:
 		reason = protocol.Internal
 	}
