@@ -226,6 +226,13 @@ func (d *Driver) PeerLost(peer Member) {
 // each waiting for a random time of up to two timeouts. No lease lasts that long, so it is safe with any leader.
 func (d *Driver) HintAtSilence() { d.hintsSilence = true }
 
+// HonorEarlierLease is for a node whose [Settings.ElectionTimeout] was longer before this start, in a cluster with leases.
+// A leader may still count on the earlier timeout, so the node takes part in no election for that long. As always, a
+// leadership transfer is exempt. It ends the wait, and so does a leader of a later term. Call it right after Start.
+func (d *Driver) HonorEarlierLease(timeout Duration) {
+	d.node.election.noVoteBefore = max(d.node.election.noVoteBefore, d.node.after(timeout))
+}
+
 // silenceDeadline is when that hint is due.
 func (d *Driver) silenceDeadline() Instant {
 	n := &d.node

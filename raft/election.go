@@ -5,7 +5,7 @@ type election struct {
 	deadline      Instant   // when to start a pre-vote
 	timeout       Duration  // the current randomized election timeout
 	leaderContact Instant   // when the node last heard from a leader
-	noVoteBefore  Instant   // one election timeout after the node started
+	noVoteBefore  Instant   // one election timeout after the node started, or the end of an earlier lease
 	requestsOwed  MemberSet // voters that have not been asked yet
 	votes         MemberSet // voters that have granted their vote or pre-vote
 	preVotes      MemberSet // of a candidate that is retrying
@@ -25,6 +25,12 @@ func (n *Node) protectsLeader(m *Message) bool {
 		return false
 	}
 	return n.role == Leader || n.now < n.protectionEnd()
+}
+
+// endEarlierLease takes in that no lease from before the node's start is left, because its leader has handed over or a
+// later term has a leader. Only the usual wait after a start remains.
+func (n *Node) endEarlierLease() {
+	n.election.noVoteBefore = min(n.election.noVoteBefore, n.now+Instant(n.settings.ElectionTimeout))
 }
 
 // upToDate reports whether a candidate's log is at least as up-to-date as the
@@ -55,6 +61,10 @@ func (n *Node) hasRoomToLead() bool { return !n.logFull && n.canAppendTerm(n.ter
 // space and repair its log instead.
 func (n *Node) handleElectionTimeout(in *Input, out *Effects) {
 	n.advanceSuccession()
+	if n.now < n.election.noVoteBefore { // A candidate votes for itself.
+		n.election.deadline = n.election.noVoteBefore + Instant(n.election.timeout-n.settings.ElectionTimeout)
+		return
+	}
 	if in.Room.Damaged != 0 || !n.fitToLead() || n.storingVote() {
 		if in.Room.Damaged != 0 || !n.hasRoomToLead() || !n.toleratesSlowness() { // a snapshot only burdens a slow disk
 			n.makeRoom(out)
@@ -131,7 +141,7 @@ func (n *Node) receivePreVote(in *Input, out *Effects) {
 		return
 	}
 	m := &in.Message
-	grant := m.Term > n.term && !n.protectsLeader(m) && n.givesWayTo(m)
+	grant := m.Term > n.term && !n.protectsLeader(m) && n.yieldOrClaimTurn(m)
 	reply := n.send(PreVoteReply, m.From, out)
 	reply.Reject = !grant
 	if grant {

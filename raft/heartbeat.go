@@ -149,8 +149,8 @@ func (n *Node) retransmit(slot int, last Index, isPrefix bool) {
 			p.stream(last + 1)
 		}
 	case p.mode != streaming:
-		p.singleEntry = p.singleEntry || p.bytes != 0 // a peer without space would drop all chunks again
-		p.paused, p.bytes = false, 0
+		p.oneAtATime = p.oneAtATime || p.inflightBytes != 0 // a peer without space would drop all chunks again
+		p.paused, p.inflightBytes = false, 0
 	case p.match < n.log.last:
 		p.probe(min(p.next, last+1))
 	}

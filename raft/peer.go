@@ -24,17 +24,17 @@ type peer struct {
 	readRequest uint64 // the number of the peer's latest ReadIndex request
 	readRound   uint64 // the heartbeat round that it waits for, or 0
 
-	mode        sendMode
-	paused      bool   // send no more until a reply arrives, even to a heartbeat
-	full        bool   // the peer's log has no room
-	singleEntry bool   // a batch did not fit, or chunks were lost: try one entry or chunk
-	attempt     uint16 // how often the leader has started over with this peer, modulo 2¹⁶
+	// The flow control is the same in every mode. It counts messages, whether they carry entries or a snapshot chunk.
+	mode       sendMode
+	paused     bool   // send no more until a reply arrives, even to a heartbeat
+	full       bool   // the peer's log has no room
+	oneAtATime bool   // The peer may have dropped data for lack of room, so it gets the least data until it takes some.
+	attempt    uint16 // how often the leader has started over with this peer, modulo 2¹⁶
 
-	// A queue of the Appends in flight: the size and the last index of each.
-	count uint8
-	bytes uint32 // the sum of the sizes, or of the chunks in flight if there may be several
-	size  [maxInflight]uint32
-	last  [maxInflight]Index
+	count         uint8  // of the Appends in flight, which size and last describe, the oldest first
+	inflightBytes uint32 // is the data that the leader has sent ahead, and that the peer has not acknowledged yet.
+	size          [maxInflight]uint32
+	last          [maxInflight]Index
 }
 
 // resetPeer clears a slot's progress, for a new term or a new member. The peer counts as
@@ -79,14 +79,14 @@ func (n *Node) match(slot int) Index {
 
 // canSend reports whether another Append may be put in flight.
 func (p *peer) canSend(maxBytes uint32) bool {
-	return p.count < maxInflight && p.bytes < maxBytes
+	return p.count < maxInflight && p.inflightBytes < maxBytes
 }
 
 // addInflight notes that entries up to last are in flight.
 func (p *peer) addInflight(last Index, bytes uint32) {
 	p.last[p.count], p.size[p.count] = last, bytes
 	p.count++
-	p.bytes += bytes
+	p.inflightBytes += bytes
 	p.next = last + 1
 }
 
@@ -94,7 +94,7 @@ func (p *peer) addInflight(last Index, bytes uint32) {
 func (p *peer) freeInflight(index Index) {
 	done := uint8(0)
 	for done < p.count && p.last[done] <= index {
-		p.bytes -= p.size[done]
+		p.inflightBytes -= p.size[done]
 		done++
 	}
 	p.dropInflight(done)
@@ -111,7 +111,7 @@ func (p *peer) dropInflight(count uint8) {
 func (p *peer) probe(next Index) {
 	p.attempt++
 	p.mode, p.paused, p.next = probing, false, max(next, p.match+1)
-	p.bytes, p.snapshotOffset = 0, 0
+	p.inflightBytes, p.snapshotOffset = 0, 0
 	p.dropInflight(p.count)
 }
 

@@ -74,6 +74,9 @@ func (n *Node) raiseTerm(in *Input, out *Effects) bool {
 	case Append, Heartbeat, SnapshotChunk, TimeoutNow:
 		leader = m.From
 	}
+	if leader.ID != 0 || m.Force {
+		n.endEarlierLease()
+	}
 	n.becomeFollower(m.Term, leader, in, out)
 	return true
 }

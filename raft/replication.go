@@ -126,7 +126,7 @@ func (n *Node) fillAppend(m *Message, slot int) {
 	if n.config.index >= p.next {
 		last = min(last, n.config.index)
 	}
-	if p.singleEntry {
+	if p.oneAtATime {
 		last = p.next
 	}
 	m.EntryTerm, _ = n.log.termAt(p.next)
@@ -316,7 +316,7 @@ func (n *Node) receiveAppendReply(in *Input, out *Effects) {
 		n.advanceMatch(slot, m.Index, current, in, out)
 		if current && m.Full && n.role == Leader {
 			p.probe(p.match + 1)
-			p.full, p.paused, p.singleEntry = true, true, true
+			p.full, p.paused, p.oneAtATime = true, true, true
 		}
 	}
 }
@@ -342,7 +342,7 @@ func (n *Node) lowerNextIndex(slot int, m *Message) {
 func (n *Node) advanceMatch(slot int, index Index, current bool, in *Input, out *Effects) {
 	p, bit := &n.peers[slot], MemberSet(1)<<slot
 	advanced := index > p.match
-	p.full, p.singleEntry = p.full && !advanced, p.singleEntry && !advanced
+	p.full, p.oneAtATime = p.full && !advanced, p.oneAtATime && !advanced
 	p.match, p.next = max(p.match, index), max(p.next, index+1)
 	switch {
 	case current && p.mode != streaming:

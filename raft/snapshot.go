@@ -68,7 +68,7 @@ func (n *Node) snapshotReceivers(in *Input) MemberSet {
 func (n *Node) restartSnapshotSends() {
 	for rest := n.peerSlots(); rest != 0 && n.role == Leader; rest &= rest - 1 {
 		if p := &n.peers[rest.lowest()]; p.mode == sendingSnapshot {
-			p.snapshotOffset, p.bytes, p.paused = 0, 0, false
+			p.snapshotOffset, p.inflightBytes, p.paused = 0, 0, false
 		}
 	}
 }
@@ -130,8 +130,8 @@ func (n *Node) sendChunk(slot int, out *Effects) {
 	m.Index, m.LogTerm, m.Offset, m.Round = n.snapshot.Index, n.snapshot.Term, p.nextChunk(), uint64(p.attempt)
 	m.Bytes = uint32(min(n.snapshot.Size-m.Offset, uint64(n.settings.ChunkBytes)))
 	if n.settings.ChunksInFlight > 1 {
-		p.bytes += m.Bytes
-		if !p.singleEntry && p.bytes < n.settings.ChunksInFlight*n.settings.ChunkBytes && p.nextChunk() < n.snapshot.Size {
+		p.inflightBytes += m.Bytes
+		if !p.oneAtATime && p.inflightBytes < n.settings.ChunksInFlight*n.settings.ChunkBytes && p.nextChunk() < n.snapshot.Size {
 			p.paused = false
 			n.leadership.entriesOwed |= 1 << slot
 		}
@@ -139,7 +139,7 @@ func (n *Node) sendChunk(slot int, out *Effects) {
 }
 
 // nextChunk is the offset after the chunks in flight.
-func (p *peer) nextChunk() uint64 { return p.snapshotOffset + uint64(p.bytes) }
+func (p *peer) nextChunk() uint64 { return p.snapshotOffset + uint64(p.inflightBytes) }
 
 // receiveChunk handles InstallSnapshot (§5, Figure 5.3).
 func (n *Node) receiveChunk(in *Input, out *Effects) {
@@ -273,11 +273,11 @@ func (n *Node) receiveSnapshotReply(in *Input, out *Effects) {
 		return
 	}
 	sent := p.nextChunk()
-	if p.bytes != 0 && m.Offset > p.snapshotOffset {
-		p.singleEntry = false
+	if p.inflightBytes != 0 && m.Offset > p.snapshotOffset {
+		p.oneAtATime = false
 	}
-	if p.bytes = 0; m.Offset >= p.snapshotOffset && m.Offset < sent {
-		p.bytes = uint32(sent - m.Offset)
+	if p.inflightBytes = 0; m.Offset >= p.snapshotOffset && m.Offset < sent {
+		p.inflightBytes = uint32(sent - m.Offset)
 	}
 	if m.Offset > p.snapshotOffset && sent < n.snapshot.Size {
 		p.paused = false

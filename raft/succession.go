@@ -59,22 +59,22 @@ func (n *Node) advanceSuccession() {
 	}
 }
 
-// givesWayTo reports whether the node lets another go first, whose pre-vote it is free to grant. Otherwise it sees to its
-// own turn.
-func (n *Node) givesWayTo(m *Message) bool {
+// yieldOrClaimTurn decides who goes first when another server asks for a pre-vote that the node is free to grant. It moves
+// the node's own turn accordingly, and ends the node's own pre-vote if it yields. It reports whether to grant the request.
+func (n *Node) yieldOrClaimTurn(m *Message) (grants bool) {
 	e, isUpToDate := &n.election, n.upToDate(m)
 	isEqual := m.LogTerm == n.log.lastTerm() && m.Index == n.log.last
+	isAsking := e.succession == takingTurn && n.role == PreCandidate
 	switch {
-	case e.succession == awaitingTurn && !isUpToDate:
+	case e.succession == awaitingTurn && !isUpToDate: // The node has the better log, so it does not wait for its turn.
 		e.deadline = n.now
 	case e.succession == awaitingTurn:
 		e.succession = takingTurn // It waits only once, however often it is asked.
 		e.deadline = max(e.deadline, n.secondTurn())
-	case e.succession != takingTurn || n.role != PreCandidate:
-	case !isUpToDate || isEqual && n.self.ID < m.From.ID:
+	case isAsking && (!isUpToDate || isEqual && n.self.ID < m.From.ID):
 		e.requestsOwed = n.config.allVoters() &^ e.votes // They may have refused before they had their hints.
 		return false
-	default:
+	case isAsking:
 		n.role, e.votes, e.requestsOwed, e.deadline = Follower, 0, 0, n.secondTurn()
 	}
 	return isUpToDate

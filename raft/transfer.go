@@ -81,6 +81,7 @@ func (n *Node) receiveTimeoutNow(in *Input, out *Effects) {
 	if !n.acceptLeader(in, out) {
 		return
 	}
+	n.endEarlierLease()
 	if n.selfSlot&n.config.allVoters() != 0 && in.Room.Damaged == 0 && n.fitToLead() {
 		n.campaign(true, in, out)
 	}

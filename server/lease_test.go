@@ -1,9 +1,11 @@
 package server
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
@@ -62,10 +64,43 @@ func TestAServerWhoseTimeoutWasShortenedDoesNotVoteDuringAnEarlierLease(t *testi
 			s.restart()
 		}
 		s.connect(3)
-		for _, want := range []int{0, 1} {
+		for _, want := range []bool{false, true} {
 			s.Sleep(earlier * 3 / 4)
-			s.send(3, raft.Message{Kind: raft.PreVote, Term: 2})
-			s.Equal("the replies", len(s.sentTo(3, raft.PreVoteReply)), want)
+			s.Equal("the pre-vote is granted", s.grantsPreVote(3), want)
+		}
+	})
+}
+
+func (s *scriptedServer) grantsPreVote(to raft.ID) bool {
+	s.send(to, raft.Message{Kind: raft.PreVote, Term: 2, Index: 99, LogTerm: 1})
+	replies := s.sentTo(to, raft.PreVoteReply)
+	return len(replies) > 0 && !replies[len(replies)-1].Reject
+}
+
+func TestAServerWithoutLeaseReadsNeverWaitsForAnEarlierLease(t *testing.T) {
+	withoutLeases := func(c *Config) { c.ElectionTimeout, c.LeaseReads = 20*scriptedTimeout, false }
+	withScriptedServer(t, withoutLeases, func(s *scriptedServer) {
+		s.follow("vvv")
+		s.settings.ElectionTimeout = scriptedTimeout
+		s.restart()
+		s.connect(3)
+		s.Sleep(scriptedTimeout)
+		s.Equal("the pre-vote is granted", s.grantsPreVote(3), true)
+	})
+}
+
+func TestTheWaitForAnEarlierLeaseIsListedWhileItKeepsAServerWithoutALeader(t *testing.T) {
+	const earlier = 20 * scriptedTimeout
+	withScriptedServer(t, func(c *Config) { c.ElectionTimeout = earlier }, func(s *scriptedServer) {
+		s.follow("vvv")
+		s.settings.ElectionTimeout = scriptedTimeout
+		s.restart()
+		for _, want := range []bool{true, false} {
+			s.Sleep(earlier * 3 / 5)
+			isListed := slices.ContainsFunc(s.config.problems.Present(), func(p problems.Problem) bool {
+				return p.Kind == problems.EarlierLease
+			})
+			s.Equal("the wait is listed", isListed, want)
 		}
 	})
 }

@@ -35,7 +35,6 @@ type mainLoop struct {
 	failed     error
 	staged     *stagedBackup // or nil
 	progress   progress
-	hadLeader  bool // before this start, perhaps
 
 	// Peers.
 	history    *history.Keeper
@@ -44,6 +43,8 @@ type mainLoop struct {
 	leaders    leaders
 	metadata   clusterMetadata
 	comparison comparison
+
+	earlierLease earlierLease
 
 	// The log.
 	first     firstState
@@ -102,7 +103,7 @@ func newMainLoop(
 		transport: &m.transport, first: &m.first, sent: map[raft.Member]raft.Index{},
 	}
 	m.fullLog = fullLog{replica: r, leaders: &m.leaders}
-	m.upkeep = logUpkeep{replica: r}
+	m.upkeep, m.earlierLease = logUpkeep{replica: r}, earlierLease{replica: r, leaders: &m.leaders}
 	m.lostFiles = lostFiles{replica: r, background: &m.background, snapshot: &m.snapshot}
 	m.proposals = proposals{
 		replica: r, transport: &m.transport, snapshot: &m.snapshot, fullLog: &m.fullLog,
@@ -176,13 +177,13 @@ func (m *mainLoop) start(isNew bool) error {
 	m.leaders.lastRoleAt = m.now
 	m.log.Stored(&m.stored)
 	m.snapshot.updateCompaction()
-	m.hadLeader = m.driver.Node().Term() > 0
 	if m.config.LeaseReads {
 		m.history.RecordLeases(m.config.ElectionTimeout)
 	}
 	if err := m.history.Start(m.config.host.clock.Now(), m.stored.Identity, m.driver.Node(), isNew); err != nil {
 		return err
 	}
+	m.earlierLease.honor(m.history.EarlierLease(time.Now()))
 	identity := m.stored.Identity
 	m.transport.present(&identity, m.first.start())
 	m.acceptor.Identity.Store(&identity)
@@ -422,6 +423,7 @@ func (m *mainLoop) maintain() {
 	m.metadata.propose()
 	m.summaries.update()
 	m.leaders.updateRole()
+	m.earlierLease.report()
 	m.fullLog.allowReserve()
 	m.updateHistory()
 	m.health.reportIfDue()
@@ -451,7 +453,7 @@ func (m *mainLoop) sleepTime() time.Duration {
 	}
 	next := earliest(
 		m.proposals.deadline(), m.reads.deadline(), m.comparison.deadline(), m.snapshot.deadline(), m.upkeep.deadline(),
-		m.applier.Deadline(),
+		m.applier.Deadline(), m.earlierLease.deadline(),
 	)
 	if next.IsZero() {
 		return sleep

@@ -28,8 +28,7 @@ func (m *mainLoop) Send(message *raft.Message, payload *raft.Payload) {
 func (m *mainLoop) receive(in *peers.Inbound) {
 	message, n := &in.Frame.Message, m.driver.Node()
 	superseded := m.history.Superseded(message.From, in.Sender.Info.Generation)
-	unwanted := superseded || m.metadata.isOutdatedVoter(in) || m.health.declines(message) ||
-		isOfElection(message.Kind) && m.hadLeader && m.history.OwesEarlierLease(m.now)
+	unwanted := superseded || m.metadata.isOutdatedVoter(in) || m.health.declines(message)
 	if m.history.Admitted() && !unwanted && m.snapshot.hasSpaceFor(in) {
 		m.history.BeforeReceive(message, n)
 		m.observe(in)

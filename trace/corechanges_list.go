@@ -15,4 +15,5 @@ var listedCores = []listedCore{
 	{"e4ef5496f6ad3c9e", "entries were applied from a storage that had failed, and could be ones that its failed write should have replaced"},
 	{"88c34c9801544434", "slow disks ended every election and every leader, a learner that trailed by a round trip got no vote, and a snapshot took a round trip for each chunk; the new rules apply with the settings StallTimeout and ChunksInFlight"},
 	{"65bb14f593fa5952", "followers waited for an election timeout although their leader's process was known to have ended; the new rules apply after the input PeerLost"},
+	{"19cf77aecf94bec0", "the followers of a silent leader waited for up to two election timeouts, and a wait for the lease of a longer, earlier timeout also stopped transfers; the new rules apply after Driver.HintAtSilence, which 0.10.0 already has, and after Driver.HonorEarlierLease"},
 }

@@ -133,6 +133,12 @@ var (
 		Remedy: "Run 'driftless explain --cluster'. Check that the links also carry long packets.",
 		Event:  "the leader is lost again and again", Attributes: []string{"count"}, Lingers: ImpairmentMemory,
 	})
+	EarlierLease = add(Kind{
+		Name: "earlier-lease", Text: "it helps to elect no leader for another {takes}, because a lease may still count on " +
+			"its earlier, longer election timeout",
+		Remedy: "Wait. Another restart would begin the wait anew.",
+		Event:  "this server waits for the end of an earlier lease", Attributes: []string{"takes"},
+	})
 	Starved = add(Kind{
 		Name: "starved", Text: "its process was paused {count} times in a short while",
 		Remedy: "Look for a limit on its processor time, for swapping, and for other programs on its machine.",

@@ -13,7 +13,7 @@ type plan struct {
 	terms        int    // the initial logs have one entry for each term up to this
 	snapshotOdds int    // a requested snapshot is taken with a chance of one in this
 	weights      [events]int
-	tolerant     bool // the servers have the settings for slow disks and long links
+	tolerant     bool // the servers have the settings for slow disks and long links, and the hint at silence
 
 	onlyLeaseHolder raft.ID // if not 0, the other servers have no LeaseReads
 }

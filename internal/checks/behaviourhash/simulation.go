@@ -94,6 +94,9 @@ func newSimulation(r *hasher, p *plan, seed int) *simulation {
 func (s *server) start() {
 	own := s.settings
 	own.LeaseReads = own.LeaseReads && (s.plan.onlyLeaseHolder == 0 || s.plan.onlyLeaseHolder == s.member.ID)
+	if s.plan.tolerant { // Servers and boards have all of these together.
+		s.driver.HintAtSilence()
+	}
 	refusal := s.driver.Start(&own, s, s, s)
 	s.refusal(refusal)
 	s.driver.Observe(s)

@@ -67,9 +67,9 @@ func NewKeeper(directory *datadir.Directory, electionTimeout time.Duration, list
 // RecordLeases has the history remember for how long a leader's lease may count on this server. It precedes Start.
 func (k *Keeper) RecordLeases(timeout time.Duration) { k.leaseTimeout = timeout }
 
-// OwesEarlierLease reports whether the server must not help to elect a leader yet. The core waits only for its present
-// timeout after a start, and the previous one may have been longer.
-func (k *Keeper) OwesEarlierLease(now time.Time) bool { return now.Before(k.earlierUntil) }
+// EarlierLease returns for how much longer a leader's lease may count on the timeout of an earlier start. It is 0 unless
+// that timeout was longer than the present one.
+func (k *Keeper) EarlierLease(now time.Time) time.Duration { return max(0, k.earlierUntil.Sub(now)) }
 
 // Start adds this start to the history, or returns an error if a peer has refused the directory before. isNew: the log
 // was created just now.
@@ -154,7 +154,7 @@ func (k *Keeper) write(state func() oldcopy.State) error {
 	contents := Contents{State: state(), Identity: k.identity, Refusal: k.refusal, Disputed: k.disputed}
 	k.mutex.Unlock()
 	contents.LeaseTimeout = k.leaseTimeout
-	if k.OwesEarlierLease(time.Now()) {
+	if k.EarlierLease(time.Now()) > 0 {
 		contents.LeaseTimeout = k.earlierTimeout
 	}
 	text, err := json.Marshal(contents.stored())

@@ -119,6 +119,9 @@ func (s *Server) startDriver() raft.Refusal {
 	if s.Earlier {
 		settings = previousReleaseSettings(settings)
 	}
+	if w.Options.HintAtSilence {
+		s.Driver.HintAtSilence()
+	}
 	refusal := s.Driver.Start(&settings, &s.Clock, &s.Disk, s)
 	if settings.LeaseReads && s.Clock.Unfit {
 		w.Coverage[coverage.ClocksStopInPause]++

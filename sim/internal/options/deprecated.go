@@ -111,4 +111,5 @@ type Released struct {
 	HintOnCrash         uint32
 	FalseHints          uint32
 	StartsWithoutLeases uint32
+	HintAtSilence       bool
 }

@@ -30,8 +30,11 @@ func (o *Options) chooseSlowness(seed uint64) {
 	}
 }
 
-// chooseHints gives hints to every fourth seed. They have their own source of decisions, so other seeds keep their runs.
+// chooseHints gives most seeds the hint at silence, and every fourth seed other hints. Hints have their own sources of
+// decisions, so seeds without them keep their runs.
 func (o *Options) chooseHints(seed uint64) {
+	silence := decisions.Random(runhash.Mix(seed, 0x6d757465))
+	o.HintAtSilence = silence.Draw(3) != 0
 	t := decisions.Random(runhash.Mix(seed, 0x676f6e65))
 	if t.Draw(4) != 0 {
 		return

@@ -179,6 +179,7 @@ type Options struct {
 	HintOnCrash         uint32 // chance that a server gets a hint when another's process ends
 	FalseHints          uint32 // weight of the fault in which servers get hints about one that runs
 	StartsWithoutLeases uint32 // chance that a server starts without LeaseReads
+	HintAtSilence       bool   // the drivers take a silent leader for a hint, as those of servers and boards do
 }
 
 // String lists the options that are not zero.
