@@ -25,7 +25,8 @@ import (
 // A Config describes a service. Only Server.Directory is required.
 type Config struct {
 	// Server is the configuration of the cluster member that the service runs. The service sets its
-	// CommandBytes, and its ClientAddress if that is empty.
+	// CommandBytes, and its ClientAddress if that is empty: to the address that it listens on, or to the host name in
+	// Address if the certificate in TLS is valid for that name and not for the IP address.
 	Server server.Config
 
 	// Machine is a custom state machine, in its first state, which the service runs instead of the
@@ -117,9 +118,6 @@ func (c *Config) prepare() error {
 
 // setDefaults completes the settings of a service that has its listener.
 func (c *Config) setDefaults() {
-	if c.Server.ClientAddress == "" {
-		c.Server.ClientAddress = c.Listener.Addr().String()
-	}
 	if c.Server.Logger == nil {
 		c.Server.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -132,6 +130,9 @@ func (c *Config) setDefaults() {
 	c.setCommandBytes()
 	if c.ForwardTLS == nil && c.TLS != nil {
 		c.ForwardTLS = func() *tls.Config { return c.TLS }
+	}
+	if c.Server.ClientAddress == "" {
+		c.Server.ClientAddress = c.addressToAdvertise()
 	}
 }
 
