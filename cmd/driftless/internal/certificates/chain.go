@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/x509"
 	"slices"
+	"time"
 )
 
 // A chain leads from the presented certificate towards an authority. It ignores dates, and what else the files hold.
@@ -27,17 +28,45 @@ func (c *InUse) chain() *chain {
 	return known
 }
 
+// chainOf returns the chain to an authority that lasts longest. Like TLS, it tries every path, because a cross-signed
+// intermediate certificate leads to several roots, of which only one may be trusted. [x509.Certificate.Verify] can't
+// do that here, since it returns no chain that has expired.
 func chainOf(own *x509.Certificate, unused, authorities []*x509.Certificate) *chain {
-	found := &chain{own: own}
-	for last := own; ; {
-		if found.authority = issuerOf(last, authorities); found.authority != nil {
-			return found
+	var deadEnd *chain
+	for open := []*chain{{own: own}}; len(open) > 0; {
+		best := slices.MaxFunc(open, func(a, b *chain) int { return a.end().Compare(b.end()) })
+		if best.authority != nil {
+			return best
 		}
-		if last = issuerOf(last, unused); last == nil {
-			return found
+		open = slices.DeleteFunc(open, func(c *chain) bool { return c == best })
+		last := own
+		if count := len(best.intermediates); count > 0 {
+			last = best.intermediates[count-1]
 		}
-		found.intermediates, unused = append(found.intermediates, last), slices.DeleteFunc(unused, last.Equal)
+		if authority := issuerOf(last, authorities); authority != nil {
+			open = slices.Insert(open, 0, &chain{own, best.intermediates, authority}) // The first one wins a tie.
+		}
+		// No later path to an issuer lasts longer than this one, so each issuer is used once.
+		before := len(unused)
+		for issuer := issuerOf(last, unused); issuer != nil; issuer = issuerOf(last, unused) {
+			open = append(open, &chain{own: own, intermediates: append(slices.Clone(best.intermediates), issuer)})
+			unused = slices.DeleteFunc(unused, issuer.Equal)
+		}
+		if deadEnd == nil && len(unused) == before {
+			deadEnd = best
+		}
 	}
+	return deadEnd
+}
+
+// end returns when the first issuer of a chain expires. It is the zero time if the chain has no issuer yet.
+func (c *chain) end() (end time.Time) {
+	for _, issuer := range append(slices.Clone(c.intermediates), c.authority) {
+		if issuer != nil && (end.IsZero() || issuer.NotAfter.Before(end)) {
+			end = issuer.NotAfter
+		}
+	}
+	return end
 }
 
 // presentedIssuers returns the certificates that follow the first one in its file.

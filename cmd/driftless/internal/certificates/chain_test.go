@@ -22,6 +22,21 @@ const year = 365 * 24 * time.Hour
 // The file of authorities has their root, and another one.
 func openChain(t *testing.T, lifetimes []time.Duration, root, other time.Duration) Set {
 	t.Helper()
+	var middles []signature
+	for _, left := range lifetimes {
+		middles = append(middles, signature{"root", left})
+	}
+	return openCrossSigned(t, middles, root, other)
+}
+
+// A signature describes one version of the intermediate certificate.
+type signature struct {
+	issuer string
+	left   time.Duration
+}
+
+func openCrossSigned(t *testing.T, middles []signature, root, other time.Duration) Set {
+	t.Helper()
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	issue := func(name, issuer string, left time.Duration) []byte {
 		encoded, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
@@ -34,8 +49,8 @@ func openChain(t *testing.T, lifetimes []time.Duration, root, other time.Duratio
 		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: encoded})
 	}
 	own := issue("server", "middle", year)
-	for _, left := range lifetimes {
-		own = append(own, issue("middle", "root", left)...)
+	for _, middle := range middles {
+		own = append(own, issue("middle", middle.issuer, middle.left)...)
 	}
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	own = append(own, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
@@ -76,6 +91,27 @@ func TestAChainFailsAStrictCheckOnlyIfItFailedThatOfEarlierReleases(t *testing.T
 		mistakes, doubts := openChain(t, []time.Duration{row.middle}, row.root, row.other).MistakesAndDoubts()
 		if len(mistakes) != row.mistakes || len(doubts) != row.doubts {
 			t.Errorf("got the mistakes %q and the doubts %q, want %+v", mistakes, doubts, row)
+		}
+	}
+}
+
+func TestACrossSignedChainIsForeignOnlyIfNoPathLeadsToATrustedRoot(t *testing.T) {
+	for name, row := range map[string]struct {
+		middles []signature
+		root    time.Duration
+		want    string
+	}{
+		"the untrusted path lasts longer": {[]signature{{"root", year}, {"unknown", 2 * year}}, year, ""},
+		"the trusted path lasts longer":   {[]signature{{"unknown", year}, {"root", 2 * year}}, year, ""},
+		"one of two roots has expired":    {[]signature{{"root", 2 * year}, {"other", year}}, -time.Hour, ""},
+		"the trusted path expires":        {[]signature{{"root", time.Hour}, {"unknown", year}}, year, "expires at"},
+		"no path is trusted":              {[]signature{{"unknown", year}, {"middle", 2 * year}}, year, "is not signed"},
+	} {
+		set := openCrossSigned(t, row.middles, row.root, year)
+		mistakes, _ := set.Mismatches("", "", true)
+		got := strings.Join(append(mistakes, set.Warnings()...), "\n")
+		if !strings.Contains(got, row.want) || row.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, row.want)
 		}
 	}
 }
