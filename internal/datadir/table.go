@@ -28,6 +28,8 @@ const (
 	VotersJoined = "members-joined"
 	// Removed is written by a server that others have told of its removal. Its own log may not show that.
 	Removed = "removed"
+	// HadRules is written by `driftless serve` when it runs with access rules, so that it notices the loss of its setting.
+	HadRules = "had-access-rules"
 	// Events holds the changes that a server remembered for watchers when it was closed. Snapshots don't hold them, so
 	// after a rolling restart no server would.
 	Events = "events"
@@ -128,6 +130,11 @@ var table = []row{
 		pattern: Removed, format: "the identity of a removed server: text", durability: replaced,
 		belongsTo: "the member it names",
 		ifAbsent:  "a recovery may not warn of the removal", ifDamaged: "as if absent",
+	},
+	{
+		pattern: HadRules, format: "empty", durability: replaced,
+		belongsTo: "the user, who may remove it",
+		ifAbsent:  "a start without access rules gives no notice", ifDamaged: "never read",
 	},
 	{
 		pattern: Events, format: "recent changes for watchers: protobuf with CRC-32", durability: replaced,

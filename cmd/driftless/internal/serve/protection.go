@@ -69,12 +69,22 @@ func (s *Settings) reviewPorts(found *review) {
 	}
 }
 
+// A rulesReview has the doubts about the rules in force. It parses their file only after a change, because a large one
+// would keep an idle server busy.
+type rulesReview struct {
+	file   *access.File
+	doubts []string
+}
+
 func (s *Settings) doubtsAboutRules() []string {
-	_, rules, err := access.Open(environment.SystemFiles{}, s.Access)
-	if err != nil { // The service reports a bad file.
+	if s.rules == nil {
 		return nil
 	}
-	return rules.Doubts(s.Operators)
+	// The service reports a bad file, and keeps the earlier rules.
+	if changed, rules, err := s.rules.file.Poll(); changed && err == nil {
+		s.rules.doubts = rules.Doubts(s.Operators)
+	}
+	return s.rules.doubts
 }
 
 // defaultAddress is that of [Settings.Address].
@@ -98,9 +108,11 @@ func (s *Settings) checkProtection() error {
 	if s.Access == "" {
 		return nil
 	}
-	if _, _, err := access.Open(environment.SystemFiles{}, s.Access); err != nil {
+	file, rules, err := access.Open(environment.SystemFiles{}, s.Access)
+	if err != nil {
 		return fmt.Errorf("access: %w", err)
 	}
+	s.rules = &rulesReview{file, rules.Doubts(s.Operators)}
 	return nil
 }
 

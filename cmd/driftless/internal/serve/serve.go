@@ -13,6 +13,8 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/gctuning"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/logqueue"
@@ -112,6 +114,9 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 	defer end(nil)
 	go c.certificates.ReportProblems(ctx, problemsOf(running))
 	go c.keepReviewing(ctx, running)
+	directory := datadir.At(environment.Of(&configuration.Server), c.Directory)
+	c.rememberRules(directory)
+	go c.reportLostRules(ctx, directory, problemsOf(running))
 	go func() { end(running.Wait()) }()
 	go func() {
 		if err := c.join(ctx, running, configuration); err != nil {

@@ -75,6 +75,7 @@ type Settings struct {
 	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Lowest level that is logged: debug, info, warn or error (${default})."`
 
 	certificates certificates.Set  // set by configuration
+	rules        *rulesReview      // set by configuration; nil: there are no rules
 	warnings     []string          // about the settings file
 	fromFile     map[string]string // the fields of that file that nothing overrides
 	namesAccess  bool              // a flag, a variable or that file has the setting access, if only without a value
