@@ -33,6 +33,58 @@ tests:
             exp_annotations:
               summary: "There is no leader: nothing can be written."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
+  - name: DriftlessNoLeader, for a dead cluster beside a living one that has lost a server
+    interval: 1m
+    input_series:
+      - {series: 'driftless_role{job="living",instance="a",role="leader"}', values: '1x120'}
+      - {series: 'driftless_role{job="living",instance="b",role="leader"}', values: '0x5 stale'}
+      - {series: 'up{job="living",instance="b"}', values: '1x5 0x115'}
+      - {series: 'driftless_role{job="dead",instance="c",role="leader"}', values: '1x5 stale'}
+      - {series: 'up{job="dead",instance="c"}', values: '1x5 0x115'}
+      - {series: 'up{job="no-driftless",instance="d"}', values: '0x120'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: DriftlessNoLeader, exp_alerts: []}
+      - eval_time: 8m
+        alertname: DriftlessNoLeader
+        exp_alerts:
+          - exp_labels: {job: "dead", severity: "critical"}
+            exp_annotations:
+              summary: "There is no leader: nothing can be written."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
+      - eval_time: 2h
+        alertname: DriftlessNoLeader
+        exp_alerts:
+          - exp_labels: {job: "dead", severity: "critical"}
+            exp_annotations:
+              summary: "There is no leader: nothing can be written."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
+  - name: DriftlessNoLeader, only for a while if the targets are gone too
+    interval: 1m
+    input_series:
+      - {series: 'driftless_role{job="living",instance="a",role="leader"}', values: '1x40'}
+      - {series: 'driftless_role{job="retired",instance="b",role="leader"}', values: '1x5 stale'}
+      - {series: 'up{job="retired",instance="b"}', values: '1x5 stale'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: DriftlessNoLeader
+        exp_alerts:
+          - exp_labels: {job: "retired", severity: "critical"}
+            exp_annotations:
+              summary: "There is no leader: nothing can be written."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
+      - {eval_time: 40m, alertname: DriftlessNoLeader, exp_alerts: []}
+  - name: DriftlessNoLeader, once if the only cluster is dead
+    interval: 1m
+    input_series:
+      - {series: 'driftless_role{job="c",instance="a",role="leader"}', values: '1x5 stale'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: DriftlessNoLeader
+        exp_alerts:
+          - exp_labels: {job: "c", severity: "critical"}
+            exp_annotations:
+              summary: "There is no leader: nothing can be written."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessnoleader
   - name: DriftlessServerEnded
     interval: 1m
     input_series:
@@ -266,6 +318,22 @@ tests:
           - exp_labels: {job: "c", instance: "a", use: "peers", severity: "warning"}
             exp_annotations:
               summary: "The certificate for peers expires in 6d 23h 58m 0s."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlesscertificateexpiring
+  - name: DriftlessCertificateExpiring, for a certificate of three days only when the server lists the problem
+    interval: 1m
+    input_series:
+      - series: 'driftless_certificate_expiry_timestamp_seconds{job="c",instance="a",use="peers"}'
+        values: '259200x20'
+      - series: 'driftless_problems{job="c",instance="a",kind="expiring-certificate",level="warning"}'
+        values: '0x9 1x10'
+    alert_rule_test:
+      - {eval_time: 5m, alertname: DriftlessCertificateExpiring, exp_alerts: []}
+      - eval_time: 12m
+        alertname: DriftlessCertificateExpiring
+        exp_alerts:
+          - exp_labels: {job: "c", instance: "a", use: "peers", severity: "warning"}
+            exp_annotations:
+              summary: "The certificate for peers expires in 2d 23h 48m 0s."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlesscertificateexpiring
   - name: DriftlessLeftoverMember
     interval: 1m

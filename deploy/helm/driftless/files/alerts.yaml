@@ -5,7 +5,18 @@ groups:
   - name: driftless
     rules:
       - alert: DriftlessNoLeader
-        expr: 'sum by (job) (driftless_role{job=~".+",role="leader"}) == 0 or absent(driftless_role{job=~".+"})'
+        # A cluster whose servers are all down has no metrics, so it is known by those that it had. If its targets are
+        # gone as well, it may have been retired, and is soon forgotten.
+        expr: |-
+          sum by (job) (driftless_role{job=~".+",role="leader"}) == 0
+          or (
+            (
+              sum by (job) (last_over_time(driftless_role{job=~".+",role="leader"}[7d])) and on (job) up{job=~".+"}
+              or sum by (job) (last_over_time(driftless_role{job=~".+",role="leader"}[30m]))
+            )
+            unless on (job) driftless_role{job=~".+"}
+          )
+          or on () absent(driftless_role{job=~".+"})
         for: 1m
         labels:
           severity: critical
@@ -119,7 +130,16 @@ groups:
           summary: "The clock runs {{ $value | humanizePercentage }} faster or slower than the leader's, more than clock-error allows."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessclockdrift
       - alert: DriftlessCertificateExpiring
-        expr: 'driftless_certificate_expiry_timestamp_seconds{job=~".+"} - time() < 7 * 24 * 3600'
+        # A short-lived certificate always expires within a week, so a server that lists no problem with it is believed.
+        # Only 'driftless serve' lists that problem, so a certificate that has been in use for two weeks counts anyway.
+        expr: |-
+          driftless_certificate_expiry_timestamp_seconds{job=~".+"} - time() < 7 * 24 * 3600
+          unless (
+            driftless_certificate_expiry_timestamp_seconds{job=~".+"} > time()
+            and on (job, instance) driftless_problems{job=~".+",kind="expiring-certificate"} == 0
+            unless driftless_certificate_expiry_timestamp_seconds{job=~".+"}
+              == driftless_certificate_expiry_timestamp_seconds{job=~".+"} offset 14d
+          )
         for: 0m
         labels:
           severity: warning

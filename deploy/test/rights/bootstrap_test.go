@@ -1,0 +1,54 @@
+package rights
+
+import (
+	"strings"
+	"testing"
+)
+
+// withoutHookJobs leaves out the hooks that Helm would wait for, since no job can end without nodes.
+const withoutHookJobs = "--set=scaleDownHook=false,rollout.enabled=false"
+
+func TestTheBootstrapJobCreatesAClusterExceptInARollback(t *testing.T) {
+	startAPIServer(t)
+	for _, helm := range []string{"helm3", "helm"} {
+		t.Run(helm+"/rendered", func(t *testing.T) {
+			r := newRelease(t, helm, helm+"-rendered", inNamespace)
+			for range 2 { // The API server would refuse a job that has changed.
+				manifests := r.runHelm("template", "driftless", today, "--dry-run=server", "--kube-version=1.34.3",
+					"--skip-tests", withoutHookJobs)
+				r.kubectl(manifests, "apply", "--filename=-")
+				r.expectMarked(false)
+			}
+		})
+		t.Run(helm+"/installed", func(t *testing.T) {
+			r := newRelease(t, helm, helm+"-installed", inNamespace)
+			for range 2 { // The second installation finds the marks of the first.
+				r.runHelm("install", "driftless", today, withoutHookJobs)
+				r.expectMarked(false)
+				r.kubectl("", "patch", "statefulset/driftless", "--subresource=status",
+					`--patch={"status":{"replicas":3,"readyReplicas":3}}`)
+				r.runHelm("upgrade", "driftless", today, withoutHookJobs)
+				r.runHelm("rollback", "driftless", "1")
+				r.expectMarked(true)
+				r.runHelm("rollback", "driftless", "2")
+				r.runHelm("uninstall", "driftless")
+			}
+		})
+	}
+}
+
+func (r *release) runHelm(arguments ...string) string {
+	r.t.Helper()
+	return run(r.t, "", r.helm, append(arguments, "--namespace="+r.namespace)...)
+}
+
+// expectMarked checks whether the bootstrap job's pod would be told that it runs in a rollback.
+func (r *release) expectMarked(want bool) {
+	r.t.Helper()
+	name, key, _ := strings.Cut(r.kubectl("", "get", "job/driftless-bootstrap",
+		"--output=jsonpath={..configMapKeyRef.name} {..configMapKeyRef.key}"), " ")
+	got := r.kubectl("", "get", "configmap", name, "--ignore-not-found", "--output=jsonpath={.data."+key+"}")
+	if (got == "true") != want {
+		r.t.Errorf("the key %s of %s is %q, want a mark: %t", key, name, got, want)
+	}
+}
