@@ -15,7 +15,7 @@ func TestTheBootstrapJobCreatesAClusterExceptInARollback(t *testing.T) {
 			r := newRelease(t, helm, helm+"-rendered", inNamespace)
 			for range 2 { // The API server would refuse a job that has changed.
 				manifests := r.runHelm("template", "driftless", today, "--dry-run=server", "--kube-version=1.34.3",
-					"--skip-tests", withoutHookJobs)
+					"--skip-tests", "--take-ownership", withoutHookJobs) // Helm 4 refuses objects that kubectl has made.
 				r.kubectl(manifests, "apply", "--filename=-")
 				r.expectMarked(false)
 			}
