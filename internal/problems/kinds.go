@@ -20,6 +20,8 @@ type Kind struct {
 	HasField bool
 	// FollowsFullDisk says that a full disk causes it, so that the status shows it below that cause.
 	FollowsFullDisk bool
+	// HasFigures says that the numbers in its text are measurements, so that servers can share a line despite them.
+	HasFigures bool
 
 	Event      string // in the log
 	LogLevel   slog.Level
@@ -132,17 +134,23 @@ var (
 		Name: "unstable-leader", Text: "it has lost its leader {count} times in a short while",
 		Remedy: "Run 'driftless explain --cluster'. Check that the links also carry long packets.",
 		Event:  "the leader is lost again and again", Attributes: []string{"count"}, Lingers: ImpairmentMemory,
+
+		HasFigures: true,
 	})
 	EarlierLease = add(Kind{
 		Name: "earlier-lease", Text: "it helps to elect no leader for another {takes}, because a lease may still count on " +
 			"its earlier, longer election timeout",
 		Remedy: "Wait. Another restart would begin the wait anew.",
 		Event:  "this server waits for the end of an earlier lease", Attributes: []string{"takes"},
+
+		HasFigures: true,
 	})
 	Starved = add(Kind{
 		Name: "starved", Text: "its process was paused {count} times in a short while",
 		Remedy: "Look for a limit on its processor time, for swapping, and for other programs on its machine.",
 		Event:  "this process is paused again and again", Attributes: []string{"count"}, Lingers: ImpairmentMemory,
+
+		HasFigures: true,
 	})
 )
 
@@ -174,6 +182,8 @@ var (
 		Name: "no-space-for-snapshot", Text: "it has no space for a snapshot: {error}", FollowsFullDisk: true,
 		Remedy: "Free space or enlarge the volume, or the log fills up.",
 		Event:  "there is no space for a snapshot", Attributes: anError,
+
+		HasFigures: true,
 	})
 	DamagedEntry = add(Kind{
 		Name: "damaged-entry", Text: "entry {index} of its log can't be read",
@@ -235,6 +245,8 @@ var (
 		Name: "near-quota", Text: "the store holds {stored_bytes} of {quota_bytes} bytes", HasField: true,
 		Remedy: "Delete keys, or raise 'quota-bytes'.",
 		Event:  "the store is near its quota", Attributes: []string{"stored_bytes", "quota_bytes"},
+
+		HasFigures: true,
 	})
 	FailedBackup = add(Kind{
 		Name: "failed-backup", Text: "its last backup has failed: {error}", HasField: true,

@@ -58,8 +58,11 @@ var figures = regexp.MustCompile(`[0-9]+`)
 
 // isSameProblem reports whether two servers list the same problem, although perhaps with other figures.
 func isSameProblem(a, b *api.Problem) bool {
-	return a.GetKind() == b.GetKind() && a.GetPeer() == b.GetPeer() && a.GetRemedy() == b.GetRemedy() &&
-		figures.ReplaceAllString(a.GetText(), "") == figures.ReplaceAllString(b.GetText(), "")
+	one, other := a.GetText(), b.GetText()
+	if kind := problems.Named(a.GetKind()); kind != nil && kind.HasFigures {
+		one, other = figures.ReplaceAllString(one, ""), figures.ReplaceAllString(other, "")
+	}
+	return a.GetKind() == b.GetKind() && a.GetPeer() == b.GetPeer() && a.GetRemedy() == b.GetRemedy() && one == other
 }
 
 // addListing adds a server's problem to the listing of other servers that have it too, or else begins a new listing.
@@ -109,7 +112,7 @@ func (c *Status) withProblems(found []Finding) (findings, notices []Finding) {
 func (c *Status) isCause(f *Finding, server uint32, p *api.Problem) bool {
 	kind := problems.Named(p.GetKind()) // A later release may have more.
 	switch {
-	case f.kind == p.GetKind():
+	case f.kind == p.GetKind(), kind == problems.FailingRequests && f.Level == Failing:
 		return true
 	case f.kind == protocol.FullDisk:
 		return kind != nil && kind.FollowsFullDisk && slices.Contains(f.statedFor, server)

@@ -85,3 +85,43 @@ func TestAdviceGivesUpDataOnlyAfterARestartAndALookAtTheVolume(t *testing.T) {
 		})
 	}
 }
+
+func TestProblemsThatNameDifferentFilesAreNotMerged(t *testing.T) {
+	all := inOrder(3)
+	all.each(func(a *api.StatusResponse) {
+		a.Problems = []*api.Problem{{Kind: problems.InvalidCertificate.Name, Text: fmt.Sprintf("c%d.pem is wrong", a.GetId())}}
+	})
+	const want = "Server 1: c1.pem is wrong.\nServer 2: c2.pem is wrong.\nServer 3: c3.pem is wrong."
+	if got := all.printed(t, 1); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestASymptomStandsBelowItsCause(t *testing.T) {
+	for want, test := range map[string]struct {
+		situation func(answers)
+		listed    *api.Problem
+	}{
+		"The quota is used up: writes that exceed it are refused.\n  Server 1: it.": {
+			func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 99, 100 }, &api.Problem{Kind: problems.FailingRequests.Name},
+		},
+		"Server 3 does not answer.\n  Server 1: it.": {
+			func(a answers) { a.kill(3) }, &api.Problem{Kind: problems.NoLink.Name, Peer: 3},
+		},
+		"until its disk works, and it has caught up.\nServer 1: it.": {
+			func(a answers) { a[1].Members[2].Stalled = true }, &api.Problem{Kind: problems.NoLink.Name, Peer: 2},
+		},
+		"acknowledges no writes.\n  Server 1: it.": {
+			func(a answers) { a[1].Members[2].Stalled = true }, &api.Problem{Kind: problems.StalledReplication.Name, Peer: 3},
+		},
+	} {
+		virtualtime.Test(t, func(t *testing.T) {
+			all := inOrder(3)
+			test.situation(all)
+			test.listed.Text, all[1].Problems = "it", []*api.Problem{test.listed}
+			if got := all.printed(t, 1); !strings.Contains(got, want) {
+				t.Errorf("got %q, want it to contain %q", got, want)
+			}
+		})
+	}
+}

@@ -19,6 +19,8 @@ type streak struct {
 	first, last time.Time
 	seconds     int
 	pause       time.Duration // is the longest recent time between two failures.
+	// lost is for how long requests have failed or waited in vain, also under earlier leaders.
+	lost time.Duration
 }
 
 // A failure holds the facts about one failure of a duty.
@@ -26,21 +28,28 @@ type failure struct {
 	at   time.Time
 	took time.Duration
 	// leaderSince is when the server has last learned of a leader, or lost one. Requests fail during any election, so
-	// each such change begins a new streak, and planned restarts do not add up.
+	// each such change begins the count anew.
 	leaderSince     time.Time
 	electionTimeout time.Duration
 }
 
 // add takes in a failure. If the duty keeps failing, it returns for how long that holds without another failure.
 func (s *streak) add(f failure) (holdsFor time.Duration) {
-	switch pause := f.at.Sub(s.last); {
-	case s.seconds == 0 || pause-f.took > pauseMax || s.first.Before(f.leaderSince):
-		*s = streak{first: f.at, last: f.at, seconds: 1}
-	case pause >= time.Second:
+	pause := f.at.Sub(s.last)
+	if s.seconds == 0 || pause-f.took > pauseMax {
+		*s, pause = streak{first: f.at}, max(f.took, time.Second)
+	} else if s.first.Before(f.leaderSince) {
+		s.first, s.seconds = f.at, 0
+	}
+	if s.seconds == 0 || pause >= time.Second {
 		s.last, s.seconds, s.pause = f.at, s.seconds+1, max(pause, s.pause/2)
+		s.lost += min(pause, max(f.took, time.Second))
 	}
-	if s.seconds < secondsMin || f.at.Sub(s.first) < max(streakMin, 4*f.electionTimeout) {
-		return 0
+	lasts := max(streakMin, 4*f.electionTimeout)
+	failsUnderOneLeader := s.seconds >= secondsMin && f.at.Sub(s.first) >= lasts
+	// Leaders that come and go must not hide the failures. A rolling restart costs far less time.
+	if failsUnderOneLeader || s.lost >= 2*lasts && s.lost > 2*f.took {
+		return min(max(quietMin, 2*s.pause), 2*pauseMax)
 	}
-	return max(quietMin, 2*s.pause)
+	return 0
 }

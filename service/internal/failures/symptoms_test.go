@@ -69,16 +69,17 @@ func TestACallersOwnMistakesAreNoProblem(t *testing.T) {
 	})
 }
 
-func TestShortElectionsDoNotAddUpToAProblem(t *testing.T) {
+func TestAFewShortElectionsAreNoProblemButManyAre(t *testing.T) {
 	fixtures.WithCluster(t, 2, func(raft.ID, *service.Config) {}, func(c *fixtures.Cluster) {
-		for range 4 {
+		elections := 0
+		for isListed := false; !isListed && elections < 20; elections++ {
 			c.Kill(2)
-			got := keepAsking(c, 1, http.MethodPut, "/v1/keys/k", "failing-requests", 100*time.Millisecond, 4*time.Second)
-			if got != 0 {
-				c.Fatalf("got a problem after %v, want none", got)
-			}
+			isListed = keepAsking(c, 1, http.MethodPut, "/v1/keys/k", "failing-requests", 100*time.Millisecond, 3*time.Second) != 0
 			c.Start(2)
 			time.Sleep(5 * time.Second)
+		}
+		if elections < 5 || elections > 10 {
+			c.Errorf("got a problem after %d outages of three seconds, want it after 5 to 10", elections)
 		}
 	})
 }

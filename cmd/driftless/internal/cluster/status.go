@@ -26,7 +26,7 @@ type statusCommand struct {
 // Help returns the long description for `driftless cluster status --help`.
 func (statusCommand) Help() string {
 	return `It exits with 0 if there is a leader, even while a minority of the servers is silent, and with 1 if
-there is none. To check all servers in a script, compare 'answer' with 'servers' in the output of --json.`
+there is none. To check all servers in a script, compare 'answer' with the length of 'servers' in --json.`
 }
 
 // Run prints the cluster's status.
