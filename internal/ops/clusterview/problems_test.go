@@ -64,10 +64,14 @@ The disks of servers 1, 2 and 3 are full.
 
 func TestAdviceGivesUpDataOnlyAfterARestartAndALookAtTheVolume(t *testing.T) {
 	for name, situation := range map[string]func(answers){
-		"a silent server":   func(a answers) { a.kill(3) },
-		"an empty server":   func(a answers) { a.kill(3); a[3] = &api.StatusResponse{} },
-		"no majority":       func(a answers) { a.kill(1, 3); a.each(loseLeader) },
-		"an empty majority": func(a answers) { a.kill(1, 3); a.each(loseLeader); a[1], a[3] = &api.StatusResponse{}, &api.StatusResponse{} },
+		"a silent server": func(a answers) { a.kill(3) },
+		"an empty server": func(a answers) { a.kill(3); a[3] = &api.StatusResponse{} },
+		"no majority":     func(a answers) { a.kill(1, 3); a.each(loseLeader) },
+		"an empty majority": func(a answers) {
+			a.kill(1, 3)
+			a.each(loseLeader)
+			a[1], a[3] = &api.StatusResponse{}, &api.StatusResponse{}
+		},
 	} {
 		virtualtime.Test(t, func(t *testing.T) {
 			all := inOrder(3)

@@ -3,14 +3,14 @@ package failures
 import "time"
 
 const (
-	// A streak counts once it has lasted for streakMin, with failures in so many different seconds. A burst of failures
+	// A streak counts once it has lasted for shortestStreak, with failures in so many different seconds. A burst of failures
 	// in one moment, as at a transfer of the leadership, is no streak.
-	streakMin  = 10 * time.Second
-	secondsMin = 4
+	shortestStreak = 10 * time.Second
+	secondsMin     = 4
 	// pauseMax is the longest time without a failure within a streak.
 	pauseMax = 30 * time.Second
-	// quietMin is the shortest time without a failure after which a streak is no longer shown.
-	quietMin = 5 * time.Second
+	// shortestQuiet is the shortest time without a failure after which a streak is no longer shown.
+	shortestQuiet = 5 * time.Second
 )
 
 // A streak holds the recent failures of one duty. Successes do not end it, because a duty that fails for every second
@@ -45,11 +45,11 @@ func (s *streak) add(f failure) (holdsFor time.Duration) {
 		s.last, s.seconds, s.pause = f.at, s.seconds+1, max(pause, s.pause/2)
 		s.lost += min(pause, max(f.took, time.Second))
 	}
-	lasts := max(streakMin, 4*f.electionTimeout)
+	lasts := max(shortestStreak, 4*f.electionTimeout)
 	failsUnderOneLeader := s.seconds >= secondsMin && f.at.Sub(s.first) >= lasts
 	// Leaders that come and go must not hide the failures. A rolling restart costs far less time.
 	if failsUnderOneLeader || s.lost >= 2*lasts && s.lost > 2*f.took {
-		return min(max(quietMin, 2*s.pause), 2*pauseMax)
+		return min(max(shortestQuiet, 2*s.pause), 2*pauseMax)
 	}
 	return 0
 }
