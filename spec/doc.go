@@ -2,8 +2,9 @@
 // and the actions by which it may change, each with the guard that must hold. It
 // follows Diego Ongaro's TLA+ specification (raft.tla) and chapter 4 of the
 // dissertation "Consensus: Bridging Theory and Practice" (2014), and adds what a
-// real server can't do without: storage that is durable late, snapshots, and
-// reads with their rounds of heartbeats. Section numbers in comments are the dissertation's.
+// real server can't do without: storage that is durable late, snapshots,
+// reads with their rounds of heartbeats, leases, and the outcomes that clients are told.
+// Section numbers in comments are the dissertation's.
 //
 // It is written to be checked against: it shares no code with the core, imports
 // nothing of it, and sees the whole cluster at once. An action either happens or
@@ -21,9 +22,10 @@
 // leader, the facts are the highest log index and commit index sent to each server: a leader only
 // appends, so it could have sent anything lower as well.
 //
-// PreVote, leadership transfer, leases, the timers that heartbeats reset, flow control
-// and compaction change nothing here: they are stuttering steps. A snapshot is
-// the prefix of the log that it stands for.
+// PreVote, the timers that heartbeats reset, flow control and compaction change
+// nothing here: they are stuttering steps. A snapshot is the prefix of the log that it
+// stands for. There are no clocks: leases assume only that the lease of a round expires
+// at the leader before any server's promise for that round ends.
 //
 // The code that checks the real core against this specification, step by step, is in
 // internal/refinement.

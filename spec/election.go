@@ -9,6 +9,8 @@ func (s *State) Timeout(i Server) *Refusal {
 		return refuse("Timeout", i, "its role is %v", v.role)
 	case !s.mayCampaign(v, i):
 		return refuse("Timeout", i, "it is no voter of its configuration, nor was one of the one before while that is not replaced")
+	case s.isBound(i, v.term+1):
+		return refuse("Timeout", i, "it has promised to support a lease that has not expired")
 	}
 	s.enterTerm(i, v.term+1, Candidate, i)
 	return nil
@@ -52,6 +54,8 @@ func (s *State) HandleRequestVote(i, candidate Server) *Refusal {
 	case !s.upToDate(log, v.log):
 		return refuse("HandleRequestVote", i, "its log ends at %d of term %d, which is more up-to-date than that of %d, at %d of term %d",
 			s.last(v.log), s.termOf(v.log), candidate, s.last(log), s.termOf(log))
+	case v.vote != candidate && s.isBound(i, v.term):
+		return refuse("HandleRequestVote", i, "it has promised to support a lease that has not expired")
 	case v.vote != candidate:
 		v.vote = candidate
 		s.changed(i, true)

@@ -79,6 +79,13 @@ var theoremHints = []hint{
 		using(order + "committed by a leader; leaders hold the committed")
 	}},
 	{"Theorems", "State Machine Safety", func() { using(order + "commit indexes; Commits Agree") }},
+	{"Theorems", "Committed Proposals", func() {
+		using("reflexive; roles; leaders; reported commits; leaders hold the committed")
+	}},
+	{"Theorems", "Lost Proposals", func(s *State, e0 logID) {
+		see(s.in(empty, s.outcome(e0).instead))
+		using(order + "reported losses; commit indexes; committed is closed; Commits Agree")
+	}},
 }
 
 var leaderHints = []hint{
@@ -313,7 +320,7 @@ var readHints = []hint{
 	}},
 	{"ConfirmRead", "confirmed reads", func(s *State, r Read, echoed Set) {
 		see(echoed.common(s.electors(s.successor(r))))
-		using(left + "quorums overlap; leaders won; echoes; electors do not echo")
+		using(left + "quorums overlap; leaders won; echoes; electors do not echo; electors do not promise")
 	}},
 	{"ServeRead", "a read sees all that was committed before it began", func(s *State, v *server, e0 logID) {
 		see(s.leaderLog(s.committedIn(e0)), s.leaderLog(s.committedIn(v.commit)))
@@ -321,4 +328,37 @@ var readHints = []hint{
 			"committed by a leader; leaders hold the committed")
 	}},
 	{"ReadIndex", "a read waits for all that was committed up to its term", func() { using(covered) }},
+}
+
+var leaseHints = []hint{
+	{"AcceptLeaseRead", "the index covers its term", func(s *State, v *server, y logID) bool {
+		on(s.committedIn(y))
+		using(covered)
+		return implies(s.committed(y, v.term), s.last(y) <= s.readIndex(v))
+	}},
+	{"AcceptLeaseRead", "read indexes", func() {
+		using("what precedes a read; committed by a leader; the index covers its term")
+	}},
+	{"AcceptLeaseRead", "successors", func(s *State, v *server) {
+		see(s.base(v.term))
+		using("empty; roles; leaders; leaders won; made by a leader")
+	}},
+	{"AcceptLeaseRead", "electors do not promise", func(s *State, v *server) {
+		see(s.base(v.term))
+		using("roles; leaders; leaders won; electors voted; votes are free; called elections")
+	}},
+	{"Promise", "electors do not promise", func() { using(left) }},
+}
+
+var outcomeHints = []hint{
+	{"ReportOutcome", "both entries exist", func(s *State, v *server, index Index, t Term, proposal, e logID) bool {
+		using(order + "prefix; commit indexes; committed is closed; committed by a leader; leaders' logs; made is closed")
+		return s.made(proposal) && s.made(e) && s.committed(e, v.term) &&
+			(s.last(e) == index || s.last(e) < index && s.termOf(e) > t)
+	}},
+	{"ReportOutcome", "reported commits", func() { using(order + "one term, one log") }},
+	{"ReportOutcome", "reported losses", func(s *State, proposal logID) {
+		see(s.in(empty, proposal))
+		using(order)
+	}},
 }

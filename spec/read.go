@@ -29,7 +29,7 @@ func (s *State) AcceptRead(i Server, r Read) *Refusal {
 		return refuse("AcceptRead", i, "read %d has not begun, or is accepted already", r)
 	}
 	s.recordAccepted(r, v.term)
-	x.term, x.index, x.after = v.term, s.readIndex(v), s.rounds(v.term).latest
+	x.term, x.index, x.after, x.leased = v.term, s.readIndex(v), s.rounds(v.term).latest, false
 	return nil
 }
 
@@ -79,19 +79,28 @@ func (s *State) HandleEcho(i, from Server, round uint64) *Refusal {
 }
 
 // ConfirmRead has a leader release the index of a read that it has accepted. A quorum of the configuration that it
-// has now must have echoed a later round. The leader counts itself, if it is a voter.
+// has now must have echoed a later round, or for a lease read have promised to support a lease that had not expired.
+// The leader counts itself, if it is a voter.
 func (s *State) ConfirmRead(i Server, r Read) *Refusal {
 	v, x := s.server(i), s.read(r)
 	c := s.configuration(s.newest(v.log))
-	echoed := c.counted().filter(func(j Server) bool { return j == i || s.exchange(v.term, j).echo > x.after })
+	echoed := c.counted().filter(func(j Server) bool { return j == i || s.confirms(j, v.term, x) })
 	switch {
 	case v.role != Leader || v.term != x.term:
 		return refuse("ConfirmRead", i, "it is %v, or has not accepted read %d in term %d", v.role, r, v.term)
-	case !c.isQuorum(echoed):
+	case x.leased && !c.isQuorum(echoed):
+		return refuse("ConfirmRead", i, "the leases up to round %d had expired, and no quorum supports a later one", x.after)
+	case !x.leased && !c.isQuorum(echoed):
 		return refuse("ConfirmRead", i, "no quorum has echoed a round after %d", x.after)
 	}
 	x.confirmed = true
 	return nil
+}
+
+// confirms reports whether what the leader of a term has received from a server counts for a read.
+func (s *State) confirms(j Server, t Term, x *read) bool {
+	y := s.exchange(t, j)
+	return y.echo > x.after && (!x.leased || y.promised > x.after)
 }
 
 // ServeRead has a server answer a read from its committed entries up to an index. It relies on the confirmation of
@@ -116,7 +125,7 @@ func (s *State) ServeRead(i Server, r, by Read, applied Index) *Refusal {
 }
 
 // ReadIndex has a leader say what a read that arrives now must see. A deposed leader can do so too: that there is no
-// later one takes [State.ConfirmRead], or a lease, which is not modelled.
+// later one takes [State.ConfirmRead].
 func (s *State) ReadIndex(i Server, index Index) *Refusal {
 	v := s.server(i)
 	least := s.readIndex(v)

@@ -14,11 +14,15 @@ type walk struct {
 	State
 	random  *rand.Rand
 	lazy    bool   // disks take their time
+	leases  bool   // servers make promises, and leaders read by their leases
 	unaware Server // hears of no later term, as a leader that is cut off
 	leaders map[Term]Server
+	latest  Term     // that has had a leader
 	commits []commit // in the order they were made
 	longest logID    // of them
 	floors  []logID  // the longest commit when each read began
+	deposed []Read   // the lease reads that were accepted when a later term had a leader
+	reports []report
 	taken   map[string]int
 	broken  string // the guarantee that does not hold
 }
@@ -33,7 +37,7 @@ const walkers = 5
 
 func newWalk(seed uint64, taken map[string]int, begin func(*State, Configuration)) *walk {
 	w := &walk{random: rand.New(rand.NewPCG(seed, 0)), leaders: map[Term]Server{}, taken: taken}
-	w.lazy = w.below(2) == 0
+	w.lazy, w.leases = w.below(2) == 0, seed%2 == 1
 	begin(&w.State, Configuration{Voters: SetOf(1, 2, 3)})
 	for i := Server(1); i <= walkers; i++ {
 		w.Restart(i, 0)
@@ -79,6 +83,8 @@ func (w *walk) act() {
 		w.did("Restart", w.Restart(i, w.near(w.last(w.servers[i].commit))))
 	case choice < 8:
 		w.persist(i)
+	case choice < 12:
+		w.report(i)
 	default:
 		for range walkers {
 			if i = i%walkers + 1; w.servers[i].role == Leader {
@@ -98,6 +104,7 @@ func (w *walk) updateTerm(i, from Server, t Term) {
 
 // campaign holds an election, or a part of it.
 func (w *walk) campaign(i Server) {
+	w.outwait()
 	if w.often() && !w.did("Timeout", w.Timeout(i)) {
 		return
 	}
@@ -136,7 +143,7 @@ func (w *walk) requestVotes(i Server) {
 		if other := w.leaders[v.term]; other != Nobody {
 			w.broken = "election safety: a term has two leaders"
 		}
-		w.leaders[v.term] = i
+		w.leaders[v.term], w.latest = i, max(w.latest, v.term)
 		if w.servers[w.unaware].role != Leader && w.below(2) == 0 {
 			w.unaware = i
 		}
@@ -170,6 +177,8 @@ func (w *walk) lead(i Server) {
 		w.readThrough(i, i)
 	case 5:
 		w.readThrough(i, j)
+	case 6, 7:
+		w.readByLease(i, j)
 	default:
 		w.replicate(i, j)
 	}
@@ -231,7 +240,12 @@ func (w *walk) readThrough(i, j Server) {
 		}
 		w.did("HandleEcho", w.HandleEcho(i, k, round))
 	}
-	w.did("ConfirmRead", w.ConfirmRead(i, w.recent(r)))
+	w.confirm(i, w.recent(r))
+	w.serve(j, r)
+}
+
+// serve has a server answer the latest read or a recent one.
+func (w *walk) serve(j Server, r Read) {
 	served, known := w.recent(r), w.servers[j].commit
 	applied := w.last(known)
 	if !w.often() {
@@ -296,6 +310,7 @@ func TestNoSequenceOfActionsBreaksAGuarantee(t *testing.T) {
 		for step := range 1500 {
 			w.act()
 			w.checkCommits()
+			w.checkReports()
 			if w.broken != "" {
 				t.Fatalf("seed %d, step %d: %s", seed, step, w.broken)
 			}
@@ -307,6 +322,8 @@ func TestNoSequenceOfActionsBreaksAGuarantee(t *testing.T) {
 		"HandleAcknowledgement", "AdvanceCommitIndex", "Heartbeat", "HandleHeartbeat", "ChangeConfiguration",
 		"SendSnapshot", "InstallSnapshot", "Persist", "Restart", "InferCommit",
 		"ReadIndex", "BeginRead", "AcceptRead", "SendRound", "EchoRound", "HandleEcho", "ConfirmRead", "ServeRead",
+		"Promise", "Expire", "HandOver", "AcceptLeaseRead", "ConfirmRead by a lease",
+		"ReportOutcome as committed", "ReportOutcome as lost",
 	} {
 		if taken[name] < 400 {
 			t.Errorf("%s was taken %d times: the walks prove little about it", name, taken[name])

@@ -174,14 +174,47 @@ var serverLemmas = []lemma{
 		on(u)
 		return implies(u != 0, s.led(u) && t < u && s.termOf(s.base(u)) <= t)
 	}},
-	{"electors do not echo", "Its electors echo no later round.", func(s *State, r Read, i Server) bool {
+	{"electors do not echo", "Its electors echo no round that began after the read.", func(s *State, r Read, i Server) bool {
 		x, u := s.read(r), s.successor(r)
 		on(s.electors(u).has(i))
-		return implies(u != 0 && s.electors(u).has(i), s.exchange(x.term, i).echoes <= x.after)
+		return implies(u != 0 && !x.leased && s.electors(u).has(i), s.exchange(x.term, i).echoes <= x.after)
 	}},
+	{"called elections", "Only the leader of the previous term calls an election.", func(s *State, u Term) bool {
+		t := s.rounds(u).calledBy
+		on(t)
+		return implies(t != 0, s.led(t) && u == t+1)
+	}},
+	{"pending votes are free", "A pending vote breaks no promise.", func(s *State, i Server, n serial, t Term) bool {
+		w := s.write(i, n)
+		on(w.casts, s.exchange(t, i).promised)
+		return implies(s.queued(i, n) && w.casts, !s.binds(i, t, w.term))
+	}},
+	{"votes are free", "A durable vote breaks no promise.", func(s *State, i Server, t, u Term) bool {
+		on(s.ballot(u, i).vote, s.exchange(t, i).promised)
+		return implies(s.ballot(u, i).vote != Nobody, !s.binds(i, t, u))
+	}},
+	{
+		"electors do not promise", "A successor's electors support only leases that had expired before a lease read.",
+		func(s *State, r Read, i Server) bool {
+			x, u := s.read(r), s.successor(r)
+			on(s.electors(u).has(i))
+			return implies(u != 0 && x.leased && s.electors(u).has(i), s.exchange(x.term, i).promised <= x.after)
+		},
+	},
 	{"confirmed reads", "A confirmed read was accepted by a leader without a successor.", func(s *State, r Read) bool {
 		x := s.read(r)
 		on(x.confirmed)
 		return implies(x.confirmed, x.term != 0 && s.successor(r) == 0)
+	}},
+	{"reported commits", "What is reported as committed in a term was committed by then.", func(s *State, e logID) bool {
+		x := s.outcome(e)
+		on(x.committed)
+		return implies(x.committed, s.committed(e, x.term))
+	}},
+	{"reported losses", "A committed entry excludes a lost proposal from its log.", func(s *State, e logID) bool {
+		x := s.outcome(e)
+		on(x.lost)
+		return implies(x.lost, s.committedIn(x.instead) > 0 && x.instead != e &&
+			(s.last(x.instead) == s.last(e) || s.last(x.instead) < s.last(e) && s.termOf(x.instead) > s.termOf(e)))
 	}},
 }

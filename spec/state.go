@@ -25,6 +25,7 @@ type State struct {
 	terms          table[termRows]
 	reads          table[readRows]
 	readCount      readCount
+	outcomes       table[outcome]
 
 	audited   bool // witnesses are kept, and preconditions evaluated
 	witnesses table[witnessRows]
@@ -71,6 +72,8 @@ type exchange struct {
 	echoes uint64 // the highest round of heartbeats that it has echoed
 	echo   uint64 // the highest of which the leader has received the echo
 
+	promised uint64 // the highest round whose lease it has promised to support
+
 	// agreed is a prefix that it has found to share with the leader, in the state of the write
 	// agreedAt. It remembers that until its crash number agreedUntil.
 	agreed      logID
@@ -81,7 +84,11 @@ type exchange struct {
 }
 
 // The rounds of a term are the heartbeats that its leader has sent.
-type rounds struct{ latest uint64 }
+type rounds struct {
+	latest   uint64
+	expired  uint64 // the highest whose lease has ended
+	calledBy Term   // the previous term, if its leader has told a server to campaign in this one
+}
 
 // A Read numbers the linearizable reads of a cluster in the order in which they begin, from 1.
 type Read uint64
@@ -94,8 +101,17 @@ type read struct {
 	server    Server // at which it began
 	term      Term   // of the leader that has accepted it, or 0
 	index     Index  // that leader's read index then
-	after     uint64 // that leader's latest round then
+	after     uint64 // that leader's latest round then, or for a lease read its latest expired one
+	leased    bool
 	confirmed bool
+}
+
+// An outcome is what clients have been told about a proposal.
+type outcome struct {
+	committed bool
+	term      Term // the lowest in which a server has reported it as committed
+	lost      bool
+	instead   logID // the committed entry that has shown it to be lost
 }
 
 // Init resets the state to a new cluster: all servers are down and know only the initial
@@ -108,6 +124,7 @@ func (s *State) Init(founding Configuration) {
 		writes:         s.writes,
 		terms:          s.terms,
 		reads:          s.reads,
+		outcomes:       s.outcomes,
 	}
 }
 

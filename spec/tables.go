@@ -34,12 +34,13 @@ type readRows struct {
 	witness readWitness
 }
 
-// zeroTables prepares the tables of writes, reads and terms for another run.
+// zeroTables prepares the tables of writes, reads, outcomes and terms for another run.
 func (s *State) zeroTables() {
 	for i := range s.writes {
 		s.writes[i].zero()
 	}
 	s.reads.zero()
+	s.outcomes.zero()
 	for _, rows := range s.terms {
 		rows.election, rows.rounds = election{}, rounds{}
 		rows.ballots.zero()
@@ -71,6 +72,8 @@ func (s *State) allReads() *readCount { return &s.readCount }
 func (s *State) read(r Read) *read { return &s.reads.at(uint64(r)).read }
 
 func (s *State) readWitness(r Read) *readWitness { return &s.reads.at(uint64(r)).witness }
+
+func (s *State) outcome(e logID) *outcome { return s.outcomes.at(uint64(e)) }
 
 func (s *State) witness(e logID) *witness { return &s.witnesses.at(uint64(e)).witness }
 

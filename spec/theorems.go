@@ -1,7 +1,8 @@
 package spec
 
-// theorems are Raft's guarantees (Figure 3.2, §6.4). They follow from the lemmas. ServeRead, ReadIndex and
-// BecomeLeader each require one more. tools/prove proves them, with the hints of hints.go.
+// theorems are Raft's guarantees (Figure 3.2, §6.4), and what a client may conclude from an outcome. They follow from
+// the lemmas. ServeRead, ReadIndex and BecomeLeader each require one more. tools/prove proves them, with the hints of
+// hints.go.
 var theorems = []lemma{
 	{"Election Safety", "No two servers lead the same term.", func(s *State, i, j Server) bool {
 		a, b := s.server(i), s.server(j)
@@ -26,6 +27,24 @@ var theorems = []lemma{
 		"Read Safety", "The index of a confirmed read covers all that was committed, in any term, before the read began.",
 		func(s *State, r Read, e logID) bool {
 			return implies(s.read(r).confirmed && s.precedes(e, r), s.last(e) <= s.read(r).index)
+		},
+	},
+	{"Lease Safety", "No later term had a leader when a confirmed lease read was accepted.", func(s *State, r Read) bool {
+		return implies(s.read(r).confirmed && s.read(r).leased, s.successor(r) == 0)
+	}},
+	{
+		"Committed Proposals",
+		"A proposal that a server reports as committed is in the log of every leader from that server's term on.",
+		func(s *State, e logID, u Term, i Server) bool {
+			x, v := s.outcome(e), s.server(i)
+			return implies(x.committed && s.led(u) && x.term <= u, s.in(e, s.leaderLog(u))) &&
+				implies(x.committed && v.role == Leader && x.term <= v.term, s.in(e, v.log))
+		},
+	},
+	{
+		"Lost Proposals", "A proposal that is reported as lost is never committed, and no server takes it to be.",
+		func(s *State, e logID, t Term, i Server) bool {
+			return implies(s.outcome(e).lost, !s.committed(e, t) && !s.in(e, s.server(i).commit))
 		},
 	},
 }

@@ -124,23 +124,53 @@ func TestAFlawLeavesTheProofOpen(t *testing.T) {
 	}
 }
 
-// readFlaws each take away a part of the round of heartbeats in read.go, and name the obligation that needs it.
-var readFlaws = []struct{ name, old, instead, obligation string }{
-	{"no echo is awaited", "j == i || s.exchange(v.term, j).echo > x.after", "true", "ConfirmRead: confirmed reads"},
-	{"an earlier round counts", "echo > x.after", "echo >= x.after", "ConfirmRead: confirmed reads"},
-	{"a later term echoes", "Follower || v.term != t", "Follower", "EchoRound: electors do not echo"},
-	{"no confirmation is awaited", "case !x.confirmed:", "case x.term == 0:", "ServeRead: a read sees all"},
+// A flaw weakens a guard. It names the obligation that needs the guard, and what a random walk then finds.
+type flaw struct{ name, file, old, instead, obligation, broken string }
+
+const (
+	staleRead    = "a read misses what was committed before it began"
+	deposedLease = "a later term had a leader when a lease read was accepted"
+	wrongCommit  = "a proposal is reported as committed, and is not"
+	wrongLoss    = "a proposal is reported as lost, and is committed"
+
+	confirmedReads = "ConfirmRead: confirmed reads"
+)
+
+var flaws = []flaw{
+	{"no echo is awaited", "read.go", "y.echo > x.after", "true", confirmedReads, staleRead},
+	{"an earlier round counts", "read.go", "echo > x.after", "echo >= x.after", confirmedReads, staleRead},
+	{"a later term echoes", "read.go", "Follower || v.term != t", "Follower", "EchoRound: electors do not echo", staleRead},
+	{"no confirmation is awaited", "read.go", "case !x.confirmed:", "case x.term == 0:", "ServeRead: a read sees all", staleRead},
+
+	{"an echo counts as a promise", "read.go", "y.promised > x.after", "true", confirmedReads, deposedLease},
+	{
+		"only the previous term's promises bind", "lease.go", "t < u &&", "t+1 == u &&",
+		"AcceptLeaseRead: electors do not promise", deposedLease,
+	},
+	{
+		"a lease outlasts a transfer", "lease.go", "s.rounds(v.term+1).calledBy != 0", "false",
+		"AcceptLeaseRead: electors do not promise", deposedLease,
+	},
+
+	{
+		"a later term's entry counts as the proposal", "outcome.go", "s.termOf(e) != t:", "s.termOf(e) < t:",
+		"ReportOutcome: reported commits", wrongCommit,
+	},
+	{
+		"an earlier term's entry shows a loss", "outcome.go", "s.termOf(e) <= t:", "s.termOf(e) == t:",
+		"ReportOutcome: step: both entries exist", wrongLoss,
+	},
 }
 
-func TestWithoutTheRoundNeitherSolverProvesReads(t *testing.T) {
+func TestWithAWeakerGuardNeitherSolverProvesItsObligation(t *testing.T) {
 	needSolvers(t)
-	for _, c := range readFlaws {
+	for _, c := range flaws {
 		t.Run(c.name, func(t *testing.T) {
 			const both, proven = "-solvers=z3,cvc5", "1 obligations: 1 proven by every solver"
 			if out, err := output(t, both, "-spec=../../spec", "-only", c.obligation); !strings.Contains(out, proven) {
 				t.Fatalf("without the flaw: %v, want %q:\n%s", err, proven, out)
 			}
-			out, err := output(t, both, "-spec", edited(t, "read.go", c.old, c.instead), "-only", c.obligation)
+			out, err := output(t, both, "-spec", edited(t, c.file, c.old, c.instead), "-only", c.obligation)
 			if want := "OPEN: " + c.obligation; !errors.Is(err, errOpen) || !strings.Contains(out, want) {
 				t.Errorf("%v, want %q:\n%s", err, want, out)
 			}
@@ -149,21 +179,21 @@ func TestWithoutTheRoundNeitherSolverProvesReads(t *testing.T) {
 }
 
 // An open obligation may only be a hard one. A run of the same flawed text shows that the theorem is false.
-func TestWithoutTheRoundARandomWalkServesAStaleRead(t *testing.T) {
+func TestWithAWeakerGuardARandomWalkBreaksTheGuarantee(t *testing.T) {
 	slow.Test(t)
-	for _, c := range readFlaws {
+	for _, c := range flaws {
 		t.Run(c.name, func(t *testing.T) {
-			directory := edited(t, "read.go", c.old, c.instead)
+			directory := edited(t, c.file, c.old, c.instead)
 			overlay := filepath.Join(directory, "overlay.json")
-			text := fmt.Appendf(nil, `{"Replace": {"read.go": %q}}`, filepath.Join(directory, "read.go"))
+			text := fmt.Appendf(nil, `{"Replace": {%q: %q}}`, c.file, filepath.Join(directory, c.file))
 			if err := os.WriteFile(overlay, text, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			walks := exec.CommandContext(t.Context(), "go", "test", "-tags=slow", "-overlay", overlay, "-run=NoSequence")
+			walks := exec.CommandContext(t.Context(),
+				"go", "test", "-vet=off", "-tags=slow", "-overlay", overlay, "-run=NoSequence")
 			walks.Dir = "../../spec"
-			const want = "a read misses what was committed before it began"
-			if out, err := walks.CombinedOutput(); !strings.Contains(string(out), want) {
-				t.Errorf("%v, want %q:\n%s", err, want, out)
+			if out, err := walks.CombinedOutput(); !strings.Contains(string(out), c.broken) {
+				t.Errorf("%v, want %q:\n%s", err, c.broken, out)
 			}
 		})
 	}

@@ -1,0 +1,27 @@
+package spec
+
+// ReportOutcome has a server tell a client that a proposal is committed, or else that it is lost. The proposal is the
+// entry that the leader of a term has made at an index. The server may have dropped that entry, so it goes only by
+// the term of the entry that it knows to be committed at that index. Terms only rise along a log, so a committed entry
+// of a later term at a lower index also shows that the proposal is lost.
+func (s *State) ReportOutcome(i Server, index Index, t Term, committed bool) *Refusal {
+	v := s.server(i)
+	proposal, e := s.prefix(s.leaderLog(t), index), s.prefix(v.commit, index)
+	x := s.outcome(proposal)
+	switch {
+	case s.last(proposal) != index || s.termOf(proposal) != t:
+		return refuse("ReportOutcome", i, "no leader has made an entry %d in term %d", index, t)
+	case index > s.last(v.commit) && s.termOf(e) <= t:
+		return refuse("ReportOutcome", i, "it reports on entry %d, but its commit index is %d", index, s.last(v.commit))
+	case committed && s.termOf(e) != t:
+		return refuse("ReportOutcome", i, "it reports entry %d of term %d as committed, but entry %d of term %d is",
+			index, t, s.last(e), s.termOf(e))
+	case !committed && s.termOf(e) == t:
+		return refuse("ReportOutcome", i, "it reports entry %d of term %d as lost, but that is committed", index, t)
+	case !committed:
+		x.lost, x.instead = true, e
+	case !x.committed || v.term < x.term:
+		x.committed, x.term = true, v.term
+	}
+	return nil
+}
