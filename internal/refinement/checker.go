@@ -15,13 +15,18 @@ type Checker struct {
 	NumberOf func(raft.Member) spec.Server
 	// Fail reports what no action explains.
 	Fail func(format string, arguments ...any)
+	// ChecksLeases says that clocks keep their bound, and that the steps of all servers are given in the order in which
+	// they happened. Otherwise only the index of a lease read is checked.
+	ChecksLeases bool
 
-	reads reads
+	reads    reads
+	promises [spec.ServersMax + 1][]promise // that may still bind a server, also after it has restarted
 }
 
 // Init begins to follow a new cluster. If it is audited, the lemmas can be evaluated on its state.
 func (r *Checker) Init(founding spec.Configuration, audited bool) {
 	r.reads = reads{requests: map[requestKey]request{}}
+	clear(r.promises[:])
 	if audited {
 		r.State.InitAudited(founding)
 	} else {
@@ -97,6 +102,14 @@ func (r *Checker) Wrote(s Server, e *raft.Entry, value uint64) {
 		r.confirmReads(i)
 	default:
 		r.Require(s, r.State.ClientRequest(i, term, value))
+	}
+}
+
+// Reported explains the outcome that a server reports for the proposal at an index in a term. Pending and Unknown
+// promise nothing, so they need no action.
+func (r *Checker) Reported(s Server, index raft.Index, term raft.Term, fate raft.Fate) {
+	if fate == raft.Committed || fate == raft.Superseded {
+		r.Require(s, r.State.ReportOutcome(s.Number, spec.Index(index), spec.Term(term), fate == raft.Committed))
 	}
 }
 

@@ -53,7 +53,11 @@ func (x *stepMapping) explainReads(in *raft.Input, out *raft.Effects) {
 	}
 	switch m := x.message; {
 	case in.Kind == raft.Read && in.Mode == raft.Linearizable && out.Refusal.Code == raft.OK:
-		x.explainNewRead(out.Point)
+		if read := x.awaitRead(out.Point); leads {
+			x.acceptRead(read)
+		}
+	case in.Kind == raft.Read && in.Mode == raft.Lease && out.Refusal.Code == raft.OK && x.ChecksLeases:
+		x.explainLeaseRead(out.Point)
 	case x.is(raft.ReadIndex) && leads:
 		key := requestKey{x.from, m.Term, m.Round}
 		if r, sent := x.reads.requests[key]; sent && !r.accepted {
@@ -72,6 +76,7 @@ func (x *stepMapping) explainReads(in *raft.Input, out *raft.Effects) {
 			x.Require(x.s, x.State.SendRound(x.i, m.Round))
 		case raft.HeartbeatReply:
 			x.Require(x.s, x.State.EchoRound(x.i, spec.Term(m.Term), m.Round))
+			x.explainPromise(m)
 		case raft.ReadIndex:
 			if key := (requestKey{x.i, m.Term, m.Round}); x.reads.requests[key].read == 0 {
 				x.reads.requests[key] = request{read: x.beginRead()}
@@ -80,15 +85,13 @@ func (x *stepMapping) explainReads(in *raft.Input, out *raft.Effects) {
 	}
 }
 
-// explainNewRead explains a read for which the core has returned a point.
-func (x *stepMapping) explainNewRead(point raft.ReadPoint) {
+// awaitRead begins a read for which the core has returned a point, and keeps it until it is served.
+func (x *stepMapping) awaitRead(point raft.ReadPoint) spec.Read {
 	read, server := x.beginRead(), &x.reads.servers[x.i]
 	// Reads with equal points are served together, and the latest has the most to see.
 	server.waiting = slices.DeleteFunc(server.waiting, func(w waitingRead) bool { return w.point == point })
 	server.waiting = append(server.waiting, waitingRead{point: point, read: read, by: read})
-	if x.view.Role == spec.Leader {
-		x.acceptRead(read)
-	}
+	return read
 }
 
 func (x *stepMapping) beginRead() spec.Read {
@@ -113,11 +116,12 @@ func (r *Checker) confirmReads(i spec.Server) {
 }
 
 // noteReadReply lets the reads that began before a request rely on its reply. A core may go by any such reply, so
-// the one with the lowest index counts.
+// the one with the lowest index counts. A lease read is confirmed already, even if its leader has stepped down since.
 func (x *stepMapping) noteReadReply(m *raft.Message) {
 	answered, waiting := x.reads.requests[requestKey{x.i, m.Term, m.Round}].read, x.reads.servers[x.i].waiting
 	for n := range waiting {
-		if w := &waiting[n]; w.read < answered && (w.by == w.read || m.Index < w.index) {
+		w := &waiting[n]
+		if w.point.Mode != raft.Lease && w.read < answered && (w.by == w.read || m.Index < w.index) {
 			w.by, w.index = answered, m.Index
 		}
 	}

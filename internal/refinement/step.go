@@ -17,6 +17,7 @@ func (r *Checker) Stepped(s Server, n *raft.Node, in *raft.Input, out *raft.Effe
 	}
 	x.explainTerm()
 	x.explainVotesAndAcks()
+	x.explainHandOver(out)
 	x.explainRole()
 	x.explainReplication(in, out)
 	x.explainReplies(in, out)
@@ -53,7 +54,7 @@ func (x *stepMapping) explainTerm() {
 		x.requireAction(x.State.UpdateTerm(x.i, x.from, spec.Term(m.Term)))
 	}
 	if term > x.view.Term {
-		x.requireAction(x.State.Timeout(x.i))
+		x.requireVote(x.view.Term+1, func() *spec.Refusal { return x.State.Timeout(x.i) })
 	}
 }
 
@@ -75,7 +76,7 @@ func (x *stepMapping) explainVotesAndAcks() {
 	view := x.view
 	switch m := x.message; {
 	case x.is(raft.Vote) && x.number(x.n.Vote()) != view.Vote:
-		x.requireAction(x.State.HandleRequestVote(x.i, x.from))
+		x.requireVote(view.Term, func() *spec.Refusal { return x.State.HandleRequestVote(x.i, x.from) })
 	case x.is(raft.VoteReply) && !m.Reject && view.Role == spec.Candidate:
 		x.requireAction(x.State.HandleGrantedVote(x.i, x.from))
 	case m != nil && m.Term == x.n.Term() && Acknowledges(m) && view.Role == spec.Leader:

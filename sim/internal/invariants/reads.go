@@ -26,6 +26,9 @@ func (l *Checker) CheckFate(s *cluster.Server, index raft.Index, term raft.Term,
 	case raft.Unknown, raft.Pending:
 		w.Coverage[coverage.UnknownFates]++
 	}
+	if l.Refinement != nil && !l.Options.BlackBoxOnly {
+		l.Refinement.Reported(numbered(s), index, term, fate)
+	}
 }
 
 // CheckRead checks that a read sees all that was acknowledged before it began, and the same state

@@ -1,13 +1,16 @@
 package simulation
 
 import (
+	"math"
 	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/internal/refinement"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/internal/cluster"
 	"github.com/driftless-raft/driftless/sim/internal/invariants"
+	"github.com/driftless-raft/driftless/spec"
 )
 
 func TestFollowingTheSpecificationChangesNothingElse(t *testing.T) {
@@ -68,6 +71,19 @@ var unexplainable = []struct {
 	}},
 	{"an answer to a read that misses something", "ReadIndex", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		r.Sent(leader, &raft.Message{Kind: raft.ReadIndexReply, To: follower.Member, Term: leader.LastState.Term, Index: leader.LastState.Commit - 1})
+	}},
+	{"a lease read after a transfer began", "AcceptLeaseRead", func(r *invariants.Refinement, leader, _ *cluster.Server) {
+		r.Stepped(leader, &raft.Input{Kind: raft.Tick}, sending(raft.Message{Kind: raft.TimeoutNow}))
+		readByLease(r, leader)
+	}},
+	{"a lease read after the lease expired", "ConfirmRead", func(r *invariants.Refinement, leader, _ *cluster.Server) {
+		r.State.Expire(spec.Term(leader.LastState.Term), math.MaxUint64)
+		readByLease(r, leader)
+	}},
+	{"a committed proposal that is reported as lost", "ReportOutcome", func(r *invariants.Refinement, leader, _ *cluster.Server) {
+		seen := &leader.LastState
+		server := refinement.Server{Member: leader.Member, Number: invariants.SpecServer(leader)}
+		r.Reported(server, seen.Commit, seen.Term, raft.Superseded)
 	}},
 	{"an acknowledgement of what was not taken in", "SendAcknowledgement", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		r.Sent(follower, &raft.Message{Kind: raft.AppendReply, To: leader.Member, Term: follower.LastState.Term, Index: follower.LastState.Last + 1})
@@ -141,6 +157,44 @@ func reincarnate(r *invariants.Refinement, s *cluster.Server) {
 }
 
 func received(m raft.Message) *raft.Input { return &raft.Input{Kind: raft.Receive, Message: m} }
+
+func sending(m raft.Message) *raft.Effects {
+	out := &raft.Effects{Count: 1}
+	out.Messages[0] = m
+	return out
+}
+
+// readByLease tells the checker that a leader has allowed a read by its lease.
+func readByLease(r *invariants.Refinement, leader *cluster.Server) {
+	point := raft.ReadPoint{Mode: raft.Lease, Term: leader.LastState.Term, Index: leader.LastState.Commit}
+	r.Stepped(leader, &raft.Input{Kind: raft.Read, Mode: raft.Lease}, &raft.Effects{Point: point})
+}
+
+func TestTheCheckerEndsALeaseOnceItsSupportersHaveCampaigned(t *testing.T) {
+	w, leader, _ := steadyWithSpec(t)
+	r := w.Invariants.Refinement
+	readByLease(r, leader)
+	for _, s := range w.Servers[:w.Count] {
+		if s == leader {
+			continue
+		}
+		// The leader has sent no such message, so the specification does not exempt this election from promises.
+		order := received(raft.Message{
+			Kind: raft.TimeoutNow, Cluster: cluster.ClusterNumber, From: leader.Member, To: s.Member, Term: s.LastState.Term,
+		})
+		order.Room = s.Disk.Room()
+		node, out := *s.Driver.Node(), &raft.Effects{}
+		node.Step(s.Clock.Now(), order, out)
+		r.Checker.Stepped(refinement.Server{Member: s.Member, Number: invariants.SpecServer(s)}, &node, order, out)
+	}
+	if w.Failure != nil {
+		t.Fatalf("the lease may have expired after the first read, but %v", w.Failure)
+	}
+	readByLease(r, leader)
+	if f := w.Failure; f == nil || !strings.Contains(f.What, "no quorum supports") {
+		t.Errorf("the second read was to be refused, but what was noticed is %v", f)
+	}
+}
 
 func TestWhatTheSpecificationDoesNotAllowIsNoticed(t *testing.T) {
 	for _, u := range unexplainable {
