@@ -1,6 +1,10 @@
 package store
 
-import "container/list"
+import (
+	"container/list"
+
+	"github.com/driftless-raft/driftless/statemachine/kv"
+)
 
 // lockQueues decide which waiter may try next to create a lock's key. They are only in the leader's memory. The
 // condition of that write keeps the lock safe, also beside clients that don't queue.
@@ -57,6 +61,14 @@ func (l *lockQueues) changed(key string, exists bool) {
 			q.called = nil
 		}
 		q.callNext()
+	}
+}
+
+// loaded takes in a snapshot. A deposed leader can load one before its queues have learned that the term has ended.
+func (l *lockQueues) loaded(view kv.View) {
+	for key := range l.byKey {
+		_, exists := view.Get(key)
+		l.changed(key, exists)
 	}
 }
 

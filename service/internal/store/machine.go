@@ -197,7 +197,9 @@ func (m *Machine) beginLoad() (end func()) {
 		defer m.mutex.Unlock()
 		m.measure()
 		m.expiry.observe(m.store, true)
-		m.sleepers.loaded(m.store.View().Revision())
+		view := m.store.View()
+		m.sleepers.loaded(view.Revision())
+		m.queues.loaded(view)
 		m.loading = nil
 	}
 }

@@ -86,7 +86,8 @@ func Draw(seed uint64) Plan {
 func (c *Cluster) drawCopies(random *rand.Rand) {
 	if c.ExistingData {
 		c.UnequalCopies = c.Machine == Custom
-		c.StartsAlone = !c.AutoJoin && random.IntN(3) == 0
+		// A cluster of one begins with its server's versions, which a server with an older program could not join.
+		c.StartsAlone = !c.AutoJoin && random.IntN(3) == 0 && c.Held == 0
 	}
 }
 
