@@ -10,6 +10,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -371,5 +373,52 @@ func TestCloseKeepsItsDeadlineDuringASlowRestore(t *testing.T) {
 		l.files[3].readTime = 0
 		l.Restart(3)
 		l.expectAllToServe(unequalRows, strings.Repeat(" new", 10_000))
+	})
+}
+
+func TestAServerThatLacksTheInitialStateRefusesStaleReads(t *testing.T) {
+	withLedgerFiles(t, [3]string{}, unequalRows, func(l *ledgerFiles) {
+		l.Start()
+		for _, file := range l.files {
+			file.saveTime = 5 * time.Second
+		}
+		l.bootstrap(1, 2, 3)
+		lacking := l.Follower()
+		time.Sleep(time.Second)
+		err := l.Services[lacking].Server().Read(fixtures.WithTimeout(l.Cluster, time.Second), raft.Stale, func() {})
+		if refusal, is := errors.AsType[*server.Error](err); !is || refusal.Code != raft.NoLeader {
+			l.Errorf("got %v, want the refusal NoLeader", err)
+		}
+	})
+}
+
+func TestADatabaseWithoutAnyBytesIsNotCopied(t *testing.T) {
+	withDiaries(t, true, [3]string{}, func(d *diaries) {
+		d.database = noRecords{}
+		d.startAndApply("new")
+		d.Kill(3)
+		d.Disk(3).Wipe()
+		d.Start(3)
+		d.expectText(3, "new")
+		if _, err := d.ReadFile(3, memcluster.Path(datadir.FirstState)); err == nil {
+			d.Errorf("got a copy, want none")
+		}
+	})
+}
+
+func TestAStateMachineThatCannotSaveIsNotAskedAgainAndAgain(t *testing.T) {
+	withDiaries(t, true, [3]string{}, func(d *diaries) {
+		var saves atomic.Int32
+		d.hook = func(callback string, _ []byte) {
+			if callback == "Snapshot" {
+				saves.Add(1)
+				panic("not implemented")
+			}
+		}
+		d.startAndApply("new")
+		before := saves.Load()
+		if time.Sleep(time.Minute); saves.Load() != before {
+			d.Errorf("got %d more calls of Snapshot, want 0", saves.Load()-before)
+		}
 	})
 }

@@ -188,3 +188,17 @@ func TestALeaderListsAPeerThatAnswersAndStoresNothingButNotOneThatIsDown(t *test
 		})
 	}
 }
+
+func TestASnapshotThatDidNotFitLeavesTheDiskAloneFromThenOn(t *testing.T) {
+	withFileThatDoesNotFit(t, func(c *fixtures.Cluster, file *largeFile, leastFree func() uint64) {
+		least, before := uint64(16<<20), file.saves.Load()
+		for range 1500 { // It is measured again meanwhile.
+			time.Sleep(100 * time.Millisecond)
+			free, _ := c.Files(1).FreeBytes("/")
+			least = min(least, free)
+		}
+		if tries := file.saves.Load() - before; least < leastFree()+4<<20 || tries == 0 {
+			c.Errorf("got at least %d free bytes during %d tries, want the snapshot's space back during some", least, tries)
+		}
+	})
+}

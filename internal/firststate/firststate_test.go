@@ -45,6 +45,7 @@ func TestOnlyObviouslyDifferentStatesAreCalledDifferent(t *testing.T) {
 		"two stale copies of a page": {database(1000), database(3000), Doubtful},
 		"more than that, in a file":  {database(1000), database(3001), Different},
 		"a large file with old rows": {database(10_000), database(24_096), Doubtful},
+		"a peer of 0.10.0":           {savedAs("1234"), Decode(savedAs("1234567").Encode()[:46]), Doubtful},
 		"a much larger file":         {database(10_000), database(24_097), Different},
 	} {
 		if got, reverse := Compare(test.a, test.b), Compare(test.b, test.a); got != test.want || reverse != got {
