@@ -65,3 +65,16 @@ func TestATransferEndsTheWaitForAnEarlierLease(t *testing.T) {
 		tc.expectLeaderAmong(true, 1, back)
 	}
 }
+
+func TestTheTargetOfATransferNoLongerWaitsForAnEarlierLease(t *testing.T) {
+	tc := newClusterWithEarlierLease(t)
+	tc.server(1).driver.Transfer(memberOf(3))
+	tc.run(heartbeat)
+	tc.server(1).crash()
+	tc.server(2).crash()
+	tc.run(3 * timeout)
+	tc.expectLeaderAmong(false, 3)
+	tc.server(2).restart()
+	tc.run(6 * timeout)
+	tc.expectLeaderAmong(true, 2, 3)
+}

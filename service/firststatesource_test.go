@@ -396,6 +396,9 @@ func TestADatabaseWithoutAnyBytesIsNotCopied(t *testing.T) {
 	withDiaries(t, true, [3]string{}, func(d *diaries) {
 		d.database = noRecords{}
 		d.startAndApply("new")
+		time.Sleep(5 * time.Second)
+		d.Restart(1) // From now on no server presents its initial state.
+		d.Restart(2)
 		d.Kill(3)
 		d.Disk(3).Wipe()
 		d.Start(3)

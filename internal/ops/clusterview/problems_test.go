@@ -129,3 +129,53 @@ func TestASymptomStandsBelowItsCause(t *testing.T) {
 		})
 	}
 }
+
+func TestAFindingIsPrintedWithNumbersOnlyIfItHasSeveralSteps(t *testing.T) {
+	for want, f := range map[string]Finding{
+		"Text. Step. command":                       Finding{Text: "Text."}.advise("command", "Step."),
+		"Text.\n  1. One.\n  2. Two.\n     command": Finding{Text: "Text."}.advise("command", "One.", "Two."),
+		"Text.\n  Detail.":                          {Text: "Text.", Details: []string{"Detail."}},
+	} {
+		if got := f.Paragraph(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAProblemWithAnotherCauseKeepsItsOwnFinding(t *testing.T) {
+	for name, test := range map[string]struct {
+		situation func(answers)
+		listed    *api.Problem
+	}{
+		"beside a full quota": {
+			func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 99, 100 }, &api.Problem{Kind: problems.BadRules.Name},
+		},
+		"a link to a server that is only behind": {
+			func(a answers) { a.kill(3); a[2].Members[1].Restarts = 6 }, &api.Problem{Kind: problems.NoLink.Name, Peer: 2},
+		},
+		"beside the same words of another kind": {
+			func(a answers) { a[2].Problems = []*api.Problem{{Kind: "other", Text: "it"}} }, &api.Problem{Kind: "one"},
+		},
+	} {
+		virtualtime.Test(t, func(t *testing.T) {
+			all := inOrder(3)
+			test.situation(all)
+			test.listed.Text, all[1].Problems = "it", []*api.Problem{test.listed}
+			if got := all.printed(t, 1); !strings.Contains("\n"+got, "\nServer 1: it.") {
+				t.Errorf("%s: got %q, want a finding of its own", name, got)
+			}
+		})
+	}
+}
+
+func TestAnInterruptedCreationIsAdvisedOnlyInANewCluster(t *testing.T) {
+	for term, want := range map[uint64]bool{1: true, 2: false} {
+		all := inOrder(3)
+		all.each(loseLeader)
+		all[1], all[3] = &api.StatusResponse{}, &api.StatusResponse{}
+		all[2].Term, all[2].Last = term, 0
+		if got := strings.Contains(all.printed(t, 2), "1. If the creation of this cluster was interrupted"); got != want {
+			t.Errorf("in term %d: got the advice: %t, want %t", term, got, want)
+		}
+	}
+}
