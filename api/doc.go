@@ -1,5 +1,6 @@
-// Package api has the gRPC messages and services for clients and operators, which api/generate generates from
-// driftless.proto. For Go programs, package client is easier to use.
+// Package api contains the gRPC messages and services for clients and operators. They are generated from
+// driftless.proto by api/generate. In a Go application, [github.com/driftless-raft/driftless/client] is easier to
+// use.
 //
 // Stable: programs that use this package keep working in every later release.
 package api

@@ -1,49 +1,54 @@
-// Command bench runs the same work on Driftless and on other Raft
-// implementations, in turns in one process, and prints both times.
+// Command bench compares Driftless with other Raft implementations. From one process, it runs the same workload on
+// each implementation in turn and prints their timings.
 //
-//	go run . core            a table
-//	go run . core --json     a JSON object a line
+//	go run . core            benchmarks of the Raft core, as a table
+//	go run . core --json     the same, as one JSON object per line
 //	go run . failover        how soon writes resume after the leader is lost
 //	go run . fleet           what many clients cost, and how they recover
 //
-// The work of core is done in memory. A commit is over when every node has
-// applied the command; both sides keep the bytes, and compact every 4096 entries.
-// Ours and go.etcd.io/raft/v3 run in one thread, which also collects the garbage,
-// and in virtual time, with the same heartbeat (100 ms) and election timeout
-// (1 s), PreVote and CheckQuorum.
-// Messages are passed in memory, never serialized: theirs by pointer, ours
-// copied, as the contract of raft.Transport asks. The store is storage/memory's
-// Blocks on our side and MemoryStorage on theirs. github.com/hashicorp/raft needs
-// goroutines and real time; its commit is over when the leader has applied.
+// # Core
 //
-// Each round of failover starts an idle cluster of Driftless, etcd or
-// hashicorp/raft with an election timeout of 500 ms, sends its leader SIGKILL,
-// SIGSTOP or SIGTERM, and measures until a write succeeds again. Our client is
-// called once for a write. The client of etcd knows all servers, and gets a new
-// attempt every 5 ms. hashicorp/raft has no client, so each of its servers gets
-// one as often; on SIGTERM its leader calls LeadershipTransfer. To measure the
-// servers of another commit beside these, build bench there and name that
-// program with --older. They are called by the client of this commit.
+// The core benchmarks run in memory. A commit is complete when every node has applied the command. Both sides store
+// the command's bytes, and compact the log every 4096 entries.
+//
+// Driftless and go.etcd.io/raft/v3 run in virtual time on one thread, which also does the garbage collection. Both
+// use a heartbeat interval of 100 ms, an election timeout of 1 s, PreVote and CheckQuorum. Messages are never
+// serialized: etcd's are passed by pointer, and Driftless's are copied, as raft.Transport requires. The log storage
+// is Blocks from storage/memory for Driftless, and MemoryStorage for etcd.
+//
+// github.com/hashicorp/raft needs goroutines and real time. Its commit counts as complete when the leader has
+// applied the command.
+//
+// # Failover
+//
+// Each round of the failover benchmark starts an idle cluster of Driftless, etcd or hashicorp/raft with an election
+// timeout of 500 ms. It sends SIGKILL, SIGSTOP or SIGTERM to the leader, and measures the time until a write
+// succeeds again.
+//
+// The Driftless client is called once per write. The etcd client knows all servers, and the benchmark starts a new
+// attempt through it every 5 ms. hashicorp/raft has no client, so the benchmark tries each of its servers at the
+// same interval. On SIGTERM, the hashicorp/raft leader calls LeadershipTransfer.
+//
+// To include the servers of another commit in the comparison, build bench at that commit and pass the binary with
+// --older. Those servers are measured with the client of the current commit.
 //
 // # Fleet
 //
-// The command fleet starts three servers of Driftless or etcd, with an election
-// timeout of 500 ms and mutual TLS for clients. Each client has its own
-// connections and all three addresses, and all clients run in this process.
-// There are two loads: 1,000 watchers that mirror one prefix, and 600 holders of
-// a lock each, with a TTL of 10 s. A holder that loses its lock releases it and
-// takes it again. The command needs Linux.
+// The fleet benchmark, which requires Linux, starts three Driftless or etcd servers with an election timeout of
+// 500 ms and mutual TLS for clients. All clients run in the benchmark's process, and each has its own connections
+// and all three addresses. There are two workloads: 1,000 watchers that mirror one prefix, and 600 clients that each
+// hold a lock with a TTL of 10 s. A holder that loses its lock releases it and acquires it again.
 //
-// It first measures the idle cost: the CPU of all servers in percent of one core,
-// and their resident memory. Then the same clients live through these events:
+// The benchmark first measures what idle clients cost: the CPU usage of all servers as a percentage of one core, and
+// their resident memory. It then puts the same clients through these events:
 //
 //	pause      all servers are stopped with SIGSTOP for 3 s
 //	crash      the leader is killed, and is started again once the clients are current
 //	restart    each server is stopped gracefully and started again, the leader last
 //	outage     the leader and a follower are killed, and are started again after 30 s
 //
-// A probe with a connection to each server then tries a write every 20 ms. Each
-// event gets a row with these columns:
+// After each event, a probe with a connection to each server tries a write every 20 ms. The output has one row per
+// event, with these columns:
 //
 //	serving    seconds from the end of the event to the probe's first write
 //	current    seconds from that write until all clients are current
@@ -53,17 +58,16 @@
 //	failed     dials that ended in another way, as when the client gave up
 //	lost       locks that were lost, or watches that ended with an error
 //
-// A watcher is current once it has seen a write that follows the probe's. A
-// holder is current once it has renewed its lock or taken it again after the
-// event. Our client renews every 2 s and etcd's every 3.5 s or so, which means
-// that even undisturbed holders can take that long. Our holder gives its lock up
-// 6 s after the last renewal and etcd's after 10 s, so the outage costs both
-// systems all locks. Dials and losses are counted until --settle after the
-// recovery. If clients stay stale, the next event gets a new cluster and new
-// clients.
+// A watcher is current once it has seen a write made after the probe's write. A lock holder is current once it has
+// renewed or reacquired its lock after the event. The Driftless client renews every 2 s and the etcd client about
+// every 3.5 s, so even an undisturbed holder can take that long. A Driftless holder gives up its lock 6 s after the
+// last renewal and an etcd holder after 10 s, so both systems lose all locks in the outage.
 //
-// To measure another release, copy the Go files of this folder and of servers
-// into a checkout of that release, and run the command there.
+// Dials and losses are counted until the time given by --settle has passed since the recovery. If some clients
+// remain stale, the next event starts with a new cluster and new clients.
+//
+// To measure another release, copy the Go files of this directory and of its subdirectory servers into a checkout of
+// that release, and run the command there.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Package client reads and writes the key-value store of a cluster.
+// Package client is the Go client for a Driftless cluster. It reads and writes the key-value store, and provides
+// transactions, watches and locks.
 //
 //	c, err := client.New(&client.Config{Servers: []string{"10.0.0.1:7400", "10.0.0.2:7400"}})
 //	…
@@ -6,15 +7,21 @@
 //	revision, err := c.Put(ctx, "name", []byte("Ada"))
 //	item, found, err := c.Get(ctx, "name", client.Linearizable)
 //
-// A client finds the leader, and the next one after a failover. It retries until the context ends,
-// and yet the store applies every change exactly once. If a context ends too soon, an [Error] says
-// whether the change may have been made, unless a proxy has repeated the request by itself. If the
-// servers' disks are full, changes fail after a second.
+// A client is safe for concurrent use. Share one client among your goroutines, because it batches their requests.
 //
-// If the servers run a custom state machine instead of the store, [Client.Apply] and [Client.Query] use
-// it, with the same guarantees.
+// If the servers run a custom state machine instead of the key-value store, use [Client.Apply] for commands and
+// [Client.Query] for queries. The same guarantees apply.
 //
-// Any number of goroutines may use a client, and should share one: it batches their requests.
+// # Failover and retries
+//
+// The client finds the leader automatically, including after a failover, and retries each request until its context
+// is done. Despite the retries, the key-value store applies every write exactly once.
+//
+// If the context is done before a response arrives, the returned [Error] reports whether the write may have been
+// applied. You cannot rely on that report if a proxy has retried the request on its own. If the servers' disks are
+// full, writes fail after one second.
+//
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package client

@@ -1,21 +1,24 @@
-// Package embedded runs a server of the cluster on a microcontroller: without a heap,
-// without an operating system, asleep when there is nothing to do.
-//
-// A [Node] is the server: the core with its driver, a state machine, a store,
-// a link to its peers, and the pending requests. An [Executor] runs it and the
-// board's other tasks, such as the network and the console, in turn on one
-// processor. An [Output] is an actuator that at most one board may drive. A [Caller]
-// has commands applied exactly once, from any board.
+// Package embedded runs a Raft server on a microcontroller. It needs no heap and no operating system, and sleeps
+// when there is nothing to do. For ready-made firmware that is built on this package, see
+// [github.com/driftless-raft/driftless/embedded/application].
 //
 //	node.Init(&settings, &deps, &memory)
-//	refusal := node.Start() // raft.EmptyStore: it waits for Bootstrap or Join
+//	refusal := node.Start() // raft.EmptyStore means that the node waits for Bootstrap or Join
 //	executor.Init(processor(0))
-//	server = executor.Add(task(0)) // whose Poll hands frames to node.Receive and calls node.Poll
+//	server = executor.Add(task(0)) // the task's Poll passes frames to node.Receive and calls node.Poll
 //	executor.Run()
 //
-// All of it is plain structs in memory that the program declares, and runs on the host
-// as well. Nothing here allocates, and the package links without a heap.
-// Package application has the ready-made program, and docs/embed/porting.md explains how to add a board.
+// The package has four main types:
+//
+//   - A [Node] is the server. It combines the Raft core and its driver, a state machine, log storage, a link to its
+//     peers, and the pending requests.
+//   - An [Executor] runs the node and the board's other tasks, such as the network and the console, in turn on one
+//     CPU.
+//   - An [Output] is an actuator that at most one board may drive at a time.
+//   - A [Caller] submits commands from any board, and ensures that each command is applied exactly once.
+//
+// All four are plain structs in memory that your application declares, and they also run on the host. The package
+// never allocates, so it can be linked without a heap. See docs/embed/porting.md for how to support a new board.
 //
 // Stable: programs that use this package keep working in every later release.
 package embedded

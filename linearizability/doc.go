@@ -1,22 +1,32 @@
-// Package linearizability checks the histories of a cluster's clients, in two ways.
+// Package linearizability checks whether a history of client operations is linearizable. Use [Check] if you have
+// only the history, and [Witness] if you also know the order in which the cluster applied the commands.
 //
-// [Check] knows nothing of the cluster: it searches for an order of a history's
-// operations that explains every response and agrees with real time, with Porcupine
-// (Athalye's checker, after Wing, Gong and Lowe). Its input is a history of one
-// register or one key, because linearizability is local: a history is linearizable if
-// that of every object is (Herlihy and Wing), and the search is cheap only as long as
-// few operations are concurrent. It gives up after [StepsMax] steps, or where more
-// than [OperationsMax] operations come without a point at which the state is known,
-// and then says [Undecided], which is not a pass.
+// # Searching for an order
 //
-// [Witness] uses the order in which the cluster applied commands, so it compares each response
-// once, at a few nanoseconds an operation. It detects a violation sooner, but considers only the
-// log's order: a history that only another order explains is wrong too.
+// [Check] treats the cluster as a black box. It searches for an order of the operations that explains every response
+// and is consistent with real time. The search uses Porcupine, Athalye's checker based on the work of Wing, Gong and
+// Lowe.
 //
-// A client that gives up does not know whether its command took effect. Its operation
-// has an unknown output, and may or may not have taken effect while it was open:
-// forever, unless something tells when it is over, such as the response to a later
-// command of the same session.
+// Pass Check the history of a single register or key, because the search is cheap only while few operations are
+// concurrent. Checking each key separately is sufficient: a history is linearizable if the history of every object
+// is (Herlihy and Wing).
+//
+// Check gives up after [StepsMax] steps, or if more than [OperationsMax] operations occur without a point at which
+// the state is known. It then reports [Undecided], which must not be treated as a pass.
+//
+// # Checking against the log
+//
+// [Witness] uses the order in which the cluster applied the commands, so it compares each response only once, at a
+// cost of a few nanoseconds per operation. It detects a violation sooner than Check. It is also stricter, because it
+// rejects a history that can be explained only by an order other than the log's.
+//
+// # Unknown outcomes
+//
+// A client that gives up waiting does not know whether its command took effect. Such an operation has an unknown
+// output, and may or may not have taken effect at any time while it was open. The operation stays open forever
+// unless something shows that it has ended, such as the response to a later command in the same session.
+//
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package linearizability

@@ -1,32 +1,41 @@
-// Package raft is the Raft consensus algorithm as a pure function of its
-// inputs, after Diego Ongaro's dissertation "Consensus: Bridging Theory and
-// Practice" (2014). Section numbers in comments are the dissertation's.
+// Package raft implements the Raft consensus algorithm as a pure function of its inputs. It follows Diego Ongaro's
+// dissertation, "Consensus: Bridging Theory and Practice" (2014), to which the section numbers in comments refer.
+// This package is the core of Driftless. Most applications use it through
+// [github.com/driftless-raft/driftless/service].
 //
-// A [Node] is one server's state: flat, of fixed capacity, copied by assignment.
-// [Node.Step] takes the time and one [Input], changes the node and fills [Effects]: what
-// to write and what to send. It does no I/O, reads no clock and allocates nothing.
-// [Node.Deadline] returns when its next timer fires.
-//
-// An application (a server, a board, a simulator) seldom calls Step itself. It implements
-// three interfaces, the ports [Clock], [Storage] and [Transport], and passes them to a
-// [Driver]. The driver steps the node, moves entry data between the ports, and holds each
-// message until the write it depends on is durable.
+// To run the core directly, as the server, the firmware and the simulator do, implement the interfaces [Clock],
+// [Storage] and [Transport], and pass them to a [Driver]. These three interfaces are called the ports.
 //
 //	var driver raft.Driver
 //	if refusal := driver.Start(settings, clock, storage, transport); refusal.Code != raft.OK {
 //		return refusal
 //	}
 //	first, term, refusal := driver.Propose(entries)
-//	… // unless it was refused, each entry i has its own fate:
+//	… // unless the proposal was rejected, each entry i has its own outcome:
 //	if refusal.Code == raft.OK && driver.Node().Fate(first+raft.Index(i), term) == raft.Committed { … }
 //
-// An empty store may belong to a new server or to one that lost its disk. The example
-// shows how to start in either case. A store that went back in time, such as a backup or a
-// copied disk, has forgotten votes and entries, too, and the driver can't tell: never start
-// it, but empty it and join. Nor may two drivers run as the same member.
+// A Driver is not safe for concurrent use. It must be owned by one goroutine, or by one task of an executor.
 //
-// A Driver is not safe for concurrent use: one goroutine, or one task of an
-// executor, owns it.
+// # Nodes and drivers
+//
+// A [Node] holds the Raft state of one server. It is a flat struct of fixed capacity, so an assignment copies it.
+// [Node.Step] takes the current time and one [Input], updates the node, and fills [Effects] with what to write and
+// what to send. Step does no I/O, reads no clock and never allocates. [Node.Deadline] returns the time at which the
+// node's next timer fires.
+//
+// Applications seldom call Step themselves. The driver steps the node, moves entry data between the ports, and holds
+// back each message until the write that it depends on is durable.
+//
+// # Starting safely
+//
+// Empty log storage may belong either to a new server or to a server that has lost its disk. The package example
+// shows how to start in each case.
+//
+// Never start a driver on log storage that has been rolled back, such as a backup or a copy of a disk. Such storage
+// has forgotten votes and entries, and the driver cannot detect the loss. Erase the storage and join the cluster
+// instead. Likewise, never run two drivers as the same member.
+//
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package raft

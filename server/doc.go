@@ -1,23 +1,31 @@
-// Package server runs one member of a cluster as part of a program: the core and its
-// driver as they are, a log on disk, links to the peers, and the program's own state
-// machine.
+// Package server runs one member of a Raft cluster inside your application. It combines the unmodified Raft core and
+// its driver with a log on disk, connections to the peers, and your state machine.
+//
+// Use this package if your application has its own client protocol. Otherwise, start with
+// [github.com/driftless-raft/driftless/service], which adds an API for clients and can bootstrap or join a cluster
+// automatically.
 //
 //	s, err := server.New(&server.Config{Directory: "data", Address: "10.0.0.1:7300"}, machine)
 //	…
 //	response, err := s.Propose(ctx, command)
-//	err = s.Read(ctx, raft.Linearizable, func() { answer = machine.Look() })
+//	err = s.Read(ctx, raft.Linearizable, func() { result = machine.Look() })
 //	…
 //	err = s.Close(ctx)
 //
-// A server with an empty directory belongs to no cluster. [Server.Bootstrap] makes it an initial member of
-// a new one. [Server.Join] makes it a new member, which takes part once the cluster has added it. Package service does all
-// that by itself, and adds clients: begin there unless your program has a protocol of its own.
+// A server with an empty data directory does not belong to a cluster yet. [Server.Bootstrap] makes it an initial
+// member of a new cluster. [Server.Join] makes it a new member of an existing cluster, in which it takes part once
+// that cluster has added it.
 //
-// [Server.Lead] runs work that only the leader does, and [Server.Applied] waits for changes.
+// Use [Server.Lead] to run work on the leader only, and [Server.Applied] to wait for changes.
 //
-// One goroutine, in mainloop.go, owns the driver, the log and the state machine, so a machine needs no locks.
-// Messages of peers, results of the disk and requests of callers are passed to it as events. It waits for none
-// of them. While a call of the machine takes long, a second goroutine keeps the server in its cluster.
+// # Concurrency
+//
+// A single goroutine, the main loop in mainloop.go, owns the driver, the log and the state machine, so the state
+// machine needs no locks. The main loop never blocks on a peer, the disk or a caller: their messages, results and
+// requests reach it as events. If a call to the state machine takes a long time, a second goroutine keeps the server
+// participating in its cluster until the call returns.
+//
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package server

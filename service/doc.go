@@ -1,5 +1,8 @@
-// Package service replicates a program's state machine, or a key-value store, and serves it to clients and operators over
-// gRPC and HTTP, on one port. Most programs begin here, and with package client. Each of three servers runs:
+// Package service replicates a custom state machine or the built-in key-value store, and serves it to clients and
+// operators over gRPC and HTTP on a single port. Most applications start with this package and
+// [github.com/driftless-raft/driftless/client].
+//
+// To form a cluster, run this code on each of three servers, each with its own Address:
 //
 //	s, err := service.New(&service.Config{
 //		Machine: machine,
@@ -10,24 +13,26 @@
 //	…
 //	err = s.Close(ctx)
 //
-// A new server belongs to no cluster, and refuses requests with reason NO_CLUSTER, until it creates one
-// (Cluster.Bootstrap) or joins one (Cluster.Join). With [Config.Members] it does either by itself.
+// If [Config.Machine] is set, the service runs your state machine instead of the key-value store, with the same
+// client sessions, read consistency modes and operator commands. See docs/embed/first-program.md for a tutorial.
 //
-// With [Config.Machine] the service runs a custom machine, a program's own state machine, instead of the store, with
-// the same sessions, reads and operators' commands. docs/embed/first-program.md builds such a program.
+// A new server does not belong to a cluster yet. It rejects requests with the reason NO_CLUSTER until it bootstraps
+// a cluster (the Cluster.Bootstrap RPC) or joins one (Cluster.Join). If [Config.Members] is set, the server
+// bootstraps or joins automatically.
 //
-// docs/program/reads.md explains the kinds of reads, docs/reference/errors.md the errors. Package statemachine/session
-// detects repeated commands.
+// See docs/program/reads.md for read consistency, docs/reference/errors.md for the errors, and
+// [github.com/driftless-raft/driftless/statemachine/session] for how retried commands are deduplicated.
 //
 // # Design
 //
-// This package holds the settings, and connects the parts in its folder internal. docs/internals/architecture.md says
-// what each part owns.
+// This package holds the configuration and wires together the components under service/internal. See
+// docs/internals/architecture.md for the responsibilities of each component.
 //
-// gRPC and HTTP share one port, so that a firewall needs one rule, and gRPC keeps its own transport, which is faster
-// than net/http. A gRPC call costs more than a replicated write, so the pipeline carries the requests of many callers.
-// Watchers pull from the store's history, and need no queues. Changes of members compare the present members with the
-// wanted ones, so they can be repeated.
+//   - gRPC and HTTP share one port, so a single firewall rule covers both. gRPC still uses its own transport, which
+//     is faster than net/http.
+//   - A gRPC call costs more than a replicated write, so one pipeline carries the requests of many callers.
+//   - Watchers pull events from the history of the key-value store, so they need no queues.
+//   - Membership changes are idempotent, because they compare the current members with the desired members.
 //
 // # Compatibility
 //

@@ -1,25 +1,24 @@
-// Package sim runs a cluster of the real core and driver in one thread, in
-// virtual time, over a network, disks and clocks that misbehave, and checks at
-// every event that Raft's guarantees hold.
+// Package sim is the deterministic simulator for the Raft core. It runs a cluster with the real core and driver on
+// one thread, in virtual time, while it injects faults into the network, disks and clocks. At every event, it checks
+// that Raft's invariants hold. To test a custom state machine, use [github.com/driftless-raft/driftless/simtest].
 //
 //	result := sim.Run(7, sim.OptionsFromSeed(7, 0))
 //	if result.Failure != nil {
 //		fmt.Println(result.Failure.Rule, result.Failure.What)
 //	}
 //
-// Every choice of a run (which fault, which delay, what a client does, where a
-// crash falls) comes from one source of decisions, so a seed names a run exactly:
-// the same seed gives the same hash on every machine. [OptionsFromSeed] turns a seed into
-// [Options], of which each seed switches on some and leaves out others, and
-// [Sweep] runs a range of seeds on all processors.
+// Every choice in a run comes from a single source, including the faults, the delays, the clients' actions and the
+// moment of each crash. A seed therefore determines the whole run, and produces the same hash on every computer.
+// [OptionsFromSeed] derives [Options] from a seed, so that each seed enables only some of the options. [Sweep] runs
+// a range of seeds on all CPUs.
 //
-// A run has two phases. In the safety phase anything may fail. Then either all faults
-// end, or only those within a surviving quorum while all other servers stay broken. The
-// cluster must elect a leader, keep it, answer all pending requests and come to one log.
-// docs/internals/simulator.md lists the faults and the other checks.
+// A run has two phases. In the safety phase, anything may fail. In the second phase, the simulator either heals all
+// faults, or heals only a quorum and leaves the other servers broken. The cluster must then elect a leader, keep
+// that leader, respond to all pending requests and converge on one log. See docs/internals/simulator.md for the
+// faults and the other checks.
 //
-// This package is only the simulator's API. The main loop is in sim/internal/simulation, fault
-// injection in sim/internal/faults, and the safety checks in sim/internal/invariants.
+// This package contains only the simulator's API. The main loop is in sim/internal/simulation, fault injection is in
+// sim/internal/faults, and the safety checks are in sim/internal/invariants.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package sim

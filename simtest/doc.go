@@ -1,5 +1,5 @@
-// Package simtest tests your state machine under all faults of the simulator, from an ordinary go
-// test.
+// Package simtest tests your state machine in the deterministic simulator, under all of its faults, from an ordinary
+// go test.
 //
 //	func TestTheBank(t *testing.T) {
 //		simtest.Run(t, simtest.Subject{
@@ -16,24 +16,34 @@
 //		})
 //	}
 //
-// That runs the machine on the servers of 200 clusters of the real core, each with
-// other faults: messages lost, held up and repeated, crashes, partitions, slow and
-// failing disks, snapshots, changes of members. Clients have sessions, so that a
-// command takes effect once however often it is proposed; some lose their answers,
-// and some give up.
+// This test runs the state machine in 200 simulated clusters that use the real Raft core. Each cluster gets a
+// different mix of lost, delayed and duplicated messages, crashes, partitions, slow and failing disks, snapshots and
+// membership changes. Some clients lose their responses, and some give up waiting. Clients use sessions, so a
+// command takes effect only once, no matter how often it is proposed.
 //
-// Every machine is checked against the guarantees of [statemachine.Machine]: the same log gives
-// the same responses and saved bytes on all servers; a loaded machine behaves like the one that
-// was saved; queries change nothing; a command's bytes are copied, not retained; no input causes
-// a panic. The test adds the machine's own guarantees: Check for its state, Judge for each
-// answer, and History for a whole run, which [Linearizable] builds from a sequential model.
+// See docs/embed/testing-your-machine.md for a tutorial that writes a test from scratch and finds a bug with it. To
+// test a state machine that was written for hashicorp/raft, dragonboat or etcd-raft, use the module
+// github.com/driftless-raft/driftless/adapters.
 //
-// A seed names a run exactly. The environment variable DRIFTLESS_SEEDS says which to
-// run: one ("17") or a range ("1-10000"). docs/embed/testing-your-machine.md walks through
-// an example, from nothing to a bug that was found.
+// # What is checked
 //
-// The module github.com/driftless-raft/driftless/adapters tests machines that were written for
-// hashicorp/raft, dragonboat or etcd-raft.
+// Every state machine is checked against the requirements of [statemachine.Machine]:
+//
+//   - The same log produces the same responses and the same snapshot bytes on all servers.
+//   - A state machine that has loaded a snapshot behaves like the state machine that saved it.
+//   - Queries do not change the state.
+//   - The bytes of a command are copied rather than retained.
+//   - No input causes a panic.
+//
+// Add your own invariants through the fields of [Subject]: Check examines the state, Judge examines each response,
+// and History examines a whole run. [Linearizable] builds a History function from a sequential model.
+//
+// # Reproducing a run
+//
+// A seed determines a run exactly. To choose which seeds run, set the environment variable DRIFTLESS_SEEDS to a
+// single seed ("17") or a range ("1-10000").
+//
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package simtest

@@ -1,15 +1,6 @@
-// Package spec is Raft as a specification: the abstract state of a whole cluster,
-// and the actions by which it may change, each with the guard that must hold. It
-// follows Diego Ongaro's TLA+ specification (raft.tla) and chapter 4 of the
-// dissertation "Consensus: Bridging Theory and Practice" (2014), and adds what a
-// real server can't do without: storage that is durable late, snapshots,
-// reads with their rounds of heartbeats, leases, and the outcomes that clients are told.
-// Section numbers in comments are the dissertation's.
-//
-// It is written to be checked against: it shares no code with the core, imports
-// nothing of it, and sees the whole cluster at once. An action either happens or
-// returns a [Refusal] that names itself and the part of its guard that does not
-// hold, and changes nothing.
+// Package spec is an executable specification of Raft. It defines the abstract state of a whole cluster and the
+// actions that may change that state. Each action has a guard, which is the precondition that must hold for the
+// action to happen.
 //
 //	var s spec.State
 //	s.Init(spec.Configuration{Voters: spec.SetOf(1, 2, 3)})
@@ -17,21 +8,37 @@
 //		fmt.Println(refusal) // BecomeLeader(1): its role is down, not candidate
 //	}
 //
-// Sent messages are kept as a growing set of facts for each term, and an action that receives one
-// checks that the fact exists. So loss, delay, duplication and reordering need no actions. For a
-// leader, the facts are the highest log index and commit index sent to each server: a leader only
-// appends, so it could have sent anything lower as well.
+// An action either takes effect, or leaves the state unchanged and returns a [Refusal] that identifies the action
+// and the part of its guard that does not hold.
 //
-// PreVote, the timers that heartbeats reset, flow control and compaction change
-// nothing here: they are stuttering steps. A snapshot is the prefix of the log that it
-// stands for. There are no clocks: leases assume only that the lease of a round expires
-// at the leader before any server's promise for that round ends.
+// The specification follows Diego Ongaro's TLA+ specification (raft.tla) and chapter 4 of his dissertation,
+// "Consensus: Bridging Theory and Practice" (2014), to which the section numbers in comments refer. It adds what a
+// real server needs: writes that become durable asynchronously, snapshots, reads with their heartbeat rounds, read
+// leases, and the outcomes that are reported to clients.
 //
-// The code that checks the real core against this specification, step by step, is in
-// internal/refinement.
+// # How the specification is used
 //
-// This source is also what is proven: tools/prove translates the actions and the lemmas for SMT
-// solvers, so actions keep to the part of Go that it describes. docs/internals/spec.md has the argument.
+// Package internal/refinement checks the real core against the specification, step by step. To keep that check
+// independent, the specification shares no code with the core and imports nothing from it. Unlike the core, it sees
+// the whole cluster at once.
+//
+// The safety proof works on this same source code. The prover in tools/prove translates the actions and lemmas for
+// SMT solvers, so actions must stay within the subset of Go that the prover documents. See docs/internals/spec.md
+// for the argument.
+//
+// # Abstractions
+//
+// Sent messages are modelled as a growing set of facts for each term, and an action that receives a message checks
+// that the corresponding fact exists. Message loss, delay, duplication and reordering therefore need no actions of
+// their own. For a leader, the facts are the highest log index and commit index that it has sent to each server. A
+// leader only appends to its log, so it could also have sent any lower index.
+//
+// PreVote, the timers that heartbeats reset, flow control and log compaction are stuttering steps: they do not
+// change the abstract state. A snapshot is modelled as the log prefix that it replaces. There are no clocks. Read
+// leases assume only that the leader's lease for a heartbeat round expires before any server's promise for that
+// round does.
+//
+// # Compatibility
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package spec

@@ -1,15 +1,19 @@
-// Package statemachine says what a replicated state machine is. Commands go in by the order of the log, responses come
-// out, and the whole state goes into a snapshot and comes back from it.
+// Package statemachine defines the interfaces of a replicated state machine. A state machine applies commands in log
+// order and returns a response for each command. It can also save its whole state to a snapshot, and load the state
+// again.
 //
-// For a server, write the four methods of [Streaming]:
+// To run on a server, implement the four methods of [Streaming]:
 //
 //	s, err := service.New(&service.Config{Machine: statemachine.Adapt(machine), …})
 //
-// Add [Durable] if the machine keeps a database, and [Versioned] before you add a kind of command, and name both in a
-// [Declared]. Package typed writes the machine for you if its state is a small Go value. On a board, which has no heap,
-// implement [Machine] itself.
+// Also implement [Durable] if the state machine keeps its state in a database, and implement [Versioned] before you
+// introduce a new kind of command. List these optional interfaces in a [Declared], so that the compiler checks them
+// and no wrapper hides them.
 //
-// A machine is called by one goroutine at a time, unless a method says otherwise.
+// If your state is a small Go value, [github.com/driftless-raft/driftless/typed] implements the state machine for
+// you. On a board, which has no heap, implement [Machine] directly.
+//
+// Only one goroutine at a time calls a state machine, unless the documentation of a method states otherwise.
 //
 // Stable: programs that use this package keep working in every later release.
 package statemachine

@@ -1,18 +1,20 @@
-// Package typed makes a state machine of an ordinary Go type. Commands, questions, their results and snapshots are
-// encoded as JSON.
+// Package typed turns an ordinary Go type into a replicated state machine. You write the methods Apply and Query,
+// and the package encodes commands, queries, results and snapshots as JSON.
 //
 //	type Counter struct{ Value int }
 //
 //	func (c *Counter) Apply(add int) (int, error) { c.Value += add; return c.Value, nil }
 //	func (c *Counter) Query(struct{}) (int, error) { return c.Value, nil }
 //
-//	machine := typed.New(&Counter{})           // for service.Config.Machine or simtest.Subject
-//	value, err := typed.Apply[int](ctx, c, 5) // by a client
+//	machine := typed.New(&Counter{})          // for service.Config.Machine or simtest.Subject
+//	value, err := typed.Apply[int](ctx, c, 5) // in a client
 //
-// A server stands still while the state is encoded and copied for a snapshot, so this suits states of up to a few
-// megabytes. It takes about three times as long if a type in the state encodes itself and holds a pointer, slice or map,
-// as big.Int does. For more, or for another encoding, implement [statemachine.Machine]. docs/embed/first-program.md builds a
-// whole program.
+// See docs/embed/first-program.md for a tutorial that builds a complete application.
+//
+// This package suits a state of up to a few megabytes, because a server pauses while the state is encoded and copied
+// for a snapshot. The pause is about three times as long if the state includes a type that has a custom marshaller
+// and holds a pointer, slice or map, as big.Int does. For a larger state or a different encoding, implement
+// [statemachine.Machine] yourself.
 //
 // Stable: programs that use this package keep working in every later release.
 package typed

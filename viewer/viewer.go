@@ -1,6 +1,6 @@
-// Package viewer shows recordings in a browser, with a page of plain ES
-// modules (folder page). A [Report] is that page and its recordings in one
-// file, which needs no server and no network.
+// Package viewer displays recordings in a web browser. A [Report] bundles the viewer and its recordings into a
+// single file, which you can open without a server or a network connection. The viewer itself is a web page made of
+// plain ES modules, whose source is in viewer/page.
 //
 // Stable: programs that use this package keep working in every later release.
 package viewer

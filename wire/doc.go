@@ -1,5 +1,15 @@
-// Package wire encodes Raft's messages for boards and servers. Each message, with its entries or snapshot chunk, is one
-// frame.
+// Package wire implements the wire format of Raft messages, for both boards and servers. Each message is encoded as
+// one frame, together with its entries or its snapshot chunk.
+//
+// A frame is always smaller than 16 MiB. If your network needs smaller frames, such as 256 bytes on a radio or
+// serial line or 1,500 bytes on Ethernet, [Fit] returns the message limits for that frame size. Serial lines also
+// need frame delimiters: see [SerialDecoder].
+//
+// The package never allocates, so it can be linked without a heap.
+//
+// # Format
+//
+// A frame has these fields, shown with their byte offsets:
 //
 //	0  magic 0xd7          8  cluster                 32  numbers, each 1 to 10 bytes
 //	1  version            16  from: id, incarnation       payload
@@ -7,17 +17,15 @@
 //	5  kind
 //	6  which of ten numbers follow, and five flags, a bit each
 //
-// Everything is little endian. Numbers that are zero are omitted, and the others are varints, so that a heartbeat takes
-// about 45 bytes. The encoding is canonical: a decoded message is encoded as the same bytes.
+// All values are little-endian. The numbers that start at offset 32 are varints, and are omitted when they are zero,
+// so a heartbeat takes about 45 bytes. The encoding is canonical: encoding a decoded message reproduces the same
+// bytes.
 //
-// The entries of an Append or a FetchEntryReply take their index and term from the message. Each starts with one varint for
-// its kind and length, followed by its data or configuration. A SnapshotChunk carries the snapshot's metadata and then
-// the bytes.
+// The entries in an Append or a FetchEntryReply derive their index and term from the message. Each entry starts with
+// one varint for its kind and length, followed by its data or configuration. A SnapshotChunk carries the snapshot's
+// metadata, followed by the bytes of the chunk.
 //
-// A frame has less than 16 MiB. [Fit] returns the message limits for a network's frame size, such as 256 bytes on a
-// radio or a serial line, or 1,500 on Ethernet. Serial lines also need frame delimiters: see [SerialDecoder].
-//
-// Nothing here allocates, and the package links without a heap.
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package wire

@@ -1,5 +1,6 @@
-// Package dragonboattest tests a regular, concurrent or on-disk state machine of dragonboat 4 under
-// the crashes, snapshots and restores of simulated clusters, from an ordinary go test.
+// Package dragonboattest tests a state machine that was written for dragonboat 4. From an ordinary go test, it runs
+// the state machine in simulated clusters whose servers crash, take snapshots and restore them. It supports regular,
+// concurrent and on-disk state machines.
 //
 //	func TestMachine(t *testing.T) {
 //		dragonboattest.Run(t, dragonboattest.Subject[sm.IStateMachine]{
@@ -9,10 +10,12 @@
 //		})
 //	}
 //
-// Every server must answer like a machine that only applied the log. The bytes of snapshots are
-// never compared. What Update must not keep is overwritten after the call: Entry.Cmd of a regular
-// machine, and the slice of entries of the others. Snapshots with external files are not
-// supported. See docs/embed/other-libraries.md.
+// The test checks that every server returns the same results as a reference state machine that has only applied the
+// log. It never compares the bytes of snapshots.
+//
+// To catch an Update that retains memory it does not own, the test overwrites that memory after the call: Entry.Cmd
+// for a regular state machine, and the slice of entries for the other two kinds. Snapshots with external files are
+// not supported. See docs/embed/other-libraries.md for a guide.
 //
 // Stable: programs that use this package keep working in every later release.
 package dragonboattest

@@ -1,11 +1,11 @@
-// Package etcdtest tests the apply loop of a program that uses etcd-raft under the crashes,
-// snapshots and restores of simulated clusters, from an ordinary go test.
+// Package etcdtest tests the apply loop of an application that uses etcd-raft. From an ordinary go test, it runs
+// your code in simulated clusters whose servers crash, take snapshots and restore them.
 //
-// etcd-raft has no interface for state machines, so the test wraps the program's code in a
-// [Machine]. This package does not import etcd-raft, and works with every version of it.
+// etcd-raft defines no interface for state machines, so your test wraps the application's code in a [Machine]. This
+// package does not import etcd-raft, and therefore works with every version of it.
 //
-// Every server must answer like a machine that only applied the log. The bytes of snapshots are
-// never compared. See docs/embed/other-libraries.md.
+// The test checks that every server returns the same results as a reference state machine that has only applied the
+// log. It never compares the bytes of snapshots. See docs/embed/other-libraries.md for a guide.
 //
 // Stable: programs that use this package keep working in every later release.
 package etcdtest

@@ -1,8 +1,9 @@
-// Package hashicorp runs an FSM of hashicorp/raft on a Driftless server.
+// Package hashicorp runs a hashicorp/raft state machine (FSM) on a Driftless server, so that you can migrate an
+// application without rewriting its FSM.
 //
 //	s, err := server.New(&server.Config{Directory: "data"}, hashicorp.New(hashicorp.Config{FSM: fsm}))
 //
-// docs/embed/hashicorp.md describes what differs, and how to bring existing state along.
+// See docs/embed/hashicorp.md for the differences between the two libraries, and for how to migrate existing state.
 //
 // Stable: programs that use this package keep working in every later release.
 package hashicorp

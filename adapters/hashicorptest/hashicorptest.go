@@ -1,5 +1,5 @@
-// Package hashicorptest tests an FSM of hashicorp/raft under the crashes, snapshots and restores
-// of simulated clusters, from an ordinary go test.
+// Package hashicorptest tests a state machine (FSM) that was written for hashicorp/raft. From an ordinary go test,
+// it runs the FSM in simulated clusters whose servers crash, take snapshots and restore them.
 //
 //	func TestFSM(t *testing.T) {
 //		hashicorptest.Run(t, hashicorptest.Subject[*FSM]{
@@ -9,9 +9,12 @@
 //		})
 //	}
 //
-// Every server must answer like an FSM that only applied the log. The bytes of snapshots are
-// never compared. Persist runs after later calls of Apply, and with -race during them. A
-// BatchingFSM gets batches, with configuration entries among them. See docs/embed/other-libraries.md.
+// The test checks that every server returns the same results as a reference FSM that has only applied the log. It
+// never compares the bytes of snapshots.
+//
+// After taking a snapshot, the test makes further calls to Apply before it calls Persist. With -race, Persist runs
+// concurrently with those calls. A BatchingFSM receives its entries in batches, which also contain configuration
+// entries. See docs/embed/other-libraries.md for a guide.
 //
 // Stable: programs that use this package keep working in every later release.
 package hashicorptest

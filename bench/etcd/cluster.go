@@ -1,9 +1,9 @@
-// Package etcd holds go.etcd.io/raft against Driftless's contract: an example of
-// how another Raft is judged by the same scenarios.
+// Package etcd runs the Driftless conformance suite against go.etcd.io/raft. It is an example of how to test another
+// Raft implementation with the same scenarios.
 //
-// A cluster runs in one thread and in virtual time: one tick of every node is one
-// [contract.Span]. Each node is a RawNode with a MemoryStorage, which is its disk:
-// it survives a crash, all the rest does not. Messages lie in one queue.
+// A cluster runs in one thread and in virtual time, where one [contract.Span] is one tick of every node. Each node
+// is a RawNode whose MemoryStorage acts as its disk: the MemoryStorage survives a crash, and all other state is
+// lost. All messages pass through a single queue.
 package etcd
 
 import (

@@ -1,5 +1,5 @@
-// Package servers puts the same load on clusters of three processes: of Driftless, of etcd,
-// and of hashicorp/raft and dragonboat behind Driftless's own protocol and client.
+// Package servers runs the same workload against three-process clusters of Driftless, etcd, hashicorp/raft and
+// dragonboat. The last two are libraries, so they are measured behind Driftless's own protocol and client.
 package servers
 
 import (

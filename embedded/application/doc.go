@@ -1,18 +1,21 @@
-// Package application runs a Raft server on a board, with a serial shell, relays that at
-// most one board drives, and a watchdog. A [Board] supplies the hardware, and a [Program]
-// the state machine:
+// Package application is ready-made firmware that runs a Raft server on a board. It includes a serial shell, a
+// watchdog, and relays that at most one board drives at a time. You supply the hardware as a [Board] and the state
+// machine as a [Program]:
 //
 //	func main() {
 //		application.RunProgram(&application.Board{Processor: processor{}, Serial: serial{}, …}, &program)
 //	}
 //
-// [RunBank] runs the machine of package [github.com/driftless-raft/driftless/embedded/bank].
+// To run the state machine of [github.com/driftless-raft/driftless/embedded/bank] instead of a custom state machine,
+// call [RunBank].
 //
-// A new board has no identity. It gets one from [Board.Founders], or when you type
-// `bootstrap` or `join`.
+// A new board has no member identity. It gets its identity automatically if you list the cluster's initial members
+// in [Board.Founders], or when you type `bootstrap` or `join` in the shell.
 //
-// There is one application on a board, so it lives in package variables (memory.go). It runs on
-// the host as well, allocates nothing, and links without a heap.
+// A board runs only one application, so the application's state is kept in package variables (see memory.go). The
+// package also runs on the host.
+//
+// The package never allocates, so it can be linked without a heap.
 //
 // Stable: programs that use this package keep working in every later release.
 package application

@@ -1,15 +1,14 @@
-// Package bank is a state machine for the boards of one plant. It holds their
-// shared configuration as named values, the desired state of the relays, and
-// the sixteen registers of package register.
+// Package bank is a state machine for boards that control a plant together. It holds their shared configuration as
+// named values, the desired state of the relays, and the sixteen registers of package register.
 //
-//	n := bank.PutSet(buffer[:], []byte("limit"), []byte("72"))  // a command
-//	n = bank.PutSwitch(buffer[:], 3, true)                      // another
+//	n := bank.PutSet(buffer[:], []byte("limit"), []byte("72")) // a command that sets a value
+//	n = bank.PutSwitch(buffer[:], 3, true)                     // a command that switches a relay
 //	outcome, value := bank.ParseResponse(response)
-//	n = register.PutAdd(buffer[:], 3, 5)                        // a register's
+//	n = register.PutAdd(buffer[:], 3, 5)                       // a command that adds to a register
 //
-// [Parse] accepts commands as text.
+// [Parse] accepts commands in text form.
 //
-// All are of fixed sizes. Nothing here allocates, and the package links without a heap.
+// All of the state has a fixed size. The package never allocates, so it can be linked without a heap.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package bank

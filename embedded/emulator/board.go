@@ -1,7 +1,7 @@
 //go:build unix
 
-// Package emulator runs programs for boards on boards that QEMU emulates, with their
-// serial lines and their Ethernet: an emcraft-sf2, which has a flash, or an lm3s6965evb.
+// Package emulator runs firmware in QEMU, and gives access to the emulated board's serial line and Ethernet port. It
+// supports the emcraft-sf2, which has a flash chip, and the lm3s6965evb.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package emulator

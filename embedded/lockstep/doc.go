@@ -1,7 +1,6 @@
-// Package lockstep runs the contract's scenarios on passive servers. A
-// [Cluster] supplies their time and events and carries their frames, so a seed
-// determines the run. A [Server] is a node on the host, or a [Board] behind a
-// serial line.
+// Package lockstep runs the conformance suite deterministically on embedded servers. The servers are passive: a
+// [Cluster] supplies their time and events and delivers their frames, so a seed determines the whole run. A [Server]
+// is either a node on the host or a [Board] that is connected through a serial line.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package lockstep

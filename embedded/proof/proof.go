@@ -1,12 +1,12 @@
-// Package proof shows that the core needs no heap and computes the same
-// everywhere. [RunCore] drives it through a fixed program and prints hashes of all it
-// did. The tests run the same lines of Go on the host, on an emulated Cortex-M3
-// and as WebAssembly and compare what is printed; for the Cortex-M3 they are
-// linked with TinyGo's -gc=none, which fails where anything reachable may
-// allocate. Only reachable code counts, so RunCore must call the whole exported API.
+// Package proof shows that the Raft core needs no heap and computes the same results on every platform. For the
+// proof of Raft's safety, see package spec and tools/prove instead.
 //
-// Nothing in this package may allocate, the output included. The proof of Raft's safety is
-// elsewhere: in package spec and tools/prove.
+// [RunCore] drives the core through a fixed sequence of steps and prints hashes of everything that the core did. The
+// tests run the same Go code on the host, on an emulated Cortex-M3 and as WebAssembly, and compare the output.
+//
+// The Cortex-M3 build uses TinyGo's -gc=none, which fails to link if any reachable code may allocate. Because only
+// reachable code is checked, RunCore must call the core's entire exported API. No code in this package may allocate,
+// including the code that prints the output.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package proof

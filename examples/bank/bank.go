@@ -1,8 +1,8 @@
-// Package bank is an example state machine: accounts, and transfers between
-// them. Its test runs it under all of the simulator's faults;
-// docs/embed/testing-your-machine.md explains how to write such a test.
+// Package bank is an example state machine that holds accounts and transfers money between them. Its test runs it
+// under all of the simulator's faults. See docs/embed/testing-your-machine.md for how to write such a test.
 //
-// Commands, questions and answers are text:
+// Commands, queries and their results are plain text. Here are a command and a query, each with its possible
+// results:
 //
 //	transfer alice bob 30   done, or: no such account, not enough money, too much money, not a command
 //	balance alice           100, or: no such account, not a question

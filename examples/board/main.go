@@ -1,11 +1,12 @@
 //go:build tinygo && cortexm
 
-// Board runs a single-node cluster on a Cortex-M. Start here to support your
-// own board; docs/embed/porting.md has the next steps. The clock is SysTick, which
-// every Cortex-M has. The serial line is UART 0 of an LM3S6965: replace it
-// with TinyGo's machine.Serial.
+// Board runs a single-node cluster on a Cortex-M. Use it as the starting point for porting Driftless to your own
+// board, and see docs/embed/porting.md for the next steps.
 //
 //	embedded/tinygo/build -o board.elf -board lm3s6965evb ./examples/board
+//
+// The example uses SysTick as its clock, which every Cortex-M has. Its serial line is UART 0 of an LM3S6965, so on
+// another board, replace that part with TinyGo's machine.Serial.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Counter is a program with replicated state: a number that any of three processes counts
-// up, and that survives the loss of any one of them.
+// Counter replicates a number across three processes. You can increment the number through any of the processes, and
+// it survives the loss of any one of them.
 //
 //	go run ./examples/counter -id 1 -found 4711 &
 //	go run ./examples/counter -id 2 -found 4711 &
@@ -7,14 +7,15 @@
 //	curl -L -X POST localhost:8301/    # 1
 //	curl localhost:8302/               # 1
 //
-// A POST that fails may have counted, so repeating it can count twice. Package
-// service has sessions, which prevent that.
+// A POST that fails may still have incremented the counter, so a retry can count twice. Package service prevents
+// such duplicates with client sessions.
 //
-// The number after -found is a cluster ID of your choice, the same for all
-// three. Pass it only once, to create the cluster. A restart does not need it,
-// and a process that lost its directory must not get it, because its vote is
-// lost too, and counts could be lost with it. This program can't take such a
-// process back: the one in docs/embed/first-program.md can.
+// The -found flag bootstraps the cluster. Its value is a cluster ID of your choice, which must be the same for all
+// three processes. Pass the flag only on the first start, since a restart does not need it.
+//
+// Never pass -found to a process that has lost its data directory. That process has also forgotten its vote, so the
+// cluster could lose increments. This example cannot bring such a process back into the cluster, but the application
+// in docs/embed/first-program.md can.
 package main
 
 import (

@@ -1,17 +1,19 @@
-// Database replicates a bbolt file over three servers. It may be far larger than memory, and a restart does not read it.
+// Database replicates a bbolt database across three servers. The database may be far larger than memory, and a
+// server does not have to read it in when it restarts.
 //
 //	for id in 1 2 3; do go run . -id $id & done
 //	curl localhost:7401/v1/apply -d 'colour=blue'
 //	curl localhost:7402/v1/query -d 'colour'
 //	curl localhost:7501/metrics
 //
-// To replicate an existing file, put it at database-1/database/store.db, and let that server begin alone. The other two
-// start empty. Once they have joined, restart the first server without -members.
+// To replicate an existing database, copy the file to database-1/database/store.db and start server 1 as the only
+// initial member. Start the other two servers without data. Once they have joined, restart server 1 without
+// -members.
 //
 //	go run . -id 1 -members 127.0.0.1:7401 &
 //	for id in 2 3; do go run . -id $id & done
 //
-// If all three are lost, start them in an empty folder with -restore and the newest backup.
+// If all three servers lose their data, start them in an empty directory and pass the newest backup with -restore.
 package main
 
 import (

@@ -1,9 +1,11 @@
-// Parts counts the parts that several stations drop into boxes. No failure loses a part that was counted, or counts one
-// twice. Each board's button is a station's sensor, and must stay down for longer than an erase of the flash takes. The
-// LED is on until the station's parts are counted, and a second longer if one of them has filled a box. Relay 0 switches
-// with each box. Type count to see the number.
+// Parts counts the parts that several stations drop into boxes. No failure causes a counted part to be lost, or a
+// part to be counted twice.
 //
-// Build it like the firmware (docs/embed/boards.md), with ./examples/parts as the package.
+// Each board is a station, and its button acts as the station's sensor. The button must stay pressed for longer than
+// a flash erase takes. The LED stays on until the station's parts have been counted, and for one more second if one
+// of those parts filled a box. Relay 0 toggles with each full box. Type `count` in the shell to see the count.
+//
+// Build the example as described for the firmware in docs/embed/boards.md, with ./examples/parts as the package.
 package main
 
 import (

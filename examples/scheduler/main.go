@@ -1,11 +1,12 @@
-// Scheduler starts jobs at intervals, on whichever of three servers leads. No run is started twice.
+// Scheduler starts jobs at regular intervals on the leader of a three-server cluster. No scheduled run is started
+// twice.
 //
 //	for id in 1 2 3; do go run ./examples/scheduler -id $id & done
 //	curl localhost:7401/v1/apply -d '{"Name": "report", "EverySeconds": 2}'
 //	curl localhost:7402/v1/query -d '"report"'
 //	curl localhost:7501/metrics
 //
-// If all three are lost, start them in an empty folder with -restore and the newest backup.
+// If all three servers lose their data, start them in an empty directory and pass the newest backup with -restore.
 package main
 
 import (

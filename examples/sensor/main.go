@@ -1,7 +1,7 @@
-// Sensor runs a fan on relay 0 while two of three boards are hot, so that one faulty sensor
-// can neither start nor stop it. A board that is off keeps its last vote.
+// Sensor runs a fan on relay 0 while at least two of three boards report a high temperature, so that a single faulty
+// sensor can neither start nor stop the fan. While a board is switched off, its last report still counts.
 //
-// Build it with the cluster's number in $cluster (docs/embed/boards.md):
+// Set $cluster to the cluster ID, as described in docs/embed/boards.md, and build the firmware:
 //
 //	embedded/tinygo/build -o sensor.uf2 -board pico \
 //		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/sensor

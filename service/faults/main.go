@@ -1,7 +1,7 @@
 //go:build linux
 
-// Command faults runs a cluster of real servers on this machine, each a process of its own, injects
-// faults while clients work, and checks the results.
+// Command faults runs a local cluster of real servers, each in its own process. It injects faults while clients send
+// requests, and checks the results.
 //
 //	go run ./service/faults --kills 200
 package main

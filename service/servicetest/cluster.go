@@ -1,14 +1,15 @@
-// Package servicetest runs services in a test's process, over real sockets and disks. [New] starts three servers
-// with your machine, and a client:
+// Package servicetest runs a cluster for integration tests. The servers run inside the test process, but use real
+// sockets and disks. [New] starts three servers with your state machine, and returns the cluster and a client:
 //
 //	cluster, c := servicetest.New(t, func(config *service.Config) { config.Machine = typed.New(NewQueue()) })
 //	response, err := c.Apply(t.Context(), command)
 //	cluster.Restart(cluster.Leader())
 //
-// That is all that most tests need. The other constructors are for tests of TLS, and of existing data directories.
+// Most tests need only New. The other constructors are for tests that involve TLS or existing data directories.
 //
-// To replace one server's disk, restart it. In the function, remove Server.Directory and set Members to the addresses
-// of all [Cluster.Services]. The server then joins again, and gets a copy.
+// To test the replacement of a server's disk, restart that server. In the configuration function that you passed to
+// New, delete the directory Server.Directory and set Members to the addresses of all [Cluster.Services]. The server
+// then rejoins the cluster and receives a copy of the state.
 //
 // Stable: programs that use this package keep working in every later release.
 package servicetest

@@ -1,21 +1,20 @@
-// Package disk is a simulated disk under a [wal.Log]: files of sectors behind a page
-// cache, and a directory, which a crash leaves in any state that the rules of a real
-// one allow.
+// Package disk simulates a disk for testing a [wal.Log]. It models a directory, and files that consist of sectors
+// behind a page cache. A simulated crash can leave them in any state that a real disk could be left in.
 //
 //	d := disk.New(disk.Options{Fates: disk.AnyFate}, choices)
 //	log, report, err := wal.Open(options, d, d)
 //	…
-//	for len(d.Waiting()) > 0 { // or one by one, each at a time of its own
+//	for len(d.Waiting()) > 0 { // or complete each operation at a different time
 //		log.Complete(d.Perform(d.Waiting()[0].Number))
 //	}
 //	d.Crash()
 //
-// Only a sync guarantees durability. A crash keeps or loses each unsynced sector and each
-// unsynced directory change independently. The disk is passive and deterministic: it draws every
-// decision from [Choices], where zero never causes a fault.
+// Only a sync guarantees durability. A crash keeps or loses each unsynced sector and each unsynced directory change
+// independently. The disk is passive and deterministic: it takes every decision from [Choices], and a choice of zero
+// never causes a fault.
 //
-// Corruption, bad sectors and misdirected writes are an overlay that only reads see, so an oracle
-// can still compare the true bytes.
+// Corruption, bad sectors and misdirected writes are kept in an overlay that affects only reads, so a test oracle
+// can still compare against the bytes that were really written.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package disk

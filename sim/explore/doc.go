@@ -1,33 +1,34 @@
-// Package explore walks all states that a small cluster of the real core can
-// reach within budgets of elections, proposals and faults, breadth first, and
-// checks the safety rules in each.
-//
-// Raft is not modelled: every transition is a call of [raft.Driver], with in-memory ports
-// that are copied with the rest of a server's state. Two things that safety must not
-// depend on are abstracted: time, of which only the order remains, and the absolute
-// values of counters. docs/internals/explorer.md says how to use it.
-//
-// A server's step depends only on its own state and its input. So server states, messages
-// and link contents are interned, a cluster's state is a handful of their IDs, and steps
-// are memoized.
+// Package explore is a model checker for the real Raft core. It visits, breadth first, every state that a small
+// cluster can reach within a budget of elections, proposals and faults, and checks the safety invariants in each
+// state. See docs/internals/explorer.md for a guide.
 //
 //	result, err := explore.Run(ctx, &explore.Options{Nodes: 3, Elections: 2, Proposals: 1}, nil)
 //
+// The explorer has no separate model of Raft. Every transition is a call to [raft.Driver], whose in-memory ports are
+// copied along with the rest of the server's state. The explorer abstracts away two things that safety must not
+// depend on: the absolute values of counters, and time, of which it keeps only the order of events.
+//
+// A server's step depends only on its own state and its input. The explorer therefore interns server states,
+// messages and link contents, represents the state of a cluster as a handful of their IDs, and memoizes steps.
+//
 // # Normalization
 //
-// Before a server's state is kept, normalize.go replaces what no step can observe:
+// Before a server's state is stored, normalize.go removes the differences that no step can observe:
 //
 //   - The time and all deadlines are the same in every state, because the explorer decides when a timer fires.
-//   - The last contact with the leader or a peer is only recent or not, which is all that stickiness and CheckQuorum ask.
-//     A message that depends on it is tried both ways.
-//   - A follower's heartbeat rounds are zero, since rounds start again in each term. So are its ReadIndex requests.
-//   - Write numbers count from the last durable write, and uncommitted bytes from the first uncommitted batch, since only
-//     differences are used.
-//   - The fields of other roles and unused slots are cleared, since the core resets them before it uses them.
-//   - Held messages are sorted by receiver, since only those to one receiver are ordered.
+//   - The last contact with the leader or a peer is reduced to "recent" or "not recent", which is all that leader
+//     stickiness and CheckQuorum need to know. A message whose handling depends on the last contact is tried both
+//     ways.
+//   - A follower's heartbeat rounds are set to zero, because rounds restart in each term. The same applies to its
+//     ReadIndex requests.
+//   - Write numbers are counted from the last durable write, and uncommitted bytes from the first uncommitted batch,
+//     because the core uses only their differences.
+//   - Unused slots and the fields of other roles are cleared, because the core resets them before use.
+//   - Held messages are sorted by receiver, because order matters only among messages to the same receiver.
 //
-// TestNormalizingMakesNoDifference compares random walks with and without it. A new field of the core that is an instant,
-// a growing number or a server's ID must be added there, and to the renaming of servers for symmetry.
+// TestNormalizingMakesNoDifference compares random walks with and without normalization. If you add a field to the
+// core that holds a point in time, a growing number or a server ID, handle the field both in the normalization and
+// in the symmetry reduction, which renames servers.
 //
 // # Compatibility
 //

@@ -1,17 +1,17 @@
-// Package flash is a simulated NOR flash: sectors that are erased as a whole to ones,
-// blocks in which programming only clears bits, and every way in which a power failure
-// or age spoils them.
+// Package flash simulates NOR flash for testing log storage. Erasing sets all bits of a sector to one, and
+// programming a block can only clear bits. The package also simulates every way in which a power failure or ageing
+// corrupts sectors and blocks.
 //
 //	d := flash.New(flash.Options{Sectors: 12, SectorBytes: 4096, BlockBytes: 4}, choices)
-//	d.CutAfter(1234) // the power fails within the 1,235th step from here
-//	… whatever writes to d, until d.Off() …
+//	d.CutAfter(1234) // the power fails during the 1,235th step from now
+//	… write to d until d.Off() …
 //	d.PowerOn()
 //
-// A step is a byte programmed, or one of the [EraseSteps] parts of erasing a sector. The device
-// is deterministic: it draws every decision from [Choices], where zero never causes a fault.
+// A step is the programming of one byte, or one of the [EraseSteps] stages of erasing a sector. The device is
+// deterministic: it takes every decision from [Choices], and a choice of zero never causes a fault.
 //
-// A block may be programmed once between two erases, as flash memory with error correction
-// demands. [Device.Faults] reports violations.
+// A block may be programmed only once between two erases, as flash memory with error correction requires.
+// [Device.Faults] reports violations of this restriction.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package flash

@@ -1,38 +1,39 @@
-// Package kv is a key-value store as a state machine: put, delete, compare-and-swap, transactions, keys that
-// expire, get, ordered ranges, and what has changed since a revision. It is for servers, and
-// usually wrapped in a
-// [github.com/driftless-raft/driftless/statemachine/session.Machine].
+// Package kv implements the key-value store as a state machine. It supports put, delete, compare-and-swap,
+// transactions, keys with a TTL, get, ordered range reads, and listing the changes since a revision. It is meant for
+// servers, and is usually wrapped in a [github.com/driftless-raft/driftless/statemachine/session.Machine].
 //
-//	store := kv.New(10_000)             // the changes to remember for watchers
-//	command, err := kv.Put(key, value)  // propose it
+//	store := kv.New(10_000)             // how many changes to retain for watchers
+//	command, err := kv.Put(key, value)  // a command for you to propose
 //	…
-//	view := store.View()                // stays as it is, whatever is applied
+//	view := store.View()                // unaffected by later commands
 //	item, found := view.Get(key)
 //	events, err := store.Events(nil, since, 100)
 //
+// The key-value store itself is not safe for concurrent use, but its views are.
+//
 // # Revisions
 //
-// Every change has a number, one higher than the change before: the store's
-// revision. An item carries the revision of the change that made it. Compare-and-swap
-// names the revision it expects an item to have, 0 where there must be none. A delete
-// of what is not there, and a comparison that fails, change nothing and take no
-// revision.
+// Every change increments a counter, the revision of the key-value store. Each item carries the revision of the
+// change that wrote it. A compare-and-swap specifies the revision that it expects the item to have, or 0 if the item
+// must not exist. A failed comparison, or the deletion of a key that does not exist, changes nothing and does not
+// increment the revision.
 //
-// # Watching
+// # Watches
 //
-// A watcher asks for the events after the last revision it has seen, whenever entries
-// have been applied. The store remembers a bounded number of events, and none from
-// before a snapshot it has loaded: a watcher that asks for those gets a [CompactedError] and has
-// to read again. What is remembered is no part of the replicated state.
+// Whenever entries have been applied, a watcher requests the events that follow the last revision it has seen. The
+// key-value store retains a bounded number of events, and has no events from before a snapshot that it has loaded. A
+// watcher that requests older events gets a [CompactedError] and must read the current state again. The event
+// history is not part of the replicated state.
 //
-// # How it is kept
+// # Implementation
 //
-// Items are kept in a copy-on-write B+tree, so a [View] is one pointer: another goroutine
-// can stream a snapshot, or read a long range, while commands are applied.
+// Items are kept in a copy-on-write B+tree, so a [View] is a single pointer. Another goroutine can therefore stream
+// a snapshot or read a long range while commands are being applied.
 //
-// The store itself is not safe for concurrent use; its views are.
+// Adding a command also requires changes outside this package. Package service/internal/operations lists the files
+// to edit.
 //
-// A new command touches more than this package: package service/internal/operations lists the files.
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package kv

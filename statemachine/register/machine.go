@@ -1,13 +1,12 @@
-// Package register is a state machine of sixteen registers of 64 bits: small enough
-// for a board, and rich enough to tell a correct cluster from one that isn't. It is
-// what the contract drives on every implementation, usually within a
-// [github.com/driftless-raft/driftless/statemachine/session.Machine].
+// Package register is a state machine with sixteen 64-bit registers. It is small enough for a board, yet rich enough
+// to distinguish a correct cluster from an incorrect one. The conformance suite runs it on every implementation,
+// usually wrapped in a [github.com/driftless-raft/driftless/statemachine/session.Machine].
 //
 //	n := register.PutAdd(buffer[:], 3, 5)  // a command: add 5 to register 3
-//	n = register.PutRead(buffer[:], 3)     // a question
+//	n = register.PutRead(buffer[:], 3)     // a query: read register 3
 //	outcome, value := register.ParseResponse(response)
 //
-// Nothing here allocates, and the package links without a heap.
+// The package never allocates, so it can be linked without a heap.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package register

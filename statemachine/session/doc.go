@@ -1,12 +1,10 @@
-// Package session makes every command take effect exactly once, however often it
-// is proposed (§6.3).
+// Package session implements client sessions, which make every command take effect exactly once, no matter how often
+// it is proposed (§6.3 of the Raft dissertation).
 //
-// A client that gets no answer does not know whether its command is in the log, so
-// it proposes it again, and the log may hold it twice. [Machine] wraps any
-// [statemachine.Machine]: a client opens a session, whose id is the index of the
-// entry that opened it, and numbers its commands. A command that is applied again
-// is answered with the response it had the first time. If a new cluster starts from
-// another one's snapshot, its ids continue above those in the table.
+// A client that gets no response does not know whether its command is in the log. If it retries, the log may contain
+// the command twice. [Machine] wraps any [statemachine.Machine] and detects such duplicates. The client opens a
+// session and gives each command a sequence number, and a duplicate gets the original response instead of being
+// executed again.
 //
 //	var registers register.Machine
 //	var slots [16]session.TableEntry
@@ -15,34 +13,40 @@
 //	machine.Format(&session.Memory{Slots: slots[:], Responses: responses[:]}, &registers)
 //
 //	n := session.PutOpen(buffer[:])                         // propose buffer[:n]
-//	n = session.PutCommand(buffer[:], id, sequence, length) // after the command was put behind HeaderBytes
+//	n = session.PutCommand(buffer[:], id, sequence, length) // first write the command at offset HeaderBytes
+//
+// A session's ID is the index of the log entry that opened it. If a new cluster starts from the snapshot of another
+// cluster, new IDs continue above the IDs that are already in the session table.
+//
+// The package never allocates, so it can be linked without a heap.
 //
 // # One command at a time
 //
-// A session has one command in flight. Sending number n+1 says that number n is
-// over, so one response is kept for each session, and its memory is known from the
-// start. (A number of the oldest command not yet acknowledged, as §6.3 has it,
-// would allow several at once, but needs memory for as many responses as a client
-// likes. A client that wants k commands in flight opens k sessions.) A client that
-// gives up waiting for number n may continue with n+1: from the moment n+1 is applied,
-// n can no longer take effect. Commands are not compared: another command with the last number is
-// dropped, and gets the last response.
+// A session has one command in flight at a time, so a client that wants k concurrent commands opens k sessions. By
+// sending command n+1, the client declares that it has finished with command n. Only one response per session has to
+// be kept, so the memory use is known in advance. (§6.3 allows concurrent commands by tracking the oldest
+// unacknowledged command, but that design needs memory for an unbounded number of responses.)
 //
-// # Expiry
+// A client that gives up waiting for command n may continue with n+1. Once n+1 has been applied, n can no longer
+// take effect.
 //
-// When the table is full, opening another session ends the one whose last command is
-// the oldest in the log. The order of the log is the same
-// for all, a local clock is not, and the alternative, time carried in entries, asks
-// leaders for clocks that agree. A command of a session that has ended is refused
-// as [Ended], and never carried out: it may have been before. Choose a capacity
-// above the number of clients that are alive at once.
+// Duplicates are detected by sequence number alone. A different command that reuses the latest sequence number is
+// dropped, and gets the response to the earlier command.
 //
-// All machines of a cluster must have the same capacity and the same length of
-// responses, because these decide what is answered. So both are in the snapshot, and
-// a machine that loads one continues with them. It refuses one that needs more memory
-// than it has.
+// # Session expiry
 //
-// Nothing here allocates, and the package links without a heap.
+// When the session table is full, opening a new session evicts the session whose last command is the oldest in the
+// log. A command from an evicted session is rejected with [Ended] and is never executed, because it may have been
+// executed before. Choose a capacity greater than the number of clients that are active at the same time.
+//
+// Eviction is based on log order because that order is the same on all servers, whereas local clocks differ. The
+// alternative, timestamps in log entries, would require the clocks of all leaders to agree.
+//
+// Every Machine in a cluster must have the same capacity and the same response size, because both values affect its
+// responses. Snapshots therefore include both values, and a Machine that loads a snapshot adopts them. It rejects a
+// snapshot that needs more memory than it has.
+//
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package session

@@ -1,8 +1,8 @@
-// Package memory keeps a Raft store in memory, in two ways.
+// Package memory provides two implementations of Raft log storage in memory.
 //
-// [Blocks] is a log in erase blocks, like flash memory, for boards without a
-// flash. It uses the caller's memory and never allocates. Every write counts
-// as durable at once, but a reset loses all of them: the board must then join as a new member.
+// [Blocks] is for boards that have no flash. It organizes the log in erase blocks, as flash memory does, uses memory
+// that the caller provides, and never allocates. Every write is reported as durable immediately, but a reset loses
+// all writes, so the board must then join the cluster as a new member.
 //
 //	var (
 //		blocks  memory.Blocks
@@ -12,8 +12,8 @@
 //	blocks.Format(&memory.Memory{Blocks: 4, Entries: entries[:], …})
 //	refusal := driver.Start(&settings, clock, &blocks, transport)
 //
-// [Queue] is a store for simulators and tests. Its owner completes writes in
-// any order, or never, so a crash can leave any state that a disk could.
+// [Queue] is for simulators and tests. The caller completes its writes in any order, or not at all, so a simulated
+// crash can leave any state that a real disk could.
 //
 //	queue := memory.NewQueue(1024, 1<<20)
 //	…
@@ -22,12 +22,12 @@
 //	}
 //	driver.Wake()
 //
-// Both keep the bytes of the current snapshot. The caller stages a new one
-// with TakeSnapshot, which describes it for [raft.Driver.Compact].
+// Both implementations hold the bytes of the current snapshot. To stage a new snapshot, call TakeSnapshot, which
+// fills in the description to pass to [raft.Driver.Compact].
 //
-// The results of Entries, Chunk and SnapshotBytes are valid until the next
-// call that changes the store. A call that a correct driver cannot make, such
-// as a write that leaves a gap, panics, because continuing would lose data.
+// The results of Entries, Chunk and SnapshotBytes are valid only until the next call that modifies the log storage.
+// Both implementations panic on a call that a correct driver cannot make, such as a write that leaves a gap in the
+// log, because continuing would lose data.
 //
 // Stable: programs that use this package keep working in every later release.
 package memory

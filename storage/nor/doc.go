@@ -1,7 +1,5 @@
-// Package nor keeps a Raft store in NOR flash, for microcontrollers: without a heap, in
-// memory that the program declares, over any flash of the shape of TinyGo's block devices.
-// docs/internals/nor.md in the repository says what is assumed of a flash, and what power failures,
-// corruption and wear lead to.
+// Package nor implements Raft log storage in NOR flash, for microcontrollers. It needs no heap, because it uses
+// memory that the application declares, and it works with any flash that has the methods of a TinyGo block device.
 //
 //	var (
 //		log     nor.Log
@@ -12,35 +10,43 @@
 //
 //	refusal := log.Open(device, &nor.Memory{Sectors: sectors[:], Entries: entries[:], …})
 //	…
-//	refusal := node.Start() // of package embedded, with the log as its store
+//	refusal := node.Start() // an embedded.Node that uses log as its log storage
 //
-// Every write is durable when Write returns. A Log is not safe for concurrent
-// use. A call that a correct driver cannot make, such as a write that leaves a
-// gap, panics. Flash errors and corrupt contents never do.
+// Every write is durable by the time Write returns. A [Log] is not safe for concurrent use. It panics on a call that
+// a correct driver cannot make, such as a write that leaves a gap in the log. Flash errors and corrupt data never
+// cause a panic.
+//
+// See docs/internals/nor.md for the assumptions about the flash, and for the effects of power failures, corruption
+// and wear.
 //
 // # Format
 //
-// Numbers are little-endian, checksums are CRC-32C, and sizes are in bytes. A sector is:
+// Numbers are little-endian, checksums are CRC-32C, and sizes are in bytes. A sector has this layout:
 //
 //	0        32                                       size-64  size-32
 //	| header | state | relocated records | records … | mark   | header again |
 //
-// A new sector gets the store's state and, if the log would otherwise take too many sectors, what is still needed of the
-// oldest one. Its header is programmed last, and makes it the newest sector. The second header shows that the first is
-// complete, and replaces it if it is corrupt. Only then may the oldest sector be erased. The previous sector gets its
-// mark, so that the loss of the newest one is noticed. A half-programmed second header may read differently each time,
-// so its place counts as blank only if it reads so 16 times, and a sector takes writes only if that header and the mark
-// have read back. Of two sectors with one predecessor, that with two valid headers or with writes is the newest.
+// A new sector begins with the state of the log storage. If the log would otherwise occupy too many sectors, the
+// records that are still needed from the oldest sector are relocated to the new sector. The header is programmed
+// last, which makes the sector the newest. The second copy of the header shows that the first copy is complete, and
+// replaces a corrupt first copy. The oldest sector may be erased only after both copies are written. The mark of the
+// previous sector is also programmed, so that the loss of the newest sector can be detected.
 //
-// A record is a header, a body and a commit mark, each in its own blocks. The body is programmed and read back first.
-// The header is:
+// A half-programmed second header may return different data on each read. Its location therefore counts as blank
+// only if it reads as blank 16 times, and a sector accepts writes only after that header and the mark have been read
+// back successfully. If two sectors have the same predecessor, the newest is the sector that has two valid headers
+// or contains writes.
+//
+// A record consists of a header, a body and a commit mark, each in its own blocks. The body is programmed and read
+// back first. The record header has these fields, each shown with its offset before it and its size after it:
 //
 //	0  ordinal 4, without gaps     12  index 8
 //	4  size of the body 3          20  term 8
 //	7  kind 1                      28  checksum of the header and its address (4)
 //	8  checksum of the body 4
 //
-// The kind has 128 added if the record completes a numbered write, and 64 if it was relocated:
+// In the kind field, 128 is added if the record completes a numbered write, and 64 is added if the record was
+// relocated. The kind determines what the index, the term and the body contain:
 //
 //	kind                    index                                 term                              body
 //	1 sector header         previous sequence 4, its end 4        sequence 4, oldest one needed 4   state
@@ -59,19 +65,25 @@
 //	configuration  a member for each slot, voters 2, outgoing 2, learners 2
 //	member         id 4, incarnation 4
 //
-// An entry that appears again, relocated or repaired, replaces the earlier copy. The pieces of an image become the
-// snapshot with the state record that names it. User data belongs to no numbered write, so 0.6.0 skips it.
+// If an entry appears again because it was relocated or repaired, the later copy replaces the earlier copy. The
+// pieces of a snapshot image become the current snapshot once a state record refers to that image. User data is not
+// part of any numbered write, so release 0.6.0 skips it.
 //
-// A commit mark is a block whose first byte is zero. A write counts only once its mark follows it, so no acknowledged
-// record can be half programmed. Restarts may disagree about a half-programmed mark. That is harmless: the write was not
-// acknowledged, and each restart first begins a new sector, which records where the previous one ends.
+// A commit mark is a block whose first byte is zero. A write is valid only once its commit mark follows it, so an
+// acknowledged record can never be half programmed. A half-programmed commit mark may be read differently from one
+// restart to the next. This is harmless, because the write was never acknowledged, and because each restart first
+// begins a new sector that records where the previous sector ends.
 //
 // # Design
 //
-//   - All writes are records of one sequence, so a power failure leaves a prefix, and all sectors wear alike.
-//   - Each start begins a new sector, because reading can't tell whether the bits after the last record are erased.
-//   - The oldest sector is relocated as a whole before the new one counts, so repeated failures need no more sectors.
-//   - Truncations, compactions and snapshots are rare, so they write the whole state and share one reader.
+//   - All writes form a single sequence of records, so a power failure leaves a prefix of that sequence, and all
+//     sectors wear evenly.
+//   - Each start begins a new sector, because a read cannot tell whether the bits after the last record are really
+//     erased.
+//   - The oldest sector is relocated completely before the new sector becomes valid, so repeated power failures do
+//     not use up additional sectors.
+//   - Truncations, compactions and snapshots are rare, so each writes the whole state, and the same code reads all
+//     three.
 //   - RAM holds only the positions of entries. Their terms, kinds and sizes are read from the flash.
 //
 // # Compatibility

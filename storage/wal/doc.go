@@ -1,13 +1,5 @@
-// Package wal keeps a Raft store in files: a log in segments, snapshots, and a
-// file with the identity of its member. docs/internals/wal.md in the repository describes the
-// assumptions about disks, and the results of crashes, corruption and a full disk.
-//
-// A [Log] is a state machine. It has no goroutines, no clock and no randomness, and
-// writes no file itself: it submits numbered operations to an [Executor], which
-// reports their results by [Log.Complete]. The server's I/O thread, the
-// simulated disk of sim/disk and tests are executors of the same operations, so the
-// engine that is tested in simulation is the one that runs on a disk. It reads
-// through [Files].
+// Package wal implements Raft log storage on disk. It manages a write-ahead log (WAL) that is divided into segment
+// files, the snapshot files, and a file that holds the member's identity.
 //
 //	log, report, err := wal.Open(wal.Options{}, files, executor)
 //	…
@@ -19,24 +11,34 @@
 //	log.Complete(number, err) // for each operation that the executor has completed
 //	driver.Wake()
 //
-// Writes that are given while a sync is under way share the next one. When nothing
-// was written for a while, [Log.WriteEndMarker] marks the end of the log, so that damage in
-// its last batch is not taken for a batch that a crash has torn.
+// A [Log] is passive and deterministic: it has no goroutines, no clock and no randomness. It reads through [Files],
+// and never writes a file itself. Instead, it submits numbered operations to an [Executor], which reports their
+// results through [Log.Complete]. The server's I/O thread, the simulated disk in sim/disk and the tests all execute
+// the same operations, so the storage engine that is tested in simulation is the engine that runs on a real disk.
 //
-// A Log is not safe for concurrent use. A call that a correct driver cannot make,
-// such as a write that leaves a gap, panics; nothing that a disk does or holds can.
+// Writes that arrive during a sync share the next sync (group commit). When nothing has been written for a while,
+// call [Log.WriteEndMarker] to mark the end of the log. The marker keeps corruption in the last batch from being
+// mistaken for a write that was torn by a crash.
+//
+// A Log is not safe for concurrent use. It panics on a call that a correct driver cannot make, such as a write that
+// leaves a gap in the log. Neither the behaviour nor the contents of a disk can cause a panic.
+//
+// See docs/internals/wal.md for the assumptions about disks, and for the effects of crashes, corruption and a full
+// disk.
 //
 // # Format
 //
-// Numbers are little-endian, checksums are CRC-32C, and sizes are in bytes. The identity file stands twice in its file, at 0
-// and at 8,192:
+// Numbers are little-endian, checksums are CRC-32C, and sizes are in bytes. In the layouts below, a field's offset
+// comes before its name, and its size comes after. The identity file contains two copies of the identity, at offsets
+// 0 and 8,192:
 //
 //	0  "DWAM"                 12  cluster 8
 //	4  checksum of the rest   20  member
 //	8  version 4              28  zero 4
 //
-// A segment has a fixed size and holds batches from offset 0, followed by zeros. A batch is a header with its records,
-// the entries' data (bodies), and the header again, each padded to whole blocks. The header is:
+// A segment has a fixed size. It holds batches starting at offset 0, followed by zeros. A batch has three parts,
+// each padded to whole blocks: a header with its records, the data of the entries (the bodies), and a second copy of
+// the header. The header has this layout:
 //
 //	 0  "DWAL"                            24  number of the segment 4
 //	 4  checksum from 8, with records     28  offset of the batch in it 4
@@ -47,11 +49,12 @@
 //	16  salt: the store's random number   48  number of the first write, or of the next 8
 //	                                      56  records
 //
-// Salt, place and the previous checksum keep a misdirected, stale or foreign block from being taken for a header. They
-// can't reveal the header of a torn batch, which has all three, or a foreign first header, which sets the salt. So a
-// store in which either hides another batch is refused.
+// The salt, the position and the checksum of the previous header keep a block from being mistaken for a header if
+// the block is misdirected, stale or from another log. These checks miss two cases: the header of a torn batch, in
+// which all three values are correct, and a first header from another log, because the first header defines the
+// salt. The log storage is therefore rejected if either kind of header hides another batch.
 //
-// A record is one byte for its kind, and then:
+// A record starts with one byte for its kind, which determines the fields that follow:
 //
 //	  1  identity    cluster 8, member, snapshot
 //	  2  hard state  term 8, vote (a member), commit 8
@@ -72,26 +75,34 @@
 //	configuration  count 1, that many members, voters 4, outgoing 4, learners 4
 //	member         id 4, incarnation 4
 //
-// Records are numbered consecutively from the header's first write. The first record of each segment is a checkpoint,
-// without a number: the store's state before the segment, so that earlier segments can be removed.
+// Records are numbered consecutively, starting from the first write number in the header. The first record of each
+// segment is an unnumbered checkpoint. It holds the state of the log storage before that segment, so that earlier
+// segments can be deleted.
 //
-// A new version must keep the first 16 bytes of a header, and the first 12 bytes and the size of the identity file, so that
-// earlier programs recognize and refuse it. One log may hold batches of several versions.
+// A new format version must preserve the first 16 bytes of a header, and both the first 12 bytes and the size of the
+// identity file, so that older releases can recognize and reject the new format. One log may contain batches of
+// several versions.
 //
 // # Design
 //
-//   - All writes are records of one sequence, so a crash always leaves a prefix.
-//   - Segments are preallocated, so [Log.Room] promises only space that exists, and a sync changes no file size.
-//   - Headers have their own blocks, so one lost block never takes both copies, or a header and a body. Blocks smaller
-//     than the disk's sectors would let a torn batch damage the one before it.
-//   - Only one batch is in flight. A second would wait for the same device, and would not prove the first durable.
-//   - Nothing durable is overwritten, except a lost copy of a header. Repaired bodies go to the end of the log.
-//   - A torn batch is kept if the batch before it is damaged, because it is the only evidence that the latter was
-//     durable. The log then continues in the next segment; if it can't, the store is refused.
-//   - Files are removed only after a later batch is durable, so losing the last batch never needs a removed file.
-//   - A snapshot is verified whenever all of it is read. Otherwise a leader would send a corrupt one for ever.
-//   - Received chunks are not durable: that would take a sync for each, and a restart just asks again.
-//   - Large files are written back and freed in steps, since the log's syncs would otherwise wait for seconds.
+//   - All writes form a single sequence of records, so a crash always leaves a prefix of that sequence.
+//   - Segments are preallocated, so [Log.Room] promises only space that exists, and a sync never changes a file's
+//     size.
+//   - Headers have their own blocks, so the loss of one block never destroys both copies of a header, or a header
+//     and a body. If blocks were smaller than the disk's sectors, a torn batch could damage the preceding batch.
+//   - Only one batch is in flight at a time. A second batch would wait for the same device, and its presence on disk
+//     would not prove that the first batch was durable.
+//   - Durable data is never overwritten, except to restore a lost copy of a header. Repaired bodies are appended to
+//     the log.
+//   - A torn batch is kept if the preceding batch is damaged, because it is the only evidence that the damaged batch
+//     was durable. The log then continues in the next segment. If that is impossible, the log storage is rejected.
+//   - Files are deleted only after a later batch is durable, so recovering from the loss of the last batch never
+//     needs a deleted file.
+//   - A snapshot is verified whenever it is read in full. Otherwise, a leader would keep sending a corrupt snapshot
+//     forever.
+//   - Received snapshot chunks are not made durable, because that would cost one sync per chunk. After a restart,
+//     the server simply requests them again.
+//   - Large files are flushed and freed in steps, because they would otherwise stall the log's syncs for seconds.
 //
 // # Compatibility
 //

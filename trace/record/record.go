@@ -1,6 +1,6 @@
-// Package record encodes a node's inputs and a hash of their effects, in small pieces and without
-// a heap, so that boards can record too. Package trace puts the pieces into a journal and replays
-// it.
+// Package record encodes a node's inputs together with a hash of their effects. It writes small pieces and needs no
+// heap, so that boards can make recordings too. Package trace assembles the pieces into a journal and replays the
+// journal.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package record

@@ -1,12 +1,10 @@
-// Command playground is the simulator behind the browser playground: a cluster
-// of the real core, in which the user decides what happens next. It is built
-// for WebAssembly:
+// Command playground is the simulator behind the browser playground. It runs a cluster with the real Raft core, and
+// lets the user decide what happens next. It is built for WebAssembly:
 //
 //	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -o playground.wasm ./viewer/playground
 //
-// The page writes a [request] into memory as JSON. The answer is a trace in
-// JSON lines (docs/internals/trace.md), with an [annotation] for each playground-only
-// event.
+// The web page writes a [request] into memory as JSON. The response uses the JSON Lines format of a trace file (see
+// docs/internals/trace.md), with an [annotation] for each event that exists only in the playground.
 package main
 
 func main() {}

@@ -1,8 +1,8 @@
-// Package certificate reloads TLS certificates from their files, so that they can be renewed without a restart. It also
-// issues certificates.
+// Package certificate issues TLS certificates and reloads them from their files, so that you can rotate certificates
+// without a restart.
 //
-// Peers and clients are told apart by the authority that signed their certificates, or by a
-// name in them: a client's certificate is never accepted from a peer.
+// A server distinguishes peers from clients either by the certificate authority (CA) that signed their certificates
+// or by a name in the certificates. A client certificate is never accepted as a peer certificate.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package certificate

@@ -1,9 +1,9 @@
-// Command schemas generates kubeconform's schemas from the OpenAPI description
-// in Kubernetes' source, so that nothing has to be downloaded:
+// Command schemas generates schemas for kubeconform from the OpenAPI description in the Kubernetes source code, so
+// that validating a manifest needs no download:
 //
 //	schemas api/openapi-spec/swagger.json DIRECTORY
 //
-// Fields that are not described are refused, as by `kubectl apply --validate=strict`.
+// The schemas reject unknown fields, as `kubectl apply --validate=strict` does.
 package main
 
 import (

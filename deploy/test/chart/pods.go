@@ -1,6 +1,6 @@
-// Package chart runs the pods of the Helm chart without Kubernetes: each as a container of
-// Docker, with the command, environment, user and volumes that the rendered manifests give
-// it, and found by the names that it would have.
+// Package chart runs the pods of the Helm chart without Kubernetes. Each pod becomes a Docker container with the
+// command, environment, user and volumes that the rendered manifests specify, and is reachable under the host names
+// that it would have in Kubernetes.
 package chart
 
 import (

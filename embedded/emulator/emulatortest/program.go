@@ -1,4 +1,4 @@
-// Package emulatortest builds programs for boards in tests.
+// Package emulatortest builds firmware images from within tests.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package emulatortest

@@ -1,7 +1,8 @@
 //go:build tinygo && smartfusion2
 
-// Writer fills a sector of the flash with zeros, page by page, erases it and begins again.
-// It says a line for each page that is programmed. Tests take the power away meanwhile.
+// Writer is firmware for tests that cut the power during a flash operation. In an endless loop, it fills a flash
+// sector with zeros, page by page, and then erases the sector. It prints a line for each page that it has
+// programmed.
 package main
 
 import (

@@ -1,6 +1,5 @@
-// Board is a server for the contract's scenarios that runs in lock-step with a
-// host. It reads the time and events from its serial line and writes back
-// their effects. It has no other input, so the same events have the same
+// Board is a server that runs the conformance suite in lock-step with a host. It reads the time and events from its
+// serial line, and writes back their effects. Because it has no other input, the same events produce the same
 // effects, byte for byte, on every board and on the host.
 //
 //	embedded/tinygo/build -o board.elf -board virt ./embedded/lockstep/board

@@ -1,7 +1,6 @@
-// Package packet is the serial protocol between a host and a board in
-// lock-step. The two sides take turns sending a message of numbers and byte
-// strings. Messages are split into packets with a running checksum, which
-// detects a lost byte or a lost packet. Nothing here allocates.
+// Package packet implements the serial protocol between a host and a board that run in lock-step. The two sides take
+// turns sending a message, which consists of numbers and byte strings. Messages are split into packets with a
+// running checksum, which detects a lost byte or a lost packet. The package never allocates.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package packet

@@ -1,6 +1,6 @@
-// Allocating must not link under the flags of the no-heap proof: if it does, the
-// proof proves nothing. The tests expect every line marked "allocates" to be
-// named.
+// Allocating is the negative control for the no-heap proof. It allocates on purpose, so it must fail to link with
+// the proof's build flags; otherwise a successful link would prove nothing. The tests expect the build to report
+// every line that is marked "allocates".
 package main
 
 import _ "github.com/driftless-raft/driftless/embedded/tinygo/target"

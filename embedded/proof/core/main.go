@@ -1,6 +1,6 @@
-// Core drives the core alone: the size of this program has a budget. Package proof's tests
-// run it on emulated boards, as WebAssembly and on the host, where
-// `go run ./embedded/proof/core` prints the same.
+// Core exercises the Raft core on its own, so that the size of its binary can be checked against a budget. The tests
+// of package proof run it on emulated boards, as WebAssembly and on the host. To see the same output yourself, run
+// `go run ./embedded/proof/core`.
 package main
 
 import (

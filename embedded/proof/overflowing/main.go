@@ -1,5 +1,5 @@
-// Overflowing needs more stack than a board has. The tests expect it to end there,
-// instead of going on with variables that the stack has overwritten.
+// Overflowing deliberately uses more stack than a board has. The tests expect it to stop at the stack overflow,
+// rather than continue with variables that the stack has overwritten.
 package main
 
 import _ "github.com/driftless-raft/driftless/embedded/tinygo/target"

@@ -1,6 +1,6 @@
-// Scripts plays the scripts of package script, with the core as it is on the
-// board, and prints what they print: after "=== " and a script's name, its text.
-// It is run like program core.
+// Scripts runs the scripts of package script against the Raft core as it is built for boards. For each script, it
+// prints "=== " and the script's name, followed by the script's output. Run it in the same way as
+// embedded/proof/core.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Server drives all that a board's server has beside the core. It is run like program core.
+// Server exercises all parts of a board's server other than the Raft core. Run it in the same way as
+// embedded/proof/core.
 package main
 
 import (

@@ -1,31 +1,37 @@
-// Package target is what a Driftless program needs to run on a bare Cortex-M or
-// RISC-V board and TinyGo does not bring along without a C library: the vector
-// table, memory copies and 64-bit arithmetic. Import it for effect from package main:
+// Package target provides the runtime support that Driftless firmware needs on a bare-metal Cortex-M or RISC-V
+// board, and that TinyGo lacks without a C library: the vector table, memory copying and 64-bit arithmetic. Import
+// it for its side effects in package main:
 //
 //	import _ "github.com/driftless-raft/driftless/embedded/tinygo/target"
 //
-// and build with the target description beside it, from the repository's root:
+// Then build from the root of the repository, with one of the target descriptions in this directory:
 //
 //	tinygo build -target=embedded/tinygo/target/lm3s6965evb.json -gc=none -scheduler=none …
 //
-// The description stands on its own instead of inheriting TinyGo's cortex-m:
-// what is inherited can be added to but not taken away, and TinyGo's pulls in
-// compiler-rt and picolibc, of which we use a dozen small functions and which a
-// TinyGo built from its Go module lacks. Floating point is left out on purpose:
-// a core that must compute the same everywhere has no use for it, and this way
-// it fails to link.
+// With any compiler other than TinyGo the package is empty, so the same application also runs on the host.
 //
-// The description pico.json is for a Raspberry Pi Pico and its driver, embedded/drivers/pico.
+// # Targets
 //
-// The RISC-V, virt, is no board that one can buy: its flash is RAM that is protected
-// from writes, its only interrupt is the timer's, which ends a sleep, and it has no
-// drivers. It is there to hold the core to another architecture. TinyGo's runtime for
-// it wants four processors, so it gets one of ours: build with embedded/tinygo/build,
-// or with TINYGOROOT=$(embedded/tinygo/root).
+// The target description pico.json is for the Raspberry Pi Pico and its driver, embedded/drivers/pico.
 //
-// The C files are a Go package rather than the description's extra-files because
-// TinyGo looks for those below its own root only. Under any other compiler the
-// package is empty, so that the same program also runs on the host.
+// The RISC-V target, virt, is not a physical board. It exists to test the Raft core on another architecture. Its
+// flash is write-protected RAM, its only interrupt is the timer that wakes it from sleep, and it has no drivers.
+// TinyGo's runtime for virt expects four CPUs, so Driftless supplies its own runtime. To use that runtime, build
+// with embedded/tinygo/build or set TINYGOROOT=$(embedded/tinygo/root).
+//
+// # Design
+//
+// The target description is self-contained instead of inheriting from TinyGo's cortex-m, because inherited settings
+// can be extended but not removed. TinyGo's description pulls in compiler-rt and picolibc. Driftless needs only a
+// dozen small functions from those libraries, and a TinyGo that was built from its Go module does not include them.
+//
+// Floating-point support is omitted on purpose. The core must compute the same results on every platform and has no
+// use for floating point, so code that uses it fails to link.
+//
+// The C files form a Go package, rather than being listed in the description's extra-files, because TinyGo looks for
+// extra files only under its own root directory.
+//
+// # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.
 package target

@@ -1,4 +1,5 @@
-// Package store is a state machine in a bbolt file. A command is KEY=VALUE, and a question is a key.
+// Package store is a state machine that keeps its state in a bbolt file. A command has the form KEY=VALUE, and a
+// query is the key to look up.
 package store
 
 import (

@@ -1,5 +1,5 @@
-// Package callers runs concurrent clients on a store, whatever happens to its servers, and checks that
-// their results are linearizable and that no change is lost or applied twice.
+// Package callers runs concurrent clients against a key-value store while its servers suffer faults. It checks that
+// the clients' results are linearizable, and that no write is lost or applied twice.
 //
 // The project's own: programs that use this package keep working, but build nothing new on it.
 package callers

@@ -1,12 +1,12 @@
-// Package osfile keeps the files of a [wal.Log] in a directory of the operating
-// system, and carries its operations out.
+// Package osfile connects a [wal.Log] to the operating system's file system. It keeps the log's files in a directory
+// and executes the log's I/O operations.
 //
 //	directory, err := osfile.Open(path)
 //	log, report, err := wal.Open(options, directory, directory)
 //	…
-//	directory.Perform(log) // carries out what waits, in this goroutine
+//	directory.Perform(log) // executes the pending operations in this goroutine
 //
-// or, with a thread of its own for the disk, a [Worker]:
+// To do the disk I/O on a separate thread, use a [Worker]:
 //
 //	worker := osfile.NewWorker(directory)
 //	log, report, err := wal.Open(options, directory, worker)
