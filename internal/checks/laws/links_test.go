@@ -67,7 +67,8 @@ func linkViolations(files map[string]string, exists func(name string) bool) (fou
 }
 
 func TestAllLinksLeadSomewhere(t *testing.T) {
-	files := map[string]string{}
+	const releasedLinks = "internal/checks/laws/testdata/releasedlinks.txt"
+	files := map[string]string{releasedLinks: readFile(t, releasedLinks)}
 	walkFiles(t, func(name string, _ bool) {
 		// This package's tests make up pages, and what was released can't be corrected.
 		if path.Dir(name) != "internal/checks/laws" && !ofARelease.MatchString(name) && !strings.Contains(name, "node_modules/") {
