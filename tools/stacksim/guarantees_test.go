@@ -19,19 +19,19 @@ var checkedBy = map[string][]result.Rule{
 	"An acknowledged write is durable":   {result.Durable, result.Linearizable},
 	"It is synced to disk":               {result.Durable},
 	"It survives a power failure":        {result.Linearizable, result.Members, result.OneCluster},
-	"Writes have one order":              {result.Linearizable, result.ReplicasEqual},
+	"Writes are totally ordered":         {result.Linearizable, result.ReplicasEqual},
 	"If one write was acknowledged":      {result.Linearizable},
-	"A transaction is all or nothing":    {result.ReplicasEqual},
-	"No read shows a part":               {result.AllOrNothing},
+	"A transaction is atomic":            {result.ReplicasEqual},
+	"No read sees a partly applied":      {result.AllOrNothing},
 	"A write is applied at most once":    {result.AppliedOnce},
 	"Other clients get this":             {result.AppliedOnce},
-	"A refused write is never applied":   {result.RefusedNever},
-	"A write that gets no answer":        {result.AppliedOnce},
+	"A rejected write is never applied":  {result.RefusedNever},
+	"A write that gets no response":      {result.AppliedOnce},
 	"A read sees every write":            {result.Linearizable},
 	"Together with the order":            {result.Linearizable},
-	"You can ask for a weaker read":      {result.StaleBound},
+	"You can opt into weaker read":       {result.StaleBound},
 	"A list shows all its keys":          {result.AllOrNothing},
-	"If its server fails half way":       {result.AllOrNothing},
+	"If the server fails partway":        {result.AllOrNothing},
 	"`kv list` then warns":               nil, // The command line has its own tests.
 	"A watch delivers each change":       {result.WatchComplete, result.WatchTimely},
 	"If it can't, it ends with an error": {result.WatchTimely, result.RefusalsTrue},
@@ -40,17 +40,18 @@ var checkedBy = map[string][]result.Rule{
 	"A lock's holder is told to stop":    {result.OneHolder},
 	"A paused holder can't be told":      {result.Fenced},
 	"If you delete a lock's key":         {result.OneHolder, result.Fenced},
-	"A waiter that gives up":             {result.RefusedNever},
-	"Waiters get a lock in the order":    {result.Prompt},
-	"Revisions never go back":            {result.RevisionsRise},
-	"With rules, a caller":               {result.Access, result.RefusalsTrue},
-	"That also holds for its open":       {result.Access},
-	"The cluster serves while":           {result.Recovers, result.KeepsRunning, result.Prompt},
-	"If that majority is slow":           {result.SlowServes, result.SlowStable, result.SlowCatchesUp, result.ReportsTrue},
+	"A client that gives up waiting":     {result.RefusedNever},
+	"Waiting clients acquire a lock":     {result.Prompt},
+	"Revisions never decrease":           {result.RevisionsRise},
+	"With access rules, a client":        {result.Access, result.RefusalsTrue},
+	"New access rules also apply":        {result.Access},
+	"The cluster is available":           {result.Recovers, result.KeepsRunning, result.Prompt},
+	"If that quorum is slow":             {result.SlowServes, result.SlowStable, result.SlowCatchesUp, result.ReportsTrue},
 	"A failed leader is replaced":        {result.Recovers},
-	"If its process ends":                {result.Prompt},
-	"If it falls silent":                 {result.Prompt},
-	"Damaged data is not served":         {result.ReplicasEqual},
+	"If the leader's process exits":      {result.Prompt},
+	"With `lease-reads`, that pause":     {result.Prompt},
+	"If the leader just stops":           {result.Prompt},
+	"Corrupt data is not served":         {result.ReplicasEqual},
 	"A server repairs it":                {result.ReplicasEqual, result.BadDataRefused},
 }
 
@@ -87,7 +88,7 @@ func firstCells(t *testing.T, page, heading string) []string {
 }
 
 func TestEachSentenceOfTheGuaranteesHasItsRules(t *testing.T) {
-	text, _, _ := strings.Cut(textOf(t, "../../docs/concepts/guarantees.md"), "## What all this assumes")
+	text, _, _ := strings.Cut(textOf(t, "../../docs/concepts/guarantees.md"), "## Assumptions")
 	text = regexp.MustCompile(`(?m)\]\(.*?\)|[*\[]|^## .*|^- `).ReplaceAllString(text[strings.Index(text, "## "):], "")
 	var got []string
 	for sentence := range strings.SplitSeq(strings.Join(strings.Fields(text), " "), ". ") {
