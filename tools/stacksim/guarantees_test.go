@@ -119,7 +119,7 @@ func TestEveryRuleIsCounted(t *testing.T) {
 
 func TestTheManualStatesEachRuleAndExemption(t *testing.T) {
 	for ofType, got := range map[string][]string{
-		"Rule":      firstCells(t, "internals/stacksim.md", "Rules"),
+		"Rule":      firstCells(t, "internals/stacksim.md", "Invariants"),
 		"Exemption": firstCells(t, "reference/limits.md", "What may be lost"),
 	} {
 		if want := declared(t, ofType); !slices.Equal(got, want) {
