@@ -10,9 +10,11 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
+	"io"
 	"log/slog"
 	"math/big"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -159,6 +161,19 @@ func TestConnectionsWithoutACertificateAreRefusedAndLoggedOnce(t *testing.T) {
 		if count := log.count(reason); count != 1 {
 			t.Errorf("%q was said %d times", reason, count)
 		}
+	}
+}
+
+func TestPlainHTTPOnThePeerPortIsToldToUseTheClientPort(t *testing.T) {
+	s, _ := startSingleServer(t, &server.Config{TLS: newAuthority(t).settings()})
+	response, err := http.Get("http://" + s.Address() + "/v1/keys/hello")
+	if err != nil {
+		t.Fatalf("got %v, want a response", err)
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusBadRequest || !bytes.Contains(body, []byte("use the client port")) {
+		t.Errorf("got %s and %q, want status 400 and the advice to use the client port", response.Status, body)
 	}
 }
 

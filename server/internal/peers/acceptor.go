@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/plainhttp"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/raft"
@@ -96,6 +97,7 @@ func (a *Acceptor) ReceiveFromPeer(connection net.Conn) error {
 	in := bufio.NewReaderSize(connection, 64<<10)
 	h, err := a.acceptHandshake(in, connection)
 	if err != nil {
+		plainhttp.Reject(err, "this port is for Raft traffic between servers, and requires TLS: use the client port")
 		return err
 	}
 	defer a.History.Save() // what the peer has acknowledged meanwhile

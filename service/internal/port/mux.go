@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/plainhttp"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/ratelog"
 	"github.com/driftless-raft/driftless/internal/recording"
@@ -138,6 +139,9 @@ func (m *Mux) dispatch(ctx context.Context, connection net.Conn) {
 
 var errPlaintext = errors.New("the client does not speak TLS, which this server requires")
 
+const httpsAdvice = "this port requires TLS, but the request was plain HTTP: use https://, with the CA certificate " +
+	"and, for mutual TLS, a client certificate (see docs/program/connect.md)"
+
 // detectProtocol finds out the protocol of a connection. It returns the connection to serve, and the protocol's listener.
 func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn, *muxListener, error) {
 	if err := connection.SetDeadline(time.Now().Add(detectTimeout)); err != nil {
@@ -147,6 +151,7 @@ func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn
 		secured := tls.Server(&queuedConnection{Conn: connection}, m.tls)
 		if err := secured.HandshakeContext(ctx); err != nil {
 			if _, plaintext := errors.AsType[tls.RecordHeaderError](err); plaintext {
+				plainhttp.Reject(err, httpsAdvice)
 				err = errPlaintext
 			}
 			return nil, nil, err

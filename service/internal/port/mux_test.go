@@ -182,7 +182,8 @@ func TestAClientWhoseProtocolStaysUnknownIsDisconnectedAndLogged(t *testing.T) {
 	}{
 		{nil, nil, func(net.Conn) { time.Sleep(detectTimeout) }, "i/o timeout"},
 		{nil, errors.New("no deadlines"), func(net.Conn) {}, "no deadlines"},
-		{samples.SelfSignedTLS(t), nil, func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1") }, "does not speak TLS"},
+		{samples.SelfSignedTLS(t), nil, func(c net.Conn) { io.WriteString(c, http2Preface) }, "does not speak TLS"},
+		{samples.SelfSignedTLS(t), nil, func(c net.Conn) { io.WriteString(c, "GET /"); io.ReadAll(c) }, "does not speak TLS"},
 		{nil, nil, func(c net.Conn) { io.WriteString(c, "P"); c.Close() }, ""}, // as a probe of the port does
 	} {
 		virtualtime.Test(t, func(t *testing.T) {
@@ -196,6 +197,18 @@ func TestAClientWhoseProtocolStaysUnknownIsDisconnectedAndLogged(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPlainHTTPOnATLSPortIsToldToUseHTTPS(t *testing.T) {
+	settings := samples.SelfSignedTLS(t)
+	virtualtime.Test(t, func(t *testing.T) {
+		client := startMux(t, settings).connect(nil)
+		io.WriteString(client, "GET /v1/keys/hello HTTP/1.1\r\n\r\n")
+		got, _ := io.ReadAll(client)
+		if !bytes.HasPrefix(got, []byte("HTTP/1.1 400 ")) || !bytes.Contains(got, []byte("use https://")) {
+			t.Errorf("got %q, want status 400 and the advice to use https://", got)
+		}
+	})
 }
 
 func TestTheMuxContinuesAfterAClientCouldNotBeAccepted(t *testing.T) {
