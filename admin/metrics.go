@@ -50,14 +50,14 @@ var roles = []raft.Role{raft.Follower, raft.PreCandidate, raft.Candidate, raft.L
 
 // metrics are Driftless's own, without those of Go and the process.
 var metrics = []metric{
-	{name: "driftless_role", label: "role", help: "1 for the server's role, otherwise 0.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_role", label: "role", help: "1 for the server's current role, and 0 for the other roles.", read: func(r *scrape, e emitFunc) {
 		for _, role := range roles {
 			e(oneIf(r.Role == role), role.String())
 		}
 	}},
 	{name: "driftless_has_leader", help: "Whether the server knows the leader.", read: func(r *scrape, e emitFunc) { e(oneIf(r.Leader.ID != 0)) }},
-	{name: "driftless_term", help: "The server's term.", read: func(r *scrape, e emitFunc) { e(float64(r.Term)) }},
-	{name: "driftless_members", label: "kind", help: "Members: voter or learner.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_term", help: "The server's current Raft term.", read: func(r *scrape, e emitFunc) { e(float64(r.Term)) }},
+	{name: "driftless_members", label: "kind", help: "Number of members, by kind: voter or learner.", read: func(r *scrape, e emitFunc) {
 		voters, learners := 0, 0
 		for i := range r.Members {
 			if r.Members[i].Learner {
@@ -69,60 +69,72 @@ var metrics = []metric{
 		e(float64(voters), "voter")
 		e(float64(learners), "learner")
 	}},
-	{name: "driftless_spare_voters", help: "At the leader: how many more voters may fail. One that acknowledges no writes has failed, and broken links count.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_spare_voters", help: "Leader only: how many more voters can fail without losing quorum, " +
+		"allowing for broken links. A voter that acknowledges no writes counts as failed.", read: func(r *scrape, e emitFunc) {
 		if spare, known := r.observer.spareVoters(); r.Role == raft.Leader && known {
 			e(float64(min(spare, r.SpareVoters)))
 		} else if r.Role == raft.Leader {
 			e(float64(r.SpareVoters))
 		}
 	}},
-	{name: "driftless_impaired", label: "kind", help: "Whether something is slow or stuck here: see the runbooks.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_impaired", label: "kind", help: "Whether the server has an impairment of this kind, such as " +
+		"a slow or hung disk.", read: func(r *scrape, e emitFunc) {
 		for _, kind := range protocol.Impairments {
 			e(oneIf(slices.ContainsFunc(r.Impairments, func(one server.Impairment) bool { return one.Kind == kind })), kind)
 		}
 	}},
 	{
 		name: "driftless_problems", label: "kind,level", read: countProblems,
-		help: "The server's present problems. The level is warning, or notice for what a healthy server may have.",
+		help: "The server's current problems. The level is warning, or notice for a condition that a " +
+			"healthy server can have.",
 	},
-	{name: "driftless_elections_total", label: "cause", counter: true, help: "Campaigns that sent vote requests, not pre-votes: timeout or transfer.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_elections_total", label: "cause", counter: true, help: "Elections that this server has " +
+		"started, excluding pre-votes, by cause: timeout or transfer.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.CampaignsByTimeout), "timeout")
 		e(float64(r.CampaignsByTransfer), "transfer")
 	}},
 	{name: "driftless_elections_won_total", counter: true, help: "Elections that this server has won.", read: func(r *scrape, e emitFunc) { e(float64(r.Won)) }},
-	{name: "driftless_leaderless_seconds_total", unit: "s", counter: true, help: "Time without a known leader. Learners keep their last one.", read: func(r *scrape, e emitFunc) { e(r.Leaderless.Seconds()) }},
+	{name: "driftless_leaderless_seconds_total", unit: "s", counter: true, help: "Time spent without a known leader. " +
+		"A learner keeps counting its last leader as known.", read: func(r *scrape, e emitFunc) { e(r.Leaderless.Seconds()) }},
 
-	{name: "driftless_log_last_index", help: "The log's last index.", read: func(r *scrape, e emitFunc) { e(float64(r.Last)) }},
-	{name: "driftless_log_durable_index", help: "The last durable index.", read: func(r *scrape, e emitFunc) { e(float64(r.Durable)) }},
+	{name: "driftless_log_last_index", help: "Index of the last log entry.", read: func(r *scrape, e emitFunc) { e(float64(r.Last)) }},
+	{name: "driftless_log_durable_index", help: "Index of the last log entry that is synced to disk.", read: func(r *scrape, e emitFunc) { e(float64(r.Durable)) }},
 	{name: "driftless_commit_index", help: "The last index known to be committed.", read: func(r *scrape, e emitFunc) { e(float64(r.Commit)) }},
 	{name: "driftless_applied_index", help: "The last applied index.", read: func(r *scrape, e emitFunc) { e(float64(r.Applied)) }},
 	{name: "driftless_snapshot_index", help: "The last index that the current snapshot covers.", read: func(r *scrape, e emitFunc) { e(float64(r.Snapshot)) }},
 
-	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands that passed the service's checks: committed, refused, abandoned, superseded or unknown. Reads that find the queue full count as refused.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_commands_total", label: "outcome", counter: true, help: "Commands that passed validation, by " +
+		"outcome: committed, refused, abandoned, superseded or unknown. Reads rejected by a full queue count as refused.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.Committed), "committed")
 		e(float64(r.Refused+r.RefusedRequests), "refused")
 		e(float64(r.Abandoned), "abandoned")
 		e(float64(r.Superseded), "superseded")
 		e(float64(r.Unknown), "unknown")
 	}},
-	{name: "driftless_waiting_commands", help: "Commands that wait for their outcome.", read: func(r *scrape, e emitFunc) { e(float64(r.WaitingCommands)) }},
-	{name: "driftless_waiting_reads", help: "Reads that wait until they may be served.", read: func(r *scrape, e emitFunc) { e(float64(r.WaitingReads)) }},
-	{name: "driftless_dropped_messages_total", counter: true, help: "Messages from peers that found the queue full.", read: func(r *scrape, e emitFunc) { e(float64(r.DroppedMessages)) }},
+	{name: "driftless_waiting_commands", help: "Commands waiting for their outcome.", read: func(r *scrape, e emitFunc) { e(float64(r.WaitingCommands)) }},
+	{name: "driftless_waiting_reads", help: "Reads waiting to be served.", read: func(r *scrape, e emitFunc) { e(float64(r.WaitingReads)) }},
+	{name: "driftless_dropped_messages_total", counter: true, help: "Incoming peer messages dropped " +
+		"because the queue was full.", read: func(r *scrape, e emitFunc) { e(float64(r.DroppedMessages)) }},
 
 	{name: "driftless_commit_duration_seconds", unit: "s", help: "Time from proposal to commit.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.CommitTimes) }},
-	{name: "driftless_fsync_duration_seconds", unit: "s", help: "Time to make data durable.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.FsyncTimes) }},
+	{name: "driftless_fsync_duration_seconds", unit: "s", help: "Time to sync data to disk.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.FsyncTimes) }},
 	{name: "driftless_apply_duration_seconds", unit: "s", help: "Time to apply a batch of entries.", durations: func(r *scrape, e func(*server.Durations, ...string)) { e(&r.ApplyTimes) }},
-	{name: "driftless_read_duration_seconds", unit: "s", label: "mode", help: "Time to serve a read: linearizable, lease or stale. Watches, status and readiness checks count too.", durations: func(r *scrape, e func(*server.Durations, ...string)) {
+	{name: "driftless_read_duration_seconds", unit: "s", label: "mode", help: "Time to serve a read, by mode: " +
+		"linearizable, lease or stale. Includes watches, status requests and readiness checks.", durations: func(r *scrape, e func(*server.Durations, ...string)) {
 		for mode, name := range []string{raft.Linearizable: "linearizable", raft.Lease: "lease", raft.Stale: "stale"} {
 			e(&r.ReadTimes[mode], name)
 		}
 	}},
 
-	{name: "driftless_peer_lag_entries", label: "peer", help: "At the leader: entries that a peer is not known to hold.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lag) })},
-	{name: "driftless_peer_silence_seconds", unit: "s", label: "peer", help: "At the leader: time since a peer's last message, or the election.", read: peers(func(p *server.PeerMetrics) float64 { return p.Silence.Seconds() })},
-	{name: "driftless_peer_queue_bytes", unit: "B", label: "peer", help: "At the leader: bytes that wait to be sent to a peer.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Waiting) })},
-	{name: "driftless_peer_lost_messages_total", label: "peer", counter: true, help: "At the leader: messages dropped for a full queue or a missing connection.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lost) })},
-	{name: "driftless_peer_data_differs", label: "peer", help: "Whether a peer's data differs from this server's. Missing until compared.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_peer_lag_entries", label: "peer", help: "Leader only: replication lag, as the number of " +
+		"entries that a peer has not acknowledged.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lag) })},
+	{name: "driftless_peer_silence_seconds", unit: "s", label: "peer", help: "Leader only: time since a peer's last " +
+		"message, or since the election if it has sent none.", read: peers(func(p *server.PeerMetrics) float64 { return p.Silence.Seconds() })},
+	{name: "driftless_peer_queue_bytes", unit: "B", label: "peer", help: "Leader only: bytes queued for a peer.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Waiting) })},
+	{name: "driftless_peer_lost_messages_total", label: "peer", counter: true, help: "Leader only: outgoing messages " +
+		"dropped because the queue was full or the peer was not connected.", read: peers(func(p *server.PeerMetrics) float64 { return float64(p.Lost) })},
+	{name: "driftless_peer_data_differs", label: "peer", help: "Whether a peer's data differs from this server's. " +
+		"Absent until the first comparison.", read: func(r *scrape, e emitFunc) {
 		for i := range r.Members {
 			if m := &r.Members[i]; m.Member != r.Identity.Self && (m.Equal != 0 || m.Differs != 0) {
 				e(oneIf(m.Differs != 0), fmt.Sprint(m.ID))
@@ -130,56 +142,62 @@ var metrics = []metric{
 		}
 	}},
 
-	{name: "driftless_snapshots_total", label: "event", counter: true, help: "Snapshots: taken, sent or installed.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_snapshots_total", label: "event", counter: true, help: "Snapshots, by event: " +
+		"taken, sent or installed.", read: func(r *scrape, e emitFunc) {
 		e(float64(r.SnapshotsTaken), "taken")
 		e(float64(r.SnapshotsSent), "sent")
 		e(float64(r.SnapshotsInstalled), "installed")
 	}},
-	{name: "driftless_log_bytes", unit: "B", help: "Data of the entries in the log.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytes)) }},
-	{name: "driftless_log_limit_bytes", unit: "B", help: "Data that may be in the log. A snapshot normally starts before it is full.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytesMost)) }},
-	{name: "driftless_log_segments", help: "Segment files of the log.", read: func(r *scrape, e emitFunc) { e(float64(r.Segments)) }},
-	{name: "driftless_log_segment_bytes", unit: "B", help: "Size of the segment files.", read: func(r *scrape, e emitFunc) { e(float64(r.SegmentBytes)) }},
-	{name: "driftless_stored_bytes", unit: "B", help: "Stored data, as the quota counts it.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_log_bytes", unit: "B", help: "Size of the entry data in the log.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytes)) }},
+	{name: "driftless_log_limit_bytes", unit: "B", help: "Maximum size of the entry data in the log. A snapshot " +
+		"normally starts before the log reaches this limit.", read: func(r *scrape, e emitFunc) { e(float64(r.LogBytesMost)) }},
+	{name: "driftless_log_segments", help: "Number of log segment files.", read: func(r *scrape, e emitFunc) { e(float64(r.Segments)) }},
+	{name: "driftless_log_segment_bytes", unit: "B", help: "Total size of the log segment files.", read: func(r *scrape, e emitFunc) { e(float64(r.SegmentBytes)) }},
+	{name: "driftless_stored_bytes", unit: "B", help: "Size of the stored data that counts towards the quota.", read: func(r *scrape, e emitFunc) {
 		if r.service != nil && !r.service.GetProgram() {
 			e(float64(r.service.GetStoredBytes()))
 		}
 	}},
-	{name: "driftless_expiring_keys", help: "Keys with a time to live, such as locks.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_expiring_keys", help: "Number of keys with a TTL, such as locks.", read: func(r *scrape, e emitFunc) {
 		if r.service != nil && !r.service.GetProgram() {
 			e(float64(r.service.GetExpiring()))
 		}
 	}},
-	{name: "driftless_quota_bytes", unit: "B", help: "The quota that applies if this server leads. Missing without one.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_quota_bytes", unit: "B", help: "The quota that applies while this server is the leader. Absent " +
+		"if there is no quota.", read: func(r *scrape, e emitFunc) {
 		if quota := r.service.GetQuotaBytes(); quota > 0 {
 			e(float64(quota))
 		}
 	}},
 	{
-		name: "driftless_access_refusals_total", counter: true, help: "Requests that were not allowed to their callers.",
+		name: "driftless_access_refusals_total", counter: true, help: "Requests rejected because the " +
+			"caller lacked permission.",
 		read: func(r *scrape, e emitFunc) {
 			if r.service != nil {
 				e(float64(r.service.GetAccessRefusals()))
 			}
 		},
 	},
-	{name: "driftless_disk_free_bytes", unit: "B", help: "Free space on the disk with the log.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_disk_free_bytes", unit: "B", help: "Free space on the disk that holds the log.", read: func(r *scrape, e emitFunc) {
 		if free, _, known := diskSpace(r.config.Directory); known {
 			e(float64(free))
 		}
 	}},
-	{name: "driftless_disk_size_bytes", unit: "B", help: "The size of the disk with the log.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_disk_size_bytes", unit: "B", help: "Size of the disk that holds the log.", read: func(r *scrape, e emitFunc) {
 		if _, all, known := diskSpace(r.config.Directory); known {
 			e(float64(all))
 		}
 	}},
 
-	{name: "driftless_clock_drift_ratio", help: "How much faster a follower's clock runs than its leader's: 0.0001 is 100 ppm. Known after two minutes in one term.", read: func(r *scrape, e emitFunc) {
+	{name: "driftless_clock_drift_ratio", help: "How much faster a follower's clock runs than its leader's: 0.0001 " +
+		"is 100 ppm. Available after two minutes in the same term.", read: func(r *scrape, e emitFunc) {
 		if r.ClockDriftKnown {
 			e(r.ClockDrift)
 		}
 	}},
-	{name: "driftless_clock_drift_limit_ratio", help: "The setting clock-error, as a ratio. Leases rely on it.", read: func(r *scrape, e emitFunc) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
-	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder writes.", read: func(r *scrape, e emitFunc) { e(oneIf(r.Recording)) }},
+	{name: "driftless_clock_drift_limit_ratio", help: "The clock-error setting as a ratio. Read leases are safe only " +
+		"while drift stays below it.", read: func(r *scrape, e emitFunc) { e(float64(r.config.MaxClockErrorPPM) / 1e6) }},
+	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder is recording.", read: func(r *scrape, e emitFunc) { e(oneIf(r.Recording)) }},
 	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When the server's own certificate expires, as Unix time.", read: func(r *scrape, e emitFunc) {
 		for use, settings := range r.config.Certificates {
 			if end, known := certificateExpiry(settings); known {
@@ -243,8 +261,8 @@ var (
 )
 
 const (
-	runningHelp = "Whether the server runs and answers. If not, most metrics are missing."
-	buildHelp   = "Always 1. The label core is the Raft core's fingerprint."
+	runningHelp = "Whether the server is running and responsive. If not, most metrics are absent."
+	buildHelp   = "Always 1. The core label is the Raft core's fingerprint."
 )
 
 // scrapeTimeout is how long a server may take to return its metrics.

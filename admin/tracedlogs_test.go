@@ -177,6 +177,33 @@ func TestNothingLastingIsOnlyLogged(t *testing.T) {
 	}
 }
 
+// generalRemedies are the manual's advice for the problems whose message carries its own, more specific remedy.
+var generalRemedies = map[string]string{
+	"reported": "The application reports this warning through `Config.Warnings`. Follow the application's runbook.",
+	"setting": "A setting or option is risky, or has no effect. Change it as the message describes, " +
+		"and restart the server.",
+	"doubtful-setting": "A certificate or access rule may not do what you intend. Review it with " +
+		"'driftless config check'. No action is needed if the setup is deliberate.",
+	"wrong-setting": "The certificates or access settings are inconsistent or unsafe. Correct them, " +
+		"and verify the result with 'driftless config check --strict'.",
+	"no-restart": "Keep the server running, and correct its certificates or settings until " +
+		"'driftless config check' passes.",
+	"no-lease": "Reads remain linearizable, but contact a quorum. Use the same 'election-timeout' and 'heartbeat' " +
+		"on all servers, and run 'driftless check clock'.",
+	"expiring-certificate": "Rotate the certificate, for example with 'driftless certificates --renew', and copy it " +
+		"to the server, which reloads it. If the CA is expiring, [rotate the CA](../operate/security.md).",
+}
+
+// placeholders turns the attributes in a problem's text into words that read well in a sentence.
+var placeholders = strings.NewReplacer(
+	"{takes}", "*duration*", "{peer}", "*ID*", "{count}", "*N*", "{index}", "*N*", "{from}", "*server*",
+	"{file}", "*name*", "{problem}", "*description*", "{stored_bytes}", "*N*", "{quota_bytes}", "*M*",
+	"{", "*", "}", "*",
+)
+
+// quotedName matches a command or setting in a message, which the manual shows as code.
+var quotedName = regexp.MustCompile(`\B'([^']+)'\B`)
+
 func TestThePageOfProblemsHasEveryKind(t *testing.T) {
 	var table strings.Builder
 	for _, kind := range problems.Kinds {
@@ -184,8 +211,11 @@ func TestThePageOfProblemsHasEveryKind(t *testing.T) {
 		if kind.IsNotice {
 			level = "notice"
 		}
-		text := strings.NewReplacer("{", "*", "}", "*").Replace(kind.Text)
-		fmt.Fprintf(&table, "| `%s` | %s | %s | %s |\n", kind.Name, level, text, cmp.Or(kind.Remedy, "The text says it."))
+		remedy := quotedName.ReplaceAllString(cmp.Or(kind.Remedy, generalRemedies[kind.Name]), "`$1`")
+		if remedy == "" {
+			t.Errorf("got no remedy for %s, want one in its kind or in generalRemedies", kind.Name)
+		}
+		fmt.Fprintf(&table, "| `%s` | %s | %s | %s |\n", kind.Name, level, placeholders.Replace(kind.Text), remedy)
 	}
 	if page, err := os.ReadFile("../docs/reference/problems.md"); !strings.Contains(string(page), table.String()) {
 		t.Errorf("docs/reference/problems.md (%v) should have the rows\n%s", err, &table)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -22,10 +23,10 @@ func checkKind(own hosting.Kind, directory *datadir.Directory) error {
 	owner := storedKind(directory)
 	switch found := owner.InWords(); {
 	case owner == hosting.Custom && own != hosting.Custom:
-		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the program that wrote it, "+
+		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the application that wrote it, "+
 			"or save its data with 'driftless cluster recover' or package backup", directory, found, own.InWords())
 	case found != "" && owner != own:
-		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the program that wrote it", directory, found, own.InWords())
+		return fmt.Errorf("server: %s holds the data of %s, not of %s: open it with the application that wrote it", directory, found, own.InWords())
 	case found == "" && own == hosting.Custom:
 		return fmt.Errorf("server: %s holds a log, and no file %q says that it was written with Config.Machine: "+
 			"if it was, write %q into that file; otherwise choose another directory", directory, datadir.Owner, hosting.Custom)
@@ -59,8 +60,9 @@ func checkUnmarkedLog(
 		index += raft.Index(max(count, 1)) // 0: the data of this entry is lost
 	}
 	if own == 0 && foreign > 0 { // the store of 0.6.0 may have both: it ignored what was proposed through Service.Server
-		return false, fmt.Errorf("server: %s holds %d commands, and none is for %s: open it with the program that wrote it, or write %q into its file %q to drop them",
-			directory, foreign, hosting.Store.InWords(), hosting.Store, datadir.Owner)
+		return false, fmt.Errorf("server: %s holds %s, and none is for %s: open it with the application that wrote "+
+			"it, or write %q into its file %q to drop them",
+			directory, wording.Plural(foreign, "command"), hosting.Store.InWords(), hosting.Store, datadir.Owner)
 	}
 	return own > 0 && foreign == 0, nil
 }

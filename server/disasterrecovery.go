@@ -137,7 +137,8 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 		s.Warning = errors.New("its server was removed from the cluster, or replaced")
 	}
 	if to.ClusterVersion > protocol.NewestFeatureLevel {
-		return nil, fmt.Errorf("server: release %d is in force in %s, and this program supports up to %d: use a newer one",
+		return nil, fmt.Errorf("server: feature level %d is enabled in %s, and this program supports up "+
+			"to %d: use a newer one",
 			to.ClusterVersion, directory, protocol.NewestFeatureLevel)
 	}
 	return s, nil

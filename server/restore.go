@@ -143,7 +143,7 @@ func (r *replica) checkBackup(s *backupfile.Summary) error {
 	case own != wanted:
 		return fmt.Errorf("the backup is of %s, and this server runs %s", wanted.InWords(), own.InWords())
 	case s.MachineVersion > r.applier.NewestVersion():
-		return fmt.Errorf("the backup needs version %d of the state machine, and this program has version %d",
+		return fmt.Errorf("the backup needs version %d of the state machine, and this binary has version %d",
 			s.MachineVersion, r.applier.NewestVersion())
 	}
 	return nil

@@ -187,7 +187,8 @@ func (c *clusterMetadata) checkNewVoters(next *raft.Configuration) error {
 				ErrNotUpgraded, member.ID, c.state.MachineVersion)}
 		}
 		if h != nil && h.NewestClusterVersion < c.state.ClusterVersion {
-			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since its program supports releases up to %d, and release %d is in force: upgrade it",
+			return &Error{Err: fmt.Errorf("%w: server %d stays a learner, since its binary supports feature levels "+
+				"up to %d, and the cluster is at level %d: upgrade it",
 				ErrNotUpgraded, member.ID, h.NewestClusterVersion, c.state.ClusterVersion)}
 		}
 	}

@@ -3,6 +3,7 @@ package service
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/keyrestore"
@@ -50,8 +51,8 @@ func (c *Config) ReadForRecovery(before raft.Index) (*RecoveredData, error) {
 	}
 	if record != nil && s.LatestView.Revision() < record.Items &&
 		(s.Identity.Cluster == record.Cluster || s.Identity.Cluster == 0) {
-		s.Warning = fmt.Errorf("it has only %d of the %d keys of the backup that its cluster was created for",
-			s.LatestView.Revision(), record.Items)
+		s.Warning = fmt.Errorf("it has only %d of the %s of the backup that its cluster was created for",
+			s.LatestView.Revision(), wording.Plural(record.Items, "key"))
 	}
 	return s, nil
 }

@@ -52,7 +52,7 @@ func CutPower[M DurableMachine](t testing.TB, d Database[M]) {
 	t.Helper()
 	run := databaseRun[M]{Database: d, root: t.TempDir(), states: map[string]string{}}
 	if err := run.play(); err != nil {
-		t.Errorf("the machine breaks the rule machine-durability: %v", err)
+		t.Errorf("the state machine breaks the rule machine-durability: %v", err)
 	}
 }
 

@@ -31,7 +31,7 @@ const (
 // stops are repeated over the transactions. The gaps let a machine also run on for a while.
 var stops = []stop{cutAfterCommit, "", closeAfterward, "", cutBeforeCommit, "", ""}
 
-var errRestarted = errors.New("does Open or Restore fail to set something that the machine keeps in memory, " +
+var errRestarted = errors.New("does Open or Restore fail to set something that the state machine keeps in memory, " +
 	"such as the next row's number?")
 
 // A restartedServer applies the log of a [databaseRun] again, and is restarted on the way. The run's own machine never
@@ -119,7 +119,8 @@ func (s *restartedServer[M]) commit() error {
 	}
 	s.committed++
 	if got, want := s.run.Read(s.machine), s.run.states[t.record]; got != want {
-		return fmt.Errorf("after %s, the commands %.200q leave other data than in a machine that has kept running, %s: %w",
+		return fmt.Errorf("after %s, the commands %.200q leave other data than in a state machine that has "+
+			"kept running, %s: %w",
 			s.latest, t.commands, difference([]byte(got), []byte(want)), errRestarted)
 	}
 	return nil

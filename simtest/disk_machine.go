@@ -101,7 +101,7 @@ func (got *view) differenceFrom(want *view) string {
 	}
 	for i, answer := range got.answers {
 		if !bytes.Equal(answer, want.answers[i]) {
-			return fmt.Sprintf("the question %s is answered %s instead of %s",
+			return fmt.Sprintf("the query %s returns %s instead of %s",
 				quoteBytes(got.questions[i]), quoteBytes(answer), quoteBytes(want.answers[i]))
 		}
 	}

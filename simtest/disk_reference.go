@@ -35,7 +35,7 @@ const (
 
 func (v *subjectRun) beginOnDisk() {
 	v.disk = &diskRun{replicas: map[int]*diskReplica{}}
-	v.disk.reference = v.adopt("a machine that commits each command", v.shadow)
+	v.disk.reference = v.adopt("a state machine that commits each command", v.shadow)
 	if v.old != nil {
 		v.disk.old = v.adopt("the old version", v.old)
 	}
@@ -117,7 +117,7 @@ func (v *subjectRun) restoreBesideSnapshot(m *diskMachine, index raft.Index) {
 	if v.restoreAndCompare(m, index); v.failed || v.disk.commands != diskSnapshotInterval {
 		return
 	}
-	other := v.open("a machine that was restored while a snapshot was open")
+	other := v.open("a state machine that was restored while a snapshot was open")
 	defer other.close()
 	for first, s := range v.commandsBetween(0, index) {
 		other.apply(first, s.command)
@@ -159,7 +159,7 @@ const sharedAdvice = "has another effect if it shares its transaction with earli
 
 // replay returns the last response and the view of a new machine, which commits after all commands but some.
 func (v *subjectRun) replay(upTo raft.Index, shared map[raft.Index]bool, questions [][]byte) (response []byte, _ *view) {
-	m := v.open("another machine")
+	m := v.open("another state machine")
 	defer m.close()
 	for index, s := range v.commandsBetween(0, upTo) {
 		if response = m.apply(index, s.command); shared[index] {
@@ -174,7 +174,7 @@ func (v *subjectRun) replay(upTo raft.Index, shared map[raft.Index]bool, questio
 
 // feedGarbageOnDisk is [subjectRun.feedGarbage]. A damaged snapshot ends with an error, as it does in a server.
 func (v *subjectRun) feedGarbageOnDisk(index raft.Index, command []byte) {
-	m := v.open("a restored machine")
+	m := v.open("a restored state machine")
 	defer m.close()
 	if v.restoreBesideSnapshot(m, index); v.failed {
 		return

@@ -58,7 +58,7 @@ func (v *subjectRun) formatEvents() string {
 		fmt.Fprintf(&b, "  %10.3f ms  ", float64(h.at)/1e6)
 		switch h.kind {
 		case started:
-			fmt.Fprintf(&b, "server %d starts with a new machine\n", h.server)
+			fmt.Fprintf(&b, "server %d starts with a new state machine\n", h.server)
 		case loaded:
 			fmt.Fprintf(&b, "server %d loads a snapshot\n", h.server)
 		case applied:

@@ -60,7 +60,7 @@ func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen hos
 		damage := statemachine.Intact
 		v.catchPanic(where+": LoadFrom", func() { damage = statemachine.LoadState(m, &stream) })
 		if !v.failed && damage != statemachine.Intact {
-			v.fail(snapshotRule, fmt.Sprintf("%s: the machine refuses what its frozen state wrote: %v", where, damage))
+			v.fail(snapshotRule, fmt.Sprintf("%s: the state machine refuses what its frozen state wrote: %v", where, damage))
 		}
 	}
 }

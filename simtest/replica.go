@@ -57,7 +57,8 @@ func (r *replica) Query(question []byte) []byte {
 	v.asked = v.receiver(v.asked)
 	v.loadInto(where, v.asked, before)
 	if reloaded := v.query(where, v.asked, question); !v.failed && !bytes.Equal(answer, reloaded) {
-		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: the question %s is answered %s, and %s after Save and Load: does Save leave something out, or Load, or does Load keep earlier state?",
+		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: the query %s returns %s, and %s after Save and Load: does "+
+			"Save leave something out, or Load, or does Load keep earlier state?",
 			where, quoteBytes(question), quoteBytes(answer), quoteBytes(reloaded)))
 	}
 	return answer
@@ -139,7 +140,7 @@ func (v *subjectRun) noteResponse(server int, isFirst bool, command, response []
 // askAgain checks that a question has one answer.
 func (v *subjectRun) askAgain(where string, m statemachine.Machine, question, answer []byte) {
 	if again := v.query(where, m, question); !v.failed && !bytes.Equal(answer, again) {
-		v.fail(queryRule, fmt.Sprintf("%s: the same question was answered %s and then %s", where, quoteBytes(answer), quoteBytes(again)))
+		v.fail(queryRule, fmt.Sprintf("%s: the same query returned %s and then %s", where, quoteBytes(answer), quoteBytes(again)))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/sim"
 )
 
@@ -44,7 +45,8 @@ func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 	shown := s.try(seed)
 	f := &RuleError{Seed: seed}
 	if shown.Failure == nil {
-		f.Rule, f.What = repetitionRule, "the seed broke a rule, and none when it was run again: does anything depend on a clock, on randomness or the order of a map?"
+		f.Rule, f.What = repetitionRule, "the seed violated an invariant, but none when it was run again: does "+
+			"anything depend on a clock, on randomness or the order of a map?"
 		return f
 	}
 	rule := shown.Failure.Rule
@@ -117,7 +119,7 @@ func describeCluster(o *sim.Options) string {
 	if o.Clients > 1 {
 		clients = fmt.Sprintf("%d clients", o.Clients)
 	}
-	text := fmt.Sprintf("%d servers, %s and no faults", o.Nodes+o.Spares, clients)
+	text := fmt.Sprintf("%s, %s and no faults", wording.Plural(o.Nodes+o.Spares, "server"), clients)
 	if len(left) > 0 {
 		text += " but " + strings.Join(left, ", ")
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/internal/seedrange"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/sim"
 )
 
@@ -85,7 +86,7 @@ type summary struct {
 // String formats the counts.
 func (s *summary) String() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%d commands applied, %d answers", s.commands, s.answers)
+	fmt.Fprintf(&text, "%s applied, %s", wording.Plural(s.commands, "command"), wording.Plural(s.answers, "answer"))
 	for i, count := range s.coverage {
 		switch name := sim.CoverageNames[i]; name {
 		case "elections", "crashes", "snapshots loaded":
@@ -130,7 +131,8 @@ func sweep(s Subject, first, last uint64) summary {
 	case sum.commands == 0:
 		sum.failure = &RuleError{Seed: first, Rule: vacuityRule, What: "no command was ever applied, so that nothing was tested"}
 	case !sum.comparesStates: // The log of a test that passes is not shown, and Check has none.
-		fmt.Fprintln(os.Stderr, "simtest: warning: databases are compared by their answers, and Next has asked no question")
+		fmt.Fprintln(os.Stderr, "simtest: warning: databases are compared by their query results, and Next "+
+			"has returned no query")
 	case sum.versionsMayDiffer:
 		fmt.Fprintln(os.Stderr, "simtest: warning: the two versions answer alike, but save different data: let Next ask about all of it")
 	}

@@ -59,16 +59,16 @@ const advice = "does Apply use a clock, randomness, the order of a map or bytes 
 
 // applyToShadow applies a new command to the shadow machine and compares the results.
 func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
-	rule, who, question := replicaRule, "by another machine with the same log", advice
+	rule, who, question := replicaRule, "by another state machine with the same log", advice
 	if v.loaded != 0 {
 		rule, question = snapshotRule, "does Save leave something out, or Load?"
-		who = fmt.Sprintf("by a machine that was saved and loaded after command %d", v.loaded)
+		who = fmt.Sprintf("by a state machine that was saved and loaded after command %d", v.loaded)
 	}
 	endSnapshot := func() {}
 	if v.takesSnapshotAt(index) && !v.comparesJSON { // Save has tried the Freeze of a typed machine.
 		endSnapshot = v.freeze(fmt.Sprintf("before command %d", index), v.shadow)
 	}
-	response, state := v.apply("another machine", v.shadow, index, command)
+	response, state := v.apply("another state machine", v.shadow, index, command)
 	if !v.failed && !bytes.Equal(response, s.response) {
 		v.failNamingFields(rule, fmt.Sprintf("command %d was answered %s by server %d, and %s %s: %s", index, quoteBytes(s.response), s.server, quoteBytes(response), who, question))
 	}

@@ -98,7 +98,7 @@ func (v *subjectRun) Begin(host *sim.WorkloadRun) {
 		v.catchPanic("Old", func() { v.old = v.subject.Old() })
 	}
 	if v.shadow == nil {
-		v.fail(panicRule, "New made no machine")
+		v.fail(panicRule, "New made no state machine")
 		return
 	}
 	hosted := hosting.Describe(v.shadow)

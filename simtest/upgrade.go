@@ -138,7 +138,7 @@ func (v *subjectRun) endUpgradeOnDisk() {
 
 // savesOnlyItsData reports whether the snapshot after a command stays the same through restores and commits.
 func (v *subjectRun) savesOnlyItsData(index raft.Index) bool {
-	m, want := v.open("a restored machine"), v.applied[index].state
+	m, want := v.open("a restored state machine"), v.applied[index].state
 	defer m.close()
 	for range repeatedSaves {
 		if m.restore(index, bytes.NewReader(want)) != nil || !bytes.Equal(m.snapshot(func() {}), want) {

@@ -19,7 +19,7 @@ func TestInvalidBackupSettingsAreRefusedWithAReason(t *testing.T) {
 		"--backup-every 1h":                         "require backup-to",
 		"--backup-keep 24":                          "require backup-to",
 		"--backup-keep-for 168h":                    "require backup-to",
-		"--backup-to gs://backups":                  "folder or s3://",
+		"--backup-to gs://backups":                  "directory or s3://",
 		"--backup-to s3://":                         "bucket's name",
 		"--backup-to data/backups":                  "in the data directory",
 		"--backup-to backups --backup-every 0s":     "whole seconds",

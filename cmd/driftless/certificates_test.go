@@ -66,7 +66,7 @@ func TestNewAuthoritiesAreAnnounced(t *testing.T) {
 	t.Parallel()
 	line := "certificates --client other --dir " + t.TempDir()
 	for _, want := range []bool{true, false} {
-		if _, _, said := command(t, line); strings.Contains(said, "created new authorities") != want {
+		if _, _, said := command(t, line); strings.Contains(said, "created new CAs") != want {
 			t.Errorf("got %q, want an announcement: %v", said, want)
 		}
 	}

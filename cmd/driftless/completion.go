@@ -21,8 +21,8 @@ type completionCommand struct {
 
 // Help returns the long description for `driftless completion --help`.
 func (completionCommand) Help() string {
-	return `It completes commands, flags and contexts. It asks the cluster for keys and member IDs, and leaves
-out keys that would need quotes. Load it when the shell starts:
+	return `The script completes commands, flags and contexts. It also queries the cluster for keys and member IDs,
+but skips keys that would need quoting. Load the script when your shell starts:
 
   bash:  source <(driftless completion bash)                   in ~/.bashrc
   zsh:   source <(driftless completion zsh)                    in ~/.zshrc, after compinit

@@ -9,12 +9,56 @@ var hints = []struct{ pattern, text string }{
 		"'driftless cluster backup FILE' writes a backup, and 'driftless cluster restore FILE' restores one.",
 	},
 	{`^driftless( cluster)?: unexpected argument (member|endpoint)(,|$)`, "'driftless cluster status' shows the members and their health; 'driftless help cluster' lists how to change them."},
-	{`^driftless( cluster)?: unexpected argument move-leader(,|$)`, "'driftless cluster transfer' moves the leadership."},
+	{`^driftless( cluster)?: unexpected argument move-leader(,|$)`, "'driftless cluster transfer' transfers leadership."},
 	{
 		`^driftless( (kv|cluster|context|bench).*)?: unknown flag --(endpoints|cacert|cert)(,|$)`,
 		"'driftless context add NAME HOST:PORT --ca FILE --certificate FILE' saves addresses and certificates for all commands.",
 	},
 	{`^driftless kv (get|list): unknown flag --prefix(,|$)`, "'driftless kv list PREFIX' prints the keys that have a prefix."},
+	{
+		`^driftless kv put: unknown flag --(lease|ignore-lease)(,|$)`,
+		"Keys have their own TTL instead of a lease: use --ttl, as in 'driftless kv put KEY VALUE --ttl 10s'.",
+	},
+	{
+		`^driftless( kv)?: unexpected argument lease(,|$)`,
+		"Keys have their own TTL: 'driftless kv put KEY VALUE --ttl 10s' sets it, and 'driftless kv renew KEY' restarts it.",
+	},
+	{
+		`^driftless kv watch: unknown flag --prefix(,|$)`,
+		"The argument is always a prefix: use 'driftless kv watch PREFIX'.",
+	},
+	{
+		`^driftless kv watch: unknown flag --rev(,|$)`,
+		"--after REVISION resumes a watch. It excludes that revision, so pass one less than for --rev.",
+	},
+	{
+		`^driftless kv (get|list): unknown flag --rev(,|$)`,
+		"Reads return only current values. 'driftless kv watch PREFIX --after REVISION' replays recent changes.",
+	},
+	{
+		`^driftless kv (get|list): unknown flag --keys-only(,|$)`,
+		"'driftless kv list PREFIX --keys' prints keys without their values.",
+	},
+	{
+		`^driftless kv get: unknown flag --print-value-only(,|$)`,
+		"'driftless kv get KEY' already prints only the value.",
+	},
+	{
+		`^driftless kv (get|list): unknown flag --consistency(,|$)`,
+		"Reads are linearizable by default. --stale 0 allows a stale read from any server.",
+	},
+	{
+		`^driftless: unexpected argument elect(,|$)`,
+		"For leader election, run each candidate with 'driftless lock NAME -- COMMAND'.",
+	},
+	{
+		`^driftless( cluster)?: unexpected argument (compact|compaction|defrag)(,|$)`,
+		"Log compaction is automatic, and there is nothing to defragment. 'driftless cluster snapshot' compacts now.",
+	},
+	{
+		`^driftless: unexpected argument (auth|user|role)(,|$)`,
+		"Clients authenticate with certificates, and 'driftless serve --access FILE' sets their access rules (ACLs).",
+	},
 	{`: unknown flag (-w|--write-out)(,|$)`, "--json after the command prints JSON."},
 	{`: unknown flag --data-dir(,|$)`, "'driftless serve --directory DIR' sets the data directory."},
 }

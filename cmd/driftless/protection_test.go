@@ -56,9 +56,9 @@ func TestTheStatusShowsAWrongRenewalWithoutARestart(t *testing.T) {
 	}
 	foreign := clitest.NewCertificates(t)
 	install("peer.pem", foreign)
-	u.awaitStatusText("is not signed by an authority")
+	u.awaitStatusText("is not signed by a CA")
 	install("peer-ca.pem", foreign)
-	u.awaitStatusText("no longer has the authority of server 1")
+	u.awaitStatusText("no longer has the CA of server 1")
 	clitest.WriteText(t, filepath.Join(serverFiles(second), "peer.pem"), "")
 	u.awaitStatusText("can't start again")
 	install("peer.pem", directory)

@@ -71,7 +71,7 @@ func TestJSONIsAllThatIsPrintedAlsoWithAllDetails(t *testing.T) {
 func TestTheSummaryOfASweepIsShortAndRepeatable(t *testing.T) {
 	_, first, _ := command(t, "sim --seeds 1-3")
 	_, second, _ := command(t, "sim --seeds 1-3")
-	if first != second || !strings.HasPrefix(first, "3 seeds: all rules held") || strings.Count(first, "\n") > 7 {
+	if first != second || !strings.HasPrefix(first, "3 seeds: all invariants held") || strings.Count(first, "\n") > 7 {
 		t.Errorf("got\n%s\nand\n%s\nwant the same few lines twice", first, second)
 	}
 }

@@ -67,14 +67,14 @@ func TestAnOperatorUpgradesServerByServerGoesBackAndMakesAnUpgradeFinal(t *testi
 	}
 
 	run(next, 1)
-	says(before.Release, "newer programs on these servers: 2, 3.")
+	says(before.Release, "newer binary on these servers: 2, 3.")
 	if code, _, said := u.run("cluster finalize-upgrade"); code != cli.ExitRefused || !strings.Contains(said, "upgrade server 2 first") {
 		t.Errorf("exit code %d, %s", code, said)
 	}
 	run("", 1)
 	says(before.Release, "")
 	run(next, 1, 2, 3)
-	says(before.Release+1, "'driftless cluster finalize-upgrade' puts it in force")
+	says(before.Release+1, "'driftless cluster finalize-upgrade' enables it")
 
 	follower := u.status().Leader%3 + 1
 	u.mustRun("context add follower " + address(places[follower-1]))

@@ -11,16 +11,16 @@ import (
 )
 
 type versionCommand struct {
-	JSON bool `help:"Print one JSON object instead of lines."`
+	JSON bool `help:"Print one JSON object instead of text."`
 }
 
 // A versionReport is the output of `version`.
 type versionReport struct {
-	Version string `json:"version"`          // of this program
+	Version string `json:"version"`          // the version of this binary
 	Core    string `json:"core"`             // the fingerprint of the Raft core
 	Go      string `json:"go"`               // the version it was built with
 	System  string `json:"system"`           // operating system and architecture
-	Commit  string `json:"commit,omitempty"` // that it was built from, if known
+	Commit  string `json:"commit,omitempty"` // the commit that the binary was built from, if known
 }
 
 // Run prints the version.

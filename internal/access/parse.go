@@ -98,11 +98,11 @@ func ruleOf(words []string) (rule, error) {
 	case one.name == "" || strings.HasSuffix(one.name, ":"):
 		return one, errors.New("the first word must be the name in a certificate, without a colon, " + example)
 	case !one.right.HasPrefix() && len(words) > 2:
-		return one, fmt.Errorf("%v is for a program's own machine, and takes no prefix", one.right)
+		return one, fmt.Errorf("%v is for a custom state machine, and takes no prefix", one.right)
 	case one.right.HasPrefix() && len(words) == 2:
 		return one, fmt.Errorf(`%v needs a prefix, or "" for all keys`, one.right)
 	case len(words) == wordsMax:
-		return one, errors.New("a rule has one prefix: write a line for each, and quote one that has spaces")
+		return one, errors.New("an access rule has one prefix: write a line for each, and quote one that has spaces")
 	case len(one.prefix) > kv.KeyBytesMax:
 		return one, fmt.Errorf("the prefix is longer than the %d bytes of the longest key", kv.KeyBytesMax)
 	}

@@ -104,8 +104,8 @@ type DamageError struct {
 
 func (e *DamageError) Error() string {
 	if e.damage == statemachine.UnknownVersion {
-		return fmt.Sprintf("has backup format version %d, which this program does not support: "+
-			"restore it with the program that wrote it, or a newer one", e.version)
+		return fmt.Sprintf("has backup format version %d, which this binary does not support: restore it with the "+
+			"binary that wrote it, or a newer one", e.version)
 	}
 	return fmt.Sprintf("is not a backup: %v", e.damage)
 }

@@ -32,7 +32,7 @@ type Context struct {
 	CA          string   `json:"ca,omitempty"`          // CA certificate that the servers' certificates are checked against; without it, connections are plaintext
 	Certificate string   `json:"certificate,omitempty"` // certificate file to present to the servers
 	Key         string   `json:"key,omitempty"`         // private key of the certificate, if it is in a file of its own
-	Directory   string   `json:"directory,omitempty"`   // of a cluster on this machine, which 'driftless up' runs
+	Directory   string   `json:"directory,omitempty"`   // the directory of a local cluster started by 'driftless up'
 }
 
 // Names matches the valid names of contexts.
@@ -127,7 +127,7 @@ func Load(name string) (*Context, error) {
 		c.Cluster, err = strconv.ParseUint(strings.TrimSpace(number), 16, 64)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s must hold the cluster's number: %w", ClusterNumberPath(path), err)
+		return nil, fmt.Errorf("%s must hold the cluster ID: %w", ClusterNumberPath(path), err)
 	}
 	return c, nil
 }

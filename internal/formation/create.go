@@ -53,7 +53,7 @@ func checkFit(seen Observations) error {
 	for i, one := range answering {
 		for _, other := range answering[:i] {
 			if one.Status.GetProgram() != other.Status.GetProgram() {
-				return fmt.Errorf("of %d and %d, one runs the key-value store and the other a program's own state machine",
+				return fmt.Errorf("of %d and %d, one runs the key-value store and the other a custom state machine",
 					other.ID, one.ID)
 			}
 			if address := one.Status.GetAddress(); address != "" && address == other.Status.GetAddress() {
@@ -115,7 +115,7 @@ func obstacleOfDialers(seen Observations) (obstacle Step) {
 			if len(dialer.GetMembers()) > 0 && !hasQuorumWithout(dialer, seen) {
 				continue
 			}
-			advice := fmt.Sprintf("if that cluster is lost for good, stop its server at %s first", address)
+			advice := fmt.Sprintf("if that cluster is permanently lost, stop its server at %s first", address)
 			for _, m := range dialer.GetMembers() {
 				if m.GetAddress() == one.Status.GetAddress() {
 					return refuse("%s; %s", Claim{Cluster: dialer.GetCluster(), ID: m.GetId()}.advice(one.Address), advice)

@@ -133,7 +133,7 @@ func TestAClusterIsCreatedOnlyOnServersThatNoOtherUses(t *testing.T) {
 		{name: "one is silent", servers: "empty, silent", want: "refuse: .*server 2 does not answer.*"},
 		{name: "one has a cluster", servers: "silent, member", want: "refuse: .*c2 belongs to cluster.*"},
 		{name: "one is named twice", servers: "empty, empty at=p1", want: "refuse: .*the same server.*"},
-		{name: "two kinds of machine", servers: "empty, custom", want: "refuse: .*own state machine"},
+		{name: "two kinds of machine", servers: "empty, custom", want: "refuse: .*custom state machine"},
 		{name: "the previous cluster lists one", servers: "empty", change: claim, want: "refuse: .*replace 4=c1'"},
 		{name: "one has just started", servers: "empty, starting", want: "wait: .*c2 has just started.*"},
 		{name: "the caller was frozen", servers: "starting", change: after(1, time.Hour), want: "wait: .*"},

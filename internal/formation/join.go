@@ -47,8 +47,8 @@ func (a Admit) next(seen Observations) Step {
 	case holder == nil:
 	case !holder.isSilent() && holder.Address == a.Address: // This continues an earlier attempt.
 	case !a.Replace:
-		return refuse("there is a server %d already: choose another ID or, "+
-			"if that server is lost for good or has lost its disk, replace it", a.ID)
+		return refuse("there is a server %d already: choose another ID or, if that server is permanently lost or has "+
+			"lost its disk, replace it", a.ID)
 	case !holder.isSilent():
 		return refuse("server %d is alive at %s: stop it before it is replaced", a.ID, holder.Address)
 	}

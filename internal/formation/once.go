@@ -95,8 +95,9 @@ func (p *Plan) signOfUnseenElection(seen Observations) Step {
 	}
 	// If exactly the last ones have lost their disks, only a member that they have added can show it.
 	if dialer := otherDialer(seen); mostAreEmpty && dialer != "" {
-		return refuse("nothing was done: most of these servers are empty, and the server at %s takes one for a member, "+
-			"so they may have lost their disks: see 'driftless cluster replace'; if its cluster is lost for good, stop it first",
+		return refuse("nothing was done: most of these servers are empty, and the server at %s takes one for a "+
+			"member, so they may have lost their disks: see 'driftless cluster replace'; if its cluster is "+
+			"permanently lost, stop it first",
 			dialer)
 	}
 	return Step{}

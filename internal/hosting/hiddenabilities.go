@@ -82,8 +82,8 @@ func (p *Program) hidden() (misses []NearMiss) {
 			}
 			misses = append(misses, NearMiss{
 				LosesWrites: w.isEmbedded && a.losesWrites != nil && a.losesWrites(p, w.inner),
-				Text: fmt.Sprintf("%T hides that %T %s: name its abilities in a statemachine.Declared, and keep your "+
-					"wrapper within that, statemachine.Adapt and session.Machine", w.wrapper, w.inner.own, a.phrase),
+				Text: fmt.Sprintf("%T hides that %T %s: list its optional interfaces in a statemachine.Declared, and "+
+					"keep your wrapper within that, statemachine.Adapt and session.Machine", w.wrapper, w.inner.own, a.phrase),
 			})
 		}
 	}

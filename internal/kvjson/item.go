@@ -12,17 +12,17 @@ import (
 type Item struct {
 	Key      string  `json:"key"`               // the key
 	Value    *string `json:"value,omitempty"`   // the value, if it is UTF-8
-	Base64   []byte  `json:"base64,omitempty"`  // the value, if it is not
-	Revision uint64  `json:"revision"`          // of its last change
-	Deleted  bool    `json:"deleted,omitempty"` // only in a watch: it was removed
-	TTL      string  `json:"ttl,omitempty"`     // the whole time to live of a key that expires
+	Base64   []byte  `json:"base64,omitempty"`  // the value in base64, if it is not UTF-8
+	Revision uint64  `json:"revision"`          // the revision of the key's last change
+	Deleted  bool    `json:"deleted,omitempty"` // only in a watch: true if the key was deleted
+	TTL      string  `json:"ttl,omitempty"`     // the key's full TTL
 	More     bool    `json:"more,omitempty"`    // only in a watch: its transaction has another change
 }
 
 // A Reading is the answer to a read of one key.
 type Reading struct {
 	Item
-	Remaining string `json:"remaining,omitempty"` // about how long it has until it expires, if the server says so
+	Remaining string `json:"remaining,omitempty"` // the approximate time until the key expires, if the server reports it
 	// only over HTTP, in a stale read without a leader: the entries of the log that are not applied
 	Unapplied uint64 `json:"unapplied,omitempty"`
 }

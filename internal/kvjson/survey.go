@@ -7,6 +7,7 @@ import (
 	"unique"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // A Survey says what only the whole of an export shows.
@@ -46,7 +47,8 @@ func (e Export) Check(from io.Reader) (*Survey, error) {
 	}
 	s.warnIf(r.entries == 0, "the input has no keys: check that the command that wrote it has succeeded")
 	s.warnIf(r.entries > s.Keys, "keys with a lease are left out: %d of %d", r.entries-s.Keys, r.entries)
-	s.warnIf(r.counted > r.entries, "the input has only %d of the %d keys that etcd has counted", r.entries, r.counted)
+	s.warnIf(r.counted > r.entries, "the input has only %d of the %s that etcd has counted", r.entries,
+		wording.Plural(r.counted, "key"))
 	s.warnIf(s.KeysOnly, "the input has no values, as after 'etcdctl get --keys-only'")
 	s.warnIf(r.unknown != nil, "a field of etcd's keys is ignored: %v", r.unknown)
 	s.warnIf(merged, "the input has several of Consul's namespaces or partitions, which become one here")

@@ -87,20 +87,21 @@ func impairment(name, text, remedy string) Kind {
 // What is slow or stuck.
 var (
 	_ = add(impairment(protocol.HungDisk, "an operation of its disk has not ended for {takes}",
-		"Look at the volume and the kernel's log. Restart no other server meanwhile."))
+		"Check the volume and the kernel log. Restart no other server meanwhile."))
 	_ = add(impairment(protocol.FullDisk, "its disk is full",
 		"Free space or enlarge the volume, but delete nothing in the data directory. The server then continues. "+
 			"If the volume has space, it may lack inodes."))
 	_ = add(impairment(protocol.SlowDisk, "a sync of its disk takes {takes}",
-		"Look for throttling, and for other programs that use it."))
+		"Check for I/O throttling, and for other processes that use the disk."))
 	_ = add(impairment(protocol.SlowLink, "a round trip to server {peer} takes {takes}",
 		"If the servers are that far apart, raise 'election-timeout' to four round trips."))
-	_ = add(impairment(protocol.NarrowLink, "its link to server {peer} carries all that it can",
-		"That is normal while a server catches up. Otherwise write less, or give it more bandwidth."))
+	_ = add(impairment(protocol.NarrowLink, "its link to server {peer} is saturated",
+		"This is normal while a server catches up. Otherwise reduce the write rate, or add bandwidth."))
 	_ = add(impairment(protocol.SlowMachine, "its state machine was busy for {takes} at a stretch",
-		"Commands and reads wait for it. That is normal while it catches up. Otherwise profile the program."))
+		"Commands and reads wait for the state machine. This is normal while a server catches up. Otherwise "+
+			"profile the application."))
 	_ = add(impairment(protocol.Overload, "it is overloaded, and refuses some writes",
-		"Clients send more than the cluster can take: write less, or mend what is slow."))
+		"Clients send more than the cluster can handle: reduce the write rate, or fix whatever is slow."))
 )
 
 // The duties that keep failing, whatever the cause.
@@ -113,17 +114,17 @@ var (
 	FailingForwarding = add(Kind{
 		Name: "failing-forwarding", Text: "it can't forward requests to the leader at {address}: {error}",
 		Remedy: "Check that the servers can reach each other's client ports, and that their certificates and the " +
-			"setting 'advertise' fit that address.",
+			"setting 'advertise' match that address.",
 		Event: "requests can't be forwarded", Attributes: []string{"address", "error"},
 	})
 	StalledReplication = add(Kind{
 		Name: "stalled-replication", Text: "server {peer} answers its heartbeats, but stores no entries", HasField: true,
-		Remedy: "Check that server's disk, and that the link to it also carries long packets.",
+		Remedy: "Check that server's disk, and that the link to it carries large packets (MTU).",
 		Event:  "replication to a peer has stalled", Attributes: []string{"peer"},
 	})
 	OverdueSnapshot = add(Kind{
 		Name: "overdue-snapshot", Text: "its snapshot has made no progress for five minutes",
-		Remedy: "Look at the volume, and at the state machine's function that writes snapshots, or the log fills up.",
+		Remedy: "Check the volume and the state machine's snapshot code. Without snapshots, the log fills up.",
 		Event:  "a snapshot makes no progress",
 	})
 )
@@ -132,22 +133,22 @@ var (
 var (
 	UnstableLeader = add(Kind{
 		Name: "unstable-leader", Text: "it has lost its leader {count} times in a short while",
-		Remedy: "Run 'driftless explain --cluster'. Check that the links also carry long packets.",
+		Remedy: "Run 'driftless explain --cluster'. Check that the links carry large packets (MTU).",
 		Event:  "the leader is lost again and again", Attributes: []string{"count"}, Lingers: ImpairmentMemory,
 
 		HasFigures: true,
 	})
 	EarlierLease = add(Kind{
-		Name: "earlier-lease", Text: "it helps to elect no leader for another {takes}, because a lease may still count on " +
-			"its earlier, longer election timeout",
-		Remedy: "Wait. Another restart would begin the wait anew.",
+		Name: "earlier-lease", Text: "it can't take part in elections for another {takes}, because a read lease may " +
+			"still rely on its earlier, longer election timeout",
+		Remedy: "Wait. Restarting the server would start the wait over.",
 		Event:  "this server waits for the end of an earlier lease", Attributes: []string{"takes"},
 
 		HasFigures: true,
 	})
 	Starved = add(Kind{
 		Name: "starved", Text: "its process was paused {count} times in a short while",
-		Remedy: "Look for a limit on its processor time, for swapping, and for other programs on its machine.",
+		Remedy: "Check for CPU limits, swapping, and other busy processes on its machine.",
 		Event:  "this process is paused again and again", Attributes: []string{"count"}, Lingers: ImpairmentMemory,
 
 		HasFigures: true,
@@ -175,29 +176,30 @@ var (
 	})
 	FullLog = add(Kind{
 		Name: "full-log", Text: "its log is full, and no space becomes free", FollowsFullDisk: true,
-		Remedy: "Free space, and look at the volume.",
+		Remedy: "Free space, and check the volume.",
 		Event:  "nothing can be written here: the log is full, and no space becomes free",
 	})
 	NoSpaceForSnapshot = add(Kind{
 		Name: "no-space-for-snapshot", Text: "it has no space for a snapshot: {error}", FollowsFullDisk: true,
-		Remedy: "Free space or enlarge the volume, or the log fills up.",
+		Remedy: "Free space or enlarge the volume. Without snapshots, the log fills up.",
 		Event:  "there is no space for a snapshot", Attributes: anError,
 
 		HasFigures: true,
 	})
 	DamagedEntry = add(Kind{
 		Name: "damaged-entry", Text: "entry {index} of its log can't be read",
-		Remedy: "A peer repairs it. If this lasts, start the other servers, and look at the volume.",
-		Event:  "an entry can't be read", Attributes: []string{"index"},
+		Remedy: "The server repairs the entry from a peer. If the problem persists, start the other servers, " +
+			"and check the volume.",
+		Event: "an entry can't be read", Attributes: []string{"index"},
 	})
 	UnwrittenHistory = add(Kind{
 		Name: "unwritten-history", Text: "it can't write {file}: {error}", FollowsFullDisk: true,
-		Remedy: "Free space, and look at the volume. Until then, an older copy of its directory may go unnoticed.",
+		Remedy: "Free space, and check the volume. Until then, an older copy of its directory may go unnoticed.",
 		Event:  "the history of this directory can't be written", Attributes: fileError, remedyIfDenied: fixPermissions,
 	})
 	NoRecording = add(Kind{
 		Name: "no-recording", Text: "its flight recorder can't write: {error}", IsNotice: true, FollowsFullDisk: true,
-		Remedy: "Free space, and look at the volume.",
+		Remedy: "Free space, and check the volume.",
 		Event:  "nothing is recorded for now", Attributes: anError, remedyIfDenied: fixPermissions,
 	})
 	SharedFileSystem = add(Kind{
@@ -215,14 +217,16 @@ var (
 		Event:  "the data of a peer differs", LogLevel: slog.LevelError, Attributes: []string{"peer", "index", "equal"},
 	})
 	WithheldData = add(Kind{
-		Name: "withheld-data", Text: "it leads, but gives no peer its data, which has differed from a majority's",
+		Name: "withheld-data", Text: "it is the leader, but withholds its data from peers because the data " +
+			"differed from the majority's",
 		Remedy: "Start the other servers.",
 		Event:  "this leader withholds its data", Attributes: fromError, Lingers: signInterval,
 	})
 	DoubtfulFirstState = add(Kind{
 		Name: "doubtful-first-state", Text: "it may have begun with other data than server {peer}", IsNotice: true,
-		Remedy: "Compare their data. If it has loaded a snapshot, its own is in first-state.backup.",
-		Event:  "this server's state machine may begin with other data than a peer's", Attributes: []string{"peer"},
+		Remedy: "Compare the two servers' data. If this server has loaded a snapshot, its own initial state is " +
+			"in first-state.backup.",
+		Event: "this server's state machine may begin with other data than a peer's", Attributes: []string{"peer"},
 	})
 	AwaitedFirstState = add(Kind{
 		Name: "awaited-first-state", Text: "it waits for the cluster's initial state, which is that of server {peer}",
@@ -232,12 +236,13 @@ var (
 	})
 	UnsavedState = add(Kind{
 		Name: "unsaved-state", Text: "its state machine has not saved a snapshot: {reason}",
-		Remedy: "Mend the program or its disk, or the log fills up. The next snapshot that succeeds ends this warning.",
-		Event:  "the state machine has not saved as many bytes as it said", LogLevel: slog.LevelError,
+		Remedy: "Fix the application or its disk before the log fills up. The next successful snapshot " +
+			"clears this warning.",
+		Event: "the state machine has not saved as many bytes as it said", LogLevel: slog.LevelError,
 		Attributes: []string{"index", "reason"},
 	})
 	Panic = add(Kind{
-		Name: "panic", Text: "{error}", Remedy: "Mend the program. The server's log has the stack.",
+		Name: "panic", Text: "{error}", Remedy: "Fix the application. The stack trace is in the server's log.",
 		Event: "the program has panicked, and the server continues", LogLevel: slog.LevelError,
 		Attributes: []string{"error", "stack"}, Lingers: 10 * time.Minute, IsNotice: true,
 	})
@@ -250,22 +255,23 @@ var (
 	})
 	FailedBackup = add(Kind{
 		Name: "failed-backup", Text: "its last backup has failed: {error}", HasField: true,
-		Remedy: "Check the destination, and the server's right to write there.",
+		Remedy: "Check the destination, and the server's permission to write there.",
 		Event:  "a backup has failed", LogLevel: slog.LevelError, Attributes: []string{"error", "retry"},
 	})
 	OverdueBackup = add(Kind{
 		Name: "overdue-backup", Text: "its scheduled backup to {destination} is overdue: {reason}",
-		Remedy: "Check that the destination responds, because a share may hang. The next good backup ends this warning.",
-		Event:  "a backup is overdue", LogLevel: slog.LevelError, Attributes: []string{"destination", "reason"},
+		Remedy: "Check that the destination responds, because a network share may hang. The next good backup " +
+			"clears this warning.",
+		Event: "a backup is overdue", LogLevel: slog.LevelError, Attributes: []string{"destination", "reason"},
 	})
 	VanishedBackups = add(Kind{
 		Name: "vanished-backups", Text: "all earlier backups have vanished from {destination}",
-		Remedy: "Check that it is mounted. Otherwise new backups stay on this machine.",
+		Remedy: "Check that the destination is mounted. Otherwise new backups stay on this machine.",
 		Event:  "the earlier backups are gone", Attributes: []string{"destination"},
 	})
 	NewBackupFolder = add(Kind{
-		Name: "new-backup-folder", Text: "the folder for its backups, {destination}, did not exist", IsNotice: true,
-		Remedy: "If it belongs to a share, check that this is mounted.",
+		Name: "new-backup-folder", Text: "the directory for its backups, {destination}, did not exist", IsNotice: true,
+		Remedy: "If the directory belongs on a network share, check that the share is mounted.",
 		Event:  "the folder for backups is created", Attributes: []string{"destination"}, Lingers: 24 * time.Hour,
 	})
 	Reported = add(Kind{
@@ -282,7 +288,7 @@ var (
 		Event:  noLink, Attributes: []string{"peer", "address", "reason"}, ShownAfter: 2 * time.Second,
 	})
 	NoLinkToFormerMember = add(Kind{
-		Name: "no-link-to-former-member", Text: "it can't answer server {peer}, which is no member: {reason}",
+		Name: "no-link-to-former-member", Text: "it can't answer server {peer}, which is not a member: {reason}",
 		Remedy: "Stop that server, unless it is joining.", IsNotice: true,
 		Event: noLink, Attributes: NoLink.Attributes, ShownAfter: 2 * time.Hour, Lingers: time.Hour,
 	})
@@ -296,7 +302,7 @@ var (
 		Event:  "no client can be served", Attributes: fromError, Lingers: signInterval,
 	})
 	NoAdminPort = add(Kind{
-		Name: "no-admin-port", Text: "its admin port has failed: {error}", Remedy: "Restart it.",
+		Name: "no-admin-port", Text: "its admin port has failed: {error}", Remedy: "Restart the server.",
 		Event: "metrics and health are no longer shown", Attributes: anError,
 	})
 	Removed = add(Kind{
@@ -306,7 +312,8 @@ var (
 			"stop it, and empty its directory before it joins again",
 	})
 	NoJoin = add(Kind{
-		Name: "no-join", Text: "it can't join: {error}", Remedy: "Mend that. Restart it if it then does not join.",
+		Name: "no-join", Text: "it can't join: {error}", Remedy: "Fix the reported error. If the server still does " +
+			"not join, restart it.",
 		Event: "this server can't join", LogLevel: slog.LevelError, Attributes: anError,
 	})
 )
@@ -330,22 +337,24 @@ var (
 	})
 	InvalidCertificate = add(Kind{
 		Name: "invalid-certificate", Text: "{problem}",
-		Remedy: "Restart no server until that is mended: open connections may be all that still works.",
-		Event:  "a certificate is not valid", LogLevel: slog.LevelError, Attributes: aProblem,
+		Remedy: "Restart no server until the certificate is fixed: existing connections may be the only " +
+			"ones that still work.",
+		Event: "a certificate is not valid", LogLevel: slog.LevelError, Attributes: aProblem,
 	})
 	UnreadableCertificate = add(Kind{
-		Name: "unreadable-certificate", Text: "{error}", Remedy: "Mend the file, or the server can't start again.",
+		Name: "unreadable-certificate", Text: "{error}", Remedy: "Fix the file. Until then, the server can't start again.",
 		Event: "a renewed certificate can't be used", Attributes: anError,
 	})
 	BadRules = add(Kind{
 		Name: "bad-rules", Text: "the earlier access rules stay in force: {error}",
-		Remedy: "Mend the file, or the server can't start again.",
+		Remedy: "Fix the file. Until then, the server can't start again.",
 		Event:  "the changed access rules can't be used", Attributes: anError,
 	})
 	EmptyRules = add(Kind{
 		Name: "empty-rules", Text: "its file of access rules has none, so it refuses every application",
-		Remedy: "Write the rules to another file, and rename that. To admit only operators, keep a rule for an unused name.",
-		Event:  "the file of access rules is empty",
+		Remedy: "Write the access rules to a temporary file, and rename it into place. To admit only operators, keep " +
+			"one rule for an unused name.",
+		Event: "the file of access rules is empty",
 	})
 	LostRules = add(Kind{
 		Name: "lost-rules", Text: "it has run with access rules, and now lets every client use all keys", IsNotice: true,

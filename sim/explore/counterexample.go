@@ -3,6 +3,7 @@ package explore
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -94,7 +95,7 @@ func (t *counterexample) describeStep(a *action) string {
 	case restart:
 		text := " crashes and restarts"
 		if a.input > 0 {
-			text += fmt.Sprintf("; %d pending writes became durable", a.input)
+			text += fmt.Sprintf("; %s became durable", wording.Plural(a.input, "pending write"))
 		}
 		if a.lossy {
 			text += "; what was on its way to it is lost"

@@ -3,6 +3,7 @@ package explore
 import (
 	"fmt"
 
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 )
 
@@ -269,7 +270,7 @@ func (s *server) describe() string {
 	}
 	text += fmt.Sprintf(", log %s%s, commit %d", log, describeEntries(c.entries[c.base:c.last]), n.Commit())
 	if s.disk.pending > 0 {
-		text += fmt.Sprintf(", %d writes pending", s.disk.pending)
+		text += fmt.Sprintf(", %s pending", wording.Plural(s.disk.pending, "write"))
 	}
 	return text
 }

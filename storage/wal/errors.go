@@ -60,7 +60,8 @@ type VersionError struct {
 
 // Error names the version and the way out.
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("wal: %v has version %d of the log's format, and this program reads versions %d to %d; start the program that wrote it, or a newer one",
+	return fmt.Sprintf("wal: %v has version %d of the log's format, and this binary reads versions %d to %d; start "+
+		"the binary that wrote it, or a newer one",
 		e.File, e.Version, oldestVersion, newestVersion)
 }
 

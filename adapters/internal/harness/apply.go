@@ -3,6 +3,8 @@ package harness
 import (
 	"fmt"
 	"slices"
+
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // apply has a server apply the log up to an index, in the calls that its library would make.
@@ -77,7 +79,8 @@ func (p *scriptRunner) callApply(s *server, batch []Entry) (got []answer, f *fai
 	f = guard(p.Apply, func() error {
 		responses, err := s.Apply(own)
 		if err == nil && len(responses) != len(own) {
-			err = fmt.Errorf("it returned %d results for %d entries", len(responses), len(own))
+			err = fmt.Errorf("it returned %s for %s", wording.Plural(len(responses), "result"),
+				wording.Plural(len(own), "entry"))
 		}
 		for _, response := range responses {
 			got = append(got, answerOf(response))

@@ -27,7 +27,8 @@ func simulate(seed uint64, command func(*rand.Rand) []byte) (script, error) {
 	options.ChunkBytes = max(options.ChunkBytes, snapshotBytes/chunksMax)
 	c := &cluster{random: rand.New(rand.NewPCG(seed, 0)), disks: map[int]int{}, commands: map[int]bool{}, snapshots: map[int]int{}}
 	if f := sim.RunWorkload(seed, options, c).Failure; f != nil {
-		return script{}, fmt.Errorf("seed %d breaks the rule %s, which is a rule of Raft and not of the machine. Please report it: %s", seed, f.Rule, f.What)
+		return script{}, fmt.Errorf("seed %d breaks the rule %s, which is an invariant of Raft and not of the state "+
+			"machine. Please report it: %s", seed, f.Rule, f.What)
 	}
 	s := script{steps: c.steps}
 	workload := rand.New(rand.NewPCG(seed, 1))

@@ -22,7 +22,7 @@ func (d *finding) explain(l *Library) string {
 	case f.kind == readVaries:
 		return text + "\nDoes Read change the state, or depend on a clock or the order of a map?"
 	case len(f.fields) == 0:
-		return text + "\nNo field of the machine's own types shows the difference: " + cause + "?"
+		return text + "\nNo field of the state machine's own types shows the difference: " + cause + "?"
 	}
 	start := "The field "
 	if f.earlyFields {
@@ -45,7 +45,7 @@ func (d *finding) circumstances(l *Library) (setting, event, cause string) {
 		return setting, fmt.Sprintf("After a restart, %s returned index %d, and %s", l.Open, f.after, d.commandsSince(f.after)),
 			"is the index stored together with the whole state, so that no command is applied twice or lost"
 	case !f.differs() && len(s.commands(0, d.lastApplied(l))) == 0:
-		return "A server started with a new machine", "Then ", ""
+		return "A server started with a new state machine", "Then ", ""
 	case !f.differs():
 		return "A server applied " + d.commandsBetween(0, d.lastApplied(l)), "Then ", ""
 	case s.lends:
@@ -70,7 +70,7 @@ func (d *finding) restoreCircumstances(l *Library) (setting, event, cause string
 	if f.method == l.Restore && f.before == 0 {
 		return setting, "After a crash, ", ""
 	}
-	event = "After a crash, a new machine got that snapshot through " + l.Restore
+	event = "After a crash, a new state machine got that snapshot through " + l.Restore
 	cause = fmt.Sprintf("does the snapshot leave something out, or %s", l.Restore)
 	if len(d.script.commands(0, f.before)) > 0 {
 		event = fmt.Sprintf("A follower that had applied only %s got that snapshot through %s", d.commandsBetween(0, f.before), l.Restore)
@@ -79,7 +79,8 @@ func (d *finding) restoreCircumstances(l *Library) (setting, event, cause string
 	if d.script.overlaps && taken.persistedAt > taken.index {
 		setting = fmt.Sprintf("A server applied %s, called %s, and applied %s before %s ran",
 			d.commandsBetween(0, taken.index), l.Snapshot, d.commandsBetween(taken.index, taken.persistedAt), l.Persist)
-		cause = fmt.Sprintf("does %s share memory with the machine, so that later commands get into the snapshot and are applied twice", l.Snapshot)
+		cause = fmt.Sprintf("does %s share memory with the state machine, so that later commands get into the "+
+			"snapshot and are applied twice", l.Snapshot)
 	}
 	return setting, event + ", and " + d.commandsSince(taken.index), cause
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/seedrange"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // seedsVariable names a seed or a range of seeds, as in package simtest.
@@ -71,7 +72,8 @@ func Run(t testing.TB, s *Subject) {
 	case r.blocked.Load() >= blockedMax:
 		t.Logf("calls waited for a pending snapshot, so %s ran right after %s", s.Persist, s.Snapshot)
 	}
-	t.Logf("seeds %d to %d: %d commands, %d crashes, %d snapshots restored", first, last, r.counts.commands, r.counts.crashes, r.counts.restores)
+	t.Logf("seeds %d to %d: %s, %s, %s restored", first, last, wording.Plural(r.counts.commands, "command"),
+		wording.Plural(r.counts.crashes, "crash"), wording.Plural(r.counts.restores, "snapshot"))
 	if raceDetector && (s.LatePersist || s.ConcurrentReads) {
 		r.runConcurrently(first, min(last, first+concurrentSeeds-1))
 	}
@@ -110,7 +112,7 @@ func (t *tester) runConcurrently(first, last uint64) {
 	if t.ConcurrentReads {
 		beside += " and Lookup"
 	}
-	t.t.Logf("calling %s during %s, as the library does: a data race between them is the machine's", beside, t.Apply)
+	t.t.Logf("calling %s during %s, as the library does: a data race between them is a bug in the state machine", beside, t.Apply)
 	for seed := first; seed <= last; seed++ {
 		s := t.scriptOf(seed)
 		if f := t.play(&s, concurrent); f != nil {

@@ -49,11 +49,11 @@ func NewAuthority(name string) (*Authority, error) {
 func LoadAuthority(certificateFile, keyFile string) (*Authority, error) {
 	pair, err := userfile.ReadKeyPair(certificateFile, keyFile)
 	if err != nil {
-		return nil, fmt.Errorf("the authority in %s and %s can't be read: %w", certificateFile, keyFile, err)
+		return nil, fmt.Errorf("the CA in %s and %s can't be read: %w", certificateFile, keyFile, err)
 	}
 	key, signs := pair.PrivateKey.(crypto.Signer)
 	if !signs || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("%s is not the certificate of an authority", certificateFile)
+		return nil, fmt.Errorf("%s is not a CA certificate", certificateFile)
 	}
 	return &Authority{certificate: pair.Leaf, key: key}, nil
 }
@@ -89,7 +89,7 @@ func (a *Authority) Issue(name string, hosts ...string) ([]byte, error) {
 func (a *Authority) IssueFor(valid time.Duration, uses []x509.ExtKeyUsage, name string, hosts ...string) ([]byte, error) {
 	left := time.Until(a.certificate.NotAfter)
 	if left <= 0 {
-		return nil, fmt.Errorf("the authority %q has expired", a.certificate.Subject.CommonName)
+		return nil, fmt.Errorf("the CA %q has expired", a.certificate.Subject.CommonName)
 	}
 	template, err := newTemplate(name)
 	if err != nil {

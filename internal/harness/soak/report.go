@@ -19,14 +19,14 @@ const calendarMax = 1000
 type Report struct {
 	Verdict  string `json:"verdict"`            // passed, failed, interrupted; or broken: this machine could not do a step
 	Finding  string `json:"finding,omitempty"`  // what went wrong
-	Evidence string `json:"evidence,omitempty"` // the folder with the servers' settings, logs and data
+	Evidence string `json:"evidence,omitempty"` // the directory with the servers' settings, logs and data
 	Seed     uint64 `json:"seed"`               // selects the steps
 	Seconds  int    `json:"seconds"`            // how long it ran
 	ClientImpact
 
 	Steps    map[string]int    `json:"steps"`    // how often each step was completed
 	Skipped  map[string]string `json:"skipped"`  // why steps or checks were left out
-	Growth   []Growth          `json:"growth"`   // of the server process that has lived longest
+	Growth   []Growth          `json:"growth"`   // resource usage of the longest-running server process
 	Calendar []Entry           `json:"calendar"` // the last 1,000 steps
 }
 

@@ -32,7 +32,7 @@ func ParseDestination(text string) (Destination, error) {
 		return newBucket(location)
 	}
 	if IsURL(text) {
-		return nil, errors.New("it must be a folder or s3://BUCKET/PREFIX")
+		return nil, errors.New("it must be a directory or s3://BUCKET/PREFIX")
 	}
 	return Folder(environment.SystemFiles{}, text), nil
 }

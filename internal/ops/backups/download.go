@@ -13,6 +13,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 const (
@@ -75,7 +76,7 @@ func retry(ctx context.Context, request func() error) error {
 		case err == nil, status >= http.StatusBadRequest && status < http.StatusInternalServerError:
 			return err
 		case attempts == attemptsMax:
-			return fmt.Errorf("%w (tried %d times)", err, attempts)
+			return fmt.Errorf("%w (tried %s)", err, wording.Plural(attempts, "time"))
 		case !environment.Sleep(ctx, attemptPause):
 			return err
 		}

@@ -5,7 +5,7 @@ import "github.com/prometheus/client_golang/prometheus"
 var (
 	lastSuccessMetric = prometheus.NewDesc("driftless_backup_last_success_timestamp_seconds",
 		"When the newest verified backup of this cluster at the destination was taken, in seconds since 1970; 0 if none was found.", nil, nil)
-	intervalMetric = prometheus.NewDesc("driftless_backup_interval_seconds", "The setting backup-every.", nil, nil)
+	intervalMetric = prometheus.NewDesc("driftless_backup_interval_seconds", "The backup-every setting.", nil, nil)
 	failuresMetric = prometheus.NewDesc("driftless_backup_failures_total",
 		"Failures of this server to take, verify, list or delete backups.", nil, nil)
 )

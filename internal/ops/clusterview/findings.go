@@ -35,7 +35,7 @@ func checkOwnMembership(c *Status) []Finding {
 		f := Finding{Level: Failing, Text: "This server belongs to no cluster yet."}
 		return []Finding{f.advise("driftless cluster add ID=HOST:PORT",
 			"If it has lost its disk, check that the volume is mounted, and restart the server after you mount it.",
-			"If its data is gone, 'driftless cluster status' says how to bring the server or its cluster back.",
+			"If its data is gone, 'driftless cluster status' shows how to bring the server or its cluster back.",
 			"Only a new, empty cluster begins with 'driftless cluster bootstrap'. To add this server to a cluster:",
 		)}
 	case own.GetRemoved() || !c.lists(own):
@@ -66,7 +66,7 @@ func checkData(c *Status) []Finding {
 		details.String()+"Find the server whose data is wrong: one that differs from a majority stops by itself.",
 		"If no majority agrees, stop the writers, and save each server's data with "+
 			"'driftless cluster backup FILE --from HOST:PORT' before you replace any.",
-		"A new server copies the leader, so make a correct one lead with 'driftless cluster transfer ID'.",
+		"A new server copies the leader, so move leadership to a correct server with 'driftless cluster transfer ID'.",
 		"Move each wrong server's directory away in turn, start it with an empty one, and run:",
 	)}
 }
@@ -93,7 +93,7 @@ var stateFindings = []struct {
 		state: Silent, level: Degraded, one: "does not answer", many: "do not answer",
 		steps: []string{
 			"Start each silent server again, and restart no other one meanwhile.",
-			"If it runs already, check its network and its disk.",
+			"If it is already running, check its network and its disk.",
 			mountStep,
 			"If it does not start, its log says what to do.",
 			"Only if its machine or disk is permanently lost, or that log says to replace it, start an empty server and run:",
@@ -101,7 +101,7 @@ var stateFindings = []struct {
 	},
 	{
 		state: Refusing, level: Degraded, one: "refuses to tell its status", many: "refuse to tell their status",
-		steps: []string{"Such a server runs. Ask it with a certificate that it accepts."},
+		steps: []string{"A server that refuses is still running. Connect with a certificate that it accepts."},
 	},
 	{
 		state: Stalled, level: Degraded,
@@ -137,7 +137,7 @@ func checkStates(c *Status) (found []Finding) {
 			continue
 		}
 		f := Finding{Level: about.level, Servers: ids}
-		f.Text = formatServers(ids) + " " + plural(len(ids), about.one, about.many) + "."
+		f.Text = formatServers(ids) + " " + wording.Agree(len(ids), about.one, about.many) + "."
 		switch {
 		case about.state == Refusing:
 			refusing := c.Servers[slices.IndexFunc(c.Servers, func(s Server) bool { return s.ID == ids[0] })]
@@ -145,7 +145,7 @@ func checkStates(c *Status) (found []Finding) {
 		case about.state == Stalled && c.isMajorityStalled():
 			f.Level = Failing
 			f.Text = "No majority can store writes. " + formatServers(ids) +
-				plural(len(ids), " acknowledges none.", " acknowledge none.")
+				wording.Agree(len(ids), " acknowledges none.", " acknowledge none.")
 			f.Advice = "Nothing acknowledged is lost. Writes continue once a majority has working disks with space."
 		case !c.canChangeMembers(): // The advice for a cluster without a leader is one list, that of checkLeader.
 		case about.state == Silent:
@@ -217,20 +217,13 @@ func checkQuota(c *Status) []Finding {
 	)}
 }
 
-func plural(count int, one, many string) string {
-	if count == 1 {
-		return one
-	}
-	return many
-}
-
 // formatServers returns "Server 1", or "Servers 1, 2 and 3".
 func formatServers(ids []uint32) string {
 	var text strings.Builder
-	text.WriteString(plural(len(ids), "Server ", "Servers "))
+	text.WriteString(wording.Agree(len(ids), "Server ", "Servers "))
 	for i, id := range ids {
 		if i > 0 {
-			text.WriteString(plural(len(ids)-i, " and ", ", "))
+			text.WriteString(wording.Agree(len(ids)-i, " and ", ", "))
 		}
 		fmt.Fprint(&text, id)
 	}

@@ -230,7 +230,7 @@ var situations = []struct {
 	},
 	{
 		name: "changing members", size: 3, change: func(a answers) { a[1].Settled = false },
-		level: Healthy, summary: "Server 1 leads a cluster of 3. A change of members is under way.",
+		level: Healthy, summary: "Server 1 leads a cluster of 3. A membership change is in progress.",
 	},
 	{
 		name: "below the warning", size: 3, change: func(a answers) { a[1].StoredBytes, a[1].QuotaBytes = 79, 100 },
@@ -326,7 +326,7 @@ func TestAdviceProtectsWhatMayBeTheLastCopyOfTheData(t *testing.T) {
 	for want, change := range map[string]func(answers){
 		"Keep the survivors' directories":             func(a answers) { a.kill(1, 3); a.each(loseLeader) },
 		"server 3 differs from that of servers 1, 2.": func(a answers) { a.each(func(s *api.StatusResponse) { s.Members[2].Differs = 9 }) },
-		"make a correct one lead":                     func(a answers) { a[2].Members[2].Differs = 9 },
+		"move leadership to a correct server":         func(a answers) { a[2].Members[2].Differs = 9 },
 		"before you replace any":                      func(a answers) { a[2].Members[2].Differs = 9 },
 		"If it has lost its disk":                     func(a answers) { a[2] = &api.StatusResponse{} },
 	} {
@@ -408,7 +408,7 @@ func TestAdviceFollowsFromTheProblem(t *testing.T) {
 		change func(answers)
 		want   string
 	}{
-		"a refusal": {func(answers) {}, "Server 3 refuses to tell its status. Such a server runs."},
+		"a refusal": {func(answers) {}, "Server 3 refuses to tell its status. A server that refuses is still running."},
 		"a refusal by a server that the leader misses": {func(all answers) {
 			all[1].Members[2].Heard = new(false)
 		}, "no contact with the leader"},

@@ -39,7 +39,7 @@ func (c *Status) FailureTolerance() string {
 	quorum := c.Quorum()
 	switch spare := c.SpareVoters(); {
 	case !c.Settled: // a status does not list both halves of a joint configuration
-		return "A change of members is under way."
+		return "A membership change is in progress."
 	case slices.ContainsFunc(c.Servers, func(s Server) bool { return s.State == NotAsked || s.State == Refusing }),
 		c.seenSpareVoters() != spare:
 		return ""

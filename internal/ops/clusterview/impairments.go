@@ -11,6 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/ops/apistatus"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // impairmentTexts say what servers of any release report as impairments: for one server, and for several if they can
@@ -27,7 +28,7 @@ var impairmentTexts = map[string]struct{ one, many string }{
 		"The links from ID to server PEER are slow: a round trip takes up to TIME.",
 	},
 	protocol.NarrowLink: {
-		"The link from ID to server PEER carries all that it can.", "The links from ID to server PEER carry all that they can.",
+		"The link from ID to server PEER is saturated.", "The links from ID to server PEER are saturated.",
 	},
 	protocol.SlowMachine: {
 		"The state machine of ID is slow: it was busy for TIME at a stretch.",
@@ -63,7 +64,8 @@ func checkImpairments(c *Status) (found []Finding) {
 		}
 		for _, peer := range slices.Sorted(maps.Keys(servers)) {
 			f, ids := remedyFor(kind), servers[peer]
-			text, names := plural(len(ids), impairmentTexts[kind].one, impairmentTexts[kind].many), formatServers(ids)
+			text := wording.Agree(len(ids), impairmentTexts[kind].one, impairmentTexts[kind].many)
+			names := formatServers(ids)
 			if !strings.HasPrefix(text, "ID") {
 				names = strings.ToLower(names)
 			}

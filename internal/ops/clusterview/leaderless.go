@@ -59,8 +59,8 @@ func (c *Status) EmptiedMajority() []uint32 {
 func (c *Status) noMajority(quorum Quorum) Finding {
 	left := quorum.Voters - len(quorum.Missing)
 	f := Finding{Level: Failing}
-	f.Text = fmt.Sprintf("No majority: no writes. Only %d of %d voters %s.",
-		left, quorum.Voters, plural(left, "answers", "answer"))
+	f.Text = fmt.Sprintf("No majority: no writes. Only %d of %s %s.",
+		left, wording.Plural(quorum.Voters, "voter"), wording.Agree(left, "answers", "answer"))
 	emptied := c.EmptiedMajority()
 	if emptied == nil {
 		return f.advise(recoveryCommand, append(stepsToBringBack("A leader needs a majority of the voters", quorum.Missing),
@@ -81,7 +81,7 @@ func (c *Status) noMajority(quorum Quorum) Finding {
 func stepsToBringBack(reason string, missing []uint32) []string {
 	return []string{
 		reason + ": start " + wording.Servers(missing) + ". Nothing acknowledged is lost then.",
-		"If a server runs already, check its network and its disk.",
+		"If a server is already running, check its network and its disk.",
 		mountStep,
 	}
 }

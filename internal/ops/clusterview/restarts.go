@@ -26,8 +26,8 @@ func checkRestarts(c *Status) (found []Finding) {
 		if s := &c.Servers[i]; s.Restarts >= crashLoopRestarts {
 			found = append(found, Finding{
 				Level: Degraded, Servers: []uint32{s.ID}, Text: fmt.Sprintf("Server %d keeps restarting.", s.ID),
-				Advice: fmt.Sprintf("It has done so %d times in ten minutes. Unless that was intended, "+
-					"read its log, and look in the kernel's log for a lack of memory.", s.Restarts),
+				Advice: fmt.Sprintf("It has done so %d times in ten minutes. Unless that was intended, read its log, "+
+					"and check the kernel log for out-of-memory kills.", s.Restarts),
 			})
 		}
 	}

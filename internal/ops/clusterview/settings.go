@@ -33,7 +33,8 @@ func checkSettings(c *Status) (found []Finding) {
 		if len(servers) > 1 {
 			found = append(found, Finding{
 				Level: Degraded, Text: fmt.Sprintf("The setting %s differs between servers.", name),
-				Advice: "It is " + valuesAt(servers) + ". Make it the same, and restart those that you change in turn.",
+				Advice: "It is " + valuesAt(servers) + ". Use the same value everywhere, and restart the changed " +
+					"servers one at a time.",
 			})
 		}
 	}

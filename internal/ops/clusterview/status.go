@@ -24,16 +24,16 @@ type Server struct {
 	Term          uint64 `json:"term,omitempty"`    // its current term
 	Applied       uint64 `json:"applied,omitempty"` // index of the last applied entry
 	Last          uint64 `json:"last,omitempty"`    // index of the last entry of its log
-	Version       string `json:"version,omitempty"` // of its program
+	Version       string `json:"version,omitempty"` // the version of its binary
 	Core          string `json:"core,omitempty"`    // the fingerprint of the Raft core
 	Problem       string `json:"problem,omitempty"` // why it does not answer
 
-	NewestRelease uint32   `json:"newest_release,omitempty"` // the newest release that its program supports
+	NewestRelease uint32   `json:"newest_release,omitempty"` // the highest feature level that its binary supports
 	DiffersFrom   []uint32 `json:"differs_from,omitempty"`   // IDs of servers with other data
 	UptimeMs      uint64   `json:"uptime_ms,omitempty"`      // the time since its start
-	Restarts      uint32   `json:"restarts,omitempty"`       // that its peers have seen in the last ten minutes
+	Restarts      uint32   `json:"restarts,omitempty"`       // restarts that its peers have seen in the last ten minutes
 
-	Problems []Problem `json:"problems,omitempty"` // all that it says is wrong with it
+	Problems []Problem `json:"problems,omitempty"` // the problems that the server reports
 
 	Answer      *api.StatusResponse `json:"-"` // nil: there is none
 	Incarnation uint32              `json:"-"`
@@ -45,34 +45,34 @@ type Server struct {
 
 // A Status is the view of a cluster. Its JSON is the output of `cluster status`.
 type Status struct {
-	Cluster   string   `json:"cluster"`  // the cluster's number, in hexadecimal
-	Leader    uint32   `json:"leader"`   // 0: none is known
+	Cluster   string   `json:"cluster"`  // the cluster ID, in hexadecimal
+	Leader    uint32   `json:"leader"`   // the leader's ID, or 0 if no leader is known
 	Term      uint64   `json:"term"`     // the current term
-	Settled   bool     `json:"settled"`  // the configuration is committed, and not joint
-	Release   uint32   `json:"release"`  // the release in force
-	Revision  uint64   `json:"revision"` // of the store
+	Settled   bool     `json:"settled"`  // true if no membership change is in progress
+	Release   uint32   `json:"release"`  // the cluster's feature level
+	Revision  uint64   `json:"revision"` // the revision of the key-value store
 	Items     uint64   `json:"items"`    // keys in the store
 	Answering int      `json:"answer"`   // the number of servers that answer
 	Servers   []Server `json:"servers"`  // all members
 
-	Supported uint32 `json:"supported_release,omitempty"` // the newest release that all servers support
+	Supported uint32 `json:"supported_release,omitempty"` // the highest feature level that all servers support
 	NextStep  string `json:"next_step,omitempty"`         // advice on how to continue an upgrade
 	Unapplied uint64 `json:"unapplied,omitempty"`         // entries not applied, and not counted, because there is no leader
-	Outdated  bool   `json:"outdated,omitempty"`          // no leader confirms the release, the version and the store's figures
+	Outdated  bool   `json:"outdated,omitempty"`          // true if no leader confirms the feature level, version and store statistics
 
 	StoredBytes uint64   `json:"stored_bytes,omitempty"` // the size of the store
-	QuotaBytes  uint64   `json:"quota_bytes,omitempty"`  // its limit
+	QuotaBytes  uint64   `json:"quota_bytes,omitempty"`  // the store's quota
 	Restoring   bool     `json:"restoring,omitempty"`    // clients are refused until a restore has ended
 	Removed     []string `json:"removed,omitempty"`      // the context's addresses at which former members answer
 	Warnings    []string `json:"warnings,omitempty"`     // what needs attention
 
 	Access      string `json:"access,omitempty"`       // the checksum of the access rules; missing: there are none
-	AccessRules uint32 `json:"access_rules,omitempty"` // their number
+	AccessRules uint32 `json:"access_rules,omitempty"` // the number of access rules
 
-	Program        bool      `json:"program,omitempty"`         // it runs a program's own state machine
-	MachineVersion uint32    `json:"machine_version,omitempty"` // of that, the one in force
+	Program        bool      `json:"program,omitempty"`         // true if the cluster runs a custom state machine
+	MachineVersion uint32    `json:"machine_version,omitempty"` // the enabled version of the custom state machine
 	LastBackup     string    `json:"last_backup,omitempty"`     // the name of the newest verified backup of a schedule
-	LastBackupAt   time.Time `json:"last_backup_at,omitzero"`   // when that was taken
+	LastBackupAt   time.Time `json:"last_backup_at,omitzero"`   // when that backup was taken
 
 	Newest   *api.StatusResponse `json:"-"` // the answer whose members count
 	Findings []Finding           `json:"-"` // the worst first; Warnings has them as lines

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // Unapplied returns how many entries servers have in their logs and have not applied, because they know of no leader.
@@ -36,5 +37,7 @@ func UnappliedByAny(answers []*api.StatusResponse) uint64 {
 
 // UnappliedWarning returns the warning about unapplied entries.
 func UnappliedWarning(entries uint64) string {
-	return fmt.Sprintf("acknowledged changes are kept, but may not be shown: there is no leader, and the last %d entries of the log are not applied by every server", entries)
+	return fmt.Sprintf("acknowledged changes are kept, but may not be shown: there is no leader, "+
+		"and the last %s of the log %s not applied by every server",
+		wording.Plural(entries, "entry"), wording.Agree(entries, "is", "are"))
 }

@@ -42,18 +42,21 @@ func (c *Status) planUpgrade() {
 			older = append(older, fmt.Sprint(s.ID))
 		}
 	}
-	const wayBack = "Until then every server can go back to its older program."
+	const wayBack = "Until then, you can downgrade any server to its previous binary."
 	switch {
 	case c.Outdated: // A newer release may be in force, from which there is no way back.
 	case newest == c.Release && len(versions) > 1:
-		c.NextStep = "The servers run different programs: upgrade the others one by one, or go back."
+		c.NextStep = "The servers run different versions: upgrade the others one by one, or downgrade."
 	case newest == c.Release:
 	case len(older) > 0:
-		c.NextStep = fmt.Sprintf("Release %d needs newer programs on these servers: %s. Upgrade them one by one, or go back.", newest, strings.Join(older, ", "))
+		c.NextStep = fmt.Sprintf("Feature level %d needs a newer binary on these servers: %s. Upgrade them one "+
+			"by one, or downgrade.", newest, strings.Join(older, ", "))
 	case len(silent) > 0:
-		c.NextStep = fmt.Sprintf("These servers must answer before release %d can be put in force: %s. Start them, or replace them. %s", newest, strings.Join(silent, ", "), wayBack)
+		c.NextStep = fmt.Sprintf("These servers must answer before feature level %d can be enabled: %s. Start "+
+			"them, or replace them. %s", newest, strings.Join(silent, ", "), wayBack)
 	default:
-		c.NextStep = fmt.Sprintf("All servers support release %d: 'driftless cluster finalize-upgrade' puts it in force. %s", newest, wayBack)
+		c.NextStep = fmt.Sprintf("All servers support feature level %d: 'driftless cluster "+
+			"finalize-upgrade' enables it. %s", newest, wayBack)
 	}
 }
 
@@ -72,8 +75,9 @@ func (c *Status) planMachineUpgrade() {
 			older = append(older, m.GetId())
 		}
 	}
-	c.NextStep = fmt.Sprintf("All servers have version %d of the state machine: 'driftless cluster finalize-upgrade' puts it in force.", newest)
+	c.NextStep = fmt.Sprintf("All servers have version %d of the state machine: 'driftless cluster "+
+		"finalize-upgrade' enables it.", newest)
 	if len(older) > 0 {
-		c.NextStep = fmt.Sprintf("Version %d of the state machine needs a newer program on %s.", newest, wording.Servers(older))
+		c.NextStep = fmt.Sprintf("Version %d of the state machine needs a newer binary on %s.", newest, wording.Servers(older))
 	}
 }

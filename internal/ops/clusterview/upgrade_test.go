@@ -17,10 +17,10 @@ func TestTheStatusSaysHowToContinueAnUpgrade(t *testing.T) {
 		step      string
 	}{
 		{[]Server{server(1, 1, "a"), server(2, 1, "a")}, 1, ""},
-		{[]Server{server(1, 1, "a"), server(2, 1, "b")}, 1, "different programs"},
+		{[]Server{server(1, 1, "a"), server(2, 1, "b")}, 1, "different versions"},
 		{[]Server{server(1, 1, "a"), server(2, 2, "b"), silent}, 1, "these servers: 1."},
-		{[]Server{server(1, 2, "b"), server(2, 2, "b"), silent}, 2, "release 2 can be put in force: 3."},
-		{[]Server{server(1, 2, "b"), server(2, 2, "b"), unknown}, 0, "release 2 can be put in force: 3."},
+		{[]Server{server(1, 2, "b"), server(2, 2, "b"), silent}, 2, "feature level 2 can be enabled: 3."},
+		{[]Server{server(1, 2, "b"), server(2, 2, "b"), unknown}, 0, "feature level 2 can be enabled: 3."},
 		{[]Server{server(1, 2, "b"), server(2, 2, "b")}, 2, "finalize-upgrade"},
 	} {
 		status := Status{Release: 1, Servers: c.servers}
@@ -39,7 +39,7 @@ func TestOnlyALeaderThatHasCaughtUpOffersTheWayBack(t *testing.T) {
 		only := inOrder(1)[1]
 		only.Role, only.Replaying, only.Release, only.Members[0].NewestRelease = c.role, c.replaying, 1, 3
 		got := Replies{{Given: true, Answer: only}}.StatusFrom(Viewpoint{}).NextStep
-		if strings.Contains(got, "can go back") != c.want {
+		if strings.Contains(got, "can downgrade") != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // An Effect is what clients have noticed.
@@ -176,8 +177,8 @@ func (h *History) votersAt(window span) (voters []uint32) {
 func (h *History) overloadDuring(window span) (found []*fault) {
 	for _, s := range h.servers {
 		if s.own(recording.Overload).fill(window) {
-			evidence := fmt.Sprintf("Up to %d writes waited at server %d, while no disk, link or state machine held them up",
-				s.worst(signKey{recording.Overload, 0}, window), s.id)
+			evidence := fmt.Sprintf("Up to %s waited at server %d, while no disk, link or state machine held them up",
+				wording.Plural(s.worst(signKey{recording.Overload, 0}, window), "write"), s.id)
 			found = append(found, &fault{cause: Overload, server: s, span: window, evidence: evidence})
 		}
 	}

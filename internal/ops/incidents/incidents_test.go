@@ -182,7 +182,7 @@ var scenes = map[string]struct {
 				refusals(recording.NotAllowed, 9, 5, 20), failed(protocol.NotAllowed, 5, 20),
 				failed(protocol.Internal, 8, 9))
 		},
-		want: "5: requests were refused for 15 s. A client lacked a right at server 2." +
+		want: "5: requests were refused for 15 s. A client lacked permission at server 2." +
 			"8: requests were refused for 1.0 s. The cause is unknown.",
 	},
 	"failed answers during an outage": {
@@ -242,7 +242,7 @@ var scenes = map[string]struct {
 	},
 	"refusals around an outage": {
 		play: func(s *scene) { s.failover(refusals(recording.NotAllowed, 9, 5, 25)) },
-		want: "5: requests were refused for 20 s. A client lacked a right at server 2." +
+		want: "5: requests were refused for 20 s. A client lacked permission at server 2." +
 			"10: no writes for 1.0 s. Server 1 was silent for an unknown reason.",
 	},
 	"a brief refusal without a fault": {

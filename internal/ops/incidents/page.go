@@ -52,7 +52,7 @@ func (h *History) Page(found []*Incident, since, until time.Time) *Page {
 		}
 	}
 	if left := len(found) - len(shown); left > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("%d repeated or milder incidents, which a shorter time would show", left))
+		p.Notes = append(p.Notes, wording.Plural(left, "repeated or milder incident")+", which a shorter time would show")
 	}
 	h.sumUp(p, found, h.windowOf(since, until))
 	return p
@@ -139,7 +139,7 @@ func (g *Group) writeRestarts(out io.Writer) {
 	all := slices.SortedStableFunc(slices.Values(g.incidents), byStart)
 	fmt.Fprintf(out, "%s did not stop writes:\n", wording.Plural(uint64(len(all)), "planned restart"))
 	if earlier := len(all) - linesMax; earlier > 0 {
-		fmt.Fprintf(out, "    %d earlier ones, which --json lists.\n", earlier)
+		fmt.Fprintf(out, "    %s, which --json lists.\n", wording.Plural(earlier, "earlier one"))
 		all = all[earlier:]
 	}
 	for _, i := range all {

@@ -17,7 +17,7 @@ var refusalKinds = []struct {
 }{
 	{recording.FullQuota, RefusedWrites, "that would have exceeded its quota"},
 	{recording.ClientCertificate, RefusedRequests, "in the TLS handshake"},
-	{recording.NotAllowed, RefusedRequests, "by its access rules or its setting operators"},
+	{recording.NotAllowed, RefusedRequests, "by its access rules or its operators setting"},
 	{recording.TooManyClients, RefusedRequests, "at its limit of connections, long lists or waiters for locks"},
 	{recording.Restoring, RefusedRequests, "while it waited for the end of the restore"},
 }

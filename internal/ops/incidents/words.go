@@ -16,15 +16,15 @@ import (
 var phrases = map[Cause]struct{ one, several, advice string }{
 	Crash: {
 		"%s had crashed", "%s had crashed",
-		"Look at the end of the server's log, and in the kernel's log for a lack of memory or a power failure.",
+		"Check the end of the server's log, and check the kernel log for an out-of-memory kill or a power failure.",
 	},
 	Restart: {
 		"%s was stopped", "%s were stopped",
-		"If that was meant, nothing needs mending. Stop one server at a time, and let it catch up before the next.",
+		"If that was intended, there is nothing to fix. Stop one server at a time, and let it catch up before the next.",
 	},
 	Pause: {
 		"%s was paused", "%s were paused",
-		"Look for a suspended or migrated machine, swapping, a debugger, or a limit on its processor time.",
+		"Look for a suspended or migrated machine, swapping, a debugger, or a CPU limit.",
 	},
 	Partition: {
 		"%s was cut off", "%s were cut off",
@@ -45,11 +45,13 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 	},
 	Replaced: {
 		"%s was gone, and was replaced", "%s were gone, and were replaced",
-		"If that was not meant, check that the data directory is on a volume that lasts. Never start the old disk again.",
+		"If that was not intended, check that the data directory is on a persistent volume. Never " +
+			"start the old disk again.",
 	},
 	PeerCertificate: {
 		"%s was cut off by a refused certificate", "%s were cut off by refused certificates",
-		"Check the dates, names and authority of peer-certificate with 'driftless config check'. The logs say 'no link', and why.",
+		"Check the dates, names and CA of peer-certificate with 'driftless config check'. The logs " +
+			"say 'no link', and why.",
 	},
 	WrongPeerAddress: {
 		"%s could not be reached at its address for peers", "%s could not be reached at their addresses for peers",
@@ -65,11 +67,11 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 	},
 	ClientCertificate: {
 		"a certificate was missing or refused between clients and %s", "a certificate was missing or refused between clients and %s",
-		"Check the dates, names and authority of both ends' certificates. The logs say 'a client was refused', and why.",
+		"Check the dates, names and CA of both ends' certificates. The logs say 'a client was refused', and why.",
 	},
 	NotAllowed: {
-		"a client lacked a right at %s", "a client lacked a right at %s",
-		"If that was meant, nothing needs mending. The logs say 'a request was not allowed', with the client's name.",
+		"a client lacked permission at %s", "a client lacked permission at %s",
+		"If that was intended, there is nothing to fix. The logs say 'a request was not allowed', with the client's name.",
 	},
 	TooManyClients: {
 		"%s had too many clients", "%s had too many clients",

@@ -31,8 +31,8 @@ type BackupResult struct {
 	File     string `json:"file"`               // the backup file
 	Bytes    int64  `json:"bytes"`              // its length
 	From     string `json:"from,omitempty"`     // the server given with --from
-	Cluster  string `json:"cluster,omitempty"`  // the cluster's number, in hexadecimal, if the server reports it
-	Revision uint64 `json:"revision,omitempty"` // of the store
+	Cluster  string `json:"cluster,omitempty"`  // the cluster ID, in hexadecimal, if the server reports it
+	Revision uint64 `json:"revision,omitempty"` // the revision of the key-value store
 
 	Unapplied uint64 `json:"unapplied,omitempty"` // with --from: entries that the file lacks, because there is no leader
 
@@ -153,8 +153,9 @@ func checkBackupSource(source *api.StatusResponse) error {
 	case !slices.ContainsFunc(source.GetMembers(), isSelf):
 		return Partial(errors.New("the server has not caught up after joining, or was removed, so the backup lacks changes: use another server"))
 	case left > 0:
-		return Partial(fmt.Errorf("the last %d entries of the server's log are not in the backup, because no leader has confirmed them, and they may hold "+
-			"acknowledged changes: stop the server and run 'driftless cluster recover' with its directory", left))
+		return Partial(fmt.Errorf("the last %s of the server's log %s not in the backup, because no leader has "+
+			"confirmed that part, which may hold acknowledged changes: stop the server and run "+
+			"'driftless cluster recover' with its directory", wording.Plural(left, "entry"), wording.Agree(left, "is", "are")))
 	}
 	return nil
 }

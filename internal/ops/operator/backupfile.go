@@ -61,7 +61,7 @@ func (b *Backup) check(each func(kv.Item, time.Duration) error) (*backupfile.Sum
 // Scan passes on the items of the store, as [kv.Scan] does.
 func (b *Backup) Scan(each func(kv.Item, time.Duration) error) error {
 	if !b.OfStore {
-		return fmt.Errorf("%s is a backup of a program's own state machine, which has no keys", b.Name)
+		return fmt.Errorf("%s is a backup of a custom state machine, which has no keys", b.Name)
 	}
 	_, err := b.check(each)
 	return err
@@ -89,10 +89,10 @@ func (b *Backup) View() (kv.View, error) {
 type InspectResult struct {
 	File     string `json:"file"`               // the backup
 	Bytes    uint64 `json:"bytes"`              // its length
-	Program  bool   `json:"program,omitempty"`  // it is of a program's own state machine
-	Cluster  string `json:"cluster,omitempty"`  // of such a machine, in hexadecimal
-	Revision uint64 `json:"revision"`           // of the store, or the last entry of such a machine
-	Keys     uint64 `json:"keys"`               // in the store
+	Program  bool   `json:"program,omitempty"`  // true for a backup of a custom state machine
+	Cluster  string `json:"cluster,omitempty"`  // the cluster ID in hexadecimal, for a custom state machine
+	Revision uint64 `json:"revision"`           // the store's revision, or the last log index of a custom state machine
+	Keys     uint64 `json:"keys"`               // the number of keys
 	Expiring uint64 `json:"expiring,omitempty"` // keys with a time to live
 }
 
@@ -109,7 +109,7 @@ func (b *Backup) Describe() *InspectResult {
 func (r *InspectResult) WriteText(out io.Writer) {
 	what := fmt.Sprintf("%s at revision %d", wording.Plural(r.Keys, "key"), r.Revision)
 	if r.Program {
-		what = fmt.Sprintf("a program's own state machine up to entry %d", r.Revision)
+		what = fmt.Sprintf("a custom state machine up to entry %d", r.Revision)
 	}
 	fmt.Fprintf(out, "%s is intact, and holds %s, in %d bytes\n", r.File, what, r.Bytes)
 }

@@ -32,7 +32,8 @@ func (s *Session) Bootstrap(ctx context.Context, servers []Server) (*MembershipR
 		return nil, err
 	}
 	name := wording.ClusterName(created.GetCluster())
-	return &MembershipResult{Cluster: name, message: fmt.Sprintf("created cluster %s of %d servers", name, len(servers))}, nil
+	return &MembershipResult{Cluster: name, message: fmt.Sprintf("created cluster %s of %s", name,
+		wording.Plural(len(servers), "server"))}, nil
 }
 
 // BootstrapOnce creates a cluster of servers that are just being started. With the same name, it may be repeated until
@@ -50,7 +51,8 @@ func (s *Session) BootstrapOnce(ctx context.Context, name string, servers []Serv
 		}
 	}
 	done := &MembershipResult{Cluster: wording.ClusterName(step.Cluster)}
-	if done.message = fmt.Sprintf("cluster %s has %d servers", done.Cluster, len(servers)); step.Foreign {
+	if done.message = fmt.Sprintf("cluster %s has %s", done.Cluster,
+		wording.Plural(len(servers), "server")); step.Foreign {
 		done.message = fmt.Sprintf("no cluster was created: cluster %s is there already", done.Cluster)
 	}
 	return done, nil
@@ -86,8 +88,9 @@ func (s *Session) createCluster(
 				"'driftless kv list', another command has ended the restore: delete nothing of it; else %s",
 				one.Address, MessageOf(err), wording.ClusterName(step.Cluster), formation.StartOver))
 		default:
-			return nil, Partial(fmt.Errorf("%d of %d servers had joined when the one at %s failed: %s; %s",
-				i, len(servers), one.Address, MessageOf(err), partialBootstrapAdvice(i, len(servers), one, err)))
+			return nil, Partial(fmt.Errorf("%d of %s had joined when the one at %s failed: %s; %s",
+				i,
+				wording.Plural(len(servers), "server"), one.Address, MessageOf(err), partialBootstrapAdvice(i, len(servers), one, err)))
 		}
 	}
 	if s.Created != nil {

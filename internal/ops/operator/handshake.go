@@ -13,8 +13,8 @@ var handshakeProblems = []struct {
 }{
 	{
 		regexp.MustCompile(`x509: certificate has expired.* is after ([\w:+-]+)`),
-		"the server's certificate or its authority expired at $1: renew it, as with 'driftless certificates --renew', " +
-			"and copy the new files to the server",
+		"the server's certificate or its CA expired at $1: renew it, as with 'driftless certificates --renew', and " +
+			"copy the new files to the server",
 	},
 	{
 		regexp.MustCompile(`x509: certificate has expired.* is before ([\w:+-]+)`),
@@ -22,8 +22,8 @@ var handshakeProblems = []struct {
 	},
 	{
 		regexp.MustCompile(`x509: certificate signed by unknown authority`),
-		"the server's certificate is signed by an unknown authority: check the context's --ca, " +
-			"and run 'driftless config check' on the server",
+		"the server's certificate is signed by an unknown CA: check the context's --ca, and run 'driftless config " +
+			"check' on the server",
 	},
 	{
 		regexp.MustCompile(`x509: certificate is valid for (.*?), not ([\w.:-]+)`),

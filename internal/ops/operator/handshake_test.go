@@ -15,7 +15,7 @@ func TestARefusedCertificateIsExplainedWithARemedy(t *testing.T) {
 		"expired at 2021-01-01T00:00:00Z: renew it":    {CurrentTime: begin.AddDate(2, 0, 0)},
 		"not valid before 2020-01-01T00:00:00Z: check": {CurrentTime: begin.AddDate(-1, 0, 0)},
 		"valid for a, not b: connect":                  {CurrentTime: begin, DNSName: "b"},
-		"unknown authority: check":                     {CurrentTime: begin},
+		"unknown CA: check":                            {CurrentTime: begin},
 	} {
 		options.Roots = x509.NewCertPool()
 		_, err := presented.Verify(options)

@@ -22,7 +22,7 @@ import (
 
 // A MembershipResult is the output of commands that change members or the leader.
 type MembershipResult struct {
-	Cluster string `json:"cluster,omitempty"` // the cluster's number, in hexadecimal
+	Cluster string `json:"cluster,omitempty"` // the cluster ID, in hexadecimal
 	Server  uint32 `json:"server,omitempty"`  // the server concerned, or the new leader
 	message string
 }

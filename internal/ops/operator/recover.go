@@ -29,18 +29,18 @@ type RecoverResult struct {
 	Term      uint64   `json:"term"`                 // the server's last term
 	Committed uint64   `json:"committed"`            // index of the last entry that is certainly committed
 	Last      uint64   `json:"last"`                 // index of the last entry of its log
-	LastTerm  uint64   `json:"last_term"`            // of that entry
+	LastTerm  uint64   `json:"last_term"`            // the term of the last entry
 	Read      uint64   `json:"read"`                 // index of the last entry that could be read
 	Keys      uint64   `json:"keys"`                 // the number of keys once that entry is applied
 	Revision  uint64   `json:"revision"`             // the store's revision after that entry
 	Uncertain uint64   `json:"uncertain"`            // keys that were written or deleted by entries that may not be committed
 	TornBytes uint64   `json:"torn_bytes,omitempty"` // unreadable bytes after the last entry
-	Damage    string   `json:"damage,omitempty"`     // why not all could be read, or the data may be outdated or wrong
+	Damage    string   `json:"damage,omitempty"`     // why the data may be incomplete, stale or wrong
 	Backup    string   `json:"backup,omitempty"`     // the file that was written
-	Created   string   `json:"created,omitempty"`    // the number of the new cluster, in hexadecimal
+	Created   string   `json:"created,omitempty"`    // the ID of the new cluster, in hexadecimal
 	Restored  uint64   `json:"restored,omitempty"`   // keys that were put there
 	Present   uint64   `json:"present,omitempty"`    // keys that an interrupted attempt or a client had already stored
-	Program   bool     `json:"program,omitempty"`    // it is of a program's own state machine, which has no keys
+	Program   bool     `json:"program,omitempty"`    // true for a custom state machine, which has no keys
 	Before    uint64   `json:"before,omitempty"`     // the first entry that was left out on request
 	Reasons   []string `json:"reasons,omitempty"`    // why each other directory was not chosen
 
@@ -63,7 +63,7 @@ func (r *RecoverResult) WriteText(out io.Writer) {
 		fmt.Fprintf(out, "%s Its last entry is %d, of term %d.\n", owner, r.Last, r.LastTerm)
 	}
 	if r.Program {
-		fmt.Fprintln(out, "It holds the commands of a program's own state machine.")
+		fmt.Fprintln(out, "It holds the commands of a custom state machine.")
 	} else {
 		fmt.Fprintf(out, "It holds %s, at revision %d.\n", wording.Plural(r.Keys, "key"), r.Revision)
 	}

@@ -43,7 +43,7 @@ func (r *RestoreRequest) report(step meter.Step) {
 
 // A RestoreResult is the output of `cluster restore`.
 type RestoreResult struct {
-	Cluster  string `json:"cluster"`  // the cluster's number, in hexadecimal
+	Cluster  string `json:"cluster"`  // the cluster ID, in hexadecimal
 	Restored uint64 `json:"restored"` // keys that were put
 	Present  uint64 `json:"present"`  // keys that were there already, and were left as they are
 
@@ -86,7 +86,7 @@ func (r *restoreRun) run(ctx context.Context) (*RestoreResult, error) {
 		for _, one := range seen {
 			answers = append(answers, one.Status)
 		}
-		r.warnf("rules are not restored with the data, and these servers have %s", clusterview.RulesOf(answers))
+		r.warnf("access rules are not restored with the data, and these servers have %s", clusterview.RulesOf(answers))
 	}
 	return done, err
 }
@@ -129,7 +129,8 @@ func checkRoom(backup *backupfile.Summary, servers []formation.Observed) error {
 		case one.Status == nil:
 			return fmt.Errorf("server %d does not answer at %s: %s", one.ID, one.Address, one.Problem)
 		case one.Status.GetProgram() == backup.OfStore:
-			return fmt.Errorf("of the backup and server %d, one has the key-value store and the other a program's own state machine", one.ID)
+			return fmt.Errorf("of the backup and server %d, one has the key-value store and the other a "+
+				"custom state machine", one.ID)
 		case free != 0 && free < backup.Bytes:
 			return fmt.Errorf("the backup has %d bytes, and the disk of server %d has room for %d; "+
 				"a restart frees what an interrupted restore has left there", backup.Bytes, one.ID, free)
@@ -314,7 +315,7 @@ func (r *restoreRun) compareKeys(ctx context.Context) (same, other uint64, err e
 // putKeys restores key by key, from memory.
 func (r *restoreRun) putKeys(ctx context.Context) (*RestoreResult, error) {
 	if !r.backup.OfStore {
-		return nil, errors.New("nothing was restored: for a program's own state machine, name empty servers of 0.8.0 or later")
+		return nil, errors.New("nothing was restored: for a custom state machine, name empty servers of 0.8.0 or later")
 	}
 	r.Steps.suspend()
 	keys, err := r.lastingKeys()

@@ -17,13 +17,14 @@ import (
 
 // A FinalizeResult is the output of `cluster finalize-upgrade`.
 type FinalizeResult struct {
-	Release        uint32 `json:"release"`                   // the release in force
-	MachineVersion uint32 `json:"machine_version,omitempty"` // that of a program's own state machine, if above 1
+	Release        uint32 `json:"release"`                   // the cluster's feature level
+	MachineVersion uint32 `json:"machine_version,omitempty"` // the version of a custom state machine, if above 1
 }
 
 // WriteText writes the result for people.
 func (f *FinalizeResult) WriteText(out io.Writer) {
-	fmt.Fprintf(out, "Release %d is in force: servers with programs that support only earlier releases can't rejoin the cluster.\n", f.Release)
+	fmt.Fprintf(out, "Feature level %d is enabled: servers whose binaries support only lower levels can't "+
+		"rejoin the cluster.\n", f.Release)
 	if f.MachineVersion != 0 {
 		fmt.Fprintf(out, "So is version %d of the state machine.\n", f.MachineVersion)
 	}
@@ -65,7 +66,7 @@ func finalizeAtLeader(ctx context.Context, c *client.Client, servers []string, f
 	}
 	err = finalize(api.NewClusterClient(leader))
 	if status.Code(err) == codes.Unimplemented {
-		return fmt.Errorf("server %d leads, and its program can't finalize upgrades: upgrade it first", now.Leader)
+		return fmt.Errorf("server %d leads, and its binary can't finalize upgrades: upgrade it first", now.Leader)
 	}
 	if isOutcomeUnknown(err) {
 		return Partial(fmt.Errorf("the upgrade may or may not be final: %s; run the same command again", MessageOf(err)))

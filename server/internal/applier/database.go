@@ -143,7 +143,7 @@ func readRecord(from statemachine.Durable, key int) (head recordHead, rest *byte
 		err = binary.Read(rest, binary.LittleEndian, &head)
 	}
 	if err == nil && head.Version > stateFormat.Version {
-		err = errors.New("a newer program has written it")
+		err = errors.New("a newer binary has written it")
 	}
 	if err != nil {
 		return head, nil, fmt.Errorf("server: record %d in the state machine's database can't be read: %w", key, err)

@@ -68,7 +68,7 @@ func TestAServerRefusesADatabaseThatItCannotContinueFrom(t *testing.T) {
 	}{
 		{map[int][]byte{0: emptyHead()}, "a recovery has used"},
 		{map[int][]byte{0: recordOf(2, stateFormat.Version)}, "belongs to server 2"},
-		{map[int][]byte{0: recordOf(1, stateFormat.Version+1)}, "a newer program has written it"},
+		{map[int][]byte{0: recordOf(1, stateFormat.Version+1)}, "a newer binary has written it"},
 		{map[int][]byte{0: own[:3]}, "record 0 in the state machine's database can't be read"},
 		{map[int][]byte{0: own[:len(own)-1]}, "record 0 in the state machine's database is damaged"},
 		{map[int][]byte{0: own, 1: append(own, 1)}, "record 1 in the state machine's database is damaged"},

@@ -70,11 +70,12 @@ func (s *State) explainPanic(index raft.Index) {
 	switch cause := recover(); {
 	case cause == nil:
 	case s.batchEnd > index:
-		panic(fmt.Sprintf("the state machine has panicked in the batch of entries %d to %d: %v\nMend the program, or "+
-			"run it without batches to learn the entry", index, s.batchEnd, cause))
+		panic(fmt.Sprintf("the state machine has panicked in the batch of entries %d to %d: %v\n"+
+			"Fix the application, or run it without batches to learn the entry", index, s.batchEnd, cause))
 	default:
-		panic(fmt.Sprintf("the state machine has panicked at entry %d: %v\nMend the program, or create a cluster without "+
-			"that entry and all later ones: driftless cluster recover DIRECTORY --before %[1]d", index, cause))
+		panic(fmt.Sprintf("the state machine has panicked at entry %d: %v\n"+
+			"Fix the application, or create a cluster without that entry and all later ones: driftless cluster "+
+			"recover DIRECTORY --before %[1]d", index, cause))
 	}
 }
 

@@ -132,8 +132,8 @@ func (s *State) checkVersion(version uint32) error {
 	if s.versionMax == 0 || version <= s.versionMax {
 		return nil
 	}
-	return fmt.Errorf("the cluster requires version %d of the state machine, and this program has version %d: "+
-		"install a newer one", version, s.versionMax)
+	return fmt.Errorf("the cluster requires version %d of the state machine, and this binary has version "+
+		"%d: install a newer one", version, s.versionMax)
 }
 
 // readCounted reads a length of 4 bytes, and as many bytes. A damaged length takes no memory.

@@ -27,7 +27,8 @@ func (a *Applier) RememberLastState(directory *datadir.Directory) {
 func (a *Applier) CheckFirstState(directory *datadir.Directory, stored *raft.Stored) error {
 	replays := stored.Last > 0 && stored.Snapshot.Index == 0 && a.database.machine == nil
 	if last, known := lastDigests.Load(directory.Resolved()); replays && known && last == a.firstDigest {
-		return fmt.Errorf("server: the machine has served %s before, and would apply its commands twice: make a new one, in its first state", directory)
+		return fmt.Errorf("server: the state machine has served %s before, and would apply its commands twice: make "+
+			"a new one, in its initial state", directory)
 	}
 	return nil
 }

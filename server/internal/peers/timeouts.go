@@ -29,7 +29,7 @@ func decodeTimeouts(from []byte) (p LeaseTimeouts) {
 	return p
 }
 
-var errUnknownTimeouts = errors.New("its program does not tell its election timeout")
+var errUnknownTimeouts = errors.New("its binary does not report its election timeout")
 
 // CheckLease returns why a leader with other settings can't rely on a voter with these, or nil.
 func (p LeaseTimeouts) CheckLease(leader LeaseTimeouts) error {

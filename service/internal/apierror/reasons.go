@@ -44,7 +44,7 @@ const (
 var errorReasons = []Description{
 	{
 		protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
-		"Another server leads: the metadata `leader` and, if known, `address` name it.",
+		"Another server is the leader. The metadata has its ID in `leader` and, if known, its `address`.",
 	},
 	{
 		protocol.NoLeader, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
@@ -56,7 +56,7 @@ var errorReasons = []Description{
 	},
 	{
 		protocol.Busy, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
-		"The server is overloaded, or a waiter for a lock was silent. Back off.",
+		"The server is overloaded, or a client waiting for a lock stopped responding. Retry with backoff.",
 	},
 	{
 		protocol.LogFull, codes.ResourceExhausted, http.StatusInsufficientStorage, longRetryDelay,
@@ -64,61 +64,68 @@ var errorReasons = []Description{
 	},
 	{
 		protocol.Stopped, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
-		"This server is stopping or stopped. Ask another.",
+		"This server is stopping or stopped. Try another server.",
 	},
 	{
 		protocol.NoCluster, codes.FailedPrecondition, http.StatusServiceUnavailable, 0,
-		"This server is empty. If it has lost its disk, replace it. Otherwise bootstrap or add it.",
+		"This server does not belong to a cluster. If it has lost its disk, replace it. Otherwise bootstrap a " +
+			"cluster, or add the server to one.",
 	},
 	{
 		protocol.OutcomeUnknown, codes.Unknown, http.StatusGatewayTimeout, 0,
-		"The command may have been applied, or may still be. Repeat it in its session: a read can't rule it out.",
+		"The command may have been applied, or may still be. Retry it in the same session. A read can't prove that " +
+			"it failed, because it may be applied later.",
 	},
 	{protocol.TimedOut, codes.DeadlineExceeded, http.StatusGatewayTimeout, 0, "The deadline passed."},
 	{protocol.Cancelled, codes.Canceled, 499, 0, "The client cancelled the request."},
 	{
 		protocol.Restoring, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay,
-		"The cluster's restore has not ended. If the command was interrupted, run it again.",
+		"The cluster is still being restored. If the restore command was interrupted, run it again.",
 	},
 	{
 		protocol.QuotaExceeded, codes.ResourceExhausted, http.StatusInsufficientStorage, 0,
-		"The store would exceed its quota. Delete keys, as with `kv del --prefix`, or raise `quota-bytes`.",
+		"The store would exceed its quota. Delete keys, for example with `kv del --prefix`, or raise `quota-bytes`.",
 	},
-	{protocol.WrongHost, codes.PermissionDenied, http.StatusForbidden, 0, "This `Host` is not in the setting `hosts`."},
+	{protocol.WrongHost, codes.PermissionDenied, http.StatusForbidden, 0, "The request's `Host` header is not listed " +
+		"in the `hosts` setting."},
 	{
 		protocol.WrongMethod, codes.Unimplemented, http.StatusMethodNotAllowed, 0,
-		"Use an HTTP method from the header `Allow`.",
+		"The route does not support this HTTP method. Use a method from the `Allow` header.",
 	},
 	{protocol.BadKey, codes.InvalidArgument, http.StatusBadRequest, 0, "The key is empty, too long, or not UTF-8."},
 	{
 		protocol.ValueTooLong, codes.InvalidArgument, http.StatusRequestEntityTooLarge, 0,
-		"The value, command or question is too long.",
+		"The value, command or query is too long.",
 	},
 	{
 		protocol.ResponseTooLong, codes.OutOfRange, http.StatusUnprocessableEntity, 0,
-		"Your own machine's response is too long. If it answers a command, that was applied: do not repeat it.",
+		"A custom state machine returned a result that is too long. If the request was a command, it was " +
+			"applied, so do not retry it.",
 	},
 	{
 		protocol.WrongMachine, codes.Unimplemented, http.StatusNotImplemented, 0,
-		"The request is for the store, and the server runs a program's own machine; or the reverse.",
+		"A key-value request was sent to a custom state machine, or the reverse.",
 	},
-	{protocol.BadRequest, codes.InvalidArgument, http.StatusBadRequest, 0, "The message says what is invalid."},
+	{protocol.BadRequest, codes.InvalidArgument, http.StatusBadRequest, 0, "The request is invalid. The " +
+		"message explains why."},
 	{
 		protocol.SessionEnded, codes.FailedPrecondition, http.StatusConflict, 0,
-		"This cluster has no such session. Open another. An earlier attempt of the command may have been applied.",
+		"This cluster has no such session. Open a new session. An earlier attempt of the command may have been applied.",
 	},
 	{
 		protocol.SessionOvertaken, codes.FailedPrecondition, http.StatusConflict, 0,
-		"The session has a later command, or another with this number. An earlier attempt of this one may have been applied.",
+		"The session has already seen a later command, or a different command with this sequence number. An earlier " +
+			"attempt of this command may have been applied.",
 	},
 	{
 		protocol.Forgotten, codes.OutOfRange, http.StatusGone, 0,
-		"This server lacks the changes after that revision, or it is not this cluster's. Read again, " +
-			"and watch from there. The metadata `oldest` is a revision still available.",
+		"The changes after that revision have been compacted on this server, or the revision is from another " +
+			"cluster. Read the keys again, and watch from the new revision. The `oldest` metadata is a revision " +
+			"that is still available.",
 	},
 	{
 		protocol.TooSlow, codes.OutOfRange, http.StatusGone, 0,
-		"The watcher fell behind the changes that are kept. Read again.",
+		"The watcher fell behind the retained history. Read the keys again, and watch from the new revision.",
 	},
 	{
 		protocol.ChangePending, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
@@ -126,31 +133,33 @@ var errorReasons = []Description{
 	},
 	{
 		protocol.NotCaughtUp, codes.FailedPrecondition, http.StatusConflict, 0,
-		"The learner lags, and has taken no entry for 30 seconds. Check that the leader can reach it.",
+		"The learner is behind, and has accepted no entries for 30 seconds. Check that the leader can reach it.",
 	},
 	{
 		protocol.NoQuorum, codes.FailedPrecondition, http.StatusConflict, 0,
-		"Too few voters would answer after the change. First start, remove or replace those that the message names.",
+		"The change would leave too few reachable voters for a quorum. First start, remove or replace the servers " +
+			"listed in the message.",
 	},
 	{
 		protocol.TooManyMembers, codes.FailedPrecondition, http.StatusConflict, 0,
-		"The cluster is full. Remove a member first.",
+		"The cluster has the maximum number of members. Remove a member first.",
 	},
 	{
 		protocol.BadMembers, codes.InvalidArgument, http.StatusBadRequest, 0,
-		"The requested members are invalid or impossible.",
+		"The requested membership is invalid or impossible.",
 	},
 	{
 		protocol.NoSuchMember, codes.NotFound, http.StatusNotFound, 0,
-		"The cluster has no such member, or no such voter to lead.",
+		"The cluster has no such member, or the target of a leadership transfer is not a voter.",
 	},
 	{
 		protocol.OtherCluster, codes.AlreadyExists, http.StatusConflict, 0,
-		"This server already has a cluster, and may hold its only data.",
+		"This server already belongs to a cluster, and may hold the only copy of that cluster's data.",
 	},
 	{
 		protocol.WrongCluster, codes.FailedPrecondition, http.StatusMisdirectedRequest, 0,
-		"The request is for another cluster. If yours was replaced, read again: its revisions and sessions are invalid.",
+		"The request is for another cluster. If your cluster was replaced, read your data again, because the old " +
+			"revisions and sessions are invalid.",
 	},
 	{
 		protocol.SnapshotPending, codes.Unavailable, http.StatusServiceUnavailable, longRetryDelay,
@@ -158,29 +167,32 @@ var errorReasons = []Description{
 	},
 	{
 		protocol.BadBackup, codes.InvalidArgument, http.StatusBadRequest, 0,
-		"The backup is unreadable, or the cluster was created for another. Nothing was restored.",
+		"The backup is unreadable, or the cluster was created for a different backup. Nothing was restored.",
 	},
 	{
 		protocol.NotUpgraded, codes.FailedPrecondition, http.StatusConflict, 0,
-		"The upgrade is not final, or can't be until the server that the message names is started, upgraded or removed.",
+		"The upgrade has not been finalized. If the message mentions a server, start, upgrade or " +
+			"remove that server first.",
 	},
 	{
 		protocol.NotOperator, codes.PermissionDenied, http.StatusForbidden, 0,
-		"The client's certificate is not in the setting `operators`.",
+		"The client's certificate is not listed in the `operators` setting.",
 	},
 	{
 		protocol.NotAllowed, codes.PermissionDenied, http.StatusForbidden, 0,
-		"No [rule](../operate/access.md) allows it. The metadata name the `caller`, and any `key` and missing `right`.",
+		"No [access rule](../operate/access.md) allows the request. The metadata has the `caller` and, where " +
+			"relevant, the `key` and the missing permission (`right`).",
 	},
 	{
 		protocol.NotFound, codes.NotFound, http.StatusNotFound, 0,
-		"There is no such key or, with the metadata `path`, no such path (HTTP only).",
+		"The key does not exist (HTTP only). If the metadata has a `path`, the route does not exist.",
 	},
 	{
 		protocol.Mismatch, codes.FailedPrecondition, http.StatusPreconditionFailed, 0,
-		"The item has another revision than required (HTTP only).",
+		"The key's revision does not match the required revision (HTTP only).",
 	},
-	{protocol.Internal, codes.Internal, http.StatusInternalServerError, 0, "Please report it, with the server's log."},
+	{protocol.Internal, codes.Internal, http.StatusInternalServerError, 0, "An unexpected error occurred. Please " +
+		"report it, with the server's log."},
 }
 
 // Describe returns the description of a reason.
@@ -282,6 +294,10 @@ func ofServer(e *server.Error) error {
 		reason = protocol.BadMembers
 	case !known:
 		reason = protocol.Internal
+	}
+	if reason == protocol.NoCluster && e.Err == nil {
+		// The core calls its log storage "the store", which a client would take for the key-value store.
+		return New(reason, "this server belongs to no cluster yet: bootstrap a cluster, or add the server to one")
 	}
 	if e.Leader == 0 {
 		return New(reason, e.Error())

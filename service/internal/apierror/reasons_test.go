@@ -56,6 +56,13 @@ func TestThePageOfErrorsIsComplete(t *testing.T) {
 	}
 }
 
+func TestAnEmptyServerReportsThatItHasNoCluster(t *testing.T) {
+	got, want := Of(&server.Error{Code: raft.EmptyStore}).Error(), "this server belongs to no cluster"
+	if !strings.Contains(got, want) {
+		t.Errorf("got %q, want it to contain %q", got, want)
+	}
+}
+
 func TestEachRefusalOfTheCoreHasAReason(t *testing.T) {
 	startup := map[raft.Code]bool{ // a server that meets these does not start, or stops, or never asked for it
 		raft.SnapshotOutOfRange: true, raft.ClockUnfit: true, raft.BadSettings: true, raft.NoLease: true,

@@ -29,7 +29,7 @@ func (c ClusterCheck) admit(ctx context.Context, method string) error {
 		requested, err := strconv.ParseUint(value, 16, 64)
 		if err != nil {
 			return apierror.New(protocol.BadRequest,
-				fmt.Sprintf("the metadata %s are %q, but must be a cluster's number in hexadecimal", protocol.ClusterMetadata,
+				fmt.Sprintf("the metadata %s are %q, but must be a cluster ID in hexadecimal", protocol.ClusterMetadata,
 					value))
 		}
 		if _, err := c.Requests.ClusterFor(ctx, requested); err != nil {

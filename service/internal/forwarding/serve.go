@@ -123,7 +123,7 @@ func forward[Q, A any](ctx context.Context, f *Forwarder, leader string, request
 	}
 	f.Connections.noteMisdirected(leader, err)
 	if reason, _ := errorinfo.Reason(err); reason == "" && status.Code(err) == codes.Unimplemented {
-		return answer, apierror.New(protocol.NotUpgraded, "the leader's program is too old for this request")
+		return answer, apierror.New(protocol.NotUpgraded, "the leader's binary is too old for this request")
 	}
 	if reason, _ := errorinfo.Reason(err); reason == "" && isTooLongToReceive(err, request) {
 		return answer, apierror.New(protocol.ValueTooLong, "the leader has a lower limit: give all servers the same settings")

@@ -81,7 +81,7 @@ type lack struct {
 }
 
 var (
-	lacksAnyRule  = &lack{action: "use this cluster, since no rule names it"}
+	lacksAnyRule  = &lack{action: "use this cluster, since no access rule names it"}
 	lacksDecision = &lack{action: "make a request of a kind that this server does not know"}
 )
 
@@ -110,7 +110,7 @@ func lackOf(rights access.Rights, request proto.Message) *lack {
 	case *api.TransactRequest:
 		return lackForTransaction(rights, r)
 	case *api.QueryRequest:
-		return lackForMachine(rights, access.Query, "ask questions")
+		return lackForMachine(rights, access.Query, "run queries")
 	case *api.ApplyRequest:
 		return lackForMachine(rights, access.Apply, "send commands")
 	case *api.OpenSessionRequest:

@@ -110,7 +110,7 @@ func (k *Restorer) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest,
 		return apierror.New(protocol.BadBackup, fmt.Sprintf("these %d bytes are not an intact backup: %v", len(backup), damage))
 	}
 	if store.View().Expiring() > 0 {
-		return apierror.New(protocol.BadBackup, "the backup has keys that expire, which this call would store for good")
+		return apierror.New(protocol.BadBackup, "the backup has keys that expire, which this call would store permanently")
 	}
 	backup = nil //nolint:ineffassign,wastedassign // it may be large: free its memory
 	if err := k.checkExpectedBackup(stream.Context(), summary); err != nil {

@@ -213,8 +213,8 @@ func noQuorumMessage(members []server.MemberStatus) string {
 			silent = append(silent, strconv.FormatUint(uint64(members[i].ID), 10))
 		}
 	}
-	return fmt.Sprintf(nothingChanged+"of the %d remaining voters, these do not answer: %s. "+
-		"Without a majority the cluster would stop for good. Start them, or remove or replace them first", voters,
+	return fmt.Sprintf(nothingChanged+"of the %d remaining voters, these do not answer: %s. Without a majority the "+
+		"cluster would stop permanently. Start them, or remove or replace them first", voters,
 		strings.Join(silent, ", "))
 }
 

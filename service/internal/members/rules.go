@@ -98,7 +98,7 @@ func (c *Manager) reportOtherRules(ctx context.Context) {
 	}
 }
 
-var errRulesUnknown = errors.New("the server does not tell its rules")
+var errRulesUnknown = errors.New("the server does not report its access rules")
 
 // compareRules returns how another server's rules differ from this one's, or errRulesUnknown if it stays silent.
 func (c *Manager) compareRules(ctx context.Context, other raft.Member, address string) error {

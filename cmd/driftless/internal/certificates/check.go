@@ -79,7 +79,7 @@ func (c *InUse) problems(now time.Time) []certificateProblem {
 		name := fmt.Sprintf("the intermediate certificate %q in %s", one.Subject.CommonName, c.File)
 		found = append(found, validityDoubts(name, one, now)...)
 	}
-	name := "the authority in " + c.AuthorityFile
+	name := "the CA in " + c.AuthorityFile
 	switch {
 	case issuers.authority == nil || !now.Before(authority.NotAfter):
 		return append(found, validityProblems(name, authority, now, fatal)...)

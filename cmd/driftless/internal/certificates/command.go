@@ -25,19 +25,21 @@ import (
 
 // Command is `driftless certificates`.
 type Command struct {
-	Dir      string        `default:"certificates" placeholder:"DIR" help:"Directory of the authorities and certificates (${default})."`
-	Server   []string      `sep:"none" placeholder:"HOST,HOST" help:"DNS names and IP addresses of one server. Repeat it for each server."`
-	Client   []string      `sep:"none" placeholder:"NAME" help:"Name of a client. Repeat it for each client."`
-	Renew    bool          `help:"Renew the servers' and clients' certificates, with the same names and authorities."`
-	ValidFor time.Duration `default:"8760h" placeholder:"TIME" help:"Lifetime of the certificates (${default}, a year), at most their authority's. Authorities last ten years."`
-	JSON     bool          `help:"Print one JSON object instead of lines."`
+	Dir      string        `default:"certificates" placeholder:"DIR" help:"Directory for the CAs and certificates (default: ${default})."`
+	Server   []string      `sep:"none" placeholder:"HOST,HOST" help:"DNS names and IP addresses of one server. Repeat the flag for each server."`
+	Client   []string      `sep:"none" placeholder:"NAME" help:"Name of a client. Repeat the flag for each client."`
+	Renew    bool          `help:"Rotate the server and client certificates: reissue them with the same names and CAs."`
+	ValidFor time.Duration `default:"8760h" placeholder:"TIME" help:"Certificate lifetime (default: ${default}, one year). A certificate never outlives its CA, which lasts ten years."`
+	JSON     bool          `help:"Print one JSON object instead of text."`
 }
 
 // Help returns the long description for `driftless certificates --help`.
 func (Command) Help() string {
-	return `The first call creates two authorities, which are never overwritten. Keep ca.key and
-peer-ca.key off the servers. Copy DIR/servers/HOST to that server, and DIR/clients/NAME to
-that client. A certificate's file includes its key. Servers are named driftless-server.`
+	return `The first run creates two certificate authorities (CAs), one for client connections and one for peers.
+They are never overwritten. Keep their private keys, ca.key and peer-ca.key, off the servers.
+
+Copy DIR/servers/HOST to each server, and DIR/clients/NAME to each client. Each certificate file also
+contains its private key. All server certificates carry the name driftless-server.`
 }
 
 // ServerCommonName is in the certificates of all servers, so that the setting operators can name them.
@@ -72,12 +74,12 @@ func (c *Command) Validate() error {
 
 // A certificatesResult is the output of `certificates`.
 type certificatesResult struct {
-	Certificates []issuedCertificate `json:"certificates"` // those written
+	Certificates []issuedCertificate `json:"certificates"` // the certificates that were written
 }
 
 type issuedCertificate struct {
 	File    string `json:"file"`    // holds the certificate and its key
-	Expires string `json:"expires"` // in RFC 3339
+	Expires string `json:"expires"` // the expiry time in RFC 3339 format
 }
 
 // WriteText writes the result for people.
@@ -106,7 +108,7 @@ func (c *Command) Run(s cli.Streams) error {
 		}
 	}
 	if isFirst {
-		fmt.Fprintf(s.Err, "driftless: created new authorities in %s; for an existing cluster, name its folder with --dir\n",
+		fmt.Fprintf(s.Err, "driftless: created new CAs in %s; for an existing cluster, specify its directory with --dir\n",
 			c.Dir)
 	}
 	result := &certificatesResult{}
@@ -178,7 +180,7 @@ func (c *Command) authority(name string) (*certificate.Authority, error) {
 	if cli.Exists(public) || cli.Exists(secret) || len(c.issued()) > 0 {
 		authority, err := certificate.LoadAuthority(public, secret)
 		if err != nil {
-			return nil, fmt.Errorf("%w; restore its files, or create new authorities in another --dir", err)
+			return nil, fmt.Errorf("%w; restore its files, or create new CAs in another --dir", err)
 		}
 		return authority, nil
 	}

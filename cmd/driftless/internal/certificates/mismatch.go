@@ -34,8 +34,8 @@ func (all Set) Mismatches(host, peerName string, hasPeers bool) (mistakes, doubt
 				c.File, hostsOf(own), peerName)
 		}
 		if c.chain().authority == nil && !slices.ContainsFunc(authorities, own.Equal) {
-			add(c.Use == ForClients && !hasPeers, "the certificate %s is not signed by an authority in %s, so servers "+
-				"with that file refuse it: use the files of one cluster, with any intermediate certificates",
+			add(c.Use == ForClients && !hasPeers, "the certificate %s is not signed by a CA in %s, so servers with "+
+				"that file reject it: use the files of one cluster, with any intermediate certificates",
 				c.File, c.AuthorityFile)
 		}
 	}

@@ -87,7 +87,7 @@ func (c *InUse) warningOf(v verdict, member *server.MemberStatus) string {
 		return fmt.Sprintf("server %d refuses the certificate %s"+consequence+"it is valid, and that server trusts its CA",
 			member.ID, c.File)
 	case v == refusedHere && c.renewal.probes.hasDropped:
-		return fmt.Sprintf("%s no longer has the authority of server %d"+consequence+"all have the files of one cluster",
+		return fmt.Sprintf("%s no longer has the CA of server %d"+consequence+"all have the files of one cluster",
 			c.AuthorityFile, member.ID)
 	case v == refusedHere:
 		return fmt.Sprintf("%s lacks the CA of server %d"+consequence+"all have the files of one cluster",

@@ -114,7 +114,7 @@ func TestAMemberThatHasMissedTheNewCAIsWarnedOfUntilItHasIt(t *testing.T) {
 	a.expect(b, "")
 	b.expect(a, "")
 	a.trust(next)
-	a.expect(b, "no longer has the authority of server 2")
+	a.expect(b, "no longer has the CA of server 2")
 }
 
 func TestACompleteRotationWarnsOfNothingAndProbesOnceForEachChange(t *testing.T) {

@@ -25,14 +25,14 @@ import (
 
 // Command is `driftless check`.
 type Command struct {
-	Disk  diskCommand  `cmd:"" help:"Measure how long this disk takes to make a write durable."`
-	Clock clockCommand `cmd:"" help:"Check whether this machine's clock is fit for lease reads."`
+	Disk  diskCommand  `cmd:"" help:"Measure a disk's fsync latency."`
+	Clock clockCommand `cmd:"" help:"Check whether this machine's clock is safe for lease reads."`
 	Ports portsCommand `cmd:"" help:"Check whether the default ports of 'driftless up' and 'driftless serve' are free."`
 }
 
 type diskCommand struct {
-	Directory string        `arg:"" default:"." help:"Directory on the disk to measure (this one)."`
-	For       time.Duration `default:"2s" placeholder:"TIME" help:"Duration of the measurement (${default})."`
+	Directory string        `arg:"" default:"." help:"Directory on the disk to measure (default: the working directory)."`
+	For       time.Duration `default:"2s" placeholder:"TIME" help:"Duration of the measurement (default: ${default})."`
 	JSON      bool          `help:"Print one JSON object instead of a summary."`
 }
 
@@ -46,7 +46,7 @@ type diskReport struct {
 	OneCaller       float64 `json:"writes_per_second_one_caller"`   // with one caller that waits for each write
 	ManyCallers     float64 `json:"writes_per_second_many_callers"` // with 64 such callers
 	Verdict         string  `json:"verdict"`                        // good, slow, unsteady, or not a disk
-	ElectionTimeout string  `json:"election_timeout"`               // the one advised for this disk, 500ms at least
+	ElectionTimeout string  `json:"election_timeout"`               // the recommended election timeout for this disk, at least 500ms
 	// Its kind, such as NFS, if other machines may have mounted it.
 	SharedFileSystem string `json:"shared_file_system,omitempty"`
 }
@@ -179,12 +179,13 @@ func inMs(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 func (r *diskReport) WriteText(out io.Writer) {
 	fmt.Fprintf(out, "%s\n\n", r.Directory)
 	fmt.Fprintf(out, "  A write is durable after %.2f ms (median of %d; p99 %.2f ms, maximum %.2f ms).\n", r.MedianMs, r.Writes, r.P99Ms, r.MaxMs)
-	fmt.Fprintf(out, "  That allows %.0f writes a second to one caller that waits for each, %.0f to %d callers:\n", r.OneCaller, r.ManyCallers, manyCallers)
+	fmt.Fprintf(out, "  That allows %.0f writes per second to one caller that waits for each, %.0f to %d callers:\n", r.OneCaller, r.ManyCallers, manyCallers)
 	fmt.Fprint(out, "  their writes share an fsync. In a cluster, add the network's latency.\n\n")
 	fmt.Fprintf(out, "  %s\n", map[string]string{
-		"good":       "Good for a cluster as it is.",
-		"slow":       "Slow: fine for settings and locks, not for many small writes in a row. Disks without power-loss protection and network volumes are like this.",
-		"unsteady":   "Unsteady: some writes take so long that peers would consider this server failed. Keep other programs off this disk, or set election-timeout to " + r.ElectionTimeout + " on all servers.",
+		"good": "Good for a cluster as it is.",
+		"slow": "Slow: fine for settings and locks, not for many small writes in a row. Disks without power-loss protection and network volumes are like this.",
+		"unsteady": "Unsteady: some writes take so long that peers would consider this server failed. Keep other " +
+			"workloads off this disk, or set election-timeout to " + r.ElectionTimeout + " on all servers.",
 		"not a disk": "No disk is this fast: writes stay in memory, or the disk ignores fsync. A power failure may lose them.",
 	}[r.Verdict])
 	if r.SharedFileSystem != "" {
@@ -194,7 +195,7 @@ func (r *diskReport) WriteText(out io.Writer) {
 }
 
 type portsCommand struct {
-	Nodes int  `default:"3" placeholder:"N" help:"Number of nodes of 'driftless up' (${default})."`
+	Nodes int  `default:"3" placeholder:"N" help:"Number of 'driftless up' nodes to check ports for (default: ${default})."`
 	JSON  bool `help:"Print one JSON object instead of a table."`
 }
 

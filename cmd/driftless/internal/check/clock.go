@@ -39,7 +39,7 @@ func (r *clockReport) WriteText(out io.Writer) {
 		return
 	}
 	if r.Leases {
-		fmt.Fprint(out, "Yes: the processor reports no hypervisor, and the clock keeps running while the system is suspended.\n")
+		fmt.Fprint(out, "Yes: the CPU reports no hypervisor, and the clock keeps running while the system is suspended.\n")
 	} else {
 		is := "is"
 		if r.Machine == platform.Unknown {

@@ -15,12 +15,12 @@ import (
 // The exit codes.
 const (
 	ExitOK          = 0   // success
-	ExitFailed      = 1   // negative result, such as a broken rule, a missing key or another revision
+	ExitFailed      = 1   // negative result, such as a missing key, a revision mismatch or a violated invariant
 	ExitUsage       = 2   // bad usage, an unusable input file or, without a proxy, no reachable server
 	ExitOutput      = 3   // the result could not be written
-	ExitRefused     = 4   // refused, or no answer in time: no key was changed, but a membership change may be partly done
-	ExitUnknown     = 5   // the outcome is unknown, only a part was done, or the data that was read may be outdated or wrong
-	ExitInterrupted = 130 // interrupted by Ctrl-C; standard error says if a change may have been made
+	ExitRefused     = 4   // rejected or timed out: no key was changed, but a membership change may be partly done
+	ExitUnknown     = 5   // the outcome is unknown, the command was only partly completed, or the data read may be stale or wrong
+	ExitInterrupted = 130 // interrupted by Ctrl-C; standard error reports whether a change may have been made
 )
 
 // Streams are where a command reads and writes: data to out, all else to err.

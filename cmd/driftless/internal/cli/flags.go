@@ -91,7 +91,7 @@ func NewParser(commands any, s Streams, options ...kong.Option) (*kong.Kong, err
 		kong.Name("driftless"),
 		kong.Writers(s.Out, s.Err),
 		kong.Bind(s),
-		kong.Vars{"timeout": "Time to keep trying; 0 sets no limit"}, // commands with a timeout per step override it
+		kong.Vars{"timeout": "How long to keep retrying, or 0 for no limit"}, // commands with a timeout per step override it
 		kong.KindMapper(reflect.String, kong.MapperFunc(decodeText)),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		numbers[int](), numbers[int64](), numbers[uint32](), numbers[uint64](), numbers[float64](),

@@ -26,15 +26,16 @@ func (t *snapshotCommand) Run(s cli.Streams) error {
 }
 
 type backupCommand struct {
-	File          string `arg:"" help:"New file, a directory, or - for standard output. In a directory, the file is named after the cluster and its revision."`
-	From          string `placeholder:"HOST:PORT" help:"Back up what this server alone has applied, however old that is. Use it when there is no leader any more."`
+	File          string `arg:"" help:"New file, directory, or - for standard output. In a directory, the file is named after the cluster ID and revision."`
+	From          string `placeholder:"HOST:PORT" help:"Back up this server's local state, even if it is stale. Use this when the cluster has no leader."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Help returns the long description for `driftless cluster backup --help`.
 func (backupCommand) Help() string {
-	return `Clients may keep running. Exit code 5 says that the file is written, but may be outdated or wrong. The message
-says why. If you name a directory, a file that may be wrong ends in .disputed.`
+	return `Clients can keep running during a backup. Exit code 5 means that the file was written, but that its data may
+be stale or wrong; the message explains why. When you back up to a directory, a file whose data may be
+wrong gets the suffix .disputed.`
 }
 
 // Run writes a backup.
@@ -65,8 +66,8 @@ func (b *backupCommand) Run(s cli.Streams) error {
 }
 
 type inspectCommand struct {
-	File    string        `arg:"" help:"A backup, a folder or s3://BUCKET/PREFIX for its newest one, or - for standard input."`
-	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"Time to wait for a stalled download (${default})."`
+	File    string        `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX selects the newest backup there."`
+	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"Time to wait for a stalled download (default: ${default})."`
 	JSON    bool          `help:"Print JSON."`
 }
 

@@ -11,9 +11,9 @@ import (
 )
 
 type bootstrapCommand struct {
-	Servers       []operator.Server `arg:"" placeholder:"ID=HOST:PORT" help:"All first members, with chosen IDs and client addresses."`
-	Once          string            `placeholder:"NAME" help:"For scripts: a unique name for this cluster. The command can then be repeated until it succeeds, and keeps a cluster that exists. If all named servers have lost their disks, it creates an empty one."`
-	InRollback    bool              `hidden:"" env:"DRIFTLESS_IN_ROLLBACK" help:"Do nothing. The chart sets it for a job that a rollback brings back."`
+	Servers       []operator.Server `arg:"" placeholder:"ID=HOST:PORT" help:"All initial members, each with an ID of your choice and its client address."`
+	Once          string            `placeholder:"NAME" help:"Unique cluster name that makes the command idempotent, so that scripts can retry it. An existing cluster is kept, but if all listed servers have lost their disks, an empty cluster is created."`
+	InRollback    bool              `hidden:"" env:"DRIFTLESS_IN_ROLLBACK" help:"Do nothing. The Helm chart sets this flag on a job that a rollback recreates."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/meter"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // followCatchUp has a command show how far the new member is that it waits for.
@@ -30,5 +31,6 @@ func catchUpOf(cluster *clusterview.Status, id uint32) meter.Step {
 	}
 	done := cluster.Servers[at].Last
 	total := max(done, cluster.Newest.GetLast())
-	return meter.Step{Text: fmt.Sprintf("server %d has %d of %d entries", id, done, total), Done: done, Total: total}
+	return meter.Step{Text: fmt.Sprintf("server %d has %d of %s", id, done,
+		wording.Plural(total, "entry")), Done: done, Total: total}
 }

@@ -14,19 +14,19 @@ import (
 // Command is `driftless cluster`.
 type Command struct {
 	Status    statusCommand             `cmd:"" help:"Show the leader and the state of every server."`
-	Bootstrap bootstrapCommand          `cmd:"" help:"Create a cluster of empty servers. Done once."`
+	Bootstrap bootstrapCommand          `cmd:"" help:"Create a new cluster from empty servers. Run this once per cluster."`
 	Add       addCommand                `cmd:"" help:"Add an empty server as a member."`
-	Replace   replaceCommand            `cmd:"" help:"Replace a member that is lost for good, or that has lost its disk, by an empty server."`
-	Promote   promoteCommand            `cmd:"" help:"Give a learner a vote."`
+	Replace   replaceCommand            `cmd:"" help:"Replace a member that is permanently lost, or has lost its disk, with an empty server."`
+	Promote   promoteCommand            `cmd:"" help:"Promote a learner to a voting member."`
 	Remove    removeCommand             `cmd:"" help:"Remove a member."`
 	Transfer  transferCommand           `cmd:"" help:"Transfer leadership to another server."`
-	Snapshot  snapshotCommand           `cmd:"" help:"Take a snapshot on each server that answers, and compact its log. This is not a backup: see 'driftless cluster backup'."`
-	Finalize  finalizeCommand           `cmd:"" name:"finalize-upgrade" help:"Make an upgrade final: programs that don't support the new release can't rejoin afterwards."`
-	Rollout   kubernetes.RolloutCommand `cmd:"" help:"Replace outdated pods on Kubernetes, as the cluster can spare them. The Helm chart runs it."`
+	Snapshot  snapshotCommand           `cmd:"" help:"Take a snapshot and compact the log on each reachable server. For a backup, use 'driftless cluster backup'."`
+	Finalize  finalizeCommand           `cmd:"" name:"finalize-upgrade" help:"Finalize an upgrade by raising the feature level. Binaries that don't support the new level can't rejoin."`
+	Rollout   kubernetes.RolloutCommand `cmd:"" help:"Replace outdated Kubernetes pods without losing quorum. The Helm chart runs this command."`
 	Backup    backupCommand             `cmd:"" help:"Write a consistent backup to a file."`
-	Inspect   inspectCommand            `cmd:"" help:"Verify a backup and say what it holds, without a cluster."`
-	Restore   restoreCommand            `cmd:"" help:"Create a cluster from a backup, or add its missing keys to one."`
-	Recover   recoverCommand            `cmd:"" help:"Create a new cluster from the surviving directories, after most disks are lost."`
+	Inspect   inspectCommand            `cmd:"" help:"Verify a backup offline and summarize its contents."`
+	Restore   restoreCommand            `cmd:"" help:"Create a cluster from a backup, or restore missing keys to an existing cluster."`
+	Recover   recoverCommand            `cmd:"" help:"Disaster recovery: create a new cluster from surviving data directories after a permanent loss of quorum."`
 }
 
 // runProcedure runs a procedure, and prints its result. One that is done only in part has both a result and an error.

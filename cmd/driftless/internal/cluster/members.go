@@ -10,8 +10,8 @@ import (
 )
 
 type addCommand struct {
-	Server        operator.Server `arg:"" placeholder:"ID=HOST:PORT" help:"ID that no member has, and the client address of the empty server."`
-	Learner       bool            `help:"Add it as a learner, without a vote."`
+	Server        operator.Server `arg:"" placeholder:"ID=HOST:PORT" help:"An unused member ID and the client address of the empty server."`
+	Learner       bool            `help:"Add the server as a learner (a non-voting member)."`
 	connect.Flags `embed:""`
 }
 
@@ -50,8 +50,8 @@ func (p *promoteCommand) Run(s cli.Streams) error {
 }
 
 type removeCommand struct {
-	ID            uint32 `arg:"" optional:"" help:"ID of the member. A leader transfers leadership first."`
-	Above         uint32 `placeholder:"ID" help:"For scripts: remove all members with a higher ID instead, if there are any."`
+	ID            uint32 `arg:"" optional:"" help:"ID of the member. If it is the leader, it transfers leadership first."`
+	Above         uint32 `placeholder:"ID" help:"For scripts: remove any members whose ID is higher than the given ID, instead of that member."`
 	connect.Flags `embed:""`
 }
 
@@ -76,7 +76,7 @@ func (r *removeCommand) Run(s cli.Streams) error {
 }
 
 type transferCommand struct {
-	To            uint32 `arg:"" optional:"" help:"ID of the next leader (the other reachable voter with the longest log)."`
+	To            uint32 `arg:"" optional:"" help:"ID of the new leader (default: the reachable voting follower with the longest log)."`
 	connect.Flags `embed:""`
 }
 

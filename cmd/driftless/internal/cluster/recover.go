@@ -20,10 +20,10 @@ import (
 )
 
 type recoverCommand struct {
-	Directory     string   `arg:"" help:"Data directory of a stopped server. It is not changed."`
-	Servers       []string `arg:"" optional:"" placeholder:"DIRECTORY|ID=HOST:PORT" help:"Further directories to choose from, and empty servers to create a new cluster of."`
-	Before        uint64   `placeholder:"INDEX" help:"Leave out this entry and all later ones, as when the state machine panics at it."`
-	Backup        string   `placeholder:"FILE" help:"Write a backup to a new file instead, for 'driftless cluster restore'."`
+	Directory     string   `arg:"" help:"Data directory of a stopped server. The command does not modify it."`
+	Servers       []string `arg:"" optional:"" placeholder:"DIRECTORY|ID=HOST:PORT" help:"More data directories to choose from, and the empty servers that will form the new cluster."`
+	Before        uint64   `placeholder:"INDEX" help:"Discard this log entry and all later entries, for example because it makes the state machine panic."`
+	Backup        string   `placeholder:"FILE" help:"Write a new backup file for 'driftless cluster restore' instead of creating a cluster."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 
 	directories []string
@@ -32,16 +32,17 @@ type recoverCommand struct {
 
 // Help returns the long description for `driftless cluster recover --help`.
 func (recoverCommand) Help() string {
-	return `If a majority of the servers can be started again, start them instead: nothing is lost then.
-Otherwise stop every server, move its directory aside, and start it empty. Keep the survivors' directories,
-which usually are newer than any backup.
+	return `If you can restart a majority of the servers, do that instead, because it loses no data. Otherwise stop
+every server, move its data directory aside, and start it empty. Keep the surviving directories: they are
+usually more recent than any backup.
 
-Without servers or --backup the command only reports which directory is the best, and what it holds.
-One server can't know which of its last entries were committed, so the new cluster gets all of them.
-It may have a change that was reported as failed, and lacks those that this server does not have.
+Without servers or --backup, the command only reports which directory is best and what it contains.
+A single server can't tell which of its last log entries were committed, so all of them are recovered.
+The new cluster may therefore contain a write that was reported as failed, and it lacks any writes that
+never reached the chosen server.
 
-After an interruption, run the same command again. Exit code 5 says that the command has not finished,
-or that the data may be incomplete, outdated or wrong.`
+If the command is interrupted, run it again. Exit code 5 means that the command did not finish, or that
+the data may be incomplete, stale or wrong.`
 }
 
 // Validate is called by kong.

@@ -15,18 +15,18 @@ import (
 )
 
 type restoreCommand struct {
-	File          string            `arg:"" help:"A backup, a folder or s3://BUCKET/PREFIX for its newest intact one, or - for standard input."`
-	Servers       []operator.Server `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Empty servers to create the cluster of. Do not bootstrap them."`
+	File          string            `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX selects the newest intact backup there."`
+	Servers       []operator.Server `arg:"" optional:"" placeholder:"ID=HOST:PORT" help:"Empty servers that will form the new cluster. Do not bootstrap them first."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Help returns the long description for `driftless cluster restore --help`.
 func (restoreCommand) Help() string {
-	return `The new cluster begins with the whole backup, and its revisions are higher than all earlier ones.
-After an interruption, which has exit code 5, run the same command again.
+	return `The new cluster starts with the full contents of the backup, and its revisions are higher than those of
+the old cluster. If the command is interrupted (exit code 5), run it again.
 
-Without servers, the command adds the keys that the context's cluster lacks, one by one. That brings
-back deleted keys, but undoes no overwritten value. To undo writes, use 'driftless kv revert'.`
+If you list no servers, the command adds missing keys to the current context's cluster, one at a time. This
+brings back deleted keys, but not overwritten values. To undo writes, use 'driftless kv revert'.`
 }
 
 // Validate is called by kong.

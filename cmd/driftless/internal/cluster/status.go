@@ -20,13 +20,13 @@ import (
 )
 
 type statusCommand struct {
-	connect.Flags `embed:"" set:"timeout=Time to wait for every server; if omitted, 2s after the first answer"`
+	connect.Flags `embed:"" set:"timeout=Time to wait for all servers; without this flag, the wait also ends 2s after the first response"`
 }
 
 // Help returns the long description for `driftless cluster status --help`.
 func (statusCommand) Help() string {
-	return `It exits with 0 if there is a leader, even while a minority of the servers is silent, and with 1 if
-there is none. To check all servers in a script, compare 'answer' with the length of 'servers' in --json.`
+	return `The exit code is 0 if the cluster has a leader, even when a minority of servers is unreachable, and 1 if it has
+no leader. To check every server from a script, use --json and compare 'answer' with the length of 'servers'.`
 }
 
 // Run prints the cluster's status.
@@ -76,8 +76,8 @@ func (c statusResult) WriteText(out io.Writer) {
 		fmt.Fprintf(out, "cluster %s: no member answers\n\n%s\n", c.Cluster, strings.Join(c.paragraphs(), "\n"))
 		return
 	}
-	fmt.Fprintf(out, "cluster %s: %s, %d of %s answer\n%s",
-		c.Cluster, leads, c.Answering, wording.Plural(uint64(len(c.Servers)), "server"), c.figures())
+	fmt.Fprintf(out, "cluster %s: %s, %d of %s %s\n%s", c.Cluster, leads, c.Answering,
+		wording.Plural(len(c.Servers), "server"), wording.Agree(len(c.Servers), "answers", "answer"), c.figures())
 	fmt.Fprintf(out, "\n%s", c.Rules())
 	if c.LastBackup != "" {
 		fmt.Fprintf(out, "\nlast good backup: %s, %v ago", c.LastBackup, time.Since(c.LastBackupAt).Round(time.Second))
@@ -87,7 +87,7 @@ func (c statusResult) WriteText(out io.Writer) {
 	}
 	fmt.Fprint(out, "\n\n")
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprint(table, "  id\trole\tclients\tapplied\tprogram\tup\n")
+	fmt.Fprint(table, "  id\trole\tclients\tapplied\tversion\tup\n")
 	for i := range c.Servers {
 		s := &c.Servers[i]
 		role := s.Role
@@ -102,7 +102,7 @@ func (c statusResult) WriteText(out io.Writer) {
 			fmt.Fprintf(table, "  %d\t%s\t%s\t%s\n", s.ID, role, s.ClientAddress, briefProblem(s.Problem))
 			continue
 		}
-		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, release %d\t%s\n",
+		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, feature level %d\t%s\n",
 			s.ID, role, s.ClientAddress, s.Applied, s.Last, s.Version, s.NewestRelease, uptimeOf(s))
 	}
 	_ = table.Flush() // out keeps the error
@@ -132,18 +132,18 @@ func (c statusResult) paragraphs() []string {
 // figures describes the cluster's data. After a start, a server knows only what its last snapshot has.
 func (c statusResult) figures() string {
 	if c.Outdated {
-		return "the data and the cluster version are unknown until a leader confirms them"
+		return "the data and the feature level are unknown until a leader confirms them"
 	}
 	text := fmt.Sprintf("%s at revision %d", wording.Plural(c.Items, "key"), c.Revision)
 	if c.Program {
-		text = fmt.Sprintf("a program's own state machine, version %d", max(1, c.MachineVersion))
+		text = fmt.Sprintf("a custom state machine, version %d", max(1, c.MachineVersion))
 	}
 	if c.QuotaBytes > 0 {
 		text += fmt.Sprintf(", %.1f of %.1f MiB", float64(c.StoredBytes)/(1<<20), float64(c.QuotaBytes)/(1<<20))
 	}
-	text += fmt.Sprintf("; cluster version: release %d is in force", c.Release)
+	text += fmt.Sprintf("; feature level %d", c.Release)
 	if !c.Settled {
-		text += "; a change of the members is under way"
+		text += "; a membership change is in progress"
 	}
 	return text
 }

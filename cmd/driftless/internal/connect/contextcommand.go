@@ -17,14 +17,14 @@ import (
 
 // ContextCommand is `driftless context`.
 type ContextCommand struct {
-	List   contextListCommand   `cmd:"" aliases:"ls" help:"List the known clusters."`
+	List   contextListCommand   `cmd:"" aliases:"ls" help:"List the saved contexts."`
 	Use    contextUseCommand    `cmd:"" help:"Choose the cluster that commands use by default."`
-	Add    contextAddCommand    `cmd:"" help:"Add or replace a context, and use it."`
-	Remove contextRemoveCommand `cmd:"" aliases:"delete,rm" help:"Forget a cluster. Its servers and data stay."`
+	Add    contextAddCommand    `cmd:"" help:"Add or replace a context, and make it the current context."`
+	Remove contextRemoveCommand `cmd:"" aliases:"delete,rm" help:"Remove a context. The cluster's servers and data are not affected."`
 }
 
 type contextListCommand struct {
-	JSON bool `help:"Print one JSON object instead of lines."`
+	JSON bool `help:"Print one JSON object instead of text."`
 }
 
 // A contextListResult is the output of `context list`.
@@ -34,7 +34,7 @@ type contextListResult struct {
 
 type listedContext struct {
 	Name    string `json:"name"`              // the context's name
-	Used    bool   `json:"used"`              // it is the current one
+	Used    bool   `json:"used"`              // true for the current context
 	Problem string `json:"problem,omitempty"` // why it can't be used
 	Context
 }
@@ -79,7 +79,7 @@ func (c *contextListResult) WriteText(out io.Writer) {
 
 type contextUseCommand struct {
 	Name string `arg:"" help:"Name of the context."`
-	JSON bool   `help:"Print one JSON object instead of a sentence."`
+	JSON bool   `help:"Print one JSON object instead of text."`
 }
 
 // A contextResult is the output of `context use` and `context add`.
@@ -107,11 +107,11 @@ func (c *contextUseCommand) Run(s cli.Streams) error {
 
 type contextAddCommand struct {
 	Name        string   `arg:"" help:"Name of the context: up to 64 ASCII letters, digits, dots, dashes and underscores, beginning with a letter or digit."`
-	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the cluster's servers. One is enough; more help when it is down. The context remembers the first cluster that it reaches there."`
-	CA          string   `name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that the servers' certificates are checked against."`
-	Certificate string   `placeholder:"FILE" help:"Certificate to present to the servers."`
-	Key         string   `placeholder:"FILE" help:"Its private key, if in a separate file."`
-	JSON        bool     `help:"Print one JSON object instead of a sentence."`
+	Servers     []string `arg:"" placeholder:"HOST:PORT" help:"Client addresses of the servers. One is enough, but more allow failover. The context is pinned to the first cluster that it reaches."`
+	CA          string   `name:"ca" placeholder:"FILE" help:"CA certificate (PEM) for verifying the servers."`
+	Certificate string   `placeholder:"FILE" help:"Client certificate for mutual TLS."`
+	Key         string   `placeholder:"FILE" help:"Private key for --certificate, if it is in a separate file."`
+	JSON        bool     `help:"Print one JSON object instead of text."`
 }
 
 // Validate is called by kong.

@@ -28,9 +28,9 @@ import (
 
 // Flags say which cluster a command is for, and how long it may take.
 type Flags struct {
-	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
-	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
-	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"${timeout} (${default})."`
+	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
+	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: try HTTPS_PROXY, then a direct connection)."`
+	Timeout time.Duration `default:"10s" placeholder:"TIME" help:"${timeout} (default: ${default})."`
 	JSON    bool          `help:"Print JSON, one object per line."`
 
 	Needs `kong:"-"`

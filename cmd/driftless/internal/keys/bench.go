@@ -14,21 +14,22 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/connect"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // BenchCommand is `driftless bench`.
 type BenchCommand struct {
-	Clients       int           `default:"64" placeholder:"N" help:"Number of concurrent callers (${default}). Each sends its next request when it has the answer."`
-	For           time.Duration `default:"10s" placeholder:"TIME" help:"Duration (${default})."`
-	Reads         int           `default:"0" placeholder:"PERCENT" help:"Percentage of requests that read (${default}); the others write."`
-	Bytes         int           `default:"128" placeholder:"BYTES" help:"Size of the values (${default})."`
+	Clients       int           `default:"64" placeholder:"N" help:"Number of concurrent clients (default: ${default}). Each waits for a response before it sends its next request."`
+	For           time.Duration `default:"10s" placeholder:"TIME" help:"Duration of the benchmark (default: ${default})."`
+	Reads         int           `default:"0" placeholder:"PERCENT" help:"Percentage of requests that are reads (default: ${default}). The rest are writes."`
+	Bytes         int           `default:"128" placeholder:"BYTES" help:"Size of each value (default: ${default})."`
 	connect.Flags `embed:""`
 }
 
 // Help returns the long description for `driftless bench --help`.
 func (BenchCommand) Help() string {
-	return `It writes keys that begin with driftless-bench/ and removes them at the end. For
-comparisons with other systems see docs/internals/performance.md.`
+	return `The benchmark writes keys under driftless-bench/ and deletes them when it finishes. For
+comparisons with other systems, see docs/internals/performance.md.`
 }
 
 // Validate is called by kong.
@@ -50,14 +51,14 @@ func (b *BenchCommand) Validate() error {
 type BenchResult struct {
 	Clients int           `json:"clients"`          // the number of concurrent callers
 	Seconds float64       `json:"seconds"`          // the duration of the measurement
-	Writes  *requestStats `json:"writes,omitempty"` // if there were any
+	Writes  *requestStats `json:"writes,omitempty"` // write statistics, if there were writes
 	Reads   *requestStats `json:"reads,omitempty"`  // linearizable reads, if there were any
 }
 
 // requestStats are the throughput and latency of one kind of request.
 type requestStats struct {
 	Count     int     `json:"count"`      // answered requests
-	PerSecond float64 `json:"per_second"` // by all clients together
+	PerSecond float64 `json:"per_second"` // the total throughput of all clients
 	P50       float64 `json:"p50_ms"`     // median latency
 	P99       float64 `json:"p99_ms"`     // 99th percentile
 	Worst     float64 `json:"worst_ms"`   // maximum latency
@@ -186,7 +187,8 @@ func statsOf(took []time.Duration, seconds float64) *requestStats {
 
 // WriteText writes the result for people.
 func (r *BenchResult) WriteText(out io.Writer) {
-	fmt.Fprintf(out, "%d clients, %.1f s\n\n  %-8s %10s %10s %10s %10s\n", r.Clients, r.Seconds, "", "a second", "p50 ms", "p99 ms", "worst ms")
+	fmt.Fprintf(out, "%s, %.1f s\n\n  %-8s %10s %10s %10s %10s\n",
+		wording.Plural(r.Clients, "client"), r.Seconds, "", "a second", "p50 ms", "p99 ms", "worst ms")
 	for _, row := range []struct {
 		name string
 		*requestStats

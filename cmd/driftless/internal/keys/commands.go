@@ -20,19 +20,19 @@ import (
 
 // Command is `driftless kv`.
 type Command struct {
-	Put   putCommand    `cmd:"" aliases:"set" help:"Store a value."`
-	Get   getCommand    `cmd:"" help:"Print a value."`
-	Del   deleteCommand `cmd:"" aliases:"delete,rm" help:"Remove a key, or all keys with a prefix."`
-	Cas   casCommand    `cmd:"" help:"Store a value if the key has the expected revision."`
+	Put   putCommand    `cmd:"" aliases:"set" help:"Set the value of a key."`
+	Get   getCommand    `cmd:"" help:"Print the value of a key."`
+	Del   deleteCommand `cmd:"" aliases:"delete,rm" help:"Delete a key, or all keys with a prefix."`
+	Cas   casCommand    `cmd:"" help:"Compare-and-swap: set a key only if it has the expected revision."`
 	List  listCommand   `cmd:"" aliases:"ls" help:"Print keys and values, sorted by key."`
-	Watch watchCommand  `cmd:"" help:"Print each change as it happens, or all since a revision."`
+	Watch watchCommand  `cmd:"" help:"Watch a prefix for changes, starting now or from an earlier revision."`
 
-	Transact transactCommand `cmd:"" aliases:"txn" help:"Make several changes, all or none, if some conditions hold."`
-	Renew    renewCommand    `cmd:"" help:"Give a key its whole time to live again."`
-	Export   exportCommand   `cmd:"" help:"Print the keys of the cluster or of a backup as JSON Lines."`
-	Import   importCommand   `cmd:"" help:"Store the keys that were exported from Driftless, etcd or Consul."`
+	Transact transactCommand `cmd:"" aliases:"txn" help:"Run a transaction: apply several changes atomically if all conditions hold."`
+	Renew    renewCommand    `cmd:"" help:"Keep a key alive by restarting its time to live (TTL)."`
+	Export   exportCommand   `cmd:"" help:"Export keys from the cluster or from a backup as JSON Lines."`
+	Import   importCommand   `cmd:"" help:"Import keys that were exported from Driftless, etcd or Consul."`
 	Diff     diffCommand     `cmd:"" help:"Show which keys have changed since a backup."`
-	Revert   revertCommand   `cmd:"" help:"Put a key or a prefix back as it is in a backup, after a preview."`
+	Revert   revertCommand   `cmd:"" help:"Revert a key or a prefix to its state in a backup, after a preview."`
 }
 
 // An item is a key that can also be printed as text.
@@ -67,8 +67,8 @@ func quoteIfNeeded(text string) string {
 // A writeResult is the output of `kv put`, `kv del` and `kv cas`.
 type writeResult struct {
 	Key      string `json:"key"`      // the key
-	Done     bool   `json:"done"`     // false: del found no key, or cas another revision than expected
-	Revision uint64 `json:"revision"` // of the change or, if there was none, of the key's item; 0: there is none
+	Done     bool   `json:"done"`     // false if del found no key, or if the revision did not match
+	Revision uint64 `json:"revision"` // the revision of the change, or else of the key; 0 if the key does not exist
 	message  string
 }
 
@@ -88,15 +88,15 @@ func printWrite(s cli.Streams, asJSON bool, c *writeResult) error {
 
 type putCommand struct {
 	Key           string     `arg:"" help:"Key: 1 to 1,024 bytes of UTF-8."`
-	Value         *string    `arg:"" optional:"" help:"Value of up to 1 MiB; read from standard input if omitted. Quote variables: an unset one is no value."`
-	TTL           timeToLive `placeholder:"TIME" help:"Let the key expire after this time, such as 10s, or no longer with 'forever'. Without it, a key keeps any deadline."`
+	Value         *string    `arg:"" optional:"" help:"Value, up to 1 MiB (default: read from standard input). Quote shell variables, or an empty variable counts as omitted."`
+	TTL           timeToLive `placeholder:"TIME" help:"Time to live (TTL), such as 10s, or 'forever' to remove the TTL. Without this flag, a key keeps its current expiry."`
 	connect.Flags `embed:""`
 }
 
 // Help returns the long description for `driftless kv put --help`.
 func (putCommand) Help() string {
-	return `Without a value, the command stores what it reads from standard input. An empty pipe never replaces a value.
-To store an empty one, write "". A value that looks like a flag goes after --.`
+	return `If you omit the value, the command reads it from standard input. Empty input never overwrites an existing value;
+to store an empty value, pass "". A value that looks like a flag goes after --.`
 }
 
 // Run stores a value.
@@ -127,7 +127,7 @@ func (p *putCommand) Run(s cli.Streams) error {
 }
 
 type getCommand struct {
-	Key            string `arg:"" help:"The key."`
+	Key            string `arg:"" help:"Key to set."`
 	freshnessFlags `embed:""`
 	connect.Flags  `embed:""`
 }
@@ -186,17 +186,17 @@ func (g *getCommand) show(ctx context.Context, s cli.Streams, c *client.Client, 
 }
 
 type deleteCommand struct {
-	Key           string  `arg:"" help:"The key, or the prefix."`
-	Revision      *uint64 `xor:"keys" placeholder:"N" help:"Remove it only if it has this revision."`
-	Prefix        bool    `xor:"keys" help:"Remove all keys that begin with the argument, after a preview."`
-	Yes           bool    `help:"Remove the keys of --prefix. Without it they are only counted, and the exit code is 1."`
+	Key           string  `arg:"" help:"Key to delete, or a prefix if you pass --prefix."`
+	Revision      *uint64 `xor:"keys" placeholder:"N" help:"Delete the key only if it has this revision."`
+	Prefix        bool    `xor:"keys" help:"Delete all keys that begin with the argument, after a preview."`
+	Yes           bool    `help:"Confirm a deletion by --prefix. Without this flag, the command only counts the keys and exits with code 1."`
 	connect.Flags `embed:""`
 }
 
 // Help returns the long description for `driftless kv del --help`.
 func (deleteCommand) Help() string {
-	return `With --prefix, keys are removed in batches, including locks, and --timeout applies to each batch.
-Keys that clients write meanwhile may stay. After an interruption, run the same command again.`
+	return `With --prefix, all matching keys, including locks, are deleted in batches, and --timeout applies to each batch.
+Keys written during the deletion may survive it. If the command is interrupted, run it again.`
 }
 
 // Run removes a key, or those of a prefix.
@@ -223,9 +223,9 @@ func (d *deleteCommand) Run(s cli.Streams) error {
 }
 
 type casCommand struct {
-	Key           string  `arg:"" help:"The key."`
-	Expected      uint64  `arg:"" help:"Revision that the key must have; 0 if it must not exist."`
-	Value         *string `arg:"" optional:"" help:"New value; read from standard input if omitted."`
+	Key           string  `arg:"" help:"Key to set."`
+	Expected      uint64  `arg:"" help:"Revision that the key must have, or 0 if the key must not exist."`
+	Value         *string `arg:"" optional:"" help:"New value (default: read from standard input)."`
 	connect.Flags `embed:""`
 }
 

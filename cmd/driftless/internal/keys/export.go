@@ -23,7 +23,7 @@ import (
 )
 
 type exportCommand struct {
-	Prefix        string `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
+	Prefix        string `arg:"" optional:"" help:"Key prefix (default: all keys)."`
 	Backup        string `placeholder:"FILE" help:"Read this backup instead of the cluster."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
@@ -83,18 +83,18 @@ func exportPage(s cli.Streams, page client.Page) error {
 }
 
 type importCommand struct {
-	File          string `arg:"" optional:"" default:"-" help:"Output of 'driftless kv export', 'etcdctl get -w json' or 'consul kv export' (standard input)."`
-	SkipLeased    bool   `help:"Leave out etcd's keys that have a lease, instead of refusing the file."`
-	DropFlags     bool   `help:"Import Consul's keys without their flags, instead of refusing the file."`
-	EmptyValues   bool   `help:"Let a file without any values erase those of its keys, instead of refusing it."`
+	File          string `arg:"" optional:"" default:"-" help:"Output of 'driftless kv export', 'etcdctl get -w json' or 'consul kv export' (default: standard input)."`
+	SkipLeased    bool   `help:"Skip etcd keys that are attached to a lease, instead of rejecting the file."`
+	DropFlags     bool   `help:"Import Consul keys without their flags, instead of rejecting the file."`
+	EmptyValues   bool   `help:"Accept a file that has keys but no values, even though it erases the existing values of those keys."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Help returns the long description for `driftless kv import --help`.
 func (importCommand) Help() string {
-	return `The whole file is checked before anything is written. Existing keys are overwritten, and clients see
-the new ones arrive in groups. After an interruption, run the same command again.
-A key that expires may be a lock, and is stored only if it is missing.`
+	return `The whole file is validated before anything is written. Existing keys are overwritten. The import is not
+atomic, so clients see the keys arrive in batches. If the command is interrupted, run it again.
+A key with a TTL might be a lock, so it is imported only if it does not already exist.`
 }
 
 // A countResult is the last output of `kv import` and `kv revert`.

@@ -16,8 +16,8 @@ import (
 
 // freshnessFlags holds the flags that choose the kind of read.
 type freshnessFlags struct {
-	Lease bool           `xor:"freshness" help:"Let the leader answer from its lease, if it has one. Linearizable as long as clock drift stays within its --clock-error."`
-	Stale *time.Duration `xor:"freshness" placeholder:"TIME" help:"Read from any server, accepting data up to TIME old, such as 5s, or of any age with 0."`
+	Lease bool           `xor:"freshness" help:"Use the leader's read lease, if it has one. The read is linearizable while clock drift stays within the server's --clock-error."`
+	Stale *time.Duration `xor:"freshness" placeholder:"TIME" help:"Allow a stale read from any server, with data up to TIME old, such as 5s. 0 accepts any age."`
 }
 
 func (f *freshnessFlags) mode() client.Freshness {

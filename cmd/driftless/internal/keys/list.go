@@ -20,9 +20,9 @@ import (
 )
 
 type listCommand struct {
-	Prefix         string `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
+	Prefix         string `arg:"" optional:"" help:"Key prefix (default: all keys)."`
 	Keys           bool   `help:"Print keys without values."`
-	Watch          bool   `help:"Then print each later change, as 'kv watch' does."`
+	Watch          bool   `help:"After listing, keep printing changes, as 'kv watch' does."`
 	freshnessFlags `embed:""`
 	connect.Flags  `embed:""`
 }

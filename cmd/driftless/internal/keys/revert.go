@@ -24,22 +24,22 @@ import (
 )
 
 type diffCommand struct {
-	File          string  `arg:"" help:"A backup, a folder or s3://BUCKET/PREFIX for its newest one, or - for standard input."`
-	Key           string  `xor:"keys" help:"Only this key."`
-	Prefix        *string `xor:"keys" help:"Only the keys with this prefix."`
+	File          string  `arg:"" help:"Backup file, or - for standard input. A directory or s3://BUCKET/PREFIX selects the newest backup there."`
+	Key           string  `xor:"keys" help:"Select only this key."`
+	Prefix        *string `xor:"keys" help:"Select only the keys with this prefix."`
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
 // Help returns the long description for `driftless kv diff --help`.
 func (diffCommand) Help() string {
-	return "Keys that expire, such as locks, are left out. Exit code 1 says that there are differences."
+	return "Keys with a TTL, such as locks, are ignored. Exit code 1 means that there are differences."
 }
 
 // A difference is a line of `kv diff` and `kv revert`.
 type difference struct {
 	Key    string `json:"key"`              // the key
-	Backup *item  `json:"backup,omitempty"` // missing if the key was added since
-	Now    *item  `json:"now,omitempty"`    // missing if it was deleted since
+	Backup *item  `json:"backup,omitempty"` // the item in the backup; absent if the key was added since
+	Now    *item  `json:"now,omitempty"`    // the current item; absent if the key was deleted since
 
 	old, now *client.Item
 }
@@ -153,15 +153,15 @@ func (d *diffCommand) Run(s cli.Streams) error {
 
 type revertCommand struct {
 	diffCommand `embed:""`
-	All         bool `xor:"keys" help:"All keys."`
-	Delete      bool `help:"Also remove the keys that were added since the backup."`
-	Yes         bool `help:"Make the changes. Without it they are only shown."`
+	All         bool `xor:"keys" help:"Revert all keys."`
+	Delete      bool `help:"Also delete the keys that were added since the backup."`
+	Yes         bool `help:"Apply the changes. Without this flag, the command only previews them."`
 }
 
 // Help returns the long description for `driftless kv revert --help`.
 func (revertCommand) Help() string {
-	return `Clients may keep running: the command stops rather than overwrite what they write while it runs.
-Up to 128 keys and 1 MiB are put back in one transaction. Keys that expire, such as locks, are left alone.`
+	return `Clients can keep running: the command stops rather than overwrite a concurrent write.
+Each transaction reverts up to 128 keys and 1 MiB. Keys with a TTL, such as locks, are not changed.`
 }
 
 // Run shows the differences, and undoes them on request.

@@ -20,6 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/internal/protocol"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // A timeToLive is [client.Change.TTL] as a flag.
@@ -41,16 +42,16 @@ func changeOf(c *api.Change) client.Change {
 }
 
 type transactCommand struct {
-	If            []string `sep:"none" placeholder:"KEY=REVISION" help:"A key must have this revision, or be missing with 0."`
-	Put           []string `sep:"none" placeholder:"KEY=VALUE" help:"Store a value."`
-	Del           []string `sep:"none" placeholder:"KEY" help:"Remove a key."`
-	File          string   `placeholder:"FILE" help:"Read more of both as JSON, from standard input with -."`
+	If            []string `sep:"none" placeholder:"KEY=REVISION" help:"Require a key to have this revision. Revision 0 requires that the key does not exist."`
+	Put           []string `sep:"none" placeholder:"KEY=VALUE" help:"Set a key."`
+	Del           []string `sep:"none" placeholder:"KEY" help:"Delete a key."`
+	File          string   `placeholder:"FILE" help:"Read more conditions and changes from a JSON file, or - for standard input."`
 	connect.Flags `embed:""`
 }
 
 // Help returns the long description for `driftless kv transact --help`.
 func (transactCommand) Help() string {
-	return `The first three flags may be repeated. Exit code 1 says that a condition does not hold. A file has:
+	return `You can repeat --if, --put and --del. Exit code 1 means that a condition failed. The format of --file is:
 
     {"if":   [{"key": "a", "revision": 7}],
      "then": [{"key": "a", "delete": true}, {"key": "b", "value": "x", "ttl": "10s"}]}`
@@ -59,8 +60,8 @@ func (transactCommand) Help() string {
 // A transactResult is the output of `kv transact`.
 type transactResult struct {
 	Done     bool   `json:"done"`               // false: a condition does not hold, and nothing was changed
-	Revision uint64 `json:"revision,omitempty"` // of the last change
-	Failed   string `json:"failed,omitempty"`   // the key of that condition
+	Revision uint64 `json:"revision,omitempty"` // the revision of the last change
+	Failed   string `json:"failed,omitempty"`   // the key whose condition failed
 }
 
 // WriteText writes the result for people.
@@ -161,8 +162,8 @@ func (d *deleteCommand) deleteIf(s cli.Streams, revision uint64) error {
 }
 
 type renewCommand struct {
-	Key           string `arg:"" help:"The key."`
-	Revision      uint64 `placeholder:"N" help:"Renew it only if it has this revision."`
+	Key           string `arg:"" help:"Key to renew."`
+	Revision      uint64 `placeholder:"N" help:"Renew the key only if it has this revision."`
 	connect.Flags `embed:""`
 }
 
@@ -219,8 +220,8 @@ func (b *batch) send(optional bool) error {
 	}
 	switch {
 	case err != nil && b.done.Load() > 0:
-		return operator.Partial(fmt.Errorf("only the first %d keys are certainly written: %s; run the same command again",
-			b.done.Load(), operator.MessageOf(err)))
+		return operator.Partial(fmt.Errorf("only the first %s %s certainly written: %s; run the same command again",
+			wording.Plural(b.done.Load(), "key"), wording.Agree(b.done.Load(), "is", "are"), operator.MessageOf(err)))
 	case err != nil:
 		return err
 	}

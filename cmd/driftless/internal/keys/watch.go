@@ -17,11 +17,11 @@ import (
 )
 
 type watchCommand struct {
-	Prefix  string  `arg:"" optional:"" help:"Prefix of the keys (all keys)."`
-	After   *uint64 `placeholder:"REVISION" help:"Start with the changes after this revision, if the cluster still has all of them. 0 starts with the first change."`
-	Cluster string  `placeholder:"NUMBER" help:"Number of the cluster that the revision belongs to, as 'driftless cluster status' prints it. Another cluster is refused."`
-	Context string  `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
-	Proxy   string  `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
+	Prefix  string  `arg:"" optional:"" help:"Key prefix (default: all keys)."`
+	After   *uint64 `placeholder:"REVISION" help:"Resume after this revision, provided that the cluster still has all later changes. 0 starts from the first change."`
+	Cluster string  `placeholder:"NUMBER" help:"Cluster ID that the revision belongs to, as shown by 'driftless cluster status'. The watch fails on any other cluster."`
+	Context string  `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
+	Proxy   string  `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: try HTTPS_PROXY, then a direct connection)."`
 	JSON    bool    `help:"Print JSON, one object per line."`
 }
 

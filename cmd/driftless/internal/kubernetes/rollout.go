@@ -35,10 +35,10 @@ const (
 // RolloutCommand is `driftless cluster rollout`.
 type RolloutCommand struct {
 	StatefulSet  string        `arg:"" help:"Name of the servers' StatefulSet."`
-	ReadyAddress string        `default:":7500" placeholder:"HOST:PORT" help:"Address that answers HTTP with 200 while all pods are ready and none is left to replace (${default})."`
-	Prepare      bool          `help:"Only remove the settings of Kubernetes' own rolling update from the StatefulSet, and exit."`
-	Hold         bool          `help:"Only save a partition that an operator has set, so that an upgrade does not overwrite it, and exit."`
-	Await        time.Duration `placeholder:"DURATION" help:"Replace nothing, and exit with 0 when the rollout is complete or needs an operator, or after this time."`
+	ReadyAddress string        `default:":7500" placeholder:"HOST:PORT" help:"Address of an HTTP endpoint that returns 200 while all pods are ready and up to date (default: ${default})."`
+	Prepare      bool          `help:"Only remove the built-in rolling update settings from the StatefulSet, then exit."`
+	Hold         bool          `help:"Only save a manually set StatefulSet partition, so that an upgrade does not overwrite it, then exit."`
+	Await        time.Duration `placeholder:"DURATION" help:"Only wait: exit with code 0 when the rollout completes or needs manual action, or after this time."`
 }
 
 // Run replaces outdated pods until a signal ends the process.

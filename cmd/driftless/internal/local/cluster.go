@@ -23,6 +23,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/lock"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
@@ -136,14 +137,16 @@ func (c *Cluster) Load(nodes int) error {
 		return fmt.Errorf("the cluster's description can't be read: %w; %s", err, c.resetAdvice(1))
 	}
 	if there := len(c.Plan.Members); nodes != 0 && nodes != there {
-		return fmt.Errorf("the cluster in %s has %d nodes, not %d: --dir chooses another directory, and %s", c.Directory, there, nodes, c.resetAdvice(1))
+		return fmt.Errorf("the cluster in %s has %s, not %d: --dir chooses another directory, and %s", c.Directory,
+			wording.Plural(there, "node"), nodes, c.resetAdvice(1))
 	}
 	return nil
 }
 
 // resetAdvice explains how to start over without losing a node's data.
 func (c *Cluster) resetAdvice(node uint32) string {
-	return fmt.Sprintf("--reset deletes all data and begins anew: 'driftless cluster recover %s --backup FILE' saves what a node has",
+	return fmt.Sprintf("--reset deletes all data and starts over: 'driftless cluster recover %s --backup FILE' "+
+		"saves what a node has",
 		cli.ShellQuote(c.Path(fmt.Sprintf("node%d", node))))
 }
 
@@ -160,8 +163,8 @@ func (c *Cluster) checkSpace() error {
 	if !known || free >= needed {
 		return nil
 	}
-	return fmt.Errorf("%d nodes need %d MiB, and the disk of %s has %d: make room, or choose another one with --dir",
-		len(c.Plan.Members), needed>>20, c.Directory, free>>20)
+	return fmt.Errorf("%s would need %d MiB, and the disk of %s has %d: make room, or choose another one with --dir",
+		wording.Plural(len(c.Plan.Members), "node"), needed>>20, c.Directory, free>>20)
 }
 
 // Save writes the plan to disk, before any node gets it.

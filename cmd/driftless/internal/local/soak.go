@@ -19,24 +19,24 @@ import (
 
 // SoakCommand is `driftless soak`.
 type SoakCommand struct {
-	For   time.Duration `default:"15m" placeholder:"TIME" help:"How long to run (${default}). A step that has begun is completed."`
-	Every time.Duration `default:"10s" placeholder:"TIME" help:"Pause before each step (${default})."`
-	Rate  int           `default:"10" placeholder:"N" help:"Approximate limit of writes per second, and of reads: 1 to 10,000 (${default})."`
-	From  string        `type:"existingfile" placeholder:"FILE" help:"Older driftless program that the cluster begins with, and is upgraded from."`
-	Only  []string      `placeholder:"STEP" help:"Do only these steps, after any upgrade."`
-	Seed  *uint64       `placeholder:"N" help:"Seed for the choice of steps and servers (a random one). Timing still depends on the machine."`
-	Keep  bool          `help:"Keep the servers' settings, logs, profiles and data even if no check fails."`
-	JSON  bool          `help:"Print one JSON object at the end, and the line for each step on standard error."`
+	For   time.Duration `default:"15m" placeholder:"TIME" help:"How long to run (default: ${default}). A step in progress is allowed to finish."`
+	Every time.Duration `default:"10s" placeholder:"TIME" help:"Pause before each step (default: ${default})."`
+	Rate  int           `default:"10" placeholder:"N" help:"Approximate rate limit per second, for writes and reads separately: 1 to 10,000 (default: ${default})."`
+	From  string        `type:"existingfile" placeholder:"FILE" help:"Older driftless binary to start the cluster with, to test an upgrade."`
+	Only  []string      `placeholder:"STEP" help:"Run only these steps, after the upgrade if there is one."`
+	Seed  *uint64       `placeholder:"N" help:"Seed for choosing steps and servers (default: random). Timing still depends on the machine."`
+	Keep  bool          `help:"Keep the servers' configuration files, logs, profiles and data even if no check fails."`
+	JSON  bool          `help:"Print one JSON object at the end, and report each step on standard error."`
 }
 
 // Help returns the long description for `driftless soak --help`.
 func (SoakCommand) Help() string {
-	return `Three servers run with TLS in a temporary directory, while writers, readers and watchers are checked.
-No other cluster, disk or clock is touched. Ctrl-C ends the run with a report.
+	return `The test runs three servers with TLS in a temporary directory, and verifies writes, reads and watches.
+No other cluster, disk or clock is touched. Ctrl-C stops the test and prints a report.
 
 The steps are ` + strings.Join(soak.StepNames(), ", ") + `.
 
-Exit codes: 0 passed, 1 a check has failed, 2 bad usage, 4 this machine could not do a step,
+Exit codes: 0 passed, 1 a check failed, 2 bad usage, 4 this machine could not run a step,
 130 interrupted before any check failed.`
 }
 

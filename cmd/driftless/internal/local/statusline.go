@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"time"
 
@@ -88,8 +89,10 @@ func (l *statusLine) follow(ctx context.Context, asking *client.Client, servers 
 		case usable:
 			changes := float64(now.Revision-min(before, now.Revision)) / time.Since(since).Seconds()
 			before, since = now.Revision, time.Now()
-			l.show(fmt.Sprintf("node %d leads, %d of %d answer", now.Leader, now.Answering, len(now.Servers)),
-				fmt.Sprintf("; %s at revision %d, %.0f changes a second", wording.Plural(now.Items, "key"), now.Revision, changes))
+			verb := wording.Agree(len(now.Servers), "answers", "answer")
+			l.show(fmt.Sprintf("node %d leads, %d of %d %s", now.Leader, now.Answering, len(now.Servers), verb),
+				fmt.Sprintf("; %s at revision %d, %s per second", wording.Plural(now.Items, "key"), now.Revision,
+					wording.Plural(int64(math.Round(changes)), "change")))
 		case ready == nil:
 			l.show("no leader", "; see 'driftless cluster status'")
 		default:

@@ -15,7 +15,7 @@ import (
 
 // StopCommand is `driftless stop`.
 type StopCommand struct {
-	Dir string `placeholder:"DIR" help:"Directory of the cluster (that of the current context)."`
+	Dir string `placeholder:"DIR" help:"Directory of the cluster (default: the current context's directory)."`
 }
 
 // Run stops the process that runs a local cluster, and waits until it has ended.

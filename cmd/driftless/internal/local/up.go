@@ -31,27 +31,27 @@ const defaultNodes = 3
 
 // UpCommand is `driftless up`.
 type UpCommand struct {
-	Nodes int    `placeholder:"N" help:"Number of nodes of a new cluster, 1 to 9 (3)."`
-	Dir   string `placeholder:"DIR" help:"Directory of the cluster (one in the user's state directory)."`
-	Port  int    `default:"7300" placeholder:"PORT" help:"Base of the port numbers (${default}). Node N listens on PORT+N for other nodes, on PORT+100+N for clients and on PORT+200+N for its console."`
+	Nodes int    `placeholder:"N" help:"Number of nodes in a new cluster, 1 to 9 (default: 3)."`
+	Dir   string `placeholder:"DIR" help:"Directory of the cluster (default: under the user's state directory)."`
+	Port  int    `default:"7300" placeholder:"PORT" help:"Base port (default: ${default}). Node N listens on PORT+N for peers, on PORT+100+N for clients and on PORT+200+N for its console."`
 	Reset bool   `help:"Delete the existing data and start with an empty cluster."`
 	JSON  bool   `help:"Print only one JSON object, when the cluster is ready."`
 
-	RestartAfter *time.Duration `placeholder:"TIME" help:"Time for which a killed node stays down (30s in a terminal; none with --json or redirected streams)."`
+	RestartAfter *time.Duration `placeholder:"TIME" help:"Delay before a killed node is restarted (default: 30s in a terminal, none with --json or redirected streams)."`
 }
 
 // Help returns the long description for `driftless up --help`.
 func (UpCommand) Help() string {
-	return `Each node is a process with its own data directory and certificates. Ctrl-C stops all of
-them. Their data stays, and the next 'driftless up' continues with it. The cluster gets a
-context named after its directory (with a number if the name is in use), so that
-'driftless kv' and 'driftless cluster' find it.
+	return `Each node is a separate process with its own data directory and certificates, and clients connect
+with mutual TLS (mTLS). Ctrl-C stops all nodes but keeps their data for the next 'driftless up'.
+The command saves a context, so that 'driftless kv' and 'driftless cluster' can find the cluster.
+The context is named after the directory, with a number appended if that name is taken.
 
-Each node has a web page that shows its state, the console. Only this machine can connect;
-every user of this machine can see the consoles. If a port is in use, the next free one is
-taken.
+Each node serves a web console that shows its state. The nodes accept connections only from this
+machine, but any local user can open the consoles. If a port is in use, the node takes the next
+free port.
 
-Exit codes: 0 stopped, 2 bad usage or another process runs the cluster, 4 the cluster could
+Exit codes: 0 stopped, 2 bad usage or another process is running the cluster, 4 the cluster could
 not be started.`
 }
 
@@ -187,14 +187,14 @@ func WithInvocation(command string) string {
 type ReadyCluster struct {
 	Context   string      `json:"context"`   // the name of the cluster's context
 	Directory string      `json:"directory"` // the cluster's directory
-	Cluster   string      `json:"cluster"`   // the cluster's number, in hexadecimal
-	Leader    uint32      `json:"leader"`    // the node that leads at first
-	Nodes     []readyNode `json:"nodes"`     // each a process
+	Cluster   string      `json:"cluster"`   // the cluster ID, in hexadecimal
+	Leader    uint32      `json:"leader"`    // the initial leader
+	Nodes     []readyNode `json:"nodes"`     // the nodes, each of which is a process
 	curl      string
 }
 
 type readyNode struct {
-	ID      uint32 `json:"id"`      // from 1 on
+	ID      uint32 `json:"id"`      // the node's ID, starting at 1
 	Process int64  `json:"process"` // its process ID, until it is restarted
 	Clients string `json:"clients"` // the address for clients
 	Peers   string `json:"peers"`   // the address for other nodes

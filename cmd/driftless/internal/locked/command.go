@@ -33,28 +33,31 @@ import (
 
 // Command is `driftless lock`.
 type Command struct {
-	Name    string        `arg:"" help:"Key of the lock."`
+	Name    string        `arg:"" help:"Key to use as the lock."`
 	Command []string      `arg:"" help:"The command and its arguments, after --."`
-	TTL     time.Duration `default:"10s" placeholder:"TIME" help:"Time after which the lock of a dead holder is free (${default})."`
-	Value   *string       `help:"Value of the key, such as the holder's address (the host's name and the process ID)."`
-	NoWait  bool          `help:"Exit with 1 if another has the lock."`
-	Timeout time.Duration `placeholder:"TIME" help:"Time to wait for the lock (for ever)."`
-	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
-	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
+	TTL     time.Duration `default:"10s" placeholder:"TIME" help:"Time to live (TTL): how long the lock stays held after its holder dies (default: ${default})."`
+	Value   *string       `help:"Value to store in the key, such as the holder's address (default: the host name and process ID)."`
+	NoWait  bool          `help:"Exit with code 1 instead of waiting if the lock is already held."`
+	Timeout time.Duration `placeholder:"TIME" help:"Time to wait for the lock (default: no limit)."`
+	Context string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
+	Proxy   string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: try HTTPS_PROXY, then a direct connection)."`
 
-	KeepDaemons bool `help:"If the command exits by itself, let the processes that it has started continue without the lock."`
+	KeepDaemons bool `help:"When the command exits on its own, leave its background processes running without the lock."`
 }
 
 // Help returns the long description for `driftless lock --help`.
 func (Command) Help() string {
-	return `The command gets the fencing token in DRIFTLESS_LOCK_TOKEN. Signals are passed on to it, and its exit
-code is returned. If the lock is lost, it gets SIGTERM, and SIGKILL after a fifth of the time to live.
-The exit code is then 5. On Linux, all its descendants are stopped with it, and before the lock is released.
-Each one that outlives the command is named, and --keep-daemons spares them.
-A job that Ctrl-Z has suspended does not renew its lock. See docs/program/jobs.md.
+	return `The command receives the fencing token in DRIFTLESS_LOCK_TOKEN. 'driftless lock' forwards signals to the
+command and returns its exit code. If the lock is lost, the command receives SIGTERM, followed by SIGKILL
+after a fifth of the TTL, and the exit code is 5.
 
-A command that is paused can't be stopped in time, so let its writes depend on the
-token: driftless kv transact --if NAME=$DRIFTLESS_LOCK_TOKEN --put KEY=VALUE`
+On Linux, the command's descendants are also stopped before the lock is released. Any that outlive the
+command are reported; pass --keep-daemons to leave them running. A job suspended with Ctrl-Z does not
+renew its lock. See docs/program/jobs.md.
+
+A paused command can't be stopped in time, so make its writes conditional on the token:
+
+  driftless kv transact --if NAME=$DRIFTLESS_LOCK_TOKEN --put KEY=VALUE`
 }
 
 // Validate is called by kong.

@@ -18,9 +18,9 @@ import (
 
 // backupSettings are the [Settings] of scheduled backups.
 type backupSettings struct {
-	BackupTo      string         `group:"Backups" placeholder:"DIR|URL" help:"Folder or s3://BUCKET/PREFIX where the leader stores verified backups. Use the same on all servers. Off unless set."`
-	BackupEvery   *time.Duration `group:"Backups" placeholder:"TIME" help:"Interval of backups, in whole seconds (1h)."`
-	BackupKeep    *int           `group:"Backups" placeholder:"N" help:"Number of the newest backups that are kept, however old they are (24)."`
+	BackupTo      string         `group:"Backups" placeholder:"DIR|URL" help:"Directory or s3://BUCKET/PREFIX where the leader stores verified backups (default: off). Use the same value on all servers."`
+	BackupEvery   *time.Duration `group:"Backups" placeholder:"TIME" help:"Interval between scheduled backups, in whole seconds (default: 1h)."`
+	BackupKeep    *int           `group:"Backups" placeholder:"N" help:"Number of most recent backups to keep, regardless of their age (default: 24)."`
 	BackupKeepFor time.Duration  `group:"Backups" placeholder:"TIME" help:"Also keep all backups that are younger than this, such as 7d."`
 }
 
@@ -46,7 +46,8 @@ func (b *backupSettings) checkBackups(directory string) error {
 	case err != nil:
 		return fmt.Errorf("backup-to: %w", err)
 	case cli.IsWithin(b.BackupTo, directory):
-		return fmt.Errorf("backup-to %q is in the data directory, and would be lost with it: choose a folder on another disk", b.BackupTo)
+		return fmt.Errorf("backup-to %q is in the data directory, and would be lost with it: choose a "+
+			"directory on another disk", b.BackupTo)
 	case every < time.Second || every%time.Second != 0:
 		return fmt.Errorf("backup-every is %v, and must be one or more whole seconds, as in 1h", every)
 	case keep < 1:

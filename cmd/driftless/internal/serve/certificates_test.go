@@ -70,12 +70,12 @@ func TestOnlyCertificatesThatWouldBeRefusedAreMismatches(t *testing.T) {
 		"its own address":   {flags: "--address=127.0.0.2:1"},
 		"no address yet":    {},
 		"the chart":         {flags: "--address=:7400 --advertise=store-1.peers.svc:7400 --peer-name=peers.svc"},
-		"two authorities":   {flags: "--ca=both.pem"},
+		"two CAs":           {flags: "--ca=both.pem"},
 		"another address":   {"--address=127.0.0.3:1", "is for *.peers.svc, 127.0.0.2, so clients that connect to 127.0.0.3"},
 		"another name":      {"--address=127.0.0.2:1 --advertise=store:1", "connect to store"},
 		"another peer-name": {"--peer-name=others.svc", "peer-name others.svc"},
-		"another ca":        {"--certificate=peer.pem", "peer.pem is not signed by an authority in server-ca.pem"},
-		"another peer-ca":   {"--peer-certificate=server.pem", "server.pem is not signed by an authority in peer-ca.pem"},
+		"another ca":        {"--certificate=peer.pem", "peer.pem is not signed by a CA in server-ca.pem"},
+		"another peer-ca":   {"--peer-certificate=server.pem", "server.pem is not signed by a CA in peer-ca.pem"},
 	} {
 		s := parseServe(t, strings.Fields(usual+row.flags)...)
 		if _, err := s.configuration(slog.New(slog.DiscardHandler)); err != nil {

@@ -17,14 +17,14 @@ import (
 
 // ConfigCommand is `driftless config`.
 type ConfigCommand struct {
-	Check   configCheck   `cmd:"" help:"Check a settings file without starting a server."`
-	Example configExample `cmd:"" help:"Print a file that lists all settings."`
+	Check   configCheck   `cmd:"" help:"Validate a configuration file without starting a server."`
+	Example configExample `cmd:"" help:"Print an example configuration file with all settings."`
 }
 
 type configCheck struct {
-	File     settingsFile `arg:"" placeholder:"FILE" help:"Settings file (YAML)."`
-	JSON     bool         `help:"Print one JSON object instead of a sentence."`
-	Strict   bool         `help:"Exit with code 2 after a warning, too, unless it is marked as only a note."`
+	File     settingsFile `arg:"" placeholder:"FILE" help:"Configuration file (YAML)."`
+	JSON     bool         `help:"Print one JSON object instead of text."`
+	Strict   bool         `help:"Treat warnings as errors (exit code 2), except for those marked as notes."`
 	Settings `embed:""`
 }
 
@@ -58,7 +58,7 @@ func (c *configCheck) Run(s cli.Streams) error {
 
 // A configCheckResult is the output of `config check` for a valid file. Errors go to standard error.
 type configCheckResult struct {
-	File     string   `json:"file"`               // the valid settings file
+	File     string   `json:"file"`               // the valid configuration file
 	Warnings []string `json:"warnings,omitempty"` // what needs attention
 }
 

@@ -40,7 +40,8 @@ func (c *Command) join(ctx context.Context, running *service.Service, configurat
 	case err == nil && c.JoinOnce:
 		if err := record.write(); err != nil {
 			problemsOf(running).Set(problems.Setting, "join-once", fmt.Sprintf(
-				"join-once has no effect, because the join can't be recorded: %v; set XDG_STATE_HOME to a writable folder", err))
+				"join-once has no effect, because the join can't be recorded: %v; set XDG_STATE_HOME to "+
+					"a writable directory", err))
 		}
 	}
 	return err

@@ -26,8 +26,8 @@ type review struct {
 	doubts   []string // A healthy server may have them, and earlier releases' strict check has passed them.
 }
 
-const sharedAuthority = "ca and peer-ca are the same, so every client could pose as a server: " +
-	"use two authorities, or set peer-name"
+const sharedAuthority = "ca and peer-ca are the same, so every client could pose as a server: use two " +
+	"CAs, or set peer-name"
 
 // review looks at the files as they are now. The certificates must be loaded.
 func (s *Settings) review(hasPeers bool) (found review) {
@@ -45,7 +45,7 @@ func (s *Settings) review(hasPeers bool) (found review) {
 		found.doubts = append(found.doubts, s.doubtsAboutRules()...)
 	case s.namesAccess && s.CA != "":
 		found.mistakes = append(found.mistakes,
-			"access has no value, so every client can use all keys: name the file of rules, or remove the setting")
+			"access has no value, so every client can use all keys: specify a file of access rules, or remove the setting")
 	}
 	return found
 }
@@ -58,8 +58,8 @@ func (s *Settings) reviewPorts(found *review) {
 				"access: this server could forward no request: add one of its names %q to operators", access.NamesOf(own)))
 		}
 	}
-	const open = "any program that reaches peer-address can act as a member, beyond the access rules: " +
-		"set peer-ca and peer-certificate"
+	const open = "any process that reaches peer-address can act as a member, bypassing the access rules: set peer-ca " +
+		"and peer-certificate"
 	switch host, _, _ := net.SplitHostPort(s.PeerAddress); {
 	case s.PeerCertificate != "":
 	case isLoopback(host):

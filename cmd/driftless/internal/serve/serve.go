@@ -25,24 +25,23 @@ import (
 
 // Command is `driftless serve`.
 type Command struct {
-	Config     settingsFile `placeholder:"FILE" help:"Settings file (YAML): see 'driftless config example'."`
+	Config     settingsFile `placeholder:"FILE" help:"Configuration file (YAML). See 'driftless config example'."`
 	WithParent bool         `hidden:"" help:"Exit when standard input is closed, and leave Ctrl-C to the parent process."`
 	Settings   `embed:""`
 }
 
 // Help returns the long description for `driftless serve --help`.
 func (Command) Help() string {
-	return `Each setting is a flag, an environment variable (--log-level: DRIFTLESS_LOG_LEVEL) and a field
-of the settings file (log-level), in this order of precedence. A server with an empty data
-directory waits for 'driftless cluster bootstrap', 'restore', 'add' or 'replace', unless --join
-names a cluster.
+	return `You can give each setting as a flag (--log-level), as an environment variable (DRIFTLESS_LOG_LEVEL) or
+in the configuration file (log-level), in that order of precedence. Unless --join is set, a server with
+an empty data directory waits for 'driftless cluster bootstrap', 'restore', 'add' or 'replace'.
 
-On SIGTERM or Ctrl-C the server transfers leadership and stops; a second signal stops it at once.
-SIGHUP reloads nothing: it stops a server that was started in a terminal without nohup;
-others ignore it.
+On SIGTERM or Ctrl-C, the server transfers leadership and shuts down gracefully. A second signal stops
+it immediately. SIGHUP does not reload the configuration: it stops a server that was started in a
+terminal without nohup, and is otherwise ignored.
 
-Exit codes: 0 stopped, 1 it could not start or continue, 2 invalid settings,
-130 stopped at once.`
+Exit codes: 0 stopped, 1 the server could not start or continue, 2 invalid settings,
+130 stopped immediately.`
 }
 
 // Validate is called by kong.

@@ -25,54 +25,54 @@ import (
 // Settings configure a server. Each is a flag, an environment variable and a field of the settings file, under one
 // name.
 type Settings struct {
-	Directory    string `group:"Data" placeholder:"DIR" help:"Data directory for the log and its snapshots. Created if missing; used by one server at a time."`
-	SegmentBytes uint32 `group:"Data" default:"67108864" placeholder:"BYTES" help:"Size of a log segment (${default}): 4 MiB to 1 GiB, a multiple of 64 KiB."`
+	Directory    string `group:"Data" placeholder:"DIR" help:"Data directory for the Raft log and snapshots. It is created if missing, and servers can't share it."`
+	SegmentBytes uint32 `group:"Data" default:"67108864" placeholder:"BYTES" help:"Size of a log segment (default: ${default}): 4 MiB to 1 GiB, a multiple of 64 KiB."`
 
-	Address       string            `group:"Addresses" default:"127.0.0.1:7400" placeholder:"HOST:PORT" help:"Address to listen on for clients (${default})."`
+	Address       string            `group:"Addresses" default:"127.0.0.1:7400" placeholder:"HOST:PORT" help:"Address to listen on for clients (default: ${default})."`
 	Advertise     string            `group:"Addresses" placeholder:"HOST:PORT" help:"Address that clients use to reach this server, if it differs from --address."`
-	PeerAddress   string            `group:"Addresses" default:"127.0.0.1:7300" placeholder:"HOST:PORT" help:"Address to listen on for the cluster's other servers (${default})."`
-	PeerAdvertise string            `group:"Addresses" placeholder:"HOST:PORT" help:"Address that they use to reach this server, if it differs from --peer-address."`
-	Peers         map[uint32]string `group:"Addresses" mapsep:"," placeholder:"ID=HOST:PORT,…" help:"Peer addresses of other servers until they connect. Needed only when all servers have moved."`
-	Origins       []string          `group:"Addresses" placeholder:"URL,URL" help:"Web origins whose pages may use the HTTP routes (CORS), such as https://example.com, or * for all. None unless set."`
-	Hosts         []string          `group:"Addresses" placeholder:"NAME,NAME" help:"Further host names that HTTP requests to plaintext loopback ports may have, as from a reverse proxy; * for all."`
+	PeerAddress   string            `group:"Addresses" default:"127.0.0.1:7300" placeholder:"HOST:PORT" help:"Address to listen on for peers, the cluster's other servers (default: ${default})."`
+	PeerAdvertise string            `group:"Addresses" placeholder:"HOST:PORT" help:"Address that peers use to reach this server, if it differs from --peer-address."`
+	Peers         map[uint32]string `group:"Addresses" mapsep:"," placeholder:"ID=HOST:PORT,…" help:"Peer addresses to use for the other servers until they connect. Needed only when every server's address has changed."`
+	Origins       []string          `group:"Addresses" placeholder:"URL,URL" help:"Web origins allowed to call the HTTP API (CORS), such as https://example.com, or * for all (default: none)."`
+	Hosts         []string          `group:"Addresses" placeholder:"NAME,NAME" help:"Additional Host headers to accept on plaintext loopback ports, for example from a reverse proxy, or * for all."`
 
-	CA              string `group:"Certificates" name:"ca" placeholder:"FILE" help:"CA certificate (PEM) that client certificates are checked against. Reloaded when the file changes, like all certificates."`
-	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients. It also presents it when it forwards requests."`
-	Key             string `group:"Certificates" placeholder:"FILE" help:"Its private key, if in a separate file."`
-	PeerCA          string `group:"Certificates" name:"peer-ca" placeholder:"FILE" help:"CA certificate that the other servers' certificates are checked against. Use another authority than --ca, or set --peer-name."`
-	PeerCertificate string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to the other servers."`
-	PeerKey         string `group:"Certificates" placeholder:"FILE" help:"Its private key, if in a separate file."`
-	PeerName        string `group:"Certificates" placeholder:"NAME" help:"DNS name that each --peer-certificate must contain, and no client certificate may."`
-	Plaintext       bool   `group:"Certificates" help:"Serve without certificates on an address that other machines can reach: they can then read and write everything."`
+	CA              string `group:"Certificates" name:"ca" placeholder:"FILE" help:"CA certificate (PEM) for verifying clients with mutual TLS. Like all certificates, it is reloaded when the file changes."`
+	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients, and to other servers when it forwards requests."`
+	Key             string `group:"Certificates" placeholder:"FILE" help:"Private key for --peer-certificate, if it is in a separate file."`
+	PeerCA          string `group:"Certificates" name:"peer-ca" placeholder:"FILE" help:"CA certificate for verifying peers. Use a different CA from --ca, or set --peer-name."`
+	PeerCertificate string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to its peers."`
+	PeerKey         string `group:"Certificates" placeholder:"FILE" help:"Private key for --peer-certificate, if it is in a separate file."`
+	PeerName        string `group:"Certificates" placeholder:"NAME" help:"DNS name that every --peer-certificate must contain. Client certificates must not contain it."`
+	Plaintext       bool   `group:"Certificates" help:"Allow serving without TLS on an address that other machines can reach. Anyone who connects can read and write all data."`
 
-	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates that may change members, leader or release, and take snapshots, backups and restores; include the servers' own. Every client may if unset."`
-	Access    string   `group:"Certificates" placeholder:"FILE" help:"Rules that say which certificate may read or write which keys. Reloaded when the file changes. Every client may use all keys if unset."`
+	Operators []string `group:"Certificates" placeholder:"NAME,NAME" help:"Common names or DNS names of the certificates allowed to change membership, transfer leadership, finalize upgrades, take snapshots, back up and restore (default: all clients). Include the servers' names."`
+	Access    string   `group:"Certificates" placeholder:"FILE" help:"File of access rules (ACLs) that specify which keys each certificate may read or write. It is reloaded when it changes. If unset, every client can use all keys."`
 
-	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Shortest time without a leader before a server starts an election (${default}). Use the same on all servers."`
-	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval of the leader's heartbeats: at most a third of --election-timeout (a fifth of it). Use the same on all servers."`
-	LeaseReads      bool          `group:"Time" help:"On Linux, let the leader answer lease reads without asking the other servers. All must have the same --election-timeout and --heartbeat. Relies on clocks: see 'driftless check clock'."`
-	TrustVMClock    bool          `group:"Time" name:"trust-vm-clock" help:"Use --lease-reads in a virtual machine, too: safe only if its clock never stops while it is paused or migrated."`
-	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Largest clock drift to allow for, in parts per million (${default}). What a time service can slew is added."`
+	ElectionTimeout time.Duration `group:"Time" default:"500ms" placeholder:"TIME" help:"Minimum time without a leader before a server starts an election (default: ${default}). Use the same value on all servers."`
+	Heartbeat       time.Duration `group:"Time" placeholder:"TIME" help:"Interval between heartbeats, at most a third of --election-timeout (default: a fifth). Use the same value on all servers."`
+	LeaseReads      bool          `group:"Time" help:"Let the leader serve lease reads without contacting a quorum (Linux only). All servers need the same --election-timeout and --heartbeat. Safety depends on clocks: see 'driftless check clock'."`
+	TrustVMClock    bool          `group:"Time" name:"trust-vm-clock" help:"Allow --lease-reads in a virtual machine. This is safe only if the VM's clock keeps counting during pauses and migrations."`
+	ClockError      uint32        `group:"Time" default:"500" placeholder:"PPM" help:"Maximum clock drift that read leases tolerate, in parts per million (default: ${default}). A margin for NTP slewing is added."`
 
-	Join     string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of a member of the cluster to join, as --id, if the data directory is empty."`
-	ID       uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as: above 0, and no member's unless --replace is set."`
-	Replace  bool   `group:"Membership" help:"Replace the member that has this ID. That is one that is lost for good, or this server before it lost its disk."`
-	JoinOnce bool   `group:"Membership" help:"Ignore --join and --replace once they have succeeded, even after a lost disk. So they may stay in a settings file."`
-	Learner  bool   `group:"Membership" help:"Join as a learner, without a vote."`
-	Wait     bool   `group:"Membership" help:"Keep trying to join, also when restarted after a removal. For programs that start servers: it waits while there is no cluster at --join or the ID is in use."`
+	Join     string `group:"Membership" placeholder:"HOST:PORT" help:"Client address of an existing member. If the data directory is empty, the server joins that cluster as --id."`
+	ID       uint32 `group:"Membership" name:"id" placeholder:"ID" help:"Member ID to join as. It must be above 0, and unused unless --replace is set."`
+	Replace  bool   `group:"Membership" help:"Replace the member with this --id: either a permanently lost server, or this server after it lost its disk."`
+	JoinOnce bool   `group:"Membership" help:"Ignore --join and --replace after the first successful join, even if the disk is lost, so that you can leave them in the configuration file."`
+	Learner  bool   `group:"Membership" help:"Join as a learner (a non-voting member)."`
+	Wait     bool   `group:"Membership" help:"For orchestrators: keep trying to join while there is no cluster at --join or the ID is in use, even when restarted after a removal."`
 
-	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size of the store, as in a backup, beyond which writes that add data are refused (about 40% of the memory), such as 2GiB. A negative number sets no limit."`
-	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (${default})."`
-	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Approximate maximum size of the recording in the data directory, for 'driftless explain' (${default}). A negative number turns recording off."`
-	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Number of recent changes kept for watches that resume, within 64 MiB (${default})."`
-	AdminAddress   string  `group:"Observability" placeholder:"HOST:PORT" help:"Address for the console, metrics, health checks and diagnostics. It has no authentication. Off unless set."`
-	TraceCollector string  `group:"Observability" placeholder:"URL" help:"Collector that traces are sent to, by OTLP over gRPC, such as http://127.0.0.1:4317. Off unless set."`
-	TraceRate      float64 `group:"Observability" default:"1" placeholder:"N" help:"Maximum number of requests per second to trace of those without a trace context (${default})."`
+	QuotaBytes     int64   `group:"Limits" placeholder:"BYTES" help:"Size limit of the key-value store, measured as in a backup, such as 2GiB (default: about 40% of memory). Writes that would exceed it are rejected. A negative number means no limit."`
+	SnapshotRate   int     `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Maximum rate at which a snapshot is sent to another server, in bytes per second (default: ${default})."`
+	JournalBytes   int64   `group:"Limits" default:"67108864" placeholder:"BYTES" help:"Approximate maximum size of the flight recorder's files, which 'driftless explain' reads (default: ${default}). A negative number turns recording off."`
+	Events         int     `group:"Limits" default:"10000" placeholder:"N" help:"Number of recent changes to keep so that watches can resume (default: ${default}). They use at most 64 MiB."`
+	AdminAddress   string  `group:"Observability" placeholder:"HOST:PORT" help:"Address for the console, metrics, health checks and diagnostics (default: off). This port has no authentication."`
+	TraceCollector string  `group:"Observability" placeholder:"URL" help:"OpenTelemetry collector to send traces to with OTLP over gRPC, such as http://127.0.0.1:4317 (default: off)."`
+	TraceRate      float64 `group:"Observability" default:"1" placeholder:"N" help:"Maximum number of traces per second for requests that arrive without a trace context (default: ${default})."`
 
 	backupSettings `embed:""`
 
-	LogFormat string     `group:"Logs" default:"text" enum:"text,json" placeholder:"FORMAT" help:"Format of the log on standard error: text or json (${default})."`
-	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Lowest level that is logged: debug, info, warn or error (${default})."`
+	LogFormat string     `group:"Logs" default:"text" enum:"text,json" placeholder:"FORMAT" help:"Format of the log on standard error: text or json (default: ${default})."`
+	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn or error (default: ${default})."`
 
 	certificates certificates.Set  // set by configuration
 	rules        *rulesReview      // set by configuration; nil: there are no rules

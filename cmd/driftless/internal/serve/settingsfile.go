@@ -59,7 +59,7 @@ func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 			value, overridden = strings.Trim(fmt.Sprint(given), "[]"), true
 		}
 		if overridden && value == "" && fields[flag.Name] != "" { // perhaps from a script's unset variable
-			warnings = append(warnings, fmt.Sprintf("%s of %s is not in force: an empty --%[1]s or %[3]s overrides it", flag.Name, name, variableOf(flag)))
+			warnings = append(warnings, fmt.Sprintf("%s of %s has no effect: an empty --%[1]s or %[3]s overrides it", flag.Name, name, variableOf(flag)))
 		}
 		if overridden {
 			delete(fields, flag.Name)

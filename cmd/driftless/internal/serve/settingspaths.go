@@ -36,8 +36,8 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 		case flag.Name == "access" && cli.Exists(beside): // A stray copy must not take the place of the real rules.
 			fields[flag.Name] = beside
 			if cli.Exists(path) {
-				warnings = append(warnings, fmt.Sprintf("access: %s is in force, and not %s in the working directory, "+
-					"which 0.9.0 took: write the whole path", beside, path))
+				warnings = append(warnings, fmt.Sprintf("access: %s is used, and not %s in the working directory, "+
+					"which 0.9.0 used: write the whole path", beside, path))
 			}
 		case cli.Exists(path):
 			kept[flag.Name] = true
@@ -57,7 +57,7 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 		}
 		if fields[name] = beside; name == "directory" {
 			whole, _ := filepath.Abs(beside) // the working directory exists
-			warnings = append(warnings, fmt.Sprintf("directory: the data goes to %s, beside the settings file, "+
+			warnings = append(warnings, fmt.Sprintf("directory: the data goes to %s, beside the configuration file, "+
 				"and not to the working directory as in 0.6.0: write the whole path", whole))
 		}
 	}
@@ -109,7 +109,8 @@ func (s *Settings) settingWarnings() []string {
 	for _, path := range []string{s.Directory, s.BackupTo} {
 		if slices.Contains(strings.Split(filepath.ToSlash(path), "/"), "~") || strings.EqualFold(filepath.Base(path), "null") {
 			warnings = append(warnings, fmt.Sprintf(
-				"%s is used as it is written, with ~ or null as the name of a folder: move that, and write the whole path", path))
+				"%s is used as it is written, with ~ or null as the name of a directory: move that, and "+
+					"write the whole path", path))
 		}
 	}
 	return warnings

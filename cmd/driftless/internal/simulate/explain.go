@@ -20,31 +20,31 @@ import (
 
 // ExplainCommand is `driftless explain`.
 type ExplainCommand struct {
-	Files      []string      `arg:"" optional:"" name:"file" placeholder:"FILE" help:"Recording of a simulated run (tape or trace), or of servers: journals, data directories, or archives from the admin port."`
-	Seed       *seedRange    `placeholder:"N" help:"Run this seed instead, or the first failing seed of a range A-B."`
-	Cluster    bool          `help:"Ask the servers of the context for their recordings instead."`
-	Since      moment        `placeholder:"WHEN" help:"Leave out the incidents before a time, such as 12h or 3d ago, 03:10, or '2026-12-28 03:10'."`
-	Until      moment        `placeholder:"WHEN" help:"Leave out those after a time."`
-	Save       string        `placeholder:"FILE" help:"Also save the recordings as one archive, without keys or values. With -, write only that, to standard output."`
-	Context    string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context of the cluster to use: see 'driftless context list' (the current one)."`
-	Proxy      string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or none (that of HTTPS_PROXY, then directly)."`
-	Timeout    time.Duration `default:"10s" placeholder:"TIME" help:"Time to wait for each server (${default})."`
-	Output     string        `short:"o" placeholder:"FILE" help:"File for the report (named after the recording or seed)."`
-	Open       bool          `help:"Open the page in a browser."`
-	ShrinkTime time.Duration `default:"3s" placeholder:"TIME" help:"Maximum time for shrinking a failure to the steps it needs (${default})."`
-	AnyCore    bool          `help:"No longer needed: recordings of every core are accepted."`
+	Files      []string      `arg:"" optional:"" name:"file" placeholder:"FILE" help:"Recordings to explain: a simulation's tape or trace file, or servers' journals, data directories or admin port archives."`
+	Seed       *seedRange    `placeholder:"N" help:"Simulate and explain this seed, or the first failing seed in a range A-B."`
+	Cluster    bool          `help:"Download the recordings from the context's servers instead of reading files."`
+	Since      moment        `placeholder:"WHEN" help:"Ignore incidents before this time: an age such as 12h or 3d, or a time such as 03:10 or '2026-12-28 03:10'."`
+	Until      moment        `placeholder:"WHEN" help:"Ignore incidents after this time."`
+	Save       string        `placeholder:"FILE" help:"Also save the recordings as one archive, without keys or values. With -, write only the archive to standard output."`
+	Context    string        `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
+	Proxy      string        `env:"DRIFTLESS_PROXY" placeholder:"URL" help:"HTTP proxy to connect through, or 'none' (default: try HTTPS_PROXY, then a direct connection)."`
+	Timeout    time.Duration `default:"10s" placeholder:"TIME" help:"Time to wait for each server (default: ${default})."`
+	Output     string        `short:"o" placeholder:"FILE" help:"File for the report (default: named after the recording or seed)."`
+	Open       bool          `help:"Open the report in a browser."`
+	ShrinkTime time.Duration `default:"3s" placeholder:"TIME" help:"Maximum time to spend shrinking a failure to its essential steps (default: ${default})."`
+	AnyCore    bool          `help:"Has no effect: recordings from any version of the Raft core are accepted."`
 	JSON       bool          `help:"Print one JSON object instead of a summary."`
 }
 
 // Help returns the long description for `driftless explain --help`.
 func (ExplainCommand) Help() string {
-	return `For servers, it lists the incidents: when, how long, what clients noticed, why, and what to do.
-For a simulated run, it says which rule broke. The report is a web page that works without a
-server or network, and shows the messages and each server's state at any moment.
+	return `For real servers, the command lists each incident with its time, duration, effect on clients, cause and
+remedy. For a simulation, it shows which invariant was violated. The report is a self-contained web page
+that works offline, and shows the messages and each server's state at any moment.
 
-Exit codes: 0 no rule was broken, 1 a rule was broken or the result differs from the
+Exit codes: 0 no invariant was violated, 1 an invariant was violated or the result differs from the
 recording, 2 bad usage or an unreadable file, 3 the report could not be written,
-4 no server gave its recording, 130 interrupted. Incidents don't change the exit code.`
+4 no server returned a recording, 130 interrupted. Incidents don't affect the exit code.`
 }
 
 // Validate is called by kong.
@@ -62,7 +62,7 @@ func (c *ExplainCommand) Validate() error {
 type ExplainResult struct {
 	Report  string   `json:"report"`            // the report's file
 	Seed    *uint64  `json:"seed,omitempty"`    // the seed that was run
-	Rule    string   `json:"rule,omitempty"`    // the broken rule
+	Rule    string   `json:"rule,omitempty"`    // the violated invariant
 	What    string   `json:"what,omitempty"`    // how the failure showed
 	Steps   int      `json:"steps,omitempty"`   // steps of the shrunk failure
 	Missing []string `json:"missing,omitempty"` // what the report lacks, and why
@@ -149,7 +149,7 @@ func (e *ExplainResult) WriteText(out io.Writer) {
 	case e.Replayed > 0:
 		fmt.Fprintf(out, "All %d inputs were replayed, with the same results.\n\n", e.Replayed)
 	case e.page == nil:
-		fmt.Fprintf(out, "No rule is broken.\n\n")
+		fmt.Fprintf(out, "No invariant was violated.\n\n")
 	}
 	for _, missing := range e.Missing {
 		fmt.Fprintf(out, "Not in the report: %s.\n", missing)

@@ -12,42 +12,43 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/cputime"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim/explore"
 )
 
 // ExploreCommand is `driftless explore`.
 type ExploreCommand struct {
-	Nodes      int  `default:"3" placeholder:"N" help:"Servers, 2 to 5 (${default})."`
-	Elections  int  `default:"2" placeholder:"E" help:"Election timers that fire (${default})."`
-	Proposals  int  `default:"1" placeholder:"P" help:"Commands given to leaders (${default})."`
-	Heartbeats int  `default:"0" placeholder:"H" help:"Heartbeat timers that fire (${default})."`
-	Crashes    int  `default:"0" placeholder:"C" help:"Crashes, each followed by a restart (${default})."`
-	Slow       int  `default:"-1" placeholder:"S" help:"Number of steps in which a server's writes are not durable at once (1 if there are crashes)."`
-	Drops      int  `default:"0" placeholder:"D" help:"Messages lost (${default})."`
-	Duplicates int  `default:"0" placeholder:"U" help:"Messages delivered twice, the second time at any later moment (${default})."`
-	Reorder    int  `default:"0" placeholder:"R" help:"Messages delivered out of order (${default})."`
-	Hints      int  `default:"0" placeholder:"G" help:"Hints to a follower that its leader is gone, true or false (${default})."`
-	Membership bool `help:"Include one configuration change, to any set of voters."`
+	Nodes      int  `default:"3" placeholder:"N" help:"Number of servers, 2 to 5 (default: ${default})."`
+	Elections  int  `default:"2" placeholder:"E" help:"Maximum number of election timeouts (default: ${default})."`
+	Proposals  int  `default:"1" placeholder:"P" help:"Maximum number of proposed commands (default: ${default})."`
+	Heartbeats int  `default:"0" placeholder:"H" help:"Maximum number of heartbeats (default: ${default})."`
+	Crashes    int  `default:"0" placeholder:"C" help:"Maximum number of crashes, each followed by a restart (default: ${default})."`
+	Slow       int  `default:"-1" placeholder:"S" help:"Maximum number of steps whose writes are not durable immediately (default: 1 if there are crashes)."`
+	Drops      int  `default:"0" placeholder:"D" help:"Maximum number of lost messages (default: ${default})."`
+	Duplicates int  `default:"0" placeholder:"U" help:"Maximum number of duplicated messages (default: ${default}). A duplicate can arrive at any later time."`
+	Reorder    int  `default:"0" placeholder:"R" help:"Maximum number of messages delivered out of order (default: ${default})."`
+	Hints      int  `default:"0" placeholder:"G" help:"Maximum number of hints that tell a follower, rightly or wrongly, that its leader is gone (default: ${default})."`
+	Membership bool `help:"Include one membership change, to any set of voters."`
 	Snapshot   bool `help:"Include one snapshot, taken by any server."`
-	Symmetry   bool `default:"true" negatable:"" help:"Treat states as equal if they differ only in server IDs (on, where that is sound). It is off with --membership, with --hints, and with both slow writes and --heartbeats."`
+	Symmetry   bool `default:"true" negatable:"" help:"Treat states as equal if they differ only in server IDs (default: on where sound). It is off with --membership or --hints, and when slow writes are combined with --heartbeats."`
 
-	Strategy string `default:"bfs" enum:"bfs,random,swarm,pct,coverage" help:"Visit all states, breadth first (${default}), or walk at random: random, swarm, pct or coverage."`
-	Seed     uint64 `default:"1" help:"Seed of random walks (${default})."`
-	Steps    int    `default:"300" help:"Maximum number of steps of a random walk (${default})."`
-	Walks    uint64 `default:"0" help:"Number of random walks; 0 sets no limit (${default})."`
+	Strategy string `default:"bfs" enum:"bfs,random,swarm,pct,coverage" help:"Search strategy: exhaustive and breadth-first (default: ${default}), or a random walk with random, swarm, pct or coverage."`
+	Seed     uint64 `default:"1" help:"Seed for random walks (default: ${default})."`
+	Steps    int    `default:"300" help:"Maximum number of steps in a random walk (default: ${default})."`
+	Walks    uint64 `default:"0" help:"Number of random walks; 0 sets no limit (default: ${default})."`
 
-	TimeLimit   time.Duration `default:"0" help:"Time limit, such as 15m, or 0 for none (${default})."`
-	MemoryLimit float64       `default:"8" placeholder:"GIB" help:"Memory in GiB, or with a unit as in 500MiB (${default}); the search stops at three quarters. 0 sets no limit."`
+	TimeLimit   time.Duration `default:"0" help:"Time limit, such as 15m, or 0 for none (default: ${default})."`
+	MemoryLimit float64       `default:"8" placeholder:"GIB" help:"Memory limit in GiB, or with a unit as in 500MiB (default: ${default}). The search stops at 75% of the limit. 0 means no limit."`
 	JSON        bool          `help:"Print one JSON object instead of a summary."`
 }
 
 // Help returns the long description for `driftless explore --help`.
 func (ExploreCommand) Help() string {
-	return `Every step runs the real core and driver. Links deliver in order, except for --duplicates and
---reorder; any timer may fire at any time.
+	return `Every step runs the real Raft core and its driver. Messages arrive in order unless you set --duplicates or
+--reorder, and any timer can fire at any time.
 
-Exit codes: 0 all rules held in the visited states, 1 a rule was broken, 2 bad usage,
+Exit codes: 0 all invariants held in the visited states, 1 an invariant was violated, 2 bad usage,
 3 the result could not be written, 130 interrupted.`
 }
 
@@ -119,16 +120,16 @@ func (c *ExploreCommand) Run(s cli.Streams) error {
 
 // An exploreResult is the output of `explore`.
 type exploreResult struct {
-	Distinct      uint64   `json:"distinct"`        // states
+	Distinct      uint64   `json:"distinct"`        // distinct states visited
 	Generated     uint64   `json:"generated"`       // steps that were made
-	Depth         int      `json:"depth"`           // most steps from the first state
+	Depth         int      `json:"depth"`           // most steps from the initial state
 	Seconds       float64  `json:"seconds"`         // wall-clock time
-	CPUSeconds    float64  `json:"cpu_seconds"`     // processor time
-	BytesPerState float64  `json:"bytes_per_state"` // of memory
-	Violations    int      `json:"violations"`      // 1 if a rule was broken
-	Path          []string `json:"path"`            // the steps to where it was broken
+	CPUSeconds    float64  `json:"cpu_seconds"`     // CPU time
+	BytesPerState float64  `json:"bytes_per_state"` // memory used per state
+	Violations    int      `json:"violations"`      // 1 if an invariant was violated
+	Path          []string `json:"path"`            // the steps that lead to the violation
 
-	Rule         string `json:"rule,omitempty"`  // the broken rule
+	Rule         string `json:"rule,omitempty"`  // the violated invariant
 	What         string `json:"what,omitempty"`  // how the failure showed
 	Complete     bool   `json:"complete"`        // all states were visited
 	Limit        string `json:"limit,omitempty"` // time, memory or interrupted: what ended it
@@ -158,18 +159,19 @@ func newExploration(result *explore.Result, watch stopwatch) *exploreResult {
 
 // WriteText writes the result for people.
 func (r *exploreResult) WriteText(out io.Writer) {
-	verdict := "all rules hold in all of them"
+	verdict := "all invariants hold in all of them"
 	switch {
 	case r.Violations > 0:
 		verdict = r.Rule + " is BROKEN"
 	case r.Limit != "":
-		verdict = "all rules hold in these; ended by the limit of " + r.Limit
+		verdict = "all invariants hold in these; ended by the limit of " + r.Limit
 	case r.Walks > 0:
-		verdict = fmt.Sprintf("all rules hold in these, met in %d walks", r.Walks)
+		verdict = fmt.Sprintf("all invariants hold in these, visited in %s", wording.Plural(r.Walks, "walk"))
 	}
-	fmt.Fprintf(out, "%d states: %s\n\n", r.Distinct, verdict)
-	fmt.Fprintf(out, "  %d steps made, up to %d from the first state; %d states of a single server\n", r.Generated, r.Depth, r.ServerStates)
-	fmt.Fprintf(out, "  %.1f s of processor time, %.1f s by the clock; %.0f bytes a state; core %s\n", r.CPUSeconds, r.Seconds, r.BytesPerState, r.Core)
+	fmt.Fprintf(out, "%s: %s\n\n", wording.Plural(r.Distinct, "state"), verdict)
+	fmt.Fprintf(out, "  %s made, up to %d from the initial state; %s of a single server\n",
+		wording.Plural(r.Generated, "step"), r.Depth, wording.Plural(r.ServerStates, "state"))
+	fmt.Fprintf(out, "  %.1f s of CPU time, %.1f s elapsed; %.0f bytes per state; core %s\n", r.CPUSeconds, r.Seconds, r.BytesPerState, r.Core)
 	if r.Violations == 0 {
 		return
 	}
@@ -197,7 +199,8 @@ func (c *stateCounter) show(distinct, generated uint64, depth int) {
 		return
 	}
 	c.last = time.Now()
-	fmt.Fprintf(c.terminal, "\r\x1b[K%d states, %d steps made, depth %d", distinct, generated, depth)
+	fmt.Fprintf(c.terminal, "\r\x1b[K%s, %s made, depth %d", wording.Plural(distinct, "state"),
+		wording.Plural(generated, "step"), depth)
 }
 
 func (c *stateCounter) clear() {

@@ -21,17 +21,17 @@ import (
 
 // PlaygroundCommand is `driftless playground`.
 type PlaygroundCommand struct {
-	Listen string `default:"127.0.0.1:7460" placeholder:"HOST:PORT" help:"Address to listen on (${default})."`
-	Out    string `placeholder:"DIR" help:"Write the page and its files to this directory instead, for any web server."`
-	Plain  bool   `help:"Leave out the simulators with seeded bugs, which take a while to build."`
+	Listen string `default:"127.0.0.1:7460" placeholder:"HOST:PORT" help:"Address to listen on (default: ${default})."`
+	Out    string `placeholder:"DIR" help:"Write the playground to this directory as a static site instead of serving it."`
+	Plain  bool   `help:"Skip the simulators with deliberately injected bugs, which take a while to build."`
 	Open   bool   `help:"Open the page in a browser."`
 }
 
 // Help returns the long description for `driftless playground --help`.
 func (PlaygroundCommand) Help() string {
-	return `A cluster of the real core runs in the browser, in the simulator that the tests use. Crash
-servers, cut links, drop messages; go back in time and try again. A session can be saved as
-a tape, which 'driftless replay' reproduces.
+	return `The playground runs the real Raft core in your browser, in the same simulator that the tests use. You can
+crash servers, cut links, drop messages, and rewind to try something else. You can also save a session as
+a tape, a file that 'driftless replay' reproduces exactly.
 
 Exit codes: 0 stopped, 1 the simulator could not be built, 2 the address can't be used,
 3 the files could not be written.`

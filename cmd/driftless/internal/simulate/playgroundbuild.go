@@ -78,7 +78,8 @@ func simulators(interrupted context.Context, s cli.Streams, plain bool) (map[str
 func sourceOf(file string) (string, error) {
 	root := filepath.Join(filepath.Dir(file), "..", "..", "..", "..")
 	if _, err := os.Stat(filepath.Join(root, "viewer", "playground")); err != nil || !filepath.IsAbs(file) {
-		return "", errors.New("this build contains no simulator for browsers, and its source is not here: use a released program, or run `go run ./cmd/driftless playground` in a clone of the repository")
+		return "", errors.New("this build contains no simulator for browsers, and its source is not here: use a " +
+			"released binary, or run `go run ./cmd/driftless playground` in a clone of the repository")
 	}
 	return root, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/internal/units"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"
@@ -20,11 +21,11 @@ import (
 
 // ReplayCommand is `driftless replay`.
 type ReplayCommand struct {
-	Files   []string `arg:"" name:"file" placeholder:"FILE" help:"Tape, journal or trace; or recordings of several servers: journals, data directories, or archives from the admin port."`
+	Files   []string `arg:"" name:"file" placeholder:"FILE" help:"One tape, journal or trace file; or several servers' journals, data directories or admin port archives."`
 	Until   string   `placeholder:"WHEN" help:"Stop at this time, such as 1.5s, or at this event number."`
-	Trace   string   `placeholder:"FILE" help:"Write the replayed events to a trace file, for viewers."`
-	Journal string   `placeholder:"DIR" help:"For a tape: write each server's journal to this directory."`
-	AnyCore bool     `help:"No longer needed: recordings of every core are accepted."`
+	Trace   string   `placeholder:"FILE" help:"Write the replayed events to a trace file for viewing."`
+	Journal string   `placeholder:"DIR" help:"When replaying a tape, write each server's journal to this directory."`
+	AnyCore bool     `help:"Has no effect: recordings from any version of the Raft core are accepted."`
 	JSON    bool     `help:"Print one JSON object instead of a summary."`
 	Verbose bool     `short:"v" help:"Print a line for each event."`
 
@@ -34,12 +35,13 @@ type ReplayCommand struct {
 
 // Help returns the long description for `driftless replay --help`.
 func (ReplayCommand) Help() string {
-	return `A tape is run again and its hash compared. A journal's inputs are given to the core again and
-the results compared. A trace is printed. Journals of several servers, or their data
-directories, are merged into one trace, and checked against the specification as far as they are
-complete from the founding of the cluster on. Recordings of other releases are accepted.
+	return `A tape records a simulation, which the command reruns to compare its hash. A journal records one server's
+inputs, which the command feeds to the Raft core again to compare the results. A trace file is only printed.
 
-Exit codes: 0 same result as recorded and no rule broken, 1 a rule was broken or the result
+Journals or data directories from several servers are merged into one trace. They are also checked against
+the specification, from the cluster's bootstrap up to the first gap. Recordings from other releases are accepted.
+
+Exit codes: 0 the result matches and all invariants held, 1 an invariant was violated or the result
 differs, 2 bad usage or an unreadable file, 3 the result could not be written.`
 }
 
@@ -70,16 +72,16 @@ func (c *ReplayCommand) Validate() error {
 // A ReplayResult is the output of `replay`.
 type ReplayResult struct {
 	Format   string           `json:"format"`                      // tape, journal or trace
-	Core     string           `json:"core"`                        // of the recording
+	Core     string           `json:"core"`                        // the fingerprint of the Raft core that made the recording
 	Events   uint64           `json:"events"`                      // the number of replayed events or inputs
 	Hash     string           `json:"hash,omitempty"`              // the hash of the replay, in hexadecimal
 	Recorded string           `json:"recorded_hash,omitempty"`     // the hash that the recording ends with
 	Equal    bool             `json:"equal"`                       // no difference was found; traces and halted tapes are not compared
 	Halted   bool             `json:"halted,omitempty"`            // it was stopped before its end
-	Rule     string           `json:"rule,omitempty"`              // the broken rule
+	Rule     string           `json:"rule,omitempty"`              // the violated invariant
 	What     string           `json:"what,omitempty"`              // how the failure showed
 	Seconds  float64          `json:"simulated_seconds,omitempty"` // simulated or recorded time
-	Servers  []replayedServer `json:"servers,omitempty"`           // as they were at the end
+	Servers  []replayedServer `json:"servers,omitempty"`           // the final state of the servers
 	Files    []string         `json:"files,omitempty"`             // the files written
 
 	Specified   *uint64 `json:"specified,omitempty"`   // of a cluster's journals: the number of inputs that the specification explains
@@ -92,7 +94,7 @@ type ReplayResult struct {
 type replayedServer struct {
 	Server raft.ID      `json:"server"`          // its id
 	Up     bool         `json:"up"`              // it was running
-	State  *trace.State `json:"state,omitempty"` // of its core: see docs/internals/trace.md
+	State  *trace.State `json:"state,omitempty"` // the state of its Raft core: see docs/internals/trace.md
 }
 
 // Run replays a file.
@@ -270,7 +272,7 @@ func (c *ReplayCommand) replayJournal(in io.Reader, out io.Writer, r *ReplayResu
 func describe(n *raft.Node, in *raft.Input, out *raft.Effects) string {
 	e, state := trace.StepOf(in, out, 0), trace.StateOf(n)
 	e.State = &state
-	return fmt.Sprintf("%s, %d messages", e.Description(), out.Count)
+	return fmt.Sprintf("%s, %s", e.Description(), wording.Plural(out.Count, "message"))
 }
 
 // showTrace shows a trace.
@@ -305,7 +307,7 @@ func (r *ReplayResult) WriteText(out io.Writer) {
 	case !r.Equal:
 		verdict = "NOT as recorded: " + r.What
 	}
-	fmt.Fprintf(out, "%s of core %s, %d events: %s\n", r.Format, r.Core, r.Events, verdict)
+	fmt.Fprintf(out, "%s of core %s, %s: %s\n", r.Format, r.Core, wording.Plural(r.Events, "event"), verdict)
 	r.writeSpecification(out)
 	for _, s := range r.Servers {
 		if s.Up {

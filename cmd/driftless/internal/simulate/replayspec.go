@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/driftless-raft/driftless/internal/refinement"
+	"github.com/driftless-raft/driftless/internal/wording"
 )
 
 // checkSpecification adds the specification's verdict on journals that were replayed to their end.
@@ -24,14 +25,15 @@ func (r *ReplayResult) writeSpecification(out io.Writer) {
 	switch {
 	case r.Specified == nil:
 	case r.Rule != "":
-		fmt.Fprintf(out, "specification: NOT followed after %d events\n", *r.Specified)
+		fmt.Fprintf(out, "specification: NOT followed after %s\n", wording.Plural(*r.Specified, "event"))
 	case r.Unspecified != "":
-		fmt.Fprintf(out, "specification: followed by %d events; the others can't be checked, because %s\n", *r.Specified, r.Unspecified)
+		fmt.Fprintf(out, "specification: followed by %s; the others can't be checked, because %s\n",
+			wording.Plural(*r.Specified, "event"), r.Unspecified)
 	default:
-		fmt.Fprintf(out, "specification: followed by all %d events\n", *r.Specified)
+		fmt.Fprintf(out, "specification: followed by all %s\n", wording.Plural(*r.Specified, "event"))
 	}
 	if r.withoutReads > 0 {
-		fmt.Fprintf(out, "specification: reads are not checked in the last %d events, because a recording lacks messages\n",
-			r.withoutReads)
+		fmt.Fprintf(out, "specification: reads are not checked in the last %s, because a recording lacks messages\n",
+			wording.Plural(r.withoutReads, "event"))
 	}
 }

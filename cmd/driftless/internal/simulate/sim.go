@@ -20,6 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/cputime"
 	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/trace"
@@ -27,28 +28,28 @@ import (
 
 // SimCommand is `driftless sim`.
 type SimCommand struct {
-	Seeds     seedRange     `default:"1-200" placeholder:"A-B" help:"Range of seeds to run (${default})."`
-	For       time.Duration `placeholder:"TIME" help:"Run seeds from the first one on for this long, such as 10m, and show the new abstract states over time."`
-	Nodes     int           `default:"0" placeholder:"N" help:"Initial number of nodes of every cluster, 1 to 16 (chosen by each seed)."`
+	Seeds     seedRange     `default:"1-200" placeholder:"A-B" help:"Range of seeds to run (default: ${default})."`
+	For       time.Duration `placeholder:"TIME" help:"Run consecutive seeds for this long, such as 10m, and chart how many new abstract states they reach."`
+	Nodes     int           `default:"0" placeholder:"N" help:"Initial number of nodes in each cluster, 1 to 16 (default: chosen by the seed)."`
 	Spec      bool          `help:"Also check every step against the specification (package spec)."`
 	Lemmas    bool          `help:"Like --spec, and also evaluate the lemmas of the specification's proof."`
-	Histories bool          `default:"true" negatable:"" help:"Check that the clients' operations were linearizable (on)."`
-	Outcomes  bool          `help:"Check only the clients' results, the state machines and progress; turns off Raft's invariants, --spec, --lemmas and --scans."`
-	Scans     bool          `default:"true" negatable:"" help:"After about every hundredth event, read all stores and check their contents (on)."`
+	Histories bool          `default:"true" negatable:"" help:"Check that client histories are linearizable (default: on)."`
+	Outcomes  bool          `help:"Check only client results, state machines and liveness. This turns off the Raft invariants, --spec, --lemmas and --scans."`
+	Scans     bool          `default:"true" negatable:"" help:"Verify every server's log storage about once per hundred events (default: on)."`
 	failureFlags
 
 	JSON    bool `help:"Print one JSON object instead of a summary."`
-	Verbose bool `short:"v" help:"Also print the speed, all counters and a line for every seed; for a single seed, every event."`
+	Verbose bool `short:"v" help:"Also print the speed, all counters and one line per seed. With a single seed, print every event."`
 }
 
 // Help returns the long description for `driftless sim --help`.
 func (SimCommand) Help() string {
-	return `The same seed gives the same hash on every machine. A failing seed is reported with the
-command that replays it. Failures and one in twenty of the passing seeds are run again, and
-must give the same result. A sweep of 10,000 seeds or more, without --nodes or
---no-histories, must see every rare event that has a name.
+	return `A seed produces the same run, and the same hash, on every machine. A failing seed is reported with the
+command that replays it. To verify determinism, every failing seed and one in twenty passing seeds are run
+twice. A sweep of 10,000 seeds or more must also reach every rare event that the simulator tracks, unless
+you pass --nodes or --no-histories.
 
-Exit codes: 0 all rules held, 1 a rule was broken or a rare event never occurred,
+Exit codes: 0 all invariants held, 1 an invariant was violated or a rare event never occurred,
 2 bad usage, 3 the result could not be written, 130 interrupted.`
 }
 
@@ -157,8 +158,8 @@ func (c *SimCommand) checkRareEvents(sum *sim.Summary) error {
 	if len(missing) == 0 || sum.Seeds < manySeeds || c.Nodes != 0 || !c.Histories {
 		return nil
 	}
-	return fmt.Errorf("in %d seeds this never occurred, so that the rules about it were not put to the test: %s",
-		sum.Seeds, strings.Join(missing, "; "))
+	return fmt.Errorf("in %s this never occurred, so the related invariants were not tested: %s",
+		wording.Plural(sum.Seeds, "seed"), strings.Join(missing, "; "))
 }
 
 // optionsForSeed gives a seed its options.
@@ -175,7 +176,8 @@ func (c *SimCommand) writeSeed(out *bufio.Writer, r *sim.Result) {
 	if r.Failure != nil {
 		verdict = r.Failure.Rule
 	}
-	fmt.Fprintf(out, "seed %d  %s  hash %016x  %d messages  %v\n", r.Seed, verdict, r.Hash, r.Messages, r.Options)
+	fmt.Fprintf(out, "seed %d  %s  hash %016x  %s  %v\n", r.Seed, verdict, r.Hash,
+		wording.Plural(r.Messages, "message"), r.Options)
 }
 
 // A stopwatch measures a sweep.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/wording"
 	"github.com/driftless-raft/driftless/sim"
 )
 
@@ -61,5 +62,6 @@ func (c *coverageCurve) WriteText(out io.Writer) {
 	if c.coverage.Full() {
 		limit = " (as many as are kept)"
 	}
-	fmt.Fprintf(out, "  %d abstract states%s; new ones over time, %v a character:\n  %s\n\n", before, limit, c.every, line.String())
+	fmt.Fprintf(out, "  %s%s; new ones over time, %v a character:\n  %s\n\n",
+		wording.Plural(before, "abstract state"), limit, c.every, line.String())
 }

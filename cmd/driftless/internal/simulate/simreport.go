@@ -20,41 +20,41 @@ import (
 // A SimReport is the output of `sim`.
 type SimReport struct {
 	Seeds                uint64  `json:"seeds"`                              // the number of seeds run
-	Failed               uint64  `json:"failed"`                             // seeds that broke a rule
-	Messages             uint64  `json:"messages"`                           // delivered between servers
-	MessagesPerCPUSecond uint64  `json:"messages_per_cpu_second"`            // of the sweep
+	Failed               uint64  `json:"failed"`                             // seeds that violated an invariant
+	Messages             uint64  `json:"messages"`                           // messages delivered between servers
+	MessagesPerCPUSecond uint64  `json:"messages_per_cpu_second"`            // the speed of the sweep
 	SimulatedSeconds     float64 `json:"simulated_seconds"`                  // simulated time
-	CPUSeconds           float64 `json:"cpu_seconds"`                        // processor time
+	CPUSeconds           float64 `json:"cpu_seconds"`                        // CPU time
 	WallSeconds          float64 `json:"wall_seconds"`                       // wall-clock time
 	InvariantsRate       uint64  `json:"invariants_messages_per_cpu_second"` // messages per CPU second with only Raft's invariants checked
 	IdleSpeedup          float64 `json:"idle_speedup"`                       // simulated seconds of an idle cluster a CPU second
 	Searches             uint64  `json:"searches"`                           // linearizability searches through client histories
 	Unknown              uint64  `json:"unknown"`                            // searches that were given up
-	Scans                uint64  `json:"scans"`                              // of all stores
+	Scans                uint64  `json:"scans"`                              // scans of all servers' log storage
 	Reruns               uint64  `json:"reruns"`                             // seeds that were run twice
-	RerunMessages        uint64  `json:"rerun_messages"`                     // delivered in those
-	Hash                 string  `json:"hash"`                               // of all that happened, in hexadecimal
+	RerunMessages        uint64  `json:"rerun_messages"`                     // messages delivered in the reruns
+	Hash                 string  `json:"hash"`                               // the hash of all events, in hexadecimal
 	Core                 string  `json:"core"`                               // the fingerprint of the Raft core
 
 	Elections            uint64  `json:"elections"`             // elections won
-	CrashRestarts        uint64  `json:"crash_restarts"`        // of servers
-	Truncations          uint64  `json:"truncations"`           // of logs that conflicted with a leader's
-	SnapshotInstalls     uint64  `json:"snapshot_installs"`     // of snapshots from a leader
+	CrashRestarts        uint64  `json:"crash_restarts"`        // server restarts after a crash
+	Truncations          uint64  `json:"truncations"`           // truncations of logs that conflicted with a leader's log
+	SnapshotInstalls     uint64  `json:"snapshot_installs"`     // snapshots installed from a leader
 	ConfigurationChanges uint64  `json:"configuration_changes"` // configurations that leaders appended, joint ones included; 0 with --outcomes
 	ClusterDays          float64 `json:"cluster_days"`          // the simulated time in days
 
 	Faults           map[string]uint64         `json:"faults"`            // how many there were of each kind
-	Checks           map[string]uint64         `json:"checks"`            // how often each rule was evaluated
+	Checks           map[string]uint64         `json:"checks"`            // how often each invariant was evaluated
 	Sometimes        map[string]rareEventCount `json:"sometimes"`         // for each rare event, an object with these fields
 	SometimesMissing []string                  `json:"sometimes_missing"` // rare events that never occurred
 	Curve            []curvePoint              `json:"curve,omitempty"`   // abstract states over time, with --for
 
 	Interrupted bool    `json:"interrupted,omitempty"` // the sweep ended before its last seed
-	Seed        *uint64 `json:"seed,omitempty"`        // the first that failed
-	Rule        string  `json:"rule,omitempty"`        // the rule that it broke
+	Seed        *uint64 `json:"seed,omitempty"`        // the first seed that failed
+	Rule        string  `json:"rule,omitempty"`        // the violated invariant
 	What        string  `json:"what,omitempty"`        // how the failure showed
 	AtSeconds   float64 `json:"at_seconds,omitempty"`  // simulated time
-	Options     string  `json:"options,omitempty"`     // of that seed
+	Options     string  `json:"options,omitempty"`     // the options of the failing seed
 	Replay      string  `json:"replay,omitempty"`      // the command that runs it again
 
 	*simFailure // of the first seed that failed
@@ -62,10 +62,10 @@ type SimReport struct {
 
 // A rareEventCount is how often a rare event occurred.
 type rareEventCount struct {
-	Count     uint64  `json:"count"`                // in all seeds
-	Seeds     uint64  `json:"seeds"`                // in which it occurred
+	Count     uint64  `json:"count"`                // occurrences across all seeds
+	Seeds     uint64  `json:"seeds"`                // the number of seeds in which it occurred
 	SeedsEach float64 `json:"seeds_each,omitempty"` // average number of seeds until it occurs
-	First     *uint64 `json:"first_seed,omitempty"` // in which it occurred
+	First     *uint64 `json:"first_seed,omitempty"` // the first seed in which it occurred
 }
 
 func (c *SimCommand) report(sum *sim.Summary, watch stopwatch) *SimReport {
@@ -175,7 +175,7 @@ func (r *SimReport) measure() {
 
 // WriteText writes the result for people. Without the counters, the same seeds give the same text on every machine.
 func (r *SimReport) WriteText(out io.Writer, sum *sim.Summary, withCounters bool) {
-	verdict := "all rules held"
+	verdict := "all invariants held"
 	if r.Failed > 0 {
 		verdict = fmt.Sprintf("%d FAILED", r.Failed)
 	}
@@ -209,11 +209,11 @@ var plainCounterNames = map[string]string{"swizzles": "staggered stalls", "stale
 
 // writeCounters writes the simulator's speed, and how often each fault and event occurred.
 func (r *SimReport) writeCounters(out io.Writer, sum *sim.Summary) {
-	fmt.Fprintf(out, "\n  %.1f s of processor time, %.1f s by the clock\n", r.CPUSeconds, r.WallSeconds)
+	fmt.Fprintf(out, "\n  %.1f s of CPU time, %.1f s elapsed\n", r.CPUSeconds, r.WallSeconds)
 	fmt.Fprintf(out, "  %d messages a CPU second, %d with Raft's invariants alone, an idle cluster %.0f times real time\n",
 		r.MessagesPerCPUSecond, r.InvariantsRate, r.IdleSpeedup)
-	fmt.Fprintf(out, "  %d seeds run again, %d scans of all stores, %d searches through histories\n\n",
-		r.Reruns, r.Scans, r.Searches)
+	fmt.Fprintf(out, "  %s run again, %s of all stores, %s through histories\n\n",
+		wording.Plural(r.Reruns, "seed"), wording.Plural(r.Scans, "scan"), wording.Plural(r.Searches, "search"))
 	for i, name := range sim.CoverageNames {
 		name = cmp.Or(plainCounterNames[name], name)
 		if i%3 == 2 || i == len(sim.CoverageNames)-1 {
@@ -248,7 +248,7 @@ func (r *SimReport) writeChecks(out io.Writer) {
 			evaluated++
 		}
 	}
-	fmt.Fprintf(out, "  %d of %d rules were evaluated, %d times in all\n", evaluated, len(r.Checks), total)
+	fmt.Fprintf(out, "  %d of %d invariants were evaluated, %d times in all\n", evaluated, len(r.Checks), total)
 }
 
 // rarest is how many rare events the summary lists.
@@ -263,7 +263,8 @@ func (r *SimReport) writeRareEvents(out io.Writer, sum *sim.Summary) {
 	missing := sum.MissingRareEvents()
 	fmt.Fprintf(out, "  %d of %d rare events occurred; the rarest:\n", len(names)-len(missing), len(names))
 	for _, name := range names[len(missing):min(len(missing)+rarest, len(names))] {
-		fmt.Fprintf(out, "  %10d in %d seeds, first in %d: %s\n", all[name].Count, all[name].Seeds, all[name].First, name)
+		fmt.Fprintf(out, "  %10d in %s, first in %d: %s\n", all[name].Count,
+			wording.Plural(all[name].Seeds, "seed"), all[name].First, name)
 	}
 	if len(missing) > 0 {
 		fmt.Fprintf(out, "  did not occur: %s\n", strings.Join(missing, "; "))
