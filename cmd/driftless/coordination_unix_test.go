@@ -54,11 +54,11 @@ func TestScriptsCoordinateAndUndoWrites(t *testing.T) {
 	const saved = "{ driftless txn --put p/a=1 --put p/b=2 --put q=3; driftless cluster backup saved; " +
 		"driftless txn --put p/a=bad --del p/b --put p/c=4 --put q=5; } >&2\n"
 	for name, c := range map[string]struct{ script, want string }{
-		"cron":     {program("report", "echo ran >>runs") + "for i in 1 2 3; do (" + recipe("A cron job") + ") >&2 & done; wait; cat runs", "ran"},
-		"election": {program("serve", "driftless get primary") + recipe("Electing"), "one:80"},
-		"registry": {program("serve", "driftless list services/ --keys") + recipe("A registry") + "driftless list", "services/web/one:80"},
+		"cron":     {program("report", "echo ran >>runs") + "for i in 1 2 3; do (" + recipe("Distributed cron") + ") >&2 & done; wait; cat runs", "ran"},
+		"election": {program("serve", "driftless get primary") + recipe("Leader election in a shell"), "one:80"},
+		"registry": {program("serve", "driftless list services/ --keys") + recipe("Service discovery") + "driftless list", "services/web/one:80"},
 		"configuration": {
-			"{ driftless put db/host old\n" + recipe("Changing") + "} >&2; driftless list", "db/host\tdb2\ndb/port\t5433",
+			"{ driftless put db/host old\n" + recipe("Atomic") + "} >&2; driftless list", "db/host\tdb2\ndb/port\t5433",
 		},
 		"exit code": {`driftless lock a -- sh -c 'echo $DRIFTLESS_LOCK_TOKEN; exit 7' || echo $?`, "1\n7"},
 		"no wait":   {`driftless lock a -- driftless lock a --no-wait -- true || echo $?`, "1"},

@@ -1,39 +1,52 @@
+"""A Driftless client with failover and idempotent writes. See docs/program/languages.md."""
+
 import base64
 import itertools
 import json
+import logging
 import secrets
 import ssl
 import time
 from collections.abc import Iterator
 from http.client import HTTPException, HTTPResponse, HTTPSConnection
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote, urlencode
 
 
 class Refused(Exception):
+    """The cluster has rejected a request, and a retry would not help."""
+
     def __init__(self, error: dict[str, Any]) -> None:
         super().__init__(error["message"])
         self.reason: str = error["reason"]
 
 
 def decode(line: bytes) -> Any:
-    """Return an answer with its value as bytes. Raise OSError if another attempt may help."""
+    """Return a response with its value as bytes. Raise OSError if another attempt may help."""
     if not line.endswith(b"\n"):
-        raise ConnectionError("the answer was cut short")
-    answer = json.loads(line)
-    if error := answer.get("error"):
+        raise ConnectionError("the response was cut short")
+    response = json.loads(line)
+    if error := response.get("error"):
         if error["code"] in ("Unavailable", "Unknown", "DeadlineExceeded") or error["reason"] == "NO_CLUSTER":
             raise ConnectionError(error["message"])
         raise Refused(error)
-    if "base64" in answer:
-        answer["value"] = base64.b64decode(answer.pop("base64"))
-    elif "value" in answer:
-        answer["value"] = answer["value"].encode()
-    return answer
+    if "base64" in response:
+        response["value"] = base64.b64decode(response.pop("base64"))
+    elif "value" in response:
+        response["value"] = response["value"].encode()
+    return response
 
 
 class Client:
-    def __init__(self, servers: list[str], ca: str = "ca.pem", certificate: str = "client.pem") -> None:
+    """A connection to a cluster, for one thread or one watch. It retries for `timeout` seconds."""
+
+    def __init__(
+        self, servers: list[str], ca: str = "ca.pem", certificate: str = "client.pem", timeout: float = 60
+    ) -> None:
+        if not servers:
+            raise ValueError("specify at least one server address, such as 127.0.0.1:7401")
+        self.timeout = timeout
         self.servers, self.ca, self.certificate = itertools.cycle(servers), ca, certificate
         self.session, self.sequence = 0, secrets.randbits(50)
         self.cluster: dict[str, str] = {}
@@ -51,6 +64,7 @@ class Client:
         return self._call(method, path, body, session=self.session, sequence=self.sequence, **query)
 
     def watch(self, prefix: str, after: int) -> Iterator[Any]:
+        since = time.monotonic()
         while True:
             try:
                 with self._send("GET", "/v1/watch", b"", prefix=prefix, after=after, progress="") as lines:
@@ -58,19 +72,18 @@ class Client:
                         after = line["revision"]
                         if "key" in line:
                             yield line
-            except (OSError, HTTPException):
-                pass  # The next server continues after the last whole line.
-            self._fail_over()
+                        since = time.monotonic()
+                raise ConnectionError("the server closed the watch")
+            except (OSError, HTTPException) as error:
+                self._fail_over(error, since)  # The next server continues after the last complete line.
 
     def _call(self, method: str, path: str, body: bytes = b"", **query: object) -> Any:
-        deadline = time.monotonic() + 60
+        since = time.monotonic()
         while True:
             try:
                 return decode(self._send(method, path, body, **query).read())
             except (OSError, HTTPException) as error:
-                self._fail_over()
-                if time.monotonic() > deadline:
-                    raise TimeoutError("no server has answered") from error
+                self._fail_over(error, since)
 
     def _send(self, method: str, path: str, body: bytes, **query: object) -> HTTPResponse:
         self.connection.request(method, f"{path}?{urlencode(query | self.cluster)}", body)
@@ -79,12 +92,19 @@ class Client:
             self.cluster.setdefault("cluster", number)  # Our revisions would mean nothing to another cluster.
         return response
 
-    def _fail_over(self) -> None:
+    def _fail_over(self, error: Exception, since: float) -> None:
+        failure = f"{self.connection.host}:{self.connection.port}: {error}"
         self.connection.close()
-        time.sleep(0.1)
         self.connection = self._connect()
+        elapsed = time.monotonic() - since
+        if elapsed >= self.timeout:
+            raise TimeoutError(f"giving up after {self.timeout} seconds: {failure}") from error
+        logging.getLogger(__name__).warning("%s; trying the next server", failure)
+        time.sleep(min(0.1 + elapsed / 4, 2))  # The longer an outage lasts, the longer the backoff.
 
     def _connect(self) -> HTTPSConnection:
+        for name in (self.ca, self.certificate):
+            Path(name).stat()  # Unlike the ssl module, this reports which file is missing.
         tls = ssl.create_default_context(cafile=self.ca)
-        tls.load_cert_chain(self.certificate)  # The file may have been renewed.
+        tls.load_cert_chain(self.certificate)  # The file may have been rotated.
         return HTTPSConnection(next(self.servers), timeout=12, context=tls)

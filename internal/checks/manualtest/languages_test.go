@@ -10,6 +10,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -24,25 +26,85 @@ import (
 
 var languages = flag.Bool("languages", false, "run the clients in other languages, and nginx; internal/checks/manualtest/install installs their tools")
 
-const jars = "/usr/share/java/{grpc-{api,core,context,netty,protobuf,protobuf-lite,stub},protobuf,guava,perfmark-api,geronimo-annotation-1.3-spec," +
-	"netty-{buffer,codec,codec-http,codec-http2,codec-socks,common,handler,handler-proxy,resolver,transport,transport-native-unix-common}}.jar"
+const runJava = "java -Djava.library.path=. Put"
+
+// prepareClient returns a directory with the clients of docs/program/languages.md, and the page's commands that build the
+// client in the given file, if it needs any.
+func prepareClient(t *testing.T, file string) (folder, build string) {
+	t.Helper()
+	if !*languages {
+		t.Skip("needs Python, Node and Java: internal/checks/manualtest/install, and then -languages")
+	}
+	checkout, err := filepath.Abs("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	folder = t.TempDir()
+	files, commands := readPage(t, "program/languages.md")
+	for name, text := range files {
+		writeFile(t, folder, name, text)
+	}
+	for _, name := range []string{"driftless.py", "put.py"} {
+		writeFile(t, folder, name, readFile(t, "examples/languages/"+name))
+	}
+	for _, block := range commands {
+		if strings.Contains(block, file) {
+			build += fmt.Sprintf("CHECKOUT=%q\n{\n%s} >&2\n", checkout, block)
+		}
+	}
+	return folder, build
+}
 
 func TestClientsInOtherLanguagesWriteExactlyOnce(t *testing.T) {
-	if !*languages {
-		t.Skip("needs Node and Java: internal/checks/manualtest/install, and then -languages")
-	}
-	for name, script := range map[string]string{
-		"put.mjs": "npm install --silent --prefix . @grpc/grpc-js@1.14 @grpc/proto-loader@0.8 >&2; node put.mjs",
-		"Put.java": "protoc --java_out=. --grpc_out=. --plugin=protoc-gen-grpc=/usr/bin/grpc_java_plugin driftless.proto; " +
-			"export CLASSPATH=$(printf %s: " + jars + ").; javac Put.java; java Put",
-	} {
-		t.Run(name, func(t *testing.T) {
-			folder := t.TempDir()
-			writeFile(t, folder, name, readFile(t, "examples/languages/"+name))
-			writeFile(t, folder, "driftless.proto", readFile(t, "api/driftless.proto"))
-			writeUnderFaults(t, servicetest.StartCluster(t, nil, nil), folder, script)
+	for file, command := range map[string]string{"put.mjs": "node put.mjs", "Put.java": runJava} {
+		t.Run(file, func(t *testing.T) {
+			folder, build := prepareClient(t, file)
+			writeUnderFaults(t, startWithRules(t, folder), folder, build+command)
 		})
 	}
+}
+
+func TestClientsReportWhichCertificateFileIsMissing(t *testing.T) {
+	for file, command := range map[string]string{
+		"hello.py": "python3 hello.py", "hello.mjs": "node hello.mjs",
+		"put.py": "python3 put.py", "put.mjs": "node put.mjs", "Put.java": runJava,
+	} {
+		t.Run(file, func(t *testing.T) {
+			folder, build := prepareClient(t, file)
+			writeFile(t, folder, "ca.pem", "")
+			got, err := shell(t, folder, build+command+" "+brokenServer(t)+" 2>&1").Output()
+			if err == nil || !strings.Contains(string(got), "client.pem") {
+				t.Errorf("got %v and\n%s\nwant a failure that mentions client.pem", err, got)
+			}
+		})
+	}
+}
+
+func TestClientsReportTheirRetriesAndGiveUp(t *testing.T) {
+	const python = `python3 -c 'import sys, driftless; c = driftless.Client(sys.argv[1:], timeout=5); `
+	for name, command := range map[string]string{
+		"put.mjs": "node put.mjs", "Put.java": runJava,
+		"Python request": python + `c.get("a")'`, "Python watch": python + `next(c.watch("a", 0))'`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			folder, build := prepareClient(t, name)
+			writeCertificates(t, folder)
+			client := shell(t, folder, build+command+" "+brokenServer(t)+" 2>&1")
+			got, err := client.Output()
+			if client.ProcessState.ExitCode() != 1 || !strings.Contains(string(got), "trying the next server") {
+				t.Errorf("got %v and\n%s\nwant reports of retries, and exit code 1", err, got)
+			}
+		})
+	}
+}
+
+// brokenServer returns an address at which every TLS handshake fails.
+func brokenServer(t *testing.T) string {
+	t.Helper()
+	plain := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(plain.Close)
+	return plain.Listener.Addr().String()
 }
 
 // pythonRefusals prints the reasons of requests that the client must not repeat.
@@ -63,15 +125,10 @@ for request in (
 `
 
 func TestThePythonClientWritesAndSeesEachChangeOnce(t *testing.T) {
-	if !*languages {
-		t.Skip("needs Python and its linters: internal/checks/manualtest/install, and then -languages")
-	}
-	folder := t.TempDir()
-	writeFile(t, folder, "driftless.py", readFile(t, "examples/languages/driftless.py"))
-	writeFile(t, folder, "put.py", readFile(t, "examples/languages/put.py"))
+	folder, _ := prepareClient(t, "put.py")
 	writeFile(t, folder, "refusals.py", pythonRefusals)
 	const python = "/usr/bin/python3 "
-	for _, linter := range []string{"flake8 --max-line-length 120", "mypy --strict driftless.py put.py"} {
+	for _, linter := range []string{"flake8 --max-line-length 120", "mypy --strict driftless.py put.py hello.py failover.py"} {
 		if got, err := shell(t, folder, python+"-m "+linter).Output(); err != nil {
 			t.Errorf("%s: got %v, want no findings\n%s", linter, err, got)
 		}
@@ -84,15 +141,14 @@ func TestThePythonClientWritesAndSeesEachChangeOnce(t *testing.T) {
 	writeUnderFaults(t, c, folder, python+"put.py")
 }
 
-// startWithRules starts a cluster with TLS, and leaves the files of a client that may write shop/ in the folder.
-func startWithRules(t *testing.T, folder string) *servicetest.Cluster {
+// writeCertificates writes ca.pem, server.pem and client.pem.
+func writeCertificates(t *testing.T, folder string) {
 	t.Helper()
 	authority, err := certificate.NewAuthority("test")
 	if err != nil {
 		t.Fatal(err)
 	}
 	writeFile(t, folder, "ca.pem", string(authority.PEM()))
-	writeFile(t, folder, "access.txt", "client write shop/\n")
 	for _, name := range []string{"server", "client"} {
 		issued, err := authority.Issue(name, "127.0.0.1")
 		if err != nil {
@@ -100,6 +156,13 @@ func startWithRules(t *testing.T, folder string) *servicetest.Cluster {
 		}
 		writeFile(t, folder, name+".pem", string(issued))
 	}
+}
+
+// startWithRules starts a cluster with TLS, and leaves the files of a client that may write shop/ in the folder.
+func startWithRules(t *testing.T, folder string) *servicetest.Cluster {
+	t.Helper()
+	writeCertificates(t, folder)
+	writeFile(t, folder, "access.txt", "client write shop/\n")
 	files := certificate.Files{Authority: folder + "/ca.pem", Certificate: folder + "/server.pem"}
 	own, err := certificate.Open(files, func(err error) { t.Error(err) })
 	if err != nil {

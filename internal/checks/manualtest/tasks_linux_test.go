@@ -17,22 +17,15 @@ var testedElsewhere = map[string]string{
 	"operate/aws.md":           "deploy/aws/test",
 	"operate/kubernetes.md":    "deploy/test/kubernetes",
 	"recover/on-kubernetes.md": "deploy/test/kubernetes",
-	"program/recipes.md":       "cmd/driftless",
 	"start/compose.md":         "deploy/test/containers",
 	"start/playground.md":      "viewer/test",
 }
 
 func TestTheTasksWorkAsTheirPagesSay(t *testing.T) {
 	slow.Test(t)
-	if testing.Short() {
-		t.Skip("builds a program: go test without -short")
-	}
-	programs := t.TempDir()
-	if err := shell(t, "../../..", fmt.Sprintf("go build -o %q ./cmd/driftless", programs)).Run(); err != nil {
-		t.Fatal(err)
-	}
+	programs := buildDriftless(t)
 	const deploy = "operate/deploy.md"
-	for _, pattern := range []string{"start/*", "program/*", "operate/*", "recover/*", "reference/api"} {
+	for _, pattern := range []string{"start/*", "operate/*", "recover/*", "reference/api"} {
 		pages, err := fs.Glob(os.DirFS("../../../docs"), pattern+".md")
 		if len(pages) == 0 {
 			t.Fatalf("got no page in %s and %v, want some", pattern, err)
@@ -47,23 +40,35 @@ func TestTheTasksWorkAsTheirPagesSay(t *testing.T) {
 			}
 			t.Run(page, func(t *testing.T) {
 				t.Parallel()
-				follow(t, programs, steps)
+				follow(t, programs, t.TempDir(), steps)
 			})
 		}
 	}
 }
 
+// buildDriftless returns a directory that contains the binary.
+func buildDriftless(t *testing.T) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("builds a program: go test without -short")
+	}
+	programs := t.TempDir()
+	if err := shell(t, "../../..", fmt.Sprintf("go build -o %q ./cmd/driftless", programs)).Run(); err != nil {
+		t.Fatal(err)
+	}
+	return programs
+}
+
 // networks gives each page loopback addresses of its own.
 var networks atomic.Uint32
 
-// follow runs steps in one shell, and compares what each prints.
-func follow(t *testing.T, programs string, steps []step) {
+// follow runs steps in one shell in the directory work, and compares what each prints.
+func follow(t *testing.T, programs, work string, steps []step) {
 	t.Helper()
 	checkout, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	work := t.TempDir()
 	network := fmt.Sprintf("127.%d.%d", networks.Add(1)%250+1, os.Getpid()%24+1) // The page's third number follows.
 	local := strings.NewReplacer("10.0.", network, "/mnt/", work+"/mnt/")
 	var script strings.Builder

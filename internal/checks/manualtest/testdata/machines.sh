@@ -74,12 +74,13 @@ set_up() {
 }
 
 # The library and its dependencies come from this machine instead of the network.
-new_module() {
-	local module=github.com/driftless-raft/driftless
-	export GOPROXY=off GOSUMDB=off GOWORK=off
-	go mod init example
-	go mod edit -require "$module@v0.0.0" -replace "$module=$CHECKOUT"
-	go mod tidy -e
+use_offline_modules() { export GOPROXY=off GOSUMDB=off GOWORK=off; }
+go() {
+	case "${GOPROXY-} $*" in
+		'off get github.com/driftless-raft/driftless') command go mod edit -require "$2@v0.0.0" -replace "$2=$CHECKOUT" ;;
+		'off mod tidy') command go mod tidy -e 2>/dev/null ;; # What only the dependencies' tests need may be missing.
+		*) command go "$@" ;;
+	esac
 }
 
 mkdir -p "$WORK"/{10.0.0.{1,2,3,4},10.0.1.{1,2,3}}/{etc/systemd/system,var/lib} /mnt/backups
