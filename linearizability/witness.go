@@ -83,7 +83,8 @@ func (w *Witness) Answered(floor, session, sequence uint64, out RegisterOutput) 
 	e, executed := w.executions[command{session, sequence}]
 	switch {
 	case !executed:
-		return ExactlyOnce, fmt.Sprintf("a client was answered command %d of session %d, which no server has applied", sequence, session)
+		return ExactlyOnce, fmt.Sprintf("a client's write was acknowledged, but is lost (no server has applied command %d of session %d)",
+			sequence, session)
 	case e.index <= floor:
 		return RealTime, fmt.Sprintf("command %d of session %d took effect at %d, but %d had been told to a client before it was sent",
 			sequence, session, e.index, floor)

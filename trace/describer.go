@@ -70,8 +70,10 @@ func (n *Describer) describe(e *Event, s *serverView) {
 		n.describeWrite(e, s)
 	case Durable:
 		n.describeDurable(e, s)
-	case Answer:
-		n.addDetail("client %d %s", *e.Client, e.Text)
+	case Invoke, Answer:
+		if e.Client != nil {
+			n.addDetail("client %d %s", *e.Client, e.Text)
+		}
 	case Fault:
 		n.healed = n.healed || strings.HasPrefix(e.Text, Healed)
 		if e.Server != 0 {
@@ -79,7 +81,7 @@ func (n *Describer) describe(e *Event, s *serverView) {
 		} else {
 			n.add("%s", e.Text)
 		}
-	case Verdict, Send, Invoke, Apply, Checked, Counterfactual, Regression:
+	case Verdict, Send, Apply, Checked, Counterfactual, Regression:
 	}
 }
 

@@ -1,7 +1,7 @@
-// Package explain makes reports about runs of the simulator: the shortest failure, what was
-// necessary for it, and the nearest run in which no rule breaks.
+// Package explain generates reports about simulator runs. A report shows the shortest form of a failure, what was
+// necessary to cause it, and the most similar run that violates no invariant.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package explain
 
 import (
@@ -70,7 +70,7 @@ func (r *Report) Tape(c context.Context, t *trace.Tape) error {
 	} else if replayed, err := sim.Replay(t, sim.ReplayOptions{}); err == nil && replayed.Failure != nil && r.explainFailure(c, &replayed.Result) {
 		return nil
 	}
-	_, err := r.replay("", "What the tape holds", t)
+	_, err := r.replay("", "The recorded run", t)
 	return err
 }
 
@@ -141,7 +141,7 @@ func (r *Report) explainFailure(c context.Context, failed *sim.Result) bool {
 		r.addMissing(err.Error())
 		return true
 	}
-	if _, err := r.replay("whole", "The whole run in which it was found", shrunk.Whole()); err != nil {
+	if _, err := r.replay("whole", "The full run, before shrinking", shrunk.Whole()); err != nil {
 		r.addMissing("the whole run, because " + err.Error())
 	}
 	return true
@@ -170,7 +170,7 @@ func (r *Report) explainShrunk(c context.Context, s *sim.ShrunkFailure) error {
 	}
 	recording.Add(&trace.Event{Kind: trace.Regression, Text: s.Regression()})
 	if nearest := s.Nearest(all); nearest != nil {
-		_, err = r.replay(viewer.Near, "The nearest run that holds", nearest)
+		_, err = r.replay(viewer.Near, "The closest passing run", nearest)
 	}
 	return err
 }

@@ -20,6 +20,7 @@ type bug struct {
 	sentence string
 	source   string
 	seed     uint64 // a seed that shows it, where the first one is far away; else 0
+	symptom  string // the client-visible invariant that --explain shows; empty: the first that is violated
 	test     string // the test that notices it, where the simulator can't; empty: any of its package
 	patch    patch.Patch
 }
@@ -109,6 +110,7 @@ func (b *bug) parseHeader(lines []string) {
 		}
 	}
 	b.name, b.sentence, b.source, b.test = values["name"], values["bug"], values["source"], values["test"]
+	b.symptom = values["symptom"]
 	b.expected = oracleNames(values["expected"])
 	b.kind = kindOf(strings.ToLower(values["kind"]))
 	b.seed, _ = strconv.ParseUint(values["seed"], 10, 64) // without one it is searched for
@@ -121,7 +123,7 @@ var keyOf = map[string]string{
 	"expected": "expected", "expect": "expected", "oracle": "expected", "oracles": "expected",
 	"expected oracles": "expected", "expected-oracles": "expected", "expected_oracles": "expected",
 	"bug": "bug", "sentence": "bug", "description": "bug", "summary": "bug", "what": "bug",
-	"seed": "seed", "test": "test",
+	"seed": "seed", "symptom": "symptom", "test": "test",
 	"source": "source", "sources": "source", "origin": "source", "reference": "source", "see": "source",
 }
 

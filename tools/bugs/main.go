@@ -27,16 +27,16 @@ const (
 // options is the command line.
 type options struct {
 	Dir       []string      `default:"tools/bugs/corpus" help:"Directories of diffs (${default})."`
-	Budget    time.Duration `default:"60s" help:"Processor time for each bug and each way of judging (${default})."`
+	Budget    time.Duration `default:"60s" help:"CPU time for each search (${default})."`
 	Only      []string      `placeholder:"NAME" help:"Try these bugs only."`
 	Sample    sample        `placeholder:"N/M" help:"Try every Mth bug, from the Nth on, which may be any number."`
-	Outcomes  bool          `default:"true" negatable:"" help:"Judge by outcomes alone, too; --no-outcomes halves the work."`
-	Jobs      int           `default:"0" help:"Bugs tried at the same time; 0: two, or as many as there are processors."`
+	Outcomes  bool          `default:"true" negatable:"" help:"Repeat each search with only the checks that clients can observe; --no-outcomes halves the work."`
+	Jobs      int           `default:"0" help:"Bugs tried at the same time; 0: two, or one on a single CPU."`
 	Explain   string        `placeholder:"NAME" help:"Write a report about the first seed that fails with this bug."`
 	Simulator string        `placeholder:"NAME" help:"Build the playground's simulator with this bug in it."`
 	Open      bool          `help:"Open that report in a browser."`
 	Output    string        `short:"o" placeholder:"FILE" help:"Where that report or simulator goes; otherwise NAME.html or NAME.wasm."`
-	JSON      bool          `xor:"format" help:"Print one JSON object a bug."`
+	JSON      bool          `xor:"format" help:"Print one JSON object per bug."`
 	Markdown  bool          `xor:"format" help:"Print the table of bugs and oracles for tools/bugs/RESULTS.md."`
 	Strict    bool          `help:"Exit with 1 if a bug is missed by the oracles expected to notice."`
 }
@@ -56,7 +56,7 @@ func main() {
 	var o options
 	kong.Parse(&o,
 		kong.Name("bugs"),
-		kong.Description("Put bugs into the code, one after the other, and see which oracle notices."),
+		kong.Description("Inject bugs into the code, one at a time, and see which check detects each."),
 	)
 	os.Exit(o.run())
 }
@@ -92,7 +92,7 @@ func (o *options) run() int {
 		}
 		return 0
 	}
-	fmt.Fprintf(os.Stderr, "Building the harness with each bug, and trying it for %v of processor time at most …\n", o.Budget)
+	fmt.Fprintf(os.Stderr, "Building the harness with each bug, and trying it for %v of CPU time at most …\n", o.Budget)
 	printer := o.printer()
 	printer.begin()
 	var results []*result

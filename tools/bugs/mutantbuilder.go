@@ -101,7 +101,8 @@ func (w *mutantBuilder) explain(b *bug, report string) error {
 	if err := w.compile(mutant, mutant.program, reportPackage); err != nil {
 		return err
 	}
-	command := exec.Command(mutant.program, b.name, cmp.Or(report, b.name+".html"), strconv.FormatUint(b.seed, 10))
+	command := exec.Command(mutant.program, "-name", b.name, "-description", b.sentence, "-symptom", b.symptom,
+		"-seed", strconv.FormatUint(b.seed, 10), "-o", cmp.Or(report, b.name+".html"))
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
 	return command.Run()
 }

@@ -22,7 +22,7 @@ export function compare(failed, held) {
 const signs = { common: "", broken: "✕", held: "✓" };
 
 /** @type {Record<Side, string>} */
-const names = { common: "in both", broken: "only where the rule breaks", held: "only where it holds" };
+const names = { common: "in both", broken: "only in the failing run", held: "only in the passing run" };
 
 /** @param {Model} model */
 const storyOf = (model) => model.steps.map(({ story }) => story).filter(Boolean);

@@ -2,7 +2,7 @@
 // necessary for the failure.
 
 import { make } from "./element.js";
-import { sentence } from "./text.js";
+import { many, sentence } from "./text.js";
 
 /** @typedef {import("./trace.js").TraceEvent} TraceEvent */
 
@@ -32,6 +32,6 @@ export function counterfactualsOf(model) {
 		{ class: "counterfactuals because" },
 		...group("Delivering a lost message would have prevented it", saved),
 		...group(saved.length > 0 ? "So would any one of these changes" : "Any one of these changes would have prevented it", needed),
-		make("details", {}, make("summary", {}, `${idle.length} other changes make no difference`), make("ol", {}, ...idle.map(item))),
+		make("details", {}, make("summary", {}, `${many(idle.length, "other change")} made no difference`), make("ol", {}, ...idle.map(item))),
 	);
 }

@@ -36,7 +36,7 @@ export class Grid {
 		const every = first + room > 1000 ? Math.max(3, Math.ceil(String(first).length / 3)) : 1; // long numbers need several cells
 		this.element.style.setProperty("--cells", String(room));
 		this.element.replaceChildren(
-			make("div", { class: "indexes", "aria-hidden": "true" }, make("span", {}, first > 1 ? "entry …" : "entry"), ...indexes.map((index) => make("i", {}, index % every === 0 ? String(index) : ""))),
+			make("div", { class: "indexes", "aria-hidden": "true" }, make("span", {}, first > 1 ? "index …" : "index"), ...indexes.map((index) => make("i", {}, index % every === 0 ? String(index) : ""))),
 			...servers.map((server) => line(server, indexes)),
 			legend(),
 		);
@@ -79,7 +79,7 @@ function line({ id, now, before }, indexes) {
 const legend = () => make(
 	"p",
 	{ class: "legend" },
-	make("span", {}, make("i", { class: "sample" }), "in the log, by term"),
+	make("span", {}, make("i", { class: "sample" }), "log entry, with its term"),
 	make("span", {}, make("i", { class: "sample committed" }), "committed"),
 	make("span", {}, make("i", { class: "sample applied" }, "n"), "applied"),
 	make("span", {}, make("i", { class: "sample disk" }), "on disk"),

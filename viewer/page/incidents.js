@@ -70,7 +70,7 @@ export class Incidents {
 			legendOf(history.timeline),
 			make("ol", {}, ...noticed.map((group, i) => this.group(history, group, `${i + 1}. `))),
 			...this.fold("unnoticed", `Faults that did not stop writes (${faults.length})`, faults, noticed.length === 0),
-			...this.fold("denied", "Requests that access rules refused", refusals, noticed.length === 0),
+			...this.fold("denied", "Requests rejected by access rules", refusals, noticed.length === 0),
 			...this.fold("planned", `Planned restarts that did not stop writes (${restarts.length})`, restarts),
 			...history.notes.map((note) => make("p", { class: "aside" }, `Not shown: ${note}.`)),
 			...(this.chosen ? [] : this.more(undefined)),

@@ -39,7 +39,7 @@ function because(model, row) {
 		const link = make("button", { type: "button", class: "step", "data-row": String(cause.row) }, `${model.steps[cause.row].number}`);
 		return make("li", {}, link, make("span", {}, describeRow(model, cause.row), by));
 	});
-	return [make("h4", {}, "Because, step by step back"), make("ol", { class: "because" }, ...items)];
+	return [make("h4", {}, "Causes, most recent first"), make("ol", { class: "because" }, ...items)];
 }
 
 /** @param {Model} model @param {number} row */
@@ -77,7 +77,7 @@ function clients(model, row) {
 	const items = open.slice(-clientsMax).map(({ client, asked, learned, to }) =>
 		make("li", {}, make("b", {}, `client ${client}`), ` ${asked}`, make("span", { class: "fate" }, to === row ? learned : "")));
 	const left = open.length - items.length;
-	return [make("h4", {}, "Clients with an operation under way" + (left > 0 ? `, and ${left} more` : "")), make("ul", { class: "messages" }, ...items)];
+	return [make("h4", {}, "Client operations in progress" + (left > 0 ? ` (${left} not shown)` : "")), make("ul", { class: "messages" }, ...items)];
 }
 
 /**
@@ -102,7 +102,7 @@ function network(model, row) {
 function everything(model, row) {
 	const { first, end } = model.steps[row];
 	const events = model.events.slice(first, Math.min(end, first + eventsMax));
-	const items = events.map((event) => make("li", {}, describeEvent(event) + (event.refusal ? `, refused: ${event.refusal}` : "")));
+	const items = events.map((event) => make("li", {}, describeEvent(event) + (event.refusal ? `, rejected: ${event.refusal}` : "")));
 	const left = end - first - events.length;
 	if (left > 0) {
 		items.push(make("li", {}, `and ${left} more`));

@@ -86,7 +86,7 @@ function reportIncidents(history, scripts) {
 		const script = scripts.find(({ dataset }) => dataset.recording === (incident ? incident.recording : ""));
 		stage.replaceChildren();
 		if (!script) {
-			const why = "Its messages are not in this report. If the servers still have them, --since and --until bring them in.";
+			const why = "Its messages are not in this report. If the servers still have them, --since and --until will include them.";
 			return [make("p", { class: "aside" }, incident ? why : ""), stage];
 		}
 		const show = async () => {
@@ -115,11 +115,11 @@ function reportIncidents(history, scripts) {
 function partsOf(model, near) {
 	const regression = model.remarks.find(({ kind }) => kind === "regression");
 	return [
-		...part("What was necessary", "The run was repeated with one change at a time.", counterfactualsOf(model)),
-		...part("The nearest run in which the rule holds", "✕ happens only in the failure, ✓ only where the rule holds.", near && compare(model, near)),
-		...part("Rules", "How often each rule was checked.", rulesTable(model)),
+		...part("What would have prevented the failure", "The run was repeated with one change at a time.", counterfactualsOf(model)),
+		...part("The closest passing run", "✕ happens only in the failing run, ✓ only in the passing run.", near && compare(model, near)),
+		...part("Invariants", "How often each invariant was checked.", rulesTable(model)),
 		...part("Options", "The seed and options of this run.", options(model)),
-		...part("Keep it", "This test fails as long as the rule is broken.", regression && copyable(regression.text ?? "")),
+		...part("Regression test", "This test fails until the bug is fixed.", regression && copyable(regression.text ?? "")),
 	];
 }
 
@@ -163,8 +163,8 @@ class Recordings {
 function showError(error) {
 	byID("verdict").replaceChildren(
 		make("p", { class: "rule broken" }, "✕ damaged"),
-		make("h1", {}, "This report is not whole."),
-		make("p", { class: "why" }, `It may have been cut off on its way: get it once more, or have 'driftless explain' make it again. (${error.message})`),
+		make("h1", {}, "This report is incomplete."),
+		make("p", { class: "why" }, `The file may have been truncated. Copy it again, or recreate it with 'driftless explain'. (${error.message})`),
 	);
 }
 

@@ -14,7 +14,7 @@ export function rulesTable(model) {
 	const met = checks.filter(({ rule, count }) => count > 0 || rule === broken);
 	const idle = checks.filter((check) => !met.includes(check)).map(({ rule }) => rule);
 	const lines = met.map(({ rule, count, why }) => {
-		const fate = rule === broken ? "✕ broken" : "✓ held";
+		const fate = rule === broken ? "✕ violated" : "✓ held";
 		return make(
 			"tr",
 			{ class: rule === broken ? "broken" : "" },

@@ -64,7 +64,7 @@ export function describeEvent(event) {
 			return `server ${server} goes down`;
 		case "step":
 			if (message) {
-				return `${nameOf(message)} of server ${message.from} reaches server ${server}`;
+				return `${nameOf(message)} from server ${message.from} reaches server ${server}`;
 			}
 			return (inputs[input ?? ""] ?? input) + " server " + server;
 		case "send":
@@ -134,3 +134,11 @@ export const isMissing = ({ servers, steps, over }, { message, sent, arrived }) 
  * @param {string} text
  */
 export const sentence = (text) => text && text[0].toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? "" : ".");
+
+/**
+ * A count with its noun in the singular or plural.
+ *
+ * @param {number} number
+ * @param {string} thing
+ */
+export const many = (number, thing) => `${number.toLocaleString("en")} ${thing}${number === 1 ? "" : "s"}`;

@@ -17,7 +17,7 @@ import { button, draw, make } from "./element.js";
 /** @type {Record<string, Record<string, string>>} The rows of a lane, with words for their states. Later ones lie on top. */
 const rows = {
 	role: {
-		runs: "follows", leaderless: "no leader", leads: "leads", pause: "paused", "slow-machine": "slow machine",
+		runs: "follower", leaderless: "no leader", leads: "leader", pause: "paused", "slow-machine": "slow machine",
 		restart: "stopped", crash: "crashed", unknown: "silent", replaced: "gone",
 	},
 	disk: { "slow-disk": "slow", "full-disk": "full", "disk-error": "failed" },
@@ -79,7 +79,7 @@ export function timelineOf(timeline, marks, offset) {
 		...row("", "numbers", ...numbers),
 		...row("incidents", "marks", ...buttons(false)),
 		...(visible.some(({ mild }) => mild) ? row("faults", "marks", ...buttons(true)) : []),
-		...row("writes", "curve", ...curve(timeline.writes, "a second"), ...unknown()),
+		...row("writes", "curve", ...curve(timeline.writes, "per second"), ...unknown()),
 		...row("latency", "curve", ...curve(timeline.slowest, "ms"), ...unknown()),
 		...lanes,
 		...row("", "times", ...labels),
@@ -110,7 +110,7 @@ function numbered(marks, { from, to }) {
  */
 export function legendOf({ unknown }) {
 	const meanings = {
-		leads: "leads", runs: "follows", leaderless: "no leader", restart: "stopped", pause: "slow or paused",
+		leads: "leader", runs: "follower", leaderless: "no leader", restart: "stopped", pause: "slow or paused",
 		crash: "down, cut off or full", unrecorded: "not recorded", ...(unknown && { uncounted: "writes unknown" }),
 	};
 	const samples = Object.entries(meanings).map(([state, words]) => make("span", {}, make("i", { "data-state": state }), words));

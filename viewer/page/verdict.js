@@ -1,7 +1,8 @@
 // The verdict: which rule was broken and how, or that all held.
 
 import { make } from "./element.js";
-import { sentence, splitVerdict, timeOf } from "./text.js";
+import { symptomOf } from "./symptom.js";
+import { many, sentence, splitVerdict, timeOf } from "./text.js";
 
 /** @typedef {import("./model.js").Model} Model */
 
@@ -16,10 +17,13 @@ export function verdictOf(model) {
 	if (verdict) {
 		const { rule, text, why } = verdict.event;
 		const [brief, details] = splitVerdict(text);
+		const bug = document.querySelector('meta[name="injected-bug"]')?.getAttribute("content"); // from tools/bugs
 		return [
-			make("p", { class: "rule broken" }, make("span", { "aria-hidden": "true" }, "✕ "), "breaks ", make("b", {}, rule ?? "")),
+			make("p", { class: "rule broken" }, make("span", { "aria-hidden": "true" }, "✕ "), "invariant violated: ", make("b", {}, rule ?? "")),
 			make("h1", {}, sentence(brief)),
-			make("p", { class: "why" }, why ?? ""),
+			make("p", { class: "why" }, why?.replace("(§", "(Raft dissertation §") ?? ""),
+			...(bug ? [make("p", { class: "bug" }, make("b", {}, "Injected bug: "), bug)] : []),
+			...symptomOf(model),
 			...(details ? [make("details", {}, make("summary", {}, "In more detail"), make("p", {}, sentence(details)))] : []),
 		];
 	}
@@ -29,20 +33,14 @@ export function verdictOf(model) {
 	// Recordings of real servers can only be replayed, because they lack the disks' contents.
 	const replayed = checks.every(({ rule }) => rule === "replay");
 	return [
-		...(count > 0 ? [make("p", { class: "rule held" }, make("span", { "aria-hidden": "true" }, "✓ "), replayed ? "replayed" : "all rules held")] : []),
+		...(count > 0 ? [make("p", { class: "rule held" }, make("span", { "aria-hidden": "true" }, "✓ "), replayed ? "replayed" : "all invariants held")] : []),
 		make("h1", {}, heading.title ?? "What was recorded"),
 		make("p", { class: "why" }, [
 			`${many(model.servers.length, "server")} in ${length}: ${many(times(model, elected), "election")}, ${many(times(model, restarted), "restart")}, ${many(model.steps.at(-1)?.number ?? 0, "step")}.`,
-			count > 0 && (replayed ? `Raft was given ${many(count, "input")} once more, and did what it had done.` : `Rules were evaluated ${many(count, "time")}.`),
+			count > 0 && (replayed ? `Replaying ${many(count, "input")} gave the recorded results.` : `Invariants were checked ${many(count, "time")}.`),
 		].filter(Boolean).join(" ")),
 	];
 }
-
-/**
- * @param {number} number
- * @param {string} thing
- */
-const many = (number, thing) => `${number.toLocaleString("en")} ${thing}${number === 1 ? "" : "s"}`;
 
 /** @typedef {import("./model.js").Server} Server */
 

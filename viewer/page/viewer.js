@@ -109,7 +109,7 @@ export class Viewer {
 			"div",
 			{ class: "controls", role: "toolbar", "aria-label": "Moments" },
 			way("⤒", "First step (Home)", "first", -Infinity),
-			way("↑", "Step before (↑)", "before", -1),
+			way("↑", "Previous step (↑)", "before", -1),
 			way("↓", "Next step (↓)", "next", 1),
 			way("⤓", "Last step (End)", "last", Infinity),
 			button("every step", { title: "Show steps that change nothing, too (a)", class: "all", "aria-pressed": "false" }, () => this.toggleAll()),

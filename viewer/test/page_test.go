@@ -135,7 +135,7 @@ func TestAReportThatWasCutOffSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := open(t, "file://"+name, 1280, 800, "light")
-	if said := ask[string](page, `document.querySelector("h1").textContent`); !strings.Contains(said, "not whole") {
+	if said := ask[string](page, `document.querySelector("h1").textContent`); !strings.Contains(said, "incomplete") {
 		t.Errorf("it says %q", said)
 	}
 }

@@ -30,23 +30,23 @@ const readingStores = "What the stores hold, read entry by entry and judged by t
 // all are the rules that several checks share. Others are added by [Add], where they are checked.
 var all = []Rule{
 	// Elections and votes.
-	{"election-safety", Invariant, []Trigger{AtElection}, "Two leaders of one term write different entries with the same index and term, and no server can tell them apart any more (§3.4)."},
-	{"vote-quorum", Invariant, []Trigger{AtElection}, "A leader needs the votes of a majority, in a joint configuration of both: any two majorities share a server, and that is what keeps a second leader away (§3.4, §4.3)."},
-	{"one-vote", Invariant, []Trigger{AtStep, AtHardState, AtVote}, "A server votes once a term, whatever it forgets in a crash; otherwise two candidates can each find a majority (§3.4, §3.8)."},
-	{"leader-completeness", Invariant, []Trigger{AtElection}, "A leader without a committed entry makes others replace theirs by its own, and what was committed is lost. Voters therefore refuse a candidate whose log is behind theirs (§3.6.1, §3.6.3)."},
-	{"persist-before-send", Invariant, []Trigger{AtSend, AtVote, AtAcknowledgement}, "What a message says must survive a crash of its sender: a vote or an entry that was promised and is forgotten counts in a majority that does not exist (§3.8)."},
+	{"election-safety", Invariant, []Trigger{AtElection}, "A term has at most one leader. Two leaders could write different entries with the same index and term, which no server could tell apart (§3.4)."},
+	{"vote-quorum", Invariant, []Trigger{AtElection}, "A leader needs votes from a quorum, and in a joint configuration from both quorums. Any two quorums share a server, which rules out a second leader (§3.4, §4.3)."},
+	{"one-vote", Invariant, []Trigger{AtStep, AtHardState, AtVote}, "A server votes at most once per term, even across a crash. Otherwise two candidates could each win a majority (§3.4, §3.8)."},
+	{"leader-completeness", Invariant, []Trigger{AtElection}, "A leader that lacks a committed entry would overwrite it on the other servers. Voters therefore reject a candidate whose log is behind theirs (§3.6.1, §3.6.3)."},
+	{"persist-before-send", Invariant, []Trigger{AtSend, AtVote, AtAcknowledgement}, "A vote or an entry must be on disk before a message reports it. Otherwise a crash could erase it after it has counted towards a quorum (§3.8)."},
 
 	// Logs.
 	{"log-matching", Invariant, []Trigger{AtEntry}, "Two logs that have an entry of the same index and term are equal up to it; all of Raft's reasoning about logs rests on that (§3.5)."},
 	{"leader-append-only", Invariant, []Trigger{AtLeaderStep, AtTruncation}, "A leader never removes or replaces entries of its own log: others count on it as it was (§3.5)."},
 	{"truncate-on-conflict", Invariant, []Trigger{AtTruncation}, "A follower removes entries only where its leader has another one. A message that is late or repeated must not remove what was acknowledged since (§3.5)."},
 	{"match-index", Invariant, []Trigger{AtReply, AtAcknowledgement, AtTruncation}, "A leader counts a follower's copy only if it is on that disk and the same as its own. An acknowledgement covers what the message was about, not whatever else the log holds (§3.5)."},
-	{"own-term-commit", Invariant, []Trigger{AtLeaderCommit}, "An entry of an earlier term may be on a majority of disks and still be replaced by a later leader that was elected without it. A leader may therefore count copies of entries of its own term only; what stands before such an entry is committed with it (§3.6.2, figure 3.7)."},
-	{"durable-quorum", Invariant, []Trigger{AtLeaderCommit}, "An entry is committed when it is on the disks of a majority, in a joint configuration of both majorities, learners not counted. With fewer, those who remain after a failure may elect a leader without it (§3.5, §4.3, §4.2.1)."},
-	{"commit-safety", Invariant, []Trigger{AtTruncation, AtCompaction, AtInstall, AtLeaderCommit, AtCommit}, "What one server takes to be committed all others must find in the same place, for ever (§3.6.3)."},
+	{"own-term-commit", Invariant, []Trigger{AtLeaderCommit}, "An entry of an earlier term can be overwritten even after a majority has stored it. A leader may therefore count replicas only for entries of its current term; earlier entries are committed along with those (§3.6.2, figure 3.7)."},
+	{"durable-quorum", Invariant, []Trigger{AtLeaderCommit}, "An entry is committed only when a quorum of voters has it on disk, and in a joint configuration both quorums. Otherwise the servers that survive a failure could elect a leader that lacks the entry (§3.5, §4.3, §4.2.1)."},
+	{"commit-safety", Invariant, []Trigger{AtTruncation, AtCompaction, AtInstall, AtLeaderCommit, AtCommit}, "Once any server considers an entry committed, no server may ever commit a different entry at that index (§3.6.3)."},
 	{"durable-commit", Invariant, []Trigger{AtPersist}, "A commit index on disk beyond the log on the same disk has a restarted server apply what it does not have (§3.8)."},
 	{"state-machine-safety", Invariant, []Trigger{AtApply, AtSnapshot}, "All state machines apply the same entries in the same order, and come to the same state (§3.6.3)."},
-	{"configuration-safety", Invariant, []Trigger{AtChange}, "Two configurations may both be in use at a time. Unless voters change through a joint one, one change at a time, and after the leader has committed something of its own term, they can decide without each other (§4.1, §4.3)."},
+	{"configuration-safety", Invariant, []Trigger{AtChange}, "Two configurations can be in use at once, and must not be able to decide independently. So voters change through a joint configuration, one change at a time, and only after the leader has committed an entry of its own term (§4.1, §4.3)."},
 	{"refinement", Invariant, []Trigger{AtRefinement}, "The core did what no action of the specification allows (docs/internals/spec.md)."},
 
 	// The same, by reading all stores now and then.
@@ -63,7 +63,7 @@ var all = []Rule{
 	// Reads and fates, compared with what is known to be committed.
 	{"read-safety", Invariant, []Trigger{AtRead}, "A linearizable read sees all that was acknowledged to any client before it began. A leader must know that it still leads and that its commit index is no older than its term (§6.4)."},
 	{"lease", Invariant, []Trigger{AtLease}, "A leader answers reads by its lease without asking its followers, so no other server may be elected as long as it lasts. A follower that votes before then breaks its promise (§6.4.1)."},
-	{"fate", Invariant, []Trigger{AtProposalOutcome}, "A client relies on the answer that its command is committed, or never will be."},
+	{"fate", Invariant, []Trigger{AtProposalOutcome}, "When a server reports that a command is committed, or that it never will be, the report must be true, because clients rely on it."},
 
 	// What a node or a store says of itself.
 	// An assertion ends the node's process. If it never recovers, a Liveness rule fails too.
@@ -80,16 +80,16 @@ var all = []Rule{
 	{"message-storm", Invariant, []Trigger{AtSend}, "A protocol whose messages beget more messages brings down the network that it runs on."},
 
 	// What clients were told, in one order: that in which commands were applied.
-	{"exactly-once", Outcome, []Trigger{AtExecution, AtAnswer}, "A command that is sent again must not run again; the table of sessions is there for that (§6.3)."},
-	{"effect", Outcome, []Trigger{AtExecution}, "A command takes effect on what the one before it has left, and its client learns what came of that (§6.3)."},
+	{"exactly-once", Outcome, []Trigger{AtExecution, AtAnswer}, "An acknowledged write must take effect exactly once: it must not be lost, and a retry must not apply it again (§6.3)."},
+	{"effect", Outcome, []Trigger{AtExecution}, "A command must operate on the state that the previous command left, and its client must get the result of that operation (§6.3)."},
 	{"real-time", Outcome, []Trigger{AtAnswer, AtRead}, "What was acknowledged before an operation began has happened before it: clients may have told each other (§6.3)."},
 	{"value", Outcome, []Trigger{AtRead}, "A reader was told something that no order of the commands explains."},
 	// The same, in any order that explains it (Porcupine).
 	{"linearizability", Outcome, []Trigger{AtLinearizabilitySearch}, "No order of the operations, each at some moment between its call and its answer, explains what the clients were told (§6.3)."},
 	// An answer that makes no sense.
-	{"session", Outcome, []Trigger{AtAnswer}, "An answer must be to the command that was asked (§6.3)."},
+	{"session", Outcome, []Trigger{AtAnswer}, "A response must belong to the command that the client sent (§6.3)."},
 	// What a client was told to be done is not what a state machine has in its place.
-	{"durability", Outcome, []Trigger{AtAnswer, AtApply, AtConvergenceAwaited}, "What a client was told is done stays done, on every server. A state machine that has something else in its place has lost it (§3.6.3, §6.3)."},
+	{"durability", Outcome, []Trigger{AtAnswer, AtApply, AtConvergenceAwaited}, "An acknowledged write must stay in effect on every server. A state machine that has applied something else at its index has lost the write (§3.6.3, §6.3)."},
 
 	// A healed cluster elects a leader that commits, settles its membership, answers all clients,
 	// and converges to one log and state.

@@ -18,23 +18,32 @@ func (w *Workload) traceClient(kind trace.EventKind, c *Client, text string) {
 // traceAbandoned emits the end of an operation with unknown outcome.
 func (w *Workload) traceAbandoned(c *Client, how string) {
 	if w.Emit != nil {
-		w.traceClient(trace.Answer, c, fmt.Sprintf("%s operation %d", how, c.Serial))
+		w.traceClient(trace.Answer, c, how+" its request")
 	}
 }
 
 func (c *Client) describeRequest() string {
-	return fmt.Sprintf("asks for operation %d: %s of register %d, %d, if it holds %d", c.Serial,
-		operationNames[c.Input.Kind], c.where, c.Input.Value, c.Input.Expected)
+	var what string
+	switch in := c.Input; in.Kind {
+	case linearizability.Read:
+		what = fmt.Sprintf("read register %d", c.where)
+	case linearizability.Write:
+		what = fmt.Sprintf("write %d to register %d", in.Value, c.where)
+	case linearizability.Add:
+		what = fmt.Sprintf("add %d to register %d", in.Value, c.where)
+	case linearizability.CompareAndSwap:
+		what = fmt.Sprintf("compare-and-swap register %d from %d to %d", c.where, in.Expected, in.Value)
+	}
+	return "sends a request to " + what
 }
 
 func (c *Client) describeResponse(out linearizability.RegisterOutput) string {
-	if out.Failed {
-		return fmt.Sprintf("learns that operation %d failed, because register %d holds %d", c.Serial, c.where, out.Value)
+	what := "an acknowledgement of its write"
+	switch {
+	case out.Failed:
+		what = "a mismatch for its compare-and-swap"
+	case c.Input.Kind == linearizability.Read:
+		what = "a response to its read"
 	}
-	return fmt.Sprintf("learns that operation %d is done and register %d holds %d", c.Serial, c.where, out.Value)
-}
-
-var operationNames = [...]string{
-	linearizability.Read: "a read", linearizability.Write: "a write",
-	linearizability.Add: "an addition", linearizability.CompareAndSwap: "a compare-and-swap",
+	return fmt.Sprintf("gets %s, which says that register %d holds %d", what, c.where, out.Value)
 }

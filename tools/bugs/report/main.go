@@ -4,57 +4,114 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
+	"html"
 	"os"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/progress"
+	"github.com/driftless-raft/driftless/sim"
 	"github.com/driftless-raft/driftless/sim/explain"
 )
 
 const (
 	seeds      = 10_000
 	shrinkTime = 3 * time.Second
+	// A symptom comes with a seed that shrinks quickly. This limit is generous, so that a busy computer arrives at the
+	// same report.
+	symptomShrinkTime = time.Minute
 )
 
+// A bug is what the header of a diff says about the bug that this program was built with.
+type bug struct {
+	name, description, symptom string
+	seed                       uint64
+}
+
 func main() {
-	known, err := strconv.ParseUint(os.Args[3], 10, 64)
-	if err == nil {
-		err = run(os.Args[1], os.Args[2], known)
-	}
-	if err != nil {
+	var b bug
+	flag.StringVar(&b.name, "name", "", "the bug's name")
+	flag.StringVar(&b.description, "description", "", "what the bug does")
+	flag.StringVar(&b.symptom, "symptom", "", "the client-visible invariant whose violation the report shows")
+	flag.Uint64Var(&b.seed, "seed", 0, "a seed to try first")
+	output := flag.String("o", "", "the report's file")
+	flag.Parse()
+	if err := b.writeReport(*output); err != nil {
 		fmt.Fprintf(os.Stderr, "report: %v\n", err)
 		os.Exit(1)
 	}
 }
 
-// run writes the report about a bug into a file. The known seed is tried first, if there is one.
-func run(bug, name string, known uint64) error {
-	begun := explain.Report{Tool: "tools/bugs", Shrink: shrinkTime, Replay: "go run ./tools/bugs --explain " + bug}
-	r := begun
-	if known != 0 {
-		r.Seeds(context.Background(), known, known)
+// writeReport writes the report about a bug into a file.
+func (b *bug) writeReport(file string) error {
+	if class, known := sim.Rules[b.symptom]; b.symptom != "" && (!known || class == sim.Invariant) {
+		return fmt.Errorf("the symptom %q is not an invariant that clients can observe, such as exactly-once", b.symptom)
 	}
-	if r.Rule == "" {
-		r = begun
-		fmt.Fprintf(os.Stderr, "Looking for a seed that shows it, up to %d …\n", seeds)
-		bar := progress.New(os.Stderr, seeds, "seeds")
-		r.Advance = bar.Advance
-		r.Seeds(context.Background(), 1, seeds)
-		bar.Finish()
-	}
-	if r.Rule == "" {
-		return fmt.Errorf("no rule is broken in %d seeds", seeds)
-	}
-	r.Title = fmt.Sprintf("Driftless: %s breaks %s", bug, r.Rule)
-	file, err := os.Create(name)
+	r, err := b.search()
 	if err != nil {
 		return err
 	}
-	if err := r.Write(file); err != nil {
+	if r.Rule == "" {
+		return fmt.Errorf("none of %d seeds shows the bug", seeds)
+	}
+	r.Title = "Driftless: the injected bug " + b.name
+	var page strings.Builder
+	if err := r.Write(&page); err != nil {
 		return err
 	}
-	fmt.Printf("Seed %d breaks %s:\n  %s\n\nThe report is in %s\n", r.Seed, r.Rule, r.What, name)
-	return file.Close()
+	// A recording does not know that a bug was injected, so viewer/page/verdict.js reads that from the page.
+	meta := `<meta name="injected-bug" content="` + html.EscapeString(b.description) + "\">\n"
+	if err := os.WriteFile(file, []byte(strings.Replace(page.String(), "</head>", meta+"</head>", 1)), 0o666); err != nil {
+		return err
+	}
+	fmt.Printf("Seed %d violates the invariant %s:\n  %s\n\nThe report is in %s\n", r.Seed, r.Rule, r.What, file)
+	return nil
+}
+
+// search tries the bug's own seed, if it has one, and then all seeds.
+func (b *bug) search() (*explain.Report, error) {
+	if b.seed != 0 {
+		if r, err := b.explain(b.seed, b.seed, func(uint64) {}); err != nil || r.Rule != "" {
+			return r, err
+		}
+	}
+	fmt.Fprintf(os.Stderr, "Searching up to %d seeds for a failure …\n", seeds)
+	bar := progress.New(os.Stderr, seeds, "seeds")
+	defer bar.Finish()
+	return b.explain(1, seeds, bar.Advance)
+}
+
+// explain reports on the first of some seeds that shows the bug. If none does, the report's Rule is empty.
+func (b *bug) explain(first, last uint64, advance func(seeds uint64)) (*explain.Report, error) {
+	ctx := context.Background()
+	r := &explain.Report{Tool: "tools/bugs", Shrink: shrinkTime, Replay: "go run ./tools/bugs --explain " + b.name, Advance: advance}
+	if b.symptom == "" {
+		r.Seeds(ctx, first, last)
+		return r, nil
+	}
+	var failed *sim.Result
+	sim.Sweep(ctx, first, last, outcomesOnly, func(result *sim.Result) bool {
+		advance(result.Seed - first + 1)
+		if result.Failure != nil && result.Failure.Rule == b.symptom {
+			failed = new(*result)
+		}
+		return failed == nil
+	})
+	if failed == nil {
+		return r, nil
+	}
+	shrunk, err := sim.Shrink(ctx, failed, symptomShrinkTime)
+	if err != nil {
+		return nil, err
+	}
+	return r, r.Tape(ctx, shrunk.Tape())
+}
+
+// outcomesOnly returns a seed's options without the internal checks, which would stop the run before a client is harmed.
+func outcomesOnly(seed uint64) sim.Options {
+	o := sim.OptionsFromSeed(seed, 0)
+	o.Outcomes = true
+	return o
 }
