@@ -15,7 +15,7 @@ import { button, make } from "./element.js";
  */
 
 /** The rates of a clock, as the simulator counts them. */
-const rates = { right: 0, fast: 1, slow: 2 };
+const rates = { normally: 0, fast: 1, slow: 2 };
 
 /**
  * What can be done to a server, in groups.
@@ -40,46 +40,46 @@ export function onServer(game, row, time, server, act) {
 	const groups = new Map();
 	if (!now.up) {
 		groups.set("", [
-			{ label: "Start", key: "s", title: "It starts on what its disk holds", act: () => act("start", self) },
-			{ label: "Wipe disk", title: "Whatever it had stored is gone", act: () => act("wipe", self) },
+			{ label: "Start", key: "s", title: "Restart the server from its disk", act: () => act("start", self) },
+			{ label: "Wipe disk", title: "Erase everything that the server has stored", act: () => act("wipe", self) },
 		]);
 		return groups;
 	}
 	const paused = now.pausedUntil > time;
 	groups.set("", [
-		{ label: "Crash", key: "c", title: "Its process ends; what was not on its disk is lost", act: () => act("crash", self) },
+		{ label: "Crash", key: "c", title: "Kill the process; data that is not on disk yet is lost", act: () => act("crash", self) },
 		paused
-			? { label: "Go on", key: "p", title: "It resumes, unaware of how long it was paused", act: () => act("resume", self) }
+			? { label: "Resume", key: "p", title: "It resumes, unaware of how long it was paused", act: () => act("resume", self) }
 			: { label: "Pause", key: "p", title: "It is suspended while the other servers keep running", act: () => act("pause", self) },
 		alone
 			? { label: "Heal links", key: "i", title: "Restore all links", act: () => act("heal") }
-			: { label: "Cut off", key: "i", title: "Cut all links to and from this server", act: () => act("isolate", self) },
-		{ label: "Write", key: "w", title: "A client asks this server to carry out a command", act: () => act("write", self) },
+			: { label: "Isolate", key: "i", title: "Cut all links to and from this server", act: () => act("isolate", self) },
+		{ label: "Write", key: "w", title: "A client sends a write to this server", act: () => act("write", self) },
 	]);
 	groups.set("Client", [
-		{ label: "reads", key: "r", title: "A client asks this server for a value that is certain to be the newest", act: () => act("read", self, 0) },
-		{ label: "reads, perhaps an old value", title: "A client asks this server for whatever value it has", act: () => act("read", self, 2) },
+		{ label: "linearizable read", key: "r", title: "A client asks this server for a value that is certain to be the newest", act: () => act("read", self, 0) },
+		{ label: "stale read", title: "A client asks this server for whatever value it has", act: () => act("read", self, 2) },
 	]);
 	groups.set("Hears", others.map((other) => ({
 		label: `server ${other}`, pressed: hears(other, server), title: `The link from server ${other}, one way`,
 		act: () => act(hears(other, server) ? "cut" : "join", other - 1, self),
 	})));
 	groups.set("Disk", [
-		{ label: "loses power in a write", title: "The power fails in the middle of its next write; it comes back by itself", act: () => act("tear", self) },
-		{ label: "stops answering", title: "Nothing it writes becomes durable", act: () => act("hold", self) },
+		{ label: "loses power in a write", title: "The power fails in the middle of its next write; the server then restarts", act: () => act("tear", self) },
+		{ label: "hangs", title: "Nothing it writes becomes durable", act: () => act("hold", self) },
 		{ label: "works again", title: "The disk works again", act: () => act("release", self) },
 		{ label: "loses all data", title: "It loses its disk, and its identity with it", act: () => act("wipe", self) },
 	]);
 	groups.set("Clock", Object.entries(rates).map(([label, rate]) => ({ label: `runs ${label}`, title: `Its clock runs ${label}`, act: () => act("skew", self, rate) })));
 	const parts = rolesIn(model.server(leaderOf(game, row) || server, row).state.configuration);
 	const part = parts.get(server) ?? 0;
-	groups.set("Member", ["is removed", "votes", "only learns"].map((label, i) => ({
-		label, pressed: part === i, title: i === 1 ? "The leader is asked to make it a voter: a learner that has caught up can become one" : `The leader is asked to make it ${i ? "a learner" : "no member"}`,
+	groups.set("Member", ["removed", "voter", "learner"].map((label, i) => ({
+		label, pressed: part === i, title: i === 1 ? "The leader is asked to make it a voter: a learner that has caught up can become one" : `The leader is asked to ${i ? "make it a learner" : "remove it"}`,
 		act: () => act("members", ...model.servers.map((each) => (each === server ? i : parts.get(each) ?? 0))),
 	})));
-	groups.set("Told to", [
-		{ label: "lead", key: "l", title: "Transfer leadership to this server", act: () => act("transfer", self) },
-		{ label: "take a snapshot", title: "Its state takes the place of its log", act: () => act("snapshot", self, 0, 0) },
+	groups.set("Admin", [
+		{ label: "make leader", key: "l", title: "Transfer leadership to this server", act: () => act("transfer", self) },
+		{ label: "take a snapshot", title: "Take a snapshot and compact the log", act: () => act("snapshot", self, 0, 0) },
 	]);
 	return groups;
 }
@@ -93,11 +93,11 @@ export function onServer(game, row, time, server, act) {
  * @returns {Map<string, Action[]>}
  */
 export const onMessage = ({ id }, act, next) => new Map([["", [
-	{ label: "Lose", key: "x", title: "It never arrives", act: () => act("lose", id) },
+	{ label: "Drop", key: "x", title: "It never arrives", act: () => act("lose", id) },
 	{ label: "Delay", key: "d", title: "It arrives an election timeout later", act: () => act("delay", id, 450e6) },
 	{ label: "Deliver", key: "n", title: "It arrives at once", act: () => act("delay", id, 0) },
-	{ label: "Repeat", key: "t", title: "It arrives twice", act: () => act("repeat", id) },
-	{ label: "Another", key: "m", title: "Take another message", act: next },
+	{ label: "Duplicate", key: "t", title: "It arrives twice", act: () => act("repeat", id) },
+	{ label: "Next", key: "m", title: "Select the next message", act: next },
 ]]]);
 
 /**
@@ -129,6 +129,17 @@ function rolesIn(configuration) {
 }
 
 /**
+ * An action's button, which shows its keyboard shortcut.
+ *
+ * @param {Action} action
+ */
+function buttonOf({ label, title, key, pressed, act }) {
+	const made = button(label, { title, ...(pressed === undefined ? {} : { "aria-pressed": String(pressed) }) }, act);
+	made.append(key ? make("kbd", {}, key) : "");
+	return made;
+}
+
+/**
  * A menu of actions.
  *
  * @param {string} title
@@ -140,8 +151,7 @@ export function menuOf(title, groups, close) {
 	const menu = make("div", { class: "menu", role: "dialog", "aria-label": title }, make("h3", {}, title, shut));
 	const more = make("details", {}, make("summary", {}, "More: reads, links, disk, clock, members"));
 	for (const [name, actions] of groups) {
-		const buttons = actions.map(({ label, title, key, pressed, act }) =>
-			button(label, { title: key ? `${title} (${key})` : title, ...(pressed === undefined ? {} : { "aria-pressed": String(pressed) }) }, act));
+		const buttons = actions.map(buttonOf);
 		(name ? more : menu).append(make("div", { class: name ? "actions named" : "actions" }, ...(name ? [make("span", {}, name)] : []), make("div", {}, ...buttons)));
 	}
 	menu.append(...(groups.size > 1 ? [more] : []));

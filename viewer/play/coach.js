@@ -8,14 +8,14 @@ import { sentence } from "./text.js";
 /** Each goal is reached by a move, and by what the cluster does after it. */
 const goals = [
 	{ text: "Wait until a leader is elected.", move: "", outcome: /is elected leader/ },
-	{ text: "Have a write committed: click the leader, and then Write.", move: "write", outcome: /commits/ },
+	{ text: "Commit a write: click the leader, and then Write.", move: "write", outcome: /commits/ },
 	{ text: "Crash the leader, and see who takes over.", move: "crash", outcome: /is elected leader/ },
 	{ text: "Start the crashed server, and watch it catch up.", move: "start", outcome: /appends|stores|follows/ },
-	{ text: "Cut the leader off, and see how it finds out.", move: "isolate", outcome: /no longer leads/ },
+	{ text: "Isolate the leader, and watch it step down.", move: "isolate", outcome: /no longer leads/ },
 ];
 
-const afterwards = "You have reached all goals. Now try to lose a committed write: click a message on its way, " +
-	"or draw from one server to another to cut that link.";
+const afterwards = "You have reached all goals. Now try to lose a committed write: click a message in flight, " +
+	"or drag from one server to another to cut that link.";
 
 const notable = /elected|no longer leads|crash|starts|pause|commits|cut|link|lost/;
 

@@ -35,7 +35,7 @@ import { timeOf } from "./text.js";
 
 /** Ratios of simulated time to real time. */
 const speeds = [
-	{ rate: 1 / 40, name: "very slow" }, { rate: 1 / 15, name: "slow" }, { rate: 1 / 6, name: "brisk" }, { rate: 1, name: "real time" }, { rate: 10, name: "fast" },
+	{ rate: 1 / 40, name: "very slow" }, { rate: 1 / 15, name: "slow" }, { rate: 1 / 6, name: "medium" }, { rate: 1, name: "real time" }, { rate: 10, name: "fast" },
 ];
 
 /** The interval between redraws of the details, while the session runs. */
@@ -44,7 +44,7 @@ const detailsIntervalMs = 120;
 /** How long the reader has for each letter of a caption, in milliseconds. */
 const msPerLetter = 30;
 
-const branched = "You have changed the past, so another future begins. Press Run to see it. ";
+const branched = "You have changed the past, so the run branches here. Press Run to continue. ";
 
 class Playground {
 	/** @param {Simulator[]} simulators */
@@ -119,7 +119,7 @@ class Playground {
 		if (setup.event > 0 && this.game && this.game !== before) {
 			const what = this.stories.find(({ name }) => name === setup.story)?.title ?? `${setup.servers} servers`;
 			const moves = setup.moves.slice(-5).map(({ name }) => name).join(", ") || "none";
-			this.showNotice(`A saved session: ${what}, paused at ${timeOf(this.time)}. Last moves: ${moves}. Press Run to go on.`, false);
+			this.showNotice(`A saved session: ${what}, paused at ${timeOf(this.time)}. Last moves: ${moves}. Press Run to continue.`, false);
 		}
 	}
 
@@ -237,11 +237,11 @@ class Playground {
 		this.panel?.show(row);
 		const broken = verdict && verdict.row <= row ? verdict.event : undefined;
 		const story = this.stories.find(({ name }) => name === game.setup.story);
-		const hint = past ? "This is the past: whatever you do now begins another future." : game.full ? "A session can't be longer than that. Go back, or begin a new one." : "";
+		const hint = past ? "This is the past: any action starts a new branch of the run." : game.full ? "The session has reached its maximum length. Rewind it, or start a new cluster." : "";
 		put(
 			byID("caption"),
 			...this.noticeElements(),
-			...(broken ? [make("p", { class: "rule broken" }, `${broken.rule} is broken`), make("p", { class: "verdict" }, broken.text ?? ""), make("p", { class: "why" }, broken.why ?? "")] : []),
+			...(broken ? [make("p", { class: "rule broken" }, `Invariant violated: ${broken.rule}`), make("p", { class: "verdict" }, broken.text ?? ""), make("p", { class: "why" }, broken.why ?? "")] : []),
 			...(this.caption && !broken ? [make("p", { class: "says" }, this.caption)] : []),
 			...(game.story === "is over" && !past ? this.again(game) : []),
 			...(game.story.startsWith("waits") ? [make("p", { class: "rule broken" }, `The story ${game.story}.`)] : []),
@@ -272,11 +272,11 @@ class Playground {
 		const { core, seed } = game.model.heading;
 		put(
 			byID("session"),
-			make("span", {}, "core ", make("code", { title: "The fingerprint of the Raft that runs here, and on servers and boards" }, core)),
+			make("span", {}, "core ", make("code", { title: "The fingerprint of the Raft core that runs here, and on servers and boards" }, core)),
 			make("span", {}, "seed ", make("code", {}, String(seed ?? 0))),
-			make("span", {}, "hash ", make("code", { id: "hash", title: "Of all that has happened" }, game.hash)),
+			make("span", {}, "hash ", make("code", { id: "hash", title: "A hash of every event so far" }, game.hash)),
 			make("span", {}, `event ${game.events}`),
-			button("Save tape", { title: "Keep the tape: driftless replay runs it again, to the same hash" }, () => this.saveTape()),
+			button("Save tape", { title: "Download a recording that driftless replay repeats exactly" }, () => this.saveTape()),
 		);
 	}
 
@@ -472,7 +472,7 @@ class Playground {
 
 	/** Builds the selectors for cluster size and bug. */
 	makeChoices() {
-		const servers = make("select", { id: "servers", "aria-label": "Servers" }, ...["3", "4", "5", "7", "3+2", "5+2"].map((each) => make("option", { value: each }, each.includes("+") ? `${each[0]} servers, ${each[2]} spare` : `${each} servers`)));
+		const servers = make("select", { id: "servers", "aria-label": "Servers" }, ...["3", "4", "5", "7", "3+2", "5+2"].map((each) => make("option", { value: each }, each.includes("+") ? `${each[0]} servers, ${each[2]} spares` : `${each} servers`)));
 		const bug = make("select", { id: "bug", "aria-label": "Bug" }, ...this.simulators.map(({ name, about }) => make("option", { value: name, title: about ?? "" }, name ? `bug: ${name.replaceAll("-", " ")}` : "no bug")));
 		/** @param {HTMLElement} select */
 		const value = (select) => /** @type {HTMLSelectElement} */ (select).value;
@@ -483,7 +483,7 @@ class Playground {
 		servers.addEventListener("change", fresh);
 		const anew = button("New cluster", { title: "Start a cluster with a new seed" }, fresh);
 		bug.addEventListener("change", () => this.start({ ...(this.game?.setup ?? defaultSetup), moves: [], event: 0 }, value(bug)));
-		const share = button("Share", { title: "Copy an address that opens this very session" }, async () => {
+		const share = button("Share", { title: "Copy a link to this session" }, async () => {
 			this.updateURL();
 			share.textContent = (await copied(location.href)) ? "Copied" : "Copy it from the address bar";
 			setTimeout(() => (share.textContent = "Share"), 3000);
@@ -538,7 +538,7 @@ class Playground {
 
 	noticeElements() {
 		const { text, wrong } = this.notice;
-		const back = text === branched ? button("Back to the first future", { class: "undo" }, () => history.back()) : "";
+		const back = text === branched ? button("Back to the original run", { class: "undo" }, () => history.back()) : "";
 		return text ? [make("p", { class: wrong ? "rule broken" : "says" }, text, back)] : [];
 	}
 

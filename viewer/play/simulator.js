@@ -94,7 +94,7 @@ function wasiFor(module, memoryOf) {
 			return 0;
 		},
 		proc_exit: (code) => {
-			throw new Error(`the simulator has ended with code ${code}`);
+			throw new Error(`the simulator exited with code ${code}`);
 		},
 	};
 	return Object.fromEntries(WebAssembly.Module.imports(module).map(({ name }) => [name, known[name] ?? (() => unsupported)]));

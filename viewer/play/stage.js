@@ -11,6 +11,7 @@ import { termClass } from "./palette.js";
 
 const radius = 33; // of a server
 const cell = 17; // of a log
+const axis = 34; // room for the words "term" and "index" beside a log
 const reach = 20; // click tolerance around a message
 
 /** @type {Record<string, string>} What is written on messages. */
@@ -60,8 +61,8 @@ export class Stage {
 	resize() {
 		const box = this.element.getBoundingClientRect();
 		// With less room than this, a log would lie under the next server. So the picture shrinks as a whole.
-		const needed = (this.game?.model.servers.length ?? 0) > 5 ? 540 : 400;
-		this.scale = Math.max(1, needed / (box.height || needed), (needed - 40) / (box.width || needed));
+		const needed = (this.game?.model.servers.length ?? 0) > 5 ? 600 : 420;
+		this.scale = Math.max(1, needed / (box.height || needed), (needed - 60) / (box.width || needed));
 		const [width, height] = [box.width * this.scale, box.height * this.scale];
 		this.size = { width, height };
 		this.element.setAttribute("viewBox", `0 0 ${width} ${height}`);
@@ -69,9 +70,14 @@ export class Stage {
 		this.at(this.time);
 	}
 
+	/** Whether logs must be short and unlabelled to fit. */
+	get isNarrow() {
+		return this.size.width < 640;
+	}
+
 	/** How many entries of each log there is room for. */
 	get cells() {
-		return this.size.width < 560 ? 5 : 8;
+		return this.isNarrow ? 5 : 8;
 	}
 
 	/**
@@ -84,10 +90,10 @@ export class Stage {
 		const servers = this.game?.model.servers ?? [];
 		const { width, height } = this.size;
 		const angle = (2 * Math.PI * servers.indexOf(server)) / servers.length - Math.PI / 2;
-		const margin = (this.cells * cell) / 2 + 14;
+		const margin = (this.cells * cell) / 2 + (this.isNarrow ? 14 : axis);
 		return {
 			x: width / 2 + Math.cos(angle) * (width / 2 - margin),
-			y: height / 2 - 18 + Math.sin(angle) * (height / 2 - radius - 44),
+			y: height / 2 - 10 + Math.sin(angle) * (height / 2 - radius - 38),
 		};
 	}
 
@@ -170,10 +176,10 @@ export class Stage {
 		const paused = now.up && now.pausedUntil > this.time;
 		const known = this.drawn.get(server) ?? this.addServer(server);
 		const classes = ["machine", now.up ? role : "down", paused && "paused", termClass(term), server === this.chosen && "chosen"];
-		const said = !now.up ? "down" : paused ? "paused" : role === "pre-candidate" ? "asks around" : role === "candidate" ? "candidate" : role === "leader" ? "leader" : now.state.configuration.includes(String(server)) ? "" : "no member";
+		const said = !now.up ? "down" : paused ? "paused" : role === "pre-candidate" ? "pre-vote" : role === "candidate" ? "candidate" : role === "leader" ? "leader" : now.state.configuration.includes(String(server)) ? "" : "not a member";
 		known.group.setAttribute("class", classes.filter(Boolean).join(" "));
 		known.group.setAttribute("transform", `translate(${x} ${y})`);
-		known.group.setAttribute("aria-label", `Server ${server}, ${said || role}, term ${term}, log up to ${lastOf(now.log)}, ${now.state.commit} committed`);
+		known.group.setAttribute("aria-label", `Server ${server}, ${said || role}, term ${term}, last index ${lastOf(now.log)}, commit index ${now.state.commit}`);
 		known.group.replaceChildren(
 			known.arc,
 			draw("circle", { r: radius, class: "body" }),
@@ -210,13 +216,17 @@ export class Stage {
 			return draw(
 				"g",
 				{ class: classes.filter(Boolean).join(" "), transform: `translate(${(i - this.cells / 2) * cell} 0)` },
-				draw("title", {}, snapshot ? `entry ${index}, in a snapshot` : entry ? `entry ${index} of term ${entry.term}, ${index <= state.commit ? "committed" : "not committed"}` : `no entry ${index}`),
+				draw("title", {}, snapshot ? `index ${index}, in a snapshot` : entry ? `index ${index}, term ${entry.term}, ${index <= state.commit ? "committed" : "not committed"}` : `no entry at index ${index}`),
 				draw("rect", { x: 1.5, width: cell - 3, height: cell - 3, rx: 3 }),
 				...(entry ? [draw("text", { x: cell / 2, y: 11 }, String(entry.term || "?"))] : []),
 				...(lastOf(disk) >= index && (entry || snapshot) ? [draw("path", { class: "stored", d: `M3 ${cell + 1}h${cell - 6}` })] : []),
+				// Indexes of three digits would run into each other, so only every other one is shown.
+				...(end < 100 || index % 2 === 0 ? [draw("text", { class: "index", x: cell / 2, y: 30 }, String(index))] : []),
 			);
 		});
-		return draw("g", { class: "end", transform: `translate(0 ${radius + 9})` }, ...cells);
+		const x = (-this.cells * cell) / 2 - 3;
+		const labels = [draw("text", { class: "axis", x, y: 11 }, "term"), draw("text", { class: "axis", x, y: 30 }, "index")];
+		return draw("g", { class: "end", transform: `translate(0 ${radius + 9})` }, ...cells, ...(this.isNarrow ? [] : labels));
 	}
 
 	/** @param {Flight} flight */

@@ -19,11 +19,14 @@ import (
 //	until TEXT           time passes until that happens, in the words of trace.Describer
 //	wait 300             so many milliseconds pass
 //	others {name}        calls all servers but one {a}, {b}, and so on
-//	MOVE [WHAT]...       one of the moves in docs/start/playground.md
+//	MOVE [WHAT]...       one of the moves in sim/internal/simulation/interactive.go
 //
 // A {name} is a variable, bound to a number by its first match.
 //
 // The lines before the first empty line are header fields.
+//
+// To add a story, put a file into the directory stories. "go test ./viewer/playground -v" plays and prints all
+// stories, and fails if an awaited event does not occur.
 type story struct {
 	Name    string `json:"name"`
 	Title   string `json:"title"`
