@@ -23,7 +23,7 @@ const marks = { healthy: "✓", unknown: "?", degraded: "!", failing: "✕" };
 /** @param {View} view */
 function show(view) {
 	const { level, summary } = view.verdict;
-	say(level, summary, `Seen by server ${view.server}, which is ${view.role} in term ${view.term}. Cluster ${view.cluster}, version ${view.version}, core ${view.core}.`);
+	say(level, summary, `As seen by server ${view.server} (${view.role}, term ${view.term}). Cluster ID ${view.cluster}, version ${view.version}, core ${view.core}.`);
 	for (const [id, render] of Object.entries(parts)) {
 		put(byID(id), render(view));
 	}
@@ -56,7 +56,7 @@ async function follow() {
 			}
 			show(await answer.json());
 		} catch (error) {
-			say("unknown", "This server does not answer.", "The data below is stale: open the console of another server. " + /** @type {Error} */ (error).message);
+			say("unknown", "This server is not responding.", "The data below is stale: open the console of another server. " + /** @type {Error} */ (error).message);
 		}
 		document.documentElement.dataset.ready = "true";
 	}
@@ -80,7 +80,7 @@ async function followIncidents() {
 /** Shows the newest steps that the flight recorder has, as they are now. */
 async function showLatest() {
 	latest.disabled = true; // the server replays them, which takes a while
-	byID("stage").replaceChildren(make("p", { class: "aside" }, "The server replays its latest steps …"));
+	byID("stage").replaceChildren(make("p", { class: "aside" }, "The server is replaying its latest steps …"));
 	try {
 		const answer = await fetch("recording");
 		if (!answer.ok || !answer.body) {
@@ -104,7 +104,7 @@ const part = (title, ...contents) => make("section", {}, make("h2", {}, title), 
 /** @param {string} id */
 const place = (id) => make("div", { id });
 
-const latest = button("Show its latest steps", { id: "latest" }, showLatest);
+const latest = button("Show the latest steps", { id: "latest" }, showLatest);
 byID("cluster").append(
 	place("findings"),
 	make("div", { class: "overall" }, place("topology"), part("Servers", place("members"), place("quota"), place("standing"))),
@@ -113,8 +113,8 @@ byID("cluster").append(
 	part("Elections", place("elections")),
 	part(
 		"Flight recorder",
-		make("p", { class: "aside" }, "The recent inputs of this server's core. 'driftless explain' merges the recordings of several servers."),
-		make("p", { class: "controls" }, make("a", { id: "save", class: "button", href: "../debug/flight-recorder?summaries", download: "" }, "Save the flight recorder"), latest),
+		make("p", { class: "aside" }, "The recent inputs of this server's Raft core. 'driftless explain' merges the recordings of several servers."),
+		make("p", { class: "controls" }, make("a", { id: "save", class: "button", href: "../debug/flight-recorder?summaries", download: "" }, "Download the recording"), latest),
 		place("stage"),
 	),
 );

@@ -34,10 +34,10 @@ export function history(view) {
 		return { ...stretch, when: `seen between ${clock(stretch.start, view.now)} and ${end}` };
 	});
 	const warnings = all.filter(({ summary }) => summary).reverse().slice(0, warningsMax);
-	const caption = "What the status has said, if only for a moment. The incidents above say how long writes stopped.";
+	const caption = "Recent warnings in the cluster status, including brief ones. The incidents above show how long writes stopped.";
 	return make(
 		"div", {},
-		make("p", { class: "aside" }, warnings.length > 0 ? caption : "This server has seen no warning in the status."),
+		make("p", { class: "aside" }, warnings.length > 0 ? caption : "This server has seen no warnings in the cluster status."),
 		make("ol", {}, ...warnings.map(({ level, summary, when }) =>
 			make("li", {}, make("span", { class: "aside" }, when), make("span", { class: level }, summary)))),
 	);

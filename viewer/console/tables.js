@@ -25,7 +25,7 @@ export function members({ verdict, server: own, now }) {
 		return make(
 			"tr", { class: affected ? "affected" : "" },
 			make("th", { scope: "row" }, String(id) + (id === own ? " (this one)" : "")),
-			make("td", {}, state + (voter ? "" : ", no vote")),
+			make("td", {}, state + (voter ? "" : ", non-voting")),
 			make("td", {}, affected ? sinceOf(server, now) : "–"),
 			make("td", {}, lag === null ? "–" : lag.toLocaleString("en")),
 			make("td", {}, version || "–"),
@@ -44,8 +44,8 @@ export function quota({ verdict: { stored, quota: limit } }) {
 	if (limit === 0) {
 		return make("p", { class: "aside" }, stored > 0 ? `${size(stored)} stored, without a quota` : "");
 	}
-	const meter = make("meter", { value: String(stored), max: String(limit), "aria-label": "Use of the quota" });
-	return make("p", {}, meter, `${size(stored)} stored, ${Math.floor((100 * stored) / limit)} % of the quota of ${size(limit)}`);
+	const meter = make("meter", { value: String(stored), max: String(limit), "aria-label": "Quota usage" });
+	return make("p", {}, meter, `${size(stored)} stored, ${Math.floor((100 * stored) / limit)}% of the quota of ${size(limit)}`);
 }
 
 /**
@@ -55,7 +55,7 @@ export function quota({ verdict: { stored, quota: limit } }) {
  */
 export function standing({ snapshot, applied, commit, durable, last }) {
 	/** @type {[string, number][]} */
-	const marks = [["this server's snapshot", snapshot], ["applied", applied], ["committed", commit], ["on the disk", durable], ["last", last]];
+	const marks = [["this server's snapshot", snapshot], ["applied", applied], ["committed", commit], ["on disk", durable], ["last index", last]];
 	return make("dl", { class: "marks" }, ...marks.map(([name, index]) => make("div", {}, make("dt", {}, name), make("dd", {}, index.toLocaleString("en")))));
 }
 

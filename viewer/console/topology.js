@@ -1,7 +1,6 @@
 // The cluster as a picture: the leader, its followers and the members that need attention.
 
 import { draw } from "../page/element.js";
-import { termClass } from "../page/palette.js";
 import { isAffected } from "./view.js";
 
 /** @typedef {import("./view.js").View} View */
@@ -12,7 +11,7 @@ const radius = 21;
 
 /** @param {View} view */
 export function topology({ verdict }) {
-	const { servers: members, term } = verdict;
+	const { servers: members } = verdict;
 	const placed = members.map((member, i) => {
 		const angle = (i / members.length) * 2 * Math.PI - Math.PI / 2;
 		const wide = members.length > 1 ? 1 : 0;
@@ -27,7 +26,7 @@ export function topology({ verdict }) {
 		draw("line", { x1: from?.x ?? 0, y1: from?.y ?? 0, x2: x, y2: y, class: role === "silent" || role === "cut off" ? "link cut" : "link" }));
 	const nodes = placed.map(({ member, role, x, y }) =>
 		draw(
-			"g", { class: `node ${role.replace(" ", "-")} ${isAffected(verdict, member) ? "affected" : ""} ${termClass(term)}` },
+			"g", { class: `node ${role.replace(" ", "-")} ${isAffected(verdict, member) ? "affected" : ""}` },
 			draw("circle", { cx: x, cy: y, r: radius }),
 			draw("text", { x, y: y + 6, class: "number" }, String(member.id)),
 			draw("text", { x, y: y < height / 2 ? y - radius - 8 : y + radius + 16 }, role), // away from the links

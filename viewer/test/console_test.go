@@ -145,6 +145,7 @@ func TestAFollowersConsoleShowsADeadMemberAndThenTheLossOfTheMajority(t *testing
 	page.shows("#verdict", silent, "degraded")
 	page.shows("#findings", fmt.Sprintf("driftless cluster replace %d=HOST:PORT", dead), fmt.Sprintf("Server %d: since ", dead))
 	page.shows("#findings", ". dial tcp 127.0.0.1:")
+	page.shows("#findings ol li:last-child:not(:first-child)", "cluster replace") // It is the last resort.
 	page.shows("svg .silent", fmt.Sprint(dead))
 	page.picture("console-silent")
 	if found := ask[string](page, "%s", faint); found != "" {
