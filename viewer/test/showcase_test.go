@@ -15,7 +15,7 @@ func TestTheShowcaseShowsAnAcknowledgedWriteThatIsLost(t *testing.T) {
 	if code := command(t, "go", "run", "./tools/bugs", "--explain", "answers-term-blind", "-o", report); code != 0 {
 		t.Fatalf("got exit code %d, want 0", code)
 	}
-	page := open(t, "file://"+report, 1280, 900, "light")
+	page := open(t, "file://"+report, 1280, 920, "light")
 	page.picture("showcase")
 	for part, want := range map[string]string{
 		"h1":          `^A client's write was acknowledged, but is lost\.$`,
