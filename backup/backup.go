@@ -1,11 +1,13 @@
-// Package backup takes scheduled backups of a service, and makes backups of what a lost cluster has left.
+// Package backup takes scheduled backups of a service. For disaster recovery, it can also build a backup from the
+// data directories that remain of a lost cluster: see [Recover].
 //
 //	schedule, err := backup.NewSchedule(s, &backup.Config{To: "s3://bucket/prod"})
 //	…
 //	go schedule.Run(ctx)
 //
-// [server.Server.Backup] writes a single backup. [service.Config.Restore] and `driftless cluster restore` create a
-// cluster from one. docs/embed/ship.md describes the whole.
+// To write a single backup, call [github.com/driftless-raft/driftless/server.Server.Backup]. To create a cluster
+// from a backup, set [service.Config.Restore] or run `driftless cluster restore`. See docs/embed/ship.md for a
+// guide.
 //
 // Stable: programs that use this package keep working in every later release.
 package backup
@@ -59,7 +61,7 @@ func NewSchedule(s *service.Service, c *Config) (*Schedule, error) {
 	to, err := backups.ParseDestination(c.To)
 	switch {
 	case c.To == "":
-		return nil, errors.New("backup: Config.To must name a folder or s3://BUCKET/PREFIX")
+		return nil, errors.New("backup: Config.To must name a directory or s3://BUCKET/PREFIX")
 	case err != nil:
 		return nil, fmt.Errorf("backup: Config.To: %w", err)
 	case c.Every < 0 || c.Every%time.Second != 0 || c.Keep < 0 || c.KeepFor < 0:

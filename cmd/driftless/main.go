@@ -1,7 +1,15 @@
-// Command driftless runs servers, reads and writes their keys, operates clusters, and runs the simulator and its tools.
+// Command driftless is the Driftless server and command-line tool. It runs servers, reads and writes keys,
+// administers clusters, and runs the simulator and its tools.
 //
-// This package has only the tree of commands. Their flags and output are in the packages below internal, by subject, and
-// what they do to a cluster is in the module's package internal/ops/operator.
+//	driftless up                   # runs a local cluster of three servers until Ctrl-C
+//	driftless kv put db/host db1   # in a second terminal
+//	driftless cluster status
+//
+// Run `driftless --help` or see docs/reference/commands.md for all commands.
+//
+// This package defines only the command tree. The flags and output of the commands are in the packages under
+// cmd/driftless/internal, grouped by subject. The procedures that they run against a cluster are in
+// internal/ops/operator.
 package main
 
 import (
@@ -27,27 +35,27 @@ import (
 
 // commands is the command line.
 type commands struct {
-	Up           local.UpCommand        `cmd:"" help:"Start a cluster on this machine and show its state."`
-	Stop         local.StopCommand      `cmd:"" aliases:"down" help:"Stop the cluster of 'driftless up'. Its data stays."`
-	KV           keys.Command           `cmd:"" name:"kv" help:"Read and write the cluster's keys."`
-	Lock         locked.Command         `cmd:"" help:"Run a command while holding a lock."`
-	Cluster      cluster.Command        `cmd:"" help:"Show a cluster's state, change its members, back up and restore."`
-	Context      connect.ContextCommand `cmd:"" help:"Choose the cluster that commands use."`
+	Up           local.UpCommand        `cmd:"" help:"Start a local cluster and show its status."`
+	Stop         local.StopCommand      `cmd:"" aliases:"down" help:"Stop the cluster started by 'driftless up', and keep its data."`
+	KV           keys.Command           `cmd:"" name:"kv" help:"Read, write and watch keys."`
+	Lock         locked.Command         `cmd:"" help:"Run a command while holding a distributed lock."`
+	Cluster      cluster.Command        `cmd:"" help:"Show cluster status, change membership, back up and restore."`
+	Context      connect.ContextCommand `cmd:"" help:"Manage contexts, the saved addresses and certificates of clusters."`
 	Serve        serve.Command          `cmd:"" help:"Run one server of a cluster."`
-	Config       serve.ConfigCommand    `cmd:"" help:"Check a server's settings file, or print an example."`
-	Certificates certificates.Command   `cmd:"" help:"Create or renew the certificates of a cluster."`
+	Config       serve.ConfigCommand    `cmd:"" help:"Validate a server's configuration file, or print an example."`
+	Certificates certificates.Command   `cmd:"" help:"Create or rotate the certificates for mutual TLS (mTLS)."`
 	Check        check.Command          `cmd:"" help:"Check this machine's disk, clock and ports."`
 	Bench        keys.BenchCommand      `cmd:"" help:"Measure a cluster's throughput and latency."`
-	Soak         local.SoakCommand      `cmd:"" help:"Run a cluster on this machine through failures, restores and an optional upgrade, and check what clients see."`
+	Soak         local.SoakCommand      `cmd:"" help:"Soak-test a local cluster with faults, restores and an optional upgrade, and verify what clients see."`
 
-	Sim        simulate.SimCommand        `cmd:"" help:"Run clusters of the real core in an adversarial simulator."`
-	Replay     simulate.ReplayCommand     `cmd:"" help:"Replay a recording, up to any event."`
-	Explain    simulate.ExplainCommand    `cmd:"" help:"Say what happened and why: the incidents of a cluster, or a simulated run."`
+	Sim        simulate.SimCommand        `cmd:"" help:"Test the Raft core in a deterministic simulator with fault injection."`
+	Replay     simulate.ReplayCommand     `cmd:"" help:"Replay a recording of a simulation or of real servers."`
+	Explain    simulate.ExplainCommand    `cmd:"" help:"Troubleshoot a cluster's incidents or a simulation: report what happened and why."`
 	Playground simulate.PlaygroundCommand `cmd:"" help:"Experiment with a simulated cluster in a browser."`
-	Explore    simulate.ExploreCommand    `cmd:"" help:"Visit all states that a small cluster of the real core can reach within budgets."`
-	Version    versionCommand             `cmd:"" help:"Print the version and the core's fingerprint."`
+	Explore    simulate.ExploreCommand    `cmd:"" help:"Model-check the Raft core: visit every state that a small cluster can reach within given bounds."`
+	Version    versionCommand             `cmd:"" help:"Print the version and the Raft core's fingerprint."`
 
-	Completion completionCommand `cmd:"" help:"Print the completion script of a shell."`
+	Completion completionCommand `cmd:"" help:"Print a shell completion script."`
 	Complete   completeCommand   `cmd:"" hidden:""`
 }
 
@@ -72,7 +80,8 @@ func run(arguments []string, s cli.Streams) int {
 // commandLine returns the parser.
 func commandLine(s cli.Streams, options ...kong.Option) (*kong.Kong, error) {
 	return cli.NewParser(&commands{}, s, append(options,
-		kong.Description("A Raft that doesn't drift.\n\nThe commands of kv also work without 'kv', and 'status' is 'cluster status'."),
+		kong.Description("Driftless is a replicated key-value store with locks and watches, built on Raft consensus.\n\n"+
+			"You can omit 'kv' before its subcommands, and 'status' is short for 'cluster status'."),
 		kong.PostBuild(serve.NameVariables),
 	)...)
 }
