@@ -4,6 +4,7 @@ import base64
 import itertools
 import json
 import logging
+import math
 import secrets
 import ssl
 import time
@@ -39,7 +40,7 @@ def decode(line: bytes) -> Any:
 
 
 class Client:
-    """A connection to a cluster, for one thread or one watch. It retries for `timeout` seconds."""
+    """A connection to a cluster, for one thread or one watch. It retries a request for `timeout` seconds."""
 
     def __init__(
         self, servers: list[str], ca: str = "ca.pem", certificate: str = "client.pem", timeout: float = 60
@@ -63,7 +64,8 @@ class Client:
         self.sequence += 1 + secrets.randbits(24)
         return self._call(method, path, body, session=self.session, sequence=self.sequence, **query)
 
-    def watch(self, prefix: str, after: int) -> Iterator[Any]:
+    def watch(self, prefix: str, after: int, timeout: float = math.inf) -> Iterator[Any]:
+        """Yield the changes after a revision. By default, a watch resumes after an outage of any length."""
         since = time.monotonic()
         while True:
             try:
@@ -75,7 +77,7 @@ class Client:
                         since = time.monotonic()
                 raise ConnectionError("the server closed the watch")
             except (OSError, HTTPException) as error:
-                self._fail_over(error, since)  # The next server continues after the last complete line.
+                self._fail_over(error, since, timeout)  # The next server continues after the last complete line.
 
     def _call(self, method: str, path: str, body: bytes = b"", **query: object) -> Any:
         since = time.monotonic()
@@ -83,7 +85,7 @@ class Client:
             try:
                 return decode(self._send(method, path, body, **query).read())
             except (OSError, HTTPException) as error:
-                self._fail_over(error, since)
+                self._fail_over(error, since, self.timeout)
 
     def _send(self, method: str, path: str, body: bytes, **query: object) -> HTTPResponse:
         self.connection.request(method, f"{path}?{urlencode(query | self.cluster)}", body)
@@ -92,13 +94,13 @@ class Client:
             self.cluster.setdefault("cluster", number)  # Our revisions would mean nothing to another cluster.
         return response
 
-    def _fail_over(self, error: Exception, since: float) -> None:
+    def _fail_over(self, error: Exception, since: float, timeout: float) -> None:
         failure = f"{self.connection.host}:{self.connection.port}: {error}"
         self.connection.close()
         self.connection = self._connect()
         elapsed = time.monotonic() - since
-        if elapsed >= self.timeout:
-            raise TimeoutError(f"giving up after {self.timeout} seconds: {failure}") from error
+        if elapsed >= timeout:
+            raise TimeoutError(f"giving up after {timeout} seconds: {failure}") from error
         logging.getLogger(__name__).warning("%s; trying the next server", failure)
         time.sleep(min(0.1 + elapsed / 4, 2))  # The longer an outage lasts, the longer the backoff.
 

@@ -84,7 +84,7 @@ func TestClientsReportTheirRetriesAndGiveUp(t *testing.T) {
 	const python = `python3 -c 'import sys, driftless; c = driftless.Client(sys.argv[1:], timeout=5); `
 	for name, command := range map[string]string{
 		"put.mjs": "node put.mjs", "Put.java": runJava,
-		"Python request": python + `c.get("a")'`, "Python watch": python + `next(c.watch("a", 0))'`,
+		"Python request": python + `c.get("a")'`, "Python watch": python + `next(c.watch("a", 0, timeout=5))'`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
