@@ -16,12 +16,13 @@
 //     CHANGELOG.md. Have the other places follow with "go test ./tools/release -run Version -update" and
 //     "deploy/check/run --update". Move the files of internal/checks/surface/next to released/0.8.0, and commit.
 //  2. If a format has changed, have that commit write samples with internal/checks/released/make, and name it in
-//     docs/compatibility.md.
-//  3. Run .ci/run --all, and mend what fails.
+//     docs/internals/formats.md. Add the links of new messages and alerts to
+//     internal/checks/laws/testdata/releasedlinks.txt.
+//  3. Run .ci/run --all, and fix what fails.
 //  4. Have adapters/go.mod require the last commit, which works without tags. Write it as v0.0.0-TIME-HASH: the
 //     commit's time in UTC, such as 20261228092719, and twelve digits of its hash. Commit that.
-//  5. Run go run ./tools/release --out with an empty directory. Tag the commit as v0.8.0, and again as
-//     adapters/v0.8.0 for that module. Push the tags, and publish that directory's files.
+//  5. Tag the commit as v0.8.0, and again as adapters/v0.8.0 for that module, and push the tags. The workflow
+//     .github/workflows/release.yml then runs this command, and attaches the files to the release.
 //  6. Write the next number with -dev into VERSION, have the other places follow, add the release to
 //     tools/compat/released.txt, name its commit in docs/compatibility.md, and commit. Until then each build of main
 //     calls itself the release.
