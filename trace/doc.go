@@ -54,5 +54,5 @@
 //
 // # Compatibility
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package trace

@@ -10,7 +10,7 @@
 //
 // All of the state has a fixed size. The package never allocates, so it can be linked without a heap.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package bank
 
 import (

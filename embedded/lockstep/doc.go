@@ -2,5 +2,5 @@
 // [Cluster] supplies their time and events and delivers their frames, so a seed determines the whole run. A [Server]
 // is either a node on the host or a [Board] that is connected through a serial line.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package lockstep

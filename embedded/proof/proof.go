@@ -8,7 +8,7 @@
 // reachable code is checked, RunCore must call the core's entire exported API. No code in this package may allocate,
 // including the code that prints the output.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package proof
 
 // RunCore drives the core and hands its output to write, piece by piece: a line of a

@@ -7,7 +7,7 @@
 //	transfer alice bob 30   done, or: no such account, not enough money, too much money, not a command
 //	balance alice           100, or: no such account, not a question
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package bank
 
 import (

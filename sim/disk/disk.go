@@ -16,7 +16,7 @@
 // Corruption, bad sectors and misdirected writes are kept in an overlay that affects only reads, so a test oracle
 // can still compare against the bytes that were really written.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package disk
 
 import (

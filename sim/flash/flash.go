@@ -13,7 +13,7 @@
 // A block may be programmed only once between two erases, as flash memory with error correction requires.
 // [Device.Faults] reports violations of this restriction.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package flash
 
 import (

@@ -2,7 +2,7 @@
 // heap, so that boards can make recordings too. Package trace assembles the pieces into a journal and replays the
 // journal.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package record
 
 import (

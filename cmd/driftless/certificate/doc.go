@@ -4,5 +4,5 @@
 // A server distinguishes peers from clients either by the certificate authority (CA) that signed their certificates
 // or by a name in the certificates. A client certificate is never accepted as a peer certificate.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package certificate

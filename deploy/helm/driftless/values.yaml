@@ -30,7 +30,7 @@ rollout:
   # 'helm upgrade' waits at most so long for the pods, also without --wait. Keep it below Helm's --timeout.
   waitSeconds: 240
   # Of the StatefulSet: RollingUpdate, or OnDelete, which an image of 0.7 and a namespace's administrator need.
-  # "" chooses by the image and the namespace: see "Rights" in docs/operate/kubernetes.md.
+  # "" chooses by the image and the namespace: see "Kubernetes RBAC" in docs/operate/kubernetes.md.
   strategy: ""
 
 # Settings of 'driftless serve', by the names in docs/reference/settings.md. Addresses, directories,

@@ -2,7 +2,7 @@
 // It uses the EtherType for local experiments, 0x88b5. A member's MAC address
 // is the locally administered prefix 02:44:4c:00 followed by its ID.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package frame
 
 const (

@@ -11,5 +11,5 @@
 // QEMU emulates all of these peripherals. It delivers Ethernet frames regardless of their destination address, so
 // package frame filters them.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package lm3s6965

@@ -13,5 +13,5 @@
 // programming the flash and sending a frame take no time, and the timers run at 100 MHz regardless of the clock
 // tree.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package smartfusion2

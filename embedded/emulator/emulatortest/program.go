@@ -1,6 +1,6 @@
 // Package emulatortest builds firmware images from within tests.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package emulatortest
 
 import (

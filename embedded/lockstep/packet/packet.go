@@ -2,7 +2,7 @@
 // turns sending a message, which consists of numbers and byte strings. Messages are split into packets with a
 // running checksum, which detects a lost byte or a lost packet. The package never allocates.
 //
-// The project's own: programs that use this package keep working, but build nothing new on it.
+// Not for new code: programs that already use this package keep working in every later release.
 package packet
 
 import (

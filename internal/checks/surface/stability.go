@@ -8,7 +8,7 @@ import (
 // The last sentence of a package's comment says whether it is meant for new programs. The promise is the same.
 const (
 	Stable = "Stable: programs that use this package keep working in every later release."
-	Own    = "The project's own: programs that use this package keep working, but build nothing new on it."
+	Own    = "Not for new code: programs that already use this package keep working in every later release."
 )
 
 // Stability returns the stability sentence that ends a package comment, or "".
