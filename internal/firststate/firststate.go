@@ -37,6 +37,7 @@ const (
 	Unnamed Kind = iota // Servers of 0.10.0 name no kind.
 	InMemory
 	InDatabase
+	inMemoryVarying // Two saves of the same state differed in length, as compressed maps do.
 )
 
 // Measure has a state saved, and returns its fingerprint without a kind.
@@ -49,6 +50,18 @@ func Measure(version uint32, ownDigest uint64, save func(io.Writer) error) (Fing
 		Version: version, Bytes: saved.bytes, Filled: saved.filled, Sum: [16]byte(saved.Sum(nil)), Digest: ownDigest,
 		Varies: true,
 	}, nil
+}
+
+// KindInMemory returns the kind of a measured state that is kept in memory. It has the state saved once more, because a
+// length that varies from save to save says little about the data.
+func (f Fingerprint) KindInMemory(save func(io.Writer) error) Kind {
+	if f.Fails {
+		return InMemory
+	}
+	if again, _ := Measure(f.Version, f.Digest, save); again.Bytes != f.Bytes {
+		return inMemoryVarying
+	}
+	return InMemory
 }
 
 // IsOf reads a saved state to its end, and reports whether it has exactly the bytes that were measured.
@@ -91,7 +104,8 @@ const (
 func Compare(a, b Fingerprint) Verdict {
 	least, most := min(a.Filled, b.Filled), max(a.Filled, b.Filled)
 	tolerance := least / 2
-	if a.Kind != InMemory || b.Kind != InMemory { // The free pages of a database still hold old rows.
+	// The free pages of a database still hold old rows, and other kinds have no steady length either.
+	if a.Kind != InMemory || b.Kind != InMemory {
 		const pageBytes = 4 << 10
 		tolerance = least + min(least, pageBytes)
 	}

@@ -54,6 +54,27 @@ func TestOnlyObviouslyDifferentStatesAreCalledDifferent(t *testing.T) {
 	}
 }
 
+func TestAStateWhoseSavesVaryInLengthMayBeTwiceAsLongAsItsCopy(t *testing.T) {
+	for secondLength, want := range map[int]Verdict{5000: Different, 5001: Doubtful} {
+		own := savedAs(strings.Repeat("x", 5000))
+		own.Kind = own.KindInMemory(func(to io.Writer) error {
+			_, err := to.Write(make([]byte, secondLength))
+			return err
+		})
+		if got := Compare(Decode(own.Encode()), savedAs(strings.Repeat("x", 10_001))); got != want {
+			t.Errorf("a second save of %d bytes: got the verdict %d, want %d", secondLength, got, want)
+		}
+	}
+}
+
+func TestAStateThatCannotBeSavedIsNotSavedAgain(t *testing.T) {
+	saves := 0
+	Fingerprint{Fails: true}.KindInMemory(func(io.Writer) error { saves++; return nil })
+	if saves != 0 {
+		t.Errorf("got %d further saves, want 0", saves)
+	}
+}
+
 func TestOnlyEqualBytesProveThatAMemberHoldsTheSourcesState(t *testing.T) {
 	source, other, fails := raft.Member{ID: 1}, raft.Member{ID: 2}, Fingerprint{Fails: true}
 	withDigest := savedAs("a")

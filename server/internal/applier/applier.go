@@ -117,8 +117,8 @@ func (a *Applier) MeasureFirstState() (firststate.Fingerprint, error) {
 	}
 	var err error
 	a.state.first, err = firststate.Measure(a.NewestVersion(), a.state.hosted.Program.Digest(), a.SaveProgram)
-	if a.state.first.Kind = firststate.InMemory; a.HasDatabase() {
-		a.state.first.Kind = firststate.InDatabase
+	if a.state.first.Kind = firststate.InDatabase; !a.HasDatabase() {
+		a.state.first.Kind = a.state.first.KindInMemory(a.SaveProgram)
 	}
 	return a.state.first, err
 }
