@@ -127,7 +127,7 @@ func (p *putCommand) Run(s cli.Streams) error {
 }
 
 type getCommand struct {
-	Key            string `arg:"" help:"Key to set."`
+	Key            string `arg:"" help:"Key to read."`
 	freshnessFlags `embed:""`
 	connect.Flags  `embed:""`
 }
