@@ -2,6 +2,7 @@ package clusterview
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -32,10 +33,14 @@ func (f Finding) advise(command string, steps ...string) Finding {
 	return f
 }
 
-// Line returns all of a finding as one line.
+// Line returns all of a finding as one line. A command always ends the line, so that a reader can copy the command.
 func (f Finding) Line() string {
-	line := strings.TrimSpace(f.Text + " " + f.Advice + " " + f.Command)
-	return strings.Join(append([]string{line}, f.Details...), " ")
+	details := strings.Join(f.Details, " ")
+	parts := []string{f.Text, f.Advice, details}
+	if f.Command != "" {
+		parts = []string{f.Text, details, f.Advice, f.Command}
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), " ")
 }
 
 // Paragraph returns all of a finding for a terminal, with a line for each detail and each step.
