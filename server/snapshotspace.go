@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,10 @@ func (b *snapshotBudget) limit(to io.Writer) io.Writer {
 	})
 }
 
-// spool returns a spool that uses a file in the data directory.
+// spoolInMemoryBytesMax limits a spool that moves into memory, since to run out of memory is worse than to wait for space.
+const spoolInMemoryBytesMax = 256 << 20
+
+// spool returns a spool that uses a file in the data directory. If space is short, the file makes way for the snapshot.
 func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
 	return func(write func(io.Writer) error, read func(io.Reader, uint64) error) (err error) {
 		file, err := directory.Create(datadir.Spool)
@@ -62,9 +66,16 @@ func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
 		if err := errors.Join(write(out), out.Flush(), file.Close()); err != nil {
 			return err
 		}
+		fitsInMemory := b.Bytes <= spoolInMemoryBytesMax
 		if b.isSpent.Load() {
-			b.Bytes *= 2 // The snapshot itself would have followed.
+			if !fitsInMemory {
+				b.Bytes *= 2 // The snapshot itself would have followed.
+			}
 			return nil
+		}
+		// The snapshot is longer than the spool by its sessions, so a close fit counts as none.
+		if free, known := b.disk.Free(); fitsInMemory && known && free < b.NeededBytes()+b.Bytes {
+			return b.readFromMemory(directory, read)
 		}
 		spooled, err := directory.Reader(datadir.Spool)
 		if err != nil {
@@ -72,6 +83,17 @@ func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
 		}
 		return errors.Join(read(spooled, b.Bytes), spooled.Close())
 	}
+}
+
+// readFromMemory removes the spool's file before its contents are read, and returns its space to the budget.
+func (b *snapshotBudget) readFromMemory(directory *datadir.Directory, read func(io.Reader, uint64) error) error {
+	spooled, err := directory.Read(datadir.Spool)
+	if err := errors.Join(err, directory.Remove(datadir.Spool)); err != nil {
+		return err
+	}
+	length := b.Bytes
+	b.Bytes = 0
+	return read(bytes.NewReader(spooled), length)
 }
 
 // expectsToFit reports whether the disk has as much space as the last snapshot that did not fit has needed.

@@ -202,3 +202,29 @@ func TestASnapshotThatDidNotFitLeavesTheDiskAloneFromThenOn(t *testing.T) {
 		}
 	})
 }
+
+// withLateMember runs a test with two of three initial members, whose databases of 8 MiB differ.
+func withLateMember(t *testing.T, free uint64, test func(*ledgerFiles)) {
+	t.Helper()
+	rows := strings.Repeat("r", 8<<20)
+	withLedgerFiles(t, [3]string{"a", "b"}, [3]string{rows, rows}, func(l *ledgerFiles) {
+		l.Start()
+		for id := raft.ID(1); id <= 2; id++ {
+			l.Disk(id).SetFree(free)
+		}
+		l.bootstrap(1, 2)
+		test(l)
+	})
+}
+
+func TestASnapshotAtTheFirstFeatureLevelNeedsItsSpaceOnlyOnce(t *testing.T) {
+	for free, want := range map[uint64]bool{8 << 20: false, 16 << 20: true} {
+		withLateMember(t, free, func(l *ledgerFiles) {
+			source := l.Leader()
+			time.Sleep(5 * time.Second)
+			if got := strings.Contains(l.Logged(source).String(), "saved the first state"); got != want {
+				l.Errorf("with %d free bytes: got a snapshot: %t, want %t", free, got, want)
+			}
+		})
+	}
+}
