@@ -279,6 +279,9 @@ func (s *snapshotTask) waitsForFounder() bool {
 	if !s.isFirst || s.again || n.Role() != raft.Leader || time.Since(s.since) > 2*s.config.ElectionTimeout {
 		return false
 	}
+	if s.first.choice.proposedIn == n.Term() { // Writes are held back until other members have this snapshot.
+		return false
+	}
 	members, _ := n.Configuration()
 	for slot, peer := range members.Members {
 		if peer != n.Self() && s.first.isFounder(peer) && n.Match(slot) == 0 {

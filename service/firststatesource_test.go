@@ -425,3 +425,19 @@ func TestAStateMachineThatCannotSaveIsNotAskedAgainAndAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestTheFirstSnapshotWaitsForALateMemberOnlyIfWritesDoNotWaitForIt(t *testing.T) {
+	for heads, want := range map[[3]string]bool{{"a", "a", "a"}: false, {"a", "b", "c"}: true} {
+		withLedgerFiles(t, heads, [3]string{}, func(l *ledgerFiles) {
+			l.Start()
+			l.bootstrap(1, 2)
+			source := l.Leader()
+			soon := time.After(700 * time.Millisecond) // The wait would last two election timeouts.
+			_, _ = l.Services[source].Apply(fixtures.WithTimeout(l.Cluster, 600*time.Millisecond), []byte("row"))
+			<-soon
+			if got := strings.Contains(l.Logged(source).String(), "saved the first state"); got != want {
+				l.Errorf("with the heads %q: got the snapshot already: %t, want %t", heads, got, want)
+			}
+		})
+	}
+}
