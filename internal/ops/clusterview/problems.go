@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/problems"
@@ -47,11 +48,16 @@ type listing struct {
 	differs bool // The other servers have other figures.
 }
 
+// sentence keeps its subject singular, because a server words a problem about itself, as in "its log is full".
 func (l *listing) sentence() string {
-	if l.differs {
-		return fmt.Sprintf("%s: %s (the figures are those of server %d).", formatServers(l.servers), l.GetText(), l.servers[0])
+	if len(l.servers) == 1 {
+		return fmt.Sprintf("Server %d: %s.", l.servers[0], l.GetText())
 	}
-	return fmt.Sprintf("%s: %s.", formatServers(l.servers), l.GetText())
+	text := fmt.Sprintf("Each of %s reports that %s", strings.ToLower(formatServers(l.servers)), l.GetText())
+	if l.differs {
+		text += fmt.Sprintf(" (the figures are those of server %d)", l.servers[0])
+	}
+	return text + "."
 }
 
 var figures = regexp.MustCompile(`[0-9]+`)
@@ -85,7 +91,7 @@ func (c *Status) withProblems(found []Finding) (findings, notices []Finding) {
 		s := &c.Servers[i]
 		for _, p := range problemsOf(s.Answer) {
 			states := func(f Finding) bool { return f.kind == p.GetKind() && slices.Contains(f.statedFor, s.ID) }
-			if !slices.ContainsFunc(found, states) {
+			if !slices.ContainsFunc(found, states) && !c.isDisproved(s, p) {
 				at := slices.IndexFunc(found, func(f Finding) bool { return c.isCause(&f, s.ID, p) })
 				byFinding[at] = addListing(byFinding[at], s.ID, c.withAdvice(s, p))
 			}
@@ -106,6 +112,15 @@ func (c *Status) withProblems(found []Finding) (findings, notices []Finding) {
 		}
 	}
 	return found, notices
+}
+
+// isDisproved reports whether a server lists a peer for other access rules, although both have just answered with the
+// same. Servers compare their rules only twice a minute, so their lists lag behind a change.
+func (c *Status) isDisproved(s *Server, p *api.Problem) bool {
+	own := s.Answer.GetSettings()[protocol.AccessSetting]
+	return p.GetKind() == problems.OtherRules.Name && own != "" && slices.ContainsFunc(c.Servers, func(peer Server) bool {
+		return peer.ID == p.GetPeer() && peer.Answer.GetSettings()[protocol.AccessSetting] == own
+	})
 }
 
 // isCause reports whether a finding names the cause of a problem that a server lists.

@@ -54,8 +54,8 @@ func TestThreeFullDisksArePrintedAsOneCause(t *testing.T) {
 	const want = `No majority can store writes. Servers 1, 2 and 3 acknowledge none. Nothing acknowledged is lost. ` +
 		`Writes continue once a majority has working disks with space.
 The disks of servers 1, 2 and 3 are full.
-  Servers 1, 2 and 3: its log is full.
-  Servers 1, 2 and 3: 100 bytes are free (the figures are those of server 1).
+  Each of servers 1, 2 and 3 reports that its log is full.
+  Each of servers 1, 2 and 3 reports that 100 bytes are free (the figures are those of server 1).
   Free space or enlarge the volume`
 	if got := all.printed(t, 1); !strings.HasPrefix(got, want) || strings.Count(got, "\n") != 4 {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

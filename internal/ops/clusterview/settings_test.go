@@ -1,9 +1,12 @@
 package clusterview
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -25,6 +28,28 @@ func TestServersWithOtherRulesOrNoneAreNamed(t *testing.T) {
 		if got != want {
 			t.Errorf("%q: got %q, want %q", checksums, got, want)
 		}
+	}
+}
+
+func TestAListedDifferenceOfRulesIsPrintedUnlessBothServersNowHaveTheSame(t *testing.T) {
+	for name, test := range map[string]struct {
+		situation func(answers)
+		want      bool
+	}{
+		"the same rules": {func(answers) {}, false},
+		"other rules":    {func(a answers) { a[3].Settings[protocol.AccessSetting] = "b" }, true},
+		"no rules":       {func(a answers) { a[3].Settings = nil }, true},
+		"a silent peer":  {func(a answers) { a.kill(3) }, true},
+	} {
+		virtualtime.Test(t, func(t *testing.T) {
+			all := inOrder(3)
+			all.each(func(a *api.StatusResponse) { a.Settings = map[string]string{protocol.AccessSetting: "a"} })
+			test.situation(all)
+			all[2].Problems = []*api.Problem{{Kind: problems.OtherRules.Name, Peer: 3, Text: "its own words"}}
+			if got := all.printed(t, 1); strings.Contains(got, "its own words") != test.want {
+				t.Errorf("%s: got %q, want the problem: %t", name, got, test.want)
+			}
+		})
 	}
 }
 
