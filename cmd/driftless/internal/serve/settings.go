@@ -38,7 +38,7 @@ type Settings struct {
 
 	CA              string `group:"Certificates" name:"ca" placeholder:"FILE" help:"CA certificate (PEM) for verifying clients with mutual TLS. Like all certificates, it is reloaded when the file changes."`
 	Certificate     string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to clients, and to other servers when it forwards requests."`
-	Key             string `group:"Certificates" placeholder:"FILE" help:"Private key for --peer-certificate, if it is in a separate file."`
+	Key             string `group:"Certificates" placeholder:"FILE" help:"Private key for --certificate, if it is in a separate file."`
 	PeerCA          string `group:"Certificates" name:"peer-ca" placeholder:"FILE" help:"CA certificate for verifying peers. Use a different CA from --ca, or set --peer-name."`
 	PeerCertificate string `group:"Certificates" placeholder:"FILE" help:"Certificate that this server presents to its peers."`
 	PeerKey         string `group:"Certificates" placeholder:"FILE" help:"Private key for --peer-certificate, if it is in a separate file."`
