@@ -103,7 +103,10 @@ func (s *server) introduce() <-chan struct{} {
 	s.servers.tasks.Go(func() {
 		defer close(done)
 		if clientconn.Connect(ctx, l) && l.needsIntroduction() {
-			_, _ = route{s, l}.probe(ctx) // The link stays unknown, and the next need asks again.
+			answer, _ := route{s, l}.probe(ctx) // The link stays unknown, and the next need asks again.
+			if s.servers.hasLeader(answer) {
+				s.servers.announceService() // A silent watch may have had no other server to ask.
+			}
 		}
 		s.servers.mutex.Lock()
 		defer s.servers.mutex.Unlock()

@@ -169,7 +169,7 @@ func (p *sparePacing) note(isMember bool) {
 	p.next = p.last.Add(p.pause - rand.N(p.pause/5))
 }
 
-// nextService returns a channel that is closed when an examination next finds a link that serves.
+// nextService returns a channel that is closed when a link is next found to serve.
 func (s *servers) nextService() <-chan struct{} {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()

@@ -161,3 +161,41 @@ func TestAStreamMayBeReceivingOnlyWhileManyBytesArriveAndForALimitedTime(t *test
 		})
 	}
 }
+
+func TestAWatchWithOneAddressAsksAnotherMemberAsSoonAsItsStreamIsSilent(t *testing.T) {
+	for name, c := range map[string]struct {
+		heartbeat time.Duration
+		want      []string
+	}{
+		"a frozen server":  {time.Hour, []string{"0s", "2s"}},
+		"a healthy server": {protocol.WatchHeartbeat, []string{"0s"}},
+	} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			a, b := f.start("a"), f.start("b")
+			a.watch = func(stream api.KeyValue_WatchServer) error {
+				for err := error(nil); err == nil; err = pause(stream.Context(), c.heartbeat) {
+					stream.Send(&api.WatchResponse{Cluster: 7, Heartbeats: true})
+				}
+				return nil
+			}
+			a.leader, b.leader, b.watch = "b", "a", a.watch
+			begun, ctx := time.Now(), f.withTimeout(3*time.Second)
+			a.status = func(*api.Question) error {
+				if time.Since(begun) > 0 {
+					return pause(ctx, c.heartbeat)
+				}
+				return nil
+			}
+			collectEvents(f.clientWith(&Config{Servers: []string{"a"}, Cluster: 7}).Watch(ctx, "", 0))
+			var got []string
+			for _, r := range f.received() {
+				if strings.HasSuffix(r.summary, "watch") {
+					got = append(got, strings.Fields(r.summary)[0])
+				}
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("%s: got streams after %v, want %v", name, got, c.want)
+			}
+		})
+	}
+}
