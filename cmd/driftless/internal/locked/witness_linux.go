@@ -29,6 +29,8 @@ echo $$; while hit=; read -r line || [ "$hit" ]; do :; done`
 
 func (w *groupWitness) start() {
 	parent := exec.Command("/bin/sh", "-c", witnessParentScript, "sh", witnessScript)
+	// The caller's environment can configure a shell. Hardened systems export TMOUT, after which bash's read gives up.
+	parent.Env = []string{}
 	input, err := parent.StdinPipe()
 	if err != nil {
 		return

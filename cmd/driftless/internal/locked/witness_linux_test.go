@@ -3,6 +3,7 @@ package locked
 import (
 	"maps"
 	"os/signal"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -68,4 +69,11 @@ func TestAHolderThatLeadsNoSessionTakesNoSignalForAHangUp(t *testing.T) {
 		}
 		ended <- result{}
 	})
+}
+
+func TestAWitnessDoesNotInheritTheIdleTimeoutOfShells(t *testing.T) {
+	t.Setenv("TMOUT", "1")
+	if slices.Contains(startWitness(t).parent.Environ(), "TMOUT=1") {
+		t.Error("got a witness with TMOUT=1, which ends bash's read, want one without it")
+	}
 }
