@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/emptypb"
 
@@ -536,5 +537,27 @@ func TestAWatcherThatSendsNoRequestsStillLearnsOfANewMember(t *testing.T) {
 		revision := change(c, c.NewClient(1))
 		time.Sleep(4 * time.Second)
 		expect.Success(c, watched.hasSeen(revision))
+	})
+}
+
+func TestTheConnectionOfAWatchWithoutHeartbeatsDoesNotLookIdleToAProxy(t *testing.T) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		var counted countedClient
+		dial := func(ctx context.Context, address string) (net.Conn, error) {
+			connection, err := c.Network.Dialer(fleetHost)(ctx, address)
+			return &countedConnection{Conn: connection, of: &counted}, err
+		}
+		connection, err := grpc.NewClient("passthrough:///"+memhosts.Address(c.Leader()), grpc.WithContextDialer(dial),
+			grpc.WithTransportCredentials(insecure.NewCredentials()))
+		expect.Success(c, err)
+		defer connection.Close()
+		_, err = api.NewKeyValueClient(connection).Watch(c.Context(), &api.WatchRequest{})
+		expect.Success(c, err)
+		for range 10 {
+			read := counted.read.Load()
+			if time.Sleep(2500 * time.Millisecond); counted.read.Load() == read {
+				c.Fatal("got no bytes for 2.5s, want a ping every 2s")
+			}
+		}
 	})
 }

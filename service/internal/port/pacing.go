@@ -30,6 +30,8 @@ type pacedConnection struct {
 	unanswered atomic.Int64
 	isPinged   atomic.Bool // A ping was begun since then.
 
+	isKeptAlive atomic.Bool // See [KeepAlive].
+
 	// writing holds an element during a write, and guards the other fields. It is no mutex, because a write may wait for
 	// long, and virtual time stands still while a goroutine waits for a mutex.
 	writing chan struct{}
@@ -157,10 +159,7 @@ func (SenderAddress) RequireTransportSecurity() bool { return false }
 func paceAnswers(ctx context.Context) {
 	from := metadata.ValueFromIncomingContext(ctx, fromMetadata)
 	if connection := connectionOf(ctx); connection != nil && len(from) > 0 && connection.member.Swap(&from[0]) == nil {
-		go func() { // It ends with the connection. The member would close a connection that stays silent.
-			for range connection.pingWhileSilent(connection.open) { // Only the pings matter.
-			}
-		}()
+		KeepAlive(ctx) // The member would close a connection that stays silent.
 	}
 }
 

@@ -47,6 +47,16 @@ func (f *frames) hasRoomForPing() bool {
 	return f.headerBytes == 0 && f.payloadLeft == 0 && !f.inHeaderBlock
 }
 
+// KeepAlive has the connection of a gRPC request pinged from now on, so that it is idle for two seconds at most.
+func KeepAlive(ctx context.Context) {
+	if connection := connectionOf(ctx); connection != nil && !connection.isKeptAlive.Swap(true) {
+		go func() { // It ends with the connection.
+			for range connection.pingWhileSilent(connection.open) { // Only the pings matter.
+			}
+		}()
+	}
+}
+
 // pingWhileSilent is silentSeconds for a connection that this server has accepted. It pings the client after each
 // silent second, unless an earlier ping is still unanswered.
 func (c *pacedConnection) pingWhileSilent(ctx context.Context) iter.Seq[int] {

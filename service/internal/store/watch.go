@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 	"github.com/driftless-raft/driftless/service/internal/operations"
 	"github.com/driftless-raft/driftless/service/internal/poll"
+	"github.com/driftless-raft/driftless/service/internal/port"
 	"github.com/driftless-raft/driftless/service/internal/requests"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
@@ -36,6 +37,9 @@ const (
 
 // Watch implements [api.KeyValueServer].
 func (s *Store) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[api.WatchResponse]) error {
+	if !r.GetHeartbeats() {
+		port.KeepAlive(stream.Context()) // A proxy would close the connection of an idle watch.
+	}
 	return s.SendChanges(stream.Context(), r, false, stream.Send)
 }
 
