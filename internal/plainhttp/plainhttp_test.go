@@ -44,7 +44,7 @@ func readResponse(t *testing.T, client net.Conn) string {
 
 func TestEachMethodGetsStatus400WithTheReason(t *testing.T) {
 	const want = `400 Bad Request {"error":{"code":"InvalidArgument","reason":"BAD_REQUEST","message":"use \"https\""}}` + "\n"
-	for _, method := range strings.Fields("GET HEAD POST PUT DELETE PATCH OPTIONS") {
+	for method := range strings.FieldsSeq("GET HEAD POST PUT DELETE PATCH OPTIONS") {
 		virtualtime.Test(t, func(t *testing.T) {
 			if got := readResponse(t, send(t, method+" /v1/keys/a HTTP/1.1\r\n\r\n")); got != want {
 				t.Errorf("%s: got %s, want %s", method, got, want)
