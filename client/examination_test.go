@@ -124,6 +124,25 @@ func TestTheWaitForASpareLinkBeginsAnewWhenAMemberAnswers(t *testing.T) {
 	}
 }
 
+func TestOnlyFrequentExaminationsExhaustTheSpareLinksOfAnAddress(t *testing.T) {
+	for gap, want := range map[time.Duration]int{time.Second: 9, 5 * time.Second: 11} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			a, got := f.serverOf(f.client("a"), "a"), 0
+			for range 11 {
+				a.servers.noteMembers(&api.StatusResponse{Leader: 1}) // The slow cluster has responded after all.
+				e, ctx := examinationByHand(t, a)
+				e.addSpare(ctx, false)
+				got += len(e.spares)
+				e.keepSpares(0)
+				time.Sleep(gap)
+			}
+			if got != want {
+				t.Errorf("11 examinations, %v apart: got %d spare links, want %d", gap, got, want)
+			}
+		})
+	}
+}
+
 func TestAMembersNameMayHaveMovedOnceItHasRefusedForLongerThanAnElection(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		a := f.serverOf(f.client("a"), "a")

@@ -169,6 +169,19 @@ func (p *sparePacing) note(isMember bool) {
 	p.next = p.last.Add(p.pause - rand.N(p.pause/5))
 }
 
+// A spareBudget limits the spare links to one address across examinations. A slow cluster behind a load balancer passes
+// each examination in the end, so the pacing alone would begin anew with every slow request. The zero value is full.
+type spareBudget struct{ fullAt time.Time }
+
+// The budget leaves room for gRPC's own reconnections within the limit that docs/program/connect.md promises.
+const spareBurst, spareInterval = 7, 5 * time.Second
+
+func (b *spareBudget) allows() bool { return time.Until(b.fullAt) <= (spareBurst-1)*spareInterval }
+
+func (b *spareBudget) spend() {
+	b.fullAt = time.Now().Add(max(time.Until(b.fullAt), 0) + spareInterval)
+}
+
 // nextService returns a channel that is closed when a link is next found to serve.
 func (s *servers) nextService() <-chan struct{} {
 	s.mutex.Lock()

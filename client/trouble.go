@@ -76,7 +76,7 @@ func (s *server) noteQuickAnswer(isChange bool) {
 
 // If all members fall silent together, the cluster has probably paused. Whatever a thousand clients send meanwhile is
 // waiting for the servers when they resume, and delays the election and the renewals of locks. So the client holds
-// back for a while. It then still saves a lock of ten seconds, if a firewall has forgotten all its connections.
+// back for a while. If a firewall has forgotten all its connections instead, the wait can cost a lock of ten seconds.
 const holdBackTime, holdBackSpread = 2700 * time.Millisecond, 300 * time.Millisecond
 
 // holdsBack reports whether a caller that has not been served since some time should still just wait. That takes a
