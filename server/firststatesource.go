@@ -68,6 +68,12 @@ func (f *firstState) allowsApplying() bool {
 	return true
 }
 
+// isAboutToLack reports whether this server follows a leader with other initial bytes, and has not learned the choice
+// yet. That leader may have committed the choice of its own state already.
+func (f *firstState) isAboutToLack() bool {
+	return f.choice.isOpen && firststate.Compare(f.own, f.presentedBy(f.driver.Node().Leader())) == firststate.Doubtful
+}
+
 // proposeSource has a leader name itself as the source, unless its log holds a command already.
 func (f *firstState) proposeSource() {
 	n := f.driver.Node()

@@ -75,10 +75,11 @@ func (q *reads) start() {
 }
 
 // lacksClusterState reports whether the machine's initial state may be one that the cluster has never had. That is so
-// if this server has joined and has applied nothing yet, or if the cluster has chosen another member's state.
+// if this server has joined and has applied nothing yet, or if the cluster chooses another member's state.
 func (q *reads) lacksClusterState() bool {
 	members, _ := q.driver.Node().Configuration()
-	return q.state.Applied == 0 && members.Find(q.driver.Node().Self()) == 0 || q.first.choice.lacks
+	return q.state.Applied == 0 && members.Find(q.driver.Node().Self()) == 0 ||
+		q.first.choice.lacks || q.first.isAboutToLack()
 }
 
 // readPoint returns what a read that starts now must wait for.

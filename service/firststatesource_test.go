@@ -21,6 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/formation"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
@@ -390,6 +391,30 @@ func TestAServerThatLacksTheInitialStateRefusesStaleReads(t *testing.T) {
 			l.Errorf("got %v, want the refusal NoLeader", err)
 		}
 	})
+}
+
+func TestBeforeTheChoiceOnlyAFollowerWithOtherDataThanItsLeaderRefusesStaleReads(t *testing.T) {
+	for rows, wantRefusal := range map[[3]string]bool{unequalRows: true, {manyRows, manyRows, manyRows}: false} {
+		withLedgerFiles(t, [3]string{}, rows, func(l *ledgerFiles) {
+			l.Start()
+			for id := raft.ID(1); id <= 3; id++ {
+				fixtures.ImpairBothWays(l.Cluster, id, id%3+1, memnet.Impairment{Delay: 50 * time.Millisecond})
+			}
+			l.bootstrap(1, 2, 3)
+			var follower *server.Server
+			l.Until("a follower knows the leader", func() bool {
+				for id, s := range l.Services {
+					if status, _ := s.StatusAt(l.Ctx, memhosts.Address(id)); status.GetRole() == "follower" && status.GetLeader() != 0 {
+						follower = s.Server()
+					}
+				}
+				return follower != nil
+			})
+			if err := follower.Read(l.Ctx, raft.Stale, func() {}); (err != nil) != wantRefusal {
+				l.Errorf("got %v, want a refusal: %t", err, wantRefusal)
+			}
+		})
+	}
 }
 
 func TestADatabaseWithoutAnyBytesIsNotCopied(t *testing.T) {
