@@ -49,6 +49,7 @@ func (f *fault) askStaleLeader() {
 	f.Lasts = 8 * time.Second
 	suspended.Go(f.suspend)
 	repair := f.isolate(stale)
+	f.busy <- struct{}{} // No recovery can be rehearsed while the new member's directory is still empty.
 	added.Employ(uint32(len(f.Machines) + f.Number))
 	others := f.target(without(f.Members(), stale), f.Cluster)
 	f.Await(result.Recovers, "the addition of "+added.Name, func() error {
@@ -56,6 +57,7 @@ func (f *fault) askStaleLeader() {
 			return errorOf(s.Add(ctx, serversOf(added)[0], true))
 		})
 	})
+	<-f.busy
 	reported := f.Model.ChangeMembers("a removal at a stale leader")
 	suspended.Wait()
 	stale.RunInProcess(2*time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
