@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/driftless-raft/driftless/internal/ops/backups"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 )
 
 var update = flag.Bool("update", false, "write the table of docs/reference/metrics.md")
@@ -82,5 +84,19 @@ func TestMetricsAreNamedByPrometheusConventions(t *testing.T) {
 		if !strings.HasSuffix(name, suffixes[m.unit]) {
 			t.Errorf("%s is in %s", m.name, m.unit)
 		}
+	}
+}
+
+func TestALeaderReportsItsOwnCountOfSpareVotersUntilTheClusterIsObserved(t *testing.T) {
+	r := &scrape{Metrics: new(server.Metrics), observer: new(clusterObserver)}
+	r.Role, r.SpareVoters = raft.Leader, 2
+	var got float64
+	for _, m := range metrics {
+		if m.name == "driftless_spare_voters" {
+			m.read(r, func(value float64, _ ...string) { got = value })
+		}
+	}
+	if got != 2 {
+		t.Errorf("got %v spare voters, want 2", got)
 	}
 }

@@ -55,3 +55,15 @@ func TestACustomMachineThatHasLostItsFileIsNotifiedHowToKeepItsData(t *testing.T
 	mustSucceed(t, files.write(filepath.Join(directory, datadir.Owner), []byte("service-machine\n")))
 	mustSucceed(t, checkKind(hosting.Custom, files.directoryAt(directory)))
 }
+
+func TestOneCommandOfTheStoreLetsItReadAnUnmarkedLog(t *testing.T) {
+	store := hosting.Describe(new(fixtures.Letters))
+	store.Classify = func(command []byte) (isOwn, isForeign bool) { return command[0] == 'a', command[0] != 'a' }
+	for letters, want := range map[string]bool{"ba": true, "bb": false} {
+		b := buildStore(t, membersOf("vvv")).letters(letters)
+		b.close()
+		if _, err := b.settings.ReadForRecovery(store, func() {}); (err == nil) != want {
+			t.Errorf("%s: got the error %v, want success: %v", letters, err, want)
+		}
+	}
+}

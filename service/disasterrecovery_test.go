@@ -232,3 +232,15 @@ func TestRecoveryWarnsOfAStoreWhoseRestoreHasNotEnded(t *testing.T) {
 		}
 	})
 }
+
+func TestRecoveryDoesNotCountAnEntryThatIsLeftOutAsApplied(t *testing.T) {
+	t.Parallel()
+	directory, whole, _, _ := releasedLog(t)
+	left, err := service.ReadForRecoveryBefore(directory, whole.Last)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := left.Applied, whole.Last-1; got != want {
+		t.Errorf("got %d as the last applied entry, want %d", got, want)
+	}
+}

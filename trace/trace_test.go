@@ -263,3 +263,22 @@ func seal(file []byte) []byte {
 	}
 	return b.Bytes()
 }
+
+func TestTheStoryOfAFaultNamesItsServer(t *testing.T) {
+	e := Event{Kind: Fault, Server: 2, Text: "is paused"}
+	new(Describer).Describe(&e)
+	if got, want := e.Story, "server 2 is paused"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAWriteIsLostInOnlyOneCrash(t *testing.T) {
+	var n Describer
+	n.Describe(&Event{Kind: Write, Server: 1, Write: &StoredWrite{Number: 1, Kind: "entries", First: 1, Last: 1}})
+	n.Describe(&Event{Kind: Crash, Server: 1})
+	again := Event{Kind: Crash, Server: 1}
+	n.Describe(&again)
+	if got, want := again.Story, "server 1 goes down"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

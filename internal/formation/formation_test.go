@@ -164,6 +164,7 @@ func TestARepeatedCreationContinuesWithoutRevivingAVote(t *testing.T) {
 		{name: "only the second is left", servers: "empty, member, empty", want: lost},
 		{name: "one joins, and one is lost", servers: "member, joining, empty", want: lost},
 		{name: "too early for a dial", servers: "member, starting, empty", want: "wait: .*"},
+		{name: "only a minority has just started", servers: "member, member, starting", want: "3 founds 7"},
 		{name: "a founder dials", servers: "member, dialled=c1, empty", want: rest},
 		{name: "a later member dials", servers: "member, dialled=c4, empty", want: lost},
 		{name: "another server is named", servers: "member, empty, at=other", want: elsewhere},

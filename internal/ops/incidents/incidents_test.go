@@ -136,6 +136,12 @@ var scenes = map[string]struct {
 		want: "9: a fault for 6.0 s that did not stop writes. The disk of server 2 was slow." +
 			"10: writes took up to 1.0 s for 5.0 s. The cause is unknown.",
 	},
+	"writes that pile up without a fault": {
+		play: func(s *scene) {
+			s.steady([]recording.Sign{sign(recording.SlowWrites, 0, 10, 15), sign(recording.Overload, 0, 10, 15)})
+		},
+		want: "10: writes took up to 1.0 s for 5.0 s. Server 1 was overloaded.",
+	},
 	"two faults that take the majority": {
 		play: func(s *scene) {
 			s.saw(1, 1, 0, 30, sign(recording.Silent, 2, 5, 25), sign(recording.Stalled, 0, 10, 21))

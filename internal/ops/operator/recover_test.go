@@ -71,3 +71,11 @@ func TestTheBestSurvivorIsChosenAsInAnElection(t *testing.T) {
 		}
 	}
 }
+
+func TestARecoveryNamesTheClusterThatItHasCreated(t *testing.T) {
+	var out strings.Builder
+	(&RecoverResult{Created: "a1"}).WriteText(&out)
+	if got, want := out.String(), "Cluster a1 was created with all of them"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want it to contain %q", got, want)
+	}
+}

@@ -20,3 +20,10 @@ func TestABackupMayExceedTheQuotaOnlyByTheReserveForLocks(t *testing.T) {
 		}
 	}
 }
+
+func TestNoQuotaLimitsABackupIfOneServerHasNone(t *testing.T) {
+	servers := []formation.Observed{{Status: &api.StatusResponse{}}, {Status: &api.StatusResponse{QuotaBytes: 1000}}}
+	if err := checkRoom(&backupfile.Summary{OfStore: true, Bytes: 2000}, servers); err != nil {
+		t.Errorf("got %v, want no error", err)
+	}
+}

@@ -49,6 +49,9 @@ func openCrossSigned(t *testing.T, middles []signature, root, other time.Duratio
 		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: encoded})
 	}
 	own := issue("server", "middle", year)
+	if len(middles) == 0 {
+		own = issue("server", "root", year)
+	}
 	for _, middle := range middles {
 		own = append(own, issue("middle", middle.issuer, middle.left)...)
 	}
@@ -113,5 +116,19 @@ func TestACrossSignedChainIsForeignOnlyIfNoPathLeadsToATrustedRoot(t *testing.T)
 		if !strings.Contains(got, row.want) || row.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, row.want)
 		}
+	}
+}
+
+func TestTheExpiryOfTheRootThatSignedACertificateDirectlyIsAMistake(t *testing.T) {
+	mistakes, doubts := openChain(t, nil, time.Hour, year).MistakesAndDoubts()
+	if len(mistakes) != 1 || len(doubts) != 0 {
+		t.Errorf("got the mistakes %q and the doubts %q, want only one mistake", mistakes, doubts)
+	}
+}
+
+func TestAForeignCertificateForPeersIsAMistakeEvenWithoutPeers(t *testing.T) {
+	mistakes, doubts := openCrossSigned(t, []signature{{"unknown", year}}, year, year).Mismatches("", "", false)
+	if len(mistakes) != 1 || len(doubts) != 0 {
+		t.Errorf("got the mistakes %q and the doubts %q, want only one mistake", mistakes, doubts)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/platform"
 )
 
 func TestCheckClockDoesNotApproveAVirtualMachine(t *testing.T) {
@@ -24,5 +25,13 @@ func TestCheckClockDoesNotApproveAVirtualMachine(t *testing.T) {
 	}
 	if err := (&clockCommand{}).Run(cli.Streams{Out: &text}); err != nil || !strings.HasPrefix(text.String(), "No: this is a virtual machine") {
 		t.Errorf("the summary is %s, %v", &text, err)
+	}
+}
+
+func TestCheckClockSaysThatAnUnknownMachineMayBeVirtual(t *testing.T) {
+	var out strings.Builder
+	(&clockReport{CountsSuspendedTime: true, Machine: platform.Unknown}).WriteText(&out)
+	if got, want := out.String(), "this may be a virtual machine"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want it to contain %q", got, want)
 	}
 }

@@ -30,3 +30,26 @@ func TestTheStatusOfOneServerUsesTheSingular(t *testing.T) {
 		t.Errorf("got %q, want it to contain %q", got, want)
 	}
 }
+
+func TestAStatusWithoutWarningsLeavesNoGapForThem(t *testing.T) {
+	if got := statusOfOneServer(); strings.Contains(got, "\n\n\n") {
+		t.Errorf("got %q, want no two empty lines in a row", got)
+	}
+}
+
+func TestTheStatusMentionsAMembershipChangeInProgress(t *testing.T) {
+	got := statusResult{&clusterview.Status{Settled: false}}.figures()
+	if want := "a membership change is in progress"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want it to contain %q", got, want)
+	}
+}
+
+func TestTheStatusMarksALearner(t *testing.T) {
+	var out strings.Builder
+	statusResult{&clusterview.Status{
+		Cluster: "00000000000000a1", Servers: []clusterview.Server{{ID: 1, Role: "follower", Part: "learner"}},
+	}}.WriteText(&out)
+	if got, want := out.String(), "learner follower"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want it to contain %q", got, want)
+	}
+}

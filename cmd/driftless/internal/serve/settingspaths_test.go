@@ -121,3 +121,11 @@ func TestTheRulesBesideTheSettingsWinOverAStrayCopy(t *testing.T) {
 		t.Errorf("got %s and the warnings %q, want %s and one warning", got.Access, got.warnings, want)
 	}
 }
+
+func TestADirectoryNamedTildeOrNullIsWarnedOf(t *testing.T) {
+	for path, want := range map[string]int{"a/~/data": 1, "a/Null": 1, "a~/null/data": 0} {
+		if got := (&Settings{Directory: path}).settingWarnings(); len(got) != want {
+			t.Errorf("%s: got the warnings %q, want %d", path, got, want)
+		}
+	}
+}
