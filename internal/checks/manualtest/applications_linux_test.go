@@ -28,7 +28,8 @@ func TestTheApplicationExamplesRunAgainstDriftlessUp(t *testing.T) {
 			}
 			t.Parallel()
 			work := t.TempDir()
-			ports := startUp(t, programs, work, 21000+os.Getpid()%3*300+10*i)
+			// The tests of cmd/driftless run at the same time, and use the ports from 10000 to 30999.
+			ports := startUp(t, programs, work, 31000+os.Getpid()%3*300+10*i)
 			steps := []step{{command: "use_offline_modules", exits: "0"}}
 			if page != connect {
 				steps = append(steps, setUp)
