@@ -34,6 +34,13 @@ func TestTheBootstrapJobCreatesAClusterExceptInARollback(t *testing.T) {
 				r.runHelm("uninstall", "driftless")
 			}
 		})
+		t.Run(helm+"/never upgraded", func(t *testing.T) {
+			r := newRelease(t, helm, helm+"-never-upgraded", inNamespace)
+			r.runHelm("install", "driftless", today, withoutHookJobs)
+			r.runHelm("uninstall", "driftless", "--keep-history")
+			r.runHelm("rollback", "driftless", "1")
+			r.expectMarked(true)
+		})
 	}
 }
 
@@ -48,7 +55,12 @@ func (r *release) expectMarked(want bool) {
 	name, key, _ := strings.Cut(r.kubectl("", "get", "job/driftless-bootstrap",
 		"--output=jsonpath={..configMapKeyRef.name} {..configMapKeyRef.key}"), " ")
 	got := r.kubectl("", "get", "configmap", name, "--ignore-not-found", "--output=jsonpath={.data."+key+"}")
+	if got == "" { // The kubelet skips an optional variable that is missing, and keeps the value from envFrom.
+		name = r.kubectl("", "get", "job/driftless-bootstrap", "--output=jsonpath={..configMapRef.name}")
+		got = r.kubectl("", "get", "configmap", name, "--ignore-not-found",
+			"--output=jsonpath={.data.DRIFTLESS_IN_ROLLBACK}")
+	}
 	if (got == "true") != want {
-		r.t.Errorf("the key %s of %s is %q, want a mark: %t", key, name, got, want)
+		r.t.Errorf("DRIFTLESS_IN_ROLLBACK is %q according to %s, want a mark: %t", got, name, want)
 	}
 }

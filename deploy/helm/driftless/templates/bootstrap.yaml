@@ -1,48 +1,63 @@
 {{- $unfounded := include "driftless.unfounded" . }}
-{{- $prefix := printf "%s-bootstrap" (include "driftless.name" .) }}
-{{- $name := ternary (printf "%s-%v" $prefix .Release.Revision) $prefix (ne $unfounded "") }}
-{{- $hasJob := and .Values.bootstrap (or .Release.IsInstall $unfounded) }}
-{{- /* A rollback brings an earlier job back, which would turn servers that have lost their volumes into an empty
-cluster. So each job watches one key of a ConfigMap, and each upgrade sets the keys of the jobs before it. An
-installation must not render that ConfigMap even as a hook, because 'helm template' prints hooks, and kubectl applies
-them. Without a view of the cluster, as in Argo CD, there is not even an empty list of jobs, and no rollback by Helm. */}}
+{{- if and .Values.bootstrap (or .Release.IsInstall $unfounded) }}
+{{- $prefix := include "driftless.name" . }}
+{{- $name := printf "%s-bootstrap%s" $prefix (ternary (printf "-%v" .Release.Revision) "" (ne $unfounded "")) }}
+{{- $mark := "" }}
+{{- $override := dict }}
+{{- /* Without a view of the cluster, as in Argo CD, there is not even an empty list of jobs, and no rollback by Helm. */}}
 {{- $jobs := lookup "batch/v1" "Job" .Release.Namespace "" }}
-{{- $marksName := printf "%s-superseded" (include "driftless.name" .) }}
-{{- $marks := dig "data" dict (lookup "v1" "ConfigMap" .Release.Namespace $marksName) }}
-{{- $existing := dict }}
-{{- range $job := $jobs.items }}
-{{- if hasPrefix $prefix $job.metadata.name }}
-{{- $watched := dict }}
-{{- range (first $job.spec.template.spec.containers).env }}
-{{- if eq .name "DRIFTLESS_IN_ROLLBACK" }}{{ $watched = dig "valueFrom" "configMapKeyRef" dict . }}{{ end }}
-{{- end }}
-{{- if and $hasJob (eq $job.metadata.name $name) }}{{ $existing = dict "watched" $watched }}
-{{- else if and $.Release.IsUpgrade $watched }}{{ $_ := set $marks $watched.key "true" }}
+{{- if $jobs }}
+{{- $override = dict "name" (printf "%s-rendered" $prefix) "key" "inRollback" }}
+{{- /* A mark outlives its release and must not stop the next one, so a new job takes the first name that is free. */}}
+{{- range $number := untilStep 1 10000 1 }}
+{{- if not $mark }}
+{{- $candidate := printf "%s-rollback-%d" $prefix $number }}
+{{- if not (lookup "v1" "ConfigMap" $.Release.Namespace $candidate) }}{{ $mark = $candidate }}{{ end }}
 {{- end }}
 {{- end }}
 {{- end }}
-{{- if and $jobs .Release.IsUpgrade }}
-{{- /* The first job may have been deleted by hand. */}}
-{{- $_ := set $marks "first" "true" }}
-# The bootstrap jobs that must do nothing if a rollback brings them back. It is a hook, so a rollback does not remove it.
+{{- /* A job that exists keeps what it has, because Kubernetes refuses any change of its pods. */}}
+{{- range $jobs.items }}
+{{- if eq .metadata.name $name }}
+{{- $container := first .spec.template.spec.containers }}
+{{- $mark = "" }}
+{{- $override = dict }}
+{{- range $container.envFrom }}
+{{- $source := dig "configMapRef" "name" "" . }}
+{{- if hasPrefix (printf "%s-rollback-" $prefix) $source }}{{ $mark = $source }}{{ end }}
+{{- end }}
+{{- range $container.env }}
+{{- if eq .name "DRIFTLESS_IN_ROLLBACK" }}{{ $override = dig "valueFrom" "configMapKeyRef" dict . }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if $mark }}
+# 'helm template' prints hooks, and kubectl applies them like any other object. This ConfigMap then cancels the mark
+# below, because env takes precedence over envFrom. In a real rollback, Helm deletes it before it creates the job.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $marksName }}
+  name: {{ $prefix }}-rendered
   labels: {{- include "driftless.labels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-upgrade
-    helm.sh/hook-delete-policy: before-hook-creation
-data: {{- toYaml $marks | nindent 2 }}
+    helm.sh/hook: pre-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data:
+  inRollback: "false"
 ---
-{{- end }}
-{{- if $hasJob }}
-{{- /* The marks outlive the release, so a new job derives a key that is not among them. A job that exists keeps what it
-has, because Kubernetes refuses any change of its pods. */}}
-{{- $watched := dict }}
-{{- if $existing }}{{ $watched = $existing.watched }}
-{{- else if $marks }}{{ $watched = dict "name" $marksName "key" (printf "after-%s" (toJson $marks | sha256sum | trunc 16)) }}
-{{- else if $jobs }}{{ $watched = dict "name" $marksName "key" "first" }}
+# A rollback to this revision brings the job back, which would turn servers that have lost their volumes into an empty
+# cluster. This mark tells the job to do nothing.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $mark }}
+  labels: {{- include "driftless.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-rollback
+    helm.sh/hook-delete-policy: before-hook-creation
+data:
+  DRIFTLESS_IN_ROLLBACK: "true"
+---
 {{- end }}
 # Founds the cluster: the one act by which it comes to be. Its pod may be started again, and
 # the job created again: it keeps a cluster that exists.
@@ -68,6 +83,9 @@ spec:
       containers:
         - name: bootstrap
           {{- include "driftless.operator" . | nindent 10 }}
+          {{- with $mark }}
+          envFrom: [{configMapRef: {name: {{ . }}, optional: true}}]
+          {{- end }}
           env:
             - name: JOB
               {{- if $unfounded }}
@@ -76,7 +94,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/controller-uid']"}}
               {{- end }}
             - {name: XDG_STATE_HOME, value: /etc}
-            {{- with $watched }}
+            {{- with $override }}
             - name: DRIFTLESS_IN_ROLLBACK
               valueFrom:
                 configMapKeyRef: {name: {{ .name }}, key: {{ .key }}, optional: true}
