@@ -92,7 +92,7 @@ func (k *Keeper) Start(now raft.Instant, identity raft.Identity, n *raft.Node, i
 // no longer members are dropped.
 func (k *Keeper) open(identity raft.Identity, members *raft.Configuration, isNew bool) {
 	k.identity, k.file = identity, slotFile{directory: k.directory}
-	found, err := k.file.load()
+	found, err := k.file.loadForWriting()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		k.problems.Logger().Warn("the history of this directory can't be read", "file", datadir.History, "error", err)
 	}

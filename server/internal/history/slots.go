@@ -17,7 +17,7 @@ const historySlotBytes = 32 << 10
 // the older one.
 type slotFile struct {
 	directory *datadir.Directory
-	slotBytes int    // 0: the file has no slots yet
+	slotBytes int    // 0: the next write replaces the file
 	sequence  uint64 // of the newer slot, whose position is sequence%2
 }
 
@@ -30,6 +30,17 @@ type historySlot struct {
 
 func (s *historySlot) checksum() uint32 {
 	return crc32.Update(uint32(s.Sequence), crc32.IEEETable, s.History)
+}
+
+// loadForWriting is load for the process that will write the file. The older slot may only be overwritten once the newer
+// one is durable, because a power failure could otherwise damage both.
+func (f *slotFile) loadForWriting() (Contents, error) {
+	isDurable := f.directory.Settle(datadir.History) == nil
+	contents, err := f.load()
+	if !isDurable {
+		f.slotBytes = 0
+	}
+	return contents, err
 }
 
 // load decodes the newest history in the file.
@@ -107,9 +118,7 @@ func (f *slotFile) write(history []byte) error {
 	for size <= len(text) {
 		size *= 2
 	}
-	if size != f.slotBytes {
-		f.slotBytes = 0 // after an error it is unknown which of the two files has the name
-	}
+	f.slotBytes = 0 // After an error it is unknown which of the two files has the name.
 	if err := f.directory.Write(datadir.History, bytes.Repeat(paddedLine(text, size), 2)); err != nil {
 		return err
 	}
