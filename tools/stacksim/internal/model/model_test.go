@@ -34,8 +34,13 @@ func (t *trial) invokePut(value string) *Request {
 
 func (t *trial) applyPut(value string) {
 	command, _ := kv.AppendPut([]byte{1, 1}, "k", []byte(value))
+	t.apply(command)
+}
+
+func (t *trial) apply(command []byte) {
 	t.index++
-	t.Applying(&Replica{Cluster: 1, Index: uint64(t.index - 1)}, &raft.Entry{Index: t.index, Kind: raft.Command, Data: command})
+	replica := &Replica{Cluster: uint64(t.Generation() + 1), Index: uint64(t.index - 1)}
+	t.Applying(replica, &raft.Entry{Index: t.index, Kind: raft.Command, Data: command})
 }
 
 func (t *trial) readFirstValue(staleness time.Duration) {
@@ -79,6 +84,40 @@ func TestTheModelNamesTheRuleThatAStepBreaks(t *testing.T) {
 		"false progress": {func(t *trial, _ *Request) { t.Watch("", "", 1, 1).Progress(2) }, result.WatchComplete},
 	} {
 		if got := verdictAfterTwoPuts(c.next); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestACallerMaySendTheCommandThatHasRestoredAKey(t *testing.T) {
+	create, _ := kv.AppendCompareAndSwap([]byte{1, 1}, "k", 0, nil)
+	deletion, _ := kv.Delete("k")
+	send := func(t *trial, command []byte) {
+		r := &Request{Command: new(Decode(command[2:]))}
+		t.Invoke(r)
+		t.apply(command)
+		t.Return(r, Answered, nil)
+	}
+	for name, c := range map[string]struct {
+		isDeleted bool
+		repeat    func(*trial, []byte)
+		want      any
+	}{
+		"a caller finds the key":      {false, send, nil},
+		"a caller creates the key":    {true, send, nil},
+		"the restore finds the key":   {false, (*trial).apply, nil},
+		"the restore creates the key": {true, (*trial).apply, result.AppliedOnce},
+	} {
+		got := verdictAfterTwoPuts(func(t *trial, _ *Request) {
+			t.Replace(Origin{Kind: KeyByKey, Backup: Page{Items: []Item{{Key: "k"}}}})
+			t.index = 0
+			t.apply(create)
+			if c.isDeleted {
+				send(t, append([]byte{1, 1}, deletion...))
+			}
+			c.repeat(t, create)
+		})
+		if got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

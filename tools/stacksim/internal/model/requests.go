@@ -108,10 +108,15 @@ func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 	case slices.ContainsFunc(c.adding, restores):
 		c.Invoke(&Request{Caller: "the operator", Command: command})
 	case c.origin.Kind == KeyByKey && slices.ContainsFunc(c.origin.Backup.Items, restores):
-		if len(s.events) > 0 && c.isWhole(before) {
+		if !c.isWhole(before) {
+			return false
+		}
+		// A caller may send an equal command, since empty values are not unique. The operator's must have no effect now.
+		if a := c.accountOf(command); len(s.events) == 0 {
+			c.Invoke(&Request{Caller: "the operator", Command: command})
+		} else if len(a.executions) >= a.open {
 			c.judge.Fail(result.AppliedOnce, "entry %d, %v, restores a key again", s.index, command)
 		}
-		return false
 	case !c.isWhole(before):
 		c.judge.Fail(result.AllOrNothing, "entry %d, %v, comes before the end of the restore", s.index, command)
 	case command.isOfLock():
