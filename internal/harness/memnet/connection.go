@@ -32,6 +32,7 @@ type connection struct {
 	readBy, writeBy time.Time
 
 	closed     bool
+	sawClose   bool // A read or a write has reported that the other end is closed.
 	silenced   bool
 	probes     net.KeepAliveConfig // zero: the network says how long a silence may last
 	silentFrom time.Time           // zero while the other end's host answers
@@ -71,6 +72,7 @@ func (c *connection) Read(into []byte) (int, error) {
 		case len(c.packets) > 0:
 			arrivesAt = c.packets[0].arrivesAt
 		case c.other.closed:
+			c.sawClose = true
 			return 0, io.EOF
 		}
 		wait(c.changed, c.readBy, c.expiresAt, arrivesAt)
@@ -104,6 +106,7 @@ func (c *connection) Write(from []byte) (written int, err error) {
 		// A reset can't overtake data. gRPC repeats a failed write without a pause until its reader has seen the end.
 		underWay := func(p packet) bool { return !passed(p.arrivesAt) }
 		if c.other.closed && c.other.failure == nil && c.answered() && !slices.ContainsFunc(c.packets, underWay) {
+			c.sawClose = true
 			return written, syscall.EPIPE
 		}
 		fits := min(len(from)-written, cmp.Or(c.network.BufferBytes, bufferBytes)-c.other.unread.Len())
@@ -206,7 +209,7 @@ func HealthOf(end net.Conn) Health {
 	c := end.(*connection) //nolint:errcheck // Any other type is a mistake of the test.
 	c.network.mutex.Lock()
 	defer c.network.mutex.Unlock()
-	isEnded := c.failure != nil || c.other.closed && c.other.failure == nil
+	isEnded := c.failure != nil || c.sawClose || c.other.closed && c.other.failure == nil
 	return Health{IsEnded: isEnded, Works: !isEnded && c.other.failure == nil && c.answered()}
 }
 

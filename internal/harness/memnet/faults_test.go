@@ -104,3 +104,20 @@ func TestAKilledProcessHasNothingOpenAndOpensNothing(t *testing.T) {
 		t.Errorf("got %q, want nothing", got)
 	}
 }
+
+func TestAPowerFailureUndoesOnlyACloseThatWasNotSeen(t *testing.T) {
+	for name, isSeen := range map[string]bool{"seen": true, "not seen": false} {
+		t.Run(name, func(t *testing.T) {
+			withConnection(t, func(t *testing.T, n *Network, near, far net.Conn) {
+				far.Close()
+				if isSeen {
+					near.Read(make([]byte, 1))
+				}
+				n.PowerOff("b")
+				if got := HealthOf(near).IsEnded; got != isSeen {
+					t.Errorf("IsEnded is %t, want %t", got, isSeen)
+				}
+			})
+		})
+	}
+}
