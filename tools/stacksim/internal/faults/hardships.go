@@ -2,12 +2,12 @@ package faults
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"path"
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
@@ -41,15 +41,18 @@ func (f *fault) cutPair() {
 // forgetConnections is a firewall that forgets those of a client or of the other servers to one server. New ones work at
 // once.
 func (f *fault) forgetConnections() {
-	const within = failoverTime
 	f.clients.AwaitService()
 	if f.oneIn(2) {
 		f.forgetForwarding()
 		return
 	}
 	f.Network.Silence(workload.Hosts[0], f.host)
-	if err := f.clients.Write(context.Background(), plan.GoClient, 0, within); errors.Is(err, context.DeadlineExceeded) {
-		f.Fail(result.Prompt, "one dead connection has held a write up for %v: %v", within, err)
+	sockets, begun := f.clients.Sockets(), time.Now()
+	sockets.UnansweredMax = 0
+	err := f.clients.Write(context.Background(), plan.GoClient, 0, time.Minute)
+	// Other callers may have sent large values on the same connection, for which docs/program/connect.md allows time.
+	if took, within := time.Since(begun), failoverTime+clientconn.SendingTime(sockets.UnansweredMax); took > within {
+		f.Fail(result.Prompt, "one dead connection has held a write up for %v instead of %v: %v", took, within, err)
 	}
 	f.clients.AwaitService()
 }

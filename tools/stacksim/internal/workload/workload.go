@@ -233,6 +233,9 @@ func (l *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, ti
 	return err
 }
 
+// Sockets returns those of the Go client that Write uses.
+func (l *Workload) Sockets() *world.ClientSockets { return l.hosts[0].client.sockets }
+
 // WriteAfresh writes through a new client that knows all members, and so depends on the servers alone.
 func (l *Workload) WriteAfresh() error {
 	var servers []string

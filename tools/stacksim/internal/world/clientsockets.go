@@ -29,6 +29,8 @@ type ClientSockets struct {
 	IsClosed bool
 	// Generation is that of the last cluster that the client is known to belong to.
 	Generation int
+	// UnansweredMax is the largest number of bytes that a connection has sent in a row without receiving any.
+	UnansweredMax int64
 
 	world     *World
 	name      string
@@ -97,7 +99,8 @@ type clientSocket struct {
 	at      *dialled
 	server  *Process // nil for a server of another cluster
 
-	turns                int // how often the server has answered a write
+	unanswered           int64 // the bytes written since the last read
+	turns                int   // how often the server has answered a write
 	hasWritten, isAsking bool
 	readAt, overdueAt    time.Duration // of the last read, and of the last one that has ended a silence of keepaliveTime
 	// isUsed says that it is established and no spare one: it has been the only connection to its address for a while.
@@ -121,6 +124,7 @@ func (s *clientSocket) Read(into []byte) (int, error) {
 	if s.readAt = w.Now(); s.isAsking {
 		s.turns, s.isAsking = s.turns+1, false
 	}
+	s.unanswered = 0
 	s.isDismissed = s.server == nil || s.server.isStopping
 	for _, other := range s.at.open {
 		other.hasRival = other.hasRival || other != s && s.turns > 1
@@ -135,6 +139,8 @@ func (s *clientSocket) Write(data []byte) (int, error) {
 		s.hasWritten = true
 		s.checkHandshake()
 	}
+	s.unanswered += int64(len(data))
+	s.client.UnansweredMax = max(s.client.UnansweredMax, s.unanswered)
 	return s.Conn.Write(data)
 }
 
