@@ -86,7 +86,7 @@ func (d *direct) send(ctx context.Context, r *request) (model.Outcome, error) {
 func (d *direct) attempt(ctx context.Context, to destination, r *request) error {
 	sent := d.world.Now()
 	err := d.transport.send(ctx, to, r)
-	if err != nil {
+	if _, isRedirect := errors.AsType[redirectError](err); err != nil && !isRedirect {
 		defer seeded.Outside()()
 		d.world.Refused(to.address, reasonOf(err), sent)
 	}
