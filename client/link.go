@@ -32,6 +32,7 @@ type link struct {
 	refusals atomic.Pointer[refusals]  // nil: there were none
 	verdict  atomic.Int32              // of its examination
 	servedAt atomic.Pointer[time.Time] // when it was last sent a health check that it has passed
+	lateAt   atomic.Pointer[time.Time] // when an inquiry for the leader has last gone unanswered for lateTime
 	polls    statusPolls
 
 	mutex     sync.Mutex

@@ -35,15 +35,16 @@ type servers struct {
 	clusterRefused      atomic.Bool   // a server has refused the client's cluster since it was confirmed last
 	clusterRefusedSince time.Time
 
-	mutex   sync.Mutex
-	known   []*server
-	last    int // index of the server that was chosen last
-	search  leaderSearch
-	members memberLists
-	links   map[*link]struct{} // all that are not closed
-	spares  sparePacing
-	trouble trouble
-	served  chan struct{} // see [servers.nextService]
+	mutex    sync.Mutex
+	known    []*server
+	last     int // index of the server that was chosen last
+	search   leaderSearch
+	members  memberLists
+	links    map[*link]struct{} // all that are not closed
+	spares   sparePacing
+	trouble  trouble
+	liveness livenessProbe
+	served   chan struct{} // see [servers.nextService]
 
 	// isForwarded says that the last pipeline to a member has worked only through another.
 	isForwarded atomic.Bool

@@ -88,7 +88,9 @@ func (s stall) investigate(ctx context.Context, others *leaderInquiry) {
 	if all.trouble.takeInquiry(s.since) && (!holdsBack || len(others.pending) < max(1, all.failuresTolerated())) {
 		others.ask(ctx, s)
 	}
-	if !holdsBack && time.Since(s.since) >= lateTime {
+	if holdsBack {
+		s.over.via.server.probeLiveness(s.since)
+	} else if time.Since(s.since) >= lateTime {
 		s.over.via.server.suspect(s.since)
 	}
 }
@@ -140,7 +142,10 @@ func (l *leaderInquiry) ask(ctx context.Context, about stall) {
 func (s stall) askForLeader(ctx context.Context, other *server) leaderAnswer {
 	ctx, cancel := context.WithTimeout(untraced(ctx), requestTimeout)
 	defer cancel()
-	status, _ := other.direct().status(ctx, &api.StatusRequest{}) // Without a status there is no leader.
+	// A firewall may have dropped this link too, and then the stalled request must not be forwarded over it.
+	over := other.direct()
+	defer time.AfterFunc(lateTime, func() { over.via.lateAt.Store(new(time.Now())) }).Stop()
+	status, _ := over.status(ctx, &api.StatusRequest{}) // Without a status there is no leader.
 	answer := leaderAnswer{from: other, hasLeader: other.servers.hasLeader(status)}
 	for _, m := range status.GetMembers() {
 		isNew := m.GetId() != s.id && m.GetClientAddress() != s.over.to.address

@@ -50,8 +50,9 @@ const (
 )
 
 func (l *link) isInDoubt() bool {
-	refused := l.refusals.Load()
-	return l.verdict.Load() != trusted || l.isSilent() || refused != nil && time.Since(refused.last) < suspicionTime
+	refused, lateAt := l.refusals.Load(), l.lateAt.Load()
+	return l.verdict.Load() != trusted || l.isSilent() || refused != nil && time.Since(refused.last) < suspicionTime ||
+		lateAt != nil && time.Since(*lateAt) < suspicionTime && !l.isHeardSince(*lateAt)
 }
 
 // refusals say when a server has first and last refused callers, without a long pause between.
@@ -176,13 +177,16 @@ type spareBudget struct{ fullAt time.Time }
 // The budget leaves room for gRPC's own reconnections within the limit that docs/program/connect.md promises.
 const spareBurst, spareInterval = 7, 5 * time.Second
 
-func (b *spareBudget) allows() bool { return time.Until(b.fullAt) <= (spareBurst-1)*spareInterval }
-
-func (b *spareBudget) spend() {
+// take reports whether the budget allows another connection, and counts that connection.
+func (b *spareBudget) take() bool {
+	if time.Until(b.fullAt) > (spareBurst-1)*spareInterval {
+		return false
+	}
 	b.fullAt = time.Now().Add(max(time.Until(b.fullAt), 0) + spareInterval)
+	return true
 }
 
-// nextService returns a channel that is closed when a link is next found to serve.
+// nextService returns a channel that is closed when a link is next found to serve, or a silent server to be running.
 func (s *servers) nextService() <-chan struct{} {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()

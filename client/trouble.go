@@ -73,36 +73,3 @@ func (s *server) noteQuickAnswer(isChange bool) {
 		s.streamsGivenUp.Store(0)
 	}
 }
-
-// If all members fall silent together, the cluster has probably paused. Whatever a thousand clients send meanwhile is
-// waiting for the servers when they resume, and delays the election and the renewals of locks. So the client holds
-// back for a while. If a firewall has forgotten all its connections instead, the wait can cost a lock of ten seconds.
-const holdBackTime, holdBackSpread = 2700 * time.Millisecond, 300 * time.Millisecond
-
-// holdsBack reports whether a caller that has not been served since some time should still just wait. That takes a
-// member with links to other members beside it, on none of which anything has arrived since.
-func (s *server) holdsBack(since time.Time) bool {
-	all := s.servers
-	if !s.allowForwarding.Load() || time.Since(since) >= all.holdBackTime {
-		return false
-	}
-	all.mutex.Lock()
-	defer all.mutex.Unlock()
-	usable := 0
-	for _, known := range all.known {
-		if known.link().isHeardSince(since) {
-			return false
-		}
-		if known.isMember && known.isUsable() {
-			usable++
-		}
-	}
-	return usable > 1
-}
-
-// failuresTolerated returns how many members may fail while the others serve.
-func (s *servers) failuresTolerated() int {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	return (len(s.members.byCluster[s.cluster.Load()].GetMembers()) - 1) / 2
-}

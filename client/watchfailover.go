@@ -132,8 +132,13 @@ func (w *watch) investigate() (shouldWait bool) {
 			continue
 		}
 		// A watch has no deadline, so it counts from when its silence has become suspect.
-		holdsBack := via.server.holdsBack(s.heardAt.Add(watchSilenceMax - headStart))
-		if !holdsBack && time.Since(s.heardAt) >= watchSilenceMax {
+		suspectSince := s.heardAt.Add(watchSilenceMax - headStart)
+		holdsBack := via.server.holdsBack(suspectSince)
+		switch {
+		case time.Since(s.heardAt) < watchSilenceMax:
+		case holdsBack:
+			via.server.probeLiveness(suspectSince)
+		default:
 			via.server.suspect(s.heardAt)
 		}
 		// One request shows when the servers are back: a request of this client, or a second stream.

@@ -91,6 +91,14 @@ func clientOfMembers(c *fixtures.Cluster) *countedClient {
 	return newCountedClient(c, c.ClientConfig().Servers, func(address string) string { return address })
 }
 
+// distantClient is clientOfMembers with dials that take time, so that an answer is later than the dial that led to it.
+func distantClient(c *fixtures.Cluster) *countedClient {
+	return newCountedClient(c, c.ClientConfig().Servers, func(address string) string {
+		time.Sleep(time.Millisecond)
+		return address
+	})
+}
+
 // clientOfBalancer returns a client that reaches only a balancer, which chooses a server for each connection.
 func clientOfBalancer(c *fixtures.Cluster, choose func() raft.ID) *countedClient {
 	return newCountedClient(c, []string{balancerAddress}, func(address string) string {
@@ -377,7 +385,7 @@ func TestWatchesAndWritesLeaveAServerThatFailsBehindABalancerOfStreams(t *testin
 
 func TestAHolderKeepsItsLockWhenAFirewallForgetsAllItsConnections(t *testing.T) {
 	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
-		lock, err := clientOfMembers(c).Lock(c.Context(), "lock", nil, 10*time.Second)
+		lock, err := distantClient(c).Lock(c.Context(), "lock", nil, 5*time.Second)
 		expect.Success(c, err)
 		for round := range 7 {
 			for id := range c.Services {
@@ -386,6 +394,21 @@ func TestAHolderKeepsItsLockWhenAFirewallForgetsAllItsConnections(t *testing.T) 
 			if time.Sleep(30*time.Second + 300*time.Millisecond); lock.Context().Err() != nil {
 				c.Fatalf("round %d: got %v, want a lock", round, context.Cause(lock.Context()))
 			}
+		}
+	})
+}
+
+func TestAWatchResumesSoonAfterAFirewallForgetsAllItsConnections(t *testing.T) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		watched, writer := follow(c, distantClient(c)), c.NewClient()
+		for range 7 {
+			for id := range c.Services {
+				c.Network.Silence(memhosts.Host(id), fleetHost)
+			}
+			revision := change(c, writer)
+			time.Sleep(3600 * time.Millisecond)
+			expect.Success(c, watched.hasSeen(revision))
+			time.Sleep(30*time.Second + 200*time.Millisecond)
 		}
 	})
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/recording"
 	"github.com/driftless-raft/driftless/service/internal/samples"
 )
@@ -127,6 +128,18 @@ func (m *runningMux) served() (net.Conn, string) {
 func pipeIsClosed(end net.Conn) bool {
 	synctest.Wait()
 	return end.SetDeadline(time.Time{}) != nil
+}
+
+func TestAPortWithTLSClosesALivenessProbeAtOnceAndWithoutAWarning(t *testing.T) {
+	settings := samples.SelfSignedTLS(t)
+	virtualtime.Test(t, func(t *testing.T) {
+		m := startMux(t, settings)
+		probe := m.connect(nil)
+		io.WriteString(probe, protocol.LivenessProbe)
+		if isClosed := pipeIsClosed(probe); !isClosed || m.log.Len() > 0 {
+			t.Errorf("got closed=%t and the log %q, want a closed connection and an empty log", isClosed, &m.log)
+		}
+	})
 }
 
 func TestAConnectionReachesTheServerOfItsProtocolWithAllItsBytes(t *testing.T) {
