@@ -39,23 +39,32 @@ func TestAFloodOfRequestsSharesFewStatusesAndNoneIsOlderThanItsRequest(t *testin
 	})
 }
 
-func TestAFewStatusesInARowDoNotWait(t *testing.T) {
-	virtualtime.Test(t, func(t *testing.T) {
-		shared := newSharedStatus()
-		for round := range 3 {
-			begun, collected := time.Now(), 0
-			for range 50 {
-				shared.get(t.Context(), func(context.Context) (*api.StatusResponse, error) {
-					collected++
-					return &api.StatusResponse{}, nil
+func TestOnlyACrowdThatKeepsAskingWaitsForItsStatuses(t *testing.T) {
+	for _, row := range []struct {
+		callers, requests int
+		waits             bool
+	}{{1, 500, false}, {3, 500, false}, {20, 20, false}, {4, 500, true}} {
+		virtualtime.Test(t, func(t *testing.T) {
+			shared, begun, busy := newSharedStatus(), time.Now(), time.Duration(0)
+			collect := func(context.Context) (*api.StatusResponse, error) {
+				time.Sleep(time.Millisecond)
+				busy += time.Millisecond
+				return &api.StatusResponse{}, nil
+			}
+			var callers sync.WaitGroup
+			for range row.callers {
+				callers.Go(func() {
+					for range row.requests {
+						shared.get(t.Context(), collect)
+					}
 				})
 			}
-			if got := time.Since(begun); got != 0 || collected != 50 {
-				t.Errorf("round %d: got %d statuses after %v, want 50 at once", round, collected, got)
+			callers.Wait()
+			if got := time.Since(begun) - busy; (got > 0) != row.waits {
+				t.Errorf("got pauses of %v, want %+v", got, row)
 			}
-			time.Sleep(time.Second)
-		}
-	})
+		})
+	}
 }
 
 func TestACallerThatGivesUpFailsNoOtherStatus(t *testing.T) {
