@@ -167,6 +167,7 @@ var passingEvents = []string{
 	// These add a detail to a problem that is on the list.
 	"the result of comparing this server's data can't be stored", "a backup may hold wrong data",
 	"the cluster's state replaces the data that this server began with, of which a backup is kept",
+	"the database can't be saved, so the cluster's state replaces it without a backup",
 }
 
 func TestNothingLastingIsOnlyLogged(t *testing.T) {

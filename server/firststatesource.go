@@ -114,6 +114,12 @@ func (f *firstState) holdsCommands(sentSnapshots map[raft.Member]raft.Index) boo
 // receive gives the core a message. A server that lacks the state reports the damage when that has the core ask for a
 // snapshot or accept one. It waits for a leader that has committed in its term, which can then take the snapshot.
 func (f *firstState) receive(m *raft.Message, payload *raft.Payload) {
+	if m.Kind == raft.SnapshotChunk {
+		if err := f.checkReplaceable(m.From); err != nil {
+			f.err = err
+			return
+		}
+	}
 	f.awaited = f.awaited || m.Kind == raft.FetchEntry && m.Index == 1
 	n := f.driver.Node()
 	f.choice.reportsDamage = f.choice.lacks &&

@@ -37,6 +37,7 @@ type ledgerFile struct {
 	pending    string
 	records    map[string][]byte
 	cannotSave bool
+	cannotEnd  bool // A save fails after it has written everything.
 	saveTime   time.Duration
 	readTime   time.Duration // for each kilobyte that it restores
 }
@@ -72,6 +73,9 @@ func (l *ledgerFile) Snapshot() (write func(io.Writer) error, release func(), er
 	return func(to io.Writer) error {
 		time.Sleep(takes)
 		_, err := io.WriteString(to, text)
+		if l.cannotEnd {
+			return errors.New("a page is damaged")
+		}
 		return err
 	}, nil, nil
 }
@@ -348,6 +352,69 @@ func TestOneServerWithDataGrowsIntoAClusterOfEmptyOnes(t *testing.T) {
 			l.Fatal(err)
 		}
 		l.expectAllToServe([3]string{manyRows, manyRows, manyRows}, " new")
+	})
+}
+
+// growFromFirst has server 1 create a cluster alone, which the others join.
+func (l *ledgerFiles) growFromFirst() {
+	all := []string{memhosts.Address(1), memhosts.Address(2), memhosts.Address(3)}
+	l.members = map[raft.ID][]string{1: all[:1], 2: all, 3: all}
+	l.Start()
+	time.Sleep(20 * time.Second)
+}
+
+func TestANewMemberWhoseEmptyDatabaseCannotBeSavedJoins(t *testing.T) {
+	withLedgerFiles(t, [3]string{}, [3]string{manyRows, "", ""}, func(l *ledgerFiles) {
+		l.files[3].cannotSave = true
+		l.growFromFirst()
+		l.expectAllToServe([3]string{manyRows, manyRows, manyRows}, "")
+	})
+}
+
+func TestANewMemberWhoseFailedSaveShowsDataKeepsIt(t *testing.T) {
+	withLedgerFiles(t, [3]string{}, unequalRows, func(l *ledgerFiles) {
+		l.files[3].cannotEnd = true
+		l.growFromFirst()
+		l.expectToRefuseAndKeep(3, unequalRows[2])
+	})
+}
+
+func (l *ledgerFiles) expectToRefuseAndKeep(id raft.ID, rows string) {
+	l.Helper()
+	err := l.Services[id].Close(l.Ctx)
+	if got := string(l.files[id].Query(nil)); got != rows || !strings.Contains(fmt.Sprint(err), firststate.WayOut) {
+		l.Errorf("got %v, and its own rows: %t, want a refusal and its own rows", err, got == rows)
+	}
+}
+
+func TestAnInitialMemberKeepsADatabaseThatCannotBeSavedAcrossRestarts(t *testing.T) {
+	withLedgerFiles(t, [3]string{}, [3]string{"", "", manyRows}, func(l *ledgerFiles) {
+		l.files[3].cannotSave = true
+		_ = waysToCreate["Bootstrap with a late member"](l)
+		time.Sleep(10 * time.Second)
+		_ = l.Services[3].Close(l.Ctx) // It returns the first refusal.
+		l.Kill(1)
+		l.Kill(2)
+		l.Start()
+		time.Sleep(10 * time.Second)
+		l.expectToRefuseAndKeep(3, manyRows)
+	})
+}
+
+func TestALateInitialMemberJoinsIfNoEmptyDatabaseCouldBeSaved(t *testing.T) {
+	withLedgerFiles(t, [3]string{}, [3]string{}, func(l *ledgerFiles) {
+		for _, file := range l.files {
+			file.cannotSave = true
+		}
+		l.Start()
+		l.files[1].cannotSave, l.files[2].cannotSave = false, false
+		l.bootstrap(1, 2)
+		if err := errors.Join(l.write("new"), l.Services[l.Leader()].Server().Compact(l.Ctx)); err != nil {
+			l.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		l.bootstrap(3)
+		l.expectAllToServe([3]string{}, "new")
 	})
 }
 

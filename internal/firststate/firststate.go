@@ -12,7 +12,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 )
 
@@ -42,12 +41,12 @@ const (
 
 // Measure has a state saved, and returns its fingerprint without a kind.
 func Measure(version uint32, ownDigest uint64, save func(io.Writer) error) (Fingerprint, error) {
-	saved := summer{Hash: sha256.New()}
-	if err := save(&saved); err != nil {
+	saved, sum := counter{}, sha256.New()
+	if err := save(io.MultiWriter(&saved, sum)); err != nil {
 		return Fingerprint{Fails: true}, err
 	}
 	return Fingerprint{
-		Version: version, Bytes: saved.bytes, Filled: saved.filled, Sum: [16]byte(saved.Sum(nil)), Digest: ownDigest,
+		Version: version, Bytes: saved.bytes, Filled: saved.filled, Sum: [16]byte(sum.Sum(nil)), Digest: ownDigest,
 		Varies: true,
 	}, nil
 }
@@ -58,16 +57,24 @@ func (f Fingerprint) KindInMemory(save func(io.Writer) error) Kind {
 	if f.Fails {
 		return InMemory
 	}
-	if again, _ := Measure(f.Version, f.Digest, save); again.Bytes != f.Bytes {
+	var again counter
+	if save(&again) != nil || again.bytes != f.Bytes { // A failure leaves it open, so the wider tolerance applies.
 		return inMemoryVarying
 	}
 	return InMemory
 }
 
+// FailsWithoutData reports whether a save fails before it has written more than an empty database would. Some databases
+// can't be saved until they hold something.
+func FailsWithoutData(save func(io.Writer) error) bool {
+	var saved counter
+	return save(&saved) != nil && saved.filled <= smallBytes
+}
+
 // IsOf reads a saved state to its end, and reports whether it has exactly the bytes that were measured.
 func (f Fingerprint) IsOf(saved io.Reader) bool {
-	read := summer{Hash: sha256.New()}
-	_, err := io.Copy(&read, saved)
+	read := sha256.New()
+	_, err := io.Copy(read, saved)
 	return err == nil && f.Version != 0 && [16]byte(read.Sum(nil)) == f.Sum
 }
 
@@ -77,16 +84,14 @@ const smallBytes = 1 << 10
 // IsSmall reports whether a state looks empty. The guess only decides whether a difference is worth a warning.
 func (f Fingerprint) IsSmall() bool { return !f.Fails && f.Filled <= smallBytes }
 
-type summer struct {
-	hash.Hash
-	bytes, filled uint64
-}
+// A counter counts the bytes that are written to it, and those of them that are not zero.
+type counter struct{ bytes, filled uint64 }
 
 // Write implements [io.Writer].
-func (s *summer) Write(data []byte) (int, error) {
-	s.bytes += uint64(len(data))
-	s.filled += uint64(len(data) - bytes.Count(data, []byte{0}))
-	return s.Hash.Write(data)
+func (c *counter) Write(data []byte) (int, error) {
+	c.bytes += uint64(len(data))
+	c.filled += uint64(len(data) - bytes.Count(data, []byte{0}))
+	return len(data), nil
 }
 
 // A Verdict says how two initial states compare.
