@@ -70,6 +70,13 @@ func (d *Directory) HasMoved() (bool, error) {
 		return false, nil
 	}
 	leads, err := d.leadsToRoot(d.watchedPath)
+	if !leads && err == nil {
+		// A relative path follows a working directory that was renamed. It is made absolute again, because it would
+		// otherwise also reach beneath a volume that was mounted over the working directory.
+		if current, unknown := filepath.Abs(d.path); unknown == nil && current != d.watchedPath {
+			leads, err = d.leadsToRoot(current)
+		}
+	}
 	return !leads && err == nil, err
 }
 

@@ -116,3 +116,19 @@ func TestADirectoryHasMovedOnlyIfItsPathLeadsElsewhere(t *testing.T) {
 	expect("with the link again", os.Symlink("data", link), false)
 	expect("with another directory in its place", errors.Join(os.Remove(link), os.Mkdir(link, 0o700)), true)
 }
+
+func TestARelativeDirectoryHasNotMovedIfTheWorkingDirectoryIsRenamed(t *testing.T) {
+	parent := t.TempDir()
+	t.Chdir(parent)
+	d, err := Open(environment.Environment{}, "data")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	if err := os.Rename(parent, parent+"-renamed"); err != nil {
+		t.Skip(err) // Windows renames no directory that is in use.
+	}
+	if got, err := d.HasMoved(); got || err != nil {
+		t.Errorf("got %t and %v, want false and no error", got, err)
+	}
+}
