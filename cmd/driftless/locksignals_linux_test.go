@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -111,6 +112,10 @@ func TestOneSignalFromOutsideIsOneSignalToTheJob(t *testing.T) {
 // signalJob runs a counter under a lock in a user's cluster, and returns the signals that it got from a sender.
 func signalJob(t *testing.T, owner *user, s sender, wrapper string) string {
 	t.Helper()
+	// The promise holds only if neither the sender nor the lock stalls for a tenth of a second, so both get priority over
+	// other tests. The priority belongs to this thread, which passes it on to its children and ends with the test.
+	runtime.LockOSThread()
+	_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, -15) // Only root may do this.
 	u := &user{T: t, home: t.TempDir()}
 	program, _ := filepath.Abs(os.Args[0])
 	// The first process outlasts the counter, so that no signal comes from the job's end.
