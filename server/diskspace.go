@@ -40,7 +40,7 @@ func (s *snapshotTask) recheckSpace() {
 		return
 	}
 	s.recheckAt = time.Now().Add(s.config.ElectionTimeout)
-	if free, known := s.disk.Free(); !known || free >= s.neededBytes {
+	if s.expectsToFit() {
 		s.reportSpace(nil)
 	}
 }
