@@ -25,6 +25,7 @@ import (
 const collectEvery = 4 * time.Second
 
 func main() {
+	protobufSeed = 0
 	var p plan.Plan
 	if err := json.NewDecoder(os.Stdin).Decode(&p); err != nil {
 		exit(err)
