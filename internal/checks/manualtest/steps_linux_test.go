@@ -21,7 +21,9 @@ var (
 	commandLine    = regexp.MustCompile(`^(.*\\\n)*.*\n?`)
 	// varying matches what differs between runs. Its group matches the numbers that must not.
 	varying = regexp.MustCompile(`(\d+ of \d+ servers|HTTP \d+|\d+ keys?\b|"\d+")|` +
-		`\b([0-9a-f]{16}|\d[\dTZ]*(\.\d+)?|Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b`)
+		`\b([0-9a-f]{16}|\d[\dTZ]*(\.\d+(-dev)?)?|Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b`)
+	// padding separates the columns of a table, whose widths vary with their contents.
+	padding = regexp.MustCompile(` {2,}`)
 )
 
 // stepsOf returns the steps of a page, as the package comment describes them.
@@ -70,7 +72,9 @@ func stepsOfBlock(language, text string) (steps []step) {
 
 // shows reports whether the output has the lines that a page shows, in their order.
 func shows(got, want string) bool {
-	steady := func(text string) string { return varying.ReplaceAllString(text, "#$1") }
+	steady := func(text string) string {
+		return padding.ReplaceAllString(varying.ReplaceAllString(text, "#$1"), "  ")
+	}
 	pattern := "(?m)"
 	for line := range strings.Lines(steady(want)) {
 		if line = strings.TrimSpace(line); line != "" {
@@ -91,6 +95,7 @@ func TestOutputMayDifferFromAPageOnlyInWhatVaries(t *testing.T) {
 		{output: "2 of 3 servers answer", page: "3 of 3 servers answer"},
 		{output: "wrote 0 keys", page: "wrote 2 keys"},
 		{output: "Allow: GET\r\n", page: "Allow: GET", want: true},
+		{output: "version      up\nv0.12.0-dev  3s", page: "version  up\nv0.11.0  3s", want: true},
 		{output: "HTTP 200", page: "HTTP 412"},
 		{output: "db2", page: "db1"},
 		{output: "b\na\n", page: "a\nb\n"},
