@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -94,7 +95,9 @@ func (s *servers) endLivenessProbe(isAnswered bool) {
 // reacts reports whether a new connection is answered, closed or refused before the context ends. A paused server does
 // none of these.
 func (s *server) reacts(ctx context.Context) bool {
-	dial, err := dialerFor(dialer(s.servers.direct), s.servers.proxy, func(plain dialer) dialer { return plain })
+	dial, err := dialerFor(dialer(s.servers.direct), s.servers.proxy, func(plain dialer) dialer {
+		return environment.NewRedialer(ctx, environment.Dialer(plain)).Dial // Config.Dial may ignore its context.
+	})
 	if err != nil {
 		return false
 	}

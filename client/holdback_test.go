@@ -97,6 +97,16 @@ func TestAServerThatAnswersWithinHalfASecondGetsNoLivenessProbe(t *testing.T) {
 	})
 }
 
+func TestAProbeEndsWithItsContextEvenIfItsDialDoesNot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		member, _ := f.silentMember(func(context.Context) (net.Conn, error) { return neverConnect(f.ctx) })
+		begun := time.Now()
+		if reacts := member.reacts(f.withTimeout(time.Second)); reacts || time.Since(begun) != time.Second {
+			t.Errorf("got %t after %v, want false when the context ends after 1s", reacts, time.Since(begun))
+		}
+	})
+}
+
 func TestALinkWithALateInquiryIsInDoubtOnlyBrieflyAndUntilItIsHeard(t *testing.T) {
 	for _, row := range []struct {
 		age           time.Duration

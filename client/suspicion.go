@@ -22,7 +22,7 @@ const (
 	// lateTime is after how long an unanswered check makes other addresses preferable.
 	lateTime = 500 * time.Millisecond
 	// uselessTime is for how long callers must not have been served until a spare link is dialled. A lock of ten seconds
-	// then leaves time for three spare links.
+	// then leaves time for four spare links.
 	uselessTime = 1500 * time.Millisecond
 	// headStart is how long the present link has the check to itself. A member has lateTime, since it may be busy.
 	headStart = 200 * time.Millisecond
@@ -38,6 +38,8 @@ const (
 	// connection may reach a better server. At a member's own address, the next one reaches the same server.
 	firstSparePause, firstMemberSparePause = 750 * time.Millisecond, 3 * time.Second
 	sparePauseMax                          = 12 * time.Second
+	// quickSpares is how many of the short pauses pass before the doubling begins.
+	quickSpares = 3
 	// sparesMax is how many spare links an address has at a time. A further one takes the place of the oldest.
 	sparesMax = 2
 )
@@ -154,6 +156,7 @@ func (f linkFacts) needsSpare() bool {
 
 // sparePacing spaces out spare links. The zero value allows one at once.
 type sparePacing struct {
+	count int
 	last  time.Time
 	pause time.Duration // before jitter
 	next  time.Time
@@ -166,7 +169,10 @@ func (p *sparePacing) note(isMember bool) {
 	if isMember {
 		first = firstMemberSparePause
 	}
-	p.last, p.pause = time.Now(), min(max(2*p.pause, first), sparePauseMax)
+	if p.count++; isMember || p.count > quickSpares {
+		p.pause *= 2
+	}
+	p.last, p.pause = time.Now(), min(max(p.pause, first), sparePauseMax)
 	p.next = p.last.Add(p.pause - rand.N(p.pause/5))
 }
 

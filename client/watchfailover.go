@@ -118,8 +118,12 @@ func (w *watch) addStream(ctx context.Context) error {
 	if err != nil {
 		return gaveUp(err, nil, false)
 	}
-	if w.makeRoomAt(chosen) {
-		w.open(ctx, chosen)
+	// If every server has a stream already, the one with a new link need not be the next in turn.
+	for _, candidate := range append([]*server{chosen}, pending...) {
+		if w.makeRoomAt(candidate) {
+			w.open(ctx, candidate)
+			break
+		}
 	}
 	return nil
 }

@@ -199,3 +199,25 @@ func TestAWatchWithOneAddressAsksAnotherMemberAsSoonAsItsStreamIsSilent(t *testi
 		})
 	}
 }
+
+func TestAWatchWithAStreamAtEveryServerOpensAnotherOnlyWhereALinkHasServed(t *testing.T) {
+	for _, want := range []string{"", "a", "b", "c"} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			for _, address := range []string{"a", "b", "c"} {
+				f.start(address).watch = func(api.KeyValue_WatchServer) error { return nil }
+			}
+			w := f.manualWatch("a", "b", "c")
+			last := w.streams[2]
+			if time.Sleep(time.Second); want != "" {
+				f.serverOf(w.client, want).link().servedAt.Store(new(time.Now()))
+			}
+			got, err := "", w.addStream(f.ctx)
+			if newest := w.streams[len(w.streams)-1]; newest != last {
+				got = newest.to.address
+			}
+			if got != want || err != nil {
+				t.Errorf("got a new stream at %q and %v, want one at %q", got, err, want)
+			}
+		})
+	}
+}

@@ -275,7 +275,7 @@ func TestAClientBacksOffWithoutAQuorumAndIsCurrentSoonAfter(t *testing.T) {
 		opensMax int64
 	}{
 		"the members' addresses": {clientOfMembers, 0},
-		"a balancer":             {func(c *fixtures.Cluster) *countedClient { return clientOfBalancer(c, func() raft.ID { return 1 }) }, 10},
+		"a balancer":             {func(c *fixtures.Cluster) *countedClient { return clientOfBalancer(c, func() raft.ID { return 1 }) }, 12},
 	} {
 		fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 			watcher, writer := row.client(c), c.NewClient()
@@ -395,6 +395,25 @@ func TestAHolderKeepsItsLockWhenAFirewallForgetsAllItsConnections(t *testing.T) 
 				c.Fatalf("round %d: got %v, want a lock", round, context.Cause(lock.Context()))
 			}
 		}
+	})
+}
+
+func TestAHolderKeepsItsLockIfABalancerChoosesAFrozenServerThreeMoreTimes(t *testing.T) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		leader := c.Leader()
+		frozen := leader%3 + 1
+		var choices atomic.Int32
+		lock, err := clientOfBalancer(c, func() raft.ID {
+			if choices.Add(1) <= 4 {
+				return frozen
+			}
+			return leader
+		}).Lock(c.Context(), "lock", nil, 10*time.Second)
+		expect.Success(c, err)
+		time.Sleep(3500 * time.Millisecond)
+		defer hold(c, memhosts.Host(frozen), fleetHost)()
+		time.Sleep(10 * time.Second)
+		expect.Success(c, lock.Context().Err())
 	})
 }
 

@@ -15,3 +15,9 @@ func TestAReleasedMarkerOfACompleteClusterIsFound(t *testing.T) {
 		t.Errorf("got %v, want the file that the release has written", err)
 	}
 }
+
+func TestAReleasedMarkerOfAccessRulesIsFound(t *testing.T) {
+	if _, err := os.Stat(filepath.Join(released.Unpack(t, "0.11.0/rules"), datadir.HadRules)); err != nil {
+		t.Errorf("got %v, want the file that the release has written", err)
+	}
+}

@@ -24,7 +24,7 @@ const (
 	statusBurst = 50
 	// statusCrowd is how many concurrent callers make a flood. Fewer callers have little to share, so a pause would only
 	// slow those callers down.
-	statusCrowd = 4
+	statusCrowd = 8
 )
 
 // A sharedStatus lets one caller at a time collect a status, for itself and for those that wait.

@@ -43,7 +43,7 @@ func TestOnlyACrowdThatKeepsAskingWaitsForItsStatuses(t *testing.T) {
 	for _, row := range []struct {
 		callers, requests int
 		waits             bool
-	}{{1, 500, false}, {3, 500, false}, {20, 20, false}, {4, 500, true}} {
+	}{{1, 500, false}, {7, 500, false}, {20, 20, false}, {8, 500, true}} {
 		virtualtime.Test(t, func(t *testing.T) {
 			shared, begun, busy := newSharedStatus(), time.Now(), time.Duration(0)
 			collect := func(context.Context) (*api.StatusResponse, error) {
