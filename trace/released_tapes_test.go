@@ -49,3 +49,13 @@ func TestTapesAndTracesOfAnEarlierReleaseAreReadWhole(t *testing.T) {
 		}
 	})
 }
+
+func TestAReleasedTapeWithTheHintAtSilenceIsReplayed(t *testing.T) {
+	tape, err := trace.ReadTape(bytes.NewReader(released.Read(t, "0.11.0/silence.tape")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if replayed, err := sim.Replay(tape, sim.ReplayOptions{}); err != nil || replayed.Events == 0 {
+		t.Errorf("got the error %v, want a replay with events", err)
+	}
+}
