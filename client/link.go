@@ -46,12 +46,13 @@ type link struct {
 // A socket is one TCP connection of a link.
 type socket struct {
 	net.Conn
-	heardAt    atomic.Int64 // when bytes have last arrived, counted from openedAt; 0: never
-	openedAt   time.Time
-	received   atomic.Int64 // bytes
-	unanswered atomic.Int64 // how many bytes were written since the last read
-	isSilent   atomic.Bool  // An examination has heard nothing, and nothing has arrived since.
-	isClosed   atomic.Bool
+	heardAt     atomic.Int64 // when bytes have last arrived, counted from openedAt; 0: never
+	openedAt    time.Time
+	received    atomic.Int64 // bytes
+	unanswered  atomic.Int64 // how many bytes were written since the last read
+	isSilent    atomic.Bool  // An examination has heard nothing, and nothing has arrived since.
+	isClosed    atomic.Bool
+	hasTimedOut atomic.Bool // It was closed after a long wait for its first byte, and no redial has followed yet.
 
 	identity atomic.Pointer[identity] // nil until a status has told it
 }
@@ -76,7 +77,9 @@ func (s *socket) Write(data []byte) (int, error) {
 
 // Close implements [net.Conn].
 func (s *socket) Close() error {
-	s.isClosed.Store(true)
+	if !s.isClosed.Swap(true) {
+		s.hasTimedOut.Store(s.heardAt.Load() == 0 && time.Since(s.openedAt) >= uselessTime)
+	}
 	return s.Conn.Close()
 }
 
@@ -114,6 +117,9 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 	if err := l.postponeDial(); err != nil {
 		return nil, err
 	}
+	if !l.takeRedial() {
+		return nil, errNotReconnected
+	}
 	connection, err := l.dialer(ctx, address)
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -138,6 +144,22 @@ func (l *link) postponeDial() error {
 	}
 	l.redialAt = time.Now().Add(l.redials.next(unneededDialBackoff))
 	return nil
+}
+
+// takeRedial reports whether the link may dial. gRPC redials a spare link whose handshake has timed out, which costs the
+// servers as much as a new spare link. The present link never waits, and neither does a link that its server has closed.
+func (l *link) takeRedial() bool {
+	last := l.socket.Load()
+	if l == l.server.link() || !last.hasTimedOut.Load() {
+		return true
+	}
+	l.server.servers.mutex.Lock()
+	defer l.server.servers.mutex.Unlock()
+	if !l.server.spareBudget.take() {
+		return false
+	}
+	last.hasTimedOut.Store(false)
+	return true
 }
 
 var errNotReconnected = errors.New("the last connection has failed")

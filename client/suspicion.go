@@ -180,7 +180,7 @@ func (p *sparePacing) note(isMember bool) {
 // each examination in the end, so the pacing alone would begin anew with every slow request. The zero value is full.
 type spareBudget struct{ fullAt time.Time }
 
-// The budget leaves room for gRPC's own reconnections within the limit that docs/program/connect.md promises.
+// The budget leaves room for the present link's redials within the limit that docs/program/connect.md promises.
 const spareBurst, spareInterval = 7, 5 * time.Second
 
 // take reports whether the budget allows another connection, and counts that connection.

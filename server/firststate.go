@@ -19,7 +19,8 @@ import (
 //   - Until then a leader sends the first entry only to the initial members.
 //   - A state machine that already holds a snapshot's state does not load it. So a program whose servers all begin
 //     alike does not notice the first snapshot.
-//   - A server keeps a copy of its own database before a snapshot replaces it: see firststatecopy.go.
+//   - A server keeps a copy of its own database before a snapshot replaces it, unless the database looks empty and
+//     can't be saved: see firststatecopy.go.
 //   - An initial member that meets obviously different data ends before it has stored an entry.
 type firstState struct {
 	*replica

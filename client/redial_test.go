@@ -1,0 +1,48 @@
+package client
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+)
+
+func TestOnlyASpareLinkThatHasTimedOutRedialsWithinTheBudget(t *testing.T) {
+	const dials = 30
+	for name, row := range map[string]struct {
+		isSpare, isAnswered bool
+		lasts               time.Duration
+		want                int
+	}{
+		"a silent spare link":              {true, false, 2 * time.Second, 1 + 7 + 56/5},
+		"a spare link that is closed soon": {true, false, time.Second, dials},
+		"a spare link that is answered":    {true, true, 2 * time.Second, dials},
+		"the present link":                 {false, false, 2 * time.Second, dials},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			l := f.serverOf(f.client("a"), "a").link()
+			if row.isSpare {
+				l, _ = l.server.newLink()
+			}
+			l.dialer = func(context.Context, string) (net.Conn, error) {
+				near, far := net.Pipe()
+				go far.Write([]byte{0})
+				return near, nil
+			}
+			got := 0
+			for range dials {
+				connection, err := l.dial(t.Context(), "a")
+				if time.Sleep(row.lasts); err != nil {
+					continue
+				}
+				if got++; row.isAnswered {
+					connection.Read(make([]byte, 1))
+				}
+				connection.Close()
+			}
+			if got != row.want {
+				t.Errorf("got %d connections, want %d", got, row.want)
+			}
+		})
+	}
+}
