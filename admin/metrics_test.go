@@ -90,13 +90,16 @@ func TestMetricsAreNamedByPrometheusConventions(t *testing.T) {
 func TestALeaderReportsItsOwnCountOfSpareVotersUntilTheClusterIsObserved(t *testing.T) {
 	r := &scrape{Metrics: new(server.Metrics), observer: new(clusterObserver)}
 	r.Role, r.SpareVoters = raft.Leader, 2
-	var got float64
-	for _, m := range metrics {
-		if m.name == "driftless_spare_voters" {
-			m.read(r, func(value float64, _ ...string) { got = value })
-		}
-	}
-	if got != 2 {
+	if got := exposedSpareVoters(r); got != 2 {
 		t.Errorf("got %v spare voters, want 2", got)
 	}
+}
+
+func exposedSpareVoters(r *scrape) (count float64) {
+	for _, m := range metrics {
+		if m.name == "driftless_spare_voters" {
+			m.read(r, func(value float64, _ ...string) { count = value })
+		}
+	}
+	return count
 }

@@ -84,6 +84,18 @@ func TestAMemberInAHiddenDirectoryHasLostNoFiles(t *testing.T) {
 	})
 }
 
+func TestARenamedDirectoryIsAProblemAlthoughItsListingsFail(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		path := s.settings.Directory
+		s.must(s.files.Rename(path, path+".renamed"))
+		s.Sleep(5 * lostFilesInterval)
+		s.Equal("a problem", s.listsProblem(problems.MovedDirectory), true)
+		s.must(s.files.Rename(path+".renamed", path))
+		s.Sleep(5 * lostFilesInterval)
+		s.Equal("a problem afterwards", s.listsProblem(problems.MovedDirectory), false)
+	})
+}
+
 // failingLookups fails a number of calls of Stat.
 type failingLookups struct {
 	environment.FileSystem

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
@@ -210,6 +211,28 @@ func TestDataThatMayDifferIsKeptBeforeItIsReplaced(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAnEarlierCopyOfTheDataIsWrittenAgainOnlyIfItIsTorn(t *testing.T) {
+	var earlier bytes.Buffer
+	if err := backupfile.Write(&earlier, backupfile.Header{MachineVersion: 1}, func(to io.Writer) error {
+		_, err := io.WriteString(to, "carol")
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for lostBytes, want := range map[int]string{0: "carol", 1: "bobby", earlier.Len(): "bobby"} {
+		withDiaries(t, true, [3]string{"alice", "bobby", "alice"}, func(d *diaries) {
+			d.database = noRecords{}
+			file := memcluster.Path(datadir.FirstState)
+			d.WriteFile(2, file, earlier.Bytes()[:earlier.Len()-lostBytes])
+			d.startAndApply("")
+			d.expectText(2, "alice")
+			if got, err := d.ReadFile(2, file); !bytes.Contains(got, []byte(want)) {
+				d.Errorf("%d bytes were lost: got the copy %q (%v), want one of %q", lostBytes, got, err, want)
+			}
+		})
+	}
 }
 
 func TestAMachineThatCannotSaveStillFormsACluster(t *testing.T) {

@@ -49,6 +49,12 @@ func TestTheListDecidesWhatIsLoggedAndShown(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		}},
+		"it comes back and stays": {lines: 1, shown: 1, play: func(l *List) {
+			l.Set(slow, "")
+			l.Clear(slow, "")
+			time.Sleep(slow.Memory / 2)
+			l.Set(slow, "")
+		}},
 		"it has just begun": {lines: 1, play: func(l *List) { l.Set(NoLink, "2") }},
 		"its signs have ceased": {lines: 2, play: func(l *List) {
 			l.Set(NoPeerAccepted, "")

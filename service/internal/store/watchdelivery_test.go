@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
@@ -181,5 +182,21 @@ func TestAWatchEndsIfItsChangesCantBeSent(t *testing.T) {
 		c.Kill(1)
 		time.Sleep(store.SlowWatcherInterval)
 		expectWatch(c, last, "@5 STOPPED")
+	})
+}
+
+func TestAnIdleWatchGetsItsHeartbeatsWhileOtherWatchesKeepBeginning(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		const want, watchesPerHeartbeat = 3, 4
+		idle := recordWatch(c, 1, &api.WatchRequest{Heartbeats: true}, false)
+		time.Sleep(protocol.WatchHeartbeat / 3)
+		idle.TakeSent()
+		for range want * watchesPerHeartbeat {
+			recordWatch(c, 1, &api.WatchRequest{Heartbeats: true}, false)
+			time.Sleep(protocol.WatchHeartbeat / watchesPerHeartbeat)
+		}
+		if got := len(idle.TakeSent()); got != want {
+			c.Errorf("got %d heartbeats, want %d", got, want)
+		}
 	})
 }
