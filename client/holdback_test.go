@@ -124,3 +124,117 @@ func TestALinkWithALateInquiryIsInDoubtOnlyBrieflyAndUntilItIsHeard(t *testing.T
 		})
 	}
 }
+
+func TestALinkIsInDoubtWhileItIsSilentAndBrieflyAfterARefusal(t *testing.T) {
+	for _, row := range []struct {
+		refusalAge     time.Duration
+		isSilent, want bool
+	}{{suspicionTime - 1, false, true}, {suspicionTime, false, false}, {suspicionTime, true, true}} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			member, _ := f.silentMember(neverConnect)
+			refusedAt := time.Now().Add(-row.refusalAge)
+			member.link().refusals.Store(&refusals{refusedAt, refusedAt})
+			member.link().socket.Load().isSilent.Store(row.isSilent)
+			if got := member.link().isInDoubt(); got != row.want {
+				t.Errorf("got %t, want %+v", got, row)
+			}
+		})
+	}
+}
+
+func TestAClientHoldsBackOnlyForALimitedTimeAndWithLinksToTwoMembers(t *testing.T) {
+	for _, row := range []struct {
+		timeLeft            time.Duration
+		isOtherMember, want bool
+	}{{1, true, true}, {0, true, false}, {1, false, false}} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			member, _ := f.silentMember(neverConnect)
+			all, since := member.servers, time.Now()
+			all.mutex.Lock()
+			for _, known := range all.known {
+				known.isMember = known == member || row.isOtherMember
+			}
+			all.mutex.Unlock()
+			time.Sleep(all.holdBackTime - row.timeLeft)
+			if got := member.holdsBack(since); got != row.want {
+				t.Errorf("got %t, want %+v", got, row)
+			}
+		})
+	}
+}
+
+func TestALivenessProbeKeepsToTheLimitOnConnections(t *testing.T) {
+	for taken, want := range map[int]int32{spareBurst - 1: 1, spareBurst: 0} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			member, dials := f.silentMember(neverConnect)
+			for range taken {
+				member.spareBudget.take()
+			}
+			member.probeLiveness(time.Now())
+			time.Sleep(time.Second)
+			if got := dials.Load(); got != want {
+				t.Errorf("after %d connections: got %d probes, want %d", taken, got, want)
+			}
+		})
+	}
+}
+
+// A WaitGroup may panic if it gets a task while Close waits for it. This client has none, so any task would panic.
+func TestAClosedClientStartsNoLivenessProbe(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		member, _ := f.silentMember(neverConnect)
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		closed := &server{servers: &servers{context: ended, known: []*server{member}}}
+		if closed.probeLiveness(time.Now()); closed.servers.liveness.isPending {
+			t.Error("got a pending probe, want none")
+		}
+	})
+}
+
+func TestThePausesBetweenSpareLinksAreLongerAtAMembersOwnAddress(t *testing.T) {
+	for isMember, want := range map[bool][5]float64{true: {3, 6, 12, 12, 12}, false: {0.75, 0.75, 0.75, 1.5, 3}} {
+		var pacing sparePacing
+		var got [5]float64
+		for i := range got {
+			pacing.note(isMember)
+			got[i] = pacing.pause.Seconds()
+		}
+		if got != want {
+			t.Errorf("at a member (%t): got pauses of %v seconds, want %v", isMember, got, want)
+		}
+	}
+}
+
+func TestAWatchHoldsBackItsSecondStreamOnlyIfAnotherRequestIsWaiting(t *testing.T) {
+	for _, row := range []struct{ hasRoute, hasStall, want bool }{
+		{true, true, true}, {true, false, false}, {false, true, false},
+	} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			member, _ := f.silentMember(neverConnect)
+			stream := &watchStream{to: member, heardAt: time.Now()}
+			if row.hasRoute {
+				stream.via.Store(member.link())
+			}
+			if time.Sleep(watchSilenceMax); row.hasStall {
+				member.servers.trouble.note(time.Now())
+			}
+			w := &watch{streams: []*watchStream{stream}}
+			if got := w.investigate(); got != row.want {
+				t.Errorf("got %t, want %+v", got, row)
+			}
+		})
+	}
+}
+
+func TestAWatchWithAnUnservedStreamSoonLooksForAnother(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.start("a")
+		w := f.manualWatch("a")
+		begun := time.Now()
+		err := w.addStream(f.ctx)
+		if got := (<-w.timer.C).Sub(begun); got != streamWait || err != nil {
+			t.Errorf("got the next attempt after %v (%v), want it after %v", got, err, streamWait)
+		}
+	})
+}
