@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/firststate"
@@ -69,9 +70,12 @@ func (f *firstState) allowsApplying() bool {
 }
 
 // isAboutToLack reports whether this server follows a leader with other initial bytes, and has not learned the choice
-// yet. That leader may have committed the choice of its own state already.
+// yet. That leader may have committed the choice of its own state already. While no leader is known, the same holds for
+// every initial member.
 func (f *firstState) isAboutToLack() bool {
-	return f.choice.isOpen && firststate.Compare(f.own, f.presentedBy(f.driver.Node().Leader())) == firststate.Doubtful
+	differs := func(m raft.Member) bool { return firststate.Compare(f.own, f.presentedBy(m)) == firststate.Doubtful }
+	leader := f.driver.Node().Leader()
+	return f.choice.isOpen && (differs(leader) || leader.ID == 0 && slices.ContainsFunc(f.founders.Members[:], differs))
 }
 
 // proposeSource has a leader name itself as the source, unless its log holds a command already.

@@ -484,6 +484,30 @@ func TestBeforeTheChoiceOnlyAFollowerWithOtherDataThanItsLeaderRefusesStaleReads
 	}
 }
 
+func TestWithoutALeaderOnlyAMemberThatHasMetOtherDataRefusesStaleReads(t *testing.T) {
+	for rows, wantRefusal := range map[[3]string]bool{unequalRows: true, {manyRows, manyRows, manyRows}: false} {
+		withLedgerFiles(t, [3]string{}, rows, func(l *ledgerFiles) {
+			l.Start()
+			for id := raft.ID(1); id <= 3; id++ {
+				fixtures.ImpairBothWays(l.Cluster, id, id%3+1, memnet.Impairment{Delay: 50 * time.Millisecond})
+			}
+			l.bootstrap(1, 2, 3)
+			var candidate *server.Server
+			l.Until("a member has won its pre-vote", func() bool {
+				for id, s := range l.Services {
+					if status, _ := s.StatusAt(l.Ctx, memhosts.Address(id)); status.GetRole() == "candidate" {
+						candidate = s.Server()
+					}
+				}
+				return candidate != nil
+			})
+			if err := candidate.Read(l.Ctx, raft.Stale, func() {}); (err != nil) != wantRefusal {
+				l.Errorf("got %v, want a refusal: %t", err, wantRefusal)
+			}
+		})
+	}
+}
+
 func TestADatabaseWithoutAnyBytesIsNotCopied(t *testing.T) {
 	withDiaries(t, true, [3]string{}, func(d *diaries) {
 		d.database = noRecords{}
