@@ -25,6 +25,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -461,30 +462,17 @@ func TestAServerThatLacksTheInitialStateRefusesStaleReads(t *testing.T) {
 }
 
 func TestBeforeTheChoiceOnlyAFollowerWithOtherDataThanItsLeaderRefusesStaleReads(t *testing.T) {
-	for rows, wantRefusal := range map[[3]string]bool{unequalRows: true, {manyRows, manyRows, manyRows}: false} {
-		withLedgerFiles(t, [3]string{}, rows, func(l *ledgerFiles) {
-			l.Start()
-			for id := raft.ID(1); id <= 3; id++ {
-				fixtures.ImpairBothWays(l.Cluster, id, id%3+1, memnet.Impairment{Delay: 50 * time.Millisecond})
-			}
-			l.bootstrap(1, 2, 3)
-			var follower *server.Server
-			l.Until("a follower knows the leader", func() bool {
-				for id, s := range l.Services {
-					if status, _ := s.StatusAt(l.Ctx, memhosts.Address(id)); status.GetRole() == "follower" && status.GetLeader() != 0 {
-						follower = s.Server()
-					}
-				}
-				return follower != nil
-			})
-			if err := follower.Read(l.Ctx, raft.Stale, func() {}); (err != nil) != wantRefusal {
-				l.Errorf("got %v, want a refusal: %t", err, wantRefusal)
-			}
-		})
-	}
+	expectRefusalOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 })
 }
 
 func TestWithoutALeaderOnlyAMemberThatHasMetOtherDataRefusesStaleReads(t *testing.T) {
+	expectRefusalOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Candidate })
+}
+
+// expectRefusalOnlyWithOtherData sends a stale read to the first member of a new cluster that reaches some state. The
+// state lasts only for a round trip, which the growing pauses of Until could miss.
+func expectRefusalOnlyWithOtherData(t *testing.T, isReached func(server.Status) bool) {
+	t.Helper()
 	for rows, wantRefusal := range map[[3]string]bool{unequalRows: true, {manyRows, manyRows, manyRows}: false} {
 		withLedgerFiles(t, [3]string{}, rows, func(l *ledgerFiles) {
 			l.Start()
@@ -492,17 +480,13 @@ func TestWithoutALeaderOnlyAMemberThatHasMetOtherDataRefusesStaleReads(t *testin
 				fixtures.ImpairBothWays(l.Cluster, id, id%3+1, memnet.Impairment{Delay: 50 * time.Millisecond})
 			}
 			l.bootstrap(1, 2, 3)
-			var candidate *server.Server
-			l.Until("a member has won its pre-vote", func() bool {
-				for id, s := range l.Services {
-					if status, _ := s.StatusAt(l.Ctx, memhosts.Address(id)); status.GetRole() == "candidate" {
-						candidate = s.Server()
-					}
-				}
-				return candidate != nil
-			})
-			if err := candidate.Read(l.Ctx, raft.Stale, func() {}); (err != nil) != wantRefusal {
-				l.Errorf("got %v, want a refusal: %t", err, wantRefusal)
+			id := raft.ID(1)
+			for ; !isReached(l.Status(id)); id = id%3 + 1 {
+				expect.Success(l, l.Ctx.Err())
+				time.Sleep(5 * time.Millisecond)
+			}
+			if err := l.Services[id].Server().Read(l.Ctx, raft.Stale, func() {}); (err != nil) != wantRefusal {
+				l.Errorf("got %v with %+v, want a refusal: %t", err, l.Status(id), wantRefusal)
 			}
 		})
 	}
