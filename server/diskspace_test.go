@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -409,6 +410,48 @@ func TestOnlyASnapshotChunkWhoseRestIsKnownNotToFitIsDropped(t *testing.T) {
 			t.Errorf("%+v: it fits: %t", c, fits)
 		}
 		log.ExpectLogged(fmt.Sprintf("%+v", c), c.logged...)
+	}
+}
+
+// A leader that compacts its log while entries are in flight sends a snapshot that the follower no longer needs.
+func TestAFollowerWithoutSpaceAnswersOnlyASnapshotWhoseEntriesItHas(t *testing.T) {
+	for index, replies := range map[raft.Index]int{9: 1, 10: 1, 11: 0} {
+		withSteppedServer(t, Config{}, func(s *steppedServer) {
+			link := s.idleLinkTo(2)
+			s.replicate(10, commandsOf(10, 1)...)
+			takeFrames(link)
+			s.device.freeKnown = true // Nothing is free.
+			send, length := s.snapshotSender(index)
+			send(0, length)
+			s.Equal(fmt.Sprintf("replies to a snapshot at %d", index), len(takeFrames(link)), replies)
+		})
+	}
+}
+
+func TestASnapshotThatRepairsCommittedEntriesStillNeedsSpace(t *testing.T) {
+	for name, damage := range map[string]func(*steppedServer){
+		"another initial state": func(s *steppedServer) { s.first.choice.lacks = true },
+		"a damaged entry": func(s *steppedServer) {
+			file, offset, _, _ := s.log.Body(5)
+			s.stop()
+			path := filepath.Join(s.settings.Directory, file.String())
+			segment, err := s.files.read(path)
+			mustSucceed(s.T, err)
+			segment[offset]++
+			mustSucceed(s.T, s.files.write(path, segment))
+			s.restart()
+			s.confirm(2, 3)
+			s.commitUpTo(10)
+		},
+	} {
+		withSteppedServer(t, Config{}, func(s *steppedServer) {
+			s.replicate(10, commandsOf(10, 1)...)
+			damage(s)
+			s.device.freeKnown = true // Nothing is free.
+			send, length := s.snapshotSender(10)
+			send(0, length)
+			s.Equal("refused for lack of space, with "+name, s.snapshot.noSpace != nil, true)
+		})
 	}
 }
 

@@ -29,7 +29,7 @@ func (m *mainLoop) receive(in *peers.Inbound) {
 	message, n := &in.Frame.Message, m.driver.Node()
 	superseded := m.history.Superseded(message.From, in.Sender.Info.Generation)
 	unwanted := superseded || m.metadata.isOutdatedVoter(in) || m.health.declines(message)
-	if m.history.Admitted() && !unwanted && m.snapshot.hasSpaceFor(in) {
+	if m.history.Admitted() && !unwanted && (m.isRedundantChunk(message) || m.snapshot.hasSpaceFor(in)) {
 		m.history.BeforeReceive(message, n)
 		m.observe(in)
 		if link := m.transport.byPeer[message.From.ID]; link != nil {
@@ -37,6 +37,14 @@ func (m *mainLoop) receive(in *peers.Inbound) {
 		}
 		m.first.receive(message, &in.Frame.Payload)
 	}
+}
+
+// isRedundantChunk reports whether a message is part of a snapshot that the core acknowledges without storing it, so that
+// it needs no space. The leader sends no entries until it has that reply. The core does store a snapshot of committed
+// entries to replace a damaged entry or the initial state.
+func (m *mainLoop) isRedundantChunk(message *raft.Message) bool {
+	return message.Kind == raft.SnapshotChunk && message.Index <= m.driver.Node().Commit() &&
+		m.log.Room().Damaged == 0 && !m.first.choice.lacks && m.applier.Loading() == 0
 }
 
 func isOfElection(kind raft.MessageKind) bool {
