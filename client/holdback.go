@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
@@ -16,7 +15,8 @@ import (
 //
 // A firewall that has dropped all connections causes the same silence, and then the wait could cost a lock. Only a new
 // connection can tell the two cases apart, but TLS handshakes are what a resuming server can least afford. So the
-// client sends one liveness probe, which a running server answers without a handshake.
+// client sends one liveness probe, which a running server answers without a handshake. If the client has opened a
+// connection during the silence anyway, that connection takes the place of the probe.
 
 const (
 	holdBackTime, holdBackSpread = 2700 * time.Millisecond, 300 * time.Millisecond
@@ -66,16 +66,23 @@ func (s *server) probeLiveness(since time.Time) {
 	all.tasks.Go(func() {
 		ctx, cancel := context.WithDeadline(all.context, since.Add(all.holdBackTime))
 		defer cancel()
-		isDue := pause(ctx, livenessDelay-time.Since(since)) == nil && s.holdsBack(since) && s.takeLivenessProbe()
-		// A cluster that resumes answers on the old connections too, and then no caller needs to be woken.
-		all.endLivenessProbe(isDue && s.reacts(ctx) && s.holdsBack(since))
+		isDue := pause(ctx, livenessDelay-time.Since(since)) == nil && s.holdsBack(since) && s.takeLivenessProbe(since)
+		// A cluster that resumes answers on the old connections too, though perhaps after the probe. The later the
+		// reaction, the likelier a pause was, so the old connections get as long again as the probe has taken.
+		sentAt := time.Now()
+		all.endLivenessProbe(isDue && s.reacts(ctx) && pause(ctx, time.Since(sentAt)) == nil && s.holdsBack(since))
 	})
 }
 
-// takeLivenessProbe reports whether the limit on connections to the address allows a probe.
-func (s *server) takeLivenessProbe() bool {
+// takeLivenessProbe reports whether a probe could tell anything new, and the limit on connections allows a probe.
+func (s *server) takeLivenessProbe(since time.Time) bool {
 	s.servers.mutex.Lock()
 	defer s.servers.mutex.Unlock()
+	if slices.ContainsFunc(s.servers.known, func(known *server) bool {
+		return known.isMember && known.link().isOpen() && known.link().socket.Load().openedAt.After(since)
+	}) {
+		return false
+	}
 	s.servers.liveness.sentAt = time.Now()
 	return s.spareBudget.take()
 }
@@ -95,9 +102,7 @@ func (s *servers) endLivenessProbe(isAnswered bool) {
 // reacts reports whether a new connection is answered, closed or refused before the context ends. A paused server does
 // none of these.
 func (s *server) reacts(ctx context.Context) bool {
-	dial, err := dialerFor(dialer(s.servers.direct), s.servers.proxy, func(plain dialer) dialer {
-		return environment.NewRedialer(ctx, environment.Dialer(plain)).Dial // Config.Dial may ignore its context.
-	})
+	dial, err := s.servers.newDialer(ctx)
 	if err != nil {
 		return false
 	}

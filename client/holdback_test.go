@@ -68,6 +68,57 @@ func TestAClientStopsHoldingBackOnlyIfItsLivenessProbeGetsAReaction(t *testing.T
 	}
 }
 
+func TestALateReactionWakesCallersOnlyIfTheOldConnectionsStaySilent(t *testing.T) {
+	const reactionTime = 800 * time.Millisecond
+	for name, hasResumed := range map[string]bool{"a server that resumes": true, "a distant server": false} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			member, _ := f.silentMember(acceptAnd(func(c net.Conn) {
+				time.Sleep(reactionTime)
+				c.Close()
+			}))
+			awaited := member.servers.nextService()
+			member.probeLiveness(time.Now())
+			if time.Sleep(livenessDelay + 2*reactionTime - time.Millisecond); hasResumed {
+				statusOf(t.Context(), member.link(), nil)
+			}
+			time.Sleep(2 * time.Millisecond)
+			if got := member.servers.nextService() != awaited; got == hasResumed {
+				t.Errorf("whether callers were woken: got %t, want %t", got, !hasResumed)
+			}
+		})
+	}
+}
+
+func TestOnlyAnOpenConnectionToAMemberSinceTheSilenceReplacesTheLivenessProbe(t *testing.T) {
+	for name, row := range map[string]struct {
+		openedAfter        time.Duration
+		isMember, isClosed bool
+		probes             int32
+	}{
+		"a handshake that waits":  {time.Millisecond, true, false, 0},
+		"an older connection":     {-time.Millisecond, true, false, 1},
+		"a closed connection":     {time.Millisecond, true, true, 1},
+		"a balancer's connection": {time.Millisecond, false, false, 1},
+	} {
+		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
+			member, dials := f.silentMember(neverConnect)
+			all, since := member.servers, time.Now()
+			opened := &socket{openedAt: since.Add(row.openedAfter)}
+			opened.isClosed.Store(row.isClosed)
+			all.mutex.Lock()
+			third, _ := all.atLocked("c")
+			third.isMember = row.isMember
+			third.link().socket.Store(opened)
+			all.mutex.Unlock()
+			member.probeLiveness(since)
+			time.Sleep(time.Second)
+			if got := dials.Load(); got != row.probes {
+				t.Errorf("got %d probes, want %d", got, row.probes)
+			}
+		})
+	}
+}
+
 func TestEachSilenceGetsOneLivenessProbe(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		member, dials := f.silentMember(neverConnect)

@@ -94,9 +94,7 @@ func (s *server) newLink() (*link, error) {
 	none.isClosed.Store(true)
 	l.socket.Store(none)
 	var err error
-	l.dialer, err = dialerFor(dialer(all.direct), all.proxy, func(dial dialer) dialer {
-		return environment.NewRedialer(ctx, environment.Dialer(dial)).Dial
-	})
+	l.dialer, err = all.newDialer(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +108,14 @@ func (s *server) newLink() (*link, error) {
 	}
 	all.links[l] = struct{}{}
 	return l, nil
+}
+
+// newDialer returns a dialer whose calls return in time even if [Config.Dial] ignores its context. A dial that outlasts
+// its call ends with the given context.
+func (s *servers) newDialer(ctx context.Context) (dialer, error) {
+	return dialerFor(dialer(s.direct), s.proxy, func(dial dialer) dialer {
+		return environment.NewRedialer(ctx, environment.Dialer(dial)).Dial
+	})
 }
 
 // dial opens the link's next socket.
@@ -150,7 +156,7 @@ func (l *link) postponeDial() error {
 // servers as much as a new spare link. The present link never waits, and neither does a link that its server has closed.
 func (l *link) takeRedial() bool {
 	last := l.socket.Load()
-	if l == l.server.link() || !last.hasTimedOut.Load() {
+	if !l.isReplaced() || !last.hasTimedOut.Load() {
 		return true
 	}
 	l.server.servers.mutex.Lock()
