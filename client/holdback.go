@@ -67,10 +67,8 @@ func (s *server) probeLiveness(since time.Time) {
 		ctx, cancel := context.WithDeadline(all.context, since.Add(all.holdBackTime))
 		defer cancel()
 		isDue := pause(ctx, livenessDelay-time.Since(since)) == nil && s.holdsBack(since) && s.takeLivenessProbe(since)
-		// A cluster that resumes answers on the old connections too, though perhaps after the probe. The later the
-		// reaction, the likelier a pause was, so the old connections get as long again as the probe has taken.
-		sentAt := time.Now()
-		all.endLivenessProbe(isDue && s.reacts(ctx) && pause(ctx, time.Since(sentAt)) == nil && s.holdsBack(since))
+		// A cluster that resumes answers on the old connections too, and then no caller needs to be woken.
+		all.endLivenessProbe(isDue && s.reacts(ctx) && s.holdsBack(since))
 	})
 }
 
@@ -100,7 +98,8 @@ func (s *servers) endLivenessProbe(isAnswered bool) {
 }
 
 // reacts reports whether a new connection is answered, closed or refused before the context ends. A paused server does
-// none of these.
+// none of these. A server that resumes may react before it answers on the old connections, so a reaction that is later
+// than distance would explain is reported only after as much time again as it was overdue.
 func (s *server) reacts(ctx context.Context) bool {
 	dial, err := s.servers.newDialer(ctx)
 	if err != nil {
@@ -110,9 +109,11 @@ func (s *server) reacts(ctx context.Context) bool {
 		hangUp := func() { _ = connection.Close() }
 		defer hangUp()
 		defer context.AfterFunc(ctx, hangUp)()
+		dueAt := time.Now().Add(lateTime)
 		// An error is a reaction too.
 		_, _ = io.WriteString(connection, protocol.LivenessProbe)
 		_, _ = connection.Read(make([]byte, 1))
+		_ = pause(ctx, time.Since(dueAt))
 	}
 	return ctx.Err() == nil
 }

@@ -70,7 +70,7 @@ func TestAClientStopsHoldingBackOnlyIfItsLivenessProbeGetsAReaction(t *testing.T
 
 func TestALateReactionWakesCallersOnlyIfTheOldConnectionsStaySilent(t *testing.T) {
 	const reactionTime = 800 * time.Millisecond
-	for name, hasResumed := range map[string]bool{"a server that resumes": true, "a distant server": false} {
+	for name, hasResumed := range map[string]bool{"a server that resumes": true, "a slow server": false} {
 		runInVirtualTime(t, name, func(t *testing.T, f *fakeCluster) {
 			member, _ := f.silentMember(acceptAnd(func(c net.Conn) {
 				time.Sleep(reactionTime)
@@ -78,7 +78,7 @@ func TestALateReactionWakesCallersOnlyIfTheOldConnectionsStaySilent(t *testing.T
 			}))
 			awaited := member.servers.nextService()
 			member.probeLiveness(time.Now())
-			if time.Sleep(livenessDelay + 2*reactionTime - time.Millisecond); hasResumed {
+			if time.Sleep(livenessDelay + 2*reactionTime - lateTime - time.Millisecond); hasResumed {
 				statusOf(t.Context(), member.link(), nil)
 			}
 			time.Sleep(2 * time.Millisecond)
@@ -87,6 +87,23 @@ func TestALateReactionWakesCallersOnlyIfTheOldConnectionsStaySilent(t *testing.T
 			}
 		})
 	}
+}
+
+func TestTheReactionOfADistantServerCountsAtOnce(t *testing.T) {
+	const roundTrip = 400 * time.Millisecond
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		member, _ := f.silentMember(func(ctx context.Context) (net.Conn, error) {
+			time.Sleep(roundTrip)
+			return acceptAnd(func(c net.Conn) {
+				time.Sleep(roundTrip)
+				c.Close()
+			})(ctx)
+		})
+		begun := time.Now()
+		if reacts := member.reacts(f.withTimeout(time.Minute)); !reacts || time.Since(begun) != 2*roundTrip {
+			t.Errorf("got %t after %v, want true after %v", reacts, time.Since(begun), 2*roundTrip)
+		}
+	})
 }
 
 func TestOnlyAnOpenConnectionToAMemberSinceTheSilenceReplacesTheLivenessProbe(t *testing.T) {
