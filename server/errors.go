@@ -43,6 +43,7 @@ var (
 	errSnapshotRunning  = errors.New("the log is full until the snapshot that is being taken is durable")
 	errMajorityFull     = errors.New("a majority of the servers has no space for it")
 	errNoStateYet       = errors.New("this server has joined, and has not received the state yet")
+	errNoInitialState   = errors.New("this server has not received the cluster's initial state yet")
 	errReadMode         = errors.New("unknown read mode: there are Linearizable, Lease and Stale")
 	errNotFramed        = errors.New("this server belongs to a service, which takes commands only from clients: use package client, or Service.Apply")
 )

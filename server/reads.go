@@ -63,7 +63,7 @@ func (q *reads) start() {
 			r.answer(nil, refused)
 			continue
 		}
-		if r.mode == raft.Stale && r.read != nil && q.lacksClusterState() {
+		if r.mode == raft.Stale && r.read != nil && q.isEmptyJoiner() {
 			r.answer(nil, &Error{Code: raft.NoLeader, Err: errNoStateYet})
 			continue
 		}
@@ -74,12 +74,20 @@ func (q *reads) start() {
 	q.arrived = q.arrived[:0]
 }
 
-// lacksClusterState reports whether the machine's initial state may be one that the cluster has never had. That is so
-// if this server has joined and has applied nothing yet, or if the cluster chooses another member's state.
-func (q *reads) lacksClusterState() bool {
+// isEmptyJoiner reports whether this server has joined a cluster, and has nothing of its state yet. The machine's initial
+// state may be one that the cluster has never had.
+func (q *reads) isEmptyJoiner() bool {
 	members, _ := q.driver.Node().Configuration()
-	return q.state.Applied == 0 && members.Find(q.driver.Node().Self()) == 0 ||
-		q.first.choice.lacks || q.first.isAboutToLack()
+	return q.state.Applied == 0 && members.Find(q.driver.Node().Self()) == 0
+}
+
+// initialStateTimeouts is for how many election timeouts a stale read waits for the cluster's initial state. Equal data
+// often has unequal snapshots, so a program that reads right after it has created its cluster must not get an error.
+const initialStateTimeouts = 4
+
+// awaitsInitialState reports whether a read would see a state that the cluster may replace with another member's.
+func (q *reads) awaitsInitialState(r *request) bool {
+	return r.mode == raft.Stale && r.read != nil && (q.first.choice.lacks || q.first.isAboutToLack())
 }
 
 // readPoint returns what a read that starts now must wait for.
@@ -144,6 +152,13 @@ func (q *reads) resolve() {
 	outcome, redirect := raft.ReadLost, false
 	now, noLeader := time.Now(), q.leaders.lostLeaderContact()
 	q.waiting = removeAnswered(q.waiting, func(r *request) bool {
+		if q.awaitsInitialState(r) {
+			isOverdue := now.Sub(r.since) >= initialStateTimeouts*q.config.ElectionTimeout
+			if isOverdue {
+				r.answer(nil, &Error{Code: raft.NoLeader, Err: errNoInitialState})
+			}
+			return isOverdue
+		}
 		if outcome == raft.ReadLost || r.point != last {
 			last, outcome = r.point, q.driver.Resolve(&r.point)
 			if outcome == raft.ReadPending && noLeader {

@@ -445,7 +445,7 @@ func TestCloseKeepsItsDeadlineDuringASlowRestore(t *testing.T) {
 	})
 }
 
-func TestAServerThatLacksTheInitialStateRefusesStaleReads(t *testing.T) {
+func TestAServerThatLacksTheInitialStateForLongRefusesStaleReads(t *testing.T) {
 	withLedgerFiles(t, [3]string{}, unequalRows, func(l *ledgerFiles) {
 		l.Start()
 		for _, file := range l.files {
@@ -454,26 +454,28 @@ func TestAServerThatLacksTheInitialStateRefusesStaleReads(t *testing.T) {
 		l.bootstrap(1, 2, 3)
 		lacking := l.Follower()
 		time.Sleep(time.Second)
-		err := l.Services[lacking].Server().Read(fixtures.WithTimeout(l.Cluster, time.Second), raft.Stale, func() {})
-		if refusal, is := errors.AsType[*server.Error](err); !is || refusal.Code != raft.NoLeader {
-			l.Errorf("got %v, want the refusal NoLeader", err)
+		begun := time.Now()
+		err := l.Services[lacking].Server().Read(l.Ctx, raft.Stale, func() {})
+		took := time.Since(begun).Truncate(500 * time.Millisecond)
+		if refusal, is := errors.AsType[*server.Error](err); !is || refusal.Code != raft.NoLeader || took != 2*time.Second {
+			l.Errorf("got %v after %v, want the refusal NoLeader after 2s", err, took)
 		}
 	})
 }
 
-func TestBeforeTheChoiceOnlyAFollowerWithOtherDataThanItsLeaderRefusesStaleReads(t *testing.T) {
-	expectRefusalOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 })
+func TestBeforeTheChoiceOnlyAFollowerWithOtherDataThanItsLeaderDelaysStaleReads(t *testing.T) {
+	expectDelayOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 })
 }
 
-func TestWithoutALeaderOnlyAMemberThatHasMetOtherDataRefusesStaleReads(t *testing.T) {
-	expectRefusalOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Candidate })
+func TestWithoutALeaderOnlyAMemberThatHasMetOtherDataDelaysStaleReads(t *testing.T) {
+	expectDelayOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Candidate })
 }
 
-// expectRefusalOnlyWithOtherData sends a stale read to the first member of a new cluster that reaches some state. The
+// expectDelayOnlyWithOtherData sends a stale read to the first member of a new cluster that reaches some state. The
 // state lasts only for a round trip, which the growing pauses of Until could miss.
-func expectRefusalOnlyWithOtherData(t *testing.T, isReached func(server.Status) bool) {
+func expectDelayOnlyWithOtherData(t *testing.T, isReached func(server.Status) bool) {
 	t.Helper()
-	for rows, wantRefusal := range map[[3]string]bool{unequalRows: true, {manyRows, manyRows, manyRows}: false} {
+	for rows, wantDelay := range map[[3]string]bool{unequalRows: true, {manyRows, manyRows, manyRows}: false} {
 		withLedgerFiles(t, [3]string{}, rows, func(l *ledgerFiles) {
 			l.Start()
 			for id := raft.ID(1); id <= 3; id++ {
@@ -485,8 +487,11 @@ func expectRefusalOnlyWithOtherData(t *testing.T, isReached func(server.Status) 
 				expect.Success(l, l.Ctx.Err())
 				time.Sleep(5 * time.Millisecond)
 			}
-			if err := l.Services[id].Server().Read(l.Ctx, raft.Stale, func() {}); (err != nil) != wantRefusal {
-				l.Errorf("got %v with %+v, want a refusal: %t", err, l.Status(id), wantRefusal)
+			begun, got := time.Now(), ""
+			expect.Success(l, l.Services[id].Server().Read(l.Ctx, raft.Stale, func() { got = l.files[id].rows }))
+			if took, want := time.Since(begun), rows[l.Leader()-1]; got != want || (took > 0) != wantDelay {
+				l.Errorf("got the last row %q after %v, want %q with a delay: %t",
+					strings.TrimPrefix(got, manyRows), took, strings.TrimPrefix(want, manyRows), wantDelay)
 			}
 		})
 	}
