@@ -70,12 +70,13 @@ func (f *firstState) allowsApplying() bool {
 }
 
 // isAboutToLack reports whether this server follows a leader with other initial bytes, and has not learned the choice
-// yet. That leader may have committed the choice of its own state already. While no leader is known, the same holds for
-// every initial member.
+// yet. That leader may have committed the choice of its own state already. While this server follows nobody, the same
+// holds for every initial member: even a leader may find an earlier leader's choice in its log.
 func (f *firstState) isAboutToLack() bool {
 	differs := func(m raft.Member) bool { return firststate.Compare(f.own, f.presentedBy(m)) == firststate.Doubtful }
 	leader := f.driver.Node().Leader()
-	return f.choice.isOpen && (differs(leader) || leader.ID == 0 && slices.ContainsFunc(f.founders.Members[:], differs))
+	followsNobody := leader.ID == 0 || leader == f.driver.Node().Self()
+	return f.choice.isOpen && (differs(leader) || followsNobody && slices.ContainsFunc(f.founders.Members[:], differs))
 }
 
 // proposeSource has a leader name itself as the source, unless its log holds a command already.

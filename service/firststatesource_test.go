@@ -471,6 +471,11 @@ func TestWithoutALeaderOnlyAMemberThatHasMetOtherDataDelaysStaleReads(t *testing
 	expectDelayOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Candidate })
 }
 
+// A leader may find an earlier leader's choice in its log.
+func TestBeforeTheChoiceOnlyALeaderThatHasMetOtherDataDelaysStaleReads(t *testing.T) {
+	expectDelayOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Leader })
+}
+
 // expectDelayOnlyWithOtherData sends a stale read to the first member of a new cluster that reaches some state. The
 // state lasts only for a round trip, which the growing pauses of Until could miss.
 func expectDelayOnlyWithOtherData(t *testing.T, isReached func(server.Status) bool) {
