@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net"
 	"testing"
 	"time"
@@ -45,4 +46,32 @@ func TestOnlyASpareLinkThatHasTimedOutRedialsWithinTheBudget(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRefusedRedialsAfterOneTimeoutDoNotUseUpTheBudget(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		spare, _ := f.serverOf(f.client("a"), "a").newLink()
+		spare.socket.Load().hasTimedOut.Store(true)
+		got, want := 0, 2*spareBurst
+		spare.dialer = func(context.Context, string) (net.Conn, error) {
+			got++
+			return nil, errors.New("refused")
+		}
+		for range want {
+			spare.dial(t.Context(), "a")
+		}
+		if got != want {
+			t.Errorf("got %d dials, want %d", got, want)
+		}
+	})
+}
+
+// gRPC dials such a link by itself, so spare links would only add to the load.
+func TestALinkThatHasNeverConnectedIsNotExamined(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		unreached := f.serverOf(f.client("a"), "a")
+		if unreached.suspect(time.Now()); unreached.isExamined.Load() {
+			t.Error("got an examination, want none")
+		}
+	})
 }

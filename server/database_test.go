@@ -9,6 +9,7 @@ import (
 	"time"
 
 	counting "github.com/driftless-raft/driftless/internal/harness/ledger"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/session"
@@ -111,4 +112,20 @@ func TestAProgramsOwnSessionsAreStoredWithItsDatabase(t *testing.T) {
 			t.Errorf("got %d commands, want 2", l.Count())
 		}
 	})
+}
+
+// Each status makes a stale read without a function, which should not cost a transaction.
+func TestAReadWithoutAFunctionCommitsTheDatabaseUnlessItIsStale(t *testing.T) {
+	for mode, want := range map[raft.ReadMode]int{raft.Linearizable: 1, raft.Stale: 0} {
+		fixtures.RunInVirtualTime(t, func(t *testing.T) {
+			l := new(counting.Ledger)
+			s := serveAlone(t, newDirectory(), statemachine.Adapt(l), bootstrapAlone)
+			_, err := s.Propose(t.Context(), []byte("add"))
+			mustSucceed(t, err)
+			mustSucceed(t, s.Read(t.Context(), mode, nil))
+			if got := l.Count(); got != want {
+				t.Errorf("in mode %v: got %d commands in the database, want %d", mode, got, want)
+			}
+		})
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/driftless-raft/driftless/internal/firststate"
 	counting "github.com/driftless-raft/driftless/internal/harness/ledger"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
@@ -83,6 +84,21 @@ func TestAServerThatLacksTheInitialStateCanStillBeElected(t *testing.T) {
 			s.first.choice.lacks = true
 			s.hear(2, raft.Message{Kind: raft.Heartbeat, Commit: 1}, raft.Payload{})
 			elect(s)
+		})
+	}
+}
+
+func TestAFollowerExpectsToLackTheInitialStateOnlyIfItsLeadersBytesDiffer(t *testing.T) {
+	for differing, want := range map[raft.ID]bool{2: true, 3: false} {
+		withSteppedServer(t, Config{}, func(s *steppedServer) {
+			s.replicate(0, commandsOf(1, 1)...)
+			own := firststate.Fingerprint{Version: 1}
+			s.first.own, s.first.founders, s.first.choice.isOpen = own, *membersOf("vvv"), true
+			s.sender(2).Info.FirstState, s.sender(3).Info.FirstState = own, own
+			s.sender(differing).Info.FirstState.Sum[0]++
+			if got := s.first.isAboutToLack(); got != want {
+				s.T.Errorf("server 2 leads, and server %d differs: got %t, want %t", differing, got, want)
+			}
 		})
 	}
 }

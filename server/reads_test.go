@@ -55,6 +55,30 @@ func TestAReadWithoutAFunctionIsNoCommand(t *testing.T) {
 	})
 }
 
+func TestAServerThatHasJustJoinedRefusesOnlyStaleReads(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.must(s.Join(s.T.Context(), &identityOfServer1))
+		s.connect(2)
+		s.heartbeat(0)
+		s.read(raft.Stale).is((&Error{Code: raft.NoLeader, Err: errNoStateYet}).Error())
+		s.read(raft.Linearizable).is("pending")
+	})
+}
+
+func TestOnlyAStaleReadWithAFunctionWaitsFourTimeoutsForTheInitialState(t *testing.T) {
+	withScriptedServer(t, nil, func(s *scriptedServer) {
+		s.follow("lvv")
+		s.Sleep(endMarkerAfter)
+		s.must(s.inLoop(s.T.Context(), func(m *mainLoop) { m.first.choice.lacks = true }))
+		s.read(raft.Stale).becomes((&Error{Code: raft.NoLeader, Err: errNoInitialState}).Error(), 4*scriptedTimeout)
+		s.begin(func(ctx context.Context) error { return s.Read(ctx, raft.Stale, nil) }).is("ok")
+		s.heartbeat(0)
+		linearizable := s.read(raft.Linearizable).is("pending")
+		s.depose()
+		linearizable.is(outcomeLeaderLost)
+	})
+}
+
 func TestARefusalNamesTheLeaderAndItsAddress(t *testing.T) {
 	withScriptedServer(t, nil, func(s *scriptedServer) {
 		s.follow("vvv")
