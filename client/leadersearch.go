@@ -85,13 +85,19 @@ func (s *servers) knownLeader() *server {
 func (s *servers) candidate() *server {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
+	isInDoubt := (*link).isInDoubt
+	if s.search.redirected {
+		// The last redirect has failed, so the leader may advertise a wrong address. The search must then also reach
+		// a server that has refused callers lately, because that server may have become the leader since.
+		isInDoubt = (*link).failsChecks
+	}
 	candidate := s.search.leader // another caller may have found it meanwhile
 	s.search.redirected = candidate == nil && s.search.redirect != nil
 	if s.search.redirected {
 		candidate = s.search.redirect
 	}
 	if candidate == nil {
-		candidate = s.nextLocked(s.search.failed)
+		candidate = s.nextLocked(isInDoubt, s.search.failed)
 	}
 	s.search.redirect = nil
 	return candidate

@@ -35,6 +35,24 @@ func TestTheSearchFollowsRedirectsAndPausesAfterOtherFailures(t *testing.T) {
 	}
 }
 
+func TestAfterAFailedRedirectTheSearchRetriesAServerThatHasRefusedButNotASilentOne(t *testing.T) {
+	for _, row := range []struct {
+		wasRedirected, isSilent bool
+		want                    string
+	}{{true, false, "a"}, {true, true, "b"}, {false, false, "b"}} {
+		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+			c := f.client("a", "b")
+			refusing := f.serverOf(c, "a").link()
+			refusing.refusals.Store(&refusals{time.Now(), time.Now()})
+			refusing.socket.Load().isSilent.Store(row.isSilent)
+			c.servers.search.redirected = row.wasRedirected
+			if got := c.servers.candidate(); got != f.serverOf(c, row.want) {
+				t.Errorf("got %s, want %+v", got.address, row)
+			}
+		})
+	}
+}
+
 func TestOneCallerSearchesAndThenAllOthersSendAtOnce(t *testing.T) {
 	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
 		f.start("a").script = always(serverError(protocol.NoLeader, time.Millisecond))

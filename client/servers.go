@@ -142,15 +142,19 @@ func (s *servers) next(failed ...*server) (*server, error) {
 	if s.context.Err() != nil {
 		return nil, ErrClosed
 	}
-	return s.nextLocked(failed...), nil
+	return s.nextLocked((*link).isInDoubt, failed...), nil
 }
 
-// nextLocked is next, for callers that hold the mutex.
-func (s *servers) nextLocked(failed ...*server) *server {
+// nextLocked is next, for callers that hold the mutex and decide which links are in doubt.
+func (s *servers) nextLocked(isInDoubt func(*link) bool, failed ...*server) *server {
 	if probe.Enabled {
 		s.probeInvariants()
 	}
-	s.last = choose(len(s.known), s.last, func(index int) addressFacts { return s.known[index].facts(failed) })
+	s.last = choose(len(s.known), s.last, func(index int) addressFacts {
+		facts := s.known[index].facts(failed)
+		facts.isInDoubt = isInDoubt(s.known[index].link())
+		return facts
+	})
 	// A connection that has merely broken is dialled again, and is no reason to dial all others.
 	if slices.ContainsFunc(failed, func(f *server) bool { return f != nil && f.link().GetState() != connectivity.Idle }) {
 		s.connectAll()

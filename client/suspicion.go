@@ -52,8 +52,14 @@ const (
 )
 
 func (l *link) isInDoubt() bool {
-	refused, lateAt := l.refusals.Load(), l.lateAt.Load()
-	return l.verdict.Load() != trusted || l.isSilent() || refused != nil && time.Since(refused.last) < suspicionTime ||
+	refused := l.refusals.Load()
+	return l.failsChecks() || refused != nil && time.Since(refused.last) < suspicionTime
+}
+
+// failsChecks is isInDoubt without the refusals that callers have had, which an election may have outdated.
+func (l *link) failsChecks() bool {
+	lateAt := l.lateAt.Load()
+	return l.verdict.Load() != trusted || l.isSilent() ||
 		lateAt != nil && time.Since(*lateAt) < suspicionTime && !l.isHeardSince(*lateAt)
 }
 
