@@ -215,7 +215,7 @@ func (s *Server) reportReply(ctx context.Context, r *request, failed error, now 
 // [raft.Linearizable] reads see every write that was acknowledged before Read was called, at any member;
 // [raft.Lease] reads the same, at the leader only; [raft.Stale] reads see what this server has applied. A server that
 // has joined refuses them until it has applied something. In a new cluster whose members began with different bytes,
-// stale reads wait for up to four election timeouts until this server has the cluster's initial state.
+// stale reads wait for up to five election timeouts until this server has the cluster's initial state.
 func (s *Server) Read(ctx context.Context, mode raft.ReadMode, look func()) error {
 	r := newRequest()
 	r.mode, r.read = mode, look
