@@ -55,6 +55,20 @@ func (c *clusterMetadata) propose() {
 	}
 }
 
+// isFirstLeader reports whether this leader has found the cluster new. Callers can get their first responses before
+// propose has had its first turn, for example during the first snapshot.
+func (c *clusterMetadata) isFirstLeader() bool {
+	n := c.driver.Node()
+	if c.proposed.term == n.Term() {
+		return c.proposed.isFirstLeader
+	}
+	if !hasAppliedEarlierTerms(n, c.state.Applied) {
+		return false
+	}
+	_, isNew := c.inheritChoice()
+	return isNew
+}
+
 // proposeInternal proposes a command of the server's own, and reports whether the core has accepted it.
 func (c *clusterMetadata) proposeInternal(command []byte) bool {
 	c.entries[0] = raft.Entry{Data: command}

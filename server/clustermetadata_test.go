@@ -53,6 +53,21 @@ func TestTheFirstLeaderProposesTheClusterVersionAndEachMembersAddressOnce(t *tes
 	})
 }
 
+// A session that is opened in this moment must get an encoded number, or HTTP clients are refused.
+func TestALeaderKnowsWhetherItIsTheFirstBeforeItProposesAnything(t *testing.T) {
+	for _, isFirst := range []bool{true, false} {
+		withSteppedServer(t, Config{}, func(s *steppedServer) {
+			if !isFirst {
+				s.replicate(0, applier.EncodeAddress(2, s.sender(2).Addresses))
+			}
+			s.electByTransfer()
+			s.Equal("the first leader, with entries that are not applied", s.status().FirstLeader, false)
+			s.commitAll()
+			s.Equal("the first leader", s.status().FirstLeader, isFirst)
+		})
+	}
+}
+
 func TestALaterLeaderProposesOnlyAddressesThatItKnowsBetter(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.replicate(2, applier.EncodeAddress(2, s.sender(2).Addresses), applier.EncodeAddress(3, peers.Addresses{Peer: "logged"}))

@@ -100,8 +100,7 @@ func (m *mainLoop) status() Status {
 	cut := m.snapshot.shownCompaction()
 	status.First, status.Last, status.Durable = cut.Base+1, n.Last(), n.Durable()
 	status.Commit, status.Applied, status.Snapshot = n.Commit(), m.state.Applied, cut.Snapshot
-	status.FirstLeader = n.Role() == raft.Leader && m.metadata.proposed.isFirstLeader &&
-		m.metadata.proposed.term == n.Term()
+	status.FirstLeader = n.Role() == raft.Leader && m.metadata.isFirstLeader()
 	status.Replaying = n.Role() == raft.Leader && !hasAppliedEarlierTerms(n, m.state.Applied)
 	status.MachineVersion = m.state.MachineVersion
 	status.Settled = index <= n.Commit() && configuration.Outgoing == 0
