@@ -30,6 +30,8 @@ type instruction struct {
 var (
 	memberCommand = regexp.MustCompile(`driftless cluster (replace|add|promote|remove)`)
 	namedServers  = regexp.MustCompile(`[Ss]ervers? (\d+(?:(?:, | and )\d+)*)`)
+	// A quotedSymptom stands within the warning about a lost majority, whose steps are for other servers.
+	quotedSymptom = regexp.MustCompile(`\. [^.]*valid requests keep failing`)
 	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over.
 	ofTheWorld = regexp.MustCompile(`^The (quota|setting|access rules) |keeps restarting|^The [^.]* (is|are) slow|` +
 		`^[^.]*(the store holds|keep failing with QUOTA_EXCEEDED)`)
@@ -96,7 +98,7 @@ func (w *wreck) followLine(line string) bool {
 // machinesIn returns those that a line names first, by ID or else by address. A line without names is about all.
 func (w *wreck) machinesIn(line string) []*world.Machine {
 	var ids []string
-	if match := namedServers.FindStringSubmatch(line); match != nil {
+	if match := namedServers.FindStringSubmatch(quotedSymptom.ReplaceAllString(line, "")); match != nil {
 		ids = strings.Fields(strings.ReplaceAll(match[1], ",", ""))
 	} else if !strings.HasPrefix(line, "The server at ") {
 		return w.Members()
