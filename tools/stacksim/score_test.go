@@ -85,8 +85,8 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 		return p.Has(plan.OldDisk)
 	case result.DialBudget: // Only a long outage uses up the budget.
 		return p.Faults[len(p.Faults)-1].Lasts > 30*time.Second
-	case result.ShowsSymptoms: // Few other refusals last long enough.
-		return p.Cluster.Machine == plan.Store && p.Cluster.QuotaBytes == 64<<10
+	case result.ShowsSymptoms: // Only the survivor of a long outage refuses requests for long enough.
+		return mayBreak(p, result.DialBudget) && p.Faults[len(p.Faults)-1].Kind == plan.Crash
 	case result.ClaimsHold:
 		return p.Has(plan.SlowNames)
 	case result.Access:
@@ -95,6 +95,17 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 		return p.Has(plan.Restore)
 	}
 	return true
+}
+
+// withSteadyCallers keeps only a plan's last fault, and has callers ask the servers throughout that fault. The callers
+// of a drawn plan rest during a long outage, and rarely ask one server often enough to expect a symptom.
+func withSteadyCallers(p plan.Plan) plan.Plan {
+	outage := p.Faults[len(p.Faults)-1]
+	outage.IsDrill = false
+	p.Faults = []plan.Fault{outage}
+	p.Load.Routes, p.Load.Think = slices.Repeat([]plan.Route{plan.GRPC, plan.HTTP}, 8), 300*time.Millisecond
+	p.Load.Deadlines = []time.Duration{time.Second}
+	return p
 }
 
 func expectBroken(t *testing.T, runSeed runner, want result.Rule) {
@@ -108,6 +119,9 @@ func expectBroken(t *testing.T, runSeed runner, want result.Rule) {
 		p := (&options{Advice: want == result.Advice}).draw(seed)
 		if !mayBreak(p, want) {
 			continue
+		}
+		if want == result.ShowsSymptoms {
+			p = withSteadyCallers(p)
 		}
 		r, err := runSeed(t.Context(), p)
 		if runs++; err != nil {
