@@ -210,6 +210,16 @@ func TestALinkIsInDoubtWhileItIsSilentAndBrieflyAfterARefusal(t *testing.T) {
 	}
 }
 
+func TestALinkFailsItsChecksUnlessItsVerdictIsTrusted(t *testing.T) {
+	for verdict, want := range map[int32]bool{trusted: false, late: true, refusing: true} {
+		l := new(link)
+		l.socket.Store(new(socket))
+		if l.verdict.Store(verdict); l.failsChecks() != want {
+			t.Errorf("with the verdict %d: got %t, want %t", verdict, l.failsChecks(), want)
+		}
+	}
+}
+
 func TestAClientHoldsBackOnlyForALimitedTimeAndWithLinksToTwoMembers(t *testing.T) {
 	for _, row := range []struct {
 		timeLeft            time.Duration
