@@ -15,15 +15,25 @@ import (
 
 // AddVoter asks the leader to add a server that has called [Server.Join], and listens for peers at an address. That is
 // a learner until it has caught up. It replaces a member with the same ID that no longer answers, such as the same
-// server before it lost its disk. After an error, call it again at the leader to continue.
+// server before it lost its disk. After an error, call it again at the leader to continue. That call may correct
+// the address of a learner that does not answer.
 func (s *Server) AddVoter(ctx context.Context, member raft.Member, address string) error {
 	var reached time.Time
+	mayCorrect := address != ""
 	return s.changeMembers(ctx, func(now *Status) (bool, error) {
 		switch at := now.indexOf(member.ID); {
 		case at >= 0 && now.Members[at].Member == member && now.Members[at].Voter && now.Settled:
 			return true, nil
 		case at >= 0 && now.Members[at].Member == member:
-			now.Members[at].Voter = true
+			learner := &now.Members[at]
+			learner.Voter = true
+			// A member that answers has told its own address. Its next handshake does so again, and a second
+			// correction would only fill the log.
+			if mayCorrect && !learner.Heard && learner.Address != address {
+				err := s.Introduce(ctx, member.ID, address, learner.ClientAddress)
+				mayCorrect = err != nil
+				return false, err
+			}
 		case at < 0 && len(now.Members) < raft.MaxMembers:
 			now.Members = append(now.Members, MemberStatus{Member: member})
 			return false, s.Introduce(ctx, member.ID, address, "")

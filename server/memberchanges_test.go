@@ -1,0 +1,53 @@
+package server_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/ledger"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/raft"
+)
+
+func TestAddVoterUsesACorrectedAddress(t *testing.T) {
+	for _, firstCall := range []time.Duration{time.Millisecond, time.Minute} {
+		withVirtualServers(t, func(v virtualServers) {
+			leader, joiner := v.startLeader(1, new(ledger.Ledger)), v.startJoiner(2)
+			_ = leader.AddVoter(v.within(firstCall), memberWith(2), memhosts.PeerAddress(9))
+			err := leader.AddVoter(v.within(10*time.Second), memberWith(2), joiner.Address())
+			if err != nil {
+				v.Errorf("after a call of %v with a wrong address: got %v, want success", firstCall, err)
+			}
+		})
+	}
+}
+
+func TestAddVoterKeepsTheAddressOfALearnerThatAnswers(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		leader, learner := v.startLeader(1, new(ledger.Ledger)), v.startJoiner(2)
+		members := [raft.MaxMembers]raft.Member{memberWith(1), memberWith(2)}
+		v.succeed(leader.Introduce(v.Context(), 2, learner.Address(), ""))
+		v.succeed(leader.Change(v.Context(), &raft.Configuration{Members: members, Voters: 0b01, Learners: 0b10}))
+		time.Sleep(10 * time.Second)
+		other := memhosts.PeerAddress(9)
+		v.succeed(leader.AddVoter(v.within(time.Minute), memberWith(2), other))
+		got := v.Network.Dials(other)
+		if got != 0 {
+			v.Errorf("got %d dials of the other address, want 0", got)
+		}
+	})
+}
+
+func TestAddVoterWithoutAnAddressKeepsThatOfASilentLearner(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		leader, want := v.startLeader(1, new(ledger.Ledger)), memhosts.PeerAddress(2)
+		_ = leader.AddVoter(v.within(10*time.Second), memberWith(2), want)
+		_ = leader.AddVoter(v.within(10*time.Second), memberWith(2), "")
+		status, err := leader.Status(v.Context())
+		v.succeed(err)
+		got := status.Members[1].Address
+		if got != want {
+			v.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
