@@ -67,7 +67,7 @@ type machine struct {
 	config Config
 	// lastBytes is the length of what the FSM last persisted or restored.
 	lastBytes int
-	// persisting is set from Snapshot to Release, because hashicorp/raft has only one snapshot open.
+	// persisting is set while a snapshot persists in the background, because hashicorp/raft has only one snapshot open.
 	persisting atomic.Bool
 
 	expected  []*hraft.Log // the next calls of Apply, until the first of them

@@ -3,7 +3,6 @@ package hashicorp
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"io"
 	"math"
 
@@ -30,20 +29,16 @@ func (s *snapshot) Source() statemachine.Machine { return s.machine }
 // Freeze implements [statemachine.Freezer]. It persists at once, since the server needs a
 // snapshot's length before its bytes.
 func (m *machine) Freeze() statemachine.State {
-	s := snapshot{machine: m}
-	if m.persisting.Load() {
-		s.err = errPersisting
-	} else if taken, err := m.config.FSM.Snapshot(); err != nil {
-		s.err = fmt.Errorf("FSM.Snapshot: %w", err)
-	} else if s.body, err = fsmcall.Persist(taken); err != nil {
-		s.err = fmt.Errorf("FSMSnapshot.Persist: %w", err)
+	taken, err := m.takeSnapshot()
+	if err != nil {
+		return &snapshot{machine: m, err: err}
 	}
-	if s.err != nil {
-		m.config.Logger.Error("the FSM took no snapshot", "error", s.err)
-	} else {
-		m.lastBytes = len(s.body)
+	body, err := fsmcall.Persist(taken)
+	if err != nil {
+		return &snapshot{machine: m, err: m.logged("FSMSnapshot.Persist", err)}
 	}
-	return &s
+	m.lastBytes = len(body)
+	return &snapshot{machine: m, body: body}
 }
 
 // SnapshotBytes implements [statemachine.Machine]. It must be cheap, since a server calls it

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 
+	hraft "github.com/hashicorp/raft"
+
 	"github.com/driftless-raft/driftless/adapters/internal/fsmcall"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -15,31 +17,55 @@ import (
 
 const unknownLength = 1<<64 - 1
 
-var errPersisting = errors.New("the FSM is writing another snapshot or backup: try again later")
+var (
+	errPersisting  = errors.New("the FSM is writing another snapshot or backup: try again later")
+	errNilSnapshot = errors.New("it returned nil and no error: return a snapshot, even of an empty state")
+)
 
 // Snapshot calls that of the FSM. Without Config.BackgroundPersist it also calls Persist, so that no other call can
 // reach the FSM in between.
 func (m *machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
-	if m.persisting.Swap(true) {
-		return nil, nil, errPersisting
-	}
-	taken, err := m.config.FSM.Snapshot()
+	taken, err := m.takeSnapshot()
 	if err != nil {
-		m.persisting.Store(false)
-		return nil, nil, m.logged("FSM.Snapshot", err)
+		return nil, nil, err
 	}
 	persist := func(to io.Writer) error { return m.logged("FSMSnapshot.Persist", fsmcall.PersistTo(to, taken)) }
-	end := func() { taken.Release(); m.persisting.Store(false) }
 	if m.config.BackgroundPersist {
-		return m.framed(persist), end, nil
+		m.persisting.Store(true)
+		return m.framed(persist), func() { m.releaseInBackground(taken) }, nil
 	}
-	defer end()
+	defer taken.Release()
 	kept := &spool{memoryBytes: spoolMemoryBytes}
 	if err := persist(kept); err != nil {
 		kept.discard()
 		return nil, nil, err
 	}
 	return m.framed(kept.copyTo), kept.discard, nil
+}
+
+// takeSnapshot calls Snapshot of the FSM, and returns either a snapshot or an error.
+func (m *machine) takeSnapshot() (hraft.FSMSnapshot, error) {
+	if m.persisting.Load() {
+		return nil, errPersisting
+	}
+	taken, err := m.config.FSM.Snapshot()
+	if err == nil && taken == nil {
+		err = errNilSnapshot
+	}
+	return taken, m.logged("FSM.Snapshot", err)
+}
+
+// releaseInBackground ends a snapshot that has outlasted the call of Snapshot. A server survives a panic in Snapshot and
+// Persist, but not one in release, which a nil pointer in place of a snapshot would cause.
+func (m *machine) releaseInBackground(taken hraft.FSMSnapshot) {
+	defer m.persisting.Store(false)
+	defer func() {
+		cause := recover()
+		if cause != nil {
+			m.config.Logger.Error("FSMSnapshot.Release panicked", "error", cause)
+		}
+	}()
+	taken.Release()
 }
 
 // framed returns a function that writes a whole snapshot, given one that writes the FSM's part.
