@@ -57,6 +57,7 @@ func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, open fun
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	tasks.Go(func() {
+		defer s.loop.background.callbacks.Enter()()
 		defer s.tasks.Done()
 		defer frozen.Release()
 		out := bufio.NewWriterSize(pipe, streamChunkBytes)

@@ -12,6 +12,9 @@ import (
 // applier does that for the machine and for reads, and this file for the functions of Calls and for a Tracer. The log
 // has a queue, and Needs runs in the goroutine that proposes. docs/embed/state-machines.md lists them all.
 
+// Callbacks implements [hosting.Server].
+func (s ownedServer) Callbacks() *hosting.Callbacks { return &s.loop.background.callbacks }
+
 // spansMax is how many spans wait while the machine is busy. Further ones are dropped.
 const spansMax = 1 << 14
 

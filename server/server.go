@@ -109,7 +109,7 @@ func (s *Server) start(hosted *hosting.Descriptor) error {
 	s.loop.first.measure()
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())
-	s.loop.background = backgroundTasks{ctx, &s.tasks, s.events}
+	s.loop.background = backgroundTasks{context: ctx, tasks: &s.tasks, events: s.events}
 	if err := s.loop.start(false); err != nil {
 		s.cancel()
 		s.tasks.Wait()
@@ -143,6 +143,7 @@ func (s *Server) Address() string { return s.listener.Addr().String() }
 
 // run runs the main loop, and ends all other goroutines after it.
 func (s *Server) run(ctx context.Context) {
+	defer s.loop.background.callbacks.Enter()()
 	cause := s.loop.run(ctx)
 	s.events.close()
 	s.loop.progress.term.set(0)
@@ -176,7 +177,14 @@ func (s *Server) Wait() error {
 // Close transfers leadership, if the server leads, and ends the server. When the context ends
 // before the transfer has succeeded, or the context of another call of Close does, the server ends without it. If the
 // state machine is restoring a snapshot then, its stream ends with an error, and the next start restores it again.
+//
+// Close waits for the state machine even after the context has ended, so that the caller may close its database next.
+// A callback of this server, such as Apply, can't wait for itself. There Close starts the shutdown and returns an
+// error at once, and the server may apply further commands until [Server.Wait] returns.
 func (s *Server) Close(ctx context.Context) error {
+	if s.loop.background.callbacks.HasCaller() {
+		return hosting.CloseInBackground(ctx, s.Close)
+	}
 	defer context.AfterFunc(ctx, func() {
 		s.cancel()
 		s.loop.applier.Abandon()

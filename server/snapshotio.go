@@ -43,6 +43,7 @@ func (b *backgroundTasks) streamState(state hosting.Frozen, budget *snapshotBudg
 		budget.context, toLog = ctx, budget.limit(toLog)
 	}
 	b.tasks.Go(func() {
+		defer b.callbacks.Enter()()
 		defer b.events.signal()
 		defer close(chunks)
 		defer state.Release()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/logqueue"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/bulk"
@@ -103,7 +104,8 @@ func (s *Service) Handler() http.Handler { return s.gateway }
 // would bypass the service's checks. A program writes through [Service.Apply], package client or [Service.Handler].
 func (s *Service) Server() *server.Server { return s.server }
 
-// Cluster returns the service for operators, for use within the program.
+// Cluster returns the service for operators, for use within the program. Its calls are not forwarded: a call that
+// was refused without effect because this server does not lead returns an error that matches [server.ErrNotLeader].
 func (s *Service) Cluster() api.ClusterServer { return s.cluster }
 
 // Address returns the address at which the service listens for clients.
@@ -120,7 +122,13 @@ func (s *Service) Wait() error { return s.server.Wait() }
 // With a [Config.Machine] that is not [statemachine.Durable], it first refuses new commands, lets pending ones finish and
 // takes a snapshot. That may take half of the context's time, or 5 seconds without a deadline. It warns if the snapshot
 // may lack commands, which the next start then applies again.
+//
+// A callback of this service, such as the state machine's Apply or Config.Query, can't wait for itself. There Close
+// starts the shutdown and returns an error at once. Call Close again from another goroutine to wait for the end.
 func (s *Service) Close(ctx context.Context) error {
+	if hosting.ServerOf(s.server).Callbacks().HasCaller() || s.requests.IsInQuery() {
+		return hosting.CloseInBackground(ctx, s.Close)
+	}
 	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })() // the first call returns the error
 	s.closing.Do(func() {
 		s.saveCustomMachine(ctx)

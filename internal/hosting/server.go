@@ -34,6 +34,8 @@ type Server[Call, Calls any] interface {
 	FailedAnswer(reason string, took time.Duration)
 	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
 	LimitFirstVersions(ctx context.Context, release, machine uint32) error
+	// Callbacks returns the goroutines in which the server runs the application's code.
+	Callbacks() *Callbacks
 	// Problems returns the server's list, to which its service and its program add theirs.
 	Problems() *problems.List
 	// FirstState returns the fingerprint of a program's machine that has started in its first state, or zero.

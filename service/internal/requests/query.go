@@ -1,8 +1,10 @@
 package requests
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"runtime/debug"
 	"slices"
 
 	"github.com/driftless-raft/driftless/api"
@@ -68,6 +70,13 @@ func (b *besideQueries) ask(ctx context.Context, question []byte, begins func())
 		return nil, apierror.Of(&server.Error{Err: context.Cause(ctx)})
 	}
 	return answer, apierror.Of(err)
+}
+
+// IsInQuery reports whether the caller is within service.Config.Query, for which DrainQueries waits. It looks at the
+// stack, because entering [hosting.Callbacks] would slow every query down. The stack does not name the service, so
+// another service's query counts too, but only while this service has a query running.
+func (h *Handler) IsInQuery() bool {
+	return len(h.beside.running) > 0 && bytes.Contains(debug.Stack(), []byte("requests.(*besideQueries).ask("))
 }
 
 // DrainQueries returns when no query runs, and none can begin. The program may close its database then.
