@@ -28,6 +28,9 @@ var (
 	// ErrClosed: the server has been closed, or has stopped for a reason that
 	// [Server.Wait] returns.
 	ErrClosed = errors.New("the server has stopped")
+	// ErrNotLeader: the request was refused because this server does not lead. It has had no effect, so it is safe to
+	// repeat at the server that [Error.Leader] names, or after an election. No error with an unknown outcome matches it.
+	ErrNotLeader = errors.New("this server is not the leader")
 	// ErrBusy: the server is overloaded. Try again later.
 	ErrBusy = errors.New("too many requests are waiting")
 	// ErrSuperseded: another leader's entry was committed in place of the command.
@@ -66,10 +69,20 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Unwrap is Err.
-func (e *Error) Unwrap() error { return e.Err }
+// Unwrap returns Err, joined with [ErrNotLeader] where that applies.
+func (e *Error) Unwrap() error {
+	// With an Err, NoLeader says that the server lacks data, which can happen to a leader too.
+	isNotLeader := e.Code == raft.NotLeader || e.Code == raft.NoLeader && e.Err == nil
+	if isNotLeader && !e.Unknown {
+		return errors.Join(ErrNotLeader, e.Err)
+	}
+	return e.Err
+}
 
-func init() { outcome.DeclareType[*Error]() }
+func init() {
+	outcome.DeclareType[*Error]()
+	outcome.Declare(ErrNotLeader)
+}
 
 // ErrOldCopy says that a server's data directory was replaced by an older copy. The server has forgotten votes and
 // acknowledged entries that the others rely on (§3.8), and must not take part any more.

@@ -113,7 +113,11 @@ func programError(ctx context.Context, err error, unknown bool) error {
 	reason, _ := errorinfo.Reason(err)
 	text := strings.TrimPrefix(strings.TrimPrefix(status.Convert(err).Message(), "refused: "),
 		"it may or may not have happened: ")
-	return &server.Error{Unknown: unknown, Err: &causedError{text, errors.Join(outcome.Cause(ctx), causeByReason[reason])}}
+	cause := causeByReason[reason]
+	if !unknown && errors.Is(err, server.ErrNotLeader) {
+		cause = server.ErrNotLeader
+	}
+	return &server.Error{Unknown: unknown, Err: &causedError{text, errors.Join(outcome.Cause(ctx), cause)}}
 }
 
 // A causedError has a cause that its text covers already.

@@ -256,6 +256,8 @@ func Of(err error) error {
 	var value *kv.ValueSizeError
 	var old *kv.CompactedError
 	switch {
+	case errors.As(err, &refused) && errors.Is(refused, server.ErrNotLeader):
+		return notLeaderError{ofServer(refused)}
 	case errors.As(err, &refused):
 		return ofServer(refused)
 	case errors.As(err, &key):
@@ -311,11 +313,20 @@ func NotLeader(status *server.Status) error {
 	case status.Identity.Cluster == 0:
 		return New(protocol.NoCluster, "this server belongs to no cluster yet")
 	case status.Leader.ID == 0:
-		return New(protocol.NoLeader, "no leader is known")
+		return notLeaderError{New(protocol.NoLeader, "no leader is known")}
 	}
-	return New(protocol.NotLeader, fmt.Sprintf("server %d leads", status.Leader.ID), "leader",
-		fmt.Sprint(status.Leader.ID), protocol.LeaderAddress, LeaderAddress(status))
+	return notLeaderError{New(protocol.NotLeader, fmt.Sprintf("server %d leads", status.Leader.ID), "leader",
+		fmt.Sprint(status.Leader.ID), protocol.LeaderAddress, LeaderAddress(status))}
 }
+
+// A notLeaderError is an error for clients that also matches [server.ErrNotLeader] for a caller in this process. An
+// error that is made anew from its reason does not match, which is right for a change that has begun.
+type notLeaderError struct{ error }
+
+// GRPCStatus gives clients the status unchanged.
+func (e notLeaderError) GRPCStatus() *status.Status { return status.Convert(e.error) }
+
+func (e notLeaderError) Unwrap() []error { return []error{e.error, server.ErrNotLeader} }
 
 // LeaderAddress returns the leader's client address, or nothing if it is unknown.
 func LeaderAddress(status *server.Status) string {
