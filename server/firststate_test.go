@@ -7,6 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/firststate"
 	counting "github.com/driftless-raft/driftless/internal/harness/ledger"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/applier"
 	"github.com/driftless-raft/driftless/server/internal/fixtures"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -77,46 +78,15 @@ func TestReplacingADatabaseIsAWarningUnlessANewMemberKeepsACopyOfLessData(t *tes
 	}
 }
 
-func TestAServerThatLacksTheInitialStateCanStillBeElected(t *testing.T) {
-	for _, elect := range []func(*steppedServer){(*steppedServer).electByTimeout, (*steppedServer).electByTransfer} {
+// A leader of 0.11.0 can't send its state until its choice is committed, so the followers must store that choice.
+func TestAFollowerWithOtherBytesStoresOnlyAChoiceThatIsNotOfferedAndAppliesNeither(t *testing.T) {
+	for isOffered, wantLast := range map[bool]raft.Index{true: 0, false: 1} {
 		withSteppedServer(t, Config{}, func(s *steppedServer) {
-			s.replicate(1, commandsOf(1, 1)...)
-			s.first.choice.lacks = true
-			s.hear(2, raft.Message{Kind: raft.Heartbeat, Commit: 1}, raft.Payload{})
-			elect(s)
-		})
-	}
-}
-
-func TestAFollowerExpectsToLackTheInitialStateOnlyIfItsLeadersBytesDiffer(t *testing.T) {
-	for differing, want := range map[raft.ID]bool{2: true, 3: false} {
-		withSteppedServer(t, Config{}, func(s *steppedServer) {
-			s.replicate(0, commandsOf(1, 1)...)
-			own := firststate.Fingerprint{Version: 1}
-			s.first.own, s.first.founders, s.first.choice.isOpen = own, *membersOf("vvv"), true
-			s.sender(2).Info.FirstState, s.sender(3).Info.FirstState = own, own
-			s.sender(differing).Info.FirstState.Sum[0]++
-			if got := s.first.isAboutToLack(); got != want {
-				s.T.Errorf("server 2 leads, and server %d differs: got %t, want %t", differing, got, want)
-			}
-		})
-	}
-}
-
-func TestOnlyAFetchOfTheFirstEntryAsksForTheFirstSnapshot(t *testing.T) {
-	for _, row := range []struct {
-		message raft.Message
-		want    bool
-	}{
-		{raft.Message{Kind: raft.FetchEntry, Index: 1, LogTerm: 1}, true},
-		{raft.Message{Kind: raft.FetchEntry, Index: 2, LogTerm: 1}, false},
-		{raft.Message{Kind: raft.AppendReply, Index: 1}, false},
-	} {
-		withSteppedServer(t, Config{}, func(s *steppedServer) {
-			s.hear(2, row.message, raft.Payload{})
-			if got := s.first.awaited; got != row.want {
-				s.T.Errorf("got %t, want %+v", got, row)
-			}
+			s.first.replicated, s.first.choice.isOpen = true, true
+			source := firststate.Source{Member: firstIncarnation(2), State: firststate.Fingerprint{Version: 1}, IsOffered: isOffered}
+			s.replicate(1, applier.EncodeSource(source))
+			s.Equal("the last entry", s.driver.Node().Last(), wantLast)
+			s.Equal("the last applied entry", s.state.Applied, raft.Index(0))
 		})
 	}
 }

@@ -87,7 +87,7 @@ const initialStateTimeouts = 4
 
 // awaitsInitialState reports whether a read would see a state that the cluster may replace with another member's.
 func (q *reads) awaitsInitialState(r *request) bool {
-	return r.mode == raft.Stale && r.read != nil && (q.first.choice.lacks || q.first.isAboutToLack())
+	return r.mode == raft.Stale && r.read != nil && q.first.mayBeReplaced()
 }
 
 // readPoint returns what a read that starts now must wait for.

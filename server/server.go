@@ -75,11 +75,7 @@ func (s *Server) open(hosted *hosting.Descriptor) error {
 	if err != nil {
 		return fmt.Errorf("server: %w", err)
 	}
-	logger := s.config.Logger
-	if !logger.Enabled(context.Background(), slog.LevelError) { // These must be seen without a logger, too.
-		logger = slog.Default()
-	}
-	s.config.problems.LoggingTo(logger).ReplaceTexts(problems.Setting, warnings)
+	s.config.problems.LoggingTo(s.config.visibleLogger()).ReplaceTexts(problems.Setting, warnings)
 	directory, err := datadir.Open(environment.Of(&s.config), s.config.Directory)
 	if err != nil {
 		return err
@@ -93,6 +89,14 @@ func (s *Server) open(hosted *hosting.Descriptor) error {
 		return errors.Join(err, s.loop.close())
 	}
 	return nil
+}
+
+// visibleLogger returns the logger for warnings that must be seen even if the application has configured no logger.
+func (c *Config) visibleLogger() *slog.Logger {
+	if !c.Logger.Enabled(context.Background(), slog.LevelError) {
+		return slog.Default()
+	}
+	return c.Logger
 }
 
 // start opens the log and the listener, and starts the goroutines.

@@ -213,7 +213,7 @@ func TestDataThatMayDifferIsKeptBeforeItIsReplaced(t *testing.T) {
 	})
 }
 
-func TestAnEarlierCopyOfTheDataIsWrittenAgainOnlyIfItIsTorn(t *testing.T) {
+func TestAnEarlierCopyIsOverwrittenOnlyIfItIsTorn(t *testing.T) {
 	var earlier bytes.Buffer
 	if err := backupfile.Write(&earlier, backupfile.Header{MachineVersion: 1}, func(to io.Writer) error {
 		_, err := io.WriteString(to, "carol")

@@ -37,7 +37,7 @@ type ledgerFile struct {
 	rows       string // are committed.
 	pending    string
 	records    map[string][]byte
-	cannotSave bool
+	cannotSave atomic.Bool
 	cannotEnd  bool // A save fails after it has written everything.
 	saveTime   time.Duration
 	readTime   time.Duration // for each kilobyte that it restores
@@ -67,7 +67,7 @@ func (l *ledgerFile) Commit(key string, record []byte) error {
 func (l *ledgerFile) Record(key string) ([]byte, error) { return l.records[key], nil }
 
 func (l *ledgerFile) Snapshot() (write func(io.Writer) error, release func(), err error) {
-	if l.cannotSave {
+	if l.cannotSave.Load() {
 		return nil, nil, errors.New("no space for a temporary file")
 	}
 	text, takes := l.head+"\n"+l.rows, l.saveTime
@@ -250,7 +250,7 @@ func TestEveryWayToCreateAClusterEndsWithEqualReplicasOrARefusal(t *testing.T) {
 			t.Run(state+"/"+way, func(t *testing.T) {
 				withLedgerFiles(t, test.heads, test.rows, func(l *ledgerFiles) {
 					for _, id := range test.unsavable {
-						l.files[id].cannotSave = true
+						l.files[id].cannotSave.Store(true)
 					}
 					refusal := create(l)
 					unwritten := l.write(" new")
@@ -301,48 +301,6 @@ func TestServersThatRestartWhileTheInitialStateIsChosenAgreeOnIt(t *testing.T) {
 	}
 }
 
-func TestAWriteIsAcknowledgedOnlyOnceAQuorumHasTheInitialState(t *testing.T) {
-	withLedgerFiles(t, [3]string{}, unequalRows, func(l *ledgerFiles) {
-		l.Start()
-		for _, file := range l.files {
-			file.saveTime = 3 * time.Second
-		}
-		l.bootstrap(1, 2, 3)
-		if err := l.write(" new"); err != nil {
-			l.Fatal(err)
-		}
-		source := l.Leader()
-		l.Kill(source)
-		if err := l.write(" newer"); err != nil {
-			l.Errorf("without the source: got %v, want the others to serve", err)
-		}
-	})
-}
-
-func TestALeaderWithoutTheInitialStateHandsOverToItsSource(t *testing.T) {
-	withLedgerFiles(t, [3]string{}, unequalRows, func(l *ledgerFiles) {
-		l.Start()
-		for _, file := range l.files {
-			file.cannotSave = true // for now, so that nobody gets the state
-		}
-		l.bootstrap(1, 2, 3)
-		source := l.Leader()
-		time.Sleep(time.Second)
-		if err := l.Services[source].Server().Transfer(l.Ctx, raft.Member{ID: source%3 + 1, Incarnation: 1}); err != nil {
-			l.Fatal(err)
-		}
-		time.Sleep(200 * time.Millisecond)
-		for _, file := range l.files {
-			file.cannotSave = false
-		}
-		if err := l.write(" new"); err != nil {
-			l.Fatal(err)
-		}
-		want := unequalRows[source-1]
-		l.expectAllToServe([3]string{want, want, want}, " new")
-	})
-}
-
 func TestOneServerWithDataGrowsIntoAClusterOfEmptyOnes(t *testing.T) {
 	rows := [3]string{"", manyRows, ""}
 	withLedgerFiles(t, [3]string{}, rows, func(l *ledgerFiles) {
@@ -366,7 +324,7 @@ func (l *ledgerFiles) growFromFirst() {
 
 func TestANewMemberWhoseEmptyDatabaseCannotBeSavedJoins(t *testing.T) {
 	withLedgerFiles(t, [3]string{}, [3]string{manyRows, "", ""}, func(l *ledgerFiles) {
-		l.files[3].cannotSave = true
+		l.files[3].cannotSave.Store(true)
 		l.growFromFirst()
 		l.expectAllToServe([3]string{manyRows, manyRows, manyRows}, "")
 	})
@@ -390,7 +348,7 @@ func (l *ledgerFiles) expectToRefuseAndKeep(id raft.ID, rows string) {
 
 func TestAnInitialMemberKeepsADatabaseThatCannotBeSavedAcrossRestarts(t *testing.T) {
 	withLedgerFiles(t, [3]string{}, [3]string{"", "", manyRows}, func(l *ledgerFiles) {
-		l.files[3].cannotSave = true
+		l.files[3].cannotSave.Store(true)
 		_ = waysToCreate["Bootstrap with a late member"](l)
 		time.Sleep(10 * time.Second)
 		_ = l.Services[3].Close(l.Ctx) // It returns the first refusal.
@@ -405,10 +363,11 @@ func TestAnInitialMemberKeepsADatabaseThatCannotBeSavedAcrossRestarts(t *testing
 func TestALateInitialMemberJoinsIfNoEmptyDatabaseCouldBeSaved(t *testing.T) {
 	withLedgerFiles(t, [3]string{}, [3]string{}, func(l *ledgerFiles) {
 		for _, file := range l.files {
-			file.cannotSave = true
+			file.cannotSave.Store(true)
 		}
 		l.Start()
-		l.files[1].cannotSave, l.files[2].cannotSave = false, false
+		l.files[1].cannotSave.Store(false)
+		l.files[2].cannotSave.Store(false)
 		l.bootstrap(1, 2)
 		if err := errors.Join(l.write("new"), l.Services[l.Leader()].Server().Compact(l.Ctx)); err != nil {
 			l.Fatal(err)

@@ -111,6 +111,7 @@ func TestAStaleReadWithoutALeaderCountsTheEntriesThatItCantShow(t *testing.T) {
 			c.Fatal(err)
 		}
 		curl(c, "PUT", key, "Grace")
+		c.Until("the follower has stored it", func() bool { return c.Status(last).Durable == c.Status(c.Leader()).Last })
 		for id := range raft.ID(3) {
 			c.Kill(id + 1)
 		}

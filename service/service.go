@@ -87,7 +87,8 @@ func New(config *Config) (*Service, error) {
 }
 
 // Ready waits until the server is a member and knows a leader; with [Config.Members], until it is a voter and takes
-// writes. If the context ends first, the error says what the server was waiting for.
+// writes. In a new cluster with a custom state machine, it also waits until a quorum holds the same initial state.
+// If the context ends first, the error says what the server was waiting for.
 func (s *Service) Ready(ctx context.Context) error {
 	return s.members.Ready(ctx)
 }

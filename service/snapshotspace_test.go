@@ -225,6 +225,8 @@ func TestASnapshotAtTheFirstFeatureLevelNeedsItsSpaceOnlyOnce(t *testing.T) {
 			if got := strings.Contains(l.Logged(source).String(), "saved the first state"); got != want {
 				l.Errorf("with %d free bytes: got a snapshot: %t, want %t", free, got, want)
 			}
+			l.Disk(1).SetFree(1 << 30) // The cluster then forms, and answers the reads that wait.
+			l.Disk(2).SetFree(1 << 30)
 		})
 	}
 }

@@ -78,6 +78,18 @@ func (f Fingerprint) IsOf(saved io.Reader) bool {
 	return err == nil && f.Version != 0 && [16]byte(read.Sum(nil)) == f.Sum
 }
 
+// IsSameAs reports whether two states are known to be equal, because they were saved as the same bytes.
+func (f Fingerprint) IsSameAs(other Fingerprint) bool {
+	return f.Version != 0 && f.Sum == other.Sum && f.Digest == other.Digest
+}
+
+// Exceeds reports whether a state seems to hold more data than another. The guess only decides whether a difference is
+// worth a warning.
+func (f Fingerprint) Exceeds(other Fingerprint) bool {
+	const noiseBytes = 16 // Timestamps and counters vary in length.
+	return f.Filled > other.Filled+noiseBytes
+}
+
 // smallBytes is more than most empty databases fill.
 const smallBytes = 1 << 10
 

@@ -1,6 +1,7 @@
 package applier
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -31,9 +32,14 @@ func (a *Applier) Apply() (applied int, begun time.Time) {
 		return a.Err() == nil && a.settings.Diverged() == nil && (applied == 0 || expected > 0 || !a.HasHadItsTurn(begun))
 	}
 	for a.IsFree() && mayContinue() {
-		count, snapshot := a.driver.Next(a.batch.entries[:])
+		count, snapshot := a.next()
 		if snapshot != nil {
-			a.Load(new(*snapshot))
+			err := a.load(new(*snapshot))
+			if errors.Is(err, ErrPostponed) {
+				a.loading = 0
+				break
+			}
+			a.unreadable = err
 			continue
 		}
 		if count == 0 {
@@ -63,6 +69,19 @@ func (a *Applier) Apply() (applied int, begun time.Time) {
 		}
 	}
 	return applied, begun
+}
+
+// next returns the number of entries in the next batch, or the snapshot that must be loaded first. A machine that has
+// applied nothing begins with the snapshot even if the log is not cut yet, because replaying the log could give another
+// state than the snapshot has.
+func (a *Applier) next() (int, *raft.Snapshot) {
+	if a.state.Applied == 0 {
+		a.log.Stored(&a.stored)
+		if a.stored.Snapshot.Index > 0 && a.log.Cause() == nil {
+			return 0, &a.stored.Snapshot
+		}
+	}
+	return a.driver.Next(a.batch.entries[:])
 }
 
 func (a *Applier) applyEntry(e *raft.Entry, begun time.Time) {
@@ -100,31 +119,33 @@ func (a *Applier) expectBatch(entries []raft.Entry) int {
 	return count
 }
 
-// Load replaces the state by that of the present snapshot. [Applier.Err] reports a failure.
-func (a *Applier) Load(s *raft.Snapshot) {
+// ErrPostponed is returned by [Settings.BeforeLoad] if the snapshot must be loaded later.
+var ErrPostponed = errors.New("the snapshot can't be loaded yet")
+
+// load replaces the state by that of the present snapshot.
+func (a *Applier) load(s *raft.Snapshot) error {
 	begun := time.Now()
 	a.loading = s.Index
-	if a.unreadable = a.prepareDatabase(); a.unreadable != nil {
-		return
+	if err := a.prepareDatabase(); err != nil {
+		return err
 	}
-	var err error
 	if !a.state.loadAroundFirstState(a.log, s) {
-		if a.unreadable = a.settings.BeforeLoad(s); a.unreadable != nil {
-			return
+		if err := a.settings.BeforeLoad(s); err != nil {
+			return err
 		}
-		err = a.state.LoadSnapshot(a.log, s)
+		if err := a.state.LoadSnapshot(a.log, s); err != nil {
+			return fmt.Errorf("server: %w", err)
+		}
 	}
 	a.loading = 0
-	if err != nil {
-		a.unreadable = fmt.Errorf("server: %w", err)
-		return
-	}
 	a.probeLoaded()
 	a.database.noteLoaded()
-	if a.unreadable = a.Commit(); a.unreadable == nil {
-		a.settings.Loaded(s, begun)
-		a.driver.Applied(s.Index)
+	if err := a.Commit(); err != nil {
+		return err
 	}
+	a.settings.Loaded(s, begun)
+	a.driver.Applied(s.Index)
+	return nil
 }
 
 // prepareDatabase ends the machine's transaction, and makes the snapshot durable that is about to replace its database.

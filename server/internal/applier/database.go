@@ -135,6 +135,12 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 	return nil
 }
 
+// isForeign reports whether a stored snapshot will replace a database that has another member's records.
+func (d *database) isForeign(stored *raft.Stored) bool {
+	first, _, err := readRecord(d.machine, 0)
+	return err == nil && stored.Snapshot.Index > 0 && first.Identity != stored.Identity
+}
+
 // readRecord returns a record, whose rest is nil if there is none.
 func readRecord(from statemachine.Durable, key int) (head recordHead, rest *bytes.Buffer, err error) {
 	record, err := from.Record(strconv.Itoa(key))

@@ -97,8 +97,7 @@ func TestASnapshotReplacesADatabaseThatIsForeignDistrustedOrOlder(t *testing.T) 
 func TestNoSnapshotIsLoadedIntoADatabaseThatCannotCommit(t *testing.T) {
 	a := applierOf(statemachine.Adapt(&ledger.Ledger{BeforeCommit: func(int) error { return fixtures.ErrInjected }}))
 	a.database.note(&raft.Entry{Index: 1}, nil)
-	a.Load(&raft.Snapshot{Index: 2})
-	expectError(t, a.Err(), "can't commit")
+	expectError(t, a.load(&raft.Snapshot{Index: 2}), "can't commit")
 }
 
 func TestARecoveryDoesNotTakeAnUnreadableDatabaseForAnEmptyOne(t *testing.T) {
@@ -108,7 +107,7 @@ func TestARecoveryDoesNotTakeAnUnreadableDatabaseForAnEmptyOne(t *testing.T) {
 }
 
 func TestADatabaseThatHasServedHasNoInitialState(t *testing.T) {
-	got, err := applierWithRecords(map[int][]byte{0: recordOf(1, stateFormat.Version)}).MeasureFirstState()
+	got, err := applierWithRecords(map[int][]byte{0: recordOf(1, stateFormat.Version)}).MeasureFirstState(&raft.Stored{})
 	if want := (firststate.Fingerprint{}); got != want || err != nil {
 		t.Errorf("got %+v and %v, want %+v", got, err, want)
 	}
