@@ -15,7 +15,7 @@ version~, and set ~quota-bytes~.
 go run ./cmd/driftless version  # again
 sudo driftless serve \
 	--directory data &
-k cluster backup - >a.backup && curl 'host:7400/v1/keys?a=1&b=2'
+k cluster backup - >a.backup && curl 'host:7400/v1/keys?a=1&b=2' || echo rejected
 cat a.backup |
 	kubectl exec --stdin driftless-1 -- /driftless cluster restore -
 ~~~
@@ -40,8 +40,8 @@ driftless v1
 	}
 	want := []string{
 		"driftless version", "driftless serve --directory data", "driftless cluster backup -",
-		"curl host:7400/v1/keys?a=1&b=2", "cat a.backup", "driftless cluster restore -", "driftless kv get name",
-		"driftless kv list",
+		"curl host:7400/v1/keys?a=1&b=2", "echo rejected", "cat a.backup", "driftless cluster restore -",
+		"driftless kv get name", "driftless kv list",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)

@@ -77,6 +77,8 @@ func (f *manualFiles) provide(s *setup, line string) (err error) {
 			err = writeFile(path, f.backup)
 		case strings.HasSuffix(word, ".jsonl"):
 			err = writeFile(path, []byte(`{"key":"imported","value":"yes","revision":7}`+"\n"))
+		case word == "etcd.json":
+			err = writeFile(path, []byte(`{"header":{"revision":7},"kvs":[{"key":"aw==","value":"dg=="}],"count":1}`+"\n"))
 		case word == "./serve":
 			err = linkProgram("true", path)
 		case previous == "recover" && word != "--help", word == "DIRECTORY":

@@ -25,7 +25,7 @@ var (
 	promptedCommand = regexp.MustCompile(`(?m)^ *\$ ((?:.*[\\|]\n)*.*)`)
 
 	shellComment   = regexp.MustCompile(`(?m)(^|\s)#.*`)
-	shellSeparator = regexp.MustCompile(`\n|\s(&&|\|)\s`)
+	shellSeparator = regexp.MustCompile(`\n|\s(&&|\|\|?)\s`)
 	// shellSyntax matches quotes, redirections, and the & of a command in the background.
 	shellSyntax = regexp.MustCompile(`['"]|\s[<>] ?\S+|\s&\s*$`)
 	// programName matches the ways in which pages start the program. They define k as kubectl exec.
