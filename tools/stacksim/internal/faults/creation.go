@@ -50,7 +50,7 @@ func (f *fault) attempt(c creation, machines []*world.Machine) error {
 func (f *fault) bootstrap() {
 	switch {
 	case f.Plan.Cluster.AutoJoin:
-	case f.Plan.Cluster.StartsAlone && f.Model.Generation() == 0:
+	case f.Plan.Cluster.ExistingData == plan.OneCopy && f.Model.Generation() == 0:
 		f.startAlone()
 	default:
 		f.create(plan.OneOf(f.random, plainBootstrap, bootScript))

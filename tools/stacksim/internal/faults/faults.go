@@ -33,6 +33,8 @@ const (
 	withOperator
 	// alone: nothing, because the product promises the outcome only if the rest of the cluster is well.
 	alone
+	// withCreation: only the creation of the cluster, and the faults at sites and milestones.
+	withCreation
 )
 
 var kinds = map[plan.Kind]struct {
@@ -46,6 +48,7 @@ var kinds = map[plan.Kind]struct {
 	plan.ClockDrift:  {(*fault).driftClocks, withAll},
 	plan.Suspend:     {(*fault).suspend, withAll},
 	plan.Outage:      {(*fault).outage, alone},
+	plan.EarlyOutage: {(*fault).earlyOutage, withCreation},
 	plan.Quiet:       {(*fault).quiet, alone},
 	plan.Death:       {(*fault).die, withOperator},
 	plan.Diverge:     {(*fault).diverge, alone},
@@ -225,6 +228,9 @@ func (in *injector) start(f *fault) {
 
 		f.run(kind.inject)
 		in.AwaitHealth()
+	case withCreation:
+		f.awaitMomentOfCreation()
+		f.run(kind.inject)
 	}
 }
 
@@ -251,7 +257,9 @@ func (in *injector) newFault(planned plan.Fault) *fault {
 // run injects the fault into a burst of requests, and records it.
 func (f *fault) run(inject func(*fault)) {
 	hosts := f.resolveTarget()
-	f.pileUp()
+	if f.overlap != withCreation { // The moment would pass while requests pile up.
+		f.pileUp()
+	}
 	f.Logf("fault", "BEGINS %v: %v", f.Fault, hosts)
 	at := len(f.Result.Injections)
 	f.Result.Injections = append(f.Result.Injections,

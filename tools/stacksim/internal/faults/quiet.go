@@ -54,6 +54,7 @@ func (f *fault) demandService() {
 		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
 	}
 	if f.Plan.Cluster.Machine != plan.Store {
+		f.Unsettle(time.Second) // The panic is a fault, which the server may rightly report with earlier failures.
 		f.clients.AskForPanic()
 	}
 	f.misleadMinority()

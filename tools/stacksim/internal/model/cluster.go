@@ -23,6 +23,7 @@ type cluster struct {
 	events           []Event
 	release, version uint32
 	hasOldSessions   bool
+	hasCommand       bool   // A server has applied a command, be it one of the servers' own.
 	loaded           uint64 // the highest revision that any server has loaded
 	adding           []Item // what restores may add to the living cluster
 	clockWatch
@@ -38,6 +39,8 @@ type step struct {
 	// first is the first server that had this state, and hidden what that held beside the keys.
 	first  string
 	hidden Hidden
+	// isSkipped says that a snapshot of the initial state has covered the entry, and that no server has applied it yet.
+	isSkipped bool
 }
 
 // A Replica is a server's state.
@@ -90,6 +93,7 @@ func (m *Model) Loaded(r *Replica) {
 	if len(c.steps) == 0 {
 		c.restore(r.Index)
 	}
+	c.skipTo(r.Index)
 	s := c.step(r.Index)
 	if s == nil {
 		m.judge.Fail(result.ReplicasEqual, "%s has loaded entry %d, which no server has applied", r.Name, r.Index)
@@ -97,6 +101,16 @@ func (m *Model) Loaded(r *Replica) {
 	}
 	c.loaded = max(c.loaded, s.store.Revision)
 	c.compare(r, s, "loading")
+}
+
+// skipTo allows for a snapshot of the initial state, which a leader takes before any server applies an entry. The
+// snapshot may cover only entries that are no commands, and so must show the keys with which the cluster began.
+func (c *cluster) skipTo(index uint64) {
+	for c.origin.Kind == Empty && !c.hasCommand && c.last().index < index {
+		skipped := &step{entry: entry{index: c.last().index + 1}, isSkipped: true}
+		skipped.store, skipped.at, skipped.served = c.machine.store, c.judge.Now(), c.Served
+		c.steps = append(c.steps, skipped)
+	}
 }
 
 func (c *cluster) restore(first uint64) {
@@ -130,7 +144,12 @@ func (m *Model) Applying(r *Replica, e *raft.Entry) {
 	if r.Index == c.last().index {
 		c.advance(r, m.settings.decodeEntry(e))
 	}
-	if s := c.step(r.Index + 1); s.term != uint64(e.Term) || s.sum != sumOf(e) {
+	c.hasCommand = c.hasCommand || e.Kind == raft.Command
+	s := c.step(r.Index + 1)
+	if s.isSkipped && e.Kind != raft.Command {
+		s.entry, s.isSkipped = m.settings.decodeEntry(e), false
+	}
+	if s.term != uint64(e.Term) || s.sum != sumOf(e) {
 		m.judge.Fail(result.Linearizable, "entry %d is %v of term %d at %s, and %v of term %d at %s",
 			s.index, m.settings.decodeEntry(e).command, e.Term, r.Name, s.command, s.term, s.first)
 	}
@@ -211,7 +230,7 @@ func (c *cluster) compare(r *Replica, s *step, doing string) {
 func (m *Model) Holds(snapshot uint64, log []raft.Entry, upTo uint64) bool {
 	for index := snapshot + 1; index <= upTo && m.present().step(index) != nil; index++ {
 		at, s := int(index-snapshot-1), m.present().step(index)
-		if at >= len(log) || uint64(log[at].Term) != s.term || sumOf(&log[at]) != s.sum {
+		if at >= len(log) || !s.isSkipped && (uint64(log[at].Term) != s.term || sumOf(&log[at]) != s.sum) {
 			return false
 		}
 	}

@@ -23,7 +23,7 @@ var diagnosisKinds = []Kind{
 
 // DrawDiagnosis returns a plan with no fault, one, or two at once.
 func DrawDiagnosis(seed uint64) Plan {
-	random, p := rand.New(rand.NewPCG(seed, 2)), Draw(seed)
+	random, p := rand.New(rand.NewPCG(seed, 2)), drawBase(seed)
 	p.Diagnose, p.Faults, p.Timing.FaultsAtOnce = true, nil, false
 	p.Entry = AllAddresses
 	p.Timing.DelayMax = min(p.Timing.DelayMax, 5*time.Millisecond) // Longer delays add up to incidents of their own.

@@ -17,6 +17,8 @@ const (
 	accessEvery      = 5
 	autoJoinEvery    = 11
 	neglectEvery     = 13
+	copiesEvery      = 17
+	varyingEvery     = 19
 	tlsEvery         = 23
 	degradationEvery = 29
 )
@@ -25,6 +27,13 @@ var entries = []Entry{AllAddresses, Names, Balancer, AllAddresses, SomeAddresses
 
 // Draw returns the plan of a seed.
 func Draw(seed uint64) Plan {
+	p := drawBase(seed)
+	p.addEarlyOutage(rand.New(rand.NewPCG(seed, 4)))
+	return p
+}
+
+// drawBase returns the part of a seed's plan on which the plans for advice and for a diagnosis build too.
+func drawBase(seed uint64) Plan {
 	random := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Entry: entries[seed%uint64(len(entries))], Limits: ampleLimits()}
 	p.Cluster = Cluster{
@@ -73,22 +82,42 @@ func Draw(seed uint64) Plan {
 		p.addNeglect(random)
 	}
 	p.addDrills(random)
-	p.Cluster.ExistingData = p.Cluster.Machine != Store && p.Cluster.Machine != Typed && random.IntN(2) == 0
 	p.OwnAddresses = OneOf(random, Reachable, Refused, Dropped, Foreign, Foreign)
 	if random.IntN(longOutageOneIn) == 0 && !p.Has(Degradation) {
 		p.addLongOutage(random)
 	}
-	p.Cluster.drawCopies(random)
+	p.Cluster.chooseInitialState(seed)
 	return p
 }
 
-// drawCopies decides how existing data reaches the first members.
-func (c *Cluster) drawCopies(random *rand.Rand) {
-	if c.ExistingData {
-		c.UnequalCopies = c.Machine == Custom
-		// A cluster of one begins with its server's versions, which a server with an older program could not join.
-		c.StartsAlone = !c.AutoJoin && random.IntN(3) == 0 && c.Held == 0
+var copies = []Copies{NoCopies, EqualCopies, UnequalCopies, OneCopy}
+
+// chooseInitialState makes a custom machine as untidy as real applications are.
+func (c *Cluster) chooseInitialState(seed uint64) {
+	if c.Machine == Store || c.Machine == Typed {
+		return
 	}
+	c.ExistingData = copies[seed%copiesEvery%uint64(len(copies))]
+	c.VaryingBytes = seed%varyingEvery < 13 // That is two seeds in three.
+	// A cluster of one begins with its server's versions, which a server with an older program could not join.
+	if c.ExistingData == OneCopy && (c.AutoJoin || c.Held != 0) {
+		c.ExistingData = EqualCopies
+	}
+}
+
+// addEarlyOutage begins a plan with the loss of a server during the creation of the cluster. Every plan whose servers
+// have to transfer the initial state gets this fault, and so does one in four of the other plans.
+func (p *Plan) addEarlyOutage(random *rand.Rand) {
+	transfersState := p.Cluster.VaryingBytes || p.Cluster.ExistingData == UnequalCopies
+	if random.IntN(4) > 0 && !transfersState {
+		return
+	}
+	p.Timing.FaultsAtOnce = true
+	p.Faults = slices.Insert(p.Faults, 0, Fault{
+		Kind: EarlyOutage, Target: OneOf(random, Leader, Leader, Follower),
+		Lasts: drawDuration(random, 200, 2000), Details: random.Uint64(),
+	})
+	p.numberFaults()
 }
 
 const longOutageOneIn = 4
@@ -105,7 +134,7 @@ func (p *Plan) addLongOutage(random *rand.Rand) {
 
 // DrawAdvice returns a shorter plan that always leaves damage to the operator.
 func DrawAdvice(seed uint64) Plan {
-	random, p := rand.New(rand.NewPCG(seed, 3)), Draw(seed)
+	random, p := rand.New(rand.NewPCG(seed, 3)), drawBase(seed)
 	p.Cluster.AutoJoin, p.Cluster.Servers = false, max(p.Cluster.Servers, OneOf(random, 3, 3, 3, 3, 5))
 	p.Faults = p.Faults[:random.IntN(3)]
 	p.addNeglect(random)

@@ -18,6 +18,7 @@ const (
 	ClockDrift  Kind = "clock-drift"
 	Suspend     Kind = "suspend"
 	Outage      Kind = "outage"
+	EarlyOutage Kind = "early-outage"
 	Quiet       Kind = "quiet"
 	Death       Kind = "death"
 	Diverge     Kind = "diverge"
@@ -184,7 +185,7 @@ const Access Kind = "access"
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
-	all := append([]Kind{Degradation, Neglect, Overload, Access}, diagnosisKinds...)
+	all := append([]Kind{EarlyOutage, Degradation, Neglect, Overload, Access}, diagnosisKinds...)
 	for _, c := range choices {
 		all = append(all, c.kind)
 	}

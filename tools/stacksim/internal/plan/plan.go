@@ -68,6 +68,17 @@ const (
 	Typed     Machine = "typed"     // one that package typed makes of a Go value
 )
 
+// Copies says which initial members of a custom machine begin with data from before the cluster.
+type Copies string
+
+// The ways to give a cluster existing data.
+const (
+	NoCopies      Copies = ""
+	EqualCopies   Copies = "equal copies"
+	UnequalCopies Copies = "unequal copies" // They differ too little for the servers to refuse them.
+	OneCopy       Copies = "one copy"       // The first member starts alone, and the operator adds the empty servers.
+)
+
 // A Cluster is how the servers are configured.
 type Cluster struct {
 	Servers       int
@@ -84,9 +95,8 @@ type Cluster struct {
 	QuotaBytes    int64
 
 	SnapshotEvery uint32
-	ExistingData  bool // the first members of a custom machine begin with a copy of earlier data
-	UnequalCopies bool // those copies differ at equal length, which only a machine without a digest can hide
-	StartsAlone   bool // only the first member has the data, and the operator adds the others to its cluster
+	ExistingData  Copies
+	VaryingBytes  bool // a custom machine never saves a state as the same bytes twice
 	Batching      bool // a custom machine carries out batches of commands at once
 	Versioned     bool // a custom machine's transactions need its version 2
 	// A machine on disk may be Declared behind a wrapper, have a transaction for each command, or answer beside those.

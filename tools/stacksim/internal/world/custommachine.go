@@ -8,11 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/probe"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 	"github.com/driftless-raft/driftless/statemachine/kv"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
@@ -121,27 +123,36 @@ func (m *customMachine) costOf(question []byte) time.Duration {
 // SnapshotBytes implements [statemachine.Machine].
 func (m *customMachine) SnapshotBytes() int {
 	m.enter("SnapshotBytes")
-	return m.store.SnapshotBytes()
+	return m.stamped(m.store).SnapshotBytes()
 }
 
 // Save implements [statemachine.Machine].
 func (m *customMachine) Save(into []byte) int {
 	m.enter("Save")
 	m.work(100, 0)
-	return m.store.Save(into)
+	return m.stamped(m.store).Save(into)
 }
 
 // Load implements [statemachine.Machine].
 func (m *customMachine) Load(from []byte) statemachine.Damage {
 	m.enter("Load")
 	m.work(100, 0)
-	return m.store.Load(from)
+	return m.load(bytes.NewReader(from))
 }
 
 // digest leaves out the commands of a batch that Apply has not been called for.
 func (m *customMachine) digest() uint64 {
 	if len(m.ahead) > 0 {
 		return m.ahead[0].before
+	}
+	return m.storeDigest()
+}
+
+// storeDigest leaves out unequal copies of the existing data, because servers whose digests differ form no cluster.
+func (m *customMachine) storeDigest() uint64 {
+	view, _ := probe.ViewOf(m.store).(kv.View)
+	if m.host.world.Plan.Cluster.ExistingData == plan.UnequalCopies && view.Revision() == 1 {
+		return 0
 	}
 	return m.store.Digest()
 }
@@ -153,14 +164,14 @@ type streamingMachine struct{ *customMachine }
 func (m *streamingMachine) Freeze() statemachine.State {
 	m.enter("Freeze")
 	m.expectIdle()
-	return m.store.Freeze()
+	return m.stamped(m.store.Freeze())
 }
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *streamingMachine) LoadFrom(from io.Reader) statemachine.Damage {
 	m.enter("Load")
 	m.work(100, 0)
-	return m.store.LoadStream(from)
+	return m.load(from)
 }
 
 // Digest implements [statemachine.Digester].
@@ -180,7 +191,7 @@ func (b batcher) ExpectBatch(indexes []raft.Index, commands [][]byte) {
 	b.of.enter("ExpectBatch")
 	var ahead []batched
 	for i, index := range indexes {
-		before := b.of.store.Digest()
+		before := b.of.storeDigest()
 		ahead = append(ahead, batched{index, slices.Clone(b.of.apply(index, commands[i])), before})
 	}
 	b.of.ahead = ahead

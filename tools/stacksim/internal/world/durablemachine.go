@@ -153,10 +153,10 @@ func (m *durableMachine) Snapshot() (write func(io.Writer) error, release func()
 	m.enter("Snapshot")
 	m.expectCommitted("Snapshot")
 	folder, err := m.files.OpenDirectory(databaseFolder) // The world notices if it stays open.
-	view := m.store.View()
+	state := m.stamped(m.store.Freeze())
 	write = func(to io.Writer) error {
 		var saved bytes.Buffer
-		Must(view.WriteTo(&saved))
+		Must(state.WriteTo(&saved))
 		_, err := to.Write(saved.Next(rand.N(saved.Len())))
 		m.enter("write")
 		if m.host.diskFaults > 0 && rand.N(4) == 0 {
@@ -179,7 +179,8 @@ func (m *durableMachine) Restore(from io.Reader) error {
 	m.enter("Load")
 	m.expectCommitted("Restore")
 	m.work(100, 0)
-	if damage := m.store.LoadStream(from); damage != statemachine.Intact {
+	damage := m.load(from)
+	if damage != statemachine.Intact {
 		return errors.New(damage.String())
 	}
 	if rand.N(2) == 0 { // Either is allowed.

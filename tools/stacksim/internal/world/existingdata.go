@@ -1,30 +1,43 @@
 package world
 
 import (
+	"context"
 	"errors"
 	"path"
+	"slices"
+	"strings"
 
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/statemachine/kv"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+)
+
+const (
+	// existingKey holds the existing data. No caller changes this key, so its value tells whose copy a server has.
+	existingKey = "existing"
+	// existingBytes is more than a server takes for an empty database, and fills several of the smallest chunks.
+	existingBytes = 8 << 10
 )
 
 // existingData returns what the program held on a machine before it was replicated.
 func (m *Machine) existingData() *kv.Store {
 	row := "row"
-	if m.world.Plan.Cluster.UnequalCopies {
-		row = "row of " + m.Name
+	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies {
+		row = m.Name
 	}
 	existing := kv.New(1)
-	existing.Apply(1, Must(kv.Put("existing", []byte(row))))
+	existing.Apply(1, Must(kv.Put(existingKey, []byte(row+strings.Repeat(".", existingBytes)))))
 	return existing
 }
 
 // copyExistingData puts that on the disk of each first member. A later member, and one whose disk is lost, begins empty.
 func (w *World) copyExistingData() {
 	w.Model.BeginWith(PageOf(w.Machines[0].existingData().View()))
-	w.choosesCopy = w.Plan.Cluster.UnequalCopies
+	w.choosesCopy = w.Plan.Cluster.ExistingData == plan.UnequalCopies
 	for i, m := range w.Machines[:w.Plan.Cluster.Servers] {
-		if i > 0 && w.Plan.Cluster.StartsAlone {
+		if i > 0 && w.Plan.Cluster.ExistingData == plan.OneCopy {
 			break
 		}
 		disk := memfs.New(0)
@@ -34,18 +47,56 @@ func (w *World) copyExistingData() {
 	}
 }
 
-// noteApplying has the model begin with the copy of the first server that applies an entry. Any copy may become the
-// cluster's, but then all servers must have that one.
-func (m *Machine) noteApplying() {
-	if w := m.world; w.choosesCopy && w.Model.Generation() == 0 {
-		w.choosesCopy = false
-		w.Model.BeginWith(PageOf(m.existingData().View()))
+// copyIn returns the label of the copy of the existing data among some keys, or "" if the keys include no copy.
+func copyIn(keys model.Page) string {
+	at := slices.IndexFunc(keys.Items, func(item model.Item) bool { return item.Key == existingKey })
+	if at < 0 {
+		return ""
 	}
+	return keys.Items[at].Value
+}
+
+// noteStateInUse has the model begin with the copy of the first server that applies an entry, loads a snapshot or is
+// ready. Any member's copy may become the cluster's, but from then on all servers must have that copy.
+func (p *Process) noteStateInUse() {
+	w := p.machine.world
+	if !w.choosesCopy || w.Model.Generation() > 0 {
+		return
+	}
+	w.choosesCopy = false
+	held := copyIn(*p.Program.Keys(true))
+	for _, m := range w.Machines {
+		keys := PageOf(m.existingData().View())
+		if copyIn(keys) == held {
+			w.Model.BeginWith(keys)
+		}
+	}
+}
+
+// ready is Service.Ready. A program that reads its state machine afterwards must not find a copy of the existing data
+// that the cluster is going to discard.
+func (p *Process) ready(ctx context.Context) error {
+	err := p.Service.Ready(ctx)
+	w := p.machine.world
+	if err != nil || !p.alive() || p.Program.Machine == nil {
+		return err
+	}
+	held := copyIn(*p.Program.Keys(true))
+	if held == "" { // An empty server that joins later is only behind.
+		return nil
+	}
+	p.noteStateInUse()
+	w.Evaluate(result.ReplicasEqual)
+	chosen := copyIn(w.Model.Now().Read(model.Range{}))
+	if held != chosen {
+		w.Fail(result.ReplicasEqual, "%s is ready with the copy %q, while the cluster has %q", p.machine.Name, held, chosen)
+	}
+	return nil
 }
 
 // hasExistingData reports whether a machine in memory loads the copy when its program starts.
 func (m *Machine) hasExistingData() bool {
-	if !m.world.Plan.Cluster.ExistingData {
+	if m.world.Plan.Cluster.ExistingData == plan.NoCopies {
 		return false
 	}
 	spared := memfs.New(0) // from the faults of the server's disk

@@ -94,15 +94,27 @@ func (m *Machine) CheckMembers(now *server.Status) error {
 	return nil
 }
 
+// Ready returns an error unless the server becomes ready within a second.
+func (m *Machine) Ready() error {
+	return m.call(func(ctx context.Context, p *Process) error { return p.ready(ctx) })
+}
+
 // CatchUp returns an error unless the server can serve a read.
 func (m *Machine) CatchUp() error {
+	return m.call(func(ctx context.Context, p *Process) error {
+		return cmp.Or(p.ready(ctx), p.Service.Server().Read(ctx, raft.Linearizable, func() {}))
+	})
+}
+
+// call gives the machine's process a second for a call.
+func (m *Machine) call(do func(context.Context, *Process) error) error {
 	p := m.Process
 	if p == nil || p.Service == nil {
 		return server.ErrClosed
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	return cmp.Or(p.Service.Ready(ctx), p.Service.Server().Read(ctx, raft.Linearizable, func() {}))
+	return do(ctx, p)
 }
 
 // Compact has the server take a snapshot and cut its log, if it can at once.

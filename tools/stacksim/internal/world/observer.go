@@ -80,7 +80,7 @@ func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
 
 // Applying implements [probe.Observer].
 func (o *observer) Applying(r *probe.Replica, e *raft.Entry) {
-	o.process.machine.noteApplying()
+	o.process.noteStateInUse()
 	o.process.machine.world.Model.Applying(o.position(r), e)
 }
 
@@ -96,6 +96,7 @@ func (o *observer) Loaded(r *probe.Replica) {
 	w := o.process.machine.world
 	w.Result.Events["states loaded"]++
 	o.began = w.Now()
+	o.process.noteStateInUse()
 	w.Model.Loaded(o.replica(r, true))
 	o.reach(plan.Loaded, o.started)
 }

@@ -97,7 +97,7 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 		w.Machines = append(w.Machines, w.newMachine(name, memhosts.Host(id+1), memhosts.Host(id+101)))
 		w.Machines[id].Held = p.Cluster.Held>>id&1 == 1
 	}
-	if p.Cluster.ExistingData {
+	if p.Cluster.ExistingData != plan.NoCopies {
 		w.copyExistingData()
 	}
 	if p.Cluster.Access {
@@ -184,8 +184,8 @@ func (w *World) End() {
 	w.end(r)
 }
 
-// recoveryTime is how long after the last fault anything may take.
-const recoveryTime = 45 * time.Second
+// RecoveryTime is how long after the last fault anything may take.
+const RecoveryTime = 45 * time.Second
 
 // Disturb says that a fault will last for some time, during which nothing needs to succeed.
 func (w *World) Disturb(duration time.Duration) {
@@ -194,7 +194,7 @@ func (w *World) Disturb(duration time.Duration) {
 	}
 }
 
-// Await repeats an attempt until it succeeds. The run fails if it still does not when it has had recoveryTime.
+// Await repeats an attempt until it succeeds. The run fails if it still does not when it has had RecoveryTime.
 func (w *World) Await(rule result.Rule, what string, attempt func() error) {
 	w.Evaluate(rule)
 	for begun := time.Now(); ; time.Sleep(min(50*time.Millisecond+time.Since(begun)/8, time.Second)) {
@@ -202,7 +202,7 @@ func (w *World) Await(rule result.Rule, what string, attempt func() error) {
 		if err == nil {
 			return
 		}
-		if min(time.Since(begun), time.Since(w.disturbedUntil)) > recoveryTime {
+		if min(time.Since(begun), time.Since(w.disturbedUntil)) > RecoveryTime {
 			w.Fail(rule, "waited in vain for %s, since %v: %v", what, begun.Sub(w.begun), err)
 		}
 	}

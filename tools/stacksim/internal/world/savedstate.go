@@ -1,0 +1,58 @@
+package world
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"math/rand/v2"
+
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// stampBytes is the length of the random number with which snapshots begin if the plan has their bytes vary. The stamp
+// stands for the order of a map or the time in a database's header: it changes the bytes, and not the state.
+const stampBytes = 8
+
+// A savedState is a custom machine's state as its snapshots hold it.
+type savedState struct {
+	stamp []byte
+	store statemachine.State
+}
+
+func (m *customMachine) stamped(store statemachine.State) savedState {
+	s := savedState{store: store}
+	if m.host.world.Plan.Cluster.VaryingBytes {
+		s.stamp = binary.LittleEndian.AppendUint64(nil, rand.Uint64())
+	}
+	return s
+}
+
+func (m *customMachine) load(from io.Reader) statemachine.Damage {
+	if m.host.world.Plan.Cluster.VaryingBytes {
+		_, err := io.CopyN(io.Discard, from, stampBytes)
+		if err != nil {
+			return statemachine.Truncated
+		}
+	}
+	return m.store.LoadStream(from)
+}
+
+// SnapshotBytes implements [statemachine.State].
+func (s savedState) SnapshotBytes() int { return len(s.stamp) + s.store.SnapshotBytes() }
+
+// Save implements [statemachine.State].
+func (s savedState) Save(into []byte) int {
+	if len(into) < s.SnapshotBytes() {
+		return 0
+	}
+	return copy(into, s.stamp) + s.store.Save(into[len(s.stamp):])
+}
+
+// WriteTo implements [io.WriterTo].
+func (s savedState) WriteTo(to io.Writer) (int64, error) {
+	stamped, err := bytes.NewReader(s.stamp).WriteTo(to)
+	if err != nil {
+		return stamped, err
+	}
+	return int64(s.SnapshotBytes()), statemachine.WriteState(s.store, to)
+}
