@@ -246,7 +246,7 @@ func TestEveryDatabaseThatIsReplacedHasItsOwnCopy(t *testing.T) {
 func TestOnlyAMemberWithMoreDataThanTheChosenStateWarnsThatItIsReplaced(t *testing.T) {
 	const warning = `WARN msg="the cluster's initial state replaces this server's`
 	schema := strings.Repeat("table ", 30)
-	texts := [3]string{schema + "at 10:00:00.5", schema + "at 10:00:00.123456789", schema + "at 10:00:01 with eight more rows of data"}
+	texts := [3]string{schema + "at 10:00:00.5", schema + "at 10:00:00.123456789", schema + "at 10:00:01 with eight more rows, which the others lack"}
 	withDiaries(t, true, texts, func(d *diaries) {
 		d.startAndApply("")
 		for id, want := range map[raft.ID]int{2: 0, 3: 1} {

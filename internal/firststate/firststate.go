@@ -86,8 +86,8 @@ func (f Fingerprint) IsSameAs(other Fingerprint) bool {
 // Exceeds reports whether a state seems to hold more data than another. The guess only decides whether a difference is
 // worth a warning.
 func (f Fingerprint) Exceeds(other Fingerprint) bool {
-	const noiseBytes = 16 // Timestamps and counters vary in length.
-	return f.Filled > other.Filled+noiseBytes
+	noise := 16 + other.Filled/16 // Timestamps vary in length, and so do the old rows in a database's free pages.
+	return Compare(f, other) != Unknown && f.Filled > other.Filled+noise
 }
 
 // smallBytes is more than most empty databases fill.
