@@ -168,6 +168,7 @@ var passingEvents = []string{
 	"the result of comparing this server's data can't be stored", "a backup may hold wrong data",
 	"the cluster's state replaces the data that this server began with, of which a backup is kept",
 	"the database can't be saved, so the cluster's state replaces it without a backup",
+	"the cluster's initial state replaces this server's, which may hold more data",
 }
 
 func TestNothingLastingIsOnlyLogged(t *testing.T) {
