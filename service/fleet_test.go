@@ -513,17 +513,22 @@ func TestAWatcherThatSendsNoRequestsStillLearnsOfANewMember(t *testing.T) {
 }
 
 func TestTheConnectionOfAWatchWithoutHeartbeatsDoesNotLookIdleToAProxy(t *testing.T) {
+	t.Run("at the leader", func(t *testing.T) { expectPingsOfAWatchForTheLeader(t, (*fixtures.Cluster).Leader) })
+	t.Run("forwarded", func(t *testing.T) { expectPingsOfAWatchForTheLeader(t, (*fixtures.Cluster).Follower) })
+}
+
+func expectPingsOfAWatchForTheLeader(t *testing.T, entrance func(*fixtures.Cluster) raft.ID) {
 	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		var counted countedClient
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			connection, err := c.Network.Dialer(fleetHost)(ctx, address)
 			return &countedConnection{Conn: connection, of: &counted}, err
 		}
-		connection, err := grpc.NewClient("passthrough:///"+memhosts.Address(c.Leader()), grpc.WithContextDialer(dial),
+		connection, err := grpc.NewClient("passthrough:///"+memhosts.Address(entrance(c)), grpc.WithContextDialer(dial),
 			grpc.WithTransportCredentials(insecure.NewCredentials()))
 		expect.Success(c, err)
 		defer connection.Close()
-		_, err = api.NewKeyValueClient(connection).Watch(c.Context(), &api.WatchRequest{})
+		_, err = api.NewKeyValueClient(connection).Watch(fixtures.ForwardedTo(c.Context(), protocol.ForLeader), &api.WatchRequest{})
 		expect.Success(c, err)
 		for range 10 {
 			read := counted.read.Load()

@@ -3,6 +3,7 @@ package service_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -129,5 +130,57 @@ func TestAWaiterAtTheLeaderKeepsItsPlaceThroughASilence(t *testing.T) {
 		if got, _, _ := later.Get(c.Ctx, "a", client.Linearizable); string(got.Value) != "fleet" {
 			c.Errorf("got the holder %q, want the first waiter", got.Value)
 		}
+	})
+}
+
+// The waiter's server is the old leader, the new leader, or a follower of both.
+func TestADeadWaiterGetsNoLockAfterAChangeOfLeader(t *testing.T) {
+	for name, isFreedFirst := range map[string]bool{"freed before": true, "freed afterwards": false} {
+		for step := raft.ID(1); step <= 2; step++ {
+			t.Run(fmt.Sprint(name, "/", step), func(t *testing.T) {
+				withWaiters(t, func(c *fixtures.Cluster, at raft.ID, wait lockRequest, held *client.Lock) {
+					ctx, cancel := context.WithCancel(c.Ctx)
+					defer cancel()
+					go wait(ctx, time.Hour)
+					time.Sleep(time.Second)
+					defer hold(c, memhosts.Host(at), fleetHost)()
+					time.Sleep(10 * time.Second)
+					if isFreedFirst {
+						expect.Success(c, held.Unlock(c.Ctx))
+					}
+					next := uint32((c.Leader()+step-1)%3 + 1)
+					fixtures.ExpectTransfer(c, c.Leader(), next, next)
+					time.Sleep(500 * time.Millisecond)
+					if !isFreedFirst {
+						expect.Success(c, held.Unlock(c.Ctx))
+					}
+					time.Sleep(5 * time.Second)
+					if got, exists, err := c.NewClient().Get(c.Ctx, "a", client.Linearizable); exists || err != nil {
+						c.Errorf("got the holder %q and %v, want a free lock", got.Value, err)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAnHTTPWaiterThatWasSilentWaitsOnAtTheNextLeader(t *testing.T) {
+	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		held, err := c.NewClient().Lock(c.Ctx, "a", nil, time.Hour)
+		expect.Success(c, err)
+		at, leader := c.Follower(), c.Leader()
+		time.AfterFunc(time.Second, func() { time.AfterFunc(10*time.Second, hold(c, memhosts.Host(at), fleetHost)) })
+		answered := fixtures.InBackground(func() error {
+			if token, answer := lockOverHTTP(c, at)(c.Ctx, time.Hour); token == 0 {
+				return errors.New(answer)
+			}
+			return nil
+		})
+		time.Sleep(20 * time.Second)
+		third := uint32(6 - at - leader)
+		fixtures.ExpectTransfer(c, leader, third, third)
+		time.Sleep(5 * time.Second)
+		expect.Success(c, held.Unlock(c.Ctx))
+		expect.Success(c, <-answered)
 	})
 }

@@ -93,9 +93,15 @@ func (f *Forwarder) Unary(
 // invoke sends a request of any kind to a member.
 func invoke(ctx context.Context, member *grpc.ClientConn, method string, request any) (any, error) {
 	if acquire, is := request.(*api.AcquireRequest); is {
-		answer, err := Member{LocksClient: api.NewLocksClient(member)}.AcquireForCaller(ctx, acquire)
+		ctx, stop := port.WatchCaller(ctx)
+		defer stop()
+		var waiter Waiter
+		answer, err := waiter.Acquire(Member{LocksClient: api.NewLocksClient(member)}, ctx, acquire)
 		if status.Code(err) == codes.Canceled { // The leader may have granted the lock at the last moment.
 			err = forwardingError(ctx, err)
+		}
+		if answer.GetRevision() == 0 {
+			err = waiter.Failure(err)
 		}
 		return answer, err
 	}
@@ -139,14 +145,17 @@ func (f *Forwarder) Stream(
 		}
 	}()
 	go func() { ended <- copyMessages(member, client, anyMessage) }()
-	var silences <-chan bool
-	if call.FullMethod == api.Locks_Wait_FullMethodName {
-		var stop func()
-		silences, stop = port.WatchCaller(client.Context())
+	var fallsSilent <-chan struct{}
+	switch call.FullMethod {
+	case api.Locks_Wait_FullMethodName:
+		watched, stop := port.WatchCaller(client.Context())
 		defer stop()
+		_, fallsSilent = port.Silence(watched)
+	case api.KeyValue_Watch_FullMethodName:
+		port.KeepAlive(client.Context()) // A proxy would close the connection of an idle watch.
 	}
 	select {
-	case <-silences: // The stream holds only a place in the queue, and its client takes another when it is back.
+	case <-fallsSilent: // The stream holds only a place in the queue, and its client takes another when it is back.
 		return errSilentWaiter
 	case err := <-ended:
 		if errors.Is(err, io.EOF) {

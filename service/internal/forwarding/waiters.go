@@ -14,9 +14,6 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/port"
 )
 
-// The leader passes over a waiter for a lock while that waiter is silent. But of a forwarded wait, the leader hears only
-// the forwarding server. So the forwarding server takes the wait out of the leader's queue while its caller is silent.
-
 var (
 	errSilentWaiter = apierror.New(protocol.Busy,
 		"the waiter's connection was silent for seconds, so others went first: wait for the lock again")
@@ -24,51 +21,66 @@ var (
 		"the waiter's connection was silent for seconds, and it has not got the lock since: wait for the lock again")
 )
 
-// AcquireForCaller is Acquire on behalf of the caller of a request. A caller that was silent joins the end of the queue
-// when it is back.
-func (m Member) AcquireForCaller(
-	ctx context.Context, request *api.AcquireRequest, _ ...grpc.CallOption,
+// A Waiter forwards one request for a lock, to one leader after another. The zero value is ready.
+//
+// The leader passes over a waiter while that waiter is silent. But of a forwarded request, the leader hears only the
+// forwarding server. So the forwarding server keeps the request out of the leader's queue while its caller is silent,
+// and a caller that is back joins the end of the queue.
+type Waiter struct{ wasWithdrawn bool }
+
+// Acquire waits for the lock at a member. The context must come from [port.WatchCaller].
+func (w *Waiter) Acquire(
+	leader Member, ctx context.Context, request *api.AcquireRequest, _ ...grpc.CallOption, //nolint:revive // as a method of Member
 ) (*api.AcquireResponse, error) {
-	silences, stop := port.WatchCaller(ctx)
-	defer stop()
 	begun, waitMs := time.Now(), uint64(math.MaxInt64/time.Millisecond)
 	if request.WaitMs != nil {
 		waitMs = min(waitMs, request.GetWaitMs())
 	}
 	late := time.After(time.Duration(waitMs) * time.Millisecond)
-	for earlierMs, wasWithdrawn := uint64(0), false; ; wasWithdrawn = true {
-		response, isWithdrawn, err := m.acquireUntil(ctx, silences, request)
-		switch {
-		case response.GetRevision() != 0:
-			response.WaitedMs += earlierMs
-			return response, nil
-		case !isWithdrawn && wasWithdrawn: // The leader may have granted the withdrawn request at the last moment.
-			return nil, errWithdrawn
-		case !isWithdrawn:
-			return response, err
+	for {
+		isSilent, changed := port.Silence(ctx)
+		if !isSilent {
+			earlierMs, rest := uint64(time.Since(begun).Milliseconds()), proto.CloneOf(request)
+			rest.WaitMs = new(waitMs - min(waitMs, earlierMs))
+			response, isWithdrawn, err := leader.acquireUntil(ctx, changed, rest)
+			if response.GetRevision() != 0 {
+				response.WaitedMs += earlierMs
+				return response, nil
+			}
+			if !isWithdrawn {
+				return response, err
+			}
+			w.wasWithdrawn = true
+			continue
 		}
 		select {
-		case <-silences:
+		case <-changed:
 		case <-late:
-			return nil, errWithdrawn
-		case <-ctx.Done():
-			return nil, errWithdrawn
+			return &api.AcquireResponse{}, nil
+		case <-ctx.Done(): // The leader has changed, or the request has ended.
+			return nil, errSilentWaiter
 		}
-		earlierMs = uint64(time.Since(begun).Milliseconds())
-		request = proto.CloneOf(request)
-		request.WaitMs = new(waitMs - min(waitMs, earlierMs))
 	}
 }
 
-// acquireUntil sends a request, and withdraws it if its caller falls silent.
+// Failure returns the error of a request that has ended without the lock. The outcome of a request that was ever
+// withdrawn is unknown, because the leader may have granted the lock at the last moment.
+func (w *Waiter) Failure(err error) error {
+	if w.wasWithdrawn {
+		return errWithdrawn
+	}
+	return err
+}
+
+// acquireUntil sends a request, and withdraws it when a channel is closed.
 func (m Member) acquireUntil(
-	ctx context.Context, silences <-chan bool, request *api.AcquireRequest,
+	ctx context.Context, withdraw <-chan struct{}, request *api.AcquireRequest,
 ) (_ *api.AcquireResponse, isWithdrawn bool, _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	withdrawn := make(chan bool)
 	go func() {
 		select {
-		case <-silences:
+		case <-withdraw:
 			cancel()
 			withdrawn <- true
 		case <-ctx.Done():

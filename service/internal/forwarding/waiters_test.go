@@ -51,8 +51,10 @@ func TestAWaiterThatIsBackFromASilenceWaitsForTheRestOfItsTime(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		socket, leader := silentSocket{until: time.Now().Add(2500 * time.Millisecond)}, new(lateGranter)
 		ctx := port.NewHTTPServer(nil, slog.New(slog.DiscardHandler)).ConnContext(t.Context(), socket)
+		ctx, stop := port.WatchCaller(ctx)
+		defer stop()
 		request := &api.AcquireRequest{WaitMs: new(uint64(10_000))}
-		_, err := forwarding.Member{LocksClient: leader}.AcquireForCaller(ctx, request)
+		_, err := new(forwarding.Waiter).Acquire(forwarding.Member{LocksClient: leader}, ctx, request)
 		if want := []uint64{10_000, 7000}; err != nil || !slices.Equal(leader.waitsMs, want) {
 			t.Errorf("got waits of %v ms and %v, want %v and a lock", leader.waitsMs, err, want)
 		}

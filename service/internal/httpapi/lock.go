@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -67,15 +68,19 @@ func (g *Gateway) lock(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait+gatewayTimeout)
 	defer cancel()
+	ctx, stop := port.WatchCaller(ctx)
+	defer stop()
 	begun, earlier := time.Now(), time.Duration(0)
 	attempt := func(ctx context.Context, request *api.AcquireRequest) (*api.AcquireResponse, error) {
 		earlier = time.Since(begun)
 		request.WaitMs = new(uint64(max(0, wait-earlier).Milliseconds())) // A forwarded attempt follows this one.
 		return g.store.Acquire(ctx, request)
 	}
-	done, err := forwarding.Serve(ctx, g.forwarder, request, attempt, forwarding.Member.AcquireForCaller)
-	if err == nil && done.GetRevision() == 0 {
-		err = apierror.New(protocol.Mismatch, fmt.Sprintf("the lock %q was not free within %v", request.GetKey(), wait))
+	var forwarded forwarding.Waiter
+	done, err := forwarding.Serve(ctx, g.forwarder, request, attempt, forwarded.Acquire)
+	if done.GetRevision() == 0 {
+		notFree := apierror.New(protocol.Mismatch, fmt.Sprintf("the lock %q was not free within %v", request.GetKey(), wait))
+		err = forwarded.Failure(cmp.Or(err, notFree))
 	}
 	return acquiredLock{done.GetRevision(), done.GetWaitedMs() + uint64(earlier.Milliseconds())}, err
 }

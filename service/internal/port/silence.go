@@ -18,29 +18,55 @@ import (
 // silentSecondsMax counts seconds one by one, since the server itself may have been paused.
 const silentSecondsMax = 3
 
-// WatchCaller reports true when the caller of a request has fallen silent, and false when it is back, until stop is
-// called. It reports nothing for a request that has not come through a [Mux].
-func WatchCaller(ctx context.Context) (silences <-chan bool, stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	changes := make(chan bool)
+// A watchedCaller holds what is known of the silence of a request's caller. Silence belongs to the request, and not to one of
+// its attempts: an attempt that watched for itself would take a dead caller for a living one during its first seconds.
+type watchedCaller struct {
+	mutex    sync.Mutex
+	isSilent bool
+	changed  chan struct{} // is closed and replaced with each change.
+}
+
+type silenceKey struct{}
+
+// WatchCaller watches the caller of a request until stop is called, unless that caller is watched already. It returns the
+// context for [Silence].
+func WatchCaller(request context.Context) (_ context.Context, stop func()) {
+	if request.Value(silenceKey{}) != nil {
+		return request, func() {}
+	}
+	c := &watchedCaller{changed: make(chan struct{})}
+	ctx, cancel := context.WithCancel(request)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		wasSilent := false
 		for isSilent := range callerSilence(ctx) {
-			if isSilent == wasSilent {
-				continue
-			}
-			select {
-			case changes <- isSilent:
-			case <-ctx.Done():
-			}
-			wasSilent = isSilent
+			c.set(isSilent)
 		}
 	})
-	return changes, func() {
+	return context.WithValue(request, silenceKey{}, c), func() {
 		cancel()
 		watching.Wait()
 	}
+}
+
+func (c *watchedCaller) set(isSilent bool) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if isSilent != c.isSilent {
+		close(c.changed)
+		c.isSilent, c.changed = isSilent, make(chan struct{})
+	}
+}
+
+// Silence reports whether the caller of a request is silent, and returns a channel that is closed when that changes. A
+// caller is never silent if it is not watched, or its request has not come through a [Mux].
+func Silence(request context.Context) (isSilent bool, changed <-chan struct{}) {
+	c, isWatched := request.Value(silenceKey{}).(*watchedCaller)
+	if !isWatched {
+		return false, nil
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.isSilent, c.changed
 }
 
 // callerSilence yields each second whether the caller of a request is silent, until the context ends.

@@ -40,17 +40,17 @@ func TestACallerIsSilentAfterTwoToFourSecondsAndIsBackWithItsNetwork(t *testing.
 				client, _ := network.Dialer("client")(t.Context(), "server:1")
 				accepted, _ := listener.Accept()
 				defer func() { _ = errors.Join(client.Close(), accepted.Close(), listener.Close()) }()
-				silences, stop := WatchCaller(row.request(t.Context(), client, accepted))
+				request, stop := WatchCaller(row.request(t.Context(), client, accepted))
 				defer stop()
 				var isSilent, wasSilent atomic.Bool
 				go func() {
-					for {
+					for t.Context().Err() == nil {
+						now, changed := Silence(request)
+						isSilent.Store(now)
+						wasSilent.CompareAndSwap(false, now)
 						select {
-						case now := <-silences:
-							isSilent.Store(now)
-							wasSilent.Store(true)
+						case <-changed:
 						case <-t.Context().Done():
-							return
 						}
 					}
 				}()

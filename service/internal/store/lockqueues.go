@@ -34,11 +34,11 @@ type lockWaiter struct {
 }
 
 // join adds a waiter, which is ready.
-func (l *lockQueues) join(key string, taken bool) *lockWaiter {
+func (l *lockQueues) join(key string, taken, isSilent bool) *lockWaiter {
 	if l.byKey[key] == nil {
 		l.byKey[key] = &lockQueue{key: key, taken: taken}
 	}
-	w := &lockWaiter{queue: l.byKey[key], turn: make(chan struct{}, 1), termEnded: l.termEnded}
+	w := &lockWaiter{queue: l.byKey[key], isSilent: isSilent, turn: make(chan struct{}, 1), termEnded: l.termEnded}
 	w.place = w.queue.waiters.PushBack(w)
 	w.askAgain()
 	return w

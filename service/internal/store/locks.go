@@ -59,10 +59,11 @@ func (s *Store) joinQueue(ctx context.Context, key string) (w *lockWaiter, _ err
 		return nil, err
 	}
 	m := s.machine
+	isSilent, _ := port.Silence(ctx)
 	m.inQueues(func() {
 		if m.queues.termEnded != nil && m.loading == nil {
 			_, taken := m.store.View().Get(key)
-			w = m.queues.join(key, taken)
+			w = m.queues.join(key, taken, isSilent)
 		}
 	})
 	if w != nil {
@@ -88,19 +89,22 @@ func (m *Machine) Admitted(w operations.Write) {
 
 // awaitTurn reports whether a waiter has its turn, now or within a time. Meanwhile it tells the queue when the waiter's
 // caller falls silent, and when that caller is back.
-func (m *Machine) awaitTurn(ctx context.Context, w *lockWaiter, silences <-chan bool, within time.Duration) (bool, error) {
+func (m *Machine) awaitTurn(ctx context.Context, w *lockWaiter, within time.Duration) (bool, error) {
 	var late <-chan time.Time
 	if len(w.turn) == 0 {
 		late = time.After(within)
 	}
 	for {
+		isSilent, changed := port.Silence(ctx)
+		if isSilent != w.isSilent { // Only this goroutine changes the field.
+			m.inQueues(func() { w.setSilent(isSilent) })
+		}
 		select {
 		case <-w.turn:
 			return true, nil
 		case <-late:
 			return false, nil
-		case isSilent := <-silences:
-			m.inQueues(func() { w.setSilent(isSilent) })
+		case <-changed:
 		case <-w.termEnded:
 			return false, errQueueEnded
 		case <-ctx.Done():
@@ -121,7 +125,7 @@ func (s *Store) Wait(stream grpc.BidiStreamingServer[api.WaitRequest, api.WaitRe
 	}
 	m := s.machine
 	defer m.leaveQueue(w)
-	silences, stop := port.WatchCaller(stream.Context())
+	ctx, stop := port.WatchCaller(stream.Context())
 	defer stop()
 	go func() { // It ends with the stream.
 		for _, err := stream.Recv(); err == nil; _, err = stream.Recv() {
@@ -129,7 +133,7 @@ func (s *Store) Wait(stream grpc.BidiStreamingServer[api.WaitRequest, api.WaitRe
 		}
 	}()
 	for within := time.Duration(0); ; within = turnTime {
-		turn, err := m.awaitTurn(stream.Context(), w, silences, within)
+		turn, err := m.awaitTurn(ctx, w, within)
 		if err != nil {
 			return err
 		}
@@ -159,10 +163,10 @@ func (s *Store) Acquire(ctx context.Context, r *api.AcquireRequest) (*api.Acquir
 		return nil, err
 	}
 	defer s.machine.leaveQueue(w)
-	silences, stop := port.WatchCaller(ctx)
+	ctx, stop := port.WatchCaller(ctx)
 	defer stop()
 	for ; ; s.machine.inQueues(w.askAgain) {
-		if turn, err := s.machine.awaitTurn(ctx, w, silences, wait-time.Since(begun)); !turn {
+		if turn, err := s.machine.awaitTurn(ctx, w, wait-time.Since(begun)); !turn {
 			return &api.AcquireResponse{}, err
 		}
 		waited := time.Since(begun)

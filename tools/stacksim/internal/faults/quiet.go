@@ -62,6 +62,7 @@ func (f *fault) demandService() {
 		f.Fail(result.SlowStable, "the term has risen from %d to %d without any fault", term, now)
 	}
 	if leader := f.Leader(); leader != nil && len(f.Members()) >= 3 && f.oneIn(2) {
+		defer f.clients.LeaveDeadWaiters(handOverTime)()
 		f.failOver(leader)
 	}
 }

@@ -134,6 +134,38 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	h.release(next)
 }
 
+// LeaveDeadWaiters has some HTTP clients wait for a lock, and takes their machine away. The caller then changes the
+// leader, and calls the returned function, which demands that none of those waiters has got the lock.
+func (l *Workload) LeaveDeadWaiters(within time.Duration) (check func()) {
+	w, h, held := l.world, seeded.OneOf(l.hosts...), l.newLastingClaim()
+	if w.Plan.Load.Contenders == 0 || !l.isInForce(newWrite(model.Transact)) || h.claimOverHTTP(held, time.Second) != nil {
+		return func() {}
+	}
+	doomed := l.newHost(doomedHost, h.tls)
+	var waiters sync.WaitGroup
+	for range 1 + rand.N(4) {
+		waiters.Go(func() {
+			l.process.Enter()
+			_ = doomed.claimOverHTTP(&claim{key: held.key, ttl: held.ttl}, 2*time.Minute) // It never gets an answer.
+		})
+	}
+	time.Sleep(time.Second)
+	w.Network.PowerOff(doomedHost)
+	time.Sleep(failedWaitersTime)
+	h.release(held)
+	w.Result.Events["changes of leader with dead waiters"]++
+	return func() {
+		defer doomed.close()
+		defer waiters.Wait()
+		defer doomed.network.Kill()
+		defer w.Network.PowerOn(doomedHost)
+		time.Sleep(within)
+		if l.locks.owners[held.key] != held {
+			w.Fail(result.Prompt, "a waiter whose machine is gone has got %s after a change of leader", held.key)
+		}
+	}
+}
+
 // oust deletes or overwrites the key of a holder, as an operator may.
 func (h *host) oust(c *claim, within time.Duration) {
 	send := func(r *request) error {
