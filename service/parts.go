@@ -141,7 +141,7 @@ func (s *Service) connectMembers(serving context.Context, a *assembly) {
 	s.connections = forwarding.NewConnections(&forwarding.ConnectionsConfig{
 		Requests: s.requests, OwnAddress: c.Server.ClientAddress, TLS: c.ForwardTLS,
 		Dial:  environment.NewRedialer(serving, env.Dial).Dial,
-		Paths: a.owned.PathTo, Leader: a.owned.Leader, Causes: a.owned.TurnedAway, Symptoms: a.symptoms,
+		Paths: a.owned.PathTo, Leader: a.owned.Leader, Causes: a.owned.TurnedAway,
 	})
 	membership := &members.Config{
 		Server: s.server, Owned: a.owned, Settings: &c.Server, Directory: c.directory(), Requests: s.requests,
@@ -202,6 +202,7 @@ func (s *Service) startTasks() {
 	s.tasks.Go(func() { _ = s.http.Serve(s.mux.HTTP()) })
 	s.tasks.Go(func() { s.mux.Run(ctx) })
 	s.tasks.Go(func() { s.guard.FollowFile(ctx) })
+	s.tasks.Go(func() { s.forwarder.ReportUnreachableLeader(ctx, hosting.ServerOf(s.server).Problems()) })
 	if s.store != nil {
 		s.tasks.Go(func() { s.store.Run(ctx) })
 	}

@@ -115,7 +115,7 @@ var (
 		Name: "failing-forwarding", Text: "it can't forward requests to the leader at {address}: {error}",
 		Remedy: "Check that the servers can reach each other's client ports, and that their certificates and the " +
 			"setting 'advertise' match that address.",
-		Event: "requests can't be forwarded", Attributes: []string{"address", "error"},
+		Event: "requests can't be forwarded", Attributes: []string{"address", "error"}, ShownAfter: 10 * time.Second,
 	})
 	StalledReplication = add(Kind{
 		Name: "stalled-replication", Text: "server {peer} answers its heartbeats, but stores no entries", HasField: true,

@@ -17,8 +17,8 @@ type Symptoms struct {
 	LeaderSince     func() time.Time
 	ElectionTimeout time.Duration
 
-	mutex                 sync.Mutex
-	answering, forwarding streak
+	mutex     sync.Mutex
+	answering streak
 }
 
 // expectedReasons are those of refusals that are intended, or that belong to planned maintenance. Like
@@ -36,13 +36,6 @@ func (s *Symptoms) FailedAnswer(reason string, took time.Duration) {
 	if holdsFor := s.add(&s.answering, took); holdsFor > 0 {
 		known := apierror.Describe(reason)
 		s.Problems.SetFor(holdsFor, problems.FailingRequests, "", known.Reason, known.Explanation())
-	}
-}
-
-// FailedForwarding takes in that a request has not reached the leader at its address for clients.
-func (s *Symptoms) FailedForwarding(address string, cause error) {
-	if holdsFor := s.add(&s.forwarding, 0); holdsFor > 0 {
-		s.Problems.SetFor(holdsFor, problems.FailingForwarding, "", address, cause)
 	}
 }
 

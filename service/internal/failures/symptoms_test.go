@@ -1,7 +1,9 @@
 package failures_test
 
 import (
+	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
@@ -89,6 +92,39 @@ func TestAFollowerThatCannotForwardSaysWhy(t *testing.T) {
 	fixtures.WithCluster(t, 2, closedPort, func(c *fixtures.Cluster) {
 		if keepAsking(c, c.Follower(), http.MethodPut, "/v1/keys/k", "failing-forwarding", time.Second, time.Minute) == 0 {
 			c.Errorf("got the problems %v, want failing-forwarding", listedKinds(c, c.Follower()))
+		}
+	})
+}
+
+// The write gives up before its connection has failed, and no other write follows.
+func TestBrokenForwardingIsListedAfterOneWriteUntilTheLeaderCanBeReached(t *testing.T) {
+	const unreachable = "192.0.2.99"
+	advertise := func(id raft.ID, c *service.Config) { c.Server.ClientAddress = fmt.Sprint(unreachable, ":", id) }
+	fixtures.WithCluster(t, 2, advertise, func(c *fixtures.Cluster) {
+		follower, leader := c.Follower(), c.Leader()
+		c.Network.Cut(memhosts.Host(follower), unreachable)
+		request := httptest.NewRequestWithContext(fixtures.WithTimeout(c, 100*time.Millisecond), http.MethodPut, "/v1/keys/k", nil)
+		c.Services[follower].Handler().ServeHTTP(httptest.NewRecorder(), request)
+		isListedAfter := func(pause time.Duration) bool {
+			time.Sleep(pause)
+			return slices.Contains(listedKinds(c, follower), "failing-forwarding")
+		}
+		if got := [...]bool{isListedAfter(5 * time.Second), isListedAfter(45 * time.Second)}; got != [...]bool{false, true} {
+			c.Errorf("got the problem after 5s and 50s: %v, want it only after 50s", got)
+		}
+		expect.Success(c, c.Services[leader].Server().Transfer(c.Ctx, c.Status(follower).Identity.Self))
+		if isListedAfter(6 * time.Second) {
+			c.Error("got the problem at the new leader, want none")
+		}
+	})
+}
+
+func TestTheCrashOfALeaderIsNoProblemOfForwarding(t *testing.T) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		follower := c.Follower()
+		c.Kill(c.Leader())
+		if got := keepAsking(c, follower, http.MethodPut, "/v1/keys/k", "failing-forwarding", time.Second, time.Minute); got != 0 {
+			c.Errorf("got the problem after %v, want none", got)
 		}
 	})
 }

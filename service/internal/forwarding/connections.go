@@ -3,7 +3,6 @@ package forwarding
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -34,8 +33,9 @@ import (
 type Connections struct {
 	security    credentials.TransportCredentials
 	options     []grpc.DialOption
-	paths       port.PathFinder                   // nil: nothing is paced
-	unreachable func(address string, cause error) // is told when a request does not reach its member
+	paths       port.PathFinder      // nil: nothing is paced
+	unreachable func(address string) // is told when a member's address has refused or misdirected a request.
+	doubted     chan string          // gets an address that a request has not reached: see [Forwarder.ReportUnreachableLeader].
 	mutex       sync.Mutex
 	byAddress   map[string]*grpc.ClientConn // nil: closed
 }
@@ -55,7 +55,6 @@ type ConnectionsConfig struct {
 	Paths      port.PathFinder
 	Leader     LeaderSource
 	Causes     failures.Causes
-	Symptoms   *failures.Symptoms
 }
 
 // NewConnections returns connections that are opened when they are needed. The caller closes them.
@@ -63,10 +62,9 @@ func NewConnections(config *ConnectionsConfig) *Connections {
 	options := slices.Concat(ClusterCheck{config.Requests}.dialOptions(), clientconn.Options(config.Dial))
 	c := newConnections(config.TLS, append(options, grpc.WithPerRPCCredentials(port.SenderAddress(config.OwnAddress)))...)
 	c.paths = config.Paths
-	c.unreachable = func(address string, cause error) {
+	c.unreachable = func(address string) {
 		if leader, _ := config.Leader(); leader.Address == address {
 			config.Causes.Note(recording.NotForwarded)
-			config.Symptoms.FailedForwarding(address, cause)
 		}
 	}
 	return c
@@ -74,7 +72,7 @@ func NewConnections(config *ConnectionsConfig) *Connections {
 
 func newConnections(settings func() *tls.Config, options ...grpc.DialOption) *Connections {
 	c := &Connections{security: insecure.NewCredentials(), options: options, byAddress: map[string]*grpc.ClientConn{}}
-	c.unreachable = func(string, error) {}
+	c.unreachable, c.doubted = func(string) {}, make(chan string, 1)
 	if settings != nil {
 		c.security = reloadedCredentials{clientconn.Credentials(settings()), settings}
 	}
@@ -136,8 +134,9 @@ func (c *Connections) connect(ctx context.Context, address string) (*grpc.Client
 		// Only a call returns the cause.
 		_, err := grpc_health_v1.NewHealthClient(connection).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
 		if err != nil {
+			c.doubt(address)
 			if status.Code(err) == codes.Unavailable {
-				c.unreachable(address, errors.New(status.Convert(err).Message()))
+				c.unreachable(address)
 			}
 			return nil, apierror.New(protocol.NoLeader, fmt.Sprintf("no server can be reached at %s: %s", address,
 				status.Convert(err).Message()))
@@ -184,6 +183,14 @@ func (c *Connections) StatusAt(ctx context.Context, address string) (*api.Status
 func (c *Connections) noteMisdirected(leader string, err error) {
 	reason, details := errorinfo.Reason(err)
 	if reason == protocol.NotLeader && leader != "" && details[protocol.LeaderAddress] == leader {
-		c.unreachable(leader, errors.New("another server answers there"))
+		c.doubt(leader)
+		c.unreachable(leader)
+	}
+}
+
+func (c *Connections) doubt(address string) {
+	select {
+	case c.doubted <- address:
+	default: // An earlier doubt waits, and the next request that fails raises this one again.
 	}
 }
