@@ -54,7 +54,8 @@ func (p *Problem) Text() string {
 	for _, attribute := range p.Kind.Attributes {
 		replacements = append(replacements, "{"+attribute+"}", fmt.Sprint(p.Fact(attribute)))
 	}
-	return strings.ToValidUTF8(strings.NewReplacer(replacements...).Replace(p.Kind.Text), "?")
+	text := strings.NewReplacer(replacements...).Replace(p.Kind.Text)
+	return strings.ToValidUTF8(strings.ReplaceAll(text, "\n", "; "), "?") // Joined errors have several lines.
 }
 
 // Remedy says what to do. It is the kind's, unless the error shows that another one applies.

@@ -84,6 +84,13 @@ func TestEachTextNamesOnlyItsOwnAttributes(t *testing.T) {
 	}
 }
 
+func TestAProblemWithJoinedErrorsIsOneLine(t *testing.T) {
+	p := Problem{Kind: NoSpaceForSnapshot, Facts: []any{errors.Join(errors.New("one"), errors.New("two"))}}
+	if got, want := p.Text(), "it has no space for a snapshot: one; two"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestTheRemedyNamesPermissionsOnlyIfTheyAreTheCause(t *testing.T) {
 	for cause, isDenied := range map[error]bool{syscall.EACCES: true, syscall.EPERM: true, syscall.ENOSPC: false} {
 		err := &fs.PathError{Op: "open", Path: "history", Err: cause}

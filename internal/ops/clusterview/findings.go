@@ -13,8 +13,8 @@ import (
 
 // checks find what needs attention. Findings of one level keep this order.
 var checks = []func(*Status) []Finding{
-	checkOwnMembership, checkLeader, checkData, checkRestore, checkImpairments, checkStates, checkDirectories,
-	checkSuccessors, checkJoins, checkRestarts, checkAddresses, checkSnapshots, checkLearners, checkQuota, checkSettings,
+	checkOwnMembership, checkLeader, checkData, checkRestore, checkImpairments, checkRestarts, checkStates,
+	checkDirectories, checkSuccessors, checkJoins, checkAddresses, checkSnapshots, checkLearners, checkQuota, checkSettings,
 	checkBackups,
 }
 
@@ -106,7 +106,8 @@ var stateFindings = []struct {
 	{
 		state: Stalled, level: Degraded,
 		one: "answers, but acknowledges no writes", many: "answer, but acknowledge no writes",
-		steps: []string{"Such a server does not count towards a majority until its disk works, and it has caught up."},
+		steps: []string{"Such a server does not count towards a majority until it has caught up. " +
+			"Unless another warning names the cause, check its network and its disk."},
 	},
 	{
 		state: CutOff, level: Degraded,
@@ -132,7 +133,10 @@ var stateFindings = []struct {
 
 func checkStates(c *Status) (found []Finding) {
 	for _, about := range stateFindings {
-		ids := c.idsOf(func(s *Server) bool { return s.State == about.state && c.standInOf(s) == noStandIn })
+		ids := c.idsOf(func(s *Server) bool {
+			hasJustRestarted := s.State == CutOff && s.keepsRestarting() // If its ports are closed, its peers list that.
+			return s.State == about.state && c.standInOf(s) == noStandIn && !hasJustRestarted
+		})
 		if len(ids) == 0 {
 			continue
 		}
@@ -146,7 +150,7 @@ func checkStates(c *Status) (found []Finding) {
 			f.Level = Failing
 			f.Text = "No majority can store writes. " + formatServers(ids) +
 				wording.Agree(len(ids), " acknowledges none.", " acknowledge none.")
-			f.Advice = "Nothing acknowledged is lost. Writes continue once a majority has working disks with space."
+			f.Advice = "Nothing acknowledged is lost. Writes continue once a majority has working links, and disks with space."
 		case !c.canChangeMembers(): // The advice for a cluster without a leader is one list, that of checkLeader.
 		case about.state == Silent:
 			f = f.advise(c.replacementOf(ids[0]), about.steps...)

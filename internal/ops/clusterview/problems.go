@@ -132,7 +132,8 @@ func (c *Status) isCause(f *Finding, server uint32, p *api.Problem) bool {
 	case f.kind == protocol.FullDisk:
 		return kind != nil && kind.FollowsFullDisk && slices.Contains(f.statedFor, server)
 	}
-	isAway := func(s Server) bool { return s.ID == p.GetPeer() && (s.State == Silent || s.State == Stalled) }
+	// A detail loses its remedy. That is right for a peer that is down, whereas a stalled peer is only a symptom.
+	isAway := func(s Server) bool { return s.ID == p.GetPeer() && s.State == Silent }
 	isAboutPeer := kind == problems.NoLink || kind == problems.StalledReplication
 	return isAboutPeer && slices.Contains(f.Servers, p.GetPeer()) && f.kind == "" && slices.ContainsFunc(c.Servers, isAway)
 }

@@ -52,7 +52,7 @@ func TestThreeFullDisksArePrintedAsOneCause(t *testing.T) {
 		}
 	})
 	const want = `No majority can store writes. Servers 1, 2 and 3 acknowledge none. Nothing acknowledged is lost. ` +
-		`Writes continue once a majority has working disks with space.
+		`Writes continue once a majority has working links, and disks with space.
 The disks of servers 1, 2 and 3 are full.
   Each of servers 1, 2 and 3 reports that its log is full.
   Each of servers 1, 2 and 3 reports that 100 bytes are free (the figures are those of server 1).
@@ -112,12 +112,6 @@ func TestASymptomStandsBelowItsCause(t *testing.T) {
 		"Server 3 does not answer.\n  Server 1: it.": {
 			func(a answers) { a.kill(3) }, &api.Problem{Kind: problems.NoLink.Name, Peer: 3},
 		},
-		"until its disk works, and it has caught up.\nServer 1: it.": {
-			func(a answers) { a[1].Members[2].Stalled = true }, &api.Problem{Kind: problems.NoLink.Name, Peer: 2},
-		},
-		"acknowledges no writes.\n  Server 1: it.": {
-			func(a answers) { a[1].Members[2].Stalled = true }, &api.Problem{Kind: problems.StalledReplication.Name, Peer: 3},
-		},
 	} {
 		virtualtime.Test(t, func(t *testing.T) {
 			all := inOrder(3)
@@ -127,6 +121,41 @@ func TestASymptomStandsBelowItsCause(t *testing.T) {
 				t.Errorf("got %q, want it to contain %q", got, want)
 			}
 		})
+	}
+}
+
+func TestAProblemThatStallsServersKeepsItsRemedy(t *testing.T) {
+	for _, kind := range []*problems.Kind{problems.NoLink, problems.StalledReplication} {
+		for _, stalled := range [][]int{{2}, {1, 2}} {
+			virtualtime.Test(t, func(t *testing.T) {
+				all := inOrder(3)
+				for _, slot := range stalled {
+					all[1].Members[slot].Stalled = true
+				}
+				all[1].Problems = []*api.Problem{{Kind: kind.Name, Peer: 3, Text: "it", Remedy: kind.Remedy}}
+				if got := all.printed(t, 1); !strings.Contains(got, kind.Remedy) {
+					t.Errorf("with %d stalled servers: got %q, want the remedy %q", len(stalled), got, kind.Remedy)
+				}
+			})
+		}
+	}
+}
+
+func TestPortsAreBlamedOnlyForAServerThatDoesNotKeepRestarting(t *testing.T) {
+	for moment, situation := range map[string]func(answers){
+		"just after a crash": func(a answers) { delete(a, 3) },
+		"just after a start": func(a answers) { loseLeader(a[3]) },
+	} {
+		for restarts, want := range map[uint32]bool{1: true, 6: false} {
+			virtualtime.Test(t, func(t *testing.T) {
+				all := inOrder(3)
+				all[2].Members[2].Restarts = restarts
+				situation(all)
+				if got := all.printed(t, 1); strings.Contains(got, " ports") != want {
+					t.Errorf("%s, after %d restarts: got %q, want advice about ports: %t", moment, restarts, got, want)
+				}
+			})
+		}
 	}
 }
 

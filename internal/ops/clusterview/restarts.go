@@ -8,7 +8,10 @@ import (
 // crashLoopRestarts are more than an upgrade and its rollback need.
 const crashLoopRestarts = 4
 
-// noteRestarts notes at each member the most restarts that a peer has seen.
+func (s *Server) keepsRestarting() bool { return s.Restarts >= crashLoopRestarts }
+
+// noteRestarts notes at each member the most restarts that a peer has seen. A member that keeps restarting and does not
+// answer has probably crashed again, although the leader has heard it a moment ago.
 func (c *Status) noteRestarts() {
 	for i := range c.Servers {
 		for _, m := range c.Servers[i].Answer.GetMembers() {
@@ -18,12 +21,17 @@ func (c *Status) noteRestarts() {
 			}
 		}
 	}
+	for i := range c.Servers {
+		if s := &c.Servers[i]; s.keepsRestarting() && s.State == Unreachable {
+			s.State = Silent
+		}
+	}
 }
 
 // checkRestarts finds a crash loop, between whose crashes a server looks well.
 func checkRestarts(c *Status) (found []Finding) {
 	for i := range c.Servers {
-		if s := &c.Servers[i]; s.Restarts >= crashLoopRestarts {
+		if s := &c.Servers[i]; s.keepsRestarting() {
 			found = append(found, Finding{
 				Level: Degraded, Servers: []uint32{s.ID}, Text: fmt.Sprintf("Server %d keeps restarting.", s.ID),
 				Advice: fmt.Sprintf("It has done so %d times in ten minutes. Unless that was intended, read its log, "+

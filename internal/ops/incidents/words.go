@@ -81,9 +81,13 @@ var phrases = map[Cause]struct{ one, several, advice string }{
 		"a restore had not ended at %s", "a restore had not ended at %s",
 		"If 'driftless cluster restore' was interrupted, run it again.",
 	},
+	SlowLink: {
+		"the network was slow at %s", "the network was slow at %s",
+		"If the link was saturated, reduce the write rate, or add bandwidth. " +
+			"If the servers are far apart, raise 'election-timeout' to four round trips.",
+	},
 	FullDisk:    {one: "the disk of %s was full", several: "the disks of %s were full"},
 	SlowDisk:    {one: "the disk of %s was slow", several: "the disks of %s were slow"},
-	SlowLink:    {one: "the network was slow at %s", several: "the network was slow at %s"},
 	SlowMachine: {one: "the state machine of %s was slow", several: "the state machines of %s were slow"},
 	Overload:    {one: "%s was overloaded", several: "%s were overloaded"},
 }

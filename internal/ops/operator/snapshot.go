@@ -13,6 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
+	"github.com/driftless-raft/driftless/internal/problems"
 )
 
 // A SnapshotResult is the output of `cluster snapshot` for one server.
@@ -67,15 +68,18 @@ func snapshotAt(ctx context.Context, c *client.Client, one *clusterview.Server) 
 	return &SnapshotResult{one.ClientAddress, taken.GetIndex()}, err
 }
 
-// excuseWhileAnswering restarts the timeout as long as a server has a leader and is not stalled, until the result is
-// called. A snapshot takes as long as the state is large.
+// excuseWhileAnswering restarts the timeout as long as a server has a leader, is not stalled and does not report its
+// snapshot as overdue, until the result is called. A snapshot takes as long as the state is large.
 func (s *Session) excuseWhileAnswering(ctx context.Context, address string) (stop func()) {
 	ctx, end := context.WithCancel(ctx)
 	var asking sync.WaitGroup
 	asking.Go(func() {
 		for s.Steps.restart(); environment.Sleep(ctx, time.Second); {
 			now, _ := StatusAt(ctx, s.Client.Member, address)
-			if now.GetLeader() != 0 && !slices.ContainsFunc(now.GetMembers(), (*api.Member).GetStalled) {
+			isOverdue := func(p *api.Problem) bool { return p.GetKind() == problems.OverdueSnapshot.Name }
+			isStuck := slices.ContainsFunc(now.GetMembers(), (*api.Member).GetStalled) ||
+				slices.ContainsFunc(now.GetProblems(), isOverdue)
+			if now.GetLeader() != 0 && !isStuck {
 				s.Steps.restart()
 			}
 		}

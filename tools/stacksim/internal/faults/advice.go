@@ -40,7 +40,7 @@ var (
 		{regexp.MustCompile(`[Ss]tart (each silent server|servers? \d|it,)`), (*wreck).startServers},
 		{regexp.MustCompile(`its network`), atNamedServers(mendNetwork)},
 		{regexp.MustCompile(`(peer|client) ports`), everywhere(mendNetwork)},
-		{regexp.MustCompile(`and its disk|its disk works|Free space|Check the volume and`), atNamedServers(mendDisk)},
+		{regexp.MustCompile(`and its disk|Free space|Check the volume and`), atNamedServers(mendDisk)},
 		{regexp.MustCompile(`their disks hang`), everywhere(mendDisk)},
 		{regexp.MustCompile(`the volume is mounted|have their disks`), atNamedServers(mountVolume)},
 		{regexp.MustCompile(`start an empty server`), atNamedServers(installEmpty)},
