@@ -8,7 +8,7 @@ import "syscall"
 // known.
 func freeBytes(directory string) (uint64, bool) {
 	var s syscall.Statfs_t
-	if syscall.Statfs(directory, &s) != nil {
+	if syscall.Statfs(directory, &s) != nil || s.Blocks == 0 { // ramfs and many FUSE mounts report no size.
 		return 0, false
 	}
 	return s.Bavail * uint64(s.Bsize), true
