@@ -20,6 +20,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
+          check-latest: true # The runner may have an older patch release, without the latest security fixes.
           cache: false # Published binaries must not depend on what other workflows have cached.
       - name: Check that the tag matches the version of the source
         run: |
