@@ -1,6 +1,8 @@
 package port
 
 import (
+	"container/list"
+	"context"
 	"crypto/tls"
 	"io"
 	"net"
@@ -11,25 +13,37 @@ import (
 
 // After an outage, thousands of clients may begin a TLS handshake at once. If all were computed together, the server's
 // main loop and its established clients would wait behind them, and each handshake would end too late for its client.
-// So handshakes take turns, in the order of their arrival, and leave half of the CPUs to other work.
+// So handshakes take turns, and leave half of the CPUs to other work.
 //
 // A turn begins when the client's first message is complete, and ends when the server sends its reply. So a slow client
 // never has a turn while the server waits for that client.
+//
+// The newest handshake goes first, because its client has the most time left. In the order of arrival, a long queue
+// would give every turn to a client that is about to give up, and that client would then join the queue again. A
+// handshake leaves the queue without any work when its client hangs up, or when its connection's deadline passes.
 
 // handshakeTurnMax ends the turn of a handshake that waits for something, such as a key in a remote service.
 const handshakeTurnMax = 10 * time.Millisecond
 
-// handshakeTurns holds an element for each handshake whose turn it is.
-type handshakeTurns chan struct{}
+// handshakeTurns limits how many handshakes are computed at a time.
+type handshakeTurns struct {
+	mutex   sync.Mutex
+	free    int
+	waiting list.List // It has a channel for each handshake, the newest last. Closing the channel passes a turn.
+}
 
-func newHandshakeTurns() handshakeTurns { return make(handshakeTurns, max(1, runtime.GOMAXPROCS(0)/2)) }
+func newHandshakeTurns() *handshakeTurns {
+	return &handshakeTurns{free: max(1, runtime.GOMAXPROCS(0)/2)}
+}
 
 // limit returns TLS settings with which each handshake on a [queuedConnection] waits for its turn.
-func (t handshakeTurns) limit(settings *tls.Config) *tls.Config {
+func (t *handshakeTurns) limit(settings *tls.Config) *tls.Config {
 	settings = settings.Clone()
 	choose := settings.GetConfigForClient
 	settings.GetConfigForClient = func(client *tls.ClientHelloInfo) (*tls.Config, error) {
-		if err := t.await(client); err != nil || choose == nil {
+		connection, _ := client.Conn.(*queuedConnection)
+		err := t.begin(client.Context(), connection)
+		if err != nil || choose == nil {
 			return nil, err
 		}
 		return choose(client)
@@ -37,30 +51,100 @@ func (t handshakeTurns) limit(settings *tls.Config) *tls.Config {
 	return settings
 }
 
-// await waits for the turn of a handshake. It returns [io.EOF] if the client has left meanwhile.
-func (t handshakeTurns) await(client *tls.ClientHelloInfo) error {
-	connection, _ := client.Conn.(*queuedConnection)
-	select {
-	case t <- struct{}{}:
-	case <-client.Context().Done():
-		return client.Context().Err()
+// begin starts the turn of a handshake. It returns [io.EOF] if the client has left.
+func (t *handshakeTurns) begin(ctx context.Context, connection *queuedConnection) error {
+	err := t.await(ctx, connection)
+	if err != nil {
+		return err
 	}
-	end := sync.OnceFunc(func() { <-t })
+	end := sync.OnceFunc(t.pass)
 	timer := time.AfterFunc(handshakeTurnMax, end)
 	connection.turn = func() {
 		timer.Stop()
 		end()
 	}
-	if tcpStateOf(socketOf(connection)).isClosedByPeer {
+	if tcpStateOf(socketOf(connection)).isClosedByPeer { // The client may have left before it was accepted.
 		return io.EOF
 	}
-	return nil
+	// The wait was not the client's fault, and the work would be lost if the deadline passed right after it.
+	return connection.SetDeadline(time.Now().Add(detectTimeout))
+}
+
+// await takes a turn, unless it returns an error.
+func (t *handshakeTurns) await(ctx context.Context, connection *queuedConnection) (err error) {
+	t.mutex.Lock()
+	if t.free > 0 {
+		t.free--
+		t.mutex.Unlock()
+		return nil
+	}
+	turn := make(chan struct{})
+	place := t.waiting.PushBack(turn)
+	t.mutex.Unlock()
+	select {
+	case <-turn:
+		return nil
+	case err = <-connection.readAhead():
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	t.mutex.Lock()
+	t.waiting.Remove(place)
+	t.mutex.Unlock()
+	select {
+	case <-turn: // The turn has come at the same moment.
+		t.pass()
+	default:
+	}
+	return err
+}
+
+// pass gives a turn that has ended to the newest handshake that waits.
+func (t *handshakeTurns) pass() {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	newest := t.waiting.Back()
+	if newest == nil {
+		t.free++
+		return
+	}
+	turn, _ := t.waiting.Remove(newest).(chan struct{})
+	close(turn)
 }
 
 // A queuedConnection lies below TLS, and ends the turn of its handshake with its first write.
 type queuedConnection struct {
 	net.Conn
-	turn func() // ends the turn; nil: it has none
+	turn  func()      // ends the turn; nil: it has none
+	ahead chan []byte // gets what readAhead has read; nil: no such read is open
+}
+
+// readAhead begins the connection's next read, and reports if that read fails. A client is silent until the server
+// replies, so the read ends early only if the client hangs up or the deadline passes.
+func (c *queuedConnection) readAhead() <-chan error {
+	ahead, failed := make(chan []byte, 1), make(chan error, 1)
+	c.ahead = ahead
+	go func() {
+		first := make([]byte, 1)
+		n, err := c.Conn.Read(first)
+		if err != nil {
+			failed <- err
+		}
+		ahead <- first[:n]
+	}()
+	return failed
+}
+
+// Read implements [net.Conn].
+func (c *queuedConnection) Read(into []byte) (int, error) {
+	if c.ahead != nil {
+		first := <-c.ahead
+		c.ahead = nil
+		if len(first) > 0 {
+			return copy(into, first), nil
+		}
+	}
+	return c.Conn.Read(into)
 }
 
 // Write implements [net.Conn]. A handshake that fails writes an alert, so its turn ends here as well.

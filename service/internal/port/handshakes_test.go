@@ -17,7 +17,7 @@ import (
 
 // beginHandshakes starts some, with one turn for all. Each calls a function in its turn, and then fails.
 func beginHandshakes(count int, inTurn func()) (wait func()) {
-	settings := make(handshakeTurns, 1).limit(&tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+	settings := (&handshakeTurns{free: 1}).limit(&tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		inTurn()
 		return nil, errors.New("no certificate")
 	}})
@@ -25,7 +25,10 @@ func beginHandshakes(count int, inTurn func()) (wait func()) {
 	for range count {
 		accepted, client := net.Pipe()
 		all.Go(func() { _ = tls.Client(client, &tls.Config{InsecureSkipVerify: true}).Handshake() })
-		all.Go(func() { _ = tls.Server(&queuedConnection{Conn: accepted}, settings).Handshake() })
+		all.Go(func() {
+			defer accepted.Close()
+			_ = tls.Server(&queuedConnection{Conn: accepted}, settings).Handshake()
+		})
 	}
 	return all.Wait
 }
