@@ -42,7 +42,8 @@ type Config struct {
 	Version string
 	// Level lets operators change the log level. Nil: it is fixed.
 	Level *slog.LevelVar
-	// Certificates are the TLS settings whose expiry is reported, by their use, such as "clients" and "peers".
+	// Certificates are the TLS settings whose expiry is reported, by their use, such as "clients" and "peers". A
+	// certificate that expires soon, or is not valid, also becomes a problem in the server's status and log.
 	Certificates map[string]*tls.Config
 	// MaxClockErrorPPM repeats the server's setting, by default 500.
 	MaxClockErrorPPM uint32

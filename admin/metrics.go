@@ -2,8 +2,6 @@ package admin
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"runtime"
 	"slices"
@@ -13,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
@@ -26,6 +25,8 @@ type scrape struct {
 	observer *clusterObserver
 	problems []problems.Problem
 	service  *api.StatusResponse // nil: there is none
+
+	refusedCertificates uint64
 }
 
 // emitFunc reports a value of a metric, and the value of its label if it has one.
@@ -178,6 +179,13 @@ var metrics = []metric{
 			}
 		},
 	},
+	{
+		name: "driftless_refused_certificates_total", counter: true, help: "TLS handshakes on the client port in " +
+			"which the client presented a certificate, and the server refused it.",
+		read: func(r *scrape, e emitFunc) {
+			e(float64(r.refusedCertificates))
+		},
+	},
 	{name: "driftless_disk_free_bytes", unit: "B", help: "Free space on the disk that holds the log.", read: func(r *scrape, e emitFunc) {
 		if free, _, known := diskSpace(r.config.Directory); known {
 			e(float64(free))
@@ -200,8 +208,8 @@ var metrics = []metric{
 	{name: "driftless_flight_recorder_active", help: "Whether the flight recorder is recording.", read: func(r *scrape, e emitFunc) { e(oneIf(r.Recording)) }},
 	{name: "driftless_certificate_expiry_timestamp_seconds", unit: "s", label: "use", help: "When the server's own certificate expires, as Unix time.", read: func(r *scrape, e emitFunc) {
 		for use, settings := range r.config.Certificates {
-			if end, known := certificateExpiry(settings); known {
-				e(float64(end.Unix()), use)
+			if leaf := presentedBy(settings); leaf != nil {
+				e(float64(leaf.NotAfter.Unix()), use)
 			}
 		}
 	}},
@@ -227,31 +235,6 @@ func peers(value func(*server.PeerMetrics) float64) func(*scrape, emitFunc) {
 			e(value(&r.Peers[i]), fmt.Sprint(r.Peers[i].ID))
 		}
 	}
-}
-
-// certificateExpiry returns when the certificate that is presented now expires.
-func certificateExpiry(settings *tls.Config) (time.Time, bool) {
-	if settings == nil {
-		return time.Time{}, false
-	}
-	var shown *tls.Certificate
-	if settings.GetCertificate != nil {
-		shown, _ = settings.GetCertificate(&tls.ClientHelloInfo{})
-	}
-	if shown == nil && len(settings.Certificates) > 0 {
-		shown = &settings.Certificates[0]
-	}
-	if shown == nil && settings.GetClientCertificate != nil { // settings for peers serve through GetConfigForClient
-		shown, _ = settings.GetClientCertificate(&tls.CertificateRequestInfo{})
-	}
-	if shown == nil || len(shown.Certificate) == 0 {
-		return time.Time{}, false
-	}
-	leaf, err := x509.ParseCertificate(shown.Certificate[0])
-	if err != nil {
-		return time.Time{}, false
-	}
-	return leaf.NotAfter, true
 }
 
 // These metrics are reported even after the server has ended.
@@ -300,7 +283,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	r := &scrape{current, c.config, c.observer, c.config.problems().Present(), c.config.serviceStatus(ctx)}
+	c.config.reportCertificates()
+	refused := hosting.ServerOf(c.config.Server).RefusedCertificates().Load()
+	r := &scrape{current, c.config, c.observer, c.config.problems().Present(), c.config.serviceStatus(ctx), refused}
 	for i := range metrics {
 		m := &metrics[i]
 		d := m.description()

@@ -3,6 +3,7 @@ package server
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/recording"
@@ -12,6 +13,8 @@ import (
 type turnedAway struct {
 	mutex sync.Mutex
 	signs []recording.Sign // one of each kind and reason, without From and To
+
+	certificates atomic.Uint64 // all that were refused since the start
 }
 
 func (t *turnedAway) add(sign recording.Sign) {
@@ -37,6 +40,11 @@ func (t *turnedAway) take() (signs []recording.Sign) {
 // TurnedAway implements [hosting.Server].
 func (s ownedServer) TurnedAway(why recording.Kind) {
 	s.loop.summaries.turnedAway.add(recording.Sign{Kind: why})
+}
+
+// RefusedCertificates implements [hosting.Server].
+func (s ownedServer) RefusedCertificates() *atomic.Uint64 {
+	return &s.loop.summaries.turnedAway.certificates
 }
 
 // FailedAnswer implements [hosting.Server].

@@ -169,6 +169,7 @@ func (s *Service) connectClients(a *assembly) {
 	s.mux = port.New(&port.Config{
 		Listener: c.Listener, TLS: c.TLS, Expires: s.guard.HasRules(),
 		Problems: a.owned.Problems(), Causes: a.owned.TurnedAway,
+		Certificates: &failures.Certificates{Problems: a.owned.Problems(), Refusals: a.owned.RefusedCertificates()},
 	})
 	s.cluster = &clusterServer{
 		Manager: s.members, Restorer: s.restorer, Streams: s.bulk, testHooks: testHooks{s},

@@ -3,6 +3,7 @@ package hosting
 import (
 	"context"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/firststate"
@@ -32,6 +33,8 @@ type Server[Call, Calls any] interface {
 	TurnedAway(why recording.Kind)
 	// FailedAnswer records that a client has got an error, after it had waited for some time. It does not wait.
 	FailedAnswer(reason string, took time.Duration)
+	// RefusedCertificates returns the counter of the client certificates that the service has refused.
+	RefusedCertificates() *atomic.Uint64
 	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
 	LimitFirstVersions(ctx context.Context, release, machine uint32) error
 	// Callbacks returns the goroutines in which the server runs the application's code.

@@ -301,6 +301,11 @@ var (
 		Remedy: "Look for clients that leak connections, or raise its limit on open files.",
 		Event:  "no client can be served", Attributes: fromError, Lingers: signInterval,
 	})
+	RefusedCertificates = add(Kind{
+		Name: "refused-certificates", Text: "it keeps refusing client certificates, such as that of {name}: {reason}",
+		Remedy: "Give that client a valid certificate, or trust its CA again. The server's log has the client's address.",
+		Event:  "client certificates keep being refused", Attributes: []string{"name", "reason"},
+	})
 	NoAdminPort = add(Kind{
 		Name: "no-admin-port", Text: "its admin port has failed: {error}", Remedy: "Restart the server.",
 		Event: "metrics and health are no longer shown", Attributes: anError,

@@ -85,8 +85,10 @@ type List struct {
 }
 
 type entries struct {
-	mutex sync.Mutex
-	all   []*entry // the oldest first
+	mutex    sync.Mutex
+	all      []*entry // the oldest first
+	reserved []*Kind
+	surplus  ratelog.Logger // The problems beyond problemsMax have no entry that remembers what was logged.
 }
 
 type entry struct {
@@ -114,6 +116,20 @@ func (l *List) Adopt(early *List) {
 	l.all = append(l.all, early.all...)
 }
 
+// Reserve says that the caller reports a kind thoroughly, so that a part with a simpler check can leave that check out.
+func (l *List) Reserve(kind *Kind) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.reserved = append(l.reserved, kind)
+}
+
+// IsReserved reports whether [List.Reserve] was called for a kind.
+func (l *List) IsReserved(kind *Kind) bool {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return slices.Contains(l.reserved, kind)
+}
+
 // Set reports that a problem has begun, or still lasts.
 func (l *List) Set(kind *Kind, subject string, facts ...any) {
 	l.SetFor(kind.Lingers, kind, subject, facts...)
@@ -125,9 +141,10 @@ func (l *List) SetFor(lingers time.Duration, kind *Kind, subject string, facts .
 	l.mutex.Lock()
 	ended := l.sweep(now)
 	e := l.find(kind, subject)
+	isSurplus := e == nil && len(l.all) >= problemsMax
 	if e == nil {
 		e = &entry{Problem: Problem{Kind: kind, Subject: subject, Since: now}, logger: l.logger}
-		if len(l.all) < problemsMax {
+		if !isSurplus {
 			l.all = append(l.all, e)
 		}
 	}
@@ -135,7 +152,7 @@ func (l *List) SetFor(lingers time.Duration, kind *Kind, subject string, facts .
 	problem, isNews := e.Problem, e.takeNews(now)
 	l.mutex.Unlock()
 	logEnds(ended)
-	if isNews {
+	if isNews && (!isSurplus || l.surplus.Admits(kind.Name, repeatInterval)) {
 		var attributes []any
 		for _, attribute := range kind.Attributes {
 			attributes = append(attributes, attribute, problem.Fact(attribute))

@@ -104,3 +104,18 @@ func TestTheRemedyNamesPermissionsOnlyIfTheyAreTheCause(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSurplusOfAFullListIsNotLoggedAgain(t *testing.T) {
+	var log strings.Builder
+	list := New(slog.New(slog.NewTextHandler(&log, nil)))
+	var texts []string
+	for i := range 300 {
+		texts = append(texts, fmt.Sprint("problem ", i))
+	}
+	list.ReplaceTexts(Reported, texts)
+	log.Reset()
+	list.ReplaceTexts(Reported, texts)
+	if got := log.String(); got != "" {
+		t.Errorf("got the lines\n%swant none", got)
+	}
+}

@@ -21,30 +21,33 @@ import (
 // http2Preface is how connections of HTTP/2, and so of gRPC, begin. No HTTP/1 request begins like that.
 const http2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
-// detectTimeout is how long a client may take until its protocol is known.
+// detectTimeout is how long a client may take until its protocol is known. With TLS, it also limits the wait for
+// the handshake's turn, and begins anew with that turn.
 const detectTimeout = 10 * time.Second
 
 // A Mux accepts connections and hands each to the listener of its protocol: gRPC or HTTP/1. With TLS, a client
 // that offers HTTP/1 gets it, as curl does; gRPC clients offer HTTP/2 only. In plaintext the first bytes tell.
 type Mux struct {
-	listener   net.Listener
-	tls        *tls.Config // nil: plaintext
-	expires    bool        // connections end with their certificates
-	problems   *problems.List
-	warnings   ratelog.Logger
-	causes     failures.Causes
-	limit      *connectionLimit
-	grpc, http *muxListener
-	detections sync.WaitGroup
+	listener     net.Listener
+	tls          *tls.Config // nil: plaintext
+	expires      bool        // connections end with their certificates
+	problems     *problems.List
+	warnings     ratelog.Logger
+	causes       failures.Causes
+	certificates *failures.Certificates
+	limit        *connectionLimit
+	grpc, http   *muxListener
+	detections   sync.WaitGroup
 }
 
 // A Config has all that a [Mux] uses.
 type Config struct {
-	Listener net.Listener
-	TLS      *tls.Config // nil: plaintext
-	Expires  bool        // connections end with their certificates
-	Problems *problems.List
-	Causes   failures.Causes
+	Listener     net.Listener
+	TLS          *tls.Config // nil: plaintext
+	Expires      bool        // connections end with their certificates
+	Problems     *problems.List
+	Causes       failures.Causes
+	Certificates *failures.Certificates
 }
 
 // New returns a mux, which accepts connections once it runs.
@@ -55,8 +58,8 @@ func New(c *Config) *Mux {
 	}
 	return &Mux{
 		listener: listener, tls: settings, expires: c.Expires, problems: c.Problems, causes: c.Causes,
-		limit: newConnectionLimit(openFilesMax()),
-		grpc:  newMuxListener(listener.Addr()), http: newMuxListener(listener.Addr()),
+		certificates: c.Certificates, limit: newConnectionLimit(openFilesMax()),
+		grpc: newMuxListener(listener.Addr()), http: newMuxListener(listener.Addr()),
 	}
 }
 
@@ -149,7 +152,9 @@ func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn
 	}
 	if m.tls != nil {
 		secured := tls.Server(&queuedConnection{Conn: connection}, m.tls)
-		if err := secured.HandshakeContext(ctx); err != nil {
+		err := secured.HandshakeContext(ctx)
+		m.certificates.Handshake(connection.RemoteAddr(), secured.ConnectionState().PeerCertificates, err)
+		if err != nil {
 			if _, plaintext := errors.AsType[tls.RecordHeaderError](err); plaintext {
 				plainhttp.Reject(err, httpsAdvice)
 				err = errPlaintext

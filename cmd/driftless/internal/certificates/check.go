@@ -103,23 +103,18 @@ func allows(c *x509.Certificate, use x509.ExtKeyUsage) bool {
 	return len(c.ExtKeyUsage)+len(c.UnknownExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, use) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
 
-// expiryNoticeMax is how long before its expiry a certificate is warned of. Short-lived ones are warned of in their
-// last fifth, since tools such as cert-manager renew them when a third is left.
-const expiryNoticeMax = 30 * 24 * time.Hour
-
 // validityProblems returns the problem with a certificate's period of validity, if there is one.
 func validityProblems(name string, c *x509.Certificate, now time.Time, expired severity) []certificateProblem {
-	end := c.NotAfter.UTC().Format(time.RFC3339)
+	kind, message := problems.OfValidity(name, c, now)
 	switch {
+	case kind == nil:
+		return nil
+	case kind == problems.ExpiringCertificate:
+		return []certificateProblem{{severity: expiring, message: message}}
 	case now.After(c.NotAfter):
-		return []certificateProblem{{severity: expired, message: fmt.Sprintf("%s expired at %s: renew it", name, end)}}
-	case now.Before(c.NotBefore): // the clock may not have been set yet
-		return []certificateProblem{{severity: impaired, message: fmt.Sprintf(
-			"%s is not valid before %s: check the clock", name, c.NotBefore.UTC().Format(time.RFC3339))}}
-	case c.NotAfter.Sub(now) < min(expiryNoticeMax, c.NotAfter.Sub(c.NotBefore)/5):
-		return []certificateProblem{{severity: expiring, message: fmt.Sprintf("%s expires at %s: renew it", name, end)}}
+		return []certificateProblem{{severity: expired, message: message}}
 	}
-	return nil
+	return []certificateProblem{{severity: impaired, message: message}} // The clock may not have been set yet.
 }
 
 // Set are the certificates of a server or a client.

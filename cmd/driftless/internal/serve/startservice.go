@@ -9,6 +9,7 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/service"
 )
 
@@ -41,6 +42,7 @@ func (s *Settings) startService(configuration *service.Config, level *slog.Level
 	if s.AdminAddress == "" {
 		return running, func() { stopBackups(); ends() }, nil
 	}
+	problemsOf(running).Reserve(problems.ExpiringCertificate)
 	shown, err := admin.New(&admin.Config{
 		Server: running.Server(), Address: s.AdminAddress, Directory: s.Directory, Version: cli.Version(), Level: level,
 		Certificates:     map[string]*tls.Config{"clients": configuration.TLS, "peers": configuration.Server.TLS},

@@ -131,14 +131,11 @@ groups:
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessclockdrift
       - alert: DriftlessCertificateExpiring
         # A short-lived certificate always expires within a week, so a server that lists no problem with it is believed.
-        # Only 'driftless serve' lists that problem, so a certificate that has been in use for two weeks counts anyway.
         expr: |-
           driftless_certificate_expiry_timestamp_seconds{job=~".+"} - time() < 7 * 24 * 3600
           unless (
             driftless_certificate_expiry_timestamp_seconds{job=~".+"} > time()
             and on (job, instance) driftless_problems{job=~".+",kind="expiring-certificate"} == 0
-            unless driftless_certificate_expiry_timestamp_seconds{job=~".+"}
-              == driftless_certificate_expiry_timestamp_seconds{job=~".+"} offset 14d
           )
         for: 0m
         labels:
