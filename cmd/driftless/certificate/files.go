@@ -19,7 +19,8 @@ type Files struct {
 	// Certificate is the path of the certificate to present, and Key that of its private key. If Key is empty, the key
 	// is in the certificate's file.
 	Certificate, Key string
-	// Name must be among the DNS names of the other side's certificate. Empty: any name is accepted.
+	// Name is a host name that the other side's certificate must be valid for, if only by a wildcard. So choose a name
+	// that no client's wildcard covers. Empty: any name is accepted.
 	Name string
 }
 

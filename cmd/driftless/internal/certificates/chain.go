@@ -90,17 +90,3 @@ func issuerOf(signed *x509.Certificate, candidates []*x509.Certificate) (issuer 
 	}
 	return issuer
 }
-
-// PeersTrustClients reports whether an authority of the clients is one of the peers', or was issued by one.
-func (all Set) PeersTrustClients() bool {
-	authorities := map[certificateUse][]*x509.Certificate{}
-	for _, c := range all {
-		_, authorities[c.Use] = c.Reloader.InUse()
-	}
-	return slices.ContainsFunc(authorities[ForClients], func(ofClients *x509.Certificate) bool {
-		hasItsKey := func(c *x509.Certificate) bool {
-			return bytes.Equal(c.RawSubjectPublicKeyInfo, ofClients.RawSubjectPublicKeyInfo)
-		}
-		return slices.ContainsFunc(authorities[ForPeers], hasItsKey) || issuerOf(ofClients, authorities[ForPeers]) != nil
-	})
-}

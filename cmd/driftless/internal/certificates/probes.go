@@ -35,9 +35,10 @@ type probes struct {
 
 // A probe has the last verdict about a member, and says when to try again.
 type probe struct {
-	verdict verdict
-	pause   time.Duration
-	next    time.Time
+	verdict   verdict
+	presented *x509.Certificate // by the member; nil: unknown
+	pause     time.Duration
+	next      time.Time
 }
 
 type verdict int
@@ -57,17 +58,25 @@ func (all Set) RefusedMembers(ctx context.Context, others []server.MemberStatus)
 		known.follow(c.Reloader.InUse())
 		earlier := known.byAddress
 		known.byAddress = map[string]probe{}
+		var wildcards []wildcardMember
 		for i := range others {
 			address := others[i].ClientAddress
 			if c.Use == ForPeers {
 				address = others[i].Address
 			}
-			result := earlier[address].repeatIfDue(ctx, c.Reloader.PeerConfig(), address)
+			result := earlier[address]
+			if result.verdict != accepted || c.reliesOnWildcard(result.presented) { // That certificate is to be replaced.
+				result = result.repeatIfDue(ctx, c.Reloader.PeerConfig(), address)
+			}
 			known.byAddress[address] = result
+			if c.reliesOnWildcard(result.presented) {
+				wildcards = append(wildcards, wildcardMember{others[i].ID, result.presented})
+			}
 			if warning := c.warningOf(result.verdict, &others[i]); warning != "" {
 				warnings = append(warnings, warning)
 			}
 		}
+		c.renewal.wildcardMembers.Store(&wildcards)
 	}
 	return warnings
 }
@@ -98,33 +107,35 @@ func (c *InUse) warningOf(v verdict, member *server.MemberStatus) string {
 
 // repeatIfDue returns the probe after another attempt. Silence proves nothing, so it leaves the verdict as it was.
 func (p probe) repeatIfDue(ctx context.Context, settings *tls.Config, address string) probe {
-	if p.verdict == accepted || address == "" || time.Now().Before(p.next) {
+	if address == "" || time.Now().Before(p.next) {
 		return p
 	}
-	if v := verdictOf(shakeHands(ctx, settings, address)); v != unanswered {
-		p.verdict = v
+	presented, err := shakeHands(ctx, settings, address)
+	if v := verdictOf(err); v != unanswered {
+		p.verdict, p.presented = v, presented
 	}
 	p.pause = min(max(2*p.pause, CheckInterval/2), probePauseMax)
 	p.next = time.Now().Add(p.pause)
 	return p
 }
 
-// shakeHands returns nil if both ends accept each other. In TLS 1.3 the dialler's handshake ends before the other
-// end has checked its certificate, so a refusal arrives only with the first read.
-func shakeHands(ctx context.Context, settings *tls.Config, address string) error {
+// shakeHands returns the other end's certificate, and no error if both ends accept each other. In TLS 1.3 the dialler's
+// handshake ends before the other end has checked its certificate, so a refusal arrives only with the first read.
+func shakeHands(ctx context.Context, settings *tls.Config, address string) (presented *x509.Certificate, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	connection, err := (&tls.Dialer{Config: settings}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer connection.Close() //nolint:errcheck // Nothing was sent.
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
 	if secured, is := connection.(*tls.Conn); is {
+		presented = secured.ConnectionState().PeerCertificates[0]
 		_ = secured.CloseWrite() // It fails after a refusal, which the read reports.
 	}
 	_, err = io.Copy(io.Discard, connection)
-	return err
+	return presented, err
 }
 
 func verdictOf(err error) verdict {

@@ -14,6 +14,9 @@ type renewal struct {
 	chain     atomic.Pointer[chain]
 	hasFailed atomic.Bool // The files could not be read at some time.
 	probes    probes
+
+	needsExactName  bool // The certificate is for peers, under access rules.
+	wildcardMembers atomic.Pointer[[]wildcardMember]
 }
 
 // Open loads the files of a server.

@@ -32,7 +32,9 @@ const sharedAuthority = "ca and peer-ca are the same, so every client could pose
 // review looks at the files as they are now. The certificates must be loaded.
 func (s *Settings) review(hasPeers bool) (found review) {
 	found.mistakes, found.doubts = s.certificates.Mismatches(s.certifiedHost(), s.PeerName, hasPeers)
-	isShared := s.PeerName == "" && s.certificates.PeersTrustClients()
+	risks, doubts := s.peerPort.Risks()
+	found.mistakes, found.doubts = append(found.mistakes, risks...), append(found.doubts, doubts...)
+	isShared := s.peerPort.AcceptsEveryClient()
 	switch {
 	case isShared && s.Access != "":
 		found.refusals = append(found.refusals, sharedAuthority)
@@ -124,15 +126,19 @@ func (r review) report(list *problems.List) {
 
 // keepReviewing keeps a server's list of problems up to date until the context ends.
 func (s *Settings) keepReviewing(ctx context.Context, running *service.Service) {
-	for len(s.certificates) > 0 && environment.Sleep(ctx, certificates.CheckInterval) {
+	for len(s.certificates) > 0 { // The first round is at once, because members with a wildcard wait for its probes.
 		status, err := running.Server().Status(ctx)
 		if err != nil {
 			return
 		}
 		isSelf := func(m server.MemberStatus) bool { return m.Member == status.Identity.Self }
 		others := slices.DeleteFunc(slices.Clone(status.Members), isSelf)
+		refused := s.certificates.RefusedMembers(ctx, others) // The review uses what these probes have found.
 		found := s.review(len(others) > 0)
-		found.mistakes = append(found.mistakes, s.certificates.RefusedMembers(ctx, others)...)
+		found.mistakes = append(found.mistakes, refused...)
 		found.report(problemsOf(running))
+		if !environment.Sleep(ctx, certificates.CheckInterval) {
+			return
+		}
 	}
 }

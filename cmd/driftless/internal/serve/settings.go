@@ -74,11 +74,12 @@ type Settings struct {
 	LogFormat string     `group:"Logs" default:"text" enum:"text,json" placeholder:"FORMAT" help:"Format of the log on standard error: text or json (default: ${default})."`
 	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn or error (default: ${default})."`
 
-	certificates certificates.Set  // set by configuration
-	rules        *rulesReview      // set by configuration; nil: there are no rules
-	warnings     []string          // about the settings file
-	fromFile     map[string]string // the fields of that file that nothing overrides
-	namesAccess  bool              // a flag, a variable or that file has the setting access, if only without a value
+	certificates certificates.Set       // set by configuration
+	peerPort     *certificates.PeerPort // nil: a port has no certificate
+	rules        *rulesReview           // set by configuration; nil: there are no rules
+	warnings     []string               // about the settings file
+	fromFile     map[string]string      // the fields of that file that nothing overrides
+	namesAccess  bool                   // a flag, a variable or that file has the setting access, if only without a value
 }
 
 // validate returns an error for invalid settings, with a remedy.
@@ -215,6 +216,12 @@ func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 		}
 		c.Server.TLS = loaded.Reloader.PeerConfig()
 		s.certificates = append(s.certificates, loaded)
+	}
+	if s.Certificate != "" && s.PeerCertificate != "" {
+		s.peerPort = certificates.NewPeerPort(s.certificates[0], s.certificates[1])
+		if s.Access != "" {
+			s.peerPort.EnforceRules(s.Operators, c.TLS, c.Server.TLS)
+		}
 	}
 	return c, s.checkProtection()
 }

@@ -1,0 +1,142 @@
+package certificates
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/driftless-raft/driftless/internal/access"
+)
+
+// Whoever the peer port accepts can read and change everything, so this file asks one question: would the peer port
+// accept a certificate that the client port accepts? A server's files answer it for most hierarchies of CAs. They
+// can't show which CA signs the applications, or an intermediate CA that is in none of them. So under access rules
+// both ports also look at the certificates that are presented to them.
+
+// A PeerPort keeps applications from the peer port of a server that has certificates for both of its ports.
+type PeerPort struct {
+	clients, peers InUse
+	name           string // the peer-name, or empty
+	hasRules       bool
+	operators      []string
+
+	// The ports keep the last chain that has answered the question with yes. It is judged anew by the present files.
+	atClientPort, atPeerPort atomic.Pointer[[]*x509.Certificate]
+}
+
+// NewPeerPort returns the peer port of a server without access rules.
+func NewPeerPort(clients, peers InUse) *PeerPort {
+	return &PeerPort{clients: clients, peers: peers, name: peers.renewal.files.Name}
+}
+
+// EnforceRules adds the checks for access rules to the TLS settings of both ports, before their first use.
+func (p *PeerPort) EnforceRules(operators []string, forClients, forPeers *tls.Config) {
+	p.hasRules, p.operators, p.peers.renewal.needsExactName = true, operators, true
+	alsoVerify(forClients, func(presented []*x509.Certificate) error {
+		if p.acceptsApplication(presented) {
+			p.atClientPort.Store(&presented)
+		}
+		return nil
+	})
+	accepting := p.peers.Reloader.ServerConfig()
+	forPeers.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return accepting, nil }
+	for _, settings := range []*tls.Config{accepting, forPeers} {
+		alsoVerify(settings, func(presented []*x509.Certificate) error {
+			if p.name == "" && p.trustsClientCA(presented[1:]) {
+				p.atPeerPort.Store(&presented)
+			}
+			return p.peers.checkExactName(presented[0])
+		})
+	}
+}
+
+// alsoVerify adds a check for the chains that the settings of a reloader have accepted, which are never empty.
+func alsoVerify(settings *tls.Config, check func(presented []*x509.Certificate) error) {
+	verify := settings.VerifyConnection
+	settings.VerifyConnection = func(state tls.ConnectionState) error {
+		err := verify(state)
+		if err != nil {
+			return err
+		}
+		return check(state.PeerCertificates)
+	}
+}
+
+// AcceptsEveryClient reports whether there is no peer-name, and a CA of the clients is a CA of the peers or was issued
+// by one. Only this case may keep a server from starting, because earlier releases have started in all others.
+func (p *PeerPort) AcceptsEveryClient() bool {
+	if p == nil || p.name != "" {
+		return false
+	}
+	_, ofClients := p.clients.Reloader.InUse()
+	return slices.ContainsFunc(ofClients, func(ca *x509.Certificate) bool { return p.peers.trusts(ca, nil) })
+}
+
+// Risks warns of the ways in which an application could pose as a member. A risk is only a doubt if no application
+// could gain data by it, as far as the server knows.
+func (p *PeerPort) Risks() (mistakes, doubts []string) {
+	if p == nil || p.AcceptsEveryClient() {
+		return nil, nil
+	}
+	var risks []string
+	ofServer, _ := p.clients.Reloader.InUse()
+	sharesCA := p.peers.trusts(ofServer, p.intermediates()) || p.trustsClientCA(nil)
+	if seen := p.atPeerPort.Load(); seen != nil {
+		sharesCA = sharesCA || p.trustsClientCA((*seen)[1:])
+	}
+	if sharesCA && p.name == "" {
+		risks = append(risks, fmt.Sprintf("a CA in %s also vouches for certificates of the client port, so an "+
+			"application could pose as a member: set peer-name, or use a CA that signs only peers", p.peers.AuthorityFile))
+	}
+	risks = append(risks, p.peers.wildcardRisks()...)
+	if sharesCA && p.hasRules {
+		mistakes = risks
+	} else {
+		doubts = risks
+	}
+	if seen := p.atClientPort.Load(); seen != nil && len(mistakes) == 0 && p.acceptsApplication(*seen) {
+		mistakes = append(mistakes, fmt.Sprintf("the peer port would accept the certificate of the application %q, "+
+			"which could bypass the access rules: set a peer-name that only the peer certificates contain",
+			append(access.NamesOf((*seen)[0]), "")[0]))
+	}
+	return mistakes, doubts
+}
+
+// acceptsApplication reports whether the peer port would accept a chain that a client has presented. The servers are
+// among the operators, and may use one certificate for both ports.
+func (p *PeerPort) acceptsApplication(presented []*x509.Certificate) bool {
+	return !access.IsOperator(presented[0], p.operators) &&
+		p.peers.Reloader.ServerConfig().VerifyConnection(tls.ConnectionState{PeerCertificates: presented}) == nil &&
+		p.peers.checkExactName(presented[0]) == nil
+}
+
+// trustsClientCA reports whether a chain leads from a CA of the clients to a CA of the peers. The chain may use the
+// certificates in the server's files, and further ones.
+func (p *PeerPort) trustsClientCA(further []*x509.Certificate) bool {
+	_, ofClients := p.clients.Reloader.InUse()
+	known := slices.Concat(p.intermediates(), further)
+	return slices.ContainsFunc(known, func(ca *x509.Certificate) bool { // A cross-signed CA has several certificates.
+		return hasKeyOf(ofClients, ca) && p.peers.trusts(ca, known)
+	})
+}
+
+// intermediates returns the certificates that a client could add to its chain. They are all public.
+func (p *PeerPort) intermediates() []*x509.Certificate {
+	_, ofClients := p.clients.Reloader.InUse()
+	return slices.Concat(ofClients, p.clients.presentedIssuers(), p.peers.presentedIssuers())
+}
+
+// trusts reports whether a certificate is one of the trusted CAs, or leads to one.
+func (c *InUse) trusts(one *x509.Certificate, intermediates []*x509.Certificate) bool {
+	_, authorities := c.Reloader.InUse()
+	return hasKeyOf(authorities, one) || chainOf(one, slices.Clone(intermediates), authorities).authority != nil
+}
+
+func hasKeyOf(all []*x509.Certificate, one *x509.Certificate) bool {
+	return slices.ContainsFunc(all, func(c *x509.Certificate) bool {
+		return bytes.Equal(c.RawSubjectPublicKeyInfo, one.RawSubjectPublicKeyInfo)
+	})
+}
