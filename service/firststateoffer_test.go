@@ -2,6 +2,8 @@ package service_test
 
 import (
 	"fmt"
+	"io/fs"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -76,6 +78,23 @@ func TestAClusterFormsOnceAnyOfItsMembersCanSave(t *testing.T) {
 			c.expectOneState()
 		})
 	}
+}
+
+func TestALeaderReplacesTheOfferOfALostLeaderByItsOwn(t *testing.T) {
+	withCreation(t, creationShape{heads: "abc", isDatabase: true}, func(c *creation) {
+		first := c.Leader()
+		hasOffer := func(id raft.ID) bool {
+			files, _ := c.Files(id).ReadDir(memcluster.Directory)
+			return slices.ContainsFunc(files, func(f fs.DirEntry) bool { return strings.HasPrefix(f.Name(), "snapshot-") })
+		}
+		for !hasOffer(first%3+1) && !hasOffer((first+1)%3+1) {
+			expect.Success(c, c.Ctx.Err())
+			time.Sleep(time.Millisecond)
+		}
+		c.Kill(first) // No follower has stored the choice yet, because that takes a round trip.
+		delete(c.Services, first)
+		c.expectOneState()
+	})
 }
 
 // The first snapshot would make the question moot, so none can be saved until the source is gone.
