@@ -278,7 +278,7 @@ spec:
           env:
             - {name: XDG_STATE_HOME, value: /etc}
             # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
-            - {name: ROLLOUT, value: "ad51c075c0336df3-0.11.0"}
+            - {name: ROLLOUT, value: "ad51c075c0336df3-0.12.0-dev"}
           args: [cluster, rollout, driftless]
           readinessProbe:
             httpGet: {path: /, port: 7500}
@@ -305,7 +305,7 @@ metadata:
     app.kubernetes.io/instance: driftless
     app.kubernetes.io/version: "v0.12.0-dev"
   annotations:
-    driftless/rollout: "ad51c075c0336df3-0.11.0"
+    driftless/rollout: "ad51c075c0336df3-0.12.0-dev"
     driftless/keep-first: "0"
     # The program of 0.7 would evict the same pod again and again. It expects a number here, so it logs this and waits.
     driftless/keep: see the log of the newest rollout pod; if that is of 0.7, too, set rollout.strategy=OnDelete
