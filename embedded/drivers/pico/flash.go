@@ -54,8 +54,14 @@ func (flash) ReadAt(into []byte, at int64) (int, error) {
 	if outside(at, int64(len(into))) {
 		return 0, errOutside{}
 	}
+	// Each load is a read command of its own, which takes as long for a byte as for a word.
+	var word uint32
 	for i := range into {
-		into[i] = volatile.LoadUint8((*byte)(unsafe.Pointer(uncached + logAt + uintptr(at) + uintptr(i))))
+		address := uncached + logAt + uintptr(at) + uintptr(i)
+		if i == 0 || address%4 == 0 {
+			word = volatile.LoadUint32((*uint32)(unsafe.Pointer(address &^ 3)))
+		}
+		into[i] = byte(word >> (address % 4 * 8))
 	}
 	return len(into), nil
 }

@@ -102,7 +102,7 @@ EXPORT IN_RAM void driftless_pico_serve(void) {
 }
 
 // The boot ROM's functions (RP2040 data sheet §2.8.3), and a copy of the second-stage boot
-// loader, which makes the flash readable at full speed again and returns to its caller.
+// loader, which makes the flash readable as memory again and returns to its caller.
 typedef void (*function)(void);
 static function connect_internal_flash, flash_exit_xip, flash_flush_cache;
 static u32 boot2[64];

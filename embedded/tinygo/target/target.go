@@ -12,7 +12,9 @@
 //
 // # Targets
 //
-// The target description pico.json is for the Raspberry Pi Pico and its driver, embedded/drivers/pico.
+// The target description pico.json is for the Raspberry Pi Pico and its driver, embedded/drivers/pico. Its -D flags
+// configure TinyGo's generic second-stage boot loader for the plain read command, 03h, at a quarter of the system clock.
+// Quad reads are faster, but must be enabled in a status register, and flash chips differ in how that is done.
 //
 // The RISC-V target, virt, is not a physical board. It exists to test the Raft core on another architecture. Its
 // flash is write-protected RAM, its only interrupt is the timer that wakes it from sleep, and it has no drivers.

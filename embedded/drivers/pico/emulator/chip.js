@@ -36,6 +36,8 @@ export class Chip extends RP2040 {
 	/** Whether the processor has stopped for good, with interrupts unanswered. */
 	lockedUp = false;
 	onWatchdog = () => {};
+	/** Which 8 bytes of the flash each line of the 16 KiB cache holds. The real cache has two ways, and so misses less. */
+	cache = new Int32Array(2048).fill(-1);
 
 	/** @param {import('./flash.js').Flash} flash @param {() => number} random @param {number} poweredAt */
 	constructor(flash, random, poweredAt) {
@@ -56,7 +58,19 @@ export class Chip extends RP2040 {
 		// Fetching instructions is most of the emulator's reads, so it gets a short path.
 		const halfwords = new Uint16Array(flash.bytes.buffer, 0, logAt / 2);
 		this.core.readUint16 = (address) =>
-			(address & 0xfff00001) === 0x10000000 && this.ssi.mapped ? halfwords[(address & 0xfffff) >> 1] : this.readUint16(address);
+			(address & 0xfff00001) === 0x10000000 && this.ssi.mapped
+				? halfwords[this.throughCache(address & 0xfffff) >> 1]
+				: this.readUint16(address);
+	}
+
+	/** Returns an offset in flash, after the time that a cache miss takes. @param {number} at */
+	throughCache(at) {
+		const line = at >> 3;
+		if (this.cache[line & 2047] !== line) {
+			this.cache[line & 2047] = line;
+			this.core.cycles += 2 * this.ssi.wordCycles;
+		}
+		return at;
 	}
 
 	/** The time in nanoseconds that all boards share. */
@@ -155,6 +169,7 @@ export class Chip extends RP2040 {
 			core.cycles += 15_000; // for its delays
 		} else if (name === 'FC') {
 			ssi.select('normal');
+			this.cache.fill(-1);
 			core.cycles += 1024;
 		}
 	}
@@ -197,7 +212,8 @@ export class Chip extends RP2040 {
 		const [at, cached] = [address & 0xffffff, address < 0x12000000];
 		if (!this.ssi.mapped) throw new Error(`the flash was read at ${address.toString(16)} while it was not mapped`);
 		if (at >= flashBytes || (cached && at >= logAt)) throw new Error(`the log was read through the cache, at ${address.toString(16)}`);
-		if (!cached) this.core.cycles += 50;
+		if (cached) return this.throughCache(at);
+		this.core.cycles += this.ssi.wordCycles;
 		return at;
 	}
 

@@ -1,4 +1,4 @@
-// The W25Q16JV and the RP2040's interface to it. rp2040js ignores flash commands.
+// The W25Q16 and the RP2040's interface to it. rp2040js ignores flash commands.
 
 import { BasePeripheral } from 'rp2040js';
 
@@ -8,18 +8,25 @@ export const logAt = flashBytes - (64 << 10);
 /** @typedef {'program' | 'erase'} Operation */
 /** @typedef {Record<Operation, number>} Times in nanoseconds */
 
-/** tPP and tSE of the data sheet. A program of any length takes the time of a full page. */
+/** tPP and tSE of the W25Q16JV's data sheet. A program of any length takes the time of a full page. */
 export const dataSheet = {
 	typical: { program: 0.4e6, erase: 45e6 },
 	maximum: { program: 3e6, erase: 400e6 },
 };
 
-/** The flash chip, which keeps its bytes when the power is cut. */
+/** The bit of the second status register without which the chip ignores quad reads. */
+const quadEnable = 2;
+
+/** The flash chip, which keeps its bytes and its status registers when the power is cut. */
 export class Flash {
 	bytes = new Uint8Array(flashBytes).fill(0xff);
 	view = new DataView(this.bytes.buffer);
 	counts = { program: 0, erase: 0 };
 	writeEnabled = false;
+	/** The stored bits of the two status registers. Some chips are sold with quad reads disabled, as here. */
+	status1 = 0;
+	status2 = 0;
+	statusWrites = 0;
 	/** @type {{operation: Operation, at: number, data: number[], from: number} | undefined} */
 	running;
 	/** @type {((operation: Operation) => void) | undefined} */
@@ -49,8 +56,8 @@ export class Flash {
 	/** Returns the answer to the last byte of a command. @param {number[]} command @param {number} now */
 	answer(command, now) {
 		this.finish(now);
-		if (command[0] === 0x05) return (this.running ? 1 : 0) | (this.writeEnabled ? 2 : 0);
-		return command[0] === 0x35 ? 2 : 0xff; // the second status register has "quad enable"
+		if (command[0] === 0x05) return this.status1 | (this.running ? 1 : 0) | (this.writeEnabled ? 2 : 0);
+		return command[0] === 0x35 ? this.status2 : 0xff;
 	}
 
 	/** Executes a command, when the chip select rises. @param {number[]} command @param {number} now */
@@ -61,6 +68,10 @@ export class Flash {
 		if (this.running) throw new Error(`${name} came while the flash was busy`);
 		if (instruction === 0x06 && command.length === 1) {
 			this.writeEnabled = true;
+			return;
+		}
+		if (instruction === 0x01 || instruction === 0x31) {
+			this.writeStatus(command);
 			return;
 		}
 		const at = (high << 16) | (middle << 8) | low;
@@ -74,6 +85,18 @@ export class Flash {
 		this.running = { operation, at: operation === 'erase' ? at & ~0xfff : at, data, from: now };
 		this.counts[operation]++;
 		this.onStart?.(operation);
+	}
+
+	/**
+	 * Writes one status register, as the W25Q16RV does. Its predecessor, the W25Q16JV, also takes
+	 * a second byte after the command 01h, which this chip ignores.
+	 * @param {number[]} command
+	 */
+	writeStatus([instruction, value]) {
+		this.statusWrites++;
+		if (this.writeEnabled && instruction === 0x01) this.status1 = value & ~3;
+		if (this.writeEnabled && instruction === 0x31) this.status2 = value;
+		this.writeEnabled = false;
 	}
 
 	/** @param {number} now */
@@ -104,7 +127,7 @@ export class Flash {
 	}
 }
 
-const [ctrlr0, ssienr, sr, dr0] = [0x00, 0x08, 0x28, 0x60];
+const [ctrlr0, ssienr, baudr, sr, dr0] = [0x00, 0x08, 0x14, 0x28, 0x60];
 
 /** The SSI, which either exchanges bytes with the flash or maps it into memory (XIP). */
 export class Interface extends BasePeripheral {
@@ -114,6 +137,8 @@ export class Interface extends BasePeripheral {
 	chipSelect = 'normal';
 	enabled = true;
 	exchanges = true;
+	quad = false;
+	clockDivisor = 6;
 	/** @type {number[]} */
 	command = [];
 	/** @type {number[]} */
@@ -130,7 +155,13 @@ export class Interface extends BasePeripheral {
 	select(level) {
 		this.chipSelect = level;
 		if (level !== 'low' && this.command.length > 0) this.flash.execute(this.command.splice(0), this.chip.now);
-		this.mapped = this.enabled && !this.exchanges && level === 'normal' && !this.flash.running;
+		const answers = !this.flash.running && (!this.quad || (this.flash.status2 & quadEnable) !== 0);
+		this.mapped = this.enabled && !this.exchanges && level === 'normal' && answers;
+	}
+
+	/** The processor's cycles for reading a word of mapped flash: the command, the address and the data. */
+	get wordCycles() {
+		return 10 + (this.quad ? 20 : 64) * this.clockDivisor;
 	}
 
 	/** @param {number} offset */
@@ -151,7 +182,8 @@ export class Interface extends BasePeripheral {
 			return;
 		}
 		if (offset === ssienr) [this.enabled, this.answers] = [value === 1, []];
-		if (offset === ctrlr0) this.exchanges = ((value >> 8) & 3) === 0;
+		if (offset === ctrlr0) [this.exchanges, this.quad] = [((value >> 8) & 3) === 0, ((value >> 21) & 3) === 2];
+		if (offset === baudr) this.clockDivisor = value;
 		this.select(this.chipSelect);
 	}
 }

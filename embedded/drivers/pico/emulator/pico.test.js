@@ -44,6 +44,13 @@ test('the firmware has nothing of the Ethernet driver', () => {
 	assert.deepEqual(firmware.toString('latin1').match(/W5500|ethernet|ethlink/g), null);
 });
 
+test('the firmware runs with quad reads disabled or enabled, and never writes a status register of the flash', () => {
+	const cluster = start({}, ({ boards }) => (boards[0].flash.status2 = 2));
+	request(cluster, 'set limit 72');
+	cluster.pass(second);
+	assert.deepEqual(cluster.boards.map(({ flash }) => flash.statusWrites), [0, 0, 0]);
+});
+
 test('a program that allocates does not link', () => {
 	assert.throws(() => build('./embedded/proof/allocating'), /could not find symbol runtime.alloc/);
 });
@@ -291,6 +298,14 @@ test('an interrupt handler that runs from a busy flash is noticed', () => {
 	const leader = driver(cluster);
 	leader.flash.onStart = () => leader.chip && (leader.chip.core.PM = false);
 	assert.throws(() => request(cluster, 'set z 1'), /while it was not mapped/);
+});
+
+test('a boot loader that reads in quad mode while the flash has it disabled is noticed', () => {
+	const cluster = start({ boards: 1 });
+	cluster.pass(second);
+	const [ctrlr0, quadReads] = [0x18000000, (2 << 21) | (3 << 8)];
+	cluster.boards[0].chip?.writeUint32(ctrlr0, quadReads);
+	assert.throws(() => cluster.pass(second), /while it was not mapped/);
 });
 
 test('a power cut leaves a program and an erase half done', () => {
