@@ -52,6 +52,16 @@ func TestANodeThatHonorsAnEarlierLeaseDoesNotVoteForItself(t *testing.T) {
 	tc.expectLeaderAmong(false, 2, 3)
 }
 
+func TestATermWithoutALeaderDoesNotEndTheWaitForAnEarlierLease(t *testing.T) {
+	tc := newClusterWithEarlierLease(t)
+	tc.server(1).crash()
+	for id := raft.ID(2); id <= 3; id++ {
+		tc.server(id).receive(raft.Message{Kind: raft.ReadIndexReply, From: memberOf(5 - id), Term: 2, Reject: true})
+	}
+	tc.run(earlierTimeout - 3*heartbeat)
+	tc.expectLeaderAmong(false, 2, 3)
+}
+
 func TestATransferEndsTheWaitForAnEarlierLease(t *testing.T) {
 	for _, back := range []raft.ID{2, 3} { // The target learns of the transfer in another way than the voter.
 		tc := newClusterWithEarlierLease(t)

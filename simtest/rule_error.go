@@ -95,7 +95,7 @@ var reductions = func() []func(*sim.Options) {
 var faults = []string{
 	"FrozenCore", "Garbling", "Corruption", "Tail", "LinkCapacity", "Duplication", "Loss", "ApplyDelay",
 	"UnfitClocks", "ClockExcessPPM", "Drifts", "Jumps", "SlowNodes", "Pauses", "Lulls",
-	"StartsWithoutLeases", "HintOnCrash", "FalseHints", "HintAtSilence",
+	"StartsWithoutLeases", "HintOnCrash", "FalseHints", "HintAtSilence", "ShorterTimeouts",
 	"Filters", "Swizzles", "Flaps", "Clogs", "Deafnesses", "OneWay", "Partitions",
 	"OutageOnAnswer", "Outages", "RestartOnVote", "CrashOnElected", "FaultOnEvent", "QuickRestarts", "CrashInStep",
 	"BeyondAtlas", "GarbageSectors", "TornSectors", "LostSectors", "Decay", "StaleReads", "StraySectors", "FullDisks", "SlowDisks", "FailedWrites", "FailedSyncs",

@@ -16,6 +16,7 @@ type plan struct {
 	tolerant     bool // the servers have the settings for slow disks and long links, and the hint at silence
 
 	onlyLeaseHolder raft.ID // if not 0, the other servers have no LeaseReads
+	changesTimeouts bool    // each start draws an election timeout, and honors the earlier one if that was longer
 }
 
 // An event is what may happen next.
@@ -107,4 +108,6 @@ var plans = []plan{
 	{name: "many terms", voters: 3, runs: 6, steps: 4000, entries: 2000, terms: raft.MaxTermRuns - 3, snapshotOdds: 500, weights: with(map[event]int{
 		proposal: 20, transfer: 30, snapshot: 0, crash: 1, partition: 2,
 	})},
+	{name: "shorter timeouts", tolerant: true, changesTimeouts: true, voters: 3, runs: 15, steps: 2000, entries: 64, snapshotOdds: 20,
+		weights: with(map[event]int{crash: 20, transfer: 8, partition: 8, pause: 3, hint: 3})},
 }

@@ -54,8 +54,9 @@ type server struct {
 	member     raft.Member
 	driver     raft.Driver
 	up         bool
-	clockStops bool         // its clock stands still while the machine is suspended
-	ahead      raft.Instant // of the others' clocks
+	clockStops bool          // its clock stands still while the machine is suspended
+	ahead      raft.Instant  // of the others' clocks
+	timeout    raft.Duration // the election timeout of its last start
 	applied    raft.Index
 	points     []raft.ReadPoint
 	proposals  []raft.Entry // by index and term
@@ -97,7 +98,14 @@ func (s *server) start() {
 	if s.plan.tolerant { // Servers and boards have all of these together.
 		s.driver.HintAtSilence()
 	}
+	if s.plan.changesTimeouts {
+		own.ElectionTimeout *= raft.Duration(1 + s.below(3))
+	}
 	refusal := s.driver.Start(&own, s, s, s)
+	if refusal.Code == raft.OK && s.timeout > own.ElectionTimeout {
+		s.driver.HonorEarlierLease(s.timeout)
+	}
+	s.timeout = own.ElectionTimeout
 	s.refusal(refusal)
 	s.driver.Observe(s)
 	s.up, s.applied, s.points, s.proposals = refusal.Code == raft.OK, 0, nil, nil

@@ -163,6 +163,9 @@ func (w *Cluster) receive(s *Server, k *network.Packet) {
 	if w.detectsOldDisks() {
 		s.OldCopyCheck.guard.BeforeReceive(m, s.Driver.Node())
 	}
+	if w.Options.ShorterTimeouts > 0 && w.Find(m.From.ID).Timeout < s.Timeout {
+		s.timeoutChange.heardShorter = true
+	}
 	s.Driver.Receive(m, &k.Payload)
 	s.AfterDriverCall()
 }

@@ -43,6 +43,7 @@ type Server struct {
 	Earlier        bool                      // runs the release before
 	Dead           bool                      // it has ended for good
 	Timeout        uint64                    // its election timeout
+	timeoutChange  timeoutChange
 	OldCopyCheck   oldCopyCheck
 }
 
@@ -82,12 +83,14 @@ func (s *Server) Start() {
 		s.Clock.Set(raft.Instant(w.Decisions.Between(0, 1000) * options.Millisecond))
 	}
 	w.observer.Recovered(s)
+	s.adoptTimeout()
 	if refusal := s.startDriver(); refusal.Code != raft.OK {
 		w.Fail("restart", "server %d refused to start on its own store: %v at index %d term %d",
 			s.ID, refusal.Code, refusal.Index, refusal.Term)
 		s.Up = false
 		return
 	}
+	s.honorEarlierLease()
 	s.Driver.Observe(s)
 	if s.Journal != nil {
 		s.Journal.Begin(s.Driver.Node())

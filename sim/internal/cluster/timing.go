@@ -1,6 +1,12 @@
 package cluster
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/sim/internal/coverage"
+	"github.com/driftless-raft/driftless/sim/internal/options"
+)
 
 // ClockError is by how much clocks err at most, in parts per million.
 func (w *Cluster) ClockError() int64 {
@@ -32,15 +38,60 @@ func (s *Server) SetClockRate(ratePPM int64) {
 // shortest there may be.
 func (s *Server) chooseTimeout() {
 	o := &s.Cluster.Options
-	s.Timeout = o.ElectionTimeout
-	if o.UnequalTimeouts {
+	s.Timeout, s.timeoutChange = o.ElectionTimeout, timeoutChange{}
+	switch {
+	case o.ShorterTimeouts > 0:
+		s.Timeout *= 2
+	case o.UnequalTimeouts:
 		s.Timeout += s.Cluster.Decisions.Between(0, o.ElectionTimeout)
+	}
+}
+
+// A timeoutChange is a server's part in the fault that shortens the election timeout.
+type timeoutChange struct {
+	configured   bool   // its next start has the shorter timeout
+	earlier      uint64 // the timeout that it had before
+	earlierUntil uint64 // when no lease can count on the earlier timeout any more
+	heardShorter bool   // since its start, it has had a message from a server whose timeout is shorter than its own
+}
+
+// ShortenTimeouts configures all servers with Options.ElectionTimeout, and restarts them at once, except for the leader.
+func (w *Cluster) ShortenTimeouts(leader *Server) {
+	for _, s := range w.Servers[:w.Count] {
+		s.timeoutChange.configured = true
+		if s != leader && s.Up {
+			w.Coverage[coverage.Crashes]++
+			s.restart(w.Decisions.Between(options.Millisecond, w.Options.Heartbeat))
+		}
+	}
+}
+
+// adoptTimeout gives a starting server the timeout that it is configured with.
+func (s *Server) adoptTimeout() {
+	w, change := s.Cluster, &s.timeoutChange
+	change.heardShorter = false
+	if change.configured && s.Timeout > w.Options.ElectionTimeout {
+		// Twice the timeout allows for slow clocks.
+		change.earlier, change.earlierUntil = s.Timeout, w.Now+2*s.Timeout
+		s.Timeout = w.Options.ElectionTimeout
+	}
+}
+
+// honorEarlierLease tells the core of an earlier, longer timeout at every start while a lease may count on that timeout.
+// Servers do likewise (package server).
+func (s *Server) honorEarlierLease() {
+	if w := s.Cluster; w.Now < s.timeoutChange.earlierUntil {
+		w.CountRare(coverage.EarlierLeaseHonored)
+		s.Driver.HonorEarlierLease(raft.Duration(s.timeoutChange.earlier))
 	}
 }
 
 // VoterTimeoutsAllowLease reports whether a leader may serve a read by its lease: not where a voter has a shorter election
 // timeout, and may elect another leader while the lease holds. Servers refuse it likewise (package server).
 func (s *Server) VoterTimeoutsAllowLease() bool {
+	if s.Cluster.Options.ShorterTimeouts > 0 { // A leader learns of a changed timeout only from the voter's messages.
+		return !s.timeoutChange.heardShorter
+	}
 	if !s.Cluster.Options.UnequalTimeouts {
 		return true
 	}

@@ -61,6 +61,7 @@ var (
 	LastCopyInSnapshot   = NewRare("body lost that another has in a snapshot only")
 	TrueHint             = NewRare("hint about a leader that is down")
 	FalseHint            = NewRare("hint about a leader that is up")
+	EarlierLeaseHonored  = NewRare("restart with a shorter election timeout")
 )
 
 // Counted are rare events that [Counts] has already.

@@ -128,6 +128,7 @@ var faultTable = []fault{
 	{func(o *options.Options) uint32 { return o.OldDisks }, (*Faults).restoreOldDisk},
 	{func(o *options.Options) uint32 { return o.PermanentFailures }, (*Faults).loseServer},
 	{func(o *options.Options) uint32 { return o.FalseHints }, (*Faults).hintFalsely},
+	{func(o *options.Options) uint32 { return o.ShorterTimeouts }, (*Faults).shortenTimeouts},
 }
 
 // beginFault chooses a fault.

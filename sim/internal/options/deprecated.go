@@ -112,4 +112,5 @@ type Released struct {
 	FalseHints          uint32
 	StartsWithoutLeases uint32
 	HintAtSilence       bool
+	ShorterTimeouts     uint32
 }

@@ -14,6 +14,7 @@ func FromSeed(seed uint64, nodes int) Options {
 	o.chooseSevereFaults(seed, nodes)
 	o.chooseSlowness(seed)
 	o.chooseHints(seed)
+	o.chooseShorterTimeouts(seed)
 	o.fitCapacities()
 	return o
 }
@@ -46,6 +47,15 @@ func (o *Options) chooseHints(seed uint64) {
 	}
 	if t.Draw(4) != 0 { // A voter that restarts when it is asked forgets its hint.
 		o.RestartOnVote = 0
+	}
+}
+
+// chooseShorterTimeouts lets some of the seeds with leases shorten the election timeout. The choice has its own source
+// of decisions, so all other seeds keep their runs.
+func (o *Options) chooseShorterTimeouts(seed uint64) {
+	t := decisions.Random(runhash.Mix(seed, 0x73686f7274))
+	if t.Draw(12) == 0 && o.LeaseReads && !o.UnequalTimeouts {
+		o.ShorterTimeouts = uint32(pick(&t, 9, 27))
 	}
 }
 

@@ -180,6 +180,10 @@ type Options struct {
 	FalseHints          uint32 // weight of the fault in which servers get hints about one that runs
 	StartsWithoutLeases uint32 // chance that a server starts without LeaseReads
 	HintAtSilence       bool   // the drivers take a silent leader for a hint, as those of servers and boards do
+
+	// ShorterTimeouts is the weight of the fault in which followers restart with ElectionTimeout. If it is not 0, all
+	// servers begin with twice that timeout, whatever UnequalTimeouts says. Recordings of earlier releases have none.
+	ShorterTimeouts uint32
 }
 
 // String lists the options that are not zero.

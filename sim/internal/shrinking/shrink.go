@@ -361,6 +361,7 @@ func (s *shrinker) simplifyOptions() {
 		func(o *options.Options) { o.LeaseReads = false },
 		func(o *options.Options) { o.HintOnCrash, o.FalseHints, o.StartsWithoutLeases = 0, 0, 0 },
 		func(o *options.Options) { o.HintAtSilence = false },
+		func(o *options.Options) { o.ShorterTimeouts = 0 },
 		func(o *options.Options) {
 			o.ClockErrorPPM, o.ClockExcessPPM, o.ClockSlewPPM, o.ClocksStopInPause = 0, 0, 0, 0
 		},

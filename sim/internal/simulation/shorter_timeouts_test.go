@@ -1,0 +1,23 @@
+package simulation
+
+import (
+	"testing"
+
+	"github.com/driftless-raft/driftless/sim/internal/coverage"
+)
+
+func TestLeasesHoldWhileFollowersRestartWithShorterTimeouts(t *testing.T) {
+	o := calmOptions()
+	o.Spec, o.LeaseReads, o.Reads, o.ShorterTimeouts = true, true, 900_000, 1
+	restarts := uint64(0)
+	for seed := range uint64(20) {
+		r := Run(seed, o)
+		if r.Failure != nil {
+			t.Errorf("seed %d: got %s: %s, want no failure", seed, r.Failure.Rule, r.Failure.What)
+		}
+		restarts += r.rare[coverage.EarlierLeaseHonored]
+	}
+	if restarts == 0 {
+		t.Error("got no restart with a shorter timeout, want some")
+	}
+}
