@@ -23,15 +23,21 @@ class Refused(Exception):
         self.reason: str = error["reason"]
 
 
-def decode(line: bytes) -> Any:
+def decode(line: bytes, status: int = 200) -> Any:
     """Return a response with its value as bytes. Raise OSError if another attempt may help."""
-    if not line.endswith(b"\n"):
+    if status == 200 and not line.endswith(b"\n"):
         raise ConnectionError("the response was cut short")
-    response = json.loads(line)
-    if error := response.get("error"):
-        if error["code"] in ("Unavailable", "Unknown", "DeadlineExceeded") or error["reason"] == "NO_CLUSTER":
-            raise ConnectionError(error["message"])
-        raise Refused(error)
+    try:
+        response = json.loads(line)
+    except ValueError:
+        response = None
+    match response:
+        case {"error": {"code": str(code), "reason": str(reason), "message": str(message)}}:
+            if code in ("Unavailable", "Unknown", "DeadlineExceeded") or reason == "NO_CLUSTER":
+                raise ConnectionError(message)
+            raise Refused(response["error"])
+    if status != 200 or not isinstance(response, dict):  # A proxy's error page may have any format, even JSON.
+        raise ConnectionError(f"HTTP {status} with a body that is not from Driftless: {line[:80]!r}")
     if "base64" in response:
         response["value"] = base64.b64decode(response.pop("base64"))
     elif "value" in response:
@@ -70,7 +76,7 @@ class Client:
         while True:
             try:
                 with self._send("GET", "/v1/watch", b"", prefix=prefix, after=after, progress="") as lines:
-                    for line in map(decode, lines):
+                    for line in (decode(text, lines.status) for text in lines):
                         after = line["revision"]
                         if "key" in line:
                             yield line
@@ -83,7 +89,8 @@ class Client:
         since = time.monotonic()
         while True:
             try:
-                return decode(self._send(method, path, body, **query).read())
+                response = self._send(method, path, body, **query)
+                return decode(response.read(), response.status)
             except (OSError, HTTPException) as error:
                 self._fail_over(error, since, self.timeout)
 

@@ -5,6 +5,7 @@ package manualtest
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"flag"
 	"fmt"
 	"io"
@@ -139,6 +140,48 @@ func TestThePythonClientWritesAndSeesEachChangeOnce(t *testing.T) {
 		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
 	writeUnderFaults(t, c, folder, python+"put.py")
+}
+
+// pythonCalls makes each kind of call with a new client, so that each call begins at the first server.
+const pythonCalls = `import sys
+from driftless import Client
+
+print(Client(sys.argv[1:]).put("shop/a", b"x"), Client(sys.argv[1:]).get("shop/a")["revision"], end=" ")
+print(next(Client(sys.argv[1:]).watch("shop/", 0))["revision"], end="")
+`
+
+func TestThePythonClientFailsOverAfterAProxysErrorPage(t *testing.T) {
+	for name, page := range map[string]struct {
+		status int
+		body   string
+	}{
+		"HTML":         {http.StatusBadGateway, "<html>\r\n<h1>Bad Gateway</h1>\r\n</html>\r\n"},
+		"JSON":         {http.StatusServiceUnavailable, `{"message":"no upstream"}` + "\n"},
+		"JSON's error": {http.StatusGatewayTimeout, `{"error":{"code":504}}` + "\n"},
+		"maintenance":  {http.StatusOK, "Zur\xfcck in 5 Minuten\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			folder, _ := prepareClient(t, "put.py")
+			writeFile(t, folder, "calls.py", pythonCalls)
+			c := startWithRules(t, folder)
+			identity, err := tls.LoadX509KeyPair(folder+"/server.pem", folder+"/server.pem")
+			if err != nil {
+				t.Fatal(err)
+			}
+			proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(page.status)
+				_, _ = io.WriteString(w, page.body)
+			}))
+			proxy.TLS = &tls.Config{Certificates: []tls.Certificate{identity}}
+			proxy.StartTLS()
+			defer proxy.Close()
+			servers := proxy.Listener.Addr().String() + " " + c.Services[c.Leader()].Address()
+			got, err := shell(t, folder, "python3 calls.py "+servers).Output()
+			if want := "1 1 1"; err != nil || string(got) != want {
+				t.Errorf("got %q and %v, want %q", got, err, want)
+			}
+		})
+	}
 }
 
 // writeCertificates writes ca.pem, server.pem and client.pem.
