@@ -131,7 +131,7 @@ func (c *Client) mirrorOnce(ctx context.Context, prefix string, yield func(Copy)
 	if !yield(Copy{items, last.Revision}) {
 		return nil
 	}
-	for event, err := range c.watchAfter(ctx, prefix, last, true) {
+	for event, err := range c.watchAfter(ctx, watchedKeys{prefix: prefix}, last, true) {
 		if err != nil {
 			return err
 		}

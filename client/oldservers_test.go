@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -133,6 +134,26 @@ func TestRevisionsAreNotUsedAtOldServersOfTheNextCluster(t *testing.T) {
 			t.Errorf("the watch yields %v", events)
 		}
 		f.put(c)
+	})
+}
+
+func TestAWatchOfOneKeyLeavesOutTheLongerKeysThatAnOldServerSends(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.startOld("a", 7)
+		f.servers["a"].watch = func(stream api.KeyValue_WatchServer) error {
+			stream.Send(&api.WatchResponse{Revision: 4, Events: []*api.Event{
+				{Item: &api.Item{Key: "job/10", Revision: 1}},
+				{Item: &api.Item{Key: "job/1", Revision: 2}, More: true},
+				{Item: &api.Item{Key: "job/11", Revision: 3}},
+				{Item: &api.Item{Key: "job/1", Revision: 4}, Deleted: true},
+			}})
+			return serverError(protocol.TooSlow, 0)
+		}
+		got, _ := collectEvents(f.client("a").WatchKey(f.ctx, "job/1", 0))
+		want := []Event{{Item: Item{Key: "job/1", Revision: 2}}, {Item: Item{Key: "job/1", Revision: 4}, Deleted: true}}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
 	})
 }
 

@@ -50,6 +50,18 @@ func TestAWatchOfAPrefixThatIsNotUTF8IsRefused(t *testing.T) {
 	}
 }
 
+func TestAWatchOfAnEmptyKeyIsRefused(t *testing.T) {
+	t.Parallel()
+	c := newClient(t, &client.Config{Servers: []string{serve(t, func(*grpc.Server, string) {})}})
+	got := ""
+	for _, err := range c.WatchKey(t.Context(), "", 0) {
+		got += reasonOf(err)
+	}
+	if got != "BAD_KEY" {
+		t.Errorf("got %q, want BAD_KEY", got)
+	}
+}
+
 func TestAWatchWithForgottenChangesEndsAlthoughARemovedServerHasThem(t *testing.T) {
 	t.Parallel()
 	var addresses []string

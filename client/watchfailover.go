@@ -214,7 +214,7 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 func (w *watch) deliver(news watchNews) bool {
 	s, response := news.from, news.response
 	after := w.request.GetAfter()
-	for _, event := range response.GetEvents() {
+	for _, event := range requestedEvents(w.request, response) {
 		isRepeated := s.revision < after && event.GetItem().GetRevision() <= after
 		if !isRepeated && !w.yield(Event{itemOf(event.GetItem()), event.GetDeleted(), event.GetMore()}, nil) {
 			return false

@@ -45,6 +45,11 @@ func TestTheWordsOfOtherToolsAndValuesWithADashAreUnderstood(t *testing.T) {
 	u.expect("stop", cli.ExitUsage, "not started by 'driftless up'")
 }
 
+func TestAnExactWatchNeedsAKey(t *testing.T) {
+	t.Parallel()
+	newUser(t).expect("kv watch --exact", cli.ExitUsage, "--exact needs a key")
+}
+
 func TestAnEmptyFlagNeverSilentlyChoosesWhatIsErased(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

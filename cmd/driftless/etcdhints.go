@@ -25,7 +25,7 @@ var hints = []struct{ pattern, text string }{
 	},
 	{
 		`^driftless kv watch: unknown flag --prefix(,|$)`,
-		"The argument is always a prefix: use 'driftless kv watch PREFIX'.",
+		"The argument is a prefix by default: use 'driftless kv watch PREFIX', or add --exact for one key.",
 	},
 	{
 		`^driftless kv watch: unknown flag --rev(,|$)`,

@@ -21,7 +21,7 @@ import (
 
 // parameters lists the query parameters of all routes.
 var parameters = []string{
-	"after", "cluster", "keys", "lease", "limit", "prefix", "raw", "revision", "sequence", "session", "stale",
+	"after", "cluster", "exact", "keys", "lease", "limit", "prefix", "raw", "revision", "sequence", "session", "stale",
 }
 
 // safeguardParameter matches the names by which other stores, or a slip, ask for a condition, a session or an expiry.

@@ -23,7 +23,11 @@ import (
 // watch answers with a line of JSON for each change, until the client closes the connection. If it needs a leader
 // to find the first revision, it waits for one until the context ends.
 func (g *Gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) error {
-	request := &api.WatchRequest{Prefix: r.URL.Query().Get("prefix"), Cluster: cluster}
+	query := r.URL.Query()
+	request := &api.WatchRequest{Prefix: query.Get("prefix"), Exact: query.Has("exact"), Cluster: cluster}
+	if request.GetExact() && request.GetPrefix() == "" {
+		return apierror.New(protocol.BadKey, "the key to watch is empty: use ?prefix=KEY&exact")
+	}
 	permitted := guard.PermitOf(ctx)
 	err := permitted.Allow(request)
 	if err == nil {
@@ -44,7 +48,7 @@ func (g *Gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return permitted.Outcome(withReason(err))
 	}
 	request.After = &after
-	stream := jsonLinesTo(w, permitted, r.URL.Query().Has("progress"))
+	stream := jsonLinesTo(w, permitted, query.Has("progress"))
 	err = g.store.SendChanges(r.Context(), request, stream.progress, stream.send)
 	err = stream.end(err)
 	if r.Context().Err() != nil && permitted.Outcome(nil) == nil { // The client has left.

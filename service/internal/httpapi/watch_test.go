@@ -58,6 +58,26 @@ func TestAWatchOverHTTPHasALineForEachChangeAndOneForItsEnd(t *testing.T) {
 	})
 }
 
+func TestAnExactWatchOverHTTPLeavesOutLongerKeys(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		w := recordLines(c, 1, "prefix=job/1&exact")
+		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{
+			{"PUT /v1/keys/job/10", "x", 200, ""},
+			{"PUT /v1/keys/job/1", "y", 200, ""},
+		})
+		synctest.Wait()
+		if want := `{"key":"job/1","value":"y","revision":2}` + "\n"; w.Body.String() != want {
+			c.Errorf("got %s, want %s", w.Body, want)
+		}
+	})
+}
+
+func TestAnExactWatchOverHTTPNeedsAKey(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{{"GET /v1/watch?exact=job/1", "", 400, "BAD_KEY"}})
+	})
+}
+
 func TestAWatchOverHTTPWaitsForALeaderUntilItsTimeout(t *testing.T) {
 	fixtures.WithServices(t, 1, nil, func(c *fixtures.Cluster) {
 		c.Start()

@@ -25,7 +25,7 @@ type Command struct {
 	Del   deleteCommand `cmd:"" aliases:"delete,rm" help:"Delete a key, or all keys with a prefix."`
 	Cas   casCommand    `cmd:"" help:"Compare-and-swap: set a key only if it has the expected revision."`
 	List  listCommand   `cmd:"" aliases:"ls" help:"Print keys and values, sorted by key."`
-	Watch watchCommand  `cmd:"" help:"Watch a prefix for changes, starting now or from an earlier revision."`
+	Watch watchCommand  `cmd:"" help:"Watch a prefix or a key for changes, starting now or from an earlier revision."`
 
 	Transact transactCommand `cmd:"" aliases:"txn" help:"Run a transaction: apply several changes atomically if all conditions hold."`
 	Renew    renewCommand    `cmd:"" help:"Keep a key alive by restarting its time to live (TTL)."`

@@ -3,6 +3,7 @@ package keys
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -18,6 +19,7 @@ import (
 
 type watchCommand struct {
 	Prefix  string  `arg:"" optional:"" help:"Key prefix (default: all keys)."`
+	Exact   bool    `help:"Watch only the key that equals the prefix, and no longer keys."`
 	After   *uint64 `placeholder:"REVISION" help:"Resume after this revision, provided that the cluster still has all later changes. 0 starts from the first change."`
 	Cluster string  `placeholder:"NUMBER" help:"Cluster ID that the revision belongs to, as shown by 'driftless cluster status'. The watch fails on any other cluster."`
 	Context string  `env:"DRIFTLESS_CONTEXT" placeholder:"NAME" help:"Context to use (default: the current context). See 'driftless context list'."`
@@ -29,6 +31,9 @@ type watchCommand struct {
 func (w *watchCommand) Run(s cli.Streams) error { return w.follow(context.Background(), s) }
 
 func (w *watchCommand) follow(interrupted context.Context, s cli.Streams) error {
+	if w.Exact && w.Prefix == "" {
+		return s.Fail(cli.ExitUsage, errors.New("--exact needs a key: use 'driftless kv watch KEY --exact'"))
+	}
 	after := client.Now
 	if w.After != nil {
 		after = *w.After
@@ -52,7 +57,11 @@ func (w *watchCommand) follow(interrupted context.Context, s cli.Streams) error 
 				known.PinCluster(ctx, c)
 			}
 		})
-		for event, err := range c.Watch(ctx, w.Prefix, after) {
+		watch := c.Watch
+		if w.Exact {
+			watch = c.WatchKey
+		}
+		for event, err := range watch(ctx, w.Prefix, after) {
 			if err != nil {
 				return err
 			}
