@@ -35,6 +35,7 @@ type Observer interface {
 type Replica struct {
 	Cluster                 uint64
 	Applied                 raft.Index
+	SnapshotTerm            raft.Term // of the snapshot that was just loaded, or 0
 	Release, MachineVersion uint32
 	Metadata                []byte // as in a snapshot
 	Machine                 any    // the one that the server was given

@@ -24,7 +24,15 @@ func (a *Applier) probeApplied(e *raft.Entry, response []byte) {
 
 func (a *Applier) probeLoaded() {
 	if probe.Enabled {
-		probe.Observe(func(o probe.Observer) { o.Loaded(a.probedReplica(o)) })
+		probe.Observe(func(o probe.Observer) {
+			var stored raft.Stored
+			a.log.Stored(&stored)
+			replica := a.probedReplica(o)
+			if stored.Snapshot.Index == replica.Applied {
+				replica.SnapshotTerm = stored.Snapshot.Term
+			}
+			o.Loaded(replica)
+		})
 	}
 }
 

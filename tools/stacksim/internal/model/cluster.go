@@ -88,7 +88,7 @@ func (m *Model) clusterOf(r *Replica) *cluster {
 }
 
 // Loaded checks a server that has loaded a snapshot or its database.
-func (m *Model) Loaded(r *Replica) {
+func (m *Model) Loaded(r *Replica, snapshotTerm uint64) {
 	c := m.clusterOf(r)
 	if len(c.steps) == 0 {
 		c.restore(r.Index)
@@ -98,6 +98,9 @@ func (m *Model) Loaded(r *Replica) {
 	if s == nil {
 		m.judge.Fail(result.ReplicasEqual, "%s has loaded entry %d, which no server has applied", r.Name, r.Index)
 		return
+	}
+	if s.isSkipped { // Only the snapshot tells the term of an entry that no server has applied.
+		s.term = max(s.term, snapshotTerm)
 	}
 	c.loaded = max(c.loaded, s.store.Revision)
 	c.compare(r, s, "loading")

@@ -97,7 +97,7 @@ func (o *observer) Loaded(r *probe.Replica) {
 	w.Result.Events["states loaded"]++
 	o.began = w.Now()
 	o.process.noteStateInUse()
-	w.Model.Loaded(o.replica(r, true))
+	w.Model.Loaded(o.replica(r, true), uint64(r.SnapshotTerm))
 	o.reach(plan.Loaded, o.started)
 }
 
