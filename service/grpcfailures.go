@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"google.golang.org/grpc"
@@ -38,9 +39,11 @@ func (c grpcFailures) stream(
 	return err
 }
 
-// countCall leaves a forwarded call to the member that has forwarded it, which may try again.
+// countCall leaves a forwarded call to the member that has forwarded it, which may try again. A pipeline that ends
+// because the access rules have changed is no failure.
 func (c grpcFailures) countCall(ctx context.Context, method string, err error, took time.Duration) {
-	if err != nil && guard.IsForData(method) && !port.IsFromMember(ctx) && !port.IsRedirect(ctx, err) {
+	hasFailed := err != nil && !errors.Is(err, guard.ErrRightsNarrowed)
+	if hasFailed && guard.IsForData(method) && !port.IsFromMember(ctx) && !port.IsRedirect(ctx, err) {
 		c.Count(failures.Answer{Err: err, Took: took, IsGivenUp: failures.HasGivenUp(ctx)})
 	}
 }

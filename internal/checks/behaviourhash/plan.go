@@ -108,6 +108,8 @@ var plans = []plan{
 	{name: "many terms", voters: 3, runs: 6, steps: 4000, entries: 2000, terms: raft.MaxTermRuns - 3, snapshotOdds: 500, weights: with(map[event]int{
 		proposal: 20, transfer: 30, snapshot: 0, crash: 1, partition: 2,
 	})},
-	{name: "shorter timeouts", tolerant: true, changesTimeouts: true, voters: 3, runs: 15, steps: 2000, entries: 64, snapshotOdds: 20,
-		weights: with(map[event]int{crash: 20, transfer: 8, partition: 8, pause: 3, hint: 3})},
+	{
+		name: "shorter timeouts", tolerant: true, changesTimeouts: true, voters: 3, runs: 15, steps: 2000, entries: 64, snapshotOdds: 20,
+		weights: with(map[event]int{crash: 20, transfer: 8, partition: 8, pause: 3, hint: 3}),
+	},
 }

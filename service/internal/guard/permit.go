@@ -78,8 +78,9 @@ func (p *Permit) sift(questions []*api.Question) (allowed []*api.Question, refus
 	return allowed, refusals
 }
 
-// errRightsNarrowed has no reason, so that clients of all releases send their open requests again.
-var errRightsNarrowed = status.Error(codes.Unavailable, "the caller has lost a right: open the pipeline again")
+// ErrRightsNarrowed ends a pipeline whose caller has lost a right. It has no reason, so that clients of all releases
+// send their open requests again.
+var ErrRightsNarrowed = status.Error(codes.Unavailable, "the caller has lost a right: open the pipeline again")
 
 // review takes in new rights. A pipeline ends with the loss of any: its reads are looked up only when their answers are
 // sent, which the caller can put off.
@@ -87,7 +88,7 @@ func (p *Permit) review(rights access.Rights) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	if p.isPipeline && !rights.Include(p.rights) {
-		p.revoked = errRightsNarrowed
+		p.revoked = ErrRightsNarrowed
 		p.cancel()
 	}
 	p.rights = rights
