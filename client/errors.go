@@ -30,6 +30,7 @@ type Error struct {
 	retryDelay time.Duration // the pause before another attempt; 0: no attempt can help
 	leader     string        // the leader's address, if the server named it
 	hasNewWay  bool          // The same server can now be reached over another link.
+	isFull     bool          // The connection has no room for another watch.
 	begun      bool          // a change of members or leader has begun; unlike Unknown, that is no reason to retry
 
 	cluster uint64 // of the server, if it named it

@@ -139,34 +139,37 @@ func (s *servers) leaderFound(leader *server, searching bool) {
 	s.endSearch(true)
 }
 
-// attemptFailed notes that a server did not answer as the leader, and pauses before the next attempt unless the server
-// named the leader.
+// attemptFailed notes that a server did not answer as the leader. A caller that searches then pauses, unless the server
+// has named the leader.
 func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bool, failure *Error) {
+	isRedirected := s.noteFailedAttempt(asked, failure)
+	if searching && !isRedirected {
+		s.mutex.Lock()
+		wait := asked.pauseAfterFailure(max(s.search.nextPause(), s.trouble.searchPause()))
+		s.mutex.Unlock()
+		_ = pause(ctx, wait)
+	}
+	s.endSearch(searching)
+}
+
+// noteFailedAttempt forgets that a server leads, and reports whether the failure says where to try next.
+func (s *servers) noteFailedAttempt(asked *server, failure *Error) (isRedirected bool) {
 	asked.noteFailure(failure)
 	s.mutex.Lock()
+	defer s.mutex.Unlock()
 	s.search.failed = asked
 	if s.search.leader == asked {
 		s.search.leader, s.search.found, s.search.pause = nil, make(chan struct{}), firstPause
 		s.search.pauses = backoff{}
 	}
-	follow := failure.hasNewWay && !s.search.redirected
+	isRedirected = failure.hasNewWay
 	if failure.hasNewWay && (asked.allowForwarding.Load() || !asked.link().isSilent()) {
 		s.search.redirect = asked
 	}
 	if failure.leader != "" && failure.leader != asked.address {
 		if named, err := s.memberAt(failure.leader); err == nil {
-			follow, s.search.redirect = !s.search.redirected, named // two servers may name each other for a while
+			isRedirected, s.search.redirect = true, named
 		}
 	}
-	var wait time.Duration
-	if searching && !follow {
-		wait = asked.pauseAfterFailure(max(s.search.nextPause(), s.trouble.searchPause()))
-	}
-	s.mutex.Unlock()
-	if searching {
-		if !follow {
-			_ = pause(ctx, wait)
-		}
-		s.endSearch(true)
-	}
+	return isRedirected && !s.search.redirected // Two servers may name each other for a while.
 }

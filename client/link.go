@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/probe"
 )
@@ -35,6 +36,8 @@ type link struct {
 	lateAt   atomic.Pointer[time.Time] // when an inquiry for the leader has last gone unanswered for lateTime
 	polls    statusPolls
 
+	unclaimed atomic.Int64 // counts the received bytes that belong to no complete message: see progress.go.
+
 	mutex     sync.Mutex
 	calls     int
 	isRetired bool
@@ -48,9 +51,9 @@ type socket struct {
 	net.Conn
 	heardAt     atomic.Int64 // when bytes have last arrived, counted from openedAt; 0: never
 	openedAt    time.Time
-	received    atomic.Int64 // bytes
-	unanswered  atomic.Int64 // how many bytes were written since the last read
-	isSilent    atomic.Bool  // An examination has heard nothing, and nothing has arrived since.
+	unclaimed   *atomic.Int64 // its link's
+	unanswered  atomic.Int64  // how many bytes were written since the last read
+	isSilent    atomic.Bool   // An examination has heard nothing, and nothing has arrived since.
 	isClosed    atomic.Bool
 	hasTimedOut atomic.Bool // It was closed after a long wait for its first byte, and no redial has followed yet.
 
@@ -62,7 +65,7 @@ func (s *socket) Read(into []byte) (int, error) {
 	count, err := s.Conn.Read(into)
 	if count > 0 {
 		s.heardAt.Store(max(1, int64(time.Since(s.openedAt))))
-		s.received.Add(int64(count))
+		s.unclaimed.Add(int64(count))
 		s.unanswered.Store(0)
 		s.isSilent.Store(false)
 	}
@@ -100,7 +103,7 @@ func (s *server) newLink() (*link, error) {
 	}
 	l.ClientConn, err = grpc.NewClient("passthrough:///"+s.address, append(s.patience.Options(l.dial),
 		grpc.WithTransportCredentials(all.security), grpc.WithPerRPCCredentials(ownClusterOnly{l}), grpc.WithDisableRetry(),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMax)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMax), grpc.ForceCodecV2(claimingCodec{link: l})),
 		grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
 	)...)
 	if err != nil {
@@ -132,7 +135,7 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 	if l.dialError = err; err != nil {
 		return nil, err
 	}
-	opened := &socket{Conn: connection, openedAt: time.Now()}
+	opened := &socket{Conn: connection, openedAt: time.Now(), unclaimed: &l.unclaimed}
 	l.socket.Store(opened)
 	return opened, nil
 }
@@ -205,6 +208,10 @@ func (l *link) NewStream(
 ) (grpc.ClientStream, error) {
 	used := l.beginCall()
 	end := sync.OnceFunc(used.endCall)
+	if method == api.KeyValue_Watch_FullMethodName && used.callCount() > watchStreamsMax {
+		end()
+		return nil, errTooManyWatches()
+	}
 	options = append(slices.Clip(options), grpc.OnFinish(func(error) { end() }))
 	stream, err := used.ClientConn.NewStream(ctx, description, method, options...)
 	if err != nil {
@@ -223,6 +230,12 @@ func (l *link) beginCall() *link {
 	l.calls++
 	l.mutex.Unlock()
 	return l
+}
+
+func (l *link) callCount() int {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return l.calls
 }
 
 func (l *link) endCall() {

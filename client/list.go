@@ -42,7 +42,7 @@ func (c *Client) list(ctx context.Context, r Range, mayBeginAgain bool) iter.Seq
 	}
 }
 
-// pageTimeout is how long a server may take for a page.
+// pageTimeout is after how long a list that can't begin again counts a page as overdue.
 const pageTimeout = 15 * time.Second
 
 // A pageStream is a list at one server.
@@ -71,14 +71,15 @@ func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) 
 
 // next receives a later page.
 func (p *pageStream) next(ctx context.Context) error {
+	due := pageTimeout
 	if p.leavesSilence {
-		defer stall{over: p.over}.endOnBetterWay(ctx, 0, p.end)()
+		due = 0
 	}
+	defer stall{over: p.over}.endOnBetterWay(ctx, due, p.end)()
 	return p.receive()
 }
 
 func (p *pageStream) receive() (err error) {
-	defer time.AfterFunc(pageTimeout, p.end).Stop()
 	if p.page, err = p.stream.Recv(); err != nil {
 		return errorOf(err)
 	}

@@ -167,7 +167,6 @@ const waitHeartbeat = time.Second
 
 // receive gives up the place at a leader that has fallen silent, once something has proved better.
 func (w *lockWaiter) receive(ctx context.Context) error {
-	defer time.AfterFunc(slowRequestTimeout, w.end).Stop()
 	silence := stall{over: w.over, needsLeader: true}
 	if named := w.leader.link().socket.Load().identity.Load(); named != nil && !w.leader.isBalanced.Load() {
 		silence.id = named.id

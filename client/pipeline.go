@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/status"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	grpcstatus "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -32,16 +31,19 @@ type pipeline struct {
 	old    *oldServer    // set before anything is sent
 	id     atomic.Uint32 // of the server; 0: unknown
 
-	mutex      sync.Mutex
-	number     uint64 // of the last call
-	queue      []*call
-	cancelled  []uint64         // queries that were sent and given up, until the server is told
-	waiting    map[uint64]*call // calls without an answer, by number
-	ticks      int              // since the pipeline was opened
-	lastAnswer int              // the tick of the last answer
-	ledAt      int              // the last tick at which the server is known to have led, or all servers were silent
-	isRetired  bool
-	broken     *Error // why the pipeline has ended; nil: it has not
+	mutex     sync.Mutex
+	number    uint64 // of the last call
+	queue     []*call
+	cancelled []uint64         // queries that were sent and given up, until the server is told
+	waiting   map[uint64]*call // calls without an answer, by number
+	ticks     int              // since the pipeline was opened
+	// A stall belongs to the stream, and not to its callers, who may all give up before the stall is noticed.
+	isOwed    bool // The server has sent nothing since some request, whether or not its caller still waits.
+	owedAt    int  // the tick of that request or, if calls still wait, of the last response
+	owedBytes int  // that were sent since
+	askedAt   int  // the tick of the last request
+	isRetired bool
+	broken    *Error // why the pipeline has ended; nil: it has not
 
 	// encoding is held while a message is encoded. Until then the message refers to the callers' values.
 	encoding sync.Mutex
@@ -65,15 +67,12 @@ type call struct {
 }
 
 const (
-	// requestTimeout is how long a server may take to answer. Then the client tries another one: this one may be
-	// cut off from the cluster.
+	// requestTimeout is how long a server may take to answer one of the client's own small requests.
 	requestTimeout = 3 * time.Second
-	// slowRequestTimeout replaces it while the server confirms that it leads. To send a request again would only add to
-	// the load of a slow cluster.
+	// slowRequestTimeout is how long a server may work on a caller's request. To send the request again any sooner would
+	// only add to the load of a slow cluster.
 	slowRequestTimeout = time.Minute
 	tickInterval       = requestTimeout / ticksPerTimeout
-	// confirmAfterTicks is how often the server is asked for that while calls wait.
-	confirmAfterTicks = ticksPerTimeout / 3
 	// ticksPerTimeout is how often waiting calls are checked during requestTimeout. A timer for each call would cost
 	// more.
 	ticksPerTimeout = 30
@@ -176,7 +175,9 @@ func (p *pipeline) add(c *call) bool {
 	c.pipeline, c.question.Number, c.queuedAt = p, p.number, p.ticks
 	p.waiting[p.number] = c
 	p.queue = append(p.queue, c)
-	if len(p.waiting) == 1 {
+	p.askedAt = p.ticks
+	if !p.isOwed {
+		p.restartStall()
 		signal(p.begun)
 	}
 	p.mutex.Unlock()
@@ -248,7 +249,7 @@ func (p *pipeline) run() {
 func (p *pipeline) serve(ctx context.Context, over route) *Error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := api.NewKeyValueClient(over.via).Pipeline(over.address(ctx), grpc.ForceCodecV2(codec{}))
+	stream, err := api.NewKeyValueClient(over.via).Pipeline(over.address(ctx))
 	var own *api.StatusResponse
 	recent := over.recentIdentity()
 	if err == nil && recent == nil {
@@ -341,6 +342,7 @@ func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 				break
 			}
 			c.sent, c.unnamed = true, cluster == 0
+			p.owedBytes += size
 			questions = append(questions, c.question)
 		}
 		count++
@@ -366,7 +368,6 @@ func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClie
 		p.mutex.Lock()
 		p.noteRunning(response.GetRunning())
 		for _, answer := range response.GetAnswers() {
-			p.lastAnswer = p.ticks
 			switch c := p.waiting[answer.GetNumber()]; {
 			case c == nil:
 			case c.unnamed && refusal != nil:
@@ -380,6 +381,7 @@ func (p *pipeline) receive(ctx context.Context, stream api.KeyValue_PipelineClie
 				close(c.done)
 			}
 		}
+		p.restartStall()
 		p.mutex.Unlock()
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,25 +95,6 @@ func TestACallThatEndsBeforeItIsSentIsNeverSent(t *testing.T) {
 	}
 }
 
-func TestAServerIsSuspectAfterTwoTicksAndACallTimesOutAfterThirty(t *testing.T) {
-	p := manualPipeline(detachedServer())
-	for range 5 {
-		p.tick()
-	}
-	c := queueGet(p, "key")
-	for tick := 1; tick <= 32; tick++ {
-		if tick == 11 {
-			p.lastAnswer = p.ticks // to another call
-		}
-		timedOut, stalledTicks, _ := p.tick()
-		suspect := stalledTicks > suspectAfterTicks
-		if timedOut != (tick == 31) || suspect != (tick > 2 && tick <= 10 || tick > 12 && tick <= 30) {
-			t.Errorf("tick %d: timed out: %v, suspect: %v", tick, timedOut, suspect)
-		}
-	}
-	expectFailure(t, c.failure, "", "a does not answer")
-}
-
 func TestASilentLeaderIsLeftAsSoonAsAnotherServerNamesANewOne(t *testing.T) {
 	inVirtualTime(t, func(_ *testing.T, f *fakeCluster) {
 		f.start("a").script = always(errNoAnswer)
@@ -128,26 +108,6 @@ func TestASilentLeaderIsLeftAsSoonAsAnotherServerNamesANewOne(t *testing.T) {
 		})
 		f.get(f.client("a", "b"))
 		f.expectRequests("0s a get, 300ms b status, 400ms b status, 500ms b status, 500ms c get")
-	})
-}
-
-func TestAServerThatAnswersOtherCallsIsLeftOnlyAfterTheTimeout(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a").script = inSequence(errNoAnswer)
-		f.start("b").leader = "b"
-		c := f.client("a", "b")
-		var caller sync.WaitGroup
-		caller.Go(func() { f.get(c) })
-		time.Sleep(50 * time.Millisecond)
-		for range 16 {
-			f.serverOf(c, "a").roundTrip(f.ctx, "", getQuestion("key"))
-			time.Sleep(200 * time.Millisecond)
-		}
-		caller.Wait()
-		requests := slices.DeleteFunc(f.received(), func(r fakeRequest) bool { return strings.Contains(r.summary, " a ") })
-		if len(requests) != 1 || requests[0].summary != "3.11s b get" {
-			t.Errorf("the other server received %v", requests)
-		}
 	})
 }
 
@@ -358,31 +318,5 @@ func TestBehindABalancerOnlyARefusalThatAnotherServerMayNotGiveRetiresAPipeline(
 		if p.leaveIfRefused(serverError(reason, 0)); p.isRetired != want {
 			t.Errorf("%s: got %t, want %t", reason, p.isRetired, want)
 		}
-	}
-}
-
-// A call begins between two ticks, so it has waited for the whole time only one tick later.
-func TestACallAtAServerThatStillLeadsGetsTheWholeSlowTimeout(t *testing.T) {
-	const want = int(slowRequestTimeout/tickInterval) + 1
-	p := manualPipeline(detachedServer())
-	queueGet(p, "key")
-	for timedOut := false; !timedOut && p.ticks < 2*want; timedOut, _, _ = p.tick() {
-		p.giveMoreTime()
-	}
-	if p.ticks != want {
-		t.Errorf("got a timeout after %d ticks, want %d", p.ticks, want)
-	}
-}
-
-func TestAServerIsNotAskedWhetherItLeadsForACallThatHasJustBegun(t *testing.T) {
-	const want = 2 * confirmAfterTicks
-	p := manualPipeline(detachedServer())
-	p.ticks = confirmAfterTicks - 1
-	queueGet(p, "key")
-	for slow := false; !slow && p.ticks < 2*want; {
-		_, _, slow = p.tick()
-	}
-	if p.ticks != want {
-		t.Errorf("got the first question at tick %d, want %d", p.ticks, want)
 	}
 }

@@ -4,31 +4,24 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/grpc/codes"
-
-	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/probe"
 )
 
-// monitor ends the calls that time out, or for which something has proved better, until the pipeline breaks. It retires
-// the pipeline when its link is replaced. One through another member is also retired as soon as the server itself can
-// be reached, and after a timeout.
+// monitor looks for a better way while the pipeline stalls, until the pipeline breaks. It retires the pipeline when its
+// link is replaced. One through another member is also retired as soon as the server itself can be reached.
 func (p *pipeline) monitor(ctx context.Context, over route) {
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
 	var endStall context.CancelFunc // nil unless the pipeline stalls
-	for p.awaitTick(ctx, over, ticker) {
-		timedOut, stalledTicks, slow := p.tick()
-		since := time.Now().Add(-time.Duration(stalledTicks) * tickInterval)
-		switch {
-		case !slow:
-		case stalledTicks > 0 && over.via.server.holdsBack(since):
-			p.giveMoreTime() // No other server would answer either.
-		default:
-			p.server.servers.tasks.Go(func() { p.confirmLeader(ctx, over) })
+	current := stall{over: over, needsLeader: true}
+	for p.awaitTick(ctx, over, ticker, endStall == nil) {
+		stalledTicks, sentBytes := p.tick()
+		if stalledTicks <= 1 {
+			current.progress = progressOf(over.via)
 		}
 		if stalledTicks > suspectAfterTicks && endStall == nil {
-			endStall = p.beginStall(ctx, over, since)
+			current.since, current.sentBytes = time.Now().Add(-time.Duration(stalledTicks)*tickInterval), sentBytes
+			endStall = p.beginStall(ctx, current)
 		} else if stalledTicks <= suspectAfterTicks && endStall != nil {
 			endStall()
 			endStall = nil
@@ -36,7 +29,7 @@ func (p *pipeline) monitor(ctx context.Context, over route) {
 		hasBetterRoute := over.via.isReplaced()
 		if !over.isDirect() {
 			p.server.prepare()
-			hasBetterRoute = hasBetterRoute || timedOut || p.server.isUsable() && !p.server.link().isSilent()
+			hasBetterRoute = hasBetterRoute || p.server.isUsable() && !p.server.link().isSilent()
 		}
 		if p.retireIf(hasBetterRoute) {
 			return
@@ -44,10 +37,10 @@ func (p *pipeline) monitor(ctx context.Context, over route) {
 	}
 }
 
-// awaitTick returns false if the context ends. A direct pipeline without calls has no ticks, so that an idle client
-// sleeps.
-func (p *pipeline) awaitTick(ctx context.Context, over route, ticker *time.Ticker) bool {
-	for isIdle := over.isDirect() && p.isIdle(); isIdle; {
+// awaitTick returns false if the context ends. A direct pipeline that is owed nothing has no ticks, so that an idle
+// client sleeps.
+func (p *pipeline) awaitTick(ctx context.Context, over route, ticker *time.Ticker, maySleep bool) bool {
+	for isIdle := maySleep && over.isDirect() && p.isIdle(); isIdle; {
 		served := p.server.servers.nextService()
 		if p.retireIf(over.via.isReplaced()) {
 			return false
@@ -72,7 +65,7 @@ func (p *pipeline) awaitTick(ctx context.Context, over route, ticker *time.Ticke
 func (p *pipeline) isIdle() bool {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	return len(p.waiting) == 0
+	return !p.isOwed
 }
 
 // retireIf leaves further calls to a new pipeline. It reports whether a retired one has answered its last call.
@@ -84,69 +77,60 @@ func (p *pipeline) retireIf(hasBetterRoute bool) (isDone bool) {
 }
 
 // beginStall looks for a better way in the background, until the returned function is called.
-func (p *pipeline) beginStall(ctx context.Context, over route, since time.Time) context.CancelFunc {
+func (p *pipeline) beginStall(ctx context.Context, s stall) context.CancelFunc {
 	ctx, cancel := context.WithCancel(ctx)
+	s.id = p.id.Load()
 	p.server.servers.tasks.Go(func() {
 		for ctx.Err() == nil {
-			why := stall{over: over, since: since, needsLeader: true, id: p.id.Load()}.awaitBetterWay(ctx)
-			if why != nil && ctx.Err() == nil {
-				p.giveUp(why)
+			why := s.awaitBetterWay(ctx)
+			if why != nil && ctx.Err() == nil && !p.giveUp(why) {
+				p.server.servers.noteFailedAttempt(p.server, why) // No caller waits who would.
 			}
-			_ = pause(ctx, suspectAfterTicks*tickInterval) // Further calls may begin before the next tick.
+			_ = pause(ctx, suspectAfterTicks*tickInterval) // The next tick ends this stall.
 		}
 	})
 	return cancel
 }
 
-// confirmLeader gives the calls more time if their server still leads.
-func (p *pipeline) confirmLeader(ctx context.Context, over route) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	if own, err := over.status(ctx, &api.StatusRequest{}); err == nil && own.GetRole() == "leader" {
-		p.giveMoreTime()
-	}
+// restartStall has the stream's silence count from now, if any call waits. The caller holds the mutex.
+func (p *pipeline) restartStall() {
+	p.isOwed, p.owedAt, p.owedBytes = len(p.waiting) > 0, p.ticks, 0
 }
 
-func (p *pipeline) giveMoreTime() {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	p.ledAt = p.ticks
-}
-
-// tick ends the calls that have timed out, and reports whether there were any. It returns for how many ticks calls have
-// waited without any answer. If the server is slow, it is time to ask whether it leads.
-func (p *pipeline) tick() (timedOut bool, stalledTicks int, slow bool) {
+// tick returns for how many ticks the server has owed a response, and how many bytes it was sent meanwhile.
+func (p *pipeline) tick() (stalledTicks, sentBytes int) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	if probe.Enabled {
 		p.probeInvariants()
 	}
 	p.ticks++
-	for number, c := range p.waiting {
-		if p.runs(c) {
-			continue
-		}
-		waited := p.ticks - c.queuedAt
-		slow = slow || waited > confirmAfterTicks && p.ticks%confirmAfterTicks == 0
-		if min(waited, p.ticks-p.ledAt) > ticksPerTimeout || waited > int(slowRequestTimeout/tickInterval) {
-			timedOut = true
-			p.fail(number, c, &Error{Message: p.server.address + " does not answer", code: codes.Unavailable})
-		} else {
-			stalledTicks = max(stalledTicks, min(waited, p.ticks-p.lastAnswer))
+	isExcused := len(p.waiting) > 0 || p.ticks-p.askedAt > ticksPerTimeout // An abandoned call may never have been sent.
+	for _, c := range p.waiting {
+		if !p.runs(c) {
+			isExcused = false
+			break
 		}
 	}
-	return timedOut, stalledTicks, slow
+	if isExcused || !p.isOwed {
+		p.restartStall()
+	}
+	return p.ticks - p.owedAt, p.owedBytes
 }
 
-// giveUp ends all calls, because something has proved better. Those that were sent may have taken effect: changes are
-// repeated within their session. Unless the better thing is another leader, the stream itself is the cause.
-func (p *pipeline) giveUp(why *Error) {
+// giveUp ends all calls, because something has proved better, and reports whether there were any. Those that were sent
+// may have taken effect: changes are repeated within their session. Unless the better thing is another leader, the stream
+// itself is the cause.
+func (p *pipeline) giveUp(why *Error) (hadCalls bool) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.isRetired = p.isRetired || why.leader == ""
 	for number, c := range p.waiting {
 		if !p.runs(c) {
+			hadCalls = true
 			p.fail(number, c, why)
 		}
 	}
+	p.restartStall()
+	return hadCalls
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/clientconn"
 )
 
 // A request that has no answer yet may be at a server that is slow, frozen or cut off, or on a dead connection. Leaving
@@ -16,8 +17,10 @@ import (
 
 // A stall is the wait of a stream or a request on a route.
 type stall struct {
-	over  route
-	since time.Time
+	over      route
+	since     time.Time
+	progress  progress
+	sentBytes int // of the requests that are unanswered
 	// needsLeader says that the wait is in vain once another server leads. Its server is also known by its ID, unless
 	// that is 0, since a server may have two addresses.
 	needsLeader bool
@@ -30,17 +33,13 @@ type stallFacts struct {
 	isSilent, isRefusing bool // its link
 	isReplaced           bool // its link, by one that has answered during the stall
 	otherHasLeader       bool // A server at another address has said so in its last answer.
-	// othersAreServed says that a balancer leads each stream of the link to a server of its own, and that another
-	// stream was served during the stall. The caller's server may also just be slow, so it gets some time.
-	othersAreServed bool
-	streamPatience  time.Duration
+	// patience is after how long another stream is worth a try, although nothing has proved better.
+	patience time.Duration
 }
 
 // hasBetterWay reports whether another attempt has a way that has proved better.
 func (f stallFacts) hasBetterWay() bool {
-	return f.isReplaced && (f.isSilent || f.isRefusing) ||
-		f.isSilent && f.otherHasLeader && f.lasted >= uselessTime ||
-		f.othersAreServed && f.lasted >= f.streamPatience
+	return f.isReplaced && (f.isSilent || f.isRefusing) || f.isSilent && f.otherHasLeader && f.lasted >= uselessTime
 }
 
 // awaitBetterWay returns why the caller should make another attempt, or nil if the context ends first.
@@ -51,7 +50,7 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 	others := leaderInquiry{answers: make(chan leaderAnswer)}
 	next := time.NewTimer(0)
 	defer next.Stop()
-	for otherHasLeader := false; ; {
+	for otherHasLeader, isArriving := false, false; ; {
 		var answer leaderAnswer
 		select {
 		case <-ctx.Done():
@@ -61,9 +60,15 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			others.pending = slices.DeleteFunc(others.pending, func(asked *server) bool { return asked == answer.from })
 		case <-next.C:
 			next.Reset(tickInterval)
-			s.investigate(ctx, &others)
+			if s.progress.advance(via) { // A long message is arriving, so the stall begins anew.
+				s.since, isArriving = time.Now(), true
+			}
+			isArriving = isArriving && time.Since(s.since) <= suspectAfterTicks*tickInterval
+			if !isArriving {
+				s.investigate(ctx, &others)
+			}
 		}
-		if s.needsLeader && answer.newLeader != "" {
+		if s.needsLeader && answer.newLeader != "" && !isArriving {
 			message := to.address + " does not answer, and another server leads"
 			return &Error{Message: message, code: codes.Unavailable, leader: answer.newLeader}
 		}
@@ -71,14 +76,27 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 		if answer.from != nil {
 			otherHasLeader = answer.hasLeader
 		}
-		if facts.otherHasLeader = otherHasLeader; facts.hasBetterWay() {
-			if facts.othersAreServed {
-				via.server.streamsGivenUp.Add(1)
-			}
-			message := to.address + " does not answer"
-			return &Error{Message: message, code: codes.Unavailable, hasNewWay: !facts.othersAreServed}
+		facts.otherHasLeader = otherHasLeader
+		if facts.hasBetterWay() {
+			return &Error{Message: to.address + " does not answer", code: codes.Unavailable, hasNewWay: true}
+		}
+		if facts.lasted >= facts.patience {
+			via.server.streamsGivenUp.Add(1)
+			return &Error{Message: to.address + " does not answer", code: codes.Unavailable}
 		}
 	}
+}
+
+// patience is short if a new stream may take another way: through another member, or through a balancer that leads each
+// stream to a server of its own and has served another stream meanwhile. The requests get their time to be sent.
+func (s stall) patience(hasServed bool) time.Duration {
+	via, patience := s.over.via.server, slowRequestTimeout
+	if via.isBalanced.Load() && hasServed {
+		patience = streamPatience(via.streamsGivenUp.Load())
+	} else if !s.over.isDirect() {
+		patience = max(requestTimeout, streamPatience(via.streamsGivenUp.Load()))
+	}
+	return patience + clientconn.SendingTime(int64(s.sentBytes))
 }
 
 // investigate asks what is due. While the client holds back, it asks only so many servers that one of them must answer
@@ -103,10 +121,9 @@ func (s stall) facts() stallFacts {
 	own := linkFacts{asked: lasted, isHeard: via.isHeardSince(s.since), unansweredSize: used.unanswered.Load()}
 	return stallFacts{
 		lasted: lasted, isSilent: via.isSilent() || via.isReplaced() && own.isSilent(),
-		isRefusing:      via.verdict.Load() == refusing,
-		isReplaced:      via.isReplaced() && (hasServed || present.isHeardSince(s.since)),
-		othersAreServed: via.server.isBalanced.Load() && hasServed,
-		streamPatience:  streamPatience(via.server.streamsGivenUp.Load()),
+		isRefusing: via.verdict.Load() == refusing,
+		isReplaced: via.isReplaced() && (hasServed || present.isHeardSince(s.since)),
+		patience:   s.patience(hasServed),
 	}
 }
 
@@ -160,7 +177,7 @@ func (s stall) askForLeader(ctx context.Context, other *server) leaderAnswer {
 // calls the returned function when the response has come.
 func (s stall) endOnBetterWay(ctx context.Context, due time.Duration, end func()) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	s.since = time.Now().Add(due)
+	s.since, s.progress = time.Now().Add(due), progressOf(s.over.via)
 	timer := time.AfterFunc(due+lateTime, func() {
 		s.over.to.servers.start(func() {
 			defer context.AfterFunc(s.over.to.servers.context, cancel)()

@@ -70,8 +70,6 @@ func TestACallerLeavesAStallOnlyForAWayThatHasProvedBetter(t *testing.T) {
 		"a refusing link was replaced":  {stallFacts{isRefusing: true, isReplaced: true}, true},
 		"another server could forward":  {stallFacts{lasted: long, isSilent: true, otherHasLeader: true}, true},
 		"the same, after a short time":  {stallFacts{lasted: short, isSilent: true, otherHasLeader: true}, false},
-		"a balancer serves other calls": {stallFacts{lasted: long, othersAreServed: true, streamPatience: long}, true},
-		"the same, within the patience": {stallFacts{lasted: short, othersAreServed: true, streamPatience: long}, false},
 	} {
 		if got := c.facts.hasBetterWay(); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)

@@ -147,7 +147,7 @@ func (w *watch) investigate() (shouldWait bool) {
 		}
 		// One request shows when the servers are back: a request of this client, or a second stream.
 		isAsked := len(w.streams) > 1 || via.server.servers.trouble.isRecent()
-		shouldWait = s.mayBeReceiving(via) || shouldWait || holdsBack && isAsked && s == w.streams[0] && w.search == nil
+		shouldWait = s.progress.advance(via) || shouldWait || holdsBack && isAsked && s == w.streams[0] && w.search == nil
 	}
 	return shouldWait
 }
@@ -187,6 +187,10 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 	if isServed || ctx.Err() != nil {
 		return nil //nolint:nilerr // The caller reports the end of the context.
 	}
+	if failure.isFull && len(w.streams) == 0 && !w.client.servers.hasRoomForWatch() {
+		failure.retryDelay = 0
+		return failure
+	}
 	w.failed, w.failure = s.to, failure
 	if w.search == nil && failure.Reason == protocol.Forgotten {
 		w.search = &changeSearch{begun: time.Now()}
@@ -225,7 +229,8 @@ func (w *watch) deliver(news watchNews) bool {
 		w.request.After, w.search = new(s.revision), nil
 	}
 	w.request.Cluster = cmp.Or(response.GetCluster(), w.request.GetCluster())
-	if s.noteHeard(); !news.isProof {
+	s.heardAt, s.progress = time.Now(), progressOf(s.via.Load())
+	if !news.isProof {
 		return true
 	}
 	if s.servedFrom.IsZero() {

@@ -20,7 +20,7 @@ func (f *fakeCluster) manualWatch(addresses ...string) *watch {
 			f.t.Fatalf("got no connection to %s, want one", address)
 		}
 		s.via.Store(s.to.link())
-		s.noteHeard()
+		s.heardAt = time.Now()
 		w.streams = append(w.streams, s)
 	}
 	return w
@@ -139,27 +139,6 @@ func TestAClientThatOnlyWatchesChangesToTheSuccessorOfItsCluster(t *testing.T) {
 			t.Errorf("got cluster %d, want 9", got)
 		}
 	})
-}
-
-func TestAStreamMayBeReceivingOnlyWhileManyBytesArriveAndForALimitedTime(t *testing.T) {
-	for name, c := range map[string]struct {
-		bytes   int64
-		silence time.Duration
-		want    bool
-	}{
-		"just enough bytes": {bulkBytes, responseTimeMax - 1, true},
-		"too few bytes":     {bulkBytes - 1, time.Second, false},
-		"too long a time":   {2 * bulkBytes, responseTimeMax, false},
-	} {
-		runInVirtualTime(t, name, func(t *testing.T, _ *fakeCluster) {
-			via, s := &link{server: detachedServer()}, watchStream{heardAt: time.Now().Add(-c.silence)}
-			via.socket.Store(new(socket))
-			via.socket.Load().received.Store(c.bytes)
-			if got := s.mayBeReceiving(via); got != c.want {
-				t.Errorf("got %t, want %t", got, c.want)
-			}
-		})
-	}
 }
 
 func TestAWatchWithOneAddressAsksAnotherMemberAsSoonAsItsStreamIsSilent(t *testing.T) {

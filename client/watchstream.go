@@ -2,10 +2,13 @@ package client
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
@@ -20,11 +23,10 @@ type watchStream struct {
 	news chan<- watchNews
 
 	// These belong to the watch's goroutine.
-	revision uint64    // up to which it has sent all changes
-	heardAt  time.Time // when it was opened, or has last had news
-	// These count the bytes that its socket had received at the last news, and at the last look since.
-	receivedThen, receivedLately int64
-	servedFrom                   time.Time // when it has first had proof; zero: never
+	revision   uint64    // up to which it has sent all changes
+	heardAt    time.Time // when it was opened, or has last had news
+	progress   progress  // since then
+	servedFrom time.Time // when it has first had proof; zero: never
 }
 
 // watchNews is a response of a stream, or its end.
@@ -41,36 +43,29 @@ func (s *watchStream) isServed() bool {
 	return !s.servedFrom.IsZero() && time.Since(s.heardAt) < watchSilenceMax
 }
 
-func (s *watchStream) noteHeard() {
-	s.heardAt, s.receivedThen = time.Now(), s.via.Load().socket.Load().received.Load()
-	s.receivedLately = s.receivedThen
+// watchStreamsMax leaves some of the 4,096 streams that a server allows a connection for the client's requests. gRPC would
+// let a further stream wait without a word.
+const watchStreamsMax = 4088
+
+func errTooManyWatches() *Error {
+	return &Error{Reason: protocol.Busy, code: codes.ResourceExhausted, retryDelay: retryPause, isFull: true, Message: fmt.Sprintf(
+		"this client has %d watches at each server: watch a common prefix, or use a second client", watchStreamsMax)}
 }
 
-// A long response on a narrow link is silent until its last byte. Fetching it from further servers would only slow it
-// down. gRPC does not tell to which stream the bytes of a socket belong, so other traffic can delay a watch's move by as
-// long as the longest response would take.
-const (
-	bulkBytes        = 8 << 10 // between two looks, which are a second or two apart
-	responseBytesMax = 4 << 20
-	responseTimeMax  = time.Minute
-)
-
-// mayBeReceiving reports whether a long response may be arriving. Behind a balancer of streams, a check that
-// the link has answered since shows that the link is not clogged.
-func (s *watchStream) mayBeReceiving(via *link) bool {
-	received := via.socket.Load().received.Load()
-	isBulk := received-s.receivedLately >= bulkBytes
-	s.receivedLately = received
-	return isBulk && received-s.receivedThen < responseBytesMax && time.Since(s.heardAt) < responseTimeMax &&
-		!(via.server.isBalanced.Load() && via.hasServedSince(s.heardAt))
+// hasRoomForWatch reports whether a server that may get watches has room for another.
+func (s *servers) hasRoomForWatch() bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return slices.ContainsFunc(s.known, func(known *server) bool {
+		return rankOf(known.facts(nil)) != notEligible && known.link().callCount() < watchStreamsMax
+	})
 }
 
 // open adds a stream at a server. Only a search lets other members forward it, since any member can serve a watch.
 func (w *watch) open(ctx context.Context, to *server) {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &watchStream{to: to, end: cancel, news: w.news, revision: w.request.GetAfter(), heardAt: time.Now()}
-	s.receivedThen = to.link().socket.Load().received.Load()
-	s.receivedLately = s.receivedThen
+	s.progress = progressOf(to.link())
 	w.streams = append(w.streams, s)
 	request, mayForward := proto.CloneOf(w.request), w.search != nil
 	request.Heartbeats = true

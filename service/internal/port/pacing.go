@@ -32,6 +32,10 @@ type pacedConnection struct {
 
 	isKeptAlive atomic.Bool // See [KeepAlive].
 
+	isAccepted     bool
+	unacknowledged atomic.Int64 // counts the bytes that were read since the last write.
+	acknowledgedAt time.Time    // belongs to the goroutine that reads.
+
 	// writing holds an element during a write, and guards the other fields. It is no mutex, because a write may wait for
 	// long, and virtual time stands still while a goroutine waits for a mutex.
 	writing chan struct{}
@@ -50,13 +54,18 @@ func (c *pacedConnection) Read(into []byte) (int, error) {
 	defer c.reads.Add(1)
 	defer c.unanswered.Store(0)
 	defer c.isPinged.Store(false)
-	return c.Conn.Read(into)
+	count, err := c.Conn.Read(into)
+	if c.isAccepted {
+		c.acknowledge(count)
+	}
+	return count, err
 }
 
 func (c *pacedConnection) Write(data []byte) (int, error) {
 	c.writing <- struct{}{}
 	defer func() { <-c.writing }()
 	c.sent.advance(data)
+	c.unacknowledged.Store(0)
 	return c.write(data)
 }
 
@@ -135,7 +144,9 @@ func (p pacedCredentials) ServerHandshake(plain net.Conn) (net.Conn, credentials
 	if err != nil {
 		return nil, nil, err
 	}
-	return newPacedConnection(secured, p.find), info, nil
+	paced := newPacedConnection(secured, p.find)
+	paced.isAccepted = true
+	return paced, info, nil
 }
 
 // Clone implements [credentials.TransportCredentials].

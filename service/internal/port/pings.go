@@ -3,6 +3,7 @@ package port
 import (
 	"context"
 	"iter"
+	"time"
 )
 
 // Every living client answers a ping of HTTP/2. But gRPC pings either all idle connections of a server or none, and
@@ -69,6 +70,16 @@ func (c *pacedConnection) pingWhileSilent(ctx context.Context) iter.Seq[int] {
 				return
 			}
 		}
+	}
+}
+
+// acknowledge takes in that some bytes have arrived. It pings a client that keeps sending without getting a response. A long
+// request on a narrow link would otherwise look like a dead connection to its client, whose own pings wait behind it.
+func (c *pacedConnection) acknowledge(bytes int) {
+	const longRequestBytes, pause = 8 << 10, 500 * time.Millisecond
+	if c.unacknowledged.Add(int64(bytes)) >= longRequestBytes && time.Since(c.acknowledgedAt) >= pause {
+		c.acknowledgedAt = time.Now()
+		go c.sendPing() // It ends with the connection, at the latest.
 	}
 }
 

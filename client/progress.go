@@ -1,0 +1,44 @@
+package client
+
+import "google.golang.org/grpc/mem"
+
+// A long response on a narrow link is silent until its last byte, and everything else waits behind it. Asking again, or
+// elsewhere, would only slow it down. gRPC does not tell to which stream the bytes of a socket belong, so each link counts
+// the bytes that no complete message has accounted for. That count keeps rising only while a long message is arriving,
+// however busy the link's other streams are.
+
+const (
+	// progressBytes is more than a packet, and less than a link of 128 kbit/s carries before a request counts as stalled.
+	progressBytes = 2 << 10
+	// framingBytes is more than TLS and HTTP/2 add to a short message.
+	framingBytes = 128
+)
+
+// A claimingCodec tells its link of each message that has arrived completely.
+type claimingCodec struct {
+	codec
+
+	link *link
+}
+
+// Unmarshal implements [google.golang.org/grpc/encoding.CodecV2].
+func (c claimingCodec) Unmarshal(bytes mem.BufferSlice, into any) error {
+	length := bytes.Len()
+	c.link.unclaimed.Add(-int64(length + length/256 + framingBytes))
+	return c.codec.Unmarshal(bytes, into)
+}
+
+// A progress is the most unclaimed bytes that a waiting caller has seen on its link.
+type progress struct{ most int64 }
+
+func progressOf(l *link) progress { return progress{l.unclaimed.Load()} }
+
+// advance reports whether a long message has grown since the last time that it reported so.
+func (p *progress) advance(l *link) bool {
+	now := l.unclaimed.Load()
+	if now < p.most+progressBytes {
+		return false
+	}
+	p.most = now
+	return true
+}
