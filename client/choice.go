@@ -14,6 +14,7 @@ import "google.golang.org/grpc/connectivity"
 type addressFacts struct {
 	isConfigured, isMember bool
 	state                  connectivity.State
+	isLost                 bool // It has had a connection, and has none now.
 	isInDoubt              bool // Its link is being examined, and has not served yet.
 	hasJustFailed          bool // The caller's last attempt went there.
 }
@@ -25,6 +26,7 @@ const (
 	promising rank = iota
 	inDoubt
 	connecting
+	lost // A dial that has begun is better than another handshake.
 	justFailed
 	unreachable
 	notEligible
@@ -40,6 +42,8 @@ func rankOf(f addressFacts) rank {
 		return justFailed
 	case f.state == connectivity.Connecting:
 		return connecting
+	case f.isLost:
+		return lost
 	case f.isInDoubt:
 		return inDoubt
 	}

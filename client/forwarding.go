@@ -12,13 +12,17 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// briefWait is for a member's address if that of the last one was unreachable. Most likely they all are.
+// briefWait is how long a request waits for a first connection to a member, if another member is likely to forward it.
 const briefWait = 100 * time.Millisecond
 
 // connect waits for a connection to the server that may get requests, and returns false if the attempt fails.
 func (s *server) connect(ctx context.Context) bool {
+	return s.connectWithin(ctx, s.servers.isForwarded.Load())
+}
+
+func (s *server) connectWithin(ctx context.Context, isBrief bool) bool {
 	dialling := ctx
-	if s.servers.isForwarded.Load() {
+	if isBrief {
 		var cancel context.CancelFunc
 		dialling, cancel = context.WithTimeout(ctx, briefWait)
 		defer cancel()
@@ -38,14 +42,34 @@ func (s *server) direct() route { return route{s, s.link()} }
 func (r route) isDirect() bool { return r.via.server == r.to }
 
 // route returns the direct route to the server. If its link fails or is silent, and other members may forward the
-// requests, it returns a route through one of them.
+// requests, it returns a route through one of them. If the last member was unreachable, this one most likely is too.
 func (s *server) route(ctx context.Context) route {
-	if s.allowForwarding.Load() && (s.link().isSilent() || !s.connect(ctx)) {
+	return s.routeAfterDial(ctx, s.servers.isForwarded.Load())
+}
+
+func (s *server) routeAfterDial(ctx context.Context, isBrief bool) route {
+	if s.allowForwarding.Load() && (s.link().isSilent() || !s.connectWithin(ctx, isBrief)) {
 		if other := s.servers.connected(); other != nil && (!s.isUsable() || !other.link().isInDoubt()) {
 			return route{s, other.link()}
 		}
 	}
 	return s.direct()
+}
+
+// quickRoute is route for callers' requests, which must not wait for a handshake while an open connection could carry
+// them. A connection that was lost is left to [servers.reconnect], because all other clients have lost theirs too.
+func (s *server) quickRoute(ctx context.Context) route {
+	if !s.allowForwarding.Load() || s.isUsable() {
+		return s.route(ctx)
+	}
+	other := s.servers.connected()
+	switch {
+	case other == nil || other.link().isInDoubt():
+		return s.route(ctx)
+	case s.link().isLost():
+		return route{s, other.link()}
+	}
+	return s.routeAfterDial(ctx, true)
 }
 
 // noteRoute takes in a route that has led to its server.

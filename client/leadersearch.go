@@ -152,16 +152,23 @@ func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bo
 	s.endSearch(searching)
 }
 
-// noteFailedAttempt forgets that a server leads, and reports whether the failure says where to try next.
-func (s *servers) noteFailedAttempt(asked *server, failure *Error) (isRedirected bool) {
-	asked.noteFailure(failure)
+// forgetLeader has the next caller search for the leader, if that is believed to be some server.
+func (s *servers) forgetLeader(former *server) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	s.search.failed = asked
-	if s.search.leader == asked {
+	if s.search.leader == former {
 		s.search.leader, s.search.found, s.search.pause = nil, make(chan struct{}), firstPause
 		s.search.pauses = backoff{}
 	}
+}
+
+// noteFailedAttempt forgets that a server leads, and reports whether the failure says where to try next.
+func (s *servers) noteFailedAttempt(asked *server, failure *Error) (isRedirected bool) {
+	asked.noteFailure(failure)
+	s.forgetLeader(asked)
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.search.failed = asked
 	isRedirected = failure.hasNewWay
 	if failure.hasNewWay && (asked.allowForwarding.Load() || !asked.link().isSilent()) {
 		s.search.redirect = asked

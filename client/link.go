@@ -140,15 +140,21 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 	return opened, nil
 }
 
-// postponeDial returns an error if a learned address is not to be dialled yet. gRPC would dial it every second for ever,
-// although a client behind a balancer never reaches the members' own addresses, and does not need them.
+// postponeDial returns an error if the client can do without a dial for now. gRPC dials a failed address every second. So
+// all clients would greet a returning server with a handshake at once, and a client behind a balancer would dial the
+// members' own addresses for ever.
 func (l *link) postponeDial() error {
-	if !l.server.isLearned() {
-		return nil
+	s := l.server
+	isNeeded := s.isNeeded.Swap(false)
+	if !s.isLearned() {
+		if isNeeded || s.isLent.Load() || l.isReplaced() || !l.isLost() || !s.servers.hasUsableLink() {
+			return nil
+		}
+		return errNotReconnected
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if !l.server.isNeeded.Swap(false) && time.Now().Before(l.redialAt) {
+	if !isNeeded && time.Now().Before(l.redialAt) {
 		return cmp.Or(l.dialError, errNotReconnected)
 	}
 	l.redialAt = time.Now().Add(l.redials.next(unneededDialBackoff))
@@ -180,6 +186,9 @@ func (l *link) resetRedials() {
 }
 
 func (l *link) isReady() bool { return l.GetState() == connectivity.Ready }
+
+// isLost reports whether the link has had a connection, and has none now.
+func (l *link) isLost() bool { return !l.isOpen() && l.socket.Load().Conn != nil }
 
 // isOpen reports whether the link has a socket, which may still wait for its handshake.
 func (l *link) isOpen() bool { return !l.socket.Load().isClosed.Load() }
@@ -229,6 +238,9 @@ func (l *link) beginCall() *link {
 	}
 	l.calls++
 	l.mutex.Unlock()
+	if l.server.configured && !l.isOpen() {
+		l.server.isNeeded.Store(true)
+	}
 	return l
 }
 

@@ -110,7 +110,9 @@ func (s *servers) followMembers() {
 	var failed *server
 	var pauses backoff
 	for wait := followInterval; pause(s.context, wait) == nil; {
-		if wait = s.untilMembersAreDue(); wait > 0 {
+		s.reconnect()
+		wait = s.untilMembersAreDue()
+		if wait > 0 {
 			failed, pauses = nil, backoff{}
 			continue
 		}

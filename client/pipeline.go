@@ -227,7 +227,7 @@ func (p *pipeline) fail(number uint64, c *call, why *Error) {
 func (p *pipeline) run() {
 	ctx, cancel := context.WithCancel(p.server.servers.context)
 	defer cancel()
-	chosen := p.server.route(ctx)
+	chosen := p.server.quickRoute(ctx)
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
 		p.monitor(ctx, chosen)
@@ -236,11 +236,20 @@ func (p *pipeline) run() {
 	for asked := uint64(1); asked != 0; {
 		refusal := p.serve(ctx, chosen)
 		if refusal == nil {
+			p.noteEnd(chosen)
 			return
 		}
 		// A new client may have met a stranger first. handleClusterRefusal compares it with the chosen cluster.
 		_ = p.server.acceptCluster(ctx, refusal.cluster)
 		asked = p.refuseUpTo(asked, refusal)
+	}
+}
+
+// noteEnd has the server's own link dialled if forwarding has failed.
+func (p *pipeline) noteEnd(over route) {
+	if !over.isDirect() && !p.server.isUsable() {
+		p.server.isNeeded.Store(true)
+		p.server.prepare()
 	}
 }
 
@@ -268,6 +277,9 @@ func (p *pipeline) serve(ctx context.Context, over route) *Error {
 	p.server.servers.tasks.Go(func() {
 		defer cancel()
 		p.end(p.receive(ctx, stream, over.via.server))
+		if ctx.Err() == nil && over.isDirect() { // The server has probably stopped, even if no caller has noticed.
+			p.server.servers.forgetLeader(p.server)
+		}
 	})
 	for {
 		select {

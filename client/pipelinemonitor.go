@@ -28,7 +28,9 @@ func (p *pipeline) monitor(ctx context.Context, over route) {
 		}
 		hasBetterRoute := over.via.isReplaced()
 		if !over.isDirect() {
-			p.server.prepare()
+			if !p.server.awaitsReconnect() {
+				p.server.prepare()
+			}
 			hasBetterRoute = hasBetterRoute || p.server.isUsable() && !p.server.link().isSilent()
 		}
 		if p.retireIf(hasBetterRoute) {

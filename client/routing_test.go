@@ -81,19 +81,3 @@ func TestAPipelineIsForwardedUntilItsServerCanBeReached(t *testing.T) {
 		f.expectRequests("0s a get for far, 250ms far get")
 	})
 }
-
-func TestAForwardedPipelineEndsAfterATimeoutOrOnceItsServerConnects(t *testing.T) {
-	for address, within := range map[string][2]time.Duration{"idle": {0, 200 * time.Millisecond}, "down": {requestTimeout, 3100 * time.Millisecond}} {
-		runInVirtualTime(t, address, func(t *testing.T, f *fakeCluster) {
-			f.start("idle")
-			p := manualPipeline(f.serverOf(f.client(address), address))
-			if address == "down" {
-				queueGet(p, "key")
-			}
-			p.monitor(f.ctx, route{to: p.server, via: f.serverOf(f.client("down"), "down").link()})
-			if got := time.Since(f.begun); got <= within[0] || got > within[1] {
-				t.Errorf("it ends after %v", got)
-			}
-		})
-	}
-}

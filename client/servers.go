@@ -38,6 +38,7 @@ type servers struct {
 	mutex    sync.Mutex
 	known    []*server
 	last     int // index of the server that was chosen last
+	lastOpen int // the same for [servers.connected], whose choices must not make the search skip a server
 	search   leaderSearch
 	members  memberLists
 	links    map[*link]struct{} // all that are not closed
@@ -157,7 +158,8 @@ func (s *servers) nextLocked(isInDoubt func(*link) bool, failed ...*server) *ser
 	})
 	// A connection that has merely broken is dialled again, and is no reason to dial all others.
 	if slices.ContainsFunc(failed, func(f *server) bool { return f != nil && f.link().GetState() != connectivity.Idle }) {
-		s.connectAll()
+		isDoubtful := s.known[s.last].link().isInDoubt() || slices.Contains(failed, s.known[s.last])
+		s.connectAll(func(known *server) bool { return isDoubtful || !known.awaitsReconnect() })
 	}
 	return s.known[s.last]
 }
@@ -167,19 +169,39 @@ func (s *server) facts(failed []*server) addressFacts {
 	l := s.link()
 	return addressFacts{
 		isConfigured: s.configured, isMember: s.isMember && l.hasNamedOwnCluster(), state: l.GetState(),
-		isInDoubt: l.isInDoubt(), hasJustFailed: slices.Contains(failed, s),
+		isLost: l.isLost(), isInDoubt: l.isInDoubt(), hasJustFailed: slices.Contains(failed, s),
 	}
 }
 
-// connectAll dials in the background, so that slow lookups and dead hosts cost their time once and not each. The caller
-// holds the mutex.
-func (s *servers) connectAll() {
+// connectAll dials the chosen candidates in the background, so that slow lookups and dead hosts cost their time once and
+// not each. The caller holds the mutex.
+func (s *servers) connectAll(isChosen func(*server) bool) {
 	for _, known := range s.known {
-		if known.isCandidate() {
+		if known.isCandidate() && isChosen(known) {
 			known.isNeeded.Store(true)
 			known.introduce()
 		}
 	}
+}
+
+// awaitsReconnect reports whether the address is configured, and its connection was lost.
+func (s *server) awaitsReconnect() bool { return s.configured && s.link().isLost() }
+
+// reconnect dials the configured addresses whose connections were lost. Each client calls it at its own moments, so a
+// server that returns gets its clients' handshakes over several seconds.
+func (s *servers) reconnect() {
+	if s.trouble.isRecent() { // The servers need their CPUs for the requests that wait.
+		return
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.connectAll((*server).awaitsReconnect)
+}
+
+func (s *servers) hasUsableLink() bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return slices.ContainsFunc(s.known, func(known *server) bool { return known.isUsable() && !known.link().isInDoubt() })
 }
 
 // isCandidate reports whether the address may lead to the client's cluster. It needs the mutex of [servers].
@@ -195,7 +217,7 @@ func (s *servers) candidates() []*server {
 		return !known.isCandidate()
 	})
 	slices.SortStableFunc(all, func(a, b *server) int { return cmp.Compare(ranks[a], ranks[b]) })
-	s.connectAll()
+	s.connectAll((*server).isCandidate)
 	return all
 }
 
@@ -203,12 +225,12 @@ func (s *servers) candidates() []*server {
 func (s *servers) connected() *server {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	s.last = choose(len(s.known), s.last, func(index int) addressFacts {
+	s.lastOpen = choose(len(s.known), s.lastOpen, func(index int) addressFacts {
 		facts := s.known[index].facts(nil)
 		facts.isConfigured, facts.isMember = false, facts.isConfigured || facts.isMember
 		return facts
 	})
-	if chosen := s.known[s.last]; chosen.isCandidate() && chosen.isUsable() {
+	if chosen := s.known[s.lastOpen]; chosen.isCandidate() && chosen.isUsable() {
 		return chosen
 	}
 	return nil

@@ -99,11 +99,11 @@ func (s stall) patience(hasServed bool) time.Duration {
 	return patience + clientconn.SendingTime(int64(s.sentBytes))
 }
 
-// investigate asks what is due. While the client holds back, it asks only so many servers that one of them must answer
-// if the cluster can serve.
+// investigate asks what is due. It asks only so many servers at a time that one of them must answer if the cluster can
+// serve, because a slow cluster has little time for a status from every client.
 func (s stall) investigate(ctx context.Context, others *leaderInquiry) {
 	all, holdsBack := s.over.to.servers, s.over.via.server.holdsBack(s.since)
-	if all.trouble.takeInquiry(s.since) && (!holdsBack || len(others.pending) < max(1, all.failuresTolerated())) {
+	if all.trouble.takeInquiry(s.since) && len(others.pending) < max(1, all.failuresTolerated()) {
 		others.ask(ctx, s)
 	}
 	if holdsBack {

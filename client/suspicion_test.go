@@ -62,14 +62,14 @@ func TestACallerLeavesAStallOnlyForAWayThatHasProvedBetter(t *testing.T) {
 		facts stallFacts
 		want  bool
 	}{
-		"all servers are silent":        {stallFacts{lasted: time.Hour, isSilent: true}, false},
-		"no server has a leader":        {stallFacts{lasted: time.Hour, isRefusing: true}, false},
-		"the leader is slow":            {stallFacts{lasted: time.Hour, otherHasLeader: true}, false},
-		"a replaced link still sends":   {stallFacts{lasted: time.Hour, isReplaced: true}, false},
-		"a silent link was replaced":    {stallFacts{isSilent: true, isReplaced: true}, true},
-		"a refusing link was replaced":  {stallFacts{isRefusing: true, isReplaced: true}, true},
-		"another server could forward":  {stallFacts{lasted: long, isSilent: true, otherHasLeader: true}, true},
-		"the same, after a short time":  {stallFacts{lasted: short, isSilent: true, otherHasLeader: true}, false},
+		"all servers are silent":       {stallFacts{lasted: time.Hour, isSilent: true}, false},
+		"no server has a leader":       {stallFacts{lasted: time.Hour, isRefusing: true}, false},
+		"the leader is slow":           {stallFacts{lasted: time.Hour, otherHasLeader: true}, false},
+		"a replaced link still sends":  {stallFacts{lasted: time.Hour, isReplaced: true}, false},
+		"a silent link was replaced":   {stallFacts{isSilent: true, isReplaced: true}, true},
+		"a refusing link was replaced": {stallFacts{isRefusing: true, isReplaced: true}, true},
+		"another server could forward": {stallFacts{lasted: long, isSilent: true, otherHasLeader: true}, true},
+		"the same, after a short time": {stallFacts{lasted: short, isSilent: true, otherHasLeader: true}, false},
 	} {
 		if got := c.facts.hasBetterWay(); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
