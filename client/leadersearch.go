@@ -144,8 +144,9 @@ func (s *servers) leaderFound(leader *server, searching bool) {
 func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bool, failure *Error) {
 	isRedirected := s.noteFailedAttempt(asked, failure)
 	if searching && !isRedirected {
+		s.trouble.note(time.Now())
 		s.mutex.Lock()
-		wait := asked.pauseAfterFailure(max(s.search.nextPause(), s.trouble.searchPause()))
+		wait := asked.pauseAfterFailure(s.search.nextPause())
 		s.mutex.Unlock()
 		_ = pause(ctx, wait)
 	}

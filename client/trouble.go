@@ -59,12 +59,6 @@ func (t *trouble) takeInquiry(since time.Time) bool {
 
 const inquiryPauseMax = 2 * time.Second
 
-// searchPause returns the shortest pause of a search for the leader, after an attempt has failed.
-func (t *trouble) searchPause() time.Duration {
-	const share = 20
-	return jittered(min(t.note(time.Now())/share, requestBackoff.most))
-}
-
 // noteQuickAnswer takes in that a request over the server's link has succeeded without a stall. Only a change shows that
 // the cluster is not slow, since reads need no disk.
 func (s *server) noteQuickAnswer(isChange bool) {
