@@ -21,11 +21,9 @@ var (
 	requestBackoff = backoffRule{least: retryPause, most: 500 * time.Millisecond, share: 4}
 	// watchBackoff grows faster, because a whole fleet watches. A watch still resumes within seconds of any outage.
 	watchBackoff = backoffRule{least: retryPause, most: 1500 * time.Millisecond, share: 2}
-	// examinationBackoff follows a refusal. It is long, since all clients get those while the servers need their CPUs
-	// for an election.
-	examinationBackoff = backoffRule{least: 750 * time.Millisecond, most: 3 * time.Second, share: 1}
-	// membersBackoff is for a list of members that no server confirms.
-	membersBackoff = backoffRule{least: time.Second, most: followInterval, share: 2}
+	// statusBackoff follows a status that names no leader. It is long, since all clients get such a status while the
+	// servers need their CPUs for an election.
+	statusBackoff = backoffRule{least: 750 * time.Millisecond, most: 3 * time.Second, share: 1}
 	// unneededDialBackoff is for the address of a member that can't be reached, while the client does without it.
 	unneededDialBackoff = backoffRule{least: retryPause, most: time.Minute, share: 1}
 )

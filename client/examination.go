@@ -175,7 +175,7 @@ func (e *examination) ask(ctx context.Context, l *link) {
 	for l.GetState() != connectivity.Shutdown {
 		// A spare link is also better if it leads to the successor of a cluster that has stopped serving.
 		serves := l.serves(ctx, l != e.link && !l.server.servers.clusterFixed && time.Since(e.begun) >= movedTime)
-		if !report(linkAnswer{l, serves, !serves}) || pause(ctx, pauses.next(examinationBackoff)) != nil ||
+		if !report(linkAnswer{l, serves, !serves}) || pause(ctx, pauses.next(statusBackoff)) != nil ||
 			!report(linkAnswer{link: l}) {
 			return
 		}

@@ -123,7 +123,7 @@ func (s *servers) followMembers() {
 		if asked == nil || !asked.askForMembers() {
 			break
 		}
-		failed, wait = asked, pauses.next(membersBackoff) // Unless it has confirmed them.
+		failed, wait = asked, pauses.next(statusBackoff) // Unless it has confirmed them.
 	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
