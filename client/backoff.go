@@ -21,6 +21,8 @@ var (
 	requestBackoff = backoffRule{least: retryPause, most: 500 * time.Millisecond, share: 4}
 	// watchBackoff grows faster, because a whole fleet watches. A watch still resumes within seconds of any outage.
 	watchBackoff = backoffRule{least: retryPause, most: 1500 * time.Millisecond, share: 2}
+	// overloadBackoff doubles, because each repetition adds to the load of a leader that has refused for that reason.
+	overloadBackoff = backoffRule{least: 2 * retryPause, most: time.Second, share: 1}
 	// statusBackoff follows a status that names no leader. It is long, since all clients get such a status while the
 	// servers need their CPUs for an election.
 	statusBackoff = backoffRule{least: 750 * time.Millisecond, most: 3 * time.Second, share: 1}

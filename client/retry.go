@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
@@ -17,7 +16,7 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 	var fullSince time.Time // the leader's log; zero: it is not full
 	var bootstrap bootstrapWait
 	unknown, wasRefused := false, false
-	for overload := time.Duration(0); ; {
+	for overload := (backoff{}); ; {
 		s, searching, err := c.servers.leader(ctx)
 		if err != nil {
 			return nil, gaveUp(err, last, unknown)
@@ -50,8 +49,11 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 			}
 		case last.overloaded():
 			c.servers.leaderFound(s, searching)
-			overload = nextBackoff(overload, last)
-			_ = pause(ctx, overload/2+rand.N(overload))
+			rule := overloadBackoff
+			if last.Reason == protocol.ChangePending { // It may be a handover, which is over in a moment.
+				rule.least = firstPause
+			}
+			_ = pause(ctx, overload.next(rule))
 		default:
 			c.servers.attemptFailed(ctx, s, searching, last)
 		}
@@ -59,15 +61,6 @@ func (c *Client) retryAtLeader(ctx context.Context, attempt func(*server) (*api.
 			return nil, gaveUp(outcome.Cause(ctx), last, unknown)
 		}
 	}
-}
-
-// nextBackoff returns about how long to pause after a leader's refusal that will pass.
-func nextBackoff(last time.Duration, refusal *Error) time.Duration {
-	least := 2 * retryPause
-	if refusal.Reason == protocol.ChangePending { // It may be a handover, which is over in a moment.
-		least = firstPause
-	}
-	return min(max(2*last, least), time.Second)
 }
 
 // retryAtAnyServer makes attempts at one server after another until one succeeds or no further one can.

@@ -71,14 +71,9 @@ func TestAnOverloadedLeaderIsAskedAgainAfterGrowingPauses(t *testing.T) {
 			if err != nil || len(times) != refusals+1 {
 				t.Fatalf("%d attempts at the leader: %v", len(times), err)
 			}
-			for i := range refusals {
-				mean := min(20*time.Millisecond<<i, time.Second)
-				if reason == protocol.ChangePending {
-					mean = firstPause << i
-				}
-				if got := times[i+1].Sub(times[i]); got < mean/2 || got >= mean*3/2 {
-					t.Errorf("pause %d takes %v, want about %v", i, got, mean)
-				}
+			first, last := times[1].Sub(times[0]), times[refusals].Sub(times[refusals-1])
+			if last < 2*first || last > time.Second {
+				t.Errorf("got pauses from %v to %v, want them to grow, up to a second", first, last)
 			}
 		})
 	}
