@@ -39,12 +39,3 @@ func (b *backoff) next(rule backoffRule) time.Duration {
 
 // jittered shortens a duration by up to a third.
 func jittered(duration time.Duration) time.Duration { return duration - rand.N(1+duration/3) }
-
-// pauseAfterFailure shortens a pause if the server is not connected. An attempt then costs no server anything, and gRPC
-// has its own backoff for dialling.
-func (s *server) pauseAfterFailure(pause time.Duration) time.Duration {
-	if !s.link().isReady() {
-		return min(pause, tickInterval)
-	}
-	return pause
-}

@@ -146,7 +146,7 @@ func (s *servers) attemptFailed(ctx context.Context, asked *server, searching bo
 	if searching && !isRedirected {
 		s.trouble.note(time.Now())
 		s.mutex.Lock()
-		wait := asked.pauseAfterFailure(s.search.nextPause())
+		wait := s.search.nextPause()
 		s.mutex.Unlock()
 		_ = pause(ctx, wait)
 	}

@@ -83,7 +83,7 @@ func (c *Client) retryAtAnyServer(ctx context.Context, attempt func(*server) (*a
 			return nil, last
 		}
 		s.noteFailure(last)
-		if pause(ctx, max(last.retryDelay, s.pauseAfterFailure(pauses.next(requestBackoff)))) != nil {
+		if pause(ctx, max(last.retryDelay, pauses.next(requestBackoff))) != nil {
 			return nil, gaveUp(outcome.Cause(ctx), last, false)
 		}
 	}

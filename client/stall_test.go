@@ -66,16 +66,3 @@ func TestAfterAStallTheSearchReturnsToABalancerUnlessItsLinkIsSilent(t *testing.
 		})
 	}
 }
-
-func TestAPauseAfterAFailureIsCutToOneTickOnlyWithoutAConnection(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		f.start("a")
-		c := f.client("a", "b")
-		f.connectedServer(c, "a")
-		for address, want := range map[string]time.Duration{"a": time.Minute, "b": tickInterval} {
-			if got := f.serverOf(c, address).pauseAfterFailure(time.Minute); got != want {
-				t.Errorf("at %s: got %v, want %v", address, got, want)
-			}
-		}
-	})
-}

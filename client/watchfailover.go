@@ -202,7 +202,7 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 	}
 	wait := retryPause
 	if failure.Reason != protocol.Forgotten {
-		wait = s.to.pauseAfterFailure(w.pauses.next(watchBackoff))
+		wait = w.pauses.next(watchBackoff)
 	}
 	if via := s.via.Load(); via != nil && failure.blamesLink() {
 		if wait > tickInterval { // A long pause ends when the cluster is seen to serve.
