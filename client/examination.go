@@ -18,7 +18,6 @@ type examination struct {
 	link                *link  // the present one
 	cluster             uint64 // the client's, when the examination began
 	uselessSince, begun time.Time
-	furtherChecks       int
 	askedAt             time.Time // when the present link's last check was sent
 	hasRefused          bool      // the present link's last check
 
@@ -84,10 +83,6 @@ func (e *examination) look(ctx context.Context) bool {
 	}
 	if facts.isMember && (facts.isHeard || facts.hasRefused) { // A server that is only busy must not get handshakes too.
 		e.uselessSince = time.Now()
-	}
-	if s.isBalanced.Load() && e.furtherChecks < min(furtherChecks, int(time.Since(e.begun)/furtherCheckPause)) {
-		e.furtherChecks++
-		e.askers.Go(func() { e.ask(ctx, e.link) })
 	}
 	if facts.asked >= lateTime {
 		e.link.verdict.CompareAndSwap(trusted, late)

@@ -87,25 +87,6 @@ func TestASpareLinkToAnotherClusterServesOnlyAClientThatMayChangeItsCluster(t *t
 	}
 }
 
-func TestAFurtherCheckGetsPastAFrozenServerBehindABalancerOfStreams(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
-		var checks atomic.Int32
-		f.start("a").status = func(*api.Question) error {
-			if checks.Add(1) == 1 {
-				<-t.Context().Done()
-			}
-			return nil
-		}
-		a, begun := f.connectedServer(f.client("a"), "a"), time.Now()
-		a.isBalanced.Store(true)
-		a.suspect(begun)
-		time.Sleep(furtherCheckPause + 2*tickInterval)
-		if !a.link().hasServedSince(begun) {
-			t.Errorf("got %d checks and none that has passed, want the second to pass", checks.Load())
-		}
-	})
-}
-
 func TestTheWaitForASpareLinkBeginsAnewWhenAMemberAnswers(t *testing.T) {
 	for silence, want := range map[time.Duration]int{uselessTime - 1: 0, uselessTime: 1} {
 		inVirtualTime(t, func(t *testing.T, f *fakeCluster) {

@@ -11,8 +11,6 @@ const (
 	// several times before its health check fails, and a lock of ten seconds has time for quickStreams such choices.
 	firstStreamPatience = 700 * time.Millisecond
 	quickStreams        = 5
-	// An examination sends further health checks beside its first, since that may be at the frozen server too.
-	furtherChecks, furtherCheckPause = 2, 200 * time.Millisecond
 )
 
 // streamPatience returns how long a stream may stall, after some were given up since the last quick change. If new
