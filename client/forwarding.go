@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -11,9 +10,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
-
-// briefWait is how long a request waits for a first connection to a member, if another member is likely to forward it.
-const briefWait = 100 * time.Millisecond
 
 // connect waits for a connection to the server that may get requests, and returns false if the attempt fails.
 func (s *server) connect(ctx context.Context) bool {

@@ -18,12 +18,6 @@ import (
 // client sends one liveness probe, which a running server answers without a handshake. If the client has opened a
 // connection during the silence anyway, that connection takes the place of the probe.
 
-const (
-	holdBackTime, holdBackSpread = 2700 * time.Millisecond, 300 * time.Millisecond
-	// livenessDelay leaves the other members time to answer on the connections that the client already has.
-	livenessDelay = 600 * time.Millisecond
-)
-
 // A livenessProbe describes the client's latest probe. The mutex of [servers] guards the fields.
 type livenessProbe struct {
 	isPending          bool

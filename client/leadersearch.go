@@ -38,7 +38,7 @@ const firstPause = retryPause / 8
 
 // nextPause returns how long the caller that searches pauses after a failure.
 func (l *leaderSearch) nextPause() time.Duration {
-	if time.Since(l.failedAt) > 2*requestTimeout { // Callers had stopped searching.
+	if time.Since(l.failedAt) > troubleGap { // Callers had stopped searching.
 		l.pauses = backoff{}
 	}
 	l.failedAt = time.Now()

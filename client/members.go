@@ -8,10 +8,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// followInterval is how often a client asks for the members, unless a status or a heartbeat has confirmed them. A client
-// follows any replacement of servers that leaves it one member for so long.
-const followInterval = 5 * time.Second
-
 // memberLists are what statuses have said of the members. The mutex of [servers] guards them.
 type memberLists struct {
 	byCluster   map[uint64]*api.StatusResponse // A status may come before the client has chosen its cluster.

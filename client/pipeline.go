@@ -66,22 +66,8 @@ type call struct {
 	failure   *Error
 }
 
-const (
-	// requestTimeout is how long a server may take to answer one of the client's own small requests.
-	requestTimeout = 3 * time.Second
-	// slowRequestTimeout is how long a server may work on a caller's request. To send the request again any sooner would
-	// only add to the load of a slow cluster.
-	slowRequestTimeout = time.Minute
-	tickInterval       = requestTimeout / ticksPerTimeout
-	// ticksPerTimeout is how often waiting calls are checked during requestTimeout. A timer for each call would cost
-	// more.
-	ticksPerTimeout = 30
-	// suspectAfterTicks is the number of ticks without any answer after which the client asks another server for the
-	// leader: the cluster may have elected a new one.
-	suspectAfterTicks = 2
-	// batchBytes is about how much is sent in one message.
-	batchBytes = 64 << 10
-)
+// batchBytes is about how much is sent in one message.
+const batchBytes = 64 << 10
 
 // roundTrip sends a request and waits for the answer. The traceparent comes from [Client.trace]. If an error is Unknown,
 // the request was sent.

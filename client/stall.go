@@ -11,10 +11,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/clientconn"
 )
 
-// A request that has no answer yet may be at a server that is slow, frozen or cut off, or on a dead connection. Leaving
-// a slow server would only add to its load, and a waiter for a lock would lose its place. So a caller stays until
-// something has proved better: another leader, another connection, or another server.
-
 // A stall is the wait of a stream or a request on a route.
 type stall struct {
 	over      route

@@ -6,13 +6,6 @@ import "time"
 // a balancer when statuses on one socket name different servers. Behind it, the status of one stream says nothing about
 // another, and a new stream is as good as a new connection.
 
-const (
-	// firstStreamPatience is how long a stream may stall while others are served. The balancer may choose a frozen server
-	// several times before its health check fails, and a lock of ten seconds has time for quickStreams such choices.
-	firstStreamPatience = 700 * time.Millisecond
-	quickStreams        = 5
-)
-
 // streamPatience returns how long a stream may stall, after some were given up since the last quick change. If new
 // streams do no better, the cluster is probably slow, and each repetition adds to its load.
 func streamPatience(givenUp int32) time.Duration {

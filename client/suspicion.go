@@ -9,40 +9,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A connection is not a server. A firewall may forget it while new ones work, and a balancer may have led it to a server
-// that is now frozen or cut off. But a connection looks the same while all servers pause or elect a leader. If a
-// thousand clients closed their connections then, their handshakes would keep the cluster down.
-//
-// So suspicion only adds attempts. A caller that is not served has the link examined: the client sends a health check,
-// which is a request for the status. If the link does not pass it, the client sends the same on a spare link to that
-// address, and on further ones after growing pauses. The first link that passes is kept. No health check is sent while
-// all callers are served.
+// This file decides when a link is examined, and when it gets spare links. failover.go explains why. No health check is
+// sent while all callers are served.
 
-const (
-	// lateTime is after how long an unanswered check makes other addresses preferable.
-	lateTime = 500 * time.Millisecond
-	// uselessTime is for how long callers must not have been served until a spare link is dialled. A lock of ten seconds
-	// then leaves time for four spare links.
-	uselessTime = 1500 * time.Millisecond
-	// headStart is how long the present link has the check to itself. A member has lateTime, since it may be busy.
-	headStart = 200 * time.Millisecond
-	// suspicionTime is how long a suspicion lasts. Callers that still wait repeat it sooner.
-	suspicionTime = 3 * time.Second
-	// movedTime is longer than an election. If a server refuses for so long, its name may have moved to another server,
-	// or its cluster may have been replaced.
-	movedTime = 5 * time.Second
-	// checkTimeout is longer than gRPC's keepalive takes to close a dead connection.
-	checkTimeout = 20 * time.Second
-
-	// The pause between two spare links doubles. It is short at first if the address may be a balancer's, whose next
-	// connection may reach a better server. At a member's own address, the next one reaches the same server.
-	firstSparePause, firstMemberSparePause = 750 * time.Millisecond, 3 * time.Second
-	sparePauseMax                          = 12 * time.Second
-	// quickSpares is how many of the short pauses pass before the doubling begins.
-	quickSpares = 3
-	// sparesMax is how many spare links an address has at a time. A further one takes the place of the oldest.
-	sparesMax = 2
-)
+// sparesMax is how many spare links an address has at a time. A further one takes the place of the oldest.
+const sparesMax = 2
 
 // The verdicts on a link.
 const (
@@ -185,9 +156,6 @@ func (p *sparePacing) note(isMember bool) {
 // A spareBudget limits the spare links to one address across examinations. A slow cluster behind a load balancer passes
 // each examination in the end, so the pacing alone would begin anew with every slow request. The zero value is full.
 type spareBudget struct{ fullAt time.Time }
-
-// The budget leaves room for the present link's redials within the limit that docs/program/connect.md promises.
-const spareBurst, spareInterval = 7, 5 * time.Second
 
 // take reports whether the budget allows another connection, and counts that connection.
 func (b *spareBudget) take() bool {

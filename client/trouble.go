@@ -17,9 +17,6 @@ type trouble struct {
 	inquiryAt     time.Time // before which no server is asked who leads
 }
 
-// troubleGap is after how long without a sign of trouble the next sign begins a new one.
-const troubleGap = 2 * requestTimeout
-
 // note takes in a request that has not been served since some time. It returns how long the trouble has lasted.
 func (t *trouble) note(since time.Time) time.Duration {
 	t.mutex.Lock()
@@ -56,8 +53,6 @@ func (t *trouble) takeInquiry(since time.Time) bool {
 	t.inquiryAt = time.Now().Add(jittered(min(max(0, lasted-lateTime)/2, inquiryPauseMax)))
 	return true
 }
-
-const inquiryPauseMax = 2 * time.Second
 
 // noteQuickAnswer takes in that a request over the server's link has succeeded without a stall. Only a change shows that
 // the cluster is not slow, since reads need no disk.

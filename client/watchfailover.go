@@ -12,20 +12,6 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A watch judges a server by its stream alone: changes and heartbeats show that the stream is served. If neither comes,
-// the watch opens further streams at other servers, and keeps the silent one. It takes each change from whichever
-// stream has it first, and closes the others once one is served again. So a pause of all servers costs a watch nothing.
-
-const (
-	// watchSilenceMax allows for one heartbeat that is missing.
-	watchSilenceMax = 2 * protocol.WatchHeartbeat
-	// streamWait is how long a further stream has to itself, and searchWait the same in a [changeSearch].
-	streamWait, searchWait = 1500 * time.Millisecond, 750 * time.Millisecond
-	// homeAdvantage is for how long a further stream must have been served until the first one is closed. After an
-	// outage, all watches would otherwise move to the server that recovers first.
-	homeAdvantage = protocol.WatchHeartbeat / 2
-)
-
 // A watch follows a prefix at one server after another.
 type watch struct {
 	client  *Client
