@@ -14,7 +14,7 @@ import "google.golang.org/grpc/connectivity"
 type addressFacts struct {
 	isConfigured, isMember bool
 	state                  connectivity.State
-	isLost                 bool // It has had a connection, and has none now.
+	hasConnected           bool // Its server has answered on an earlier connection.
 	isInDoubt              bool // Its link is being examined, and has not served yet.
 	hasJustFailed          bool // The caller's last attempt went there.
 }
@@ -23,10 +23,11 @@ type addressFacts struct {
 type rank int
 
 const (
-	promising rank = iota
+	promising  rank = iota
+	redialling      // A dial that has begun is better than another handshake.
+	lost
 	inDoubt
 	connecting
-	lost // A dial that has begun is better than another handshake.
 	justFailed
 	unreachable
 	notEligible
@@ -40,10 +41,12 @@ func rankOf(f addressFacts) rank {
 		return unreachable
 	case f.hasJustFailed:
 		return justFailed
+	case f.hasConnected && f.state == connectivity.Connecting:
+		return redialling
+	case f.hasConnected && f.state == connectivity.Idle:
+		return lost
 	case f.state == connectivity.Connecting:
 		return connecting
-	case f.isLost:
-		return lost
 	case f.isInDoubt:
 		return inDoubt
 	}

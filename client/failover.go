@@ -12,7 +12,7 @@ import (
 // may have forgotten the connection, or all servers may have paused. Giving up too soon is harmful, because a thousand
 // clients that reconnect or resend at once keep a slow cluster down. So the client follows one rule:
 //
-//	Silence only adds an attempt. A caller leaves its way once another way has proved better.
+//	Silence only adds an attempt. A caller leaves its connection once another has proved better.
 //
 // Each address has one link, which is a gRPC connection. All requests for one server share one stream on its link, the
 // pipeline. Writes and linearizable reads go to the leader's pipeline, and other reads and watches to any server.
@@ -33,9 +33,10 @@ import (
 // failures. The other callers wait for it. A write is repeated within its session, so it is applied only once. If the
 // leader has no open connection but another member has, that member forwards the requests meanwhile (forwarding.go).
 //
-// A stall belongs to the pipeline, so it goes on for a few seconds even if all callers have given up. A long response
-// that is still arriving is no stall (progress.go). A stalled pipeline keeps waiting, asks another server who leads,
-// and has its link examined. It ends its calls, which then search, on any of these proofs (stall.go):
+// A stall belongs to the pipeline, so it goes on for 3 s even if all callers have given up. A long response that is
+// still arriving is no stall (progress.go). A stalled pipeline keeps waiting, and has its link examined. It also keeps
+// asking another server who leads, ten times a second at first and then ever more rarely. It ends its calls, which then
+// search, on any of these proofs (stall.go):
 //
 //   - Another server names a different leader.
 //   - A spare link has replaced the pipeline's link.
@@ -55,13 +56,15 @@ import (
 //	                      the first link that passes is kept
 //
 // An examination asks for the server's status, and passes if the server has a leader. Callers prefer other addresses
-// meanwhile. A spare link is a further connection to the same address. It is dialled, at a growing pace and within a
-// budget, only if it could do better: if the link is silent, or the address may be a balancer's (examination.go). A
-// link that is replaced stays open until its last call has ended, and gRPC closes a link after 15 s of silence.
+// meanwhile. A spare link is a further connection to the same address. It is dialled, after growing pauses and within a
+// budget, only if it could do better: if no byte arrives on the link, or if no member advertises the address, which may
+// therefore be a balancer's (examination.go). An examination ends when no caller waits any more. A link that is replaced
+// stays open until its last call has ended, and gRPC closes a link after 15 s of silence.
 //
-// If all members fall silent together, the cluster has probably paused, and the client holds back: for about 3 s it
-// examines no link and dials no spare link. It only opens one plain TCP connection, as a liveness probe. If a server
-// reacts to that probe, a firewall has dropped the old connections, and holding back ends at once (holdback.go).
+// If no member has sent a byte since a stall began, the cluster has probably paused, and the client holds back: for about
+// 3 s it examines no link and dials no spare link. It only sends one line on a new, plain TCP connection, as a liveness
+// probe. A paused server accepts that connection, but only a running one answers or closes it. In that case a firewall has
+// dropped the old connections, and holding back ends at once (holdback.go).
 //
 // A connection that its server has closed is dialled again at once only if the client has no other good connection.
 // Otherwise the client dials it within 5 s, when it checks the list of members, so that the clients of a restarted server

@@ -36,7 +36,8 @@ type link struct {
 	lateAt   atomic.Pointer[time.Time] // when an inquiry for the leader has last gone unanswered for lateTime
 	polls    statusPolls
 
-	unclaimed atomic.Int64 // counts the received bytes that belong to no complete message: see progress.go.
+	hasConnected atomic.Bool  // A server has answered on some socket.
+	unclaimed    atomic.Int64 // counts the received bytes that belong to no complete message: see progress.go.
 
 	mutex     sync.Mutex
 	calls     int
@@ -51,9 +52,9 @@ type socket struct {
 	net.Conn
 	heardAt     atomic.Int64 // when bytes have last arrived, counted from openedAt; 0: never
 	openedAt    time.Time
-	unclaimed   *atomic.Int64 // its link's
-	unanswered  atomic.Int64  // how many bytes were written since the last read
-	isSilent    atomic.Bool   // An examination has heard nothing, and nothing has arrived since.
+	link        *link
+	unanswered  atomic.Int64 // how many bytes were written since the last read
+	isSilent    atomic.Bool  // An examination has heard nothing, and nothing has arrived since.
 	isClosed    atomic.Bool
 	hasTimedOut atomic.Bool // It was closed after a long wait for its first byte, and no redial has followed yet.
 
@@ -65,7 +66,8 @@ func (s *socket) Read(into []byte) (int, error) {
 	count, err := s.Conn.Read(into)
 	if count > 0 {
 		s.heardAt.Store(max(1, int64(time.Since(s.openedAt))))
-		s.unclaimed.Add(int64(count))
+		s.link.unclaimed.Add(int64(count))
+		s.link.hasConnected.Store(true)
 		s.unanswered.Store(0)
 		s.isSilent.Store(false)
 	}
@@ -135,7 +137,7 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 	if l.dialError = err; err != nil {
 		return nil, err
 	}
-	opened := &socket{Conn: connection, openedAt: time.Now(), unclaimed: &l.unclaimed}
+	opened := &socket{Conn: connection, openedAt: time.Now(), link: l}
 	l.socket.Store(opened)
 	return opened, nil
 }
@@ -188,7 +190,7 @@ func (l *link) resetRedials() {
 func (l *link) isReady() bool { return l.GetState() == connectivity.Ready }
 
 // isLost reports whether the link has had a connection, and has none now.
-func (l *link) isLost() bool { return !l.isOpen() && l.socket.Load().Conn != nil }
+func (l *link) isLost() bool { return l.hasConnected.Load() && !l.isOpen() }
 
 // isOpen reports whether the link has a socket, which may still wait for its handshake.
 func (l *link) isOpen() bool { return !l.socket.Load().isClosed.Load() }

@@ -158,8 +158,7 @@ func (s *servers) nextLocked(isInDoubt func(*link) bool, failed ...*server) *ser
 	})
 	// A connection that has merely broken is dialled again, and is no reason to dial all others.
 	if slices.ContainsFunc(failed, func(f *server) bool { return f != nil && f.link().GetState() != connectivity.Idle }) {
-		isDoubtful := s.known[s.last].link().isInDoubt() || slices.Contains(failed, s.known[s.last])
-		s.connectAll(func(known *server) bool { return isDoubtful || !known.awaitsReconnect() })
+		s.connectAll(func(known *server) bool { return !known.awaitsReconnect() })
 	}
 	return s.known[s.last]
 }
@@ -169,7 +168,7 @@ func (s *server) facts(failed []*server) addressFacts {
 	l := s.link()
 	return addressFacts{
 		isConfigured: s.configured, isMember: s.isMember && l.hasNamedOwnCluster(), state: l.GetState(),
-		isLost: l.isLost(), isInDoubt: l.isInDoubt(), hasJustFailed: slices.Contains(failed, s),
+		hasConnected: l.hasConnected.Load(), isInDoubt: l.isInDoubt(), hasJustFailed: slices.Contains(failed, s),
 	}
 }
 

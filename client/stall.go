@@ -143,6 +143,9 @@ func (l *leaderInquiry) ask(ctx context.Context, about stall) {
 	if err != nil || slices.Contains(avoided, other) {
 		return
 	}
+	if other.awaitsReconnect() && time.Since(about.since) < uselessTime {
+		return // After a restart, a handshake from every stalled client would only prolong the stall.
+	}
 	l.pending = append(l.pending, other)
 	all.start(func() {
 		select {
