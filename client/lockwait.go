@@ -100,7 +100,7 @@ func (w *lockWaiter) join(ctx context.Context) (err error) {
 	}
 	open, end := context.WithCancel(ctx)
 	defer time.AfterFunc(requestTimeout, end).Stop()
-	w.over, w.end = w.leader.quickRoute(open), end
+	w.over, w.end = w.leader.route(open), end
 	if w.stream, err = api.NewLocksClient(w.over).Wait(open); err == nil {
 		w.ask()
 		err = w.receive(ctx)
