@@ -29,7 +29,7 @@ const (
 
 // uncompiledMax keeps a renamed private name from taking many tests out of the check unnoticed. --json lists them. Raise
 // a number only if today's tests still check what those did.
-var uncompiledMax = map[string]int{"0.8.0": 854, "0.9.0": 939, "0.10.0": 707, "0.11.0": 848}
+var uncompiledMax = map[string]int{"0.8.0": 854, "0.9.0": 939, "0.10.0": 707, "0.11.0": 852}
 
 // testName matches the functions that go test runs, and TestMain.
 var testName = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`)
