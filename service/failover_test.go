@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
@@ -198,6 +199,17 @@ func TestALargeValueCrossesAVeryNarrowLinkOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+// With a long election timeout, the server takes longer than the bound to end its watches itself.
+func TestReadsDoNotKeepAWatchAtAServerThatIsCutOff(t *testing.T) {
+	longTimeout := func(_ raft.ID, c *service.Config) { c.Server.ElectionTimeout = 2 * time.Second }
+	fixtures.WithCluster(t, 3, longTimeout, func(c *fixtures.Cluster) {
+		cell := &failoverCell{Cluster: c, through: clientOfMembers(c), strike: func() { c.Isolate(c.Follower()) }}
+		cell.within = 7 * time.Second
+		clientUses["a watch beside reads"](cell)
+		c.Network.Heal()
+	})
 }
 
 func TestARareCallerWithAShortDeadlineFindsTheNewLeader(t *testing.T) {
