@@ -83,7 +83,7 @@ import (
 // up three fifths of the TTL after sending the last successful renewal (lock.go).
 
 // These are the durations of failover, and backoff.go has the pauses between attempts. They are no promise: the manual
-// promises only the outcomes that service/failover_test.go checks.
+// promises only the outcomes that service/clientfailover_test.go checks.
 const (
 	// tickInterval is how often a pipeline that is owed a response looks at its calls, because a timer for each call
 	// would cost more.

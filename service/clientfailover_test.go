@@ -1,0 +1,258 @@
+package service_test
+
+// This table holds what docs/program/connect.md promises about failover. It uses only the client's exported API, and its
+// bounds are the manual's, so that the client's mechanisms may change freely.
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
+	"github.com/driftless-raft/driftless/service/internal/fixtures"
+)
+
+// A clientFault is a row of the table.
+type clientFault struct {
+	// prepare returns the client, and the function that begins the fault.
+	prepare    func(*fixtures.Cluster) (_ *countedClient, strike func())
+	within     time.Duration // after which the client is served again
+	valueBytes int
+}
+
+const failoverBound = 5 * time.Second
+
+var clientFaults = map[string]clientFault{
+	"the leader crashes":    atMembers(func(c *fixtures.Cluster) { c.Kill(c.Leader()) }),
+	"the leader stops":      atMembers(func(c *fixtures.Cluster) { _ = c.Services[c.Leader()].Close(c.Ctx) }),
+	"the leader freezes":    atMembers(func(c *fixtures.Cluster) { freeze(c, c.Leader()) }),
+	"the leader is cut off": atMembers(func(c *fixtures.Cluster) { c.Isolate(c.Leader()) }),
+	"a follower is cut off": atMembers(func(c *fixtures.Cluster) { c.Isolate(c.Follower()) }),
+	"connections are dropped": atMembers(func(c *fixtures.Cluster) {
+		for id := range c.Services {
+			c.Network.Silence(memhosts.Host(id), fleetHost)
+		}
+	}),
+	"all servers pause": atMembers(func(c *fixtures.Cluster) { go pauseAll(c, 2*time.Second) }),
+	"the link is narrow": {valueBytes: 600_000, within: 4 * failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
+		return clientOfMembers(c), func() { narrowLinks(c, 125_000) }
+	}},
+	"a server freezes behind a TCP balancer": {within: 2 * failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
+		var turn atomic.Uint32
+		first := c.Leader()
+		return clientOfBalancer(c, func() raft.ID { return (first+raft.ID(turn.Add(1))+1)%3 + 1 }), func() { freeze(c, first) }
+	}},
+	"a server freezes behind a gRPC balancer": {within: 2 * failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
+		var ejected atomic.Uint32
+		startStreamBalancer(c, func(id raft.ID) bool { return uint32(id) != ejected.Load() })
+		return clientOfBalancer(c, func() raft.ID { return 9 }), func() {
+			frozen := c.Leader()
+			silence(c, frozen)
+			time.AfterFunc(2*time.Second, func() { ejected.Store(uint32(frozen)) }) // The balancer's health check has failed.
+		}
+	}},
+}
+
+func atMembers(strike func(*fixtures.Cluster)) clientFault {
+	return clientFault{within: failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
+		return distantClient(c), func() { strike(c) }
+	}}
+}
+
+func freeze(c *fixtures.Cluster, id raft.ID) {
+	silence(c, id)
+	hold(c, memhosts.Host(id), fleetHost)
+}
+
+func narrowLinks(c *fixtures.Cluster, bytesPerSecond time.Duration) {
+	for id := range c.Services {
+		c.Network.Impair(memhosts.Host(id), fleetHost, memnet.Impairment{ByteTime: time.Second / bytesPerSecond})
+		c.Network.Impair(fleetHost, memhosts.Host(id), memnet.Impairment{ByteTime: time.Second / bytesPerSecond})
+	}
+}
+
+// A failoverCell is one use of a client under one fault.
+type failoverCell struct {
+	*fixtures.Cluster
+	clientFault
+
+	through *countedClient
+	strike  func()
+}
+
+// clientUses are the columns of the table.
+var clientUses = map[string]func(*failoverCell){
+	"a call with a long deadline": func(c *failoverCell) {
+		c.strike()
+		ctx := fixtures.WithTimeout(c.Cluster, c.within)
+		expect.Success(c, expect.ErrOf(c.through.Put(ctx, "a", make([]byte, c.valueBytes))))
+		_, _, err := c.through.Get(ctx, "a", client.Linearizable)
+		expect.Success(c, err)
+	},
+	"calls with a short deadline": func(c *failoverCell) {
+		c.strike()
+		end := time.Now().Add(c.within)
+		for err := c.read("a", client.Linearizable); err != nil; err = c.read("a", client.Linearizable) {
+			if time.Now().After(end) {
+				c.Fatalf("got %v, want a response within %v", err, c.within)
+			}
+			time.Sleep(300 * time.Millisecond)
+		}
+	},
+	"a watch": (*failoverCell).watch,
+	"a watch beside reads": func(c *failoverCell) {
+		expect.Success(c, expect.ErrOf(c.through.Put(c.Ctx, "read", make([]byte, 5000))))
+		go func() {
+			for ; c.Context().Err() == nil; time.Sleep(100 * time.Millisecond) {
+				_ = c.read("read", client.Stale(0)) // Only the traffic matters.
+			}
+		}()
+		c.watch()
+	},
+	"a lock": func(c *failoverCell) {
+		lock, err := c.through.Lock(c.Context(), "lock", nil, 10*time.Second)
+		expect.Success(c, err)
+		time.Sleep(3900 * time.Millisecond) // The fault begins just before a renewal.
+		c.strike()
+		time.Sleep(20 * time.Second)
+		expect.Success(c, context.Cause(lock.Context()))
+	},
+}
+
+func (c *failoverCell) read(key string, freshness client.Freshness) error {
+	ctx, cancel := context.WithTimeout(c.Context(), 150*time.Millisecond)
+	defer cancel()
+	_, _, err := c.through.Get(ctx, key, freshness)
+	return err
+}
+
+// watch has three watches, so that one of them is at the server that fails.
+func (c *failoverCell) watch() {
+	watched := []*follower{follow(c.Cluster, c.through), follow(c.Cluster, c.through), follow(c.Cluster, c.through)}
+	c.strike()
+	end := time.Now().Add(c.within)
+	revision, err := c.NewClient().Put(c.Ctx, "a", make([]byte, c.valueBytes/len(watched)))
+	expect.Success(c, err)
+	time.Sleep(time.Until(end))
+	for _, f := range watched {
+		expect.Success(c, f.hasSeen(revision))
+	}
+}
+
+func TestAClientFailsOverInTimeAndWithFewConnections(t *testing.T) {
+	for faultName, fault := range clientFaults {
+		for useName, use := range clientUses {
+			t.Run(faultName+"/"+useName, func(t *testing.T) {
+				t.Parallel()
+				fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+					cell, begun := &failoverCell{Cluster: c, clientFault: fault}, time.Now()
+					cell.through, cell.strike = fault.prepare(c)
+					change(c, cell.through.Client)
+					change(c, cell.through.Client)
+					use(cell)
+					if got, most := cell.through.opened.Load(), 10+int64(time.Since(begun)/(4*time.Second)); got > most {
+						c.Errorf("got %d connections, want at most %d", got, most)
+					}
+					c.Network.Heal()
+				})
+			})
+		}
+	}
+}
+
+func TestALargeValueCrossesAVeryNarrowLinkOnce(t *testing.T) {
+	const valueBytes, bytesPerSecond = 1_000_000, 16_000
+	for name, transfer := range map[string]func(context.Context, *client.Client) error{
+		"Put": func(ctx context.Context, c *client.Client) error {
+			return expect.ErrOf(c.Put(ctx, "large", make([]byte, valueBytes)))
+		},
+		"Get": func(ctx context.Context, c *client.Client) error {
+			_, _, err := c.Get(ctx, "large", client.Linearizable)
+			return err
+		},
+		"List": func(ctx context.Context, c *client.Client) (failure error) {
+			for _, failure = range c.List(ctx, client.Range{After: "key"}) { // Only the last error matters.
+			}
+			return failure
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+				through := clientOfMembers(c)
+				change(c, through.Client)
+				expect.Success(c, expect.ErrOf(c.NewClient().Put(c.Ctx, "large", make([]byte, valueBytes))))
+				narrowLinks(c, bytesPerSecond)
+				ctx, cancel := context.WithTimeout(c.Context(), 70*time.Second)
+				defer cancel()
+				err := transfer(ctx, through.Client)
+				if got := through.read.Load() + through.written.Load(); err != nil || got > valueBytes*12/10 {
+					c.Errorf("got %v after %d bytes, want the value once", err, got)
+				}
+			})
+		})
+	}
+}
+
+// With a long election timeout, the server takes longer than the bound to end its watches itself.
+func TestReadsDoNotKeepAWatchAtAServerThatIsCutOff(t *testing.T) {
+	longTimeout := func(_ raft.ID, c *service.Config) { c.Server.ElectionTimeout = 2 * time.Second }
+	fixtures.WithCluster(t, 3, longTimeout, func(c *fixtures.Cluster) {
+		cell := &failoverCell{Cluster: c, through: clientOfMembers(c), strike: func() { c.Isolate(c.Follower()) }}
+		cell.within = 7 * time.Second
+		clientUses["a watch beside reads"](cell)
+		c.Network.Heal()
+	})
+}
+
+func TestARareCallerWithAShortDeadlineFindsTheNewLeader(t *testing.T) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		cell := &failoverCell{Cluster: c, through: clientOfMembers(c)}
+		change(c, cell.through.Client)
+		freeze(c, c.Leader())
+		first := cell.read("a", client.Linearizable)
+		time.Sleep(failoverBound)
+		if second := cell.read("a", client.Linearizable); first == nil || second != nil {
+			c.Errorf("got %v and then %v, want a timeout and then a response", first, second)
+		}
+		c.Network.Heal()
+	})
+}
+
+func TestAWatchGetsAnErrorOnlyBeyondTheLimitOfAllServers(t *testing.T) {
+	slow.Test(t)
+	const watches = 4200
+	for servers, wantErrors := range map[int]bool{1: true, 2: false} {
+		fixtures.WithCluster(t, servers, nil, func(c *fixtures.Cluster) {
+			through := clientOfMembers(c)
+			revision := change(c, through.Client)
+			var changes, failures atomic.Int64
+			for range watches {
+				go func() {
+					for _, err := range through.Watch(c.Context(), "a", revision) {
+						if err != nil {
+							failures.Add(1)
+						} else {
+							changes.Add(1)
+						}
+						return
+					}
+				}()
+			}
+			time.Sleep(3 * time.Second)
+			change(c, through.Client)
+			time.Sleep(time.Second)
+			got := fmt.Sprintf("%d changes and %d errors", changes.Load(), failures.Load())
+			if changes.Load()+failures.Load() != watches || changes.Load() < 4000 || failures.Load() > 0 != wantErrors {
+				c.Errorf("with %d servers: got %s, want at least 4,000 changes, and errors for the rest: %t", servers, got, wantErrors)
+			}
+		})
+	}
+}
