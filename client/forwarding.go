@@ -13,18 +13,16 @@ import (
 
 // connect waits for a connection to the server that may get requests, and returns false if the attempt fails.
 func (s *server) connect(ctx context.Context) bool {
-	return s.connectWithin(ctx, s.servers.isForwarded.Load())
+	s.isNeeded.Store(true)
+	return clientconn.Connect(ctx, s.link()) && s.awaitIntroduction(ctx)
 }
 
-func (s *server) connectWithin(ctx context.Context, isBrief bool) bool {
-	dialling := ctx
-	if isBrief {
-		var cancel context.CancelFunc
-		dialling, cancel = context.WithTimeout(ctx, briefWait)
-		defer cancel()
-	}
+// connectBriefly is connect for a caller that has another way. The dial continues after the caller has stopped waiting.
+func (s *server) connectBriefly(ctx context.Context) bool {
+	brief, cancel := context.WithTimeout(ctx, briefWait)
+	defer cancel()
 	s.isNeeded.Store(true)
-	return clientconn.Connect(dialling, s.link()) && s.awaitIntroduction(ctx)
+	return clientconn.Connect(brief, s.link()) && s.awaitIntroduction(ctx)
 }
 
 // A route leads to a server over a link: the server's own, or that of a member that forwards the requests.
@@ -40,11 +38,14 @@ func (r route) isDirect() bool { return r.via.server == r.to }
 // route returns the direct route to the server. If its link fails or is silent, and other members may forward the
 // requests, it returns a route through one of them. If the last member was unreachable, this one most likely is too.
 func (s *server) route(ctx context.Context) route {
-	return s.routeAfterDial(ctx, s.servers.isForwarded.Load())
+	if s.servers.isForwarded.Load() {
+		return s.routeAfter(ctx, s.connectBriefly)
+	}
+	return s.routeAfter(ctx, s.connect)
 }
 
-func (s *server) routeAfterDial(ctx context.Context, isBrief bool) route {
-	if s.allowForwarding.Load() && (s.link().isSilent() || !s.connectWithin(ctx, isBrief)) {
+func (s *server) routeAfter(ctx context.Context, connect func(context.Context) bool) route {
+	if s.allowForwarding.Load() && (s.link().isSilent() || !connect(ctx)) {
 		if other := s.servers.connected(); other != nil && (!s.isUsable() || !other.link().isInDoubt()) {
 			return route{s, other.link()}
 		}
@@ -65,7 +66,7 @@ func (s *server) quickRoute(ctx context.Context) route {
 	case s.link().isLost():
 		return route{s, other.link()}
 	}
-	return s.routeAfterDial(ctx, true)
+	return s.routeAfter(ctx, s.connectBriefly)
 }
 
 // noteRoute takes in a route that has led to its server.

@@ -107,17 +107,24 @@ func (p *pipeline) tick() (stalledTicks, sentBytes int) {
 		p.probeInvariants()
 	}
 	p.ticks++
-	isExcused := len(p.waiting) > 0 || p.ticks-p.askedAt > ticksPerTimeout // An abandoned call may never have been sent.
-	for _, c := range p.waiting {
-		if !p.runs(c) {
-			isExcused = false
-			break
-		}
-	}
-	if isExcused || !p.isOwed {
+	if !p.isOwed || p.isSilenceExplained() {
 		p.restartStall()
 	}
 	return p.ticks - p.owedAt, p.owedBytes
+}
+
+// isSilenceExplained reports whether a healthy server might be silent too: if it works on all calls that wait, or if the
+// last call was abandoned some time ago, and so may never have been sent. The caller holds the mutex.
+func (p *pipeline) isSilenceExplained() bool {
+	if len(p.waiting) == 0 {
+		return p.ticks-p.askedAt > ticksPerTimeout
+	}
+	for _, c := range p.waiting {
+		if !p.runs(c) {
+			return false
+		}
+	}
+	return true
 }
 
 // giveUp ends all calls, because something has proved better, and reports whether there were any. Those that were sent

@@ -46,7 +46,9 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 	others := leaderInquiry{answers: make(chan leaderAnswer)}
 	next := time.NewTimer(0)
 	defer next.Stop()
-	for otherHasLeader, isArriving := false, false; ; {
+	otherHasLeader := false
+	isArriving := false // A long response is on its way, so nothing is wrong with the server.
+	for {
 		var answer leaderAnswer
 		select {
 		case <-ctx.Done():
@@ -54,13 +56,13 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 		case <-to.servers.nextService():
 		case answer = <-others.answers:
 			others.pending = slices.DeleteFunc(others.pending, func(asked *server) bool { return asked == answer.from })
+			otherHasLeader = answer.hasLeader
 		case <-next.C:
 			next.Reset(tickInterval)
-			if s.progress.advance(via) { // A long message is arriving, so the stall begins anew.
+			if s.progress.advance(via) {
 				s.since, isArriving = time.Now(), true
-			}
-			isArriving = isArriving && time.Since(s.since) <= suspectAfterTicks*tickInterval
-			if !isArriving {
+			} else if !isArriving || time.Since(s.since) > suspectAfterTicks*tickInterval {
+				isArriving = false
 				s.investigate(ctx, &others)
 			}
 		}
@@ -69,9 +71,6 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			return &Error{Message: message, code: codes.Unavailable, leader: answer.newLeader}
 		}
 		facts := s.facts()
-		if answer.from != nil {
-			otherHasLeader = answer.hasLeader
-		}
 		facts.otherHasLeader = otherHasLeader
 		if facts.hasBetterWay() {
 			return &Error{Message: to.address + " does not answer", code: codes.Unavailable, hasNewWay: true}

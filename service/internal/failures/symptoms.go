@@ -33,15 +33,15 @@ func (s *Symptoms) FailedAnswer(reason string, took time.Duration) {
 	if slices.Contains(protocol.CallersMistakes, reason) || slices.Contains(expectedReasons, reason) {
 		return
 	}
-	if holdsFor := s.add(&s.answering, took); holdsFor > 0 {
+	if holdsFor := s.add(took); holdsFor > 0 {
 		known := apierror.Describe(reason)
 		s.Problems.SetFor(holdsFor, problems.FailingRequests, "", known.Reason, known.Explanation())
 	}
 }
 
-func (s *Symptoms) add(to *streak, took time.Duration) (holdsFor time.Duration) {
+func (s *Symptoms) add(took time.Duration) (holdsFor time.Duration) {
 	leaderSince := s.LeaderSince()
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	return to.add(failure{at: time.Now(), took: took, leaderSince: leaderSince, electionTimeout: s.ElectionTimeout})
+	return s.answering.add(failure{at: time.Now(), took: took, leaderSince: leaderSince, electionTimeout: s.ElectionTimeout})
 }

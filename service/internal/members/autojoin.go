@@ -153,6 +153,8 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 
 // observe asks the other members concurrently.
 func (a *autoJoin) observe(ctx context.Context, own *server.Status) []formation.Observed {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
 	answers := make([]formation.Observed, len(a.members))
 	var tasks sync.WaitGroup
 	for i, address := range a.members {
@@ -162,22 +164,12 @@ func (a *autoJoin) observe(ctx context.Context, own *server.Status) []formation.
 			continue
 		}
 		tasks.Go(func() {
-			answer, err := a.statusAt(ctx, address)
+			answer, err := a.config.Connections.StatusAt(ctx, address)
 			answers[i].Status, answers[i].Problem = answer, status.Convert(err).Message()
 		})
 	}
 	tasks.Wait()
 	return answers
-}
-
-func (a *autoJoin) statusAt(ctx context.Context, address string) (*api.StatusResponse, error) {
-	connection, err := a.config.Connections.At(address)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	return api.NewClusterClient(connection).Status(ctx, &api.StatusRequest{})
 }
 
 // create creates a cluster of this server alone, and returns what is missing then.
