@@ -72,6 +72,7 @@ const (
 	StoppedByDisk  Exemption = "A disk fails or is full"
 	LostWithDisks  Exemption = "A majority of the disks is lost"
 	PartlyRestored Exemption = "A backup is restored key by key"
+	CopyUncompared Exemption = "The initial members begin with different data"
 )
 
 // A Guard is the line of a condition in the product, and how often that was false and true.

@@ -29,6 +29,10 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 	if outcome == model.Answered && r.pageItems > 0 && r.Page.More {
 		w.Fail(result.AllOrNothing, "%v has ended without an error before its last page", r)
 	}
+	if outcome == model.Answered && w.ShowsUncomparedCopy(&r.Request) {
+		w.Exempt(result.CopyUncompared)
+		return
+	}
 	w.Model.Return(&r.Request, outcome, err)
 	if reasonOf(err) != "" {
 		w.Evaluate(result.RefusalsTrue)

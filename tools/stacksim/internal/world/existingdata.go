@@ -73,6 +73,18 @@ func (p *Process) noteStateInUse() {
 	}
 }
 
+// ShowsUncomparedCopy reports whether a stale read shows the copy of a member that had met no peer when the read began.
+// Such a member can't know that the copies differ.
+func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
+	if w.Plan.Cluster.ExistingData != plan.UnequalCopies || r.Command != nil || r.Staleness != model.AnyAge {
+		return false
+	}
+	return slices.ContainsFunc(w.Machines, func(m *Machine) bool {
+		isUninformed := m.metPeerAt == 0 || m.metPeerAt >= r.Began
+		return isUninformed && r.Page.Revision == 1 && copyIn(r.Page) == copyIn(PageOf(m.existingData().View()))
+	})
+}
+
 // ready is Service.Ready. A program that reads its state machine afterwards must not find a copy of the existing data
 // that the cluster is going to discard.
 func (p *Process) ready(ctx context.Context) error {

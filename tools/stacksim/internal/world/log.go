@@ -44,6 +44,9 @@ func (l processLog) Write(line []byte) (int, error) {
 		if bytes.Contains(line, []byte("access rules are in force")) {
 			l.rules = string(line)
 		}
+		if l.machine.metPeerAt == 0 && bytes.Contains(line, []byte(" msg=linked ")) {
+			l.machine.metPeerAt = w.Now()
+		}
 	}
 	return len(line), nil
 }
