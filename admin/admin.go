@@ -100,7 +100,8 @@ func New(config *Config) (*Admin, error) {
 		if a.config.Address == "" {
 			a.config.Address = "127.0.0.1:0"
 		}
-		if a.listener, err = net.Listen("tcp", a.config.Address); err != nil {
+		a.listener, err = net.Listen("tcp", a.config.Address)
+		if err != nil {
 			return nil, fmt.Errorf("admin: can't listen: %w", err)
 		}
 	}

@@ -58,7 +58,8 @@ func (o *clusterObserver) observe(ctx context.Context) {
 	}
 	replies := clusterview.Poll(ctx, clusterview.Query{Own: own, AskMember: o.config.StatusAt})
 	view := replies.StatusFrom(clusterview.Viewpoint{Own: own, Alone: o.config.StatusAt == nil, CommittedBefore: o.commit})
-	if o.commit = 0; view.Leader != 0 {
+	o.commit = 0
+	if view.Leader != 0 {
 		o.commit = view.Newest.GetCommit()
 	}
 	o.mutex.Lock()

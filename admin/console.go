@@ -99,7 +99,8 @@ func (a *Admin) cluster(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	view := a.view(current)
-	if view.Verdict, view.History = a.observer.latest(ctx); view.Verdict == nil {
+	view.Verdict, view.History = a.observer.latest(ctx)
+	if view.Verdict == nil {
 		respond(w, http.StatusServiceUnavailable, "this server has not asked the other members yet\n")
 		return
 	}

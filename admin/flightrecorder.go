@@ -106,7 +106,8 @@ func (t *traceTail) add(e *trace.Event) {
 		return // only the journal ends there, not the server
 	}
 	t.describer.Describe(e)
-	if t.kept = append(t.kept, e); len(t.kept) == 2*t.limit {
+	t.kept = append(t.kept, e)
+	if len(t.kept) == 2*t.limit {
 		t.forget(t.limit)
 	}
 }

@@ -76,7 +76,8 @@ func p99Ms(now, before *server.Durations) *float64 {
 		all += now.Counts[i] - before.Counts[i]
 	}
 	for i := range now.Counts {
-		if seen += now.Counts[i] - before.Counts[i]; seen > 0 && seen*100 >= all*99 {
+		seen += now.Counts[i] - before.Counts[i]
+		if seen > 0 && seen*100 >= all*99 {
 			return new(now.Bound(i) * 1000)
 		}
 	}

@@ -98,7 +98,8 @@ func Recover(to io.Writer, before raft.Index, directories ...string) (report str
 	}
 	var text strings.Builder
 	best.Report.Backup = "The backup"
-	if best.Report.WriteText(&text); best.Doubt() != nil {
+	best.Report.WriteText(&text)
+	if best.Doubt() != nil {
 		err = fmt.Errorf("%w: %w", ErrInDoubt, best.Doubt())
 	}
 	return text.String(), err

@@ -105,7 +105,8 @@ func (c *Client) Close() error {
 	undone := c.acquisitions.end()
 	c.cancel()
 	err := c.servers.close()
-	if c.tasks.Wait(); !undone {
+	c.tasks.Wait()
+	if !undone {
 		return &Error{Unknown: true, code: codes.Unavailable, Message: "a lock that was given up may stay taken until it expires"}
 	}
 	return err

@@ -56,7 +56,8 @@ func (c *Client) Query(ctx context.Context, query []byte, freshness Freshness) (
 		if running == nil {
 			return answer.GetQuery().GetAnswer(), err
 		}
-		switch answer, err = running.await(ctx); {
+		answer, err = running.await(ctx)
+		switch {
 		case err == nil:
 			return answer.GetQuery().GetAnswer(), nil
 		case ctx.Err() != nil:

@@ -62,7 +62,8 @@ func (e *examination) run() {
 
 // noteCheck takes in that a check on the present link has failed, or that the next one is being sent.
 func (e *examination) noteCheck(hasFailed bool) {
-	if e.hasRefused = hasFailed; hasFailed {
+	e.hasRefused = hasFailed
+	if hasFailed {
 		e.link.verdict.Store(refusing)
 	} else {
 		e.askedAt = time.Now()

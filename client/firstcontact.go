@@ -87,7 +87,8 @@ func (s *server) survey(ctx context.Context, named uint64) map[uint64]int {
 	belong := map[uint64]int{}
 	for range asked {
 		if cluster := <-clusters; cluster != 0 {
-			if belong[cluster]++; belong[cluster] > asked/2 {
+			belong[cluster]++
+			if belong[cluster] > asked/2 {
 				break
 			}
 		}

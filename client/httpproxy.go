@@ -98,7 +98,8 @@ func (direct dialer) dialThrough(ctx context.Context, proxy *url.URL, address st
 	if err = request.Write(connection); err == nil {
 		var response *http.Response
 		//nolint:bodyclose // the body is the tunnel
-		if response, err = http.ReadResponse(opened.reader, request); err == nil && response.StatusCode != http.StatusOK {
+		response, err = http.ReadResponse(opened.reader, request)
+		if err == nil && response.StatusCode != http.StatusOK {
 			err = errors.New(response.Status)
 		}
 	}

@@ -166,7 +166,8 @@ func (r route) status(ctx context.Context, request *api.StatusRequest) (*api.Sta
 		isOld: oldServerOf(answer) != nil, hasRules: answer.GetSettings()[protocol.AccessSetting] != "",
 	}
 	if err != nil {
-		if named.cluster, named.isHidden = errorOf(err).cluster, false; named.cluster == 0 {
+		named.cluster, named.isHidden = errorOf(err).cluster, false
+		if named.cluster == 0 {
 			return nil, err // Only a refusal by the access rules names the cluster.
 		}
 	}

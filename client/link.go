@@ -134,7 +134,8 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 	connection, err := l.dialer(ctx, address)
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.dialError = err; err != nil {
+	l.dialError = err
+	if err != nil {
 		return nil, err
 	}
 	opened := &socket{Conn: connection, openedAt: time.Now(), link: l}

@@ -60,7 +60,8 @@ func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) 
 	ctx, p.end = context.WithCancel(ctx)
 	p.over = s.route(ctx)
 	defer stall{over: p.over}.endOnBetterWay(ctx, 0, p.end)()
-	if p.stream, err = api.NewCoordinationClient(p.over).List(ctx, r.request()); err == nil {
+	p.stream, err = api.NewCoordinationClient(p.over).List(ctx, r.request())
+	if err == nil {
 		err = p.receive()
 	}
 	if err != nil {
@@ -80,7 +81,8 @@ func (p *pageStream) next(ctx context.Context) error {
 }
 
 func (p *pageStream) receive() (err error) {
-	if p.page, err = p.stream.Recv(); err != nil {
+	p.page, err = p.stream.Recv()
+	if err != nil {
 		return errorOf(err)
 	}
 	return nil
@@ -121,7 +123,8 @@ func (c *Client) mirrorOnce(ctx context.Context, prefix string, yield func(Copy)
 	items := map[string]Item{}
 	var last Page
 	for page, err := range c.list(ctx, Range{Prefix: prefix}, true) {
-		if last = page; err != nil {
+		last = page
+		if err != nil {
 			return err
 		}
 		for _, item := range page.Items {
@@ -136,7 +139,8 @@ func (c *Client) mirrorOnce(ctx context.Context, prefix string, yield func(Copy)
 		if err != nil {
 			return err
 		}
-		if items[event.Key] = event.Item; event.Deleted {
+		items[event.Key] = event.Item
+		if event.Deleted {
 			delete(items, event.Key)
 		}
 		if !event.More && !yield(Copy{items, event.Revision}) {

@@ -128,7 +128,8 @@ func (a *acquisition) run(ctx context.Context) (err error) {
 				return &Error{Reason: protocol.Busy, code: codes.Unavailable, Message: text}
 			}
 			sent = thisMoment()
-			if held, err = a.lock.renew(ctx); err != nil {
+			held, err = a.lock.renew(ctx)
+			if err != nil {
 				return err
 			}
 		}
@@ -143,7 +144,8 @@ func (a *acquisition) giveUp(failure *Error) error {
 	c, undone := a.lock.client, make(chan error, 1)
 	c.acquisitions.open.Go(func() {
 		err := a.undo(c.servers.context)
-		if undone <- err; err != nil {
+		undone <- err
+		if err != nil {
 			c.acquisitions.doubt(a.lock.ttl)
 		}
 	})

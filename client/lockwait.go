@@ -95,13 +95,15 @@ func (w *lockWaiter) join(ctx context.Context) (err error) {
 	if !w.mayQueue {
 		return nil
 	}
-	if w.leader, err = w.findLeader(ctx); err != nil {
+	w.leader, err = w.findLeader(ctx)
+	if err != nil {
 		return err
 	}
 	open, end := context.WithCancel(ctx)
 	defer time.AfterFunc(requestTimeout, end).Stop()
 	w.over, w.end = w.leader.route(open), end
-	if w.stream, err = api.NewLocksClient(w.over).Wait(open); err == nil {
+	w.stream, err = api.NewLocksClient(w.over).Wait(open)
+	if err == nil {
 		w.ask()
 		err = w.receive(ctx)
 	}
@@ -139,7 +141,8 @@ func (w *lockWaiter) findLeader(ctx context.Context) (*server, error) {
 
 // lose gives up a place whose stream has failed.
 func (w *lockWaiter) lose(ctx context.Context, failure *Error) error {
-	if w.leave(); ctx.Err() != nil {
+	w.leave()
+	if ctx.Err() != nil {
 		if w.failedJoins == 0 {
 			failure = &Error{Message: "it was not this waiter's turn yet"}
 		}

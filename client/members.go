@@ -62,7 +62,8 @@ func (s *servers) adoptMembers() {
 	}
 	addresses := make([]string, len(listed))
 	for i, m := range listed {
-		if addresses[i] = m.GetClientAddress(); addresses[i] != "" {
+		addresses[i] = m.GetClientAddress()
+		if addresses[i] != "" {
 			_, _ = s.memberAt(addresses[i]) // Nothing answers at an invalid one.
 		}
 	}

@@ -189,7 +189,8 @@ func (p *pipeline) cancel(c *call) bool {
 
 // drop stops waiting for a call. The server need not work on a query any more.
 func (p *pipeline) drop(number uint64, c *call) {
-	if delete(p.waiting, number); !c.sent {
+	delete(p.waiting, number)
+	if !c.sent {
 		c.question = nil // next skips it
 	} else if c.running != nil {
 		p.cancelled = append(p.cancelled, number)
@@ -296,7 +297,8 @@ func (p *pipeline) refuseUpTo(last uint64, why *Error) uint64 {
 			p.fail(number, c, why)
 		}
 	}
-	if p.queue = slices.DeleteFunc(p.queue, func(c *call) bool { return c.question == nil }); len(p.queue) == 0 {
+	p.queue = slices.DeleteFunc(p.queue, func(c *call) bool { return c.question == nil })
+	if len(p.queue) == 0 {
 		p.broken = why
 		return 0
 	}
@@ -336,7 +338,8 @@ func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 		}
 		if c.question != nil {
 			size := proto.Size(c.question)
-			if bytes += size; bytes > batchBytes && len(questions) > 0 {
+			bytes += size
+			if bytes > batchBytes && len(questions) > 0 {
 				break
 			}
 			c.sent, c.unnamed = true, cluster == 0

@@ -144,7 +144,8 @@ func (c *Client) send(ctx context.Context, w *write) (_ *api.Answer, failure err
 		if err != nil && w.kept != nil {
 			err.Unknown = true
 		}
-		switch w.kept = nil; {
+		w.kept = nil
+		switch {
 		case err == nil:
 			w.cluster = session.cluster
 			c.sessions.put(session)

@@ -146,7 +146,8 @@ func (p *sparePacing) note(isMember bool) {
 	if isMember {
 		first = firstMemberSparePause
 	}
-	if p.count++; isMember || p.count > quickSpares {
+	p.count++
+	if isMember || p.count > quickSpares {
 		p.pause *= 2
 	}
 	p.last, p.pause = time.Now(), min(max(p.pause, first), sparePauseMax)

@@ -75,7 +75,8 @@ func (w *watch) addStream(ctx context.Context) error {
 	for _, s := range w.streams {
 		pending = append(pending, s.to)
 	}
-	if w.served = nil; len(w.streams) > 0 {
+	w.served = nil
+	if len(w.streams) > 0 {
 		w.served = all.nextService()
 	}
 	if w.investigate() {

@@ -102,7 +102,8 @@ func (o *pendingCommand) finish() answer {
 	last := Reply{}
 	for deadline := s.now + 60*ElectionTimeout; s.now < deadline; s.advanceTime(1) {
 		o.send(c.target)
-		if last = o.wait(); last.Outcome == Done {
+		last = o.wait()
+		if last.Outcome == Done {
 			return o.op.answer
 		}
 		c.nextTarget(last)

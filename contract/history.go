@@ -119,7 +119,8 @@ func (a *operation) apply(value uint64) (uint64, bool) {
 	case add:
 		next += a.command.value
 	case compareAndSwap:
-		if refused = value != a.command.old; !refused {
+		refused = value != a.command.old
+		if !refused {
 			next = a.command.value
 		}
 	}

@@ -270,7 +270,8 @@ func (s *scenarioRun) awaitLeader(among ...int) int {
 	}
 	leader := 0
 	s.await(fmt.Sprintf("one of %v leads", among), 20*ElectionTimeout, func() bool {
-		if leader = s.leader(among...); leader == 0 {
+		leader = s.leader(among...)
+		if leader == 0 {
 			return false
 		}
 		followers := among
@@ -332,7 +333,8 @@ func (s *scenarioRun) requestUntilDone(what string, request Request) {
 	last := Reply{}
 	for deadline := s.now + 40*ElectionTimeout; s.now < deadline; s.advanceTime(2) {
 		if leader := s.leader(s.all()...); leader != 0 {
-			if last = s.ask(leader, request); last.Outcome == Done {
+			last = s.ask(leader, request)
+			if last.Outcome == Done {
 				s.logf("%s", what)
 				return
 			}

@@ -21,7 +21,8 @@ func (n *Node) AutoBootstrap(tag uint32, identity *raft.Identity, c *raft.Config
 		return
 	}
 	a.bootstrap, a.configuration = true, *c
-	if a.unanswered = (c.Voters | c.Learners) &^ c.Find(identity.Self); a.unanswered != 0 {
+	a.unanswered = (c.Voters | c.Learners) &^ c.Find(identity.Self)
+	if a.unanswered != 0 {
 		a.until, a.nonce = 1, uint64(n.deps.Clock.Jitter(1<<63))
 	}
 }
@@ -52,7 +53,8 @@ func (n *Node) receiveFromFounder(self *raft.Identity, term raft.Term) {
 	case m.Term != 0:
 		n.refusePending(ClusterExists)
 	default:
-		if a.unanswered &^= a.configuration.Find(m.From); a.unanswered == 0 {
+		a.unanswered &^= a.configuration.Find(m.From)
+		if a.unanswered == 0 {
 			a.until = 1
 		}
 	}

@@ -183,7 +183,8 @@ func (c *Caller) ownSession() uint64 {
 
 // loseSession gives up one that may be another board's by now.
 func (c *Caller) loseSession() {
-	if c.session, c.greeting[0] = 0, 0; c.isSent {
+	c.session, c.greeting[0] = 0, 0
+	if c.isSent {
 		c.end(Unknown, OK, nil)
 	}
 }

@@ -61,7 +61,8 @@ func (o *Output) repeatHandover(n *Node, now raft.Instant) {
 		return
 	}
 	// An attempt lasts for about one election timeout, and the leader takes commands only in between.
-	if o.retryAt = now + 2*raft.Instant(n.settings.ElectionTimeout); !hasHandedOver {
+	o.retryAt = now + 2*raft.Instant(n.settings.ElectionTimeout)
+	if !hasHandedOver {
 		return
 	}
 	members, _ := n.driver.Node().Configuration()

@@ -141,7 +141,8 @@ func (n *Node) Start() raft.Refusal {
 	n.snapshotAt = 0
 	n.resetVolatile()
 	refusal := n.startCore()
-	if n.stopped = Reason(refusal.Code); n.stopped != OK {
+	n.stopped = Reason(refusal.Code)
+	if n.stopped != OK {
 		return refusal
 	}
 	if n.deps.Observer != nil {
@@ -272,7 +273,8 @@ func (n *Node) Poll(now raft.Instant) raft.Instant {
 		return min(deadline, n.bootstrapOrJoin(now))
 	}
 	n.driver.Wake()
-	if n.applyAndAnswer(); !n.running() {
+	n.applyAndAnswer()
+	if !n.running() {
 		return deadline
 	}
 	n.noteStanding(now)

@@ -115,7 +115,8 @@ func (n *Node) advanceGeneration(now raft.Instant) raft.Instant {
 	}
 	if sequence := n.deps.HistoryStore.Sequence(); sequence > p.own.Count {
 		stores := sequence/storeEvery != p.own.Count/storeEvery
-		if p.own.Count = sequence; stores {
+		p.own.Count = sequence
+		if stores {
 			n.saveHistory()
 		}
 	}

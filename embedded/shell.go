@@ -200,7 +200,8 @@ func (s *Shell) HandleByte(b byte) {
 //go:noinline
 func (s *Shell) execute() {
 	tag := uint32(0)
-	if s.skipSpaces(); len(s.rest) == 0 {
+	s.skipSpaces()
+	if len(s.rest) == 0 {
 		return
 	}
 	if s.rest[0] == '#' {
@@ -223,7 +224,8 @@ func (s *Shell) execute() {
 		s.printStatus(tag)
 	case "propose":
 		command, ok := s.parseHex()
-		if understood = ok; ok {
+		understood = ok
+		if ok {
 			s.node.Propose(tag, command)
 		}
 	case "read":
@@ -235,7 +237,8 @@ func (s *Shell) execute() {
 		}
 	case "transfer":
 		to, ok := s.parseMember()
-		if understood = ok && s.parseWord() == ""; understood {
+		understood = ok && s.parseWord() == ""
+		if understood {
 			s.node.Transfer(tag, to)
 		}
 	case "compact":
@@ -294,7 +297,8 @@ func (s *Shell) join(tag uint32) bool {
 
 func (s *Shell) replace(tag uint32) bool {
 	id, ok := s.parseNumber(10)
-	if ok = ok && id < 1<<32 && s.parseWord() == ""; ok {
+	ok = ok && id < 1<<32 && s.parseWord() == ""
+	if ok {
 		s.node.Replace(tag, raft.ID(id))
 	}
 	return ok

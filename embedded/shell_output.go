@@ -27,7 +27,8 @@ func (s *Shell) printInBase(base uint64, what string, number uint64) {
 	for {
 		at--
 		s.digits[at] = "0123456789abcdef"[number%base]
-		if number /= base; number == 0 {
+		number /= base
+		if number == 0 {
 			break
 		}
 	}

@@ -142,7 +142,8 @@ func (s *Specification[S, I, O]) model(initial S, steps *int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return initial },
 		Step: func(state, input, _ any) (bool, any) {
-			if *steps++; *steps > StepsMax {
+			*steps++
+			if *steps > StepsMax {
 				return false, state
 			}
 			before, _ := state.(S)
@@ -163,7 +164,8 @@ func (s *Specification[S, I, O]) setModel(initial S, steps *int) porcupine.Model
 		Init: func() any { return []S{initial} },
 		Step: func(state, input, _ any) (bool, any) {
 			before, _ := state.([]S)
-			if *steps += len(before); len(before) > statesMax {
+			*steps += len(before)
+			if len(before) > statesMax {
 				*steps = StepsMax + 1
 			}
 			if *steps > StepsMax {

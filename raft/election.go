@@ -174,7 +174,8 @@ func (n *Node) receiveVoteReply(in *Input, out *Effects) {
 		return
 	}
 	if m.Kind == PreVoteReply && n.role == Candidate {
-		if n.election.preVotes |= voter; n.config.Quorum(n.election.preVotes) {
+		n.election.preVotes |= voter
+		if n.config.Quorum(n.election.preVotes) {
 			n.campaign(false, in, out)
 		}
 		return

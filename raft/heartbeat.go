@@ -96,7 +96,8 @@ func (n *Node) receiveHeartbeat(in *Input, out *Effects) {
 	reply.Round, reply.Stamp = m.Round, m.Stamp
 	reply.Reject = m.Offset > uint64(n.settings.stickiness()) // this node could vote before the lease ends
 	reply.Index, reply.Last, reply.LogTerm = n.intactUpTo(n.writes.durable, in), n.log.last, n.log.lastTerm()
-	if reply.Full = n.logFull; reply.Full {
+	reply.Full = n.logFull
+	if reply.Full {
 		n.makeRoom(out)
 	}
 	n.fetchDamaged(in, out)
@@ -125,7 +126,8 @@ func (n *Node) receiveHeartbeatReply(in *Input, out *Effects) {
 	p.full = p.full && m.Full
 	n.confirmRounds()
 	n.confirmReadRequests()
-	if n.stepDownIfRemoved(in, out); n.role != Leader {
+	n.stepDownIfRemoved(in, out)
+	if n.role != Leader {
 		return
 	}
 	if isPrefix {

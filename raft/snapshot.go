@@ -276,7 +276,8 @@ func (n *Node) receiveSnapshotReply(in *Input, out *Effects) {
 	if p.inflightBytes != 0 && m.Offset > p.snapshotOffset {
 		p.oneAtATime = false
 	}
-	if p.inflightBytes = 0; m.Offset >= p.snapshotOffset && m.Offset < sent {
+	p.inflightBytes = 0
+	if m.Offset >= p.snapshotOffset && m.Offset < sent {
 		p.inflightBytes = uint32(sent - m.Offset)
 	}
 	if m.Offset > p.snapshotOffset && sent < n.snapshot.Size {

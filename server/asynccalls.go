@@ -78,9 +78,12 @@ func (c *Calls) Start(calls []*Call) {
 			} else if r.staleness < 0 { // as in ReadWithin
 				r.mode = raft.Linearizable
 			}
-		} else if call.Err = c.setCommand(call); call.Err != nil {
-			refused = append(refused, call)
-			continue
+		} else {
+			call.Err = c.setCommand(call)
+			if call.Err != nil {
+				refused = append(refused, call)
+				continue
+			}
 		}
 		call.inFlightAt.Store(c.server)
 		requests = append(requests, r)

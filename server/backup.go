@@ -39,7 +39,8 @@ func (s ownedServer) Backup(ctx context.Context, mode raft.ReadMode, to func(raf
 	if err != nil {
 		return err
 	}
-	if header.Cluster = s.loop.acceptor.Identity.Load().Cluster; s.loop.applier.Kind() != hosting.Store {
+	header.Cluster = s.loop.acceptor.Identity.Load().Cluster
+	if s.loop.applier.Kind() != hosting.Store {
 		write := frozen.WriteChecked
 		frozen.Write = func(to io.Writer) error { return backupfile.Write(to, header, write) }
 	}

@@ -242,7 +242,8 @@ func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Ind
 	committedUpTo, newest := certainlyCommitted(log, &stored)
 	s.Snapshot, s.Last, s.Committed = stored.Snapshot.Index, stored.Last, max(s.Committed, committedUpTo)
 	last := min(s.Last, before-1) // 0 becomes the highest index.
-	if to.Applied = s.Snapshot; last < s.Snapshot {
+	to.Applied = s.Snapshot
+	if last < s.Snapshot {
 		return fmt.Errorf("entry %d can't be left out, because the snapshot has all up to %d", before, s.Snapshot)
 	}
 	if s.Warning == nil && newest.Find(stored.Identity.Self)&(newest.Voters|newest.Learners) == 0 {
@@ -258,13 +259,15 @@ func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Ind
 			err = to.PrepareRecovery(true)
 		}
 	}
-	if s.Applied, s.AppliedTerm = stored.Snapshot.Index, stored.Snapshot.Term; err != nil {
+	s.Applied, s.AppliedTerm = stored.Snapshot.Index, stored.Snapshot.Term
+	if err != nil {
 		return err
 	}
 	if err := s.applyUpTo(min(last, s.Committed), log, to); err != nil {
 		return err
 	}
-	if committed(); s.Applied < s.Committed {
+	committed()
+	if s.Applied < s.Committed {
 		return nil
 	}
 	return s.applyUpTo(last, log, to)

@@ -181,7 +181,8 @@ func (r *flightRecorder) trim(number uint64) {
 	incidents, room, incidentRoom := r.series(datadir.IncidentPrefix), r.maxBytes-r.fileBytes(), r.maxBytes/incidentShare
 	_, ofSummaries := r.series(datadir.SummaryPrefix).Fit(math.MaxUint64, r.maxBytes)
 	_, ofIncidents := incidents.Fit(number, incidentRoom)
-	if room -= ofSummaries + ofIncidents; r.lowSpace.Load() {
+	room -= ofSummaries + ofIncidents
+	if r.lowSpace.Load() {
 		room, incidentRoom = r.maxBytes/lowSpaceShare, r.maxBytes/lowSpaceShare
 	}
 	excess, _ := r.series(datadir.JournalPrefix).Fit(number, room)

@@ -51,7 +51,8 @@ func (f *fullLog) transferIfFull() {
 	if f.logTakes(f.refusedCount, f.refusedBytes) {
 		f.refusedCount, f.refusedBytes = 0, 0
 	}
-	switch f.update(f.isLogFull() || f.refusedCount > 0, now); {
+	f.update(f.isLogFull() || f.refusedCount > 0, now)
+	switch {
 	case f.netTimeFull == 0:
 		if f.logged {
 			f.config.problems.Clear(problems.FullLog, "")

@@ -186,7 +186,8 @@ func (w *diskWatch) completed(done *osfile.Completion) {
 	if done.Synced > 0 {
 		w.Add(now, done.Synced)
 	}
-	if w.Idle(); done.Number < w.submitted {
+	w.Idle()
+	if done.Number < w.submitted {
 		w.Begin(now)
 	}
 }

@@ -45,7 +45,8 @@ type earlierLease struct {
 }
 
 func (e *earlierLease) honor(rest time.Duration) {
-	if e.term = e.driver.Node().Term(); rest > 0 && e.term > 0 {
+	e.term = e.driver.Node().Term()
+	if rest > 0 && e.term > 0 {
 		e.until = time.Now().Add(rest)
 		e.driver.HonorEarlierLease(raft.Duration(rest))
 	}

@@ -97,7 +97,8 @@ func (s *Server) changeMembers(ctx context.Context, step func(now *Status) (done
 		now, err := s.Status(ctx)
 		if err == nil && (now.Settled || now.Role != raft.Leader) {
 			var done bool
-			if done, err = step(&now); done {
+			done, err = step(&now)
+			if done {
 				return err
 			}
 			if err == nil {

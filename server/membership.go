@@ -30,7 +30,8 @@ func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress 
 	var failure error
 	err := s.inLoop(ctx, func(m *mainLoop) { // a call that is refused must not write the file
 		at := peers.Addresses{Peer: address, Client: clientAddress}
-		if failure = m.transport.addresses.initialMembers.add(id, at); failure == nil {
+		failure = m.transport.addresses.initialMembers.add(id, at)
+		if failure == nil {
 			m.transport.setAddresses(id, at)
 		}
 	})
@@ -64,7 +65,8 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 			refusal = &Error{Err: err}
 			return
 		}
-		if refusal = m.directory.Write(datadir.Owner, []byte(m.applier.Kind())); refusal != nil {
+		refusal = m.directory.Write(datadir.Owner, []byte(m.applier.Kind()))
+		if refusal != nil {
 			return
 		}
 		if refused := begin(m); refused != nil {
@@ -110,7 +112,8 @@ func (s ownedServer) Change(ctx context.Context, c *raft.Configuration, seen raf
 		if _, index := m.driver.Node().Configuration(); index > seen {
 			return raft.ChangePending
 		}
-		if tooOld = m.metadata.checkNewVoters(c); tooOld != nil {
+		tooOld = m.metadata.checkNewVoters(c)
+		if tooOld != nil {
 			return raft.OK
 		}
 		_, refusal := m.driver.Change(c)

@@ -29,7 +29,8 @@ func (s *Server) Lead(ctx context.Context, work func(context.Context, LeaderTerm
 	leading := &s.loop.progress.term
 	for term := raft.Term(0); ; {
 		next, err := leading.await(ctx, s.ended, func(now raft.Term) bool { return now > term })
-		if term = next; err != nil {
+		term = next
+		if err != nil {
 			return err
 		}
 		within, end := context.WithCancel(ctx)

@@ -39,7 +39,8 @@ func (b *backgroundTasks) streamState(state hosting.Frozen, budget *snapshotBudg
 	s := &snapshotStream{length: state.Bytes, bytesLeft: state.Bytes, chunks: chunks, taken: taken, stop: stop}
 	s.movedAt = time.Now()
 	var toLog io.Writer = snapshotStreamWriter{ctx, b.events, chunks, taken}
-	if s.budget = budget; budget != nil {
+	s.budget = budget
+	if budget != nil {
 		budget.context, toLog = ctx, budget.limit(toLog)
 	}
 	b.tasks.Go(func() {

@@ -136,7 +136,8 @@ func (m *mainLoop) status() Status {
 func (s *Status) Configuration() *raft.Configuration {
 	var c raft.Configuration
 	for i, m := range s.Members {
-		if c.Members[i] = m.Member; m.Voter {
+		c.Members[i] = m.Member
+		if m.Voter {
 			c.Voters |= 1 << i
 		} else {
 			c.Learners |= 1 << i

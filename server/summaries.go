@@ -216,7 +216,8 @@ func (s *summaries) lookAtWrites() {
 	if stalled := min(waited, now.Sub(s.servedAt)); stalled >= stalledFrom {
 		s.note(recording.Stalled, 0, stalled)
 	}
-	if waited = max(waited, recent.slowest); waited >= noticeable {
+	waited = max(waited, recent.slowest)
+	if waited >= noticeable {
 		s.note(recording.SlowWrites, 0, waited)
 	}
 	if recent.transferring {
@@ -224,7 +225,8 @@ func (s *summaries) lookAtWrites() {
 	}
 	_, overflowed := s.background.events.overflow()
 	sheds := recent.shed || overflowed > s.overflowed
-	if s.overflowed = overflowed; sheds || recent.noRoom {
+	s.overflowed = overflowed
+	if sheds || recent.noRoom {
 		s.note(recording.Refused, 0, lookInterval)
 	}
 	if sheds || waited >= noticeable && writes > 0 && p.count() >= crowdFrom {

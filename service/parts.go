@@ -51,7 +51,8 @@ func (s *Service) start() error {
 		return err
 	}
 	s.machine, a.machineVersion = a.machine, a.machine.Described().Program.Version()
-	if s.server, err = server.New(&s.config.Server, s.machine.Described()); err != nil {
+	s.server, err = server.New(&s.config.Server, s.machine.Described())
+	if err != nil {
 		return err
 	}
 	a.owned = hosting.ServerOf(s.server)
@@ -77,7 +78,8 @@ func newAssembly(c *Config) (_ *assembly, err error) {
 		c.Server.Tracer = a.traces
 	}
 	if c.Access != "" {
-		if a.rulesFile, a.rules, err = access.Open(env.Files(), c.Access); err != nil {
+		a.rulesFile, a.rules, err = access.Open(env.Files(), c.Access)
+		if err != nil {
 			return nil, fmt.Errorf("service: Config.Access: %w", err)
 		}
 	}

@@ -76,11 +76,13 @@ type databaseRun[M DurableMachine] struct {
 type diskFiles = fstest.MapFS
 
 func (r *databaseRun[M]) play() (err error) {
-	if r.twin, err = r.create("twin"); err != nil {
+	r.twin, err = r.create("twin")
+	if err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, r.twin.Close()) }()
-	if r.machine, err = r.create("live"); err != nil {
+	r.machine, err = r.create("live")
+	if err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, r.machine.Close()) }()
@@ -95,7 +97,8 @@ func (r *databaseRun[M]) play() (err error) {
 		if len(r.log) == commitsInSnapshot {
 			state := hosting.ProgramOf(statemachine.Adapt(r.machine)).Freeze()
 			savedState, err = r.Read(r.machine), state.Write(&saved)
-			if state.Release(); err != nil {
+			state.Release()
+			if err != nil {
 				return err
 			}
 		}

@@ -72,7 +72,8 @@ func (r *databaseRun[M]) continueAfterRestarts(name string, snapshot []byte, inS
 
 // start opens the database, and finds its place in the log by its record, as a server does.
 func (s *restartedServer[M]) start() (err error) {
-	if s.machine, err = s.run.Open(s.directory); err != nil {
+	s.machine, err = s.run.Open(s.directory)
+	if err != nil {
 		return fmt.Errorf("after %s, the files can't be opened: %w", s.latest, err)
 	}
 	s.isOpen = true

@@ -139,7 +139,8 @@ func (m *diskMachine) restore(index raft.Index, from io.Reader) (err error) {
 			err = cmp.Or(refusal, errors.New(damage.String()))
 		}
 	})
-	if m.applied, m.uncommitted = index, true; err != nil {
+	m.applied, m.uncommitted = index, true
+	if err != nil {
 		return err
 	}
 	clear(m.shared)

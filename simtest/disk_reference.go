@@ -75,12 +75,14 @@ func (v *subjectRun) advanceReference(index raft.Index, s *step) {
 	before, advance := m.applied, func() {
 		s.response = m.apply(index, s.command)
 		v.noteResponse(s.server, true, s.command, s.response)
-		if s.view = m.show(v.latestQuestions()); s.view.failure != nil {
+		s.view = m.show(v.latestQuestions())
+		if s.view.failure != nil {
 			v.fail(transactionRule, fmt.Sprintf("Commit fails after command %d, %s, which would stop every server: %v. "+
 				"Apply must refuse such a command.", index, quoteCommand(s.command), s.view.failure))
 		}
 	}
-	if v.disk.commands++; v.disk.commands%diskSnapshotInterval != 0 {
+	v.disk.commands++
+	if v.disk.commands%diskSnapshotInterval != 0 {
 		advance()
 	} else {
 		v.applied[before].state = m.snapshot(advance)
@@ -114,7 +116,8 @@ func (v *subjectRun) restoreAndCompare(m *diskMachine, index raft.Index) {
 // restoreBesideSnapshot restores while the machine has a reader, as in a server that is sent a snapshot while it writes
 // one. Many databases wait for the reader, so a run does that only once.
 func (v *subjectRun) restoreBesideSnapshot(m *diskMachine, index raft.Index) {
-	if v.restoreAndCompare(m, index); v.failed || v.disk.commands != diskSnapshotInterval {
+	v.restoreAndCompare(m, index)
+	if v.failed || v.disk.commands != diskSnapshotInterval {
 		return
 	}
 	other := v.open("a state machine that was restored while a snapshot was open")
@@ -162,7 +165,8 @@ func (v *subjectRun) replay(upTo raft.Index, shared map[raft.Index]bool, questio
 	m := v.open("another state machine")
 	defer m.close()
 	for index, s := range v.commandsBetween(0, upTo) {
-		if response = m.apply(index, s.command); shared[index] {
+		response = m.apply(index, s.command)
+		if shared[index] {
 			continue
 		}
 		if err := m.commit(); err != nil {
@@ -176,7 +180,8 @@ func (v *subjectRun) replay(upTo raft.Index, shared map[raft.Index]bool, questio
 func (v *subjectRun) feedGarbageOnDisk(index raft.Index, command []byte) {
 	m := v.open("a restored state machine")
 	defer m.close()
-	if v.restoreBesideSnapshot(m, index); v.failed {
+	v.restoreBesideSnapshot(m, index)
+	if v.failed {
 		return
 	}
 	for _, garbage := range corruptions(uint64(index), command) {

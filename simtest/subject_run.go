@@ -107,7 +107,8 @@ func (v *subjectRun) Begin(host *sim.WorkloadRun) {
 	}
 	v.comparesJSON = v.disk == nil && v.mayCompareJSON()
 	var err error
-	if v.warnings, err = hosted.Check(); err != nil {
+	v.warnings, err = hosted.Check()
+	if err != nil {
 		v.fail(abilitiesRule, "a server would not start: "+err.Error())
 	}
 }

@@ -91,7 +91,8 @@ type limitedWriter struct {
 
 // Write implements [io.Writer].
 func (w *limitedWriter) Write(b []byte) (n int, err error) {
-	if w.offered += uint64(len(b)); w.offered > w.limit || w.err != nil {
+	w.offered += uint64(len(b))
+	if w.offered > w.limit || w.err != nil {
 		return 0, w.check()
 	}
 	n, w.err = w.to.Write(b)

@@ -36,7 +36,8 @@ func (a *adapted) Unwrap() Streaming { return a.Streaming }
 func (a *adapted) Freeze() State {
 	s := &bufferedState{source: a}
 	write, release, err := a.Snapshot()
-	if s.err = err; err != nil {
+	s.err = err
+	if err != nil {
 		return s
 	}
 	if release != nil {

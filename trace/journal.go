@@ -51,7 +51,8 @@ func (j *Journal) Continue(n *raft.Node) {
 // Stepped records a step of the node and a hash of its effects.
 func (j *Journal) Stepped(n *raft.Node, now raft.Instant, in *raft.Input, out *raft.Effects) {
 	j.recorder.Stepped(now, in, out, j)
-	if j.left--; j.left == 0 {
+	j.left--
+	if j.left == 0 {
 		j.Continue(n)
 	}
 }

@@ -213,7 +213,8 @@ func (m *merger) emitAll(emit func(*Event)) error {
 		next, stop := iter.Pull(m.runs[i].events(&m.Excerpt, &failed[i]))
 		defer stop()
 		v := &eventStream{run: i, next: next}
-		if v.head, _ = next(); v.head != nil {
+		v.head, _ = next()
+		if v.head != nil {
 			streams = append(streams, v)
 		}
 	}
@@ -232,7 +233,8 @@ func (m *merger) emitAll(emit func(*Event)) error {
 		}
 		first.head.Step = step
 		emit(first.head)
-		if first.head, _ = first.next(); first.head == nil {
+		first.head, _ = first.next()
+		if first.head == nil {
 			streams = slices.DeleteFunc(streams, func(v *eventStream) bool { return v == first })
 			// Messages that waited for a write when the recording ended are never emitted.
 			maps.DeleteFunc(m.sent, func(_ uint64, from runInstant) bool { return from.run == first.run })

@@ -29,7 +29,8 @@ func layoutOf(text string) (*layout, error) {
 		if endian == "big-endian" {
 			l.order = binary.BigEndian
 		}
-		if l.size = l.measure(); l.size == size {
+		l.size = l.measure()
+		if l.size == size {
 			return &l, nil
 		}
 	}

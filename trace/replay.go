@@ -55,7 +55,8 @@ func (d *DifferenceError) Error() string {
 func ReplayJournal(in io.Reader, watch func(*Replayed, *raft.Input, *raft.Effects) bool) (*Replayed, error) {
 	p := &replayer{watch: watch}
 	var err error
-	if p.r, err = newBlockReader(in, journalMagic); err != nil {
+	p.r, err = newBlockReader(in, journalMagic)
+	if err != nil {
 		return &p.Replayed, err
 	}
 	if err := p.r.header(journalVersion, p.parseHeaderField); err != nil {
@@ -112,7 +113,8 @@ const membersMax = 64
 
 // parseLayout reads the memory layout of a version 1 journal.
 func (p *replayer) parseLayout(description string) (err error) {
-	if p.layout, err = layoutOf(description); err == nil {
+	p.layout, err = layoutOf(description)
+	if err == nil {
 		p.members = p.layout.members
 	}
 	return err
@@ -191,7 +193,8 @@ func (p *replayer) step() error {
 		wanted uint64
 		whole  bool
 	)
-	if p.r.rest, whole = p.reader.Step(p.r.rest, &since, &p.input, &wanted); !whole {
+	p.r.rest, whole = p.reader.Step(p.r.rest, &since, &p.input, &wanted)
+	if !whole {
 		return p.r.problem(Malformed, "an incomplete input")
 	}
 	if int(p.input.Kind) >= len(inputNames) || int(p.input.Message.Kind) >= len(messageNames) {

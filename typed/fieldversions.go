@@ -82,7 +82,8 @@ func (v *fieldVersions) versionOf(f *namedField, tree any, enough uint32) uint32
 	}
 	for _, sample := range samplesOf(f.field.Type, word, sampleDepth) {
 		f.object[f.written] = sample
-		if lowest = min(lowest, v.ask(tree)); lowest <= enough {
+		lowest = min(lowest, v.ask(tree))
+		if lowest <= enough {
 			break
 		}
 	}
@@ -114,7 +115,8 @@ func treeOf(text []byte) (tree any) {
 
 // eachField visits those in the tree of a value.
 func eachField(tree any, t reflect.Type, visit func(*namedField)) {
-	if t = pointedTo(t); decodesItself(t) {
+	t = pointedTo(t)
+	if decodesItself(t) {
 		return
 	}
 	elements, _ := tree.([]any)
@@ -134,7 +136,8 @@ func eachField(tree any, t reflect.Type, visit func(*namedField)) {
 
 // isBlank reports whether a tree stands for a zero value, an empty list or map, or a pointer to one of those.
 func isBlank(tree any, t reflect.Type) bool {
-	if t = pointedTo(t); !decodesItself(t) {
+	t = pointedTo(t)
+	if !decodesItself(t) {
 		switch parts := tree.(type) {
 		case []any:
 			return !slices.ContainsFunc(parts, func(part any) bool { return t.Kind() == reflect.Slice || !isBlank(part, t.Elem()) })
@@ -168,7 +171,8 @@ const sampleDepth = 4
 
 // samplesOf returns trees in which one part of a type is set. Some may not fit the type.
 func samplesOf(t reflect.Type, word string, depth int) (samples []any) {
-	switch t = pointedTo(t); {
+	t = pointedTo(t)
+	switch {
 	case depth == 0:
 	case decodesItself(t):
 		return []any{1, "1", "1s", "2001-02-03T04:05:06Z", true}

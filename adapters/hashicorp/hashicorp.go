@@ -93,7 +93,8 @@ func (m *machine) Apply(index raft.Index, command []byte) []byte {
 		if m.expected == nil {
 			m.expected = []*hraft.Log{m.logOf(index, command)}
 		}
-		if m.responses = fsmcall.Apply(m.config.FSM, m.expected); len(m.responses) != len(m.expected) {
+		m.responses = fsmcall.Apply(m.config.FSM, m.expected)
+		if len(m.responses) != len(m.expected) {
 			panic("ApplyBatch must return one response for each entry") // as in hashicorp/raft
 		}
 	}

@@ -46,7 +46,8 @@ func checkEncoding(response any, encoded []byte) error {
 	if encodesItself(response) {
 		return nil
 	}
-	if v = reflect.Indirect(v); v.Kind() == reflect.Struct && !v.IsZero() && !slices.ContainsFunc(reflect.VisibleFields(v.Type()), reflect.StructField.IsExported) {
+	v = reflect.Indirect(v)
+	if v.Kind() == reflect.Struct && !v.IsZero() && !slices.ContainsFunc(reflect.VisibleFields(v.Type()), reflect.StructField.IsExported) {
 		return fmt.Errorf("JSON omits all fields of %v, since none is exported", v.Type())
 	}
 	if changesString(response, encoded) {
@@ -145,7 +146,8 @@ func hasOwnEncoding(v reflect.Value) bool {
 		return false
 	}
 	whole := v.Interface()
-	if v = reflect.Indirect(reflect.ValueOf(whole)); v.Kind() == reflect.Struct {
+	v = reflect.Indirect(reflect.ValueOf(whole))
+	if v.Kind() == reflect.Struct {
 		for field, value := range v.Fields() {
 			if field.Anonymous && value.CanInterface() && encodesItself(value.Interface()) {
 				all, _ := json.Marshal(whole) // its errors were reported for the response

@@ -34,7 +34,8 @@ func (s *spool) Write(b []byte) (int, error) {
 
 func (s *spool) moveToFile() (err error) {
 	if s.file == nil {
-		if s.file, err = os.CreateTemp("", "driftless-snapshot-"); err != nil {
+		s.file, err = os.CreateTemp("", "driftless-snapshot-")
+		if err != nil {
 			return err
 		}
 		// A file without a name does not outlast a crash. Windows removes only closed files.

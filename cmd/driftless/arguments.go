@@ -70,7 +70,8 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 		case !flagLike.MatchString(word):
 			values = append(values, word)
 		case takesValue(command, word):
-			if i++; i == len(words) {
+			i++
+			if i == len(words) {
 				return words, nil // kong reports the missing value
 			}
 			flags = append(flags, word, words[i])

@@ -31,7 +31,8 @@ func RunProgram(b *Board, p *Program) {
 func StartProgram(b *Board, p *Program) {
 	board, program = *b, *p
 	networkID, lastRelays, lastApplied, random = 0, 0, 0, 0
-	if pollCaller = nil; p == callingProgram {
+	pollCaller = nil
+	if p == callingProgram {
 		startCaller()
 	}
 	if board.Timing == (Timing{}) {

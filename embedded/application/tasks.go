@@ -49,7 +49,8 @@ func (p taskID) Poll(now raft.Instant) raft.Instant {
 		// Handle one line or frame per turn, so that a flood of input cannot
 		// starve the other tasks.
 		for b, ok := board.Serial.Read(); ok; b, ok = board.Serial.Read() {
-			if shell.HandleByte(b); b == '\n' || b == '\r' {
+			shell.HandleByte(b)
+			if b == '\n' || b == '\r' {
 				executor.Wake(shellTask)
 				break
 			}

@@ -71,10 +71,12 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	}
 	registers := body[len(body)-registerBytes:]
 	body = body[:len(body)-registerBytes]
-	if damage = check(body); damage != statemachine.Intact {
+	damage = check(body)
+	if damage != statemachine.Intact {
 		return damage
 	}
-	if damage = m.registers.Load(registers); damage != statemachine.Intact {
+	damage = m.registers.Load(registers)
+	if damage != statemachine.Intact {
 		return damage
 	}
 	m.relays = binary.LittleEndian.Uint16(body)

@@ -115,7 +115,8 @@ func (p *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.Method {
 	case http.MethodPost:
 		var response []byte
-		if response, err = p.server.Propose(r.Context(), []byte("add")); err == nil {
+		response, err = p.server.Propose(r.Context(), []byte("add"))
+		if err == nil {
 			value = binary.LittleEndian.Uint64(response)
 		}
 	case http.MethodGet, http.MethodHead:

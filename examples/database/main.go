@@ -56,14 +56,16 @@ func main() {
 	flag.DurationVar(&o.backupEvery, "backup-every", time.Hour, "the interval of backups")
 	flag.StringVar(&o.service.Restore, "restore", "", "a backup with which a new cluster begins")
 	flag.Parse()
-	if o.service.Members = strings.Split(*members, ","); *id < 1 || *id > len(o.service.Members) {
+	o.service.Members = strings.Split(*members, ",")
+	if *id < 1 || *id > len(o.service.Members) {
 		log.Fatalf("-id must be from 1 to %d", len(o.service.Members))
 	}
 	o.service.Address, o.metrics = o.service.Members[*id-1], fmt.Sprint("127.0.0.1:", 7500+*id)
 	o.service.Server = server.Config{Directory: fmt.Sprint("database-", *id), Logger: slog.Default()}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, &o)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		log.Fatal(err)
 	}
 }

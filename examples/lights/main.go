@@ -35,10 +35,12 @@ func task(now raft.Instant) raft.Instant {
 	const millisecond = 1_000_000
 	board.SetLED(presses[0]%2 == 1)
 	wasDown := down
-	if down = board.Button(); down && !wasDown {
+	down = board.Button()
+	if down && !wasDown {
 		command[0], waiting, submitAt = presses[0]+1, true, now
 	}
-	if waiting = waiting && command[0] == presses[0]+1; waiting && now >= submitAt {
+	waiting = waiting && command[0] == presses[0]+1
+	if waiting && now >= submitAt {
 		application.Submit(command[:])
 		submitAt = now + 500*millisecond // it may be lost
 	}

@@ -51,7 +51,8 @@ func addPart([]byte) { binary.LittleEndian.PutUint32(count[:], numberIn(count[:]
 
 func task(now raft.Instant) raft.Instant {
 	if wasDown := down; now >= sampleAt { // The task also runs in between, while the contact may bounce.
-		if down, sampleAt = board.Button(), now+20*millisecond; down && !wasDown {
+		down, sampleAt = board.Button(), now+20*millisecond
+		if down && !wasDown {
 			waiting++
 		}
 	}

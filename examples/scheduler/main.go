@@ -48,14 +48,16 @@ func main() {
 	flag.DurationVar(&o.backupEvery, "backup-every", time.Hour, "the interval of backups")
 	flag.StringVar(&o.service.Restore, "restore", "", "a backup with which a new cluster begins")
 	flag.Parse()
-	if o.service.Members = strings.Split(*members, ","); *id < 1 || *id > len(o.service.Members) {
+	o.service.Members = strings.Split(*members, ",")
+	if *id < 1 || *id > len(o.service.Members) {
 		log.Fatalf("-id must be from 1 to %d", len(o.service.Members))
 	}
 	o.service.Address, o.metrics = o.service.Members[*id-1], fmt.Sprint("127.0.0.1:", 7500+*id)
 	o.service.Server = server.Config{Directory: fmt.Sprint("scheduler-", *id), Logger: slog.Default()}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, &o, func(name string, run int) { fmt.Printf("run %d of %q\n", run, name) })
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		log.Fatal(err)
 	}
 }
@@ -104,7 +106,8 @@ func dispatch(ctx context.Context, s *server.Server, term server.LeaderTerm, job
 		err := s.Read(ctx, raft.Stale, func() { name, due = jobs.next(due) })
 		if err == nil && !due.After(time.Now()) {
 			var job Job
-			if job, err = claim(ctx, term, name); err == nil {
+			job, err = claim(ctx, term, name)
+			if err == nil {
 				start(name, job.Runs)
 			}
 		}

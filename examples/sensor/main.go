@@ -44,7 +44,8 @@ func task(now raft.Instant) raft.Instant {
 	case temperature < 33_000:
 		command[1] = 0
 	}
-	if command[0] = byte(application.Self() - 1); int(command[0]) < len(hot) && hot[command[0]] != command[1] {
+	command[0] = byte(application.Self() - 1)
+	if int(command[0]) < len(hot) && hot[command[0]] != command[1] {
 		application.Submit(command[:])
 	}
 	return measureAt

@@ -30,7 +30,8 @@ func Open(files environment.FileSystem, path string) (*File, *Rules, error) {
 // in a row have seen it. A file that is half written lacks rules, and may end in a prefix that grants too much.
 func (f *File) Poll() (changed bool, _ *Rules, _ error) {
 	before := f.seen
-	if f.look(); f.seen != before || f.seen == f.taken {
+	f.look()
+	if f.seen != before || f.seen == f.taken {
 		return false, nil, nil
 	}
 	rules, err := f.take()
@@ -39,7 +40,8 @@ func (f *File) Poll() (changed bool, _ *Rules, _ error) {
 
 func (f *File) look() {
 	text, err := f.read()
-	if f.seen = (reading{text: string(text)}); err != nil {
+	f.seen = (reading{text: string(text)})
+	if err != nil {
 		f.seen.failure = err.Error()
 	}
 }
@@ -57,7 +59,8 @@ func (f *File) read() ([]byte, error) {
 }
 
 func (f *File) take() (*Rules, error) {
-	if f.taken = f.seen; f.seen.failure != "" {
+	f.taken = f.seen
+	if f.seen.failure != "" {
 		return nil, errors.New(f.seen.failure)
 	}
 	rules, err := Parse(f.seen.text)

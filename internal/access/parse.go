@@ -63,7 +63,8 @@ func cutQuoted(line string) (word, rest string, _ error) {
 	if err != nil {
 		return "", "", errors.New(`a quote is not closed, or holds a backslash that is not written as \\`)
 	}
-	if rest = line[len(quoted):]; rest != "" && strings.IndexFunc(rest, unicode.IsSpace) != 0 {
+	rest = line[len(quoted):]
+	if rest != "" && strings.IndexFunc(rest, unicode.IsSpace) != 0 {
 		return "", "", errors.New("a space must follow the closing quote")
 	}
 	word, err = strconv.Unquote(quoted)

@@ -118,9 +118,11 @@ func Check(backup io.Reader, each func(kv.Item, time.Duration) error) (*Summary,
 	start, _ := buffered.Peek(statemachine.FrameBytes) // A shorter file is reported as damaged.
 	damaged := &DamageError{version: statemachine.VersionOf(start)}
 	var stopped error
-	if s.OfStore = !IsOfProgram(start); s.OfStore {
+	s.OfStore = !IsOfProgram(start)
+	if s.OfStore {
 		s.Index, damaged.damage = kv.Scan(buffered, func(item kv.Item, ttl time.Duration) bool {
-			if s.Keys++; ttl != 0 {
+			s.Keys++
+			if ttl != 0 {
 				s.Expiring++
 			}
 			if each != nil {

@@ -18,7 +18,8 @@ const openTimeout = 2 * time.Second
 func Open(page string) error {
 	if !strings.Contains(page, "://") {
 		var err error
-		if page, err = filepath.Abs(page); err != nil {
+		page, err = filepath.Abs(page)
+		if err != nil {
 			return err
 		}
 	}

@@ -97,7 +97,8 @@ func (c *newConnection) Read(into []byte) (int, error) {
 		if !c.closer.Stop() {
 			return 0, errNoAnswer
 		}
-		if c.closer = nil; count > 0 {
+		c.closer = nil
+		if count > 0 {
 			c.answered()
 		}
 	}

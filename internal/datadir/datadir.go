@@ -208,7 +208,8 @@ func (d *Directory) changeDurably(change func(environment.Directory) error) erro
 	root := d.root
 	if root == nil {
 		var err error
-		if root, err = d.files.OpenDirectory(d.path); err != nil {
+		root, err = d.files.OpenDirectory(d.path)
+		if err != nil {
 			return err
 		}
 		defer root.Close() //nolint:errcheck // the sync reports what has failed

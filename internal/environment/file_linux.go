@@ -86,7 +86,8 @@ func control(file *os.File, call func(fd uintptr) error) error {
 	var result error
 	err = raw.Control(func(fd uintptr) {
 		for {
-			if result = call(fd); !errors.Is(result, syscall.EINTR) {
+			result = call(fd)
+			if !errors.Is(result, syscall.EINTR) {
 				return
 			}
 		}

@@ -97,7 +97,8 @@ func ReadFile(files FileSystem, path string) ([]byte, error) {
 func CreateTemp(files FileSystem, directory, prefix string) (file File, err error) {
 	for range 100 {
 		path := filepath.Join(directory, fmt.Sprint(prefix, rand.Uint32()))
-		if file, err = files.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600); !errors.Is(err, fs.ErrExist) {
+		file, err = files.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+		if !errors.Is(err, fs.ErrExist) {
 			break
 		}
 	}

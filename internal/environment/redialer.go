@@ -108,7 +108,8 @@ func (r *Redialer) leave(address string, a *attempts, failure error) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	a.failure = failure
-	if a.count--; a.count > 0 {
+	a.count--
+	if a.count > 0 {
 		return
 	}
 	a.end()

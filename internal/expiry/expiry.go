@@ -79,7 +79,8 @@ type Keeper struct {
 func NewKeeper(f Facts, now raft.Instant, clockErrorPPM uint32) *Keeper {
 	k := &Keeper{errorPPM: time.Duration(clockErrorPPM), at: f.TickedAt}
 	k.last.Clock = f.Clock + min(k.elapsed(now), max(0, f.Deadline-f.Clock)/share)
-	if k.at = now; f.Deadline != 0 {
+	k.at = now
+	if f.Deadline != 0 {
 		k.inherited = &now
 	}
 	return k
@@ -136,7 +137,8 @@ func (k *Keeper) countWhenBehind(f Facts) int {
 // Proposed takes in how often a tick of some instant was applied. The time before a failure counts, and the time from
 // one failure to the next does not: holders could not renew either.
 func (k *Keeper) Proposed(t Tick, at raft.Instant, applied int) {
-	if t.Count = applied; applied > 0 || !k.failing {
+	t.Count = applied
+	if applied > 0 || !k.failing {
 		k.last = t
 	}
 	k.at, k.failing, k.hurried = at, applied == 0, false

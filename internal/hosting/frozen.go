@@ -33,7 +33,8 @@ func (p *Program) Save(to io.Writer) error {
 func (p *Program) freezeStream() Frozen {
 	frozen := Frozen{Bytes: statemachine.UnknownLength, Release: func() {}}
 	write, release, err := p.Streaming.Snapshot()
-	if frozen.Write = write; err != nil {
+	frozen.Write = write
+	if err != nil {
 		frozen.Write = func(io.Writer) error { return err }
 	} else if release != nil {
 		frozen.Release = release

@@ -182,7 +182,8 @@ func (r *exportReader) readEtcd() error {
 	for err == nil && r.decoder.More() {
 		r.noteLine()
 		var name, value any
-		if name, err = r.decoder.Token(); name == "kvs" {
+		name, err = r.decoder.Token()
+		if name == "kvs" {
 			err = r.readList(r.etcdEntry)
 		} else if err == nil {
 			err = r.decoder.Decode(&value)

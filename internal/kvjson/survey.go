@@ -34,7 +34,8 @@ func (e Export) Check(from io.Reader) (*Survey, error) {
 	var first namespace
 	merged := false
 	r.each = func(c *api.Change) error {
-		if s.Keys++; s.Keys == 1 {
+		s.Keys++
+		if s.Keys == 1 {
 			first, s.KeysOnly = r.namespace, true
 		}
 		merged = merged || r.namespace != first

@@ -73,7 +73,8 @@ func (d *textDecoder) Transform(to, from []byte, atEnd bool) (written, read int,
 	case bytes.HasPrefix(from, []byte{0xfe, 0xff}):
 		d.order, read = binary.BigEndian, 2
 	}
-	if d.begun = true; d.order == nil {
+	d.begun = true
+	if d.order == nil {
 		written, _, err = transform.Nop.Transform(to, from[read:], atEnd)
 		return written, read + written, err
 	}
@@ -98,7 +99,8 @@ func (d *textDecoder) decode(from []byte) (r rune, size int) {
 	if len(from) < 2 {
 		return 0, 0
 	}
-	if r = rune(d.order.Uint16(from)); !utf16.IsSurrogate(r) {
+	r = rune(d.order.Uint16(from))
+	if !utf16.IsSurrogate(r) {
 		return r, 2
 	}
 	if len(from) < 4 {

@@ -83,7 +83,8 @@ func Summaries(d *datadir.Directory, since time.Time) (files []File) {
 	all := Series{d, datadir.SummaryPrefix}
 	for _, number := range slices.Backward(all.Numbers()) {
 		content, _ := d.Read(all.Name(number)) // It may just have been trimmed.
-		if files = append(files, File{all.Name(number), content}); beginsBefore(content, since) {
+		files = append(files, File{all.Name(number), content})
+		if beginsBefore(content, since) {
 			break
 		}
 	}

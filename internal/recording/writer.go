@@ -78,7 +78,8 @@ func (w *Writer) Run() {
 		w.write()
 	}
 	w.syncedAt = time.Time{} // The machine may be switched off next.
-	if w.write(); w.file != nil {
+	w.write()
+	if w.file != nil {
 		_ = w.file.Close()
 	}
 }
@@ -93,7 +94,8 @@ func (w *Writer) write() {
 	if _, err := w.file.WriteAt(rest, int64(w.stored)); err != nil {
 		return
 	}
-	if w.stored = closed; time.Since(w.syncedAt) >= syncInterval {
+	w.stored = closed
+	if time.Since(w.syncedAt) >= syncInterval {
 		_, w.syncedAt = w.file.SyncData(), time.Now()
 	}
 	if int64(closed) >= w.fileBytes() {

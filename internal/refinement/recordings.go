@@ -240,7 +240,8 @@ func (f *journalChecker) explain(r *recording, s *step) {
 	}
 	f.release(r)
 	f.Serves(r.server, s.resolve)
-	if f.Settled(r.server, viewOf(s.node)); f.Refused == "" {
+	f.Settled(r.server, viewOf(s.node))
+	if f.Refused == "" {
 		f.Explained++
 	}
 }

@@ -151,7 +151,8 @@ func (u *stateSpace) diskActions(s state, server int, used budgetUse, into []act
 	for kept := range pending + 1 {
 		a := action{kind: localStep, call: restart, server: uint8(server), input: kept}
 		into = append(into, a)
-		if a.lossy = u.hasInbound(s, server); a.lossy {
+		a.lossy = u.hasInbound(s, server)
+		if a.lossy {
 			into = append(into, a)
 		}
 	}

@@ -46,10 +46,12 @@ func (s *search) run(first state) *Result {
 			if r.Violation != nil {
 				break
 			}
-			if s.number++; s.number%limitCheckInterval == 0 {
+			s.number++
+			if s.number%limitCheckInterval == 0 {
 				s.flush()
 				s.count()
-				if r.Limit = s.limitReached(r, s.bytes()); r.Limit != "" {
+				r.Limit = s.limitReached(r, s.bytes())
+				if r.Limit != "" {
 					break
 				}
 			}
@@ -86,7 +88,8 @@ func (s *search) expand(from state) {
 		}
 		s.result.Generated++
 		s.canonical(s.into)
-		if s.batch.put(s.into, s.number); s.batch.count == batchMax {
+		s.batch.put(s.into, s.number)
+		if s.batch.count == batchMax {
 			s.flush()
 		}
 	}

@@ -44,7 +44,8 @@ func (i input) slowDisk() bool   { return i&1 != 0 }
 // step makes a step on the state that was decoded, brings the state machine up to
 // date and normalizes the state. What happened is in s.sent and s.event.
 func (s *server) step(in input) {
-	if s.execute(in); s.event.failure == "" {
+	s.execute(in)
+	if s.event.failure == "" {
 		s.normalize()
 	}
 }

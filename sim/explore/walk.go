@@ -50,7 +50,8 @@ func (w *walker) run() *Result {
 	r := &w.result
 	for r.Limit == "" && r.Violation == nil && (w.options.Walks == 0 || r.Walks < w.options.Walks) {
 		w.walk()
-		if r.Walks++; r.Walks%limitCheckInterval == 0 && r.Limit == "" { // they may be of few steps, or none
+		r.Walks++
+		if r.Walks%limitCheckInterval == 0 && r.Limit == "" { // they may be of few steps, or none
 			r.Limit = w.limitReached(r, w.bytes())
 		}
 	}

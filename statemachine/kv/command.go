@@ -180,7 +180,8 @@ func parse(command []byte) (parsedCommand, Outcome) {
 		return c, Malformed
 	}
 	length := int(binary.LittleEndian.Uint16(rest))
-	if rest = rest[2:]; len(rest) < length || (c.what == remove || c.what == renew) && len(rest) > length {
+	rest = rest[2:]
+	if len(rest) < length || (c.what == remove || c.what == renew) && len(rest) > length {
 		return c, Malformed
 	}
 	if length == 0 || length > KeyBytesMax || len(rest)-length > ValueBytesMax {

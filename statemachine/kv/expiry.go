@@ -66,7 +66,8 @@ func (e *expiry) clear(key string, epoch uint64) {
 	if !e.unlink(key, epoch) {
 		return
 	}
-	if e.byKey = e.byKey.without(key, epoch); e.count == 0 {
+	e.byKey = e.byKey.without(key, epoch)
+	if e.count == 0 {
 		e.clock = 0
 	}
 }

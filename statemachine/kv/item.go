@@ -39,7 +39,8 @@ func cutItem(b []byte) (item Item, rest []byte, ok bool) {
 	}
 	item.Revision = binary.LittleEndian.Uint64(b)
 	key, value := int(binary.LittleEndian.Uint16(b[8:])), uint64(binary.LittleEndian.Uint32(b[10:]))
-	if b = b[itemBytes:]; uint64(len(b)) < uint64(key)+value {
+	b = b[itemBytes:]
+	if uint64(len(b)) < uint64(key)+value {
 		return Item{}, nil, false
 	}
 	item.Key = string(b[:key])

@@ -79,7 +79,8 @@ func (r *snapshotReader) read(from io.Reader, each func(record) bool) statemachi
 		if binary.Read(r.from, binary.LittleEndian, head[:]) != nil {
 			return statemachine.Truncated
 		}
-		if r.view.revision = head[0]; version == formatWithExpiry.Version {
+		r.view.revision = head[0]
+		if version == formatWithExpiry.Version {
 			if damage := r.readExpiry(); damage != statemachine.Intact {
 				return damage
 			}
@@ -99,7 +100,8 @@ func (r *snapshotReader) readExpiry() statemachine.Damage {
 	if binary.Read(r.from, binary.LittleEndian, head[:]) != nil {
 		return statemachine.Truncated
 	}
-	if r.view.expiry.clock = head[0]; head[0] >= unstarted/2 || head[1] == 0 {
+	r.view.expiry.clock = head[0]
+	if head[0] >= unstarted/2 || head[1] == 0 {
 		return statemachine.Contradictory
 	}
 	return r.readRecords(head[1], func(encoded []byte) bool {
@@ -122,11 +124,13 @@ func (r *snapshotReader) readItems(count uint64, each func(record) bool) statema
 		if asRecord(encoded).revision() > v.revision {
 			return false
 		}
-		if v.items++; r.after != 0 {
+		v.items++
+		if r.after != 0 {
 			binary.LittleEndian.PutUint64(encoded, r.after+uint64(v.items))
 		}
 		one := asRecord(encoded)
-		if v.bytes += one.size(); v.TTL(one.key()) != 0 {
+		v.bytes += one.size()
+		if v.TTL(one.key()) != 0 {
 			expiring++
 		}
 		return each(one)
@@ -158,7 +162,8 @@ func (r *snapshotReader) readRecords(count uint64, accept func(encoded []byte) b
 		}
 		one := asRecord(encoded)
 		rises := one.key() > string(lastKey)
-		if lastKey = append(lastKey[:0], one.key()...); !rises || one.revision() == 0 || !accept(encoded) {
+		lastKey = append(lastKey[:0], one.key()...)
+		if !rises || one.revision() == 0 || !accept(encoded) {
 			return statemachine.Contradictory
 		}
 	}

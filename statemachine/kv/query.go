@@ -45,7 +45,8 @@ func (s *Store) scan(question []byte) []byte {
 		return s.respond(Malformed, 0)
 	}
 	most, length := binary.LittleEndian.Uint32(question), int(binary.LittleEndian.Uint16(question[4:]))
-	if question = question[6:]; len(question) < length {
+	question = question[6:]
+	if len(question) < length {
 		return s.respond(Malformed, 0)
 	}
 	from, to := string(question[:length]), string(question[length:])
@@ -83,7 +84,8 @@ func ParseRange(answer []byte) (items []Item, revision uint64, more, ok bool) {
 	count, rest := binary.LittleEndian.Uint32(answer[10:]), answer[rangeHeaderBytes:]
 	for range count {
 		var item Item
-		if item, rest, ok = cutItem(rest); !ok {
+		item, rest, ok = cutItem(rest)
+		if !ok {
 			return nil, 0, false, false
 		}
 		items = append(items, item)

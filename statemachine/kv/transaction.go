@@ -100,7 +100,8 @@ func parseTransaction(body []byte) (conditions []Condition, changes []Change, va
 	}
 	for rest := body[1:]; len(rest) > 0; {
 		var item Item
-		if item, rest, valid = cutItem(rest); !valid {
+		item, rest, valid = cutItem(rest)
+		if !valid {
 			return nil, nil, false
 		}
 		change := Change{Key: item.Key, Value: item.Value}

@@ -94,7 +94,8 @@ func ParseResponse(response []byte) (status Status, session uint64, wrapped []by
 	if len(response) == 0 {
 		return Malformed, 0, nil
 	}
-	switch status = Status(response[0]); {
+	status = Status(response[0])
+	switch {
 	case status == Opened && len(response) == openedBytes:
 		return Opened, binary.LittleEndian.Uint64(response[1:]), nil
 	case status == Opened:

@@ -85,7 +85,8 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	if damage != statemachine.Intact {
 		return damage
 	}
-	if damage = m.wrapped.Load(body[size:]); damage != statemachine.Intact {
+	damage = m.wrapped.Load(body[size:])
+	if damage != statemachine.Intact {
 		return damage
 	}
 	m.loadTable(body[:size])

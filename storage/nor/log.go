@@ -268,7 +268,8 @@ func (l *Log) append(h *header, body []byte) uint32 {
 	need := l.recordBytes(h.size)
 	for failures := 0; l.failure == raft.OK; {
 		if l.at+need > (l.current+1)*l.sectorBytes-tailBytes || failures == maxProgramFailures {
-			if failures = 0; !l.rotate() {
+			failures = 0
+			if !l.rotate() {
 				break
 			}
 			continue

@@ -173,7 +173,8 @@ func (l *Log) followChain() uint32 {
 		if sequence <= oldest {
 			break
 		}
-		if s = l.sectorWithSequence(previous); s == worn || previous == 0 || previous >= sequence || end > l.sectorBytes-tailBytes {
+		s = l.sectorWithSequence(previous)
+		if s == worn || previous == 0 || previous >= sequence || end > l.sectorBytes-tailBytes {
 			return 0
 		}
 		l.memory.Sectors[s].end = end
@@ -258,7 +259,8 @@ func (l *Log) detectBlockSize(s, first uint32) (certain bool) {
 		if score > most {
 			best, most = l.blockBytes, score
 		}
-		if l.blockBytes *= 2; l.blockBytes > headerBytes {
+		l.blockBytes *= 2
+		if l.blockBytes > headerBytes {
 			l.blockBytes = 1
 		}
 		if l.blockBytes == own {

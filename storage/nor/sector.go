@@ -156,7 +156,8 @@ func (l *Log) startSector(s uint32) bool {
 	l.release(oldest)
 	l.current, l.ready = s, false
 	// After a misread copy, the next write would get its number, and count as its duplicate.
-	if l.replay(s, h.ordinal+1, true); l.at != end {
+	l.replay(s, h.ordinal+1, true)
+	if l.at != end {
 		l.failure = raft.StorageFailed
 	}
 	return certain
@@ -194,7 +195,8 @@ func (l *Log) relocate(evacuated, at, limit uint32) (uint32, bool) {
 			if at+l.recordBytes(h.size) > limit {
 				return 0, false
 			}
-			if copied = l.put(at, &h, nil, from); !copied {
+			copied = l.put(at, &h, nil, from)
+			if !copied {
 				at += retryGapBytes
 			}
 		}
@@ -207,7 +209,8 @@ func (l *Log) relocate(evacuated, at, limit uint32) (uint32, bool) {
 // would rely on partly erased data.
 func (l *Log) isHeaderBlank(at uint32) bool {
 	for range 16 {
-		if l.load(l.raw[:], at); !erased(l.raw[:]) {
+		l.load(l.raw[:], at)
+		if !erased(l.raw[:]) {
 			return false
 		}
 	}

@@ -181,7 +181,8 @@ func (l *Log) Chunk(offset uint64, length uint32) []byte {
 			!l.readBody(uint32(at), &h, uint32(start-from), chunk[start-offset:stop-offset]) {
 			break
 		}
-		if from = to; from >= end {
+		from = to
+		if from >= end {
 			return chunk
 		}
 	}

@@ -28,7 +28,8 @@ func (l *Log) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry
 		}
 		run, bytes := l.adjacentBodies(into[done:count])
 		good := l.load(into[done:done+run], free[:bytes])
-		if done, free = done+good, free[bytes:]; good < run {
+		done, free = done+good, free[bytes:]
+		if good < run {
 			return done
 		}
 	}

@@ -84,7 +84,8 @@ func (h *header) parse(bytes []byte) (headerStatus, []byte) {
 	if checksum(bytes[8:h.headerBytes]) != h.checksum {
 		return noHeader, nil
 	}
-	if h.version = order.Uint16(bytes[8:]); h.version < oldestVersion || h.version > newestVersion {
+	h.version = order.Uint16(bytes[8:])
+	if h.version < oldestVersion || h.version > newestVersion {
 		return otherVersion, nil
 	}
 	h.blockShift = bytes[10]

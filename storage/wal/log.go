@@ -110,7 +110,8 @@ func (l *Log) Room() raft.Room {
 	if l.allowedReserve > 0 {
 		rest, room.Entries = l.bytesThatFit(l.size-l.size/4), min(room.Entries, l.allowedReserve)
 	}
-	if room.Bytes = uint32(min(uint64(room.Bytes), rest)); rest == 0 {
+	room.Bytes = uint32(min(uint64(room.Bytes), rest))
+	if rest == 0 {
 		room.Entries = 0
 	}
 	return room

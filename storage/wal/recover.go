@@ -135,7 +135,8 @@ func (r *recovery) load(file File) (s loadedFile, _ error) {
 	s.content = make([]byte, size)
 	s.written = size
 	if sparse, is := r.files.(SparseFiles); is {
-		if s.written, err = sparse.Written(file); err != nil {
+		s.written, err = sparse.Written(file)
+		if err != nil {
 			return s, fmt.Errorf("wal: the data of %v: %w", file, err)
 		}
 	}
@@ -173,7 +174,8 @@ func (r *recovery) readIdentityFile() error {
 			return err
 		}
 		version, identity := parseIdentityFile(s.content)
-		if good = version != 0; good && (version < oldestVersion || version > newestVersion) {
+		good = version != 0
+		if good && (version < oldestVersion || version > newestVersion) {
 			return &VersionError{file, uint16(version)}
 		}
 		r.identity = identity

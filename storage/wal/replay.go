@@ -43,7 +43,8 @@ func (r *recovery) readSegments() error {
 		}
 		next := loadedFile{}
 		if i < len(run) {
-			if next, err = r.load(File{SegmentFile, run[i]}); err != nil {
+			next, err = r.load(File{SegmentFile, run[i]})
+			if err != nil {
 				return err
 			}
 		}
@@ -292,7 +293,8 @@ func (r *recovery) replay(f *parsedBatch) error {
 		var w record
 		var ok bool
 		problem := "a record that is cut short"
-		if at, ok = w.parse(at); ok {
+		at, ok = w.parse(at)
+		if ok {
 			problem = r.replayRecord(&w, f, &body, &number)
 		}
 		if problem != "" {
@@ -333,7 +335,8 @@ func (r *recovery) replayRecord(w *record, f *parsedBatch, body, number *uint64)
 	case raft.WriteRepair:
 		r.replayRepair(w, f, body)
 	default:
-		if problem = l.invalidWrite(&w.Write); problem == "" {
+		problem = l.invalidWrite(&w.Write)
+		if problem == "" {
 			l.applyMetadata(&w.Write, w.file)
 		}
 	}

@@ -157,7 +157,8 @@ func (r *recovery) hasAllBodies(s *loadedFile, f *parsedBatch) bool {
 	for at := f.records; len(at) > 0; {
 		var w record
 		var ok bool
-		if at, ok = w.parse(at); !ok {
+		at, ok = w.parse(at)
+		if !ok {
 			return true // a crash can't cause this: replay refuses it
 		}
 		for _, e := range w.entries {

@@ -18,7 +18,8 @@ func number[T ~uint8 | ~uint16 | ~uint32 | ~uint64](c *codec, field *T) {
 		return
 	}
 	n := c.next()
-	if *field = T(n); uint64(*field) != n {
+	*field = T(n)
+	if uint64(*field) != n {
 		c.bad = true
 	}
 }

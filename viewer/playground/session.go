@@ -164,7 +164,8 @@ func (g *game) begin(b *setup) error {
 	var script *story
 	if b.Story != "" {
 		var err error
-		if script, err = storyNamed(b.Story); err != nil {
+		script, err = storyNamed(b.Story)
+		if err != nil {
 			return err
 		}
 	}

@@ -82,7 +82,8 @@ func storyNamed(name string) (*story, error) {
 		}
 	}
 	for line := range strings.Lines(body) {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			s.lines = append(s.lines, line)
 		}
 	}
@@ -195,7 +196,8 @@ func (s *story) step(g *game) {
 	default:
 		verb, rest, _ := strings.Cut(s.lines[0], " ")
 		s.lines = s.lines[1:]
-		if s.fault = s.execute(g, verb, rest); s.fault != nil {
+		s.fault = s.execute(g, verb, rest)
+		if s.fault != nil {
 			s.at = never
 		}
 	}

@@ -142,7 +142,8 @@ func (w *testWriter) write(c call) {
 			panic(err) // the templates are constants
 		}
 		for line := range strings.Lines(code.String()) {
-			if line = strings.TrimSpace(line); line != "" {
+			line = strings.TrimSpace(line)
+			if line != "" {
 				w.body.WriteString(line + "\n")
 			}
 		}

@@ -125,7 +125,8 @@ func (t *tester) runConcurrently(first, last uint64) {
 // seeds reads which seeds to run.
 func seeds(text string, onDisk bool) (first, last uint64, err error) {
 	if text == "" {
-		if last = seedsInMemory; onDisk {
+		last = seedsInMemory
+		if onDisk {
 			last = seedsOnDisk
 		}
 		if testing.Short() {

@@ -223,7 +223,8 @@ func (s *server) close() *failure {
 // read calls the user's Read.
 func (p *scriptRunner) read(s *server) (got answer, f *failure) {
 	defer p.unblockLater(s)()
-	if f = guard("Read", func() error { got = answerOf(s.Read()); return nil }); f != nil {
+	f = guard("Read", func() error { got = answerOf(s.Read()); return nil })
+	if f != nil {
 		p.calls = append(p.calls, call{kind: "read", Machine: s.name})
 	}
 	return got, f

@@ -116,7 +116,8 @@ func (p *scriptRunner) restore(s *server, taken *snapshot) *failure {
 	var f *failure
 	wait := p.readMeanwhile(s, &f)
 	f = guard(p.Restore, func() error { return s.Restore(taken.index, slices.Clone(taken.data)) })
-	if wait(); f != nil {
+	wait()
+	if f != nil {
 		return f
 	}
 	p.counts.restores++

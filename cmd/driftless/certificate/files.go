@@ -94,7 +94,8 @@ func (k *Reloader) current() content {
 		renewed, err = k.files.read()
 	}
 	if err != nil { // it may be temporary, such as too many open files
-		if k.seen = nil; k.lastError != err.Error() {
+		k.seen = nil
+		if k.lastError != err.Error() {
 			k.lastError = err.Error()
 			k.failed(fmt.Errorf("the certificates from before stay in use: %w", err))
 		}

@@ -71,7 +71,8 @@ func (network) Start(id uint32) {
 // foreign ones cannot starve the other tasks.
 func (network) Receive() []byte {
 	health.report()
-	if health.check(); !health.open {
+	health.check()
+	if !health.open {
 		return nil
 	}
 	waiting, valid := waitingBytes()

@@ -81,7 +81,8 @@ func (h *chipHealth) check() {
 
 func (h *chipHealth) checkLink() {
 	hadLink := h.linked
-	if h.linked = chipHasLink(); h.linked && !hadLink {
+	h.linked = chipHasLink()
+	if h.linked && !hadLink {
 		h.resetAt = microseconds() + firstSilenceMax
 	}
 	switch {
@@ -97,7 +98,8 @@ func (h *chipHealth) checkLink() {
 // awaitFrame arranges the next call of Receive after one that found no frame. A pin that stays
 // low, or a count that never settles, must not keep the processor awake for ever.
 func (h *chipHealth) awaitFrame(countIsValid bool) {
-	switch h.vainWakeups++; {
+	h.vainWakeups++
+	switch {
 	case countIsValid && !interruptAsserted():
 		h.vainWakeups = 0
 		armInterrupt()
@@ -137,7 +139,8 @@ func (h *chipHealth) resetChip() {
 
 // note leaves the printing to the frame task, which never runs within a line of the shell.
 func (h *chipHealth) note(c condition) {
-	if h.current = c; c != h.reported {
+	h.current = c
+	if c != h.reported {
 		application.WakeFrames()
 	}
 }

@@ -136,7 +136,8 @@ func (processor) Wait(until raft.Instant) {
 	sleep := uint32(min((uint64(until)-now*1000)>>10, 1<<30))
 	at := uint32(now) + sleep + sleep>>6 + sleep>>7 + 1
 	// The alarm compares 32 bits for equality, so it misses a time that is already past.
-	if set(timerAlarm0, at); int32(at-get(timerRawLow)) > 0 {
+	set(timerAlarm0, at)
+	if int32(at-get(timerRawLow)) > 0 {
 		arm.Asm("wfi")
 	}
 }

@@ -147,7 +147,8 @@ func sendFrame(frame []byte) (result sendResult) {
 	switch {
 	case !socketCommand(commandSend):
 	case snIR.reaches(eventSendOK, eventSendOK):
-		if result = onlyFlagged; interruptAsserted() {
+		result = onlyFlagged
+		if interruptAsserted() {
 			result = signalled
 		}
 	case snTXRD.read16() == end:

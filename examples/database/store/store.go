@@ -41,7 +41,8 @@ func (s *Store) open() (err error) {
 	if runtime.GOOS == "windows" {
 		options.InitialMmapSize = 256 << 20 // There, the file grows to the size of its mapping at once.
 	}
-	if s.db, err = bbolt.Open(s.path, 0o600, options); err != nil {
+	s.db, err = bbolt.Open(s.path, 0o600, options)
+	if err != nil {
 		return err
 	}
 	s.db.AllocSize = 1 << 20
@@ -62,7 +63,8 @@ func (s *Store) Close() error {
 
 func (s *Store) put(bucket, key, value []byte) (err error) {
 	if s.changes == nil {
-		if s.changes, err = s.db.Begin(true); err != nil {
+		s.changes, err = s.db.Begin(true)
+		if err != nil {
 			return err
 		}
 	}

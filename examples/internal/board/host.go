@@ -101,7 +101,8 @@ func (host) Driven() uint16 {
 
 // Read implements [application.Serial].
 func (host) Read() (b byte, ok bool) {
-	if ok = len(typed) > 0; ok {
+	ok = len(typed) > 0
+	if ok {
 		b, typed = typed[0], typed[1:]
 	}
 	return b, ok

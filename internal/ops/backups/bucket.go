@@ -34,7 +34,8 @@ type bucket struct {
 // Errors repeat no URL, since it may hold a password.
 func newBucket(location string) (*bucket, error) {
 	name, prefix, _ := strings.Cut(location, "/")
-	if prefix = strings.TrimSuffix(prefix, "/"); prefix != "" {
+	prefix = strings.TrimSuffix(prefix, "/")
+	if prefix != "" {
 		prefix += "/"
 	}
 	switch {

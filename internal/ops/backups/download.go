@@ -58,7 +58,8 @@ func (w *watchdog) restart() { w.timer.Reset(w.limit) }
 // finish ends the request, and returns the cause of its error, which may be nil.
 func (w *watchdog) finish(err error) error {
 	defer w.end(nil)
-	switch w.timer.Stop(); {
+	w.timer.Stop()
+	switch {
 	case err != nil && w.ctx.Err() != nil:
 		return context.Cause(w.ctx)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF): // A caller might take these for the backup's end.
@@ -125,10 +126,12 @@ func (d *download) Read(into []byte) (n int, err error) {
 		return 0, d.ended
 	}
 	err = retry(d.ctx, func() error {
-		if n, err = d.receive(into); err != nil {
+		n, err = d.receive(into)
+		if err != nil {
 			err, d.request = d.request.finish(err), nil
 		}
-		if d.delivered += int64(n); n > 0 {
+		d.delivered += int64(n)
+		if n > 0 {
 			return nil // After an error, the next read sends another request.
 		}
 		return err

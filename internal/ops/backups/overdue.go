@@ -53,7 +53,8 @@ func (s *Schedule) watchOverdue(ctx context.Context) {
 		default: // Some of the time still counts, or frequent elections would hide a hung share.
 			stalled = min(stalled, grace/2)
 		}
-		if bytesBefore, pause = bytes, grace/10; stalled < grace {
+		bytesBefore, pause = bytes, grace/10
+		if stalled < grace {
 			s.problems.Clear(problems.OverdueBackup, s.subject)
 			continue
 		}

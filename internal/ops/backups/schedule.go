@@ -148,7 +148,8 @@ func (s *Schedule) step(ctx context.Context) error {
 		return err
 	}
 	s.checkMounted(files, isEmpty)
-	if s.remember(files); !leads || s.config.hasBackupFor(files, s.now()) {
+	s.remember(files)
+	if !leads || s.config.hasBackupFor(files, s.now()) {
 		return nil
 	}
 	if local, is := s.config.To.(folder); is && local.isMissing() {

@@ -62,7 +62,8 @@ func (a *attempt) run(ctx context.Context) (err error) {
 		return fmt.Errorf("the server does not confirm its data: %w", err)
 	}
 	final := a.file
-	if final.suffix = goodSuffix; apistatus.Disputed(status) {
+	final.suffix = goodSuffix
+	if apistatus.Disputed(status) {
 		final.suffix = disputedSuffix
 	}
 	if err := a.To.rename(ctx, a.name(), final.name()); err != nil {

@@ -27,7 +27,8 @@ type Finding struct {
 
 // advise sets the steps of a finding, and the command of the last step.
 func (f Finding) advise(command string, steps ...string) Finding {
-	if f.Advice, f.Command = strings.Join(steps, " "), command; len(steps) > 1 {
+	f.Advice, f.Command = strings.Join(steps, " "), command
+	if len(steps) > 1 {
 		f.Steps = steps
 	}
 	return f

@@ -56,7 +56,8 @@ func checkData(c *Status) []Finding {
 			fmt.Fprintf(&details, "The data of server %d differs from that of %s. ", s.ID, wording.Servers(s.DiffersFrom))
 		}
 	}
-	if slices.Sort(different); len(different) == 0 {
+	slices.Sort(different)
+	if len(different) == 0 {
 		return nil
 	}
 	different = slices.Compact(different)

@@ -66,7 +66,8 @@ func Poll(ctx context.Context, q Query) (replies Replies) {
 		if r.Answer != nil && replies.Best() == nil && !q.Patient {
 			limit.Reset(StatusTimeout)
 		}
-		if replies = append(replies, r); r.Given {
+		replies = append(replies, r)
+		if r.Given {
 			given--
 		}
 		missing := replies.missingAddresses()

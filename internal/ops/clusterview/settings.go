@@ -56,7 +56,8 @@ func checkAccess(c *Status) (found []Finding) {
 			Advice: "Every client can use all data there. Set access on all servers, which needs release 0.9.0.",
 		})
 	}
-	if delete(servers, ""); len(servers) > 1 {
+	delete(servers, "")
+	if len(servers) > 1 {
 		found = append(found, Finding{
 			Level: Degraded, Text: "The access rules differ between servers.",
 			Advice: "Their checksum is " + valuesAt(servers) + ". Copy the right file to all. That needs no restart.",

@@ -124,7 +124,8 @@ func (s Replies) StatusFrom(from Viewpoint) *Status {
 	}
 	c.noteDifferences()
 	c.noteRestarts()
-	if c.Program = best.GetProgram(); c.Program {
+	c.Program = best.GetProgram()
+	if c.Program {
 		c.MachineVersion = best.GetMachineVersion()
 	}
 	c.noteBackups()

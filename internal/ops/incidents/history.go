@@ -95,7 +95,8 @@ func Read(files []recording.File) *History {
 	var recorded spans
 	for _, s := range h.servers {
 		s.index()
-		if recorded = join(0, recorded, s.recorded); len(s.periods) == 0 {
+		recorded = join(0, recorded, s.recorded)
+		if len(s.periods) == 0 {
 			h.Notes = append(h.Notes, fmt.Sprintf("the summaries of server %d", s.id))
 		}
 	}
@@ -123,7 +124,8 @@ func (h *History) collect(files []recording.File) {
 	cluster := slices.MaxFunc(all, func(a, b *recording.Summary) int { return cmp.Compare(a.Zero+a.To, b.Zero+b.To) }).Cluster
 	runs := map[uint32]int{} // their order
 	for i, one := range all {
-		if runs[one.Run] = cmp.Or(runs[one.Run], i+1); one.Cluster != cluster {
+		runs[one.Run] = cmp.Or(runs[one.Run], i+1)
+		if one.Cluster != cluster {
 			h.Notes = []string{"the recordings of other clusters than " + wording.ClusterName(cluster)}
 			continue
 		}
@@ -178,7 +180,8 @@ func (s *server) index() {
 		}
 	}
 	for key, set := range s.signs {
-		if s.signs[key] = join(0, set); key.kind == longLink {
+		s.signs[key] = join(0, set)
+		if key.kind == longLink {
 			s.signs[key] = s.signs[key].minus(join(minute, set).atLeast(5 * minute))
 		}
 	}

@@ -130,11 +130,13 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 		if !(spans{f.span}).fill(window) && (i.Effect != NoWrites || !f.overlaps(onset) || !f.isDown && f.length() < 2*blur) {
 			continue
 		}
-		if all = append(all, f); len(f.server.leads.touching(span{window.from - 2*blur, window.to - blur})) > 0 {
+		all = append(all, f)
+		if len(f.server.leads.touching(span{window.from - 2*blur, window.to - blur})) > 0 {
 			ofLeader = append(ofLeader, f)
 		}
 	}
-	if i.faults = ofLeader; h.leavesNoMajority(serversOf(all), window) {
+	i.faults = ofLeader
+	if h.leavesNoMajority(serversOf(all), window) {
 		i.faults = all
 	}
 	if effect == NoWrites {
@@ -196,7 +198,8 @@ func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 	for _, i := range trouble {
 		for _, f := range slices.Concat(i.faults, i.insufficient) {
 			at, window := place{f.cause, f.server}, i.window.grown(2*blur)
-			if told[at] = append(told[at], window); i.Effect == SlowWrites {
+			told[at] = append(told[at], window)
+			if i.Effect == SlowWrites {
 				toldAsSlow[at] = append(toldAsSlow[at], window)
 			}
 		}

@@ -147,7 +147,8 @@ func (h *History) blame(cause Cause, window span, links []*link) {
 			}
 			return l.has(worst)
 		})
-		if f.evidence = strings.Join(evidence, ". "); len(evidence) > 0 {
+		f.evidence = strings.Join(evidence, ". ")
+		if len(evidence) > 0 {
 			if f.detail == WrongPeerAddress {
 				f.evidence += fmt.Sprintf(". Server %d was not found at its advertised address for peers", worst.id)
 			}

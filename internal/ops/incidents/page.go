@@ -72,7 +72,8 @@ func (h *History) sumUp(p *Page, found []*Incident, window span) {
 	case window.length() <= 0:
 		p.Headline = "Nothing is recorded for that time."
 	case len(p.Groups) == 0 || p.Groups[0].Section == Planned:
-		if p.Headline = "There was no incident " + period + "."; caveat != "" {
+		p.Headline = "There was no incident " + period + "."
+		if caveat != "" {
 			p.Headline = "There was no incident in the available recordings " + period + caveat + "."
 		}
 	case p.Groups[0].Section != Noticed:
@@ -107,11 +108,13 @@ func (h *History) unrecordedVoters(window span) (ids []uint32) {
 
 // WriteText writes the page for a terminal.
 func (p *Page) WriteText(out io.Writer) {
-	if fmt.Fprintln(out, p.Headline); p.Summary != "" {
+	fmt.Fprintln(out, p.Headline)
+	if p.Summary != "" {
 		fmt.Fprintln(out, p.Summary)
 	}
 	for _, g := range p.Groups {
-		if fmt.Fprintln(out); g.Section == Planned {
+		fmt.Fprintln(out)
+		if g.Section == Planned {
 			g.writeRestarts(out)
 		} else {
 			g.writeGravest(out)

@@ -139,7 +139,8 @@ func (h *History) effectOf(i *Incident) string {
 		slow.kind = recording.SlowReads
 	}
 	for _, s := range h.servers {
-		if slowest = max(slowest, s.worst(slow, i.window)); s.recorded.hull().overlaps(i.window.grown(minute)) {
+		slowest = max(slowest, s.worst(slow, i.window))
+		if s.recorded.hull().overlaps(i.window.grown(minute)) {
 			witnesses++
 		}
 	}
@@ -216,7 +217,8 @@ func (h *History) electionsDuring(window span) []string {
 			if p.Leader == 0 || p.Term == periods[0].Term || p.Term <= before {
 				continue
 			}
-			if terms[p.Term] = true; last.Summary == nil || p.Term > last.Term || p.Term == last.Term && p.span().from < last.span().from {
+			terms[p.Term] = true
+			if last.Summary == nil || p.Term > last.Term || p.Term == last.Term && p.span().from < last.span().from {
 				last = p
 			}
 		}

@@ -49,7 +49,8 @@ func StatusOfEach(ctx context.Context, c *client.Client, addresses []string, suf
 	var tasks sync.WaitGroup
 	for i, address := range addresses {
 		tasks.Go(func() {
-			if answers[i], _ = StatusAt(ctx, c.At, address); suffices != nil && suffices(answers[i]) {
+			answers[i], _ = StatusAt(ctx, c.At, address)
+			if suffices != nil && suffices(answers[i]) {
 				cancel()
 			}
 		})

@@ -165,7 +165,8 @@ func (b *backupRun) save(ctx context.Context) (*BackupResult, error) {
 	var pieces grpc.ServerStreamingClient[api.BackupResponse]
 	var first *api.BackupResponse
 	begin := func(server api.ClusterClient) (err error) {
-		if pieces, err = server.Backup(ctx, &api.BackupRequest{Stale: b.From != ""}); err == nil {
+		pieces, err = server.Backup(ctx, &api.BackupRequest{Stale: b.From != ""})
+		if err == nil {
 			first, err = pieces.Recv()
 		}
 		return err
@@ -194,7 +195,8 @@ func (b *backupRun) save(ctx context.Context) (*BackupResult, error) {
 		}
 	}
 	if b.Output != nil {
-		if done.Bytes, err = copyPieces(b.writerTo(b.Output), first, pieces); err == nil {
+		done.Bytes, err = copyPieces(b.writerTo(b.Output), first, pieces)
+		if err == nil {
 			err = syncRedirected(b.Output)
 		}
 	} else {
@@ -258,7 +260,8 @@ func (b *backupRun) download(name string, chooseName func(added string) string, 
 	}
 	publish := file.Publish
 	if chooseName != nil {
-		if name = chooseName(file.Name()); atomicfile.Exists(files, name) { // with the same bytes
+		name = chooseName(file.Name())
+		if atomicfile.Exists(files, name) { // with the same bytes
 			publish = file.Replace
 		}
 	}
@@ -302,7 +305,8 @@ func copyPieces(to io.Writer, piece *api.BackupResponse, more grpc.ServerStreami
 			return length, err
 		}
 		var err error
-		if piece, err = more.Recv(); errors.Is(err, io.EOF) {
+		piece, err = more.Recv()
+		if errors.Is(err, io.EOF) {
 			return length, nil
 		} else if err != nil {
 			return length, err

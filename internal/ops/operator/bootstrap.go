@@ -51,8 +51,9 @@ func (s *Session) BootstrapOnce(ctx context.Context, name string, servers []Serv
 		}
 	}
 	done := &MembershipResult{Cluster: wording.ClusterName(step.Cluster)}
-	if done.message = fmt.Sprintf("cluster %s has %s", done.Cluster,
-		wording.Plural(len(servers), "server")); step.Foreign {
+	done.message = fmt.Sprintf("cluster %s has %s", done.Cluster,
+		wording.Plural(len(servers), "server"))
+	if step.Foreign {
 		done.message = fmt.Sprintf("no cluster was created: cluster %s is there already", done.Cluster)
 	}
 	return done, nil

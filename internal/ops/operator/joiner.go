@@ -66,7 +66,8 @@ func (j *Joiner) Run(ctx context.Context) error {
 	if status.Identity.Cluster == 0 {
 		asking, cancel := context.WithTimeout(ctx, answerTimeout)
 		checked, err = j.checkJoin(asking)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 	}

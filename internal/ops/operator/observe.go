@@ -38,7 +38,8 @@ func (s *Session) Decide(ctx context.Context, intent formation.Intent, servers [
 			seen = formation.Observations{}
 			slowRounds++
 		}
-		if seen, last = seen.Then(answers, asked.Sub(last)), asked; seen.AllEmpty() {
+		seen, last = seen.Then(answers, asked.Sub(last)), asked
+		if seen.AllEmpty() {
 			s.observeOtherClusters(ctx, &seen)
 		}
 		step := formation.Next(intent, seen)

@@ -26,7 +26,8 @@ func Download(
 	stream, err := ask(ctx, request)
 	for ; err == nil; steps.restart() {
 		var next *api.RecordingResponse
-		if next, err = stream.Recv(); err != nil {
+		next, err = stream.Recv()
+		if err != nil {
 			break
 		}
 		if len(files) == 0 || files[len(files)-1].Name != next.GetName() {

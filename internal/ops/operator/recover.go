@@ -127,7 +127,8 @@ func ReadSurvivor(env environment.Environment, directory string, before raft.Ind
 		}
 	} else {
 		var err error
-		if left, err = config.ReadForRecovery(before); err != nil {
+		left, err = config.ReadForRecovery(before)
+		if err != nil {
 			return nil, err
 		}
 		s.Write = func(to io.Writer) error { _, err := left.LatestView.WriteTo(to); return err }
@@ -171,7 +172,8 @@ func BestSurvivor(directories []string, read func(directory string) (*Survivor, 
 			unread = append(unread, fmt.Errorf("%s is damaged", other.Directory))
 		}
 	}
-	if best.Report.Reasons = reasons; len(unread) > 0 {
+	best.Report.Reasons = reasons
+	if len(unread) > 0 {
 		doubt := fmt.Sprintf("; another directory may have had more: %v", errors.Join(unread...))
 		best.Report.Damage = strings.TrimPrefix(best.Report.Damage+doubt, "; ")
 	}
@@ -228,7 +230,8 @@ func (s *Session) Recover(ctx context.Context, from *Survivor, request RestoreRe
 	found := *from.Report
 	s.Steps.suspend()
 	backup, err := BackupOf(found.Directory, from.Write)
-	if s.Steps.restart(); err != nil {
+	s.Steps.restart()
+	if err != nil {
 		return nil, err
 	}
 	done, err := (&restoreRun{Session: s, RestoreRequest: request, backup: backup, soleSource: found.Directory}).run(ctx)

@@ -230,7 +230,8 @@ func (r *restoreRun) sendPieces(stream api.Recovery_StageClient, sent func(bytes
 	defer context.AfterFunc(stream.Context(), end)() // A download may hang.
 	for piece := make([]byte, min(r.backup.Bytes, 256<<10)); ; {
 		n, err := from.Read(piece)
-		if sent(n); stream.Send(&api.StageRequest{Piece: piece[:n]}) != nil || errors.Is(err, io.EOF) {
+		sent(n)
+		if stream.Send(&api.StageRequest{Piece: piece[:n]}) != nil || errors.Is(err, io.EOF) {
 			return stream.CloseSend() // The answer tells of a failure.
 		}
 		if err != nil {
@@ -319,7 +320,8 @@ func (r *restoreRun) putKeys(ctx context.Context) (*RestoreResult, error) {
 	}
 	r.Steps.suspend()
 	keys, err := r.lastingKeys()
-	if r.Steps.restart(); err != nil {
+	r.Steps.restart()
+	if err != nil {
 		return nil, err
 	}
 	stored := func(count uint64) { r.report(meter.Keys(count, uint64(keys.Items()), "stored")) }

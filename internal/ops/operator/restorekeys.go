@@ -43,7 +43,8 @@ func (r *keyRestore) run(ctx context.Context, backup kv.View) (*RestoreResult, e
 	pinned := *r.Session
 	pinned.Target.Cluster = cmp.Or(r.cluster, r.Target.Cluster)
 	var err error
-	if pinned.Client, err = pinned.Target.NewClient(); err != nil {
+	pinned.Client, err = pinned.Target.NewClient()
+	if err != nil {
 		return nil, Partial(err)
 	}
 	defer pinned.Close()
@@ -269,7 +270,8 @@ func (s *Session) readAllPages(ctx context.Context) iter.Seq2[client.Page, error
 			if !yield(page, err) || err != nil {
 				return
 			}
-			if more = page.More; len(page.Items) > 0 {
+			more = page.More
+			if len(page.Items) > 0 {
 				next.After = page.Items[len(page.Items)-1].Key
 			}
 		}

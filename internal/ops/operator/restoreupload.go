@@ -44,7 +44,8 @@ func (r *keyRestore) putPart(ctx context.Context, part []byte) (answer *api.Rest
 			return err
 		}
 		isOld := status.GetNewestRelease() == 0
-		if replaced = isOld && status.GetCluster() != 0 && status.GetCluster() != r.cluster; replaced {
+		replaced = isOld && status.GetCluster() != 0 && status.GetCluster() != r.cluster
+		if replaced {
 			return nil
 		}
 		answer, err = Upload(ctx, leader, part, r.awaited)
@@ -90,7 +91,8 @@ func splitBackup(backup kv.View, without map[string]bool) iter.Seq[[]byte] {
 				panic(err) // the item comes from a store, so it is valid
 			}
 			part.Apply(0, command)
-			if length += len(command); length >= PartBytes && !cut() {
+			length += len(command)
+			if length >= PartBytes && !cut() {
 				return
 			}
 		}

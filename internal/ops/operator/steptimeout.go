@@ -39,7 +39,8 @@ func (t *StepTimeout) countUntimed(change int) {
 	}
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
-	if t.untimed += change; t.untimed > 0 {
+	t.untimed += change
+	if t.untimed > 0 {
 		t.timer.Stop()
 	} else {
 		t.timer.Reset(t.limit)

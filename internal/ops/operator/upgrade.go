@@ -35,7 +35,8 @@ func (s *Session) Finalize(ctx context.Context) (*FinalizeResult, error) {
 	var done FinalizeResult
 	finalize := func(leader api.ClusterClient) error {
 		answer, err := leader.FinalizeUpgrade(ctx, &api.FinalizeUpgradeRequest{})
-		if done.Release = answer.GetRelease(); answer.GetMachineVersion() > 1 {
+		done.Release = answer.GetRelease()
+		if answer.GetMachineVersion() > 1 {
 			done.MachineVersion = answer.GetMachineVersion()
 		}
 		return err

@@ -24,7 +24,8 @@ func (s *State) readBackup(from io.Reader, ofStore bool, metadata *loadedMetadat
 	}
 	return backupfile.Read(from, func(h backupfile.Header, contents io.Reader) statemachine.Damage {
 		metadata.MachineVersion = max(1, h.MachineVersion)
-		if metadata.refusal = s.checkVersion(metadata.MachineVersion); metadata.refusal != nil {
+		metadata.refusal = s.checkVersion(metadata.MachineVersion)
+		if metadata.refusal != nil {
 			return statemachine.UnknownVersion
 		}
 		if h.Contents != backupfile.State {

@@ -81,7 +81,8 @@ func (d *database) commit() {
 		return
 	}
 	sessions := d.changes
-	if d.spare -= len(d.changes); d.next%recordsMax == 0 || d.spare < 0 {
+	d.spare -= len(d.changes)
+	if d.next%recordsMax == 0 || d.spare < 0 {
 		sessions = d.state.hosted.Recorded().AppendSessions(nil)
 		d.next, d.spare, d.head.Chain = 0, len(sessions), rand.Uint64()
 	}
@@ -91,7 +92,8 @@ func (d *database) commit() {
 	begun := time.Now()
 	var err error
 	d.state.standIn.call(func() { err = d.machine.Commit(strconv.Itoa(d.next), record) })
-	if d.took = time.Since(begun); err != nil {
+	d.took = time.Since(begun)
+	if err != nil {
 		d.failure = fmt.Errorf("server: the state machine can't commit entry %d: %w", d.head.Applied, err)
 		return
 	}
@@ -100,7 +102,8 @@ func (d *database) commit() {
 
 // resume continues from the records if they are this member's. Otherwise the snapshot must replace the database.
 func (d *database) resume(stored *raft.Stored, distrusted bool) error {
-	if d.head.Identity = stored.Identity; d.machine == nil {
+	d.head.Identity = stored.Identity
+	if d.machine == nil {
 		return nil
 	}
 	first, rest, err := readRecord(d.machine, 0)
@@ -125,7 +128,8 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 		metadata.Digest.State = d.state.hosted.Program.Digest()
 		d.state.adopt(&metadata)
 		load = d.state.hosted.Recorded().ReplayChanges
-		if head, rest, err = readRecord(d.machine, key+1); err != nil {
+		head, rest, err = readRecord(d.machine, key+1)
+		if err != nil {
 			return err
 		}
 	}

@@ -112,7 +112,8 @@ func (s *snapshotReader) next() error {
 	s.standIn.withParts(func() {
 		s.buffer = append(s.buffer[:0], s.log.Chunk(s.offset, uint32(min(s.bytesLeft, readBytes)))...)
 	})
-	if s.chunk = s.buffer; len(s.chunk) == 0 {
+	s.chunk = s.buffer
+	if len(s.chunk) == 0 {
 		s.failed = true
 		return io.ErrUnexpectedEOF
 	}

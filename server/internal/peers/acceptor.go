@@ -151,7 +151,8 @@ func (a *Acceptor) acceptHandshake(in *bufio.Reader, out io.Writer) (*Handshake,
 	if err := first.Read(in, a.Config.MaxFrameBytes); err != nil {
 		return nil, err
 	}
-	if h.Info, err = DecodeInfo(first.Bytes); err != nil {
+	h.Info, err = DecodeInfo(first.Bytes)
+	if err != nil {
 		return nil, err
 	}
 	do, accepted := a.History.PeerConnected(h.Identity.Self, h.reportedRecord, h.Info.Report)

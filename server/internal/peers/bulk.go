@@ -104,10 +104,12 @@ func (l *Link) takeBulk(into net.Buffers, rate int, now time.Time) (net.Buffers,
 		}
 		l.countBulk(length)
 		into = l.askIfDue(append(into, frame), now)
-		if q.sent += length; q.sent < len(next.bytes) {
+		q.sent += length
+		if q.sent < len(next.bytes) {
 			continue
 		}
-		if q.frames, q.sent = slices.Delete(q.frames, 0, 1), 0; isPiece {
+		q.frames, q.sent = slices.Delete(q.frames, 0, 1), 0
+		if isPiece {
 			l.release(next.bytes)
 		}
 		if len(q.frames) == 0 && l.Drained != nil && l.window.path(now).Full {
@@ -132,7 +134,8 @@ func (l *Link) askIfDue(into net.Buffers, now time.Time) net.Buffers {
 	if l.protocol < ReceiptProtocol || w.unasked < w.pieceBytes() && (!unchecked || len(w.requests) > 0) {
 		return into
 	}
-	if w.ask(now); len(w.requests) == 1 && l.silence != nil {
+	w.ask(now)
+	if len(w.requests) == 1 && l.silence != nil {
 		l.silence.Reset(l.config.maxSilence())
 	}
 	l.doubted = false
@@ -150,7 +153,8 @@ func (l *Link) takeReceipts(receipts []byte) error {
 		l.window.receive(time.Now())
 	}
 	l.wakeBeside()
-	if l.silence.Stop(); len(l.window.requests) > 0 {
+	l.silence.Stop()
+	if len(l.window.requests) > 0 {
 		l.silence.Reset(l.config.maxSilence())
 	}
 	if len(l.bulk.frames) > 0 {

@@ -130,7 +130,8 @@ func (l *Link) Run(ctx context.Context) {
 		l.mutex.Unlock()
 		connection, err := l.connect(attempt, dial)
 		if err != nil && l.switchAddress() {
-			if connection, err = l.connect(attempt, dial); err != nil {
+			connection, err = l.connect(attempt, dial)
+			if err != nil {
 				l.switchAddress()
 			}
 		}

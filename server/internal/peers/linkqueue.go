@@ -92,7 +92,8 @@ func (l *Link) QueueMetrics() (waiting int, lost uint64) {
 
 // newFrame returns memory for a frame, reused if possible.
 func (l *Link) newFrame(size int) []byte {
-	if l.smallFrames++; size > smallFrameBytes {
+	l.smallFrames++
+	if size > smallFrameBytes {
 		l.smallFrames = 0
 	} else if l.smallFrames == smallFramesAfterBurst {
 		l.freeFrames, l.freeBytes = nil, 0

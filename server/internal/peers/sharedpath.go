@@ -52,7 +52,8 @@ func (l *Link) countBeside(bytes int) {
 	if l.protocol < ReceiptProtocol {
 		return
 	}
-	if l.window.addBeside(bytes); l.window.unasked >= l.window.pieceBytes() {
+	l.window.addBeside(bytes)
+	if l.window.unasked >= l.window.pieceBytes() {
 		l.Signal()
 	}
 }

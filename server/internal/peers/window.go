@@ -100,7 +100,8 @@ func (w *window) receive(now time.Time) {
 	if now.Sub(w.periodStart) > allowed {
 		w.periodStart, w.delivered = now, 0
 	}
-	if w.delivered += r.bytes; w.delivered >= w.size/8 {
+	w.delivered += r.bytes
+	if w.delivered >= w.size/8 {
 		w.usedAt = now
 	}
 	queued := took > w.roundTrip+w.allowance/2
@@ -141,7 +142,8 @@ func (w *window) measure(took time.Duration, r request, now time.Time) {
 		w.longer, w.longerSince = took, now
 		return
 	default:
-		if w.longer = min(w.longer, took); now.Sub(w.longerSince) < PathMemory {
+		w.longer = min(w.longer, took)
+		if now.Sub(w.longerSince) < PathMemory {
 			return
 		}
 		w.roundTrip = w.longer

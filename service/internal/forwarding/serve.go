@@ -118,7 +118,8 @@ func forward[Q, A any](ctx context.Context, f *Forwarder, leader string, request
 		api.NewKeyValueClient(connection), api.NewMachineClient(connection),
 		api.NewCoordinationClient(connection), api.NewLocksClient(connection),
 	}
-	if answer, err = remote(member, tracing.Outgoing(leading), request); err == nil {
+	answer, err = remote(member, tracing.Outgoing(leading), request)
+	if err == nil {
 		return answer, nil
 	}
 	f.Connections.noteMisdirected(leader, err)

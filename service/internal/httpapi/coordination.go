@@ -88,7 +88,8 @@ func (g *Gateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Requ
 // listAll answers with a line for each item, and then with a line of progress. With ?follow it continues as a watch.
 func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Request) (err error) {
 	request := &api.RangeRequest{Prefix: r.URL.Query().Get("prefix")}
-	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)
+	if err != nil {
 		return err
 	}
 	permitted := guard.PermitOf(ctx)

@@ -18,7 +18,8 @@ import (
 func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	request := &api.GetRequest{Key: key}
 	var err error
-	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)
+	if err != nil {
 		return nil, err
 	}
 	answer, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Get, forwarding.Member.Get)
@@ -133,7 +134,8 @@ func (g *Gateway) list(ctx context.Context, r *http.Request) (any, error) {
 		request.Limit = uint32(items)
 	}
 	var err error
-	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)
+	if err != nil {
 		return nil, err
 	}
 	answer, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Range, forwarding.Member.Range)

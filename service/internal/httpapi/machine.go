@@ -40,7 +40,8 @@ func (g *Gateway) query(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return err
 	}
 	request := &api.QueryRequest{Question: query}
-	if request.Freshness, request.StalenessMaxMs, err = freshnessOf(r); err != nil {
+	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)
+	if err != nil {
 		return err
 	}
 	// The gateway's time limit is for the wait. Once the program has the question, only the caller ends it.

@@ -134,7 +134,8 @@ func conditionOf(r *http.Request) (expected uint64, conditional bool, err error)
 				revisions[0], other))
 		}
 	}
-	if expected, err = strconv.ParseUint(revisions[0], 10, 64); err != nil {
+	expected, err = strconv.ParseUint(revisions[0], 10, 64)
+	if err != nil {
 		return 0, false, apierror.New(protocol.BadRequest, fmt.Sprintf("%q is not a revision", revisions[0]))
 	}
 	return expected, true, nil

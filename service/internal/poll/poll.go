@@ -38,7 +38,8 @@ func Until(ctx context.Context, step func() (done bool, err error)) error {
 func Status(ctx context.Context, of *server.Server, step func(*server.Status) (bool, error)) (server.Status, error) {
 	var status server.Status
 	err := Until(ctx, func() (done bool, err error) {
-		if status, err = of.Status(ctx); err != nil {
+		status, err = of.Status(ctx)
+		if err != nil {
 			return false, apierror.Of(err)
 		}
 		return step(&status)

@@ -58,7 +58,8 @@ func commandHeader(codec sessionCodec, s *api.Session, bytes int) ([]byte, error
 func answerOf(w operations.Write, response []byte) (*api.Answer, error) {
 	if s := w.GetSession(); s != nil {
 		var status session.Status
-		switch status, _, response = session.ParseResponse(response); {
+		status, _, response = session.ParseResponse(response)
+		switch {
 		case status == session.Done:
 			// An unencoded number may be another cluster's.
 		case status == session.Ended, status == session.StaleSequence && !IsEncoded(s.GetId()):

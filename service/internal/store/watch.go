@@ -163,7 +163,8 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 		}
 		for err == nil {
 			var heartbeat *api.WatchResponse
-			if heartbeat, err = w.sleep(ctx, sentAt); err != nil || heartbeat == nil {
+			heartbeat, err = w.sleep(ctx, sentAt)
+			if err != nil || heartbeat == nil {
 				break
 			}
 			err = w.deliver(ctx, heartbeat, responses, failed)

@@ -110,7 +110,10 @@ func (s *sleepers) countLength(bytes, change int) {
 	at := slices.IndexFunc(s.lengths, func(l prefixLength) bool { return l.bytes == bytes })
 	if at < 0 {
 		s.lengths = append(s.lengths, prefixLength{bytes, change})
-	} else if s.lengths[at].prefixes += change; s.lengths[at].prefixes == 0 {
+		return
+	}
+	s.lengths[at].prefixes += change
+	if s.lengths[at].prefixes == 0 {
 		s.lengths = slices.Delete(s.lengths, at, at+1)
 	}
 }

@@ -115,7 +115,8 @@ func (s *Server) StartWithOldCopyCheck() {
 		return
 	}
 	peers := a.members &^ (1 << s.Slot)
-	if s.startGuard(peers); a.guard.Admitted() {
+	s.startGuard(peers)
+	if a.guard.Admitted() {
 		s.finishOldCopyCheck()
 		return
 	}
@@ -183,7 +184,8 @@ func (s *Server) HandleOldCopyCheckEvent(value uint64) {
 // ask asks the peers again and again, until the guard admits the server.
 func (s *Server) ask() {
 	w, a := s.Cluster, &s.OldCopyCheck
-	if a.guard.Wait(raft.Instant(w.Now)); a.guard.Admitted() {
+	a.guard.Wait(raft.Instant(w.Now))
+	if a.guard.Admitted() {
 		s.finishOldCopyCheck()
 		return
 	}

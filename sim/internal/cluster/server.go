@@ -326,7 +326,8 @@ func (s *Server) TakeSnapshot() {
 	w := s.Cluster
 	s.snapshotAt = w.Now + w.Options.ElectionTimeout/10
 	var stored raft.Stored
-	if s.Disk.Stored(&stored); s.Machine.Index <= stored.Snapshot.Index {
+	s.Disk.Stored(&stored)
+	if s.Machine.Index <= stored.Snapshot.Index {
 		return // there is one already, and taking another may cost the one being received
 	}
 	if s.Disk.Wal != nil && s.Disk.Wal.Taking {
@@ -367,7 +368,8 @@ func (s *Server) compact(taken *raft.Snapshot, through raft.Index) {
 func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	w := s.Cluster
 	w.Evaluated[rules.AtStep]++
-	if w.Steps++; w.Steps > stepsMax {
+	w.Steps++
+	if w.Steps > stepsMax {
 		w.Fail("busy-loop", "server %d makes step after step at one instant, as %v of term %d, the last with input %d",
 			s.ID, s.LastState.Role, s.LastState.Term, in.Kind)
 		panic("a busy loop")

@@ -63,7 +63,8 @@ func (w *Cluster) SpareFollower(leader *Server) *Server {
 	}
 	s := w.Find(voters[w.Decisions.Draw(uint64(len(voters)))].ID)
 	if s == leader {
-		if s = w.Find(voters[0].ID); s == leader {
+		s = w.Find(voters[0].ID)
+		if s == leader {
 			s = w.Find(voters[1].ID)
 		}
 	}

@@ -100,7 +100,8 @@ func (r *Refinement) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effect
 		return
 	}
 	samples := 0 // preconditions have been evaluated already
-	if r.steps++; r.steps%auditEvery == 0 {
+	r.steps++
+	if r.steps%auditEvery == 0 {
 		samples = auditSamples
 	}
 	if violation := r.State.Audit(samples); violation != nil {

@@ -290,7 +290,8 @@ func (c *StoreScan) checkCommitted(logs []scannedLog) {
 	commit := far.server.Driver.Node().Commit()
 	configuration, at := far.configuration(commit)
 	if configuration.Voters == 0 { // a joiner, of a log that says nothing about members
-		if configuration, at = snapshotConfiguration(logs, commit); configuration == nil {
+		configuration, at = snapshotConfiguration(logs, commit)
+		if configuration == nil {
 			return
 		}
 	}

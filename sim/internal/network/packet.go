@@ -55,7 +55,8 @@ func (p *packets) Copy(m *raft.Message, payload *raft.Payload) uint32 {
 // Release lets go of one reference.
 func (p *packets) Release(handle uint32) {
 	k := p.All[handle]
-	if k.References--; k.References <= 0 {
+	k.References--
+	if k.References <= 0 {
 		p.free = append(p.free, handle)
 	}
 }

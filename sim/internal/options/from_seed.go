@@ -182,7 +182,8 @@ func (o *Options) useLog(t *decisions.Source) {
 	o.DiskDelayMax = o.DiskDelayMin + o.ElectionTimeout/pick(t, 8, 20, 100)
 	o.DiskFailures = 0
 	for _, weight := range [...]*uint32{&o.FailedSyncs, &o.FailedWrites, &o.FullDisks, &o.SlowDisks, &o.HungDisks, &o.MisdirectedWrites, &o.TransientCorruption, &o.MetadataCorruptions} {
-		if *weight = 0; t.Draw(3) != 0 {
+		*weight = 0
+		if t.Draw(3) != 0 {
 			*weight = uint32(pick(t, 3, 9, 9))
 		}
 	}

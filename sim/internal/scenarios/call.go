@@ -122,7 +122,8 @@ func (k *call) read() {
 func (k *call) compact() {
 	s, w := k.server, &k.cluster.simulation
 	var stored raft.Stored
-	if s.Disk.Stored(&stored); stored.Snapshot.Index == s.Machine.Index {
+	s.Disk.Stored(&stored)
+	if stored.Snapshot.Index == s.Machine.Index {
 		k.refuse(contract.NothingToDo, "nothing new to compact")
 		return
 	}

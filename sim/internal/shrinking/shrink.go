@@ -131,7 +131,8 @@ func (s *shrinker) findInitial(actions []trace.Action, drawn []uint64) bool {
 	if s.try(&o, actions) || s.try(&o, append(slices.Clip(actions), trace.Action{Kind: simulation.CheckAction})) {
 		return true
 	}
-	if o.ScanStores = s.Options.Scans; o.ScanStores && s.try(&o, actions) { // after every action
+	o.ScanStores = s.Options.Scans
+	if o.ScanStores && s.try(&o, actions) { // after every action
 		return true
 	}
 	calm := slices.IndexFunc(actions, func(a trace.Action) bool { return a.Kind == simulation.EndFaultsAction })
@@ -400,7 +401,8 @@ func (s *shrinker) simplifyOptions() {
 		func(o *options.Options) { o.CheckHistories = false },
 	} {
 		o := *options.Internal(&s.Options)
-		if plainer(&o); o.Released() != s.Options {
+		plainer(&o)
+		if o.Released() != s.Options {
 			s.try(&o, s.Actions)
 		}
 	}

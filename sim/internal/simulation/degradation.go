@@ -42,7 +42,8 @@ func (w *Simulation) degrade() {
 	d := w.drawDegradation()
 	slow := [...]*cluster.Server{nil, nil, leader, follower}[w.Decisions.Draw(4)] // nil: all
 	for _, s := range w.Servers[:w.Count] {
-		if s.Slowness = (runstate.Slowness{}); slow == nil || s == slow {
+		s.Slowness = (runstate.Slowness{})
+		if slow == nil || s == slow {
 			s.Slowness = d.slowness
 			w.Tracef(&s.Process, "becomes slow for good: %+v", d.slowness)
 		}

@@ -69,7 +69,8 @@ func (h *history) close(at uint8) { h.opened[at]-- }
 
 // Complete records the output of a client's operation.
 func (h *history) Complete(c *Client, out linearizability.RegisterOutput) {
-	if h.stretch[c.where]++; h.alone[c.where] {
+	h.stretch[c.where]++
+	if h.alone[c.where] {
 		h.stretch[c.where] = 0
 	}
 	h.blind[c.where], h.last[c.where] = 0, out.Value

@@ -170,7 +170,8 @@ func (w *Workload) Read(s *cluster.Server, mode raft.ReadMode, c *Client) {
 	where := w.chooseRegister()
 	if c != nil && w.Custom == nil {
 		var found bool
-		if where, found = w.History.choose(where); !found {
+		where, found = w.History.choose(where)
+		if !found {
 			return
 		}
 	}

@@ -103,7 +103,8 @@ func (c *Command) Run(s cli.Streams) error {
 	}
 	authorities, isFirst := map[string]*certificate.Authority{}, !cli.Exists(filepath.Join(c.Dir, "ca.key"))
 	for _, name := range []string{"ca", "peer-ca"} {
-		if authorities[name], err = c.authority(name); err != nil {
+		authorities[name], err = c.authority(name)
+		if err != nil {
 			return s.Fail(cli.ExitRefused, err)
 		}
 	}

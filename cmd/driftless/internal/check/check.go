@@ -82,7 +82,8 @@ func (d *diskCommand) Run(s cli.Streams) error {
 	if err != nil {
 		return s.Fail(cli.ExitRefused, fmt.Errorf("the disk can't be measured: %w", err))
 	}
-	if report.Directory, err = filepath.Abs(d.Directory); err != nil {
+	report.Directory, err = filepath.Abs(d.Directory)
+	if err != nil {
 		return s.Fail(cli.ExitRefused, err)
 	}
 	report.SharedFileSystem = platform.SharedFileSystem(d.Directory)

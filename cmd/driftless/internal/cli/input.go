@@ -66,7 +66,8 @@ func (s spooler) Write(piece []byte) (int, error) {
 	if s.rest == nil {
 		stored, _ = s.file.Write(piece) // Memory takes what a missing or full file does not.
 	}
-	if s.bytes += int64(stored); stored < len(piece) {
+	s.bytes += int64(stored)
+	if stored < len(piece) {
 		s.rest = append(s.rest, bytes.Clone(piece[stored:]))
 	}
 	return len(piece), nil

@@ -42,7 +42,8 @@ func (t *Flags) WithBackup(s cli.Streams, name string, do func(*operator.Backup)
 			defer input.Close()
 		}
 	}
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
 	return do(backup)
@@ -60,7 +61,8 @@ func (t *Flags) chooseBackup(s cli.Streams, location string, read *meter.Counter
 	at = backups.WithRetries(at, t.Timeout)
 	if names == nil {
 		known, _ := LoadContext(t.Context) // Without one, all backups must be of one cluster.
-		if names, err = backups.Newest(context.Background(), at, cmp.Or(known, &Context{}).Cluster); err != nil {
+		names, err = backups.Newest(context.Background(), at, cmp.Or(known, &Context{}).Cluster)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -70,7 +70,8 @@ func (t *Flags) CompleteKeys(prefix string) []string {
 					found = append(found, word)
 				}
 			}
-			if found = slices.Compact(found); !page.More {
+			found = slices.Compact(found)
+			if !page.More {
 				return found
 			}
 		}

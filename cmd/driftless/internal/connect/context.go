@@ -191,7 +191,8 @@ func (c *Context) Successor(ctx context.Context, from *client.Client) (other uin
 		if here != 0 && here == c.Cluster {
 			return 0
 		}
-		if belong[here]++; here != 0 && belong[here] > len(c.Servers)/2 {
+		belong[here]++
+		if here != 0 && belong[here] > len(c.Servers)/2 {
 			other = here
 		}
 	}

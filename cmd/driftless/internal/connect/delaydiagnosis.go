@@ -49,7 +49,8 @@ func (d *delayDiagnosis) run(ctx context.Context, t *Flags, known *Context) {
 		asking, end := context.WithTimeout(ctx, step)
 		now, err := operator.StatusOf(asking, c, known.Servers)
 		cause := causeOfDelay(now, err, t.NewVoter)
-		if end(); ctx.Err() != nil {
+		end()
+		if ctx.Err() != nil {
 			return
 		}
 		if err == nil {
@@ -58,7 +59,8 @@ func (d *delayDiagnosis) run(ctx context.Context, t *Flags, known *Context) {
 		d.mutex.Lock()
 		d.cause = cause
 		d.mutex.Unlock()
-		if step = clusterview.StatusTimeout; !environment.Sleep(ctx, step) {
+		step = clusterview.StatusTimeout
+		if !environment.Sleep(ctx, step) {
 			return
 		}
 	}
@@ -121,7 +123,8 @@ func (t *Flags) showDelay(s cli.Streams, found *delayDiagnosis) (stop func()) {
 // delayNotice returns what a slow command prints beside its progress, given the cause that was found.
 func (t *Flags) delayNotice(cause string) string {
 	if cause == causeNoCluster && len(t.NamedServers) > 0 { // the command creates one, so that is no fault
-		if cause = "checking that no running cluster uses these servers"; t.Progress != nil {
+		cause = "checking that no running cluster uses these servers"
+		if t.Progress != nil {
 			cause = ""
 		}
 	}

@@ -127,7 +127,8 @@ func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Clien
 		}
 		if known.Cluster != remembered {
 			_ = c.Close() // it is for the old cluster alone
-			if c, err = t.client(known); err != nil {
+			c, err = t.client(known)
+			if err != nil {
 				return s.Fail(cli.ExitUsage, err)
 			}
 		}
@@ -177,7 +178,8 @@ func (t *Flags) WithSession(s cli.Streams, do func(context.Context, *operator.Se
 			Target: target, Client: c, Previous: t.previous(), Steps: t.steps,
 			Warn: func(text string) { fmt.Fprintln(s.Err, "driftless: "+text) },
 			Created: func(ctx context.Context, cluster uint64) {
-				if t.PinCreatedCluster(ctx, c, cluster); t.LeavesContext {
+				t.PinCreatedCluster(ctx, c, cluster)
+				if t.LeavesContext {
 					t.leaveContext(ctx, s, c, known, cluster)
 				}
 			},
@@ -251,7 +253,8 @@ func (c *Context) checkReachable(ctx context.Context) error {
 	}
 	var cause error
 	for range c.Servers {
-		if cause = <-reached; cause == nil {
+		cause = <-reached
+		if cause == nil {
 			if time.Since(begun) > slowDial { // The other lookups are about to end too.
 				environment.Sleep(ctx, 100*time.Millisecond)
 			}

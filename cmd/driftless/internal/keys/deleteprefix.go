@@ -37,7 +37,8 @@ type prefixSummary struct {
 
 func (p *prefixSummary) add(items []client.Item) {
 	for i := range items {
-		if p.Keys++; p.Keys <= previewKeys {
+		p.Keys++
+		if p.Keys <= previewKeys {
 			p.First = append(p.First, items[i].Key)
 		}
 		if items[i].TTL != 0 {

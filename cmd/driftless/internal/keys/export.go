@@ -121,7 +121,8 @@ func (i *importCommand) Run(s cli.Streams) error {
 		read, stop = s.ShowReading("looking for repeated keys", i.File)
 		err = survey.CheckRepeats(io.TeeReader(input.Reader(), read))
 	}
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		return i.refuse(s, err)
 	}
 	for _, warning := range survey.Warnings {

@@ -36,7 +36,8 @@ func (l *listCommand) Run(s cli.Streams) error {
 	err := l.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
 		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
 		for page, err := range pagesOf(ctx, s, c, question, !l.Watch) {
-			if last = page; err != nil {
+			last = page
+			if err != nil {
 				return err
 			}
 			if err := printPage(s, l.JSON, page, !l.Keys); err != nil {
@@ -72,7 +73,8 @@ func pagesOf(ctx context.Context, s cli.Streams, c *client.Client, r client.Rang
 		var err error
 		cluster := uint64(0)
 		advance := func() bool {
-			if cluster = page.Cluster; page.More {
+			cluster = page.Cluster
+			if page.More {
 				r.After = page.Items[len(page.Items)-1].Key
 			}
 			return yield(page, nil) && page.More

@@ -97,7 +97,8 @@ func (d *diffCommand) compare(
 			}
 			before, now := old, (*client.Item)(nil)
 			if len(live.Items) > 0 && (old == nil || live.Items[0].Key <= old.Key) {
-				if now, live.Items = &live.Items[0], live.Items[1:]; old != nil && now.Key != old.Key {
+				now, live.Items = &live.Items[0], live.Items[1:]
+				if old != nil && now.Key != old.Key {
 					before = nil
 				}
 			} else if old == nil {

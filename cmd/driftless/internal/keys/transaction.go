@@ -143,7 +143,8 @@ func (t *transactCommand) readFile(s cli.Streams) (*api.TransactRequest, error) 
 }
 
 func (d *deleteCommand) deleteIf(s cli.Streams, revision uint64) error {
-	if d.HasRevision = true; revision == 0 {
+	d.HasRevision = true
+	if revision == 0 {
 		return s.Fail(cli.ExitUsage, errors.New("--revision is 0, which no key has"))
 	}
 	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {

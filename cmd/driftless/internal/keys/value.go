@@ -58,7 +58,8 @@ func putEmptyWithoutLoss(ctx context.Context, s cli.Streams, c *client.Client, k
 			return 0, s.Fail(cli.ExitUsage, errors.New(
 				"no value was given, and standard input is empty: to replace the key's value by an empty one, write ''"))
 		}
-		if swapped, revision, err = c.CompareAndSwap(ctx, key, present.Revision, nil); err != nil {
+		swapped, revision, err = c.CompareAndSwap(ctx, key, present.Revision, nil)
+		if err != nil {
 			return 0, err
 		}
 	}

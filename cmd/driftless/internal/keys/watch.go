@@ -42,7 +42,8 @@ func (w *watchCommand) follow(interrupted context.Context, s cli.Streams) error 
 	which.Needs = connect.Needs{Endless: true, HasRevision: w.After != nil && after != 0, Interrupted: interrupted}
 	if w.Cluster != "" {
 		var err error
-		if which.OnlyCluster, err = strconv.ParseUint(w.Cluster, 16, 64); err != nil || which.OnlyCluster == 0 {
+		which.OnlyCluster, err = strconv.ParseUint(w.Cluster, 16, 64)
+		if err != nil || which.OnlyCluster == 0 {
 			return s.Fail(cli.ExitUsage, fmt.Errorf("--cluster is %q, and must be a number in hexadecimal, as 'driftless cluster status' prints it", w.Cluster))
 		}
 	}

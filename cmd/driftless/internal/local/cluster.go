@@ -55,7 +55,8 @@ func Open(directory string) (*Cluster, error) {
 		return nil, fmt.Errorf("the cluster's directory can't be created: %w; choose another with --dir", err)
 	}
 	c := &Cluster{Directory: directory}
-	if c.Lock, err = os.OpenFile(c.Path("pid"), os.O_CREATE|os.O_RDWR, 0o600); err != nil {
+	c.Lock, err = os.OpenFile(c.Path("pid"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
 		return nil, fmt.Errorf("the cluster's directory can't be written: %w; choose another with --dir", err)
 	}
 	if lock.Take(c.Lock) != nil {
@@ -278,7 +279,8 @@ func (c *Cluster) assignPorts(out io.Writer, base int) ([]localNode, error) {
 			if err != nil {
 				return nil, err
 			}
-			if ports[i] = free; free != usual {
+			ports[i] = free
+			if free != usual {
 				fmt.Fprintf(out, "Port %d is taken: node %d serves %s at %d.\n", usual, m.ID, purpose, free)
 			}
 		}

@@ -23,7 +23,8 @@ func (c *StopCommand) Run(s cli.Streams) error {
 	known := &connect.Context{Context: contexts.Context{Directory: c.Dir}}
 	if c.Dir == "" {
 		var err error
-		if known, err = connect.LoadContext(os.Getenv("DRIFTLESS_CONTEXT")); err != nil {
+		known, err = connect.LoadContext(os.Getenv("DRIFTLESS_CONTEXT"))
+		if err != nil {
 			return s.Fail(cli.ExitUsage, connect.WithRunningClusters(err, nil))
 		}
 	}

@@ -84,7 +84,8 @@ func (u *UpCommand) downtime(isInteractive bool) time.Duration {
 func (u *UpCommand) location() (directory, name string, err error) {
 	if u.Dir != "" {
 		directory, err = filepath.Abs(u.Dir)
-		if name = filepath.Base(directory); !contexts.Names.MatchString(name) {
+		name = filepath.Base(directory)
+		if !contexts.Names.MatchString(name) {
 			name = "local"
 		}
 		return directory, name, err

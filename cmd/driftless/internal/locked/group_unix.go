@@ -55,7 +55,8 @@ func (g *group) send(d delivery) {
 		_ = g.leader.Process.Signal(d.signal) // It may have ended.
 		return
 	}
-	if kill(-g.leader.Process.Pid, d.signal); d.signal == syscall.SIGKILL {
+	kill(-g.leader.Process.Pid, d.signal)
+	if d.signal == syscall.SIGKILL {
 		g.wasKilled.Store(true)
 	}
 }

@@ -23,7 +23,8 @@ func hasTerminal() bool {
 
 // raise ends this process by a signal. It returns if the process is immune, as the first one of a container is.
 func raise(number syscall.Signal) {
-	if signal.Reset(number); os.Getpid() != 1 && syscall.Kill(os.Getpid(), number) == nil {
+	signal.Reset(number)
+	if os.Getpid() != 1 && syscall.Kill(os.Getpid(), number) == nil {
 		time.Sleep(time.Second) // Another thread may get the signal, and an ordinary exit must not overtake it.
 	}
 }

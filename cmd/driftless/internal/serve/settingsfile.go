@@ -135,7 +135,8 @@ func parseSettings(name string, text []byte, command *kong.Node) (map[string]str
 		if err != nil {
 			wrong = append(wrong, fmt.Errorf("%s:%d: %s: %w", name, root.Content[i].Line, field, err))
 		}
-		if fields[field] = text; text == "" {
+		fields[field] = text
+		if text == "" {
 			delete(fields, field) // 'name:' leaves the default
 		}
 	}

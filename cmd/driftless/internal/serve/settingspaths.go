@@ -55,7 +55,8 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 			kept[name] = true
 			continue
 		}
-		if fields[name] = beside; name == "directory" {
+		fields[name] = beside
+		if name == "directory" {
 			whole, _ := filepath.Abs(beside) // the working directory exists
 			warnings = append(warnings, fmt.Sprintf("directory: the data goes to %s, beside the configuration file, "+
 				"and not to the working directory as in 0.6.0: write the whole path", whole))

@@ -78,7 +78,8 @@ func (e *explanation) explainDirectories(given *Recordings) error {
 			e.noteUnreplayed(fmt.Errorf("%s: %w", name, err))
 		}
 	}
-	if e.recorders = all; e.isShownWhole() { // That includes servers of older releases.
+	e.recorders = all
+	if e.isShownWhole() { // That includes servers of older releases.
 		whole := e.report.Record("", trace.Heading{Core: raft.Fingerprint, Tool: cli.Version(), Title: "What was recorded"})
 		if _, err := given.excerpt().Merge(given.journals, whole.Add); err != nil {
 			e.noteUnreplayed(err)

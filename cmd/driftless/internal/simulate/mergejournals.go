@@ -42,7 +42,8 @@ func RecordingsGiven(files []string, into string) (*Recordings, error) {
 		}
 		folders := []string{name}
 		if !info.IsDir() {
-			if folders, err = unpack(name, filepath.Join(into, strconv.Itoa(i))); err != nil {
+			folders, err = unpack(name, filepath.Join(into, strconv.Itoa(i)))
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -158,7 +159,8 @@ func (c *ReplayCommand) merge(s cli.Streams, given *Recordings) error {
 	if err := outputs.close(); err != nil {
 		return err
 	}
-	if r.Events, r.Files = inputs, outputs.names; r.Halted {
+	r.Events, r.Files = inputs, outputs.names
+	if r.Halted {
 		r.Events = last
 	}
 	if err := r.checkSpecification(journals); err != nil {
