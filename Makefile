@@ -1,4 +1,4 @@
-# Short names for the commands in CONTRIBUTING.md. 'make ci BASE=main' checks what a branch has changed.
+# Short names for the commands in CONTRIBUTING.md. 'make ci BASE=COMMIT' checks what has changed since a commit.
 .PHONY: build test lint plan ci ci-all
 
 build:

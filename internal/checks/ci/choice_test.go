@@ -40,7 +40,7 @@ type repository struct {
 func newRepository(t *testing.T, table string) *repository {
 	t.Helper()
 	r := &repository{t, t.TempDir(), []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}}
-	r.run("git", "init")
+	r.run("git", "init", "--initial-branch=main")
 	for _, script := range []string{".ci/run", ".ci/needs", ".ci/lengths"} {
 		r.write(script, read(t, script))
 	}
@@ -134,7 +134,7 @@ func TestAPathChoosesItsStages(t *testing.T) {
 	}
 }
 
-func TestTheChangeIsTheLastDayUnlessABaseIsGiven(t *testing.T) {
+func TestOnMainTheChangeIsTheLastDayUnlessABaseIsGiven(t *testing.T) {
 	r := newRepository(t, stages)
 	r.commit(-25, "api/a")
 	r.commit(-23, "deploy/a")
@@ -142,6 +142,21 @@ func TestTheChangeIsTheLastDayUnlessABaseIsGiven(t *testing.T) {
 	expect(t, r.ci(byPath, "--plan"), "quick long")
 	expect(t, r.ci(byPath, "--plan", "--base", "HEAD~1"), "long")
 	expect(t, r.ci(byPath, "--plan", "--base", "HEAD~3"), "compat quick long")
+}
+
+func TestOnABranchTheChangeIsAllThatDiffersFromMain(t *testing.T) {
+	r := newRepository(t, stages)
+	r.commit(-1, "api/a")
+	r.run("git", "switch", "--create", "topic")
+	r.commit(0, "wire/a")
+	expect(t, r.ci(byPath, "--plan"), "long")
+}
+
+func TestWithoutABranchTheChangeIsTheLastDay(t *testing.T) {
+	r := newRepository(t, stages)
+	r.commit(0, "api/a")
+	r.run("git", "switch", "--detach")
+	expect(t, r.ci(byPath, "--plan"), "compat")
 }
 
 func TestAMovedFileChangesBothPlaces(t *testing.T) {
