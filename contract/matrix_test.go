@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/contract"
 	"github.com/driftless-raft/driftless/internal/harness/resultfile"
+	"github.com/driftless-raft/driftless/raft"
 )
 
 var update = flag.Bool("update", false, "write the summary of the results into docs/internals/contract.md")
@@ -65,6 +66,20 @@ func TestTheResultsInTheDocumentationAreCurrent(t *testing.T) {
 		}
 	default:
 		t.Errorf("%s is stale: run `go test ./contract -update`", path)
+	}
+}
+
+// Some of the runs need boards or Kubernetes, so nothing else would notice that they are from before a change of the core.
+func TestTheStoredResultsAreOfThisCore(t *testing.T) {
+	for _, name := range columns {
+		r, err := resultfile.Read(filepath.Join("results", name+".txt"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want := "core " + raft.Fingerprint; name != "etcd-raft" && r.Version != want {
+			t.Errorf("%s: got results of %s, want those of %s: run it with -update, as docs/internals/contract.md describes",
+				name, r.Version, want)
+		}
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/harness/slow"
-
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/tools/internal/patch"
 )
 
@@ -39,6 +39,16 @@ func TestEveryDiffAppliesAndSaysWhatItIsAbout(t *testing.T) {
 		if _, unknown := oraclesOf(b.expected); len(unknown) > 0 {
 			t.Errorf("%s expects %q, which are no oracles", b.file, unknown)
 		}
+	}
+}
+
+func TestTheStoredResultsAreOfThisCore(t *testing.T) {
+	results, err := os.ReadFile("RESULTS.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := "with core `" + raft.Fingerprint + "`"; !strings.Contains(string(results), want) {
+		t.Errorf("got %.80q, want results %s: write RESULTS.md again with the command that it names", results, want)
 	}
 }
 

@@ -6,6 +6,9 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/driftless-raft/driftless/internal/version"
+	"github.com/driftless-raft/driftless/raft"
 )
 
 // A printer prints a header, each result, and a summary.
@@ -117,12 +120,14 @@ func summary(results []*result) string {
 }
 
 const resultsHeading = "# Seeded bugs: results\n\n" +
+	"Measured on Driftless %s, with core `%s`.\n\n" +
 	"Written by `go run ./tools/bugs --markdown > tools/bugs/RESULTS.md`. Each bug is searched for twice from seed 1 on: with all\n" +
-	"oracles, and by outcomes alone. \"none\" means that the search was given up. Steps are those of the shrunk failure."
+	"oracles, and by outcomes alone. \"none\" means that the search was given up. Steps are those of the shrunk failure.\n\n"
 
 // printMarkdown prints RESULTS.md.
 func printMarkdown(results []*result) {
-	fmt.Printf("%s\n\n%s\n\n", resultsHeading, summary(results))
+	fmt.Printf(resultsHeading, version.Own().Version, raft.Fingerprint)
+	fmt.Printf("%s\n\n", summary(results))
 	fmt.Println("| bug | kind | noticed by | seeds | CPU s | steps | by its outcome alone | seeds | CPU s |")
 	fmt.Println("|---|---|---|--:|--:|--:|---|--:|--:|")
 	for _, r := range results {

@@ -49,7 +49,7 @@ func Read(file string) (contract.Results, error) {
 	return r, err
 }
 
-// Compare compares results with a file, ignoring the version. If update is set, it writes the file instead.
+// Compare compares results with a file. If update is set, it writes the file instead.
 func Compare(r contract.Results, file string, update bool) error {
 	if update {
 		return os.WriteFile(file, []byte(format(r)), 0o644)
@@ -58,7 +58,6 @@ func Compare(r contract.Results, file string, update bool) error {
 	if err != nil {
 		return err
 	}
-	r.Version = stored.Version
 	if got, want := format(r), format(stored); got != want {
 		return fmt.Errorf("%s is stale: run this test with -update\ngot:\n%swant:\n%s", file, got, want)
 	}

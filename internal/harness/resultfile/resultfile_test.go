@@ -35,8 +35,8 @@ func TestAScenarioThatWasNeverRunIsNoticed(t *testing.T) {
 	}
 }
 
-func TestAnotherOutcomeMakesAFileStaleAndAnotherVersionDoesNot(t *testing.T) {
-	for before, wantStale := range map[string]bool{"| holds": true, "| n/a": true, "| core": false} {
+func TestAnotherOutcomeOrVersionMakesAFileStale(t *testing.T) {
+	for before, wantStale := range map[string]bool{"| holds": true, "| n/a": true, "| core": true, "| absent": false} {
 		if err := resultfile.Compare(changed(t, before, "| other"), recorded, false); (err != nil) != wantStale {
 			t.Errorf("with %q changed: got %v, want an error: %t", before, err, wantStale)
 		}
