@@ -9,14 +9,14 @@ const ElectionTimeout Span = 32
 
 // A Runner starts clusters of one Raft implementation.
 type Runner interface {
-	// Name returns the heading of the implementation's column in the matrix.
+	// Name returns the implementation's name, which is the heading of its column in [Matrix].
 	Name() string
 	// Version returns the exact version under test.
 	Version() string
-	// Lacks returns why the implementation can't have a capability, or "" if it has it.
+	// Lacks returns the reason why the implementation lacks a capability, or "" if it has the capability. [Run] skips
+	// the scenarios that need a missing capability.
 	Lacks(Capability) string
-	// Start starts a cluster that shares nothing with any other. An error is a
-	// failure of the scenario.
+	// Start starts a new cluster that shares nothing with any other cluster. An error fails the scenario.
 	Start(Setup) (Cluster, error)
 }
 
@@ -27,41 +27,44 @@ type Setup struct {
 	// Founders is the number of initial voters: servers 1 to Founders. The rest start with empty
 	// stores and wait to be added.
 	Founders int
-	// Earlier starts all servers on the previous release, until Cluster.Upgrade.
+	// Earlier starts all servers on the previous release. Each server runs that release until [Cluster.Upgrade] is
+	// called for it.
 	Earlier bool
 }
 
 // A Member is one incarnation of a server. A server that loses its disk becomes a new member.
 type Member struct {
-	Server int // from 1
-	Life   int // how often it has lost its disk
+	// Server is the server's number, counted from 1.
+	Server int
+	// Life is the number of times that the server has lost its disk, so it is 0 at first.
+	Life int
 }
 
-// A Cluster is the system under test. Every method can be implemented over a network or a serial
-// line. It is used by one goroutine.
+// A Cluster is the system under test. Its methods identify servers by their numbers, counted from 1. Every method can
+// be implemented over a network or a serial line. The suite calls the methods from one goroutine, so they need not be
+// safe for concurrent use.
 //
-// An error of any method but Status and Applied is a failure of the environment,
-// such as a machine that does not start, and ends the scenario.
+// An error from any method other than Status and Applied means that the test environment has failed, for example
+// because a computer did not start. Such an error ends the scenario.
 type Cluster interface {
-	// Pass advances time.
+	// Pass lets the given time pass. With virtual time, it advances the clocks and delivers messages. With real time,
+	// it sleeps.
 	Pass(Span) error
 
-	// Crash ends a server's process without notice: what it had not made
-	// durable may be lost.
+	// Crash kills a server's process without warning. Writes that are not yet durable may be lost.
 	Crash(server int) error
-	// Restart starts the process of a crashed server on what its disk holds.
+	// Restart starts a crashed server again, with the data on its disk.
 	Restart(server int) error
-	// Wipe replaces the disk of a crashed server by an empty one. Once
-	// restarted it waits to be added as another member.
+	// Wipe replaces the disk of a crashed server with an empty disk. After a restart, the server waits to be added to
+	// the cluster as a new [Member].
 	Wipe(server int) error
 	// Pause suspends a server's process. Its clock keeps running.
 	Pause(server int) error
-	// Resume ends Pause.
+	// Resume lets a paused server continue.
 	Resume(server int) error
-	// HoldDisk keeps whatever a server writes from becoming durable, until
-	// ReleaseDisk or Crash.
+	// HoldDisk keeps a server's further writes from becoming durable, until ReleaseDisk or Crash is called.
 	HoldDisk(server int) error
-	// ReleaseDisk ends HoldDisk.
+	// ReleaseDisk lets a server's writes become durable again after HoldDisk.
 	ReleaseDisk(server int) error
 	// Upgrade restarts a server of the previous release on the current release.
 	Upgrade(server int) error
@@ -69,20 +72,20 @@ type Cluster interface {
 	// Cut drops all further messages from one server to another and, if possible, those in
 	// flight.
 	Cut(from, to int) error
-	// Heal ends Cut.
+	// Heal restores the link from one server to another after Cut.
 	Heal(from, to int) error
 	// Disturb sets how the network treats every message; the zero value is a
 	// network without faults.
 	Disturb(Disturbance) error
 
-	// Ask sends a request to a server. The answer comes as time passes.
+	// Ask sends a request to a server, and returns without waiting. The response arrives in the [Call] as time passes.
 	Ask(server int, request Request) Call
 	// Status returns a server's view of itself. An error means that it is down, paused or too
 	// slow to answer.
 	Status(server int) (Status, error)
-	// Applied lists what a server's state machine has applied since it was last
-	// started or loaded a snapshot, after an index, in order. It may leave out
-	// the oldest. An error says that the server can't be asked.
+	// Applied returns, in log order, the entries above the index after that the server has applied since it last
+	// started or loaded a snapshot. It may omit the oldest of these entries. An error means that the server can't be
+	// reached.
 	Applied(server int, after uint64) ([]Applied, error)
 
 	// Close shuts the cluster down. It returns an error if the implementation's own checks
@@ -90,9 +93,11 @@ type Cluster interface {
 	Close() error
 }
 
-// A Disturbance is what happens to each message.
+// A Disturbance describes the network faults that [Cluster.Disturb] applies to every message.
 type Disturbance struct {
-	LossPercent        int
+	// LossPercent is the probability that a message is lost, in percent.
+	LossPercent int
+	// DuplicationPercent is the probability that a message is delivered twice, in percent.
 	DuplicationPercent int
 	// DelayMax is the maximum extra delay. Delays are uniformly distributed, so they reorder
 	// messages.
@@ -104,10 +109,14 @@ type Role uint8
 
 // The roles.
 const (
-	Follower  Role = iota // or a learner, or waiting to be added
-	Candidate             // or pre-candidate
+	// Follower is also the role of a learner, and of a server that is waiting to be added.
+	Follower Role = iota
+	// Candidate is the role of a server in an election, including its pre-vote phase.
+	Candidate
+	// Leader is the role of a server that has won the election of its term.
 	Leader
-	Stopped // after a fatal error
+	// Stopped is the role of a server that has had a fatal error.
+	Stopped
 )
 
 // String returns the role's name.
@@ -115,71 +124,96 @@ func (r Role) String() string {
 	return [...]string{"follower", "candidate", "leader", "stopped"}[min(r, Stopped)]
 }
 
-// Status is how a server sees itself and its cluster.
+// A Status is a server's view of itself and of its cluster.
 type Status struct {
-	Member  Member
-	Role    Role
-	Term    uint64
-	Leader  int    // the server that leads in this term; 0 if it does not know
-	First   uint64 // the first index still in its log: the one after the last compacted
-	Last    uint64 // the last index in its log, durable or not
-	Commit  uint64 // the commit index
-	Applied uint64 // the last index applied to the state machine
+	// Member is the server's own identity.
+	Member Member
+	// Role is the server's role in its current term.
+	Role Role
+	// Term is the server's current term.
+	Term uint64
+	// Leader is the number of the server that leads in this term, or 0 if the leader is not known.
+	Leader int
+	// First is the first index in the server's log, which follows the last compacted index.
+	First uint64
+	// Last is the last index in the server's log, whether or not that entry is durable.
+	Last uint64
+	// Commit is the server's commit index.
+	Commit uint64
+	// Applied is the last index that the server has applied to its state machine.
+	Applied uint64
 
-	// The newest configuration in its log, committed or not.
-	Voters   []Member
-	Outgoing []Member // the voters of the old half of a joint configuration
+	// Voters are the voters of the newest configuration in the server's log, whether or not it is committed.
+	Voters []Member
+	// Outgoing are the old voters if that configuration is a joint configuration, and otherwise empty.
+	Outgoing []Member
+	// Learners are the learners of that configuration.
 	Learners []Member
-	// Settled: that configuration is committed and not joint.
+	// Settled reports whether that configuration is committed and not joint.
 	Settled bool
 }
 
-// Applied is what was applied at an index. Every index has its entry.
+// Applied describes a log entry that a server has applied. [Cluster.Applied] must also report entries that are not
+// commands, so that the indexes have no gaps.
 type Applied struct {
-	Index    uint64
-	Command  []byte // nil if the entry is not a state machine command
+	// Index is the entry's index in the log.
+	Index uint64
+	// Command is the entry's command, or nil if the entry is not a command for the state machine.
+	Command []byte
+	// Response is the state machine's response to the command.
 	Response []byte
 }
 
 // A RequestKind is what a request asks for.
 type RequestKind uint8
 
-// The kinds of requests, with the fields of Request each uses.
+// These are the kinds of request. Each comment names the fields of [Request] that the kind uses, and says when the
+// outcome is [Done].
 const (
-	// Propose a command: Body. Done, with the machine's response, when the server
-	// has applied it.
+	// Propose replicates the command in Body. It is Done, with the state machine's response, when the server has
+	// applied the command.
 	Propose RequestKind = iota
-	// Read: Body is a query for the state machine; Mode. Done with the answer.
+	// Read passes the query in Body to the state machine, with the read consistency in Mode. It is Done with the
+	// query's result.
 	Read
-	// Change the members to Voters and Learners. New voters must already be learners. Done when
-	// the change has begun; Status shows its progress.
+	// Change changes the members to Voters and Learners. New voters must already be learners. It is Done when the
+	// change has begun, and [Status] shows its progress.
 	Change
-	// Transfer leadership to Target. Done when it has begun. The zero Target aborts a transfer in
-	// progress.
+	// Transfer transfers leadership to Target, and is Done when the transfer has begun. The zero Target aborts a
+	// transfer that is in progress.
 	Transfer
-	// Compact takes a snapshot of all that is applied and cuts the log there.
-	// Done when that has begun. Refused where there is nothing to compact.
+	// Compact takes a snapshot of all applied entries and removes them from the log. It is Done when the compaction has
+	// begun, and is refused with [NothingToDo] if there is nothing to compact.
 	Compact
 )
 
-// A ReadMode is how fresh a read must be.
+// A ReadMode is the read consistency that a [Read] request asks for.
 type ReadMode uint8
 
 // The modes of reads.
 const (
-	Linearizable ReadMode = iota // sees all that was acknowledged before it began
-	Lease                        // the same, served from a lease; leaders only
-	Stale                        // what this server has applied
+	// Linearizable reads see every command that was acknowledged before the read began.
+	Linearizable ReadMode = iota
+	// Lease reads give the same guarantee, but rely on a read lease. Only a leader serves them.
+	Lease
+	// Stale reads see whatever the server has applied so far.
+	Stale
 )
 
 // A Request is what a client or an operator asks of one server.
 type Request struct {
-	Kind     RequestKind
-	Body     []byte
-	Mode     ReadMode
-	Voters   []Member
+	// Kind selects the request, and determines which of the following fields are used.
+	Kind RequestKind
+	// Body is the command for [Propose], or the query for [Read].
+	Body []byte
+	// Mode is the read consistency for [Read].
+	Mode ReadMode
+	// Voters are all voters of the new configuration, for [Change].
+	Voters []Member
+	// Learners are all learners of the new configuration, for [Change].
 	Learners []Member
-	Target   Member
+	// Target is the member that should become the leader, for [Transfer].
+	Target Member
 }
 
 // A Call is a request in flight.
@@ -193,10 +227,14 @@ type Outcome uint8
 
 // The outcomes.
 const (
-	Pending Outcome = iota // there is no answer yet
+	// Pending means that there is no response yet.
+	Pending Outcome = iota
+	// Done means that the request has succeeded.
 	Done
-	Refused // it has not happened and will not
-	Unknown // it may have happened, or may still: the server is gone, or can't tell
+	// Refused means that the request has not taken effect, and never will.
+	Refused
+	// Unknown means that the request may have taken effect, or may still do so. The server is gone, or can't tell.
+	Unknown
 )
 
 // A Reason says why a request was refused.
@@ -204,23 +242,39 @@ type Reason uint8
 
 // The reasons.
 const (
-	Other         Reason = iota // Text says what
-	NotLeader                   // only a leader can do this; Reply.Leader may name it
-	Unreachable                 // the server is down
-	Busy                        // try again later: the log is full, or a transfer is in progress
-	Superseded                  // something else is committed in its place
-	NoLease                     // no lease is held
-	ChangePending               // another change is not yet over
-	NotCaughtUp                 // a new voter is not a learner that has caught up
-	NotMember                   // the target is not a voter
-	NothingToDo                 // there is nothing to compact
+	// Other is any reason that is not listed here. [Reply.Text] describes it.
+	Other Reason = iota
+	// NotLeader means that only the leader can serve the request. [Reply.Leader] may name the leader.
+	NotLeader
+	// Unreachable means that the server is down.
+	Unreachable
+	// Busy means that the request can be retried later, because the log is full or a leadership transfer is in
+	// progress.
+	Busy
+	// Superseded means that another entry was committed in place of the proposed command.
+	Superseded
+	// NoLease means that the server holds no read lease.
+	NoLease
+	// ChangePending means that another membership change is still in progress.
+	ChangePending
+	// NotCaughtUp means that a new voter is not yet a learner that has caught up.
+	NotCaughtUp
+	// NotMember means that the target of a transfer is not a voter.
+	NotMember
+	// NothingToDo means that there is nothing to compact.
+	NothingToDo
 )
 
-// A Reply is the outcome of a request, with its reason.
+// A Reply is the state of a request, and its response once there is one.
 type Reply struct {
+	// Outcome says whether the request has taken effect.
 	Outcome Outcome
-	Reason  Reason // of a refusal
-	Text    string // the implementation's own error text
-	Leader  int    // the server to ask instead; 0 if not known
-	Body    []byte // the state machine's response or answer
+	// Reason says why the request was refused. It has a meaning only if Outcome is [Refused].
+	Reason Reason
+	// Text is the implementation's own error message.
+	Text string
+	// Leader is the number of the server to ask instead, or 0 if the leader is not known.
+	Leader int
+	// Body is the state machine's response to a command, or the result of a query.
+	Body []byte
 }

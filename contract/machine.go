@@ -13,9 +13,9 @@ const (
 	commandBytes = session.HeaderBytes + register.CommandBytes
 )
 
-// NewMachine returns the state machine that every server of a cluster must run: the registers of
-// package register within a table of 16 sessions. Commands and responses have up to 35 bytes. A
-// reimplementation must give the same responses, byte for byte.
+// NewMachine returns a new instance of the state machine that every server under test must run. It consists of the
+// registers of [register.Machine], wrapped in a [session.Machine] with 16 sessions. Commands and responses are at most
+// 35 bytes long. If you reimplement the state machine, it must give the same responses, byte for byte.
 func NewMachine() statemachine.Machine {
 	cell := session.CellBytes(register.ResponseBytes)
 	m := new(session.Machine)

@@ -12,11 +12,13 @@ const (
 	notApplicable = "n/a: "
 )
 
-// Results are the outcomes of all scenarios on one implementation: a column of the matrix.
+// Results are the outcomes of all scenarios on one implementation. They form one column of [Matrix].
 type Results struct {
+	// Realization is the implementation's name, from [Runner.Name].
 	Realization string
-	Version     string
-	outcomes    map[string]string // by the scenario's name
+	// Version is the version that was tested, from [Runner.Version].
+	Version  string
+	outcomes map[string]string // by the scenario's name
 }
 
 // String returns the text form that ParseResults reads: the implementation, its version, and a
@@ -32,7 +34,7 @@ func (r Results) String() string {
 	return b.String()
 }
 
-// ParseResults parses the output of String. An error names the malformed line.
+// ParseResults parses the output of [Results.String]. It returns an error that names the first malformed line.
 func ParseResults(text string) (Results, error) {
 	r := Results{outcomes: map[string]string{}}
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {

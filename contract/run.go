@@ -8,14 +8,18 @@ import (
 
 // A Scenario is one test that every implementation must pass.
 type Scenario struct {
-	Group  string
-	Name   string // the sentence that it proves
-	Setup  Setup
+	// Group is the topic under which [Matrix] lists the scenario.
+	Group string
+	// Name is a sentence that states the behaviour that the scenario checks.
+	Name string
+	// Setup describes the cluster that the scenario starts.
+	Setup Setup
+	// Needs lists the optional capabilities without which the scenario can't run.
 	Needs  []Capability
 	script func(*scenarioRun)
 }
 
-// Scenarios returns all scenarios, in the order of the matrix.
+// Scenarios returns all scenarios, in the order in which [Run] runs them and [Matrix] lists them.
 func Scenarios() []Scenario {
 	return slices.Concat(elections, agreement, persistence, disks, snapshots, membership, reads, transfers, sessions, churnScenarios)
 }
@@ -36,10 +40,14 @@ func (sc *Scenario) Missing(r Runner) string {
 
 // A ScenarioError describes how an implementation failed a scenario.
 type ScenarioError struct {
+	// Scenario is the name of the scenario.
 	Scenario string
-	What     string
-	Story    []string // the steps taken, with times in election timeouts
-	Servers  string   // the final status of each server
+	// What describes the expectation or the check that failed.
+	What string
+	// Story lists the steps that the scenario took, with their times in election timeouts.
+	Story []string
+	// Servers describes the final status of each server.
+	Servers string
 }
 
 // Error returns the failure, the steps that led to it and the servers' status.
@@ -47,10 +55,14 @@ func (f *ScenarioError) Error() string {
 	return fmt.Sprintf("%s: %s\n%s\n%s", f.Scenario, f.What, strings.Join(f.Story, "\n"), f.Servers)
 }
 
-// Check runs one scenario, for which the implementation must have all capabilities, and then the
-// common checks: the applied logs agree; each acknowledged command was applied once; the
-// registers' histories are linearizable; no term or commit index decreased; no term had two
-// leaders. It returns a *[ScenarioError], or the error from starting the cluster.
+// Check runs one scenario on a new cluster, and closes the cluster. The implementation must have the capabilities that
+// the scenario needs: see [Scenario.Missing]. After the scenario, Check verifies that:
+//
+//   - All servers applied the same entries, and each acknowledged command exactly once.
+//   - The history of each register is linearizable.
+//   - No term or commit index decreased, and no term had two leaders.
+//
+// Check returns nil if the scenario passes, the error from starting the cluster, or else a [*ScenarioError].
 func Check(r Runner, sc *Scenario) error {
 	s, err := startRun(sc, r)
 	if err != nil {
@@ -87,8 +99,8 @@ func (s *scenarioRun) execute(sc *Scenario) (text string) {
 	return ""
 }
 
-// T is what Run needs of a *testing.T, so that programs that are not tests can
-// import this package without importing testing.
+// T is the part of *testing.T that [Run] needs. It lets code other than tests import this package without importing
+// package testing.
 type T[S any] interface {
 	Run(name string, f func(S)) bool
 	Errorf(format string, arguments ...any)
