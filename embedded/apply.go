@@ -90,7 +90,7 @@ func (n *Node) compact(through raft.Index) Reason {
 	return Reason(refusal.Code)
 }
 
-// An AppliedSlot remembers an entry that was applied.
+// An AppliedSlot is the memory in which a node remembers one applied entry: see [Memory.Applied].
 type AppliedSlot struct {
 	index    raft.Index // 0: none
 	kind     raft.EntryKind
@@ -98,12 +98,16 @@ type AppliedSlot struct {
 	response uint32
 }
 
-// Applied is an applied entry and its response, truncated to fit one cell of
-// [Memory.Bytes].
+// Applied describes a recently applied log entry: see [Node.NextApplied]. The command and the response are truncated to
+// fit together into one slot's share of [Memory.Bytes].
 type Applied struct {
-	Index    raft.Index
-	Kind     raft.EntryKind
-	Command  []byte
+	// Index is the entry's index in the log.
+	Index raft.Index
+	// Kind is the kind of entry. Command and Response are empty unless it is [raft.Command].
+	Kind raft.EntryKind
+	// Command is the command that the state machine applied.
+	Command []byte
+	// Response is the state machine's response.
 	Response []byte
 }
 
@@ -127,9 +131,9 @@ func (n *Node) clearApplied() {
 	}
 }
 
-// NextApplied fills in the first entry after an index that was applied and is still
-// remembered, since the node started or loaded a snapshot. It returns false if there
-// is none. The bytes are valid until the next call that changes the node.
+// NextApplied fills in the first applied entry above the index after that the node still remembers, and returns false
+// if there is none. The node remembers as many entries as [Memory.Applied] has slots, and forgets them when it starts
+// or loads a snapshot. The bytes in the result are valid until the next call that changes the node.
 func (n *Node) NextApplied(after raft.Index, into *Applied) bool {
 	count := raft.Index(len(n.memory.Applied))
 	for index := max(after, n.applied-min(n.applied, count)); index < n.applied; {

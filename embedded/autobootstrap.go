@@ -5,16 +5,18 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// AutoBootstrap is [Node.CheckAndBootstrap] for a program that has its founding members built in, and
-// so cannot tell a new store from a wiped one. The node bootstraps only once every other
-// member of c has answered that it is still in term 0. A vote or an entry that this member
-// has forgotten has left a founder in a later term, whose answer refuses the request with
-// ClusterExists. The check fails if all such founders were wiped or set back, too: members that were
-// added later are not asked. It also needs a [raft.Clock.Jitter] that differs between starts.
-// Call it only if Start has returned EmptyStore: a store that failed to open can look empty.
+// AutoBootstrap is like [Node.CheckAndBootstrap], but for firmware that has the cluster's initial members built in, and
+// therefore can't tell new log storage from erased log storage. Call it only after [Node.Start] has returned
+// [raft.EmptyStore], because log storage that failed to open can also look empty.
 //
-// The node asks for as long as an answer is missing, or until CheckAndBootstrap or CheckAndJoin
-// replaces the request. A sole founder listens as in CheckAndBootstrap.
+// The node bootstraps only after every other member of c has confirmed that it is still in term 0. If this member has
+// forgotten a vote or an entry, then some initial member is in a later term, and its response makes the node refuse the
+// request with [ClusterExists]. The check is defeated if all such initial members were also erased or rolled back,
+// because members that were added later are not asked. The check also needs a [raft.Clock.Jitter] that differs between
+// starts.
+//
+// The node keeps asking until all responses have arrived, or until CheckAndBootstrap or [Node.CheckAndJoin] replaces
+// the request. If c has no other member, the node only listens, as in CheckAndBootstrap.
 func (n *Node) AutoBootstrap(tag uint32, identity *raft.Identity, c *raft.Configuration) {
 	a := &n.pending
 	if !n.startListening(tag, identity) {

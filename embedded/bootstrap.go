@@ -22,22 +22,23 @@ type pendingIdentity struct {
 	configuration raft.Configuration
 }
 
-// CheckAndBootstrap is [Node.Bootstrap] with a check for operator mistakes. The node first
-// listens for two election timeouts, and refuses with ClusterExists if a
-// Raft message from the cluster shows a term or an index above 1. A node that hears
-// only followers notices nothing.
+// CheckAndBootstrap is like [Node.Bootstrap], but first checks that the operator is not bootstrapping a cluster that
+// already exists. The node listens for two election timeouts, and refuses the request with [ClusterExists] if a Raft
+// message from the cluster shows a term or an index above 1. The check misses a cluster of which the node hears only
+// followers.
 //
-// The link must deliver frames meanwhile; [Status] reports the pending
-// identity. The Client receives the result.
+// CheckAndBootstrap returns at once, and the [Client] receives the result with the given tag. Meanwhile, keep calling
+// [Node.Receive] and [Node.Poll]. [Node.Status] reports the pending identity, so that the network can receive the
+// frames for its ID.
 func (n *Node) CheckAndBootstrap(tag uint32, identity *raft.Identity, c *raft.Configuration) {
 	if n.startListening(tag, identity) {
 		n.pending.bootstrap, n.pending.configuration = true, *c
 	}
 }
 
-// CheckAndJoin is [Node.Join] with a check for operator mistakes. The node listens as
-// in [Node.CheckAndBootstrap], and refuses with MemberExists if a message is addressed
-// to it: the cluster would not know a new member yet.
+// CheckAndJoin is like [Node.Join], but first checks that the operator is not reusing the identity of an existing
+// member. The node listens as in [Node.CheckAndBootstrap]. It refuses the request with [MemberExists] if a message is
+// addressed to the identity, because the cluster would not know a new member yet.
 func (n *Node) CheckAndJoin(tag uint32, identity *raft.Identity) { n.startListening(tag, identity) }
 
 // startListening starts the listening period. It refuses if the node has an

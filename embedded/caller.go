@@ -8,12 +8,16 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// A Caller has commands applied exactly once, and asks linearizable questions, from any board. It makes one request at
-// a time, and repeats it through elections and lost frames until it has the answer.
+// A Caller sends commands that are applied exactly once, and linearizable queries, from any board of the cluster. It
+// handles one request at a time, and retries the request through elections and lost frames until it has the response. A
+// Caller is not safe for concurrent use.
 //
-// It is also the node's machine: it puts a table of package session around the program's. All boards of a cluster need
-// one, with the same sizes. Other commands, and snapshots from before the program had a Caller, pass through it.
-// The node's [raft.Clock.Jitter] must differ between starts, or a command may get the response of an earlier one.
+// To detect duplicates, the Caller wraps the application's state machine in a [session.Machine]. It must therefore be
+// the node's [Dependencies.Machine]. Every board of the cluster needs a Caller, with the same memory sizes. Commands
+// that were not sent by a Caller, and snapshots from before the application had a Caller, are passed through to the
+// application's state machine.
+//
+// The node's [raft.Clock.Jitter] must differ between starts, or a command may get the response to an earlier command.
 type Caller struct {
 	node       *Node
 	table      session.Machine
@@ -55,13 +59,16 @@ const (
 	greetingBytes     = markBytes + 17
 	snapshotHeadBytes = markBytes + 4
 
-	// CallHeaderBytes is what a Caller adds to a command.
+	// CallHeaderBytes is the length of the header that a [Caller] adds to a command.
 	CallHeaderBytes = markBytes + session.HeaderBytes
 )
 
-// Init prepares for a start of the node, with the program's machine in its initial state. The sessions need
-// [raft.MaxMembers] slots. The buffer takes [CallHeaderBytes] and a request, and then its answer. Init returns false if
-// the memory does not fit.
+// Init prepares the Caller for the node n. Call it before each start of the node, with the application's state machine
+// in its initial state.
+//
+// The memory for the sessions must have exactly [raft.MaxMembers] slots. The buffer holds [CallHeaderBytes] and a
+// request, and later the response, so it limits the length of both. Init returns false if the memory for the sessions
+// is invalid, or if the buffer is shorter than CallHeaderBytes.
 func (c *Caller) Init(n *Node, machine statemachine.Machine, sessions *session.Memory, buffer []byte) bool {
 	*c = Caller{node: n, request: buffer}
 	if len(sessions.Slots) != raft.MaxMembers || len(buffer) < CallHeaderBytes || !c.table.Format(sessions, machine) {
@@ -74,11 +81,15 @@ func (c *Caller) Init(n *Node, machine statemachine.Machine, sessions *session.M
 	return true
 }
 
-// Call begins a command. It returns false, and does nothing, until the answer to the last request is taken. If the board
-// loses power before the answer, the command is applied once or never, and not after the board's next one.
+// Call starts to send a command, which it copies, and returns without waiting. [Caller.Answer] returns the response
+// later. Call returns false, and does nothing, if the response to the previous request has not been taken yet.
+//
+// If the board loses power before the response arrives, the command is applied either once or not at all, and never
+// after the board's next command.
 func (c *Caller) Call(command []byte) bool { return c.begin(calling, command) }
 
-// Ask is Call for a question. Its answer shows every command that any board had applied before.
+// Ask is like [Caller.Call], but sends a linearizable query. The result reflects every command that any board had
+// applied before Ask was called.
 func (c *Caller) Ask(question []byte) bool { return c.begin(asking, question) }
 
 func (c *Caller) begin(stage callStage, request []byte) bool {
@@ -90,9 +101,12 @@ func (c *Caller) begin(stage callStage, request []byte) bool {
 	return true
 }
 
-// Answer takes the answer to the last request, or returns nil. The answer is valid until the next request. It is Refused
-// only if the request is too long, and Unknown only if the board was removed from its cluster meanwhile. Requests of a
-// removed board otherwise wait, as if it were cut off. So do those of a board that has stopped.
+// Answer returns the response to the current request, or nil if it has not arrived. Each response is returned only
+// once, which frees the Caller for the next request. The response is valid until that request.
+//
+// The outcome is [Refused] only if the request is too long, and [Unknown] only if the board was removed from its
+// cluster meanwhile. Otherwise, the requests of a removed or stopped board wait indefinitely, as if the board were cut
+// off. Check the Reason even if the outcome is [Done], because [ResponseTooLong] means that there is no body.
 func (c *Caller) Answer() *Answer {
 	if c.stage != answered {
 		return nil
@@ -101,7 +115,7 @@ func (c *Caller) Answer() *Answer {
 	return &c.answer
 }
 
-// IsAnswered reports whether Answer would return one.
+// IsAnswered reports whether [Caller.Answer] would return a response.
 func (c *Caller) IsAnswered() bool { return c.stage == answered }
 
 func (c *Caller) end(outcome Outcome, reason Reason, body []byte) {
@@ -111,7 +125,8 @@ func (c *Caller) end(outcome Outcome, reason Reason, body []byte) {
 	c.stage, c.answer = answered, Answer{Outcome: outcome, Reason: reason, Body: c.request[:copy(c.request, body)]}
 }
 
-// Poll implements [Task]. Call it before each Poll of the node, and after Call and Ask.
+// Poll implements [Task]. It sends or retries the current request. Call it before each [Node.Poll], and after
+// [Caller.Call] and [Caller.Ask].
 func (c *Caller) Poll(now raft.Instant) raft.Instant {
 	n := c.node
 	if c.stage != calling && c.stage != asking {
@@ -189,8 +204,8 @@ func (c *Caller) loseSession() {
 	}
 }
 
-// Apply implements [statemachine.Machine]. A board learns a response by applying its own command. If a snapshot has
-// skipped that, the session has kept the response for the next repetition.
+// Apply implements [statemachine.Machine]. A board learns the response to its command by applying the command. If the
+// board loads a snapshot that already covers the command, the session provides the response at the next retry.
 func (c *Caller) Apply(index raft.Index, command []byte) []byte {
 	if !isMarked(command) {
 		return c.table.Wrapped().Apply(index, command)

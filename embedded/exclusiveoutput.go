@@ -2,21 +2,21 @@ package embedded
 
 import "github.com/driftless-raft/driftless/raft"
 
-// An Output is an actuator, such as a relay, that at most one board may drive:
-// the leader, while it holds its lease (§6.4.1).
+// An Output decides which board may drive an actuator, such as a relay, that at most one board may drive at a time.
+// Only the leader may drive it, and only while it holds a read lease (§6.4.1 of the Raft dissertation). No board drives
+// the output just after an election, or without a quorum. Set Hold, and then call [Output.MayDrive] regularly. An
+// Output is not safe for concurrent use.
 //
-// When [Output.MayDrive] returns true, the board may drive for Hold, counted from
-// before the call. A hardware timer should enforce this, because a processor
-// may hang. A new leader waits until the previous one must have stopped.
+// When MayDrive returns true, the board may drive the output for Hold, counted from before the call. Use a hardware
+// timer to enforce that deadline, because the CPU may hang. A new leader waits until the previous leader must have
+// stopped driving.
 //
-// Mutual exclusion has the same assumptions as leases: clocks drift by at most
-// Settings.MaxClockErrorPPM and keep running during sleep, and voters stay
-// silent for an election timeout after they start. Hold and the Settings must
-// therefore be the same on all boards; to change them, switch all boards off.
-// After an election, or without a majority, no board drives.
+// Mutual exclusion relies on the same assumptions as read leases: clocks drift by at most
+// [raft.Settings.MaxClockErrorPPM] and keep running during sleep, and voters stay silent for an election timeout after
+// they start. Hold and the [Settings] must therefore be the same on all boards. To change them, switch all boards off.
 type Output struct {
-	// Hold is how long the output is driven after MayDrive. The shorter, the sooner another
-	// board takes over; half of it is a good time to ask again.
+	// Hold is how long the board may drive the output after MayDrive has returned true. A shorter Hold lets another
+	// board take over sooner. Call MayDrive again after about half of Hold.
 	Hold  raft.Duration
 	term  raft.Term // in which this board was seen to lead
 	since raft.Instant
@@ -25,10 +25,11 @@ type Output struct {
 	target  uint32       // the slot that was last tried
 }
 
-// MayDrive reports whether the board may drive the output for Hold. If so, its
-// state machine includes every acknowledged command. Call it regularly, on
-// followers too. A leader whose transfer has failed can hold no lease in its term,
-// so MayDrive has it transfer leadership again, to any voter.
+// MayDrive reports whether the board may drive the output for Hold. If so, the board's state machine has applied every
+// acknowledged command. Call MayDrive regularly, on followers too.
+//
+// A leader whose leadership transfer has failed can't hold a read lease for the rest of its term. MayDrive then retries
+// the transfer, to any voter, so that another board can drive the output.
 func (o *Output) MayDrive(n *Node) bool {
 	if !n.running() {
 		o.term = 0

@@ -9,14 +9,13 @@ import (
 // TasksMax is the maximum number of tasks in an executor.
 const TasksMax = 8
 
-// Never is a deadline that does not come.
+// Never is the deadline that a [Task] returns if it needs to be polled only when it is woken.
 const Never = raft.Instant(1<<64 - 1)
 
 // A Task is a unit of cooperative multitasking.
 type Task interface {
-	// Poll does the pending work without blocking. It returns the time at
-	// which to poll it again even without a Wake, or Never. A time up to now
-	// means immediately.
+	// Poll does the pending work without blocking. It returns the time at which the task must be polled again even if
+	// it is not woken, or [Never]. A time that is not after now means as soon as possible.
 	Poll(now raft.Instant) raft.Instant
 }
 
@@ -25,19 +24,20 @@ type Task interface {
 // Unmask at the latest. PRIMASK and WFI on a Cortex-M behave this way, as do
 // mstatus.MIE and WFI on RISC-V.
 type Processor interface {
+	// Now returns the time of a monotonic clock.
 	Now() raft.Instant
-	// Mask keeps interrupts from being handled.
+	// Mask disables the handling of interrupts.
 	Mask()
 	// Wait sleeps until an interrupt is pending or the deadline arrives. It
 	// may return earlier.
 	Wait(until raft.Instant)
-	// Unmask ends Mask.
+	// Unmask enables the handling of interrupts again.
 	Unmask()
 }
 
-// An Executor runs a fixed number of tasks on one processor, each in its turn: when it
-// was woken, or when its deadline has come. When there is nothing to do the processor
-// sleeps. The zero value is ready for Init.
+// An Executor runs up to [TasksMax] tasks in turn on one CPU. It polls a task when the task has been woken or its
+// deadline is due, and puts the CPU to sleep when no task is ready. Call [Executor.Init] first. Only [Executor.Wake]
+// may be called concurrently with other methods, for example from an interrupt handler.
 type Executor struct {
 	processor Processor
 	tasks     [TasksMax]task
@@ -52,10 +52,12 @@ type task struct {
 	polls    Polls
 }
 
-// Polls counts, modulo 2³², why a task was polled.
+// Polls counts how often a task was polled, by cause. The counters wrap around at 2³².
 type Polls struct {
-	Woken uint32 // after Wake, from an interrupt or a task
-	Due   uint32 // its deadline had come
+	// Woken counts the polls after an interrupt handler or a task had called [Executor.Wake].
+	Woken uint32
+	// Due counts the other polls, which happened because the task's deadline was due.
+	Due uint32
 }
 
 // Init initializes an executor without tasks.
@@ -65,8 +67,8 @@ func (e *Executor) Init(p Processor) {
 	e.woken.Store(0)
 }
 
-// Add adds and wakes a task, and returns its number, starting at 0. At most
-// TasksMax tasks may be added.
+// Add adds a task and wakes it. It returns the task's number for [Executor.Wake], counted from 0. Add panics if the
+// executor already has [TasksMax] tasks.
 func (e *Executor) Add(t Task) int {
 	number := e.count
 	e.tasks[number] = task{task: t, deadline: Never}
@@ -132,11 +134,11 @@ func (e *Executor) sleep() {
 	e.processor.Unmask()
 }
 
-// Tasks is how many tasks there are.
+// Tasks returns the number of tasks that have been added.
 func (e *Executor) Tasks() int { return e.count }
 
-// Polls says why a task was polled since Init.
+// Polls returns how often the task with the given number has been polled since it was added.
 func (e *Executor) Polls(number int) Polls { return e.tasks[number].polls }
 
-// Sleeps counts, modulo 2³², how often the processor was sent to sleep.
+// Sleeps returns how often the executor has put the CPU to sleep since [Executor.Init], modulo 2³².
 func (e *Executor) Sleeps() uint32 { return e.sleeps }

@@ -6,41 +6,49 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// A Link carries frames to peers. It may lose, duplicate, reorder and delay them, and
-// keeps no frame after Send has returned. Send must not call a node, not even a peer in
-// the same program: copy the frame to a queue.
+// A Link carries frames to peers. It may lose, duplicate, reorder and delay them.
 type Link interface {
+	// Send sends a frame to the member with the ID to. The node reuses the buffer, so Send must not keep the frame
+	// after it returns. Send must not call any [Node], not even a peer in the same process: copy the frame to a queue
+	// instead.
 	Send(to raft.ID, frame []byte)
 }
 
-// An Observer (such as a journal) sees the start and every step of a node's
-// core. It must not modify them.
+// An Observer sees the start and every step of a node's Raft core, for example to record a journal. It must not modify
+// anything that it is given.
 type Observer interface {
 	raft.Observer
+	// Started is called each time the core has started, before the observer sees any of its steps.
 	Started(*raft.Node)
 }
 
-// Dependencies are the interfaces that a node calls. TinyGo stores a description of every type
-// used in an interface in flash, including nested types. On a board, use
-// numbers or empty structs whose methods access package variables.
+// Dependencies are the interfaces that a [Node] calls. All are required, unless their comment says otherwise.
+//
+// TinyGo stores a description in flash of every type that is put into an interface, including its nested types. To save
+// flash on a board, implement the interfaces with numbers or empty structs whose methods access package variables.
 type Dependencies struct {
+	// Clock provides the time and the random numbers.
 	Clock raft.Clock
+	// Store is the log storage. It must be open before the node starts.
 	Store Store
-	Link  Link
+	// Link sends the node's frames to its peers.
+	Link Link
 	// Transport is the node itself or, on a board, a small type whose Send
 	// calls [Node.Send].
 	Transport raft.Transport
-	// Machine must be in its initial state whenever the node starts. Save must write at least one byte,
-	// even for an empty state, or the log is never cut. It must not call the node, not even Submit:
-	// entries could be applied twice.
+	// Machine is the state machine. It must be in its initial state whenever the node starts. Its Save method must
+	// write at least one byte, even for an empty state, or the log is never compacted. The state machine must not call
+	// the node, not even [Node.Submit], because entries could then be applied twice.
 	Machine statemachine.Machine
-	Client  Client
-	// HistoryStore may be nil. An old copy of the store then goes undetected.
+	// Client receives the responses to the node's requests.
+	Client Client
+	// HistoryStore lets the cluster detect that Store was replaced by an old copy. If it is nil, such a rollback goes
+	// undetected.
 	HistoryStore HistoryStore
-	// Flash may be nil. While it needs compaction, the node compacts all that is applied:
-	// see NeedsCompaction in package nor.
+	// Flash lets log storage in flash ask for an early compaction, as nor.Log.NeedsCompaction does. While it returns
+	// true, the node compacts all applied entries, regardless of [Settings.Keep]. It may be nil.
 	Flash interface{ NeedsCompaction() bool }
-	// Observer may be nil.
+	// Observer sees every step of the Raft core. It may be nil.
 	Observer Observer
 }
 
@@ -49,29 +57,37 @@ type Memory struct {
 	// Frame is the send buffer. Its length limits the frame size: see
 	// [wire.Fit].
 	Frame []byte
-	// State must fit the machine's largest snapshot.
+	// State is the buffer into which snapshots are saved and loaded. It must be large enough for the state machine's
+	// largest snapshot.
 	State []byte
-	// Requests has a slot for each proposal and read that waits for its answer.
+	// Requests has a slot for each proposal or read that is waiting for its response. While all slots are in use,
+	// further proposals and reads are refused with [TooManyRequests].
 	Requests []RequestSlot
-	// Applied is a ring of the most recently applied entries. It needs at
-	// least one slot.
+	// Applied has a slot for each recently applied entry that [Node.NextApplied] can return. At least one slot is
+	// required.
 	Applied []AppliedSlot
-	// Bytes are divided evenly among these, each for a command and the response to it.
+	// Bytes is divided evenly among the slots of Applied. Each share holds an entry's command and its response, which
+	// are truncated if they do not fit.
 	Bytes []byte
 }
 
-// Settings are chosen when a node is built.
+// Settings configure a [Node]. They extend the settings of the Raft core.
 type Settings struct {
 	raft.Settings
-	// Keep is how many entries stay in the log when a snapshot is taken because the log
-	// fills up, for peers that lag a little behind.
+	// Keep is how many applied entries stay in the log when the node compacts it because it is filling up. These
+	// entries let a peer that lags slightly catch up without a snapshot. Zero keeps none.
 	Keep raft.Index
 }
 
-// A Node is one server of the cluster: the core with its driver, a state
-// machine, and the pending client requests. It contains no Raft logic. It is
-// not safe for concurrent use: one task owns it. Call Init first, and do not
-// copy it.
+// A Node is one server of the cluster. It combines the Raft core and its driver with a state machine and the pending
+// client requests, and contains no Raft logic itself. Call [Node.Init] and then [Node.Start]. After that, pass received
+// frames to [Node.Receive], and call [Node.Poll] after every other call and whenever its deadline is due.
+//
+// The methods for requests, such as [Node.Propose] and [Node.Read], return nothing and do not wait for the cluster.
+// Each takes a tag that the caller chooses. The node passes an [Answer] with that tag to the [Client], either during
+// the call or later.
+//
+// A Node must not be copied. It is not safe for concurrent use, so do not call it from an interrupt handler.
 type Node struct {
 	// The driver is the largest field and comes last, because small offsets
 	// need shorter instructions.
@@ -101,20 +117,28 @@ type Node struct {
 	driver raft.Driver
 }
 
-// Counts holds event counters since Init, modulo 2³².
+// Counts holds a node's event counters since [Node.Init]. They wrap around at 2³².
 type Counts struct {
-	Received  uint32 // frames that held a message
-	Damaged   uint32 // frames that did not
-	Refused   uint32 // messages that the core refused
-	Sent      uint32 // frames
-	Unsent    uint32 // messages too large for a frame
-	Applied   uint32 // entries
-	Snapshots uint32 // taken
-	Loads     uint32 // of snapshots into the machine
+	// Received counts the received frames that held a valid message.
+	Received uint32
+	// Damaged counts the received frames that could not be decoded.
+	Damaged uint32
+	// Refused counts the received messages that the Raft core rejected.
+	Refused uint32
+	// Sent counts the frames that were passed to the [Link].
+	Sent uint32
+	// Unsent counts the messages that were dropped because they did not fit into [Memory.Frame].
+	Unsent uint32
+	// Applied counts the applied log entries.
+	Applied uint32
+	// Snapshots counts the snapshots that the node has taken.
+	Snapshots uint32
+	// Loads counts the snapshots that were loaded into the state machine.
+	Loads uint32
 }
 
-// Init makes a node that has not started. It returns false if there is no memory for
-// a frame, or for an applied entry.
+// Init prepares the node, but does not start it. It copies the three structs, and owns the buffers in memory from then
+// on. It returns false if [Memory.Frame] or [Memory.Applied] is empty.
 func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool {
 	if len(memory.Frame) == 0 || len(memory.Applied) == 0 {
 		return false
@@ -131,12 +155,17 @@ func (n *Node) Init(settings *Settings, deps *Dependencies, memory *Memory) bool
 	return true
 }
 
-// Start starts the node from its store. It returns the refusals of
-// [raft.Driver.Start], BadSettings if a message could exceed a frame, the code
-// of SnapshotTooLarge if the machine's initial state exceeds [Memory.State], or
-// that of StoreOutdated if the store is an old copy. A node that has not started
-// stays out of the cluster and refuses all requests. Start applies the log from its
-// beginning, so before a second Start, put the machine back into its initial state.
+// Start starts the node from its log storage. It applies the log from the beginning, so put the state machine back into
+// its initial state before you call Start a second time.
+//
+// The code in the result is [raft.OK] on success. Otherwise it is any code of [raft.Driver.Start], or one of these:
+//
+//   - [raft.EmptyStore], if the node has no identity yet. Bootstrap or join a cluster next.
+//   - [raft.BadSettings], if the settings allow a message that does not fit into [Memory.Frame].
+//   - [SnapshotTooLarge], converted to a code, if the initial state does not fit into [Memory.State].
+//   - [StoreOutdated], converted to a code, if the log storage is known to be an old copy.
+//
+// A node that has not started stays out of the cluster, and refuses proposals, reads and other requests to the cluster.
 func (n *Node) Start() raft.Refusal {
 	n.snapshotAt = 0
 	n.resetVolatile()
@@ -178,10 +207,13 @@ func (n *Node) resetVolatile() {
 	n.clearApplied()
 }
 
-// Bootstrap initializes the empty store for a member of a new cluster, and
-// starts: see [raft.Driver.Bootstrap]. A store with an identity is refused with NotEmpty.
-// A wiped store is not, and bootstrapped again it can make the cluster lose acknowledged
-// writes. So a program that bootstraps without an operator calls [Node.AutoBootstrap].
+// Bootstrap initializes empty log storage for an initial member of a new cluster with the configuration c, and then
+// starts the node. It returns the refusals of [raft.Driver.Bootstrap] and [Node.Start]. The code is [raft.NotEmpty] if
+// the node already has an identity.
+//
+// Bootstrap can't tell erased storage from new storage, and bootstrapping an erased member again can make the cluster
+// lose acknowledged writes. Firmware that bootstraps without an operator must therefore call [Node.AutoBootstrap]
+// instead.
 func (n *Node) Bootstrap(identity *raft.Identity, c *raft.Configuration) raft.Refusal {
 	if n.hasIdentity() {
 		return n.notEmpty()
@@ -192,8 +224,9 @@ func (n *Node) Bootstrap(identity *raft.Identity, c *raft.Configuration) raft.Re
 	return n.Start()
 }
 
-// Join initializes the empty store for a member that the cluster will add, and
-// starts: see [raft.Driver.Join]. The incarnation must be new each time, never a constant of the program.
+// Join initializes empty log storage for a member that an existing cluster will add, and then starts the node. It
+// returns the refusals of [raft.Driver.Join] and [Node.Start]. The incarnation in the identity must be new each time,
+// so never use a constant in the firmware.
 func (n *Node) Join(identity *raft.Identity) raft.Refusal {
 	if n.hasIdentity() {
 		return n.notEmpty()
@@ -213,8 +246,8 @@ func (n *Node) notEmpty() raft.Refusal {
 	return raft.Refusal{Code: raft.NotEmpty, Node: n.driver.Node().Self().ID}
 }
 
-// Receive handles a frame from the link. Undecodable frames are counted and
-// dropped.
+// Receive handles a frame from a peer, and does not keep the frame. It counts and drops a frame that can't be decoded.
+// Call [Node.Poll] afterwards.
 //
 //go:noinline
 func (n *Node) Receive(frame []byte) {
@@ -250,7 +283,8 @@ func (n *Node) Receive(frame []byte) {
 	n.applyAndAnswer()
 }
 
-// Send implements [raft.Transport].
+// Send implements [raft.Transport]. It encodes the message in [Memory.Frame], and passes the frame to the [Link]. Call
+// it only from [Dependencies.Transport].
 func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 	if m.Kind == raft.TimeoutNow {
 		n.handedOverIn = m.Term
@@ -264,9 +298,9 @@ func (n *Node) Send(m *raft.Message, payload *raft.Payload) {
 	n.deps.Link.Send(m.To.ID, n.memory.Frame[:wire.PutBootID(n.memory.Frame, size, uint32(n.oldCopyCheck.claimed.Generation.BootID))])
 }
 
-// Poll implements [Task]. There is no periodic tick: the driver reads the clock and
-// steps the core when a deadline is due. Poll a node after every other call to it, because
-// that call may have changed its deadline.
+// Poll implements [Task]. It does the node's pending work, and returns the time at which to call it again. There is no
+// periodic tick: the driver reads the clock, and steps the Raft core when a deadline is due. Also call Poll after every
+// other call to the node, because that call may have changed the deadline.
 func (n *Node) Poll(now raft.Instant) raft.Instant {
 	deadline := n.requestReplacement(now)
 	if !n.running() {
@@ -293,25 +327,33 @@ func (n *Node) applyAndAnswer() {
 	n.answerResolved()
 }
 
-// Status is how a node sees itself and its cluster.
+// A Status is a node's view of itself and of its cluster.
 type Status struct {
-	Identity raft.Identity // stored or pending
+	// Identity is the node's stored identity, or the identity with which it is about to bootstrap or join.
+	Identity raft.Identity
 	// Reason is why the node is not running, or OK.
-	Reason  Reason
-	Role    raft.Role
-	Term    raft.Term
-	Leader  raft.Member // of the term, as far as known
-	First   raft.Index  // the first index still in the log: the one after the last compacted
-	Last    raft.Index
-	Commit  raft.Index
+	Reason Reason
+	// Role is the node's role in its term, or [raft.Stopped] if the node is not running.
+	Role raft.Role
+	// Term is the node's current term.
+	Term raft.Term
+	// Leader is the leader of that term, or the zero Member if the leader is not known.
+	Leader raft.Member
+	// First is the first index in the log, which follows the last compacted index.
+	First raft.Index
+	// Last is the last index in the log.
+	Last raft.Index
+	// Commit is the commit index.
+	Commit raft.Index
+	// Applied is the last index that was applied to the state machine.
 	Applied raft.Index
-	// Configuration is the newest in the log, and must not be changed.
+	// Configuration is the newest configuration in the log. It points into the node, so do not modify it.
 	Configuration *raft.Configuration
 	// Settled reports whether Configuration is committed and not joint.
 	Settled bool
 }
 
-// Status fills in how the node sees itself.
+// Status fills in the node's current view of itself and of its cluster.
 func (n *Node) Status(into *Status) {
 	n.deps.Store.Stored(&n.stored)
 	core := n.driver.Node()
@@ -327,7 +369,7 @@ func (n *Node) Status(into *Status) {
 	}
 }
 
-// Leads reports whether the node leads, and its term.
+// Leads returns the node's current term, and whether the node is running as the leader of that term.
 func (n *Node) Leads() (raft.Term, bool) {
 	core := n.driver.Node()
 	return core.Term(), n.running() && core.Role() == raft.Leader
@@ -354,5 +396,5 @@ func (n *Node) stop(reason Reason) {
 	n.abandonRequests()
 }
 
-// Counts returns the node's counters.
+// Counts returns a pointer to the node's counters, which the node keeps updating.
 func (n *Node) Counts() *Counts { return &n.counts }

@@ -8,21 +8,22 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// A HistoryStore stores the history by which an old copy of a node's flash is detected. It must use
-// the same flash as the log, so that a copy has both. The log
-// must be synchronous.
+// A HistoryStore stores a short history of a node's starts, with which the cluster detects that the node's flash was
+// restored from an old copy. The history must be in the same flash as the log, so that any copy includes both. The log
+// storage must be synchronous, which means that every write is durable when it returns. The type nor.Log implements
+// HistoryStore.
 type HistoryStore interface {
-	// Sequence rises with each start, and regularly as the log is written.
+	// Sequence returns a number that increases with each start, and regularly as the log is written.
 	Sequence() uint64
-	// ReadUserData reads the state that was made durable last, and reports whether there is any.
-	// It must leave the rest of into as it is.
+	// ReadUserData copies the data of the last durable WriteUserData to into, and reports whether there is any. It must
+	// leave the rest of into unchanged.
 	ReadUserData(into []byte) bool
-	// WriteUserData makes at most HistoryBytes of state durable, in place of all earlier bytes.
-	// If that fails, Durable of the [Store] must report a failure.
+	// WriteUserData durably replaces the stored data with state, which is at most [HistoryBytes] long. If the write
+	// fails, the Durable method of the [Store] must report a failure.
 	WriteUserData(state []byte)
 }
 
-// HistoryBytes is the most that a [HistoryStore] is given.
+// HistoryBytes is the maximum length of the data that a [HistoryStore] must hold.
 const HistoryBytes = uint32(unsafe.Sizeof(storedHistory{}))
 
 // A storedHistory holds the history of this store and the known state of the peers'

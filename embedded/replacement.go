@@ -46,19 +46,22 @@ type replacement struct {
 // replacementTimeout is after how many nanoseconds the requester gives up.
 const replacementTimeout = 60_000_000_000
 
-// StandBy tells a node whose store may be empty which member's place it has, so that [Node.Replace] can reach it. The
-// link must deliver the frames for that ID.
+// StandBy gives a node the cluster ID and the member ID under which [Node.Replace] can reach it while its log storage
+// is empty. It has no effect on a node that has a stored identity. The network must deliver the frames for that member
+// ID to the node.
 func (n *Node) StandBy(cluster uint64, id raft.ID) {
 	n.replacement.self = raft.Identity{Cluster: cluster, Self: raft.Member{ID: id}}
 }
 
-// Replace makes the board with an ID a voter, in place of any member with that ID. The board must be erased and have
-// called [Node.StandBy], or have joined. It gets a new incarnation, and votes only once it has caught up. Any node
-// takes the request, also that board's, if the leader's ID is at most [raft.MaxMembers].
+// Replace makes the new board with the given member ID a voter, and removes any old member with that ID. The new board
+// must either be erased and have called [Node.StandBy], in which case it gets a new incarnation, or have called
+// [Node.Join]. It votes only once it has caught up. You can call Replace on any node, including the new board, provided
+// that the leader's ID is at most [raft.MaxMembers].
 //
-// The answer is Done when the board is a voter, and Unknown with a reason after a minute. Repeating the request
-// continues it, and leaves a running voter alone. If the board restarts, and the leader that was adding it fails
-// too, it may be refused with NotErased.
+// The [Client] receives [Done] with the given tag when the board is a voter. If that takes longer than a minute, the
+// outcome is [Unknown], and the reason names the obstacle. Calling Replace again continues the replacement, and leaves
+// a running voter alone. If the new board restarts, and the leader that was adding it also fails, the request may be
+// refused with [NotErased].
 func (n *Node) Replace(tag uint32, id raft.ID) {
 	switch r := &n.replacement; {
 	case id == 0:

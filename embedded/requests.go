@@ -2,22 +2,30 @@ package embedded
 
 import "github.com/driftless-raft/driftless/raft"
 
-// QuestionBytes is the maximum length of a read's query.
+// QuestionBytes is the maximum length of a query for [Node.Read].
 const QuestionBytes = 32
 
-// A Client receives the results of requests. It must not call the node or its store.
+// A Client receives the responses to a [Node]'s requests.
 type Client interface {
-	// Answered takes an answer, which is valid until it returns.
+	// Answered is called with each response, from within a method of the node. The response and its body are valid only
+	// until Answered returns. Answered must not call the node or its log storage.
 	Answered(*Answer)
 }
 
-// An Answer is the result of a request.
+// An Answer is the response to a request.
 type Answer struct {
-	Tag     uint32 // of the request; avoid 0, which also announces StoreOutdated, as Refused
+	// Tag is the tag that the request was made with. Avoid the tag 0 for requests, because the node also uses it to
+	// announce, as a refusal with the reason [StoreOutdated], that it has stopped.
+	Tag uint32
+	// Outcome says whether the request took effect.
 	Outcome Outcome
-	Reason  Reason  // of a refusal, or of another shortfall
-	Leader  raft.ID // after a refusal, the node to try instead; 0 if unknown
-	Body    []byte  // the machine's response or answer
+	// Reason says why the request was refused, why a replacement has not finished, or why a [Caller] has no body for a
+	// request that is done. Otherwise it is [OK].
+	Reason Reason
+	// Leader is the ID of the node to try instead after a refusal, or 0 if the leader is not known.
+	Leader raft.ID
+	// Body is the state machine's response to a command, or the result of a query.
+	Body []byte
 }
 
 // An Outcome says whether a request took effect.
@@ -25,50 +33,56 @@ type Outcome uint8
 
 // The outcomes.
 const (
-	Done    Outcome = iota
-	Refused         // it has not happened and will not
-	Unknown         // it may have happened, or may still
+	// Done means that the request has succeeded.
+	Done Outcome = iota
+	// Refused means that the request has not taken effect, and never will.
+	Refused
+	// Unknown means that the request may have taken effect, or may still do so.
+	Unknown
 )
 
-// A Reason says why a request was refused: OK if it was not, a [raft.Code], or one of
-// those that follow.
+// A Reason says why a request was refused, or why a node is not running. It is [OK], a converted [raft.Code] such as
+// Reason(raft.NotLeader), or one of this package's own reasons.
 type Reason uint8
 
-// OK is no refusal.
+// OK is the [Reason] if nothing went wrong.
 const OK = Reason(raft.OK)
 
-// The reasons that are not the core's.
+// These are the reasons that this package adds to the codes of the Raft core.
 const (
-	// Superseded: another entry was committed at the command's index, or one of a later term before it.
+	// Superseded means that a proposed command can no longer be committed, because another entry was committed at its
+	// index, or an entry of a later term was committed before that index.
 	Superseded Reason = 200 + iota
-	// NothingToCompact: the snapshot already covers all applied entries.
+	// NothingToCompact means that the current snapshot already covers all applied entries.
 	NothingToCompact
-	// SnapshotTooLarge: the machine's state does not fit where snapshots are kept.
+	// SnapshotTooLarge means that the state machine's snapshot does not fit into [Memory.State] or into the log
+	// storage.
 	SnapshotTooLarge
-	// SnapshotUnreadable: the node needs its snapshot and could not load it. If the machine or
-	// its sizes have changed, the earlier program still loads it. Otherwise wipe the server and add it again.
+	// SnapshotUnreadable means that the node has stopped because it could not load its snapshot. If a firmware update
+	// has changed the state machine or its sizes, the previous firmware can still load the snapshot. Otherwise, erase
+	// the board and add it as a new member.
 	SnapshotUnreadable
-	// TooManyRequests: all request slots are in use.
+	// TooManyRequests means that all slots of [Memory.Requests] are in use.
 	TooManyRequests
-	// QuestionTooLong: a question has more than QuestionBytes.
+	// QuestionTooLong means that a query is longer than [QuestionBytes].
 	QuestionTooLong
-	// ClusterExists: the cluster to bootstrap already has a log. A member that
-	// lost its log must return as a new member, through Join and Change.
+	// ClusterExists means that the cluster to bootstrap is already running. A member that has lost its log must return
+	// as a new member, through [Node.Join] and [Node.Change].
 	ClusterExists
-	// MemberExists: the cluster already knows this member, which has lost
-	// its log. It must join with a new incarnation.
+	// MemberExists means that the cluster already knows the member that is trying to join, which has therefore lost its
+	// log. It must join with a new incarnation.
 	MemberExists
-	// StoreOutdated: the store is an old copy and lacks votes or entries that
-	// the cluster relies on. The node stays stopped, even after a restart.
-	// Wipe it and add it as a new member.
+	// StoreOutdated means that the log storage is an old copy, and lacks votes or entries that the cluster relies on.
+	// The node stays stopped, even after a restart. Erase the board and add it as a new member.
 	StoreOutdated
-	// NoAnswer: there is no leader, or the board to replace does not answer it.
+	// NoAnswer means that [Node.Replace] has reached no leader, or that the new board does not respond to the leader.
 	NoAnswer
-	// NotErased: the board to replace is no member, but has a log.
+	// NotErased means that the new board for [Node.Replace] is not a member, but still has an earlier log.
 	NotErased
-	// SameID: another board with the ID to replace still runs.
+	// SameID means that [Node.Replace] can't proceed, because another board with the same ID is still running.
 	SameID
-	// ResponseTooLong: a [Caller] has no room for the response. A command was applied all the same.
+	// ResponseTooLong means that a [Caller] has no room for the response. If the request was a command, it was applied
+	// nevertheless.
 	ResponseTooLong
 )
 
@@ -105,7 +119,7 @@ func (r Reason) String() string {
 	return raft.Code(r).String()
 }
 
-// A RequestSlot is a request that waits for its answer.
+// A RequestSlot is the memory that a node needs for one pending request: see [Memory.Requests].
 type RequestSlot struct {
 	kind     requestKind
 	tag      uint32
@@ -124,8 +138,13 @@ const (
 	read
 )
 
-// Propose replicates a command. The answer is Done, with the machine's
-// response, once this node has applied it. The answer repeats the tag.
+// Propose replicates a command, and does not keep the slice. The [Client] receives the response with the given tag. The
+// outcome is [Done], with the state machine's response, once this node has applied the command. Only the leader accepts
+// proposals: other nodes refuse them, and name the leader in [Answer.Leader] if they know it.
+//
+// The outcome is [Unknown] if the node can't tell whether the command was committed, or if it has applied the command
+// only as part of a snapshot. Proposing the command again may then apply it twice. Use a [Caller] for commands that
+// must be applied exactly once.
 func (n *Node) Propose(tag uint32, command []byte) {
 	slot := n.freeSlot(tag)
 	if slot == nil {
@@ -141,7 +160,8 @@ func (n *Node) Propose(tag uint32, command []byte) {
 	n.applyAndAnswer()
 }
 
-// Read queries the state machine as soon as the read mode allows.
+// Read passes a query to the state machine as soon as the state has the read consistency that mode asks for. The query
+// is copied, and may be at most [QuestionBytes] long. The [Client] receives the result with the given tag.
 func (n *Node) Read(tag uint32, mode raft.ReadMode, question []byte) {
 	slot := n.freeSlot(tag)
 	if slot == nil {
@@ -161,8 +181,8 @@ func (n *Node) Read(tag uint32, mode raft.ReadMode, question []byte) {
 	n.applyAndAnswer()
 }
 
-// Change requests a new configuration: see [raft.Driver.Change]. It is Done
-// once the change has started; Status shows its progress.
+// Change starts a membership change to the configuration c: see [raft.Driver.Change]. The [Client] receives [Done] once
+// the change has started, or else a refusal. [Node.Status] shows the progress of the change.
 func (n *Node) Change(tag uint32, c *raft.Configuration) {
 	if n.refuseIfStopped(tag) {
 		return
@@ -171,8 +191,8 @@ func (n *Node) Change(tag uint32, c *raft.Configuration) {
 	n.answerStarted(tag, Reason(refusal.Code))
 }
 
-// Transfer transfers leadership: see [raft.Driver.Transfer]. It is Done once
-// the transfer has started.
+// Transfer starts to transfer leadership to another member: see [raft.Driver.Transfer]. The [Client] receives [Done]
+// once the transfer has started, or else a refusal.
 func (n *Node) Transfer(tag uint32, to raft.Member) {
 	if n.refuseIfStopped(tag) {
 		return
@@ -181,8 +201,9 @@ func (n *Node) Transfer(tag uint32, to raft.Member) {
 	n.answerStarted(tag, Reason(refusal.Code))
 }
 
-// Compact takes a snapshot of all that is applied and cuts the log there. It is Done
-// when that has begun.
+// Compact takes a snapshot, and removes all applied entries from the log. The [Client] receives [Done] once the
+// compaction has started, or else a refusal such as [NothingToCompact] or [SnapshotTooLarge]. The node also compacts
+// its log automatically when the log fills up.
 func (n *Node) Compact(tag uint32) {
 	if n.refuseIfStopped(tag) {
 		return

@@ -6,8 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// LineBytes is the longest line that a [Shell] accepts. A longer one gets an
-// error.
+// LineBytes is the maximum length of a line that a [Shell] accepts. The shell prints an error for a longer line.
 const LineBytes = 256
 
 // A Console writes to a serial line. Write must not retain the bytes.
@@ -15,60 +14,62 @@ type Console interface {
 	Write(text []byte)
 }
 
-// A Shell controls a node through typed commands, one per line:
+// A Shell controls a node through text commands on a serial console, one command per line:
 //
 //	bootstrap CLUSTER SELF MEMBER …     create the cluster with these voters, including SELF
 //	join CLUSTER SELF                   wait to be added to a cluster
-//	status                              how the node sees itself and the cluster
+//	status                              show the node's view of itself and of the cluster
 //	propose HEX                         replicate a command
-//	read MODE HEX                       ask the machine; MODE is linearizable, lease or stale
-//	change MEMBER … +MEMBER …           other voters, and learners with a plus
-//	replace ID                          make the erased board with this ID a voter; any board takes it
+//	read MODE HEX                       query the state machine; MODE is linearizable, lease or stale
+//	change MEMBER … +MEMBER …           set the voters, and the learners, which have a plus sign
+//	replace ID                          make the erased board with this ID a voter; works on any board
 //	transfer MEMBER                     transfer leadership
-//	compact                             take a snapshot and cut the log
-//	applied AFTER                       what was applied after an index, an entry a line
-//	log AFTER                           the same as text; AFTER may be left out
-//	stats                               the core's fingerprint, and what was counted
-//	help                                these lines
+//	compact                             take a snapshot and compact the log
+//	applied AFTER                       list the entries that were applied after an index, one per line
+//	log AFTER                           list the same entries as text; AFTER is optional
+//	stats                               show the core's fingerprint and the counters
+//	help                                list the commands
 //
-// A [ShellExtension] adds more, such as set NAME VALUE. A MEMBER is an ID and an
-// incarnation, as in 3/1f. IDs and indexes are decimal; other numbers are
-// hexadecimal. If a command starts with a tag, as in #12 status, its answer
-// repeats the tag, unless that is 0. Programs need tags: answers may arrive out of order, and
-// the board also says done or refused unasked, when it founds a cluster or stops.
+// A [ShellExtension] adds more commands, such as "set NAME VALUE". A MEMBER is an ID and an incarnation, as in 3/1f.
+// IDs and indexes are decimal, and other numbers are hexadecimal.
+//
+// If a command starts with a tag other than 0, as in "#12 status", its response repeats the tag. Software that controls
+// the shell needs tags, because responses may arrive out of order, and because the board also prints "done" or
+// "refused" unprompted when it bootstraps a cluster or stops.
 //
 //	#12 done 0badcafe
 //	#12 refused not the leader, 3 leads
 //	#12 unknown
 //
-// Lines have no checksum, and what an earlier user has left unfinished begins the next one. So
-// start with Ctrl-C and a newline, and compare the machine's response with the command.
+// Lines have no checksum, and any unfinished input from an earlier user becomes the start of the next line. So begin by
+// sending Ctrl-C and a newline, and check that the state machine's response matches your command.
 //
-// For change, transfer and compact, done means started: status shows the result. The commands
-// applied and log show only recent entries, and of a long one only its start: see [Applied].
+// For change, transfer and compact, "done" means that the operation has started, and status shows its result. The
+// commands applied and log show only recent entries, and only the start of a long entry: see [Applied].
 //
-// The shell also prints an untagged line when the node gains or loses
-// leadership, with the board's clock in microseconds:
+// The shell also prints an untagged line when the node gains or loses leadership, with the board's clock in
+// microseconds:
 //
 //	leads term=3 us=7204113
 //	follows term=4 us=9731022
 //
-// When the machine has outgrown the room for its snapshot, the shell says so
-// once, and in each status until a snapshot fits. Meanwhile the log fills up,
-// and a full log takes no commands:
+// If the state machine has outgrown the space for its snapshot, the shell reports that once, and then in each status
+// until a snapshot fits. Meanwhile the log fills up, and a full log accepts no commands:
 //
 //	the snapshot does not fit term=4 us=9912007
 //
-// If replace finds a running voter, it is done too, because it may have been typed again. A second line tells that
-// from a replacement:
+// If replace finds that the board is already a running voter, it also responds "done", because the command may have
+// been repeated. A second line distinguishes this case from a replacement:
 //
 //	nothing to replace: board 2 is a running voter
 //
-// A node that stops, or does not start, takes no part in its cluster. The shell says why once, and in each status:
+// A node that stops, or fails to start, takes no part in its cluster. The shell prints the reason once, and in each
+// status:
 //
 //	stopped: the storage failed term=4 us=9950114
 //
-// The shell allocates nothing, and no line can harm it.
+// Call [Shell.Init] first, and pass the node's responses to [Shell.Answered]. The shell never allocates, and no input
+// can crash it. A Shell is not safe for concurrent use.
 type Shell struct {
 	node    *Node
 	console Console
@@ -92,15 +93,16 @@ type Shell struct {
 	stopped   Reason    // the node's reason, as far as the console knows it
 }
 
-// A ShellExtension extends a shell with text commands for the program's state
-// machine, and with metrics. Hexadecimal requests and responses keep working.
+// A ShellExtension extends a [Shell] with text commands for the application's state machine, and with metrics.
+// Hexadecimal requests and responses keep working.
 type ShellExtension interface {
 	// Help lists the commands that Parse accepts, each ending in a newline.
 	Help() string
-	// Parse turns a line into a command or a question for the machine. It returns the
-	// length, or 0 if the line is neither.
+	// Parse encodes a line as a command or a query for the state machine, and writes the result to into. It returns the
+	// length of the result, or 0 if the line is neither, and whether the result is a query.
 	Parse(line, into []byte) (length int, question bool)
-	// Print writes a command as text. That of a [Caller] comes as the program gave it, once for each time it was sent.
+	// Print writes a command from the log as text. A command from a [Caller] is passed without the Caller's header, and
+	// appears once for each time that it was sent.
 	Print(to Console, command []byte)
 	// PrintResponse writes a response as text, or returns false to have it
 	// printed in hexadecimal.
@@ -116,12 +118,12 @@ func (s *Shell) Init(n *Node, c Console) {
 	s.length, s.refusal, s.leads, s.oversized, s.stopped = 0, "", 0, false, OK
 }
 
-// Extend adds an executor's statistics and a program's own commands to the
-// shell.
+// Extend adds the executor's statistics to the stats command, and adds the application's own commands and metrics.
+// Either argument may be nil.
 func (s *Shell) Extend(e *Executor, v ShellExtension) { s.executor, s.extension = e, v }
 
-// Announce prints a line if the node has stopped, has gained or lost leadership, or has found nothing to replace, or
-// if its snapshot has ceased to fit. Call it after polling the node.
+// Announce prints any unprompted lines that are due: that the node has stopped, has gained or lost leadership, or has
+// found nothing to replace, or that its snapshot no longer fits. Call it after each [Node.Poll].
 func (s *Shell) Announce() {
 	term, leads := s.node.Leads()
 	reason := s.node.reason()
@@ -159,8 +161,8 @@ func (s *Shell) announce(what string, term raft.Term) {
 	s.write("\n")
 }
 
-// Greet prints the core's fingerprint. Input before the greeting is lost while
-// the serial line is being set up.
+// Greet prints a line with the core's fingerprint. Call it at startup. The line shows that the board is ready for
+// input, because earlier input is lost while the serial line is being set up.
 func (s *Shell) Greet() {
 	s.write("driftless core=")
 	s.write(raft.Fingerprint)
@@ -170,9 +172,9 @@ func (s *Shell) Greet() {
 // editingKeys has a bit for Ctrl-C, Backspace, Ctrl-U, Ctrl-W and Escape, with which the arrow keys begin.
 const editingKeys uint32 = 1<<0x03 | 1<<'\b' | 1<<0x15 | 1<<0x17 | 1<<0x1b
 
-// HandleByte consumes one byte of input, and executes the command at the end of a
-// line. A zero stands for input that the serial line has lost: its line is refused.
-// So is a line with an editing key, such as Backspace: the terminal shows other text than was sent.
+// HandleByte consumes one byte of input, and executes the command at the end of a line. Pass a zero byte where the
+// serial line has lost input, which makes the shell reject that line. The shell also rejects a line that contains an
+// editing key, such as Backspace, because the terminal then shows different text than it has sent.
 func (s *Shell) HandleByte(b byte) {
 	switch {
 	case b == '\n' || b == '\r':

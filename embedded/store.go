@@ -2,28 +2,30 @@ package embedded
 
 import "github.com/driftless-raft/driftless/raft"
 
-// A Store holds a node's log and snapshots.
+// A Store is the log storage of a [Node], which holds its log and its snapshots. The types nor.Log and memory.Blocks
+// implement Store. See docs/embed/storage-port.md for how to write another implementation.
 type Store interface {
 	raft.Storage
-	// TakeSnapshot stages the state after the entry at index and describes it
-	// for [raft.Driver.Compact], which must follow at once. It returns false
-	// if the state cannot be stored. Compact may refuse, so the current snapshot
-	// must stay as it is until a [raft.WriteSnapshot]. Copy the state: the node reuses its bytes.
+	// TakeSnapshot stages a snapshot. The argument state is the state machine's state after it has applied the entry at
+	// index. TakeSnapshot must copy the state, because the node reuses the buffer. It fills in taken with the
+	// description for [raft.Driver.Compact], which the node calls next, or returns false if the state can't be stored.
+	//
+	// Compact may refuse, so the current snapshot must stay unchanged until a [raft.WriteSnapshot].
 	TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot) bool
-	// LoadSnapshot reads the present snapshot and returns its length, or 0 if it does
-	// not fit or is damaged.
+	// LoadSnapshot copies the current snapshot to into and returns its length, or 0 if the snapshot does not fit or is
+	// corrupt.
 	LoadSnapshot(into []byte) int
 	// Tidy does one step of background work, such as erasing the next sector,
 	// and reports whether more remains.
 	Tidy() bool
 }
 
-// A Variable is an empty type whose method returns a store held in a package
-// variable.
+// A Variable is an empty type whose method returns log storage that is held in a package variable. See [StoreIn] for an
+// example.
 type Variable[S Store] interface{ Store() S }
 
-// StoreIn forwards to the store in a [Variable]. It is an empty type, as a
-// board's dependencies should be: see [Dependencies].
+// StoreIn is a [Store] that forwards every call to the log storage that the [Variable] V returns. It is an empty type,
+// which saves flash on a board: see [Dependencies].
 //
 //	var log nor.Log
 //

@@ -2,9 +2,10 @@ package embedded
 
 import "github.com/driftless-raft/driftless/raft"
 
-// Submit proposes a command on the leader, and sends it to the leader from any other node.
-// There is no answer. Like a frame, the command may be lost, repeated or overtaken, so
-// submit the state that is wanted, not a step, until the machine shows it.
+// Submit sends a command to the leader, or proposes it if this node is the leader. It does not keep the slice. There is
+// no response, and the command may be lost, duplicated or reordered. So submit an idempotent command, such as "set the
+// level to 5" rather than "raise the level", and repeat it until the state machine shows its effect. Use a [Caller] for
+// commands that must be applied exactly once.
 func (n *Node) Submit(command []byte) {
 	if !n.running() {
 		return
