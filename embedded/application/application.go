@@ -20,14 +20,16 @@ var settings = embedded.Settings{
 	Keep: 16,
 }
 
-// RunProgram runs a program on a board, for ever. The main loop is [embedded.Executor.Run].
+// RunProgram starts the application p on the board b, as [StartProgram] does, and then runs the main loop,
+// [embedded.Executor.Run]. It never returns.
 func RunProgram(b *Board, p *Program) {
 	StartProgram(b, p)
 	executor.Run()
 }
 
-// StartProgram initializes a program, as at power-on. A caller with its own main
-// loop, such as a test, then calls [Turn].
+// StartProgram initializes the application p on the board b, as at power-on, and returns. It is for callers that have
+// their own main loop, such as tests, which must then call [Turn] repeatedly. StartProgram copies both structs. If the
+// node can't start, the reason is printed on the serial console.
 func StartProgram(b *Board, p *Program) {
 	board, program = *b, *p
 	networkID, lastRelays, lastApplied, random = 0, 0, 0, 0

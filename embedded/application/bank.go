@@ -12,8 +12,8 @@ const (
 	sessions      = 16
 	responseBytes = 1 + bank.ResponseBytes // of a command within a session
 
-	// StateBytes is the longest snapshot of the bank, and what [FlashLog] and [RAMLog]
-	// have room for.
+	// StateBytes is the default limit on the size of a snapshot, for which [FlashLog] and [RAMLog] have room. It is the
+	// size of the largest snapshot of the state machine that [RunBank] runs.
 	StateBytes = 20 + 12 + sessions*(28+responseBytes) + bank.SnapshotBytesMax
 )
 
@@ -32,15 +32,17 @@ var (
 	}
 )
 
-// RunBank is [RunProgram] for the state machine of package bank, with sessions. The main loop is
-// [embedded.Executor.Run]. A register's command needs a session: without one it changes nothing, and
-// its answer, although done, is the session table's refusal.
+// RunBank is like [RunProgram], but runs the standard state machine, [bank.Machine], wrapped in a session table. It
+// never returns.
+//
+// Commands for the bank's registers must be sent in a session. A register command without a session changes nothing.
+// Its outcome is still "done", but the response is the session table's refusal.
 func RunBank(b *Board) {
 	StartBank(b)
 	executor.Run()
 }
 
-// StartBank is [StartProgram] for the bank.
+// StartBank is like [StartProgram], but for the state machine that [RunBank] runs.
 func StartBank(b *Board) {
 	values = bank.Machine{}
 	backing.Slots, backing.Responses = sessionSlots[:], sessionResponses[:]

@@ -5,12 +5,14 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// BytesMachine is a state machine whose state has a fixed length. It responds to every command and
-// query with the state. Its snapshots take [statemachine.FrameBytes] more than that.
+// A BytesMachine is a simple state machine whose state is a byte slice of fixed length. It responds to every command
+// and query with the whole state. Its snapshots are [statemachine.FrameBytes] longer than the state.
 type BytesMachine struct {
+	// State is the replicated state. It must have the same length and initial contents on all boards.
 	State []byte
-	// Update changes State by a command, and by nothing else. The command may be any bytes.
-	// It is the log's: neither change it nor keep it.
+	// Update applies a command to State. It must be deterministic: the new state may depend only on the old state and
+	// the command. It must accept any bytes as a command, and must neither modify nor keep them, because they belong to
+	// the log.
 	Update func(command []byte)
 }
 

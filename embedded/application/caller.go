@@ -24,11 +24,12 @@ var (
 	pollCaller  func(now raft.Instant) raft.Instant
 )
 
-// CallerFor returns the caller with which a program's Task has commands applied exactly once, and asks linearizable
-// questions. The Task also runs when there is an answer. Call CallerFor before RunProgram, on all boards.
+// CallerFor returns the [embedded.Caller] with which the [Program.Task] of p sends exactly-once commands and
+// linearizable queries. The task is also run whenever a response arrives. Call CallerFor on all boards, before you pass
+// the same pointer p to [RunProgram].
 //
-// A request has at most 235 bytes, a command's response 32, and a question's answer 256. The sessions add 467 bytes
-// to a snapshot.
+// A request may be at most 235 bytes long, the response to a command 32 bytes, and the result of a query 256 bytes. The
+// Caller's sessions add 467 bytes to each snapshot.
 func CallerFor(p *Program) *embedded.Caller {
 	callingProgram, startCaller = p, initCaller
 	return &caller

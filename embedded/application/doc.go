@@ -12,8 +12,8 @@
 // A new board has no member identity. It gets its identity automatically if you list the cluster's initial members
 // in [Board.Founders], or when you type `bootstrap` or `join` in the shell.
 //
-// A board runs only one application, so the application's state is kept in package variables (see memory.go). The
-// package also runs on the host.
+// A board runs only one application, so the application's state is kept in package variables. The package is not
+// safe for concurrent use: interrupt handlers may call only [WakeShell] and [WakeFrames]. It also runs on the host.
 //
 // The package never allocates, so it can be linked without a heap.
 //

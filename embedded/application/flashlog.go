@@ -47,11 +47,13 @@ func (historyStore) ReadUserData(into []byte) bool { return flash.ReadUserData(i
 // WriteUserData implements [embedded.HistoryStore].
 func (historyStore) WriteUserData(state []byte) { flash.WriteUserData(state) }
 
-// FlashLog opens the log in the first sixteen sectors of a NOR flash, so a
-// board keeps its identity across a power loss. An erased flash has no
-// identity. If the log is refused, the board stays out of the cluster. After a change of
-// program, the earlier one still opens it. Erase the flash only while a majority runs without this
-// board, and add it as a new member.
+// FlashLog opens log storage for [Board.Log] in the first sixteen sectors of a NOR flash, so that the board keeps its
+// identity and its log across a power failure. An erased flash has no identity. The log has room for 256 entries with
+// 16 KiB of data, and for snapshots of [StateBytes]. A board can have only one flash log.
+//
+// If the refusal's reason is not [nor.Opened], the board stays out of the cluster. If a firmware update caused the
+// refusal, the previous firmware can still open the log. Otherwise, erase the flash and add the board as a new member,
+// but only while a majority is running without this board.
 func FlashLog(d nor.Device) (embedded.Store, nor.Refusal) {
 	flashMemory.Sectors, flashMemory.Entries, flashMemory.Bytes = flashSector[:], flashPlaces[:], flashBytes
 	flashMemory.Configurations, flashMemory.SnapshotBytes = flashConfigurations, StateBytes
@@ -59,8 +61,9 @@ func FlashLog(d nor.Device) (embedded.Store, nor.Refusal) {
 	return FlashLogWithSizes(d, &flashMemory)
 }
 
-// FlashLogWithSizes is [FlashLog] with sizes of your own. It fills in the Buffer and UserDataBytes of m.
-// Snapshots come in pieces of 256 bytes, and the leader reserves 28 entries of the log.
+// FlashLogWithSizes is like [FlashLog], but takes the buffers and limits from m. It sets m.Buffer and m.UserDataBytes
+// itself. When you choose the sizes, allow for snapshots to be stored in pieces of 256 bytes, and for the leader to
+// reserve 28 entries of the log.
 func FlashLogWithSizes(d nor.Device, m *nor.Memory) (embedded.Store, nor.Refusal) {
 	flashDevice.Device, flashDevice.erases = d, 0
 	m.Buffer, m.UserDataBytes = flashBuffer[:], embedded.HistoryBytes
@@ -68,7 +71,7 @@ func FlashLogWithSizes(d nor.Device, m *nor.Memory) (embedded.Store, nor.Refusal
 	return embedded.StoreIn[inFlash, *nor.Log]{}, flash.Open(&flashDevice, m)
 }
 
-// Erases is how many sectors were erased since FlashLog.
+// Erases returns how many sectors have been erased since [FlashLog] or [FlashLogWithSizes] was called.
 func Erases() uint32 { return flashDevice.erases }
 
 // eraseCounter wraps a device and counts erased sectors, a measure of wear.

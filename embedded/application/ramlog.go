@@ -27,8 +27,9 @@ type inRAM struct{}
 // Store implements [embedded.Variable].
 func (inRAM) Store() *memory.Blocks { return &ram }
 
-// RAMLog creates an empty log in memory. Any restart erases it, also by the watchdog, and the board
-// must then rejoin as a new member. If all [Board.Founders] restart, they create an empty cluster.
+// RAMLog creates empty log storage in memory, for [Board.Log]. Any restart erases the log, including a reset by the
+// watchdog, and the board must then rejoin as a new member. If all [Board.Founders] restart, they bootstrap a new,
+// empty cluster.
 func RAMLog() embedded.Store {
 	ramMemory.Blocks, ramMemory.Entries, ramMemory.Bytes = ramBlocks, ramSlots[:], ramData[:]
 	ramMemory.Configurations = ramMembers[:]
