@@ -39,7 +39,8 @@ type value struct {
 func (v *value) named() []byte { return v.name[:v.nameLength] }
 func (v *value) held() []byte  { return v.bytes[:v.length] }
 
-// Machine implements [statemachine.Machine]. The zero value is its first state.
+// A Machine is the state machine that holds the named values, the relay states and the registers. It implements
+// [statemachine.Machine]. The zero value is the initial state. A Machine is not safe for concurrent use.
 type Machine struct {
 	values    [Values]value // the first count are in use, sorted by name
 	count     int
