@@ -24,29 +24,32 @@ var (
 // board from another installation could stop healthy ones as older copies.
 var cluster string
 
-// Board starts the chip, opens the log and returns the parts. Call it once, first in main.
+// Board initializes the chip, opens the log in flash, and returns the drivers for [application.RunProgram]. Call it
+// once, at the start of main. If the log can't be opened, Board prints the reason on the console.
 //
-// GP26 and GP27, and with Ethernet GP28, are the bits of a member ID, and ground means 1. With an ID
-// the board founds a cluster with the number that the build gave it (docs/embed/boards.md). The founders
-// are 1/1, 2/1 and 3/1, or with Ethernet as many as the build says. A board with a higher ID waits for
-// the shell's replace. Without an ID or a number it waits for bootstrap or join.
+// The pins GP26 and GP27, and with Ethernet also GP28, are the bits of the board's member ID. A pin that is connected
+// to ground is a 1. A board with an ID bootstraps a cluster automatically, with the cluster ID that was set at build
+// time: see docs/embed/boards.md. The initial members are 1/1, 2/1 and 3/1, or with Ethernet as many as the build
+// specifies. A board with a higher ID waits for the shell's replace command. A board without a member ID or a cluster
+// ID waits for bootstrap or join.
 func Board() *application.Board {
 	startChip()
 	return assemble(application.FlashLog(flash{}))
 }
 
-// BoardWithLogSizes is [Board] with a log of other sizes: see [application.FlashLogWithSizes]. The log has
-// sixteen sectors of 4 KiB at most. Sizes that do not fit are refused on the console.
+// BoardWithLogSizes is like [Board], but takes the log's buffers and limits from m: see
+// [application.FlashLogWithSizes]. The log can use at most sixteen sectors of 4 KiB. If the sizes do not fit, the error
+// is printed on the console.
 //
-//	const size = 4096 // of Program.Snapshot, too
+//	const size = 4096 // also the length of Program.Snapshot
 //
 //	var sizes = nor.Memory{
 //		Sectors: make([]nor.Sector, 16), Entries: make([]nor.Address, 128), Bytes: 8192, Configurations: 4,
 //		SnapshotBytes: size, Pieces: [2][]nor.Address{make([]nor.Address, size/256), make([]nor.Address, size/256)},
 //	}
 //
-// A larger snapshot takes longer to write, so the timeouts grow with it. All boards of a
-// cluster need the same sizes.
+// A larger snapshot takes longer to write, so BoardWithLogSizes increases the timeouts accordingly. All boards of a
+// cluster must use the same sizes.
 func BoardWithLogSizes(m *nor.Memory) *application.Board {
 	const snapshotBytesInSector = 11 * 256 // pieces with their headers, beside the log's own records
 	startChip()
