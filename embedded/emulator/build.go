@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// A Program is one that was built for a board.
+// A Program is a firmware image that [Build] has compiled for a board.
 type Program struct {
 	File string // an ELF file
 	// Flash and RAM are how many bytes it takes of each, its stack included.

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// A Serial is the serial line of an emulated board that has power, or of a process on the
-// host that stands for one.
+// A Serial is the raw serial line of a running emulated board, or of a process on the host that stands in for a board.
 type Serial struct {
 	process *exec.Cmd
 	in      io.WriteCloser
