@@ -11,8 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Server acts only when the cluster calls it. It passes frames to
-// [Cluster.Send] and answers to [Cluster.Answer] before Start or Wake returns.
+// A Server is one member of a [Cluster]. It is passive, and acts only when the cluster calls it. It passes its frames
+// to [Cluster.Send] and its responses to [Cluster.Answer] before Start or Wake returns.
 type Server interface {
 	// Start powers the server on. Given a configuration, it bootstraps the
 	// cluster. Otherwise it resumes from its store or, if that is empty, waits
@@ -45,8 +45,8 @@ type Server interface {
 	Close() error
 }
 
-// A Cluster is servers in virtual time, and the network between them. It implements
-// [contract.Cluster].
+// A Cluster runs a set of servers in virtual time, and simulates the network between them. It implements
+// [contract.Cluster]. Create it with [New]. A Cluster is not safe for concurrent use.
 type Cluster struct {
 	now     raft.Instant
 	network network
