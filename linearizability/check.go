@@ -10,40 +10,53 @@ import (
 )
 
 const (
-	// StepsMax is how many steps a search may take. A history with at most five
-	// operations open at a time takes a few steps an operation.
+	// StepsMax is the maximum number of steps in one search, where a step tries one operation on one state. A history
+	// with at most five concurrent operations takes a few steps per operation.
 	StepsMax = 200_000
-	// OperationsMax bounds the operations in one search, between two points at which the state is
-	// known.
+	// OperationsMax is the maximum number of operations in one search. A search covers the part of a history between
+	// two points at which the state is known: see [Specification.Known].
 	OperationsMax = 3_000
 
-	// Open is the return time of an operation that never returns.
+	// Open is the value of [Operation.Returned] for an operation that never returned.
 	Open = math.MaxInt64
 )
 
-// Operation is what a client has seen of one operation on one object.
+// An Operation is one request to one object, such as a register or a key, as the client observed it. I is the type of
+// the request, and O is the type of the response.
 type Operation[I, O any] struct {
-	Client   int
-	Invoked  int64 // a unique time, real or logical
-	Returned int64 // on the same scale; Open if it never returned
-	Input    I
-	Output   O
-	Unknown  bool // the client does not know the output, nor whether there was an effect
+	// Client identifies the client in reports.
+	Client int
+	// Invoked is the time at which the client sent the request. Times may be real or logical, but must be unique within
+	// the history.
+	Invoked int64
+	// Returned is the time at which the operation ended, on the same scale, or [Open] if it never returned.
+	Returned int64
+	// Input is the request.
+	Input I
+	// Output is the response. It has no meaning if Unknown is set.
+	Output O
+	// Unknown means that the client knows neither the output nor whether the operation took effect.
+	Unknown bool
 }
 
-// Specification is the sequential specification of an object. States are values, which a step
-// must not modify.
+// A Specification describes how an object behaves when its operations run one at a time. S is the type of the object's
+// state, I of a request, and O of a response. The functions must not modify a state, but return a new value. [Register]
+// and [Key] are ready-made specifications.
 type Specification[S comparable, I, O any] struct {
+	// Initial is the state before the first operation.
 	Initial S
-	// Step is the state after an operation with this output, or false if it can't
-	// have this output in this state.
+	// Step returns the state after an operation with the given output. It returns false if the operation can't have
+	// that output in the given state. Step is required.
 	Step func(state S, input I, output O) (S, bool)
-	// Effect returns the state after an operation with unknown output.
+	// Effect returns the state after an operation whose output is unknown, assuming that the operation took effect.
+	// Effect is required if any operation has [Operation.Unknown] set.
 	Effect func(state S, input I) S
-	// Known returns the state after an operation, if its output determines it. Optional; it lets
-	// long histories be split.
+	// Known returns the state after an operation, and true, if the input and output alone determine that state. Known
+	// is optional. It lets [Check] split a long history into separate searches, at operations that overlap no other
+	// operation.
 	Known func(input I, output O) (S, bool)
-	// Describe formats an operation for reports. Optional.
+	// Describe formats an operation for [Report.Sentence], as a phrase such as "wrote 5 and was told 5". If Describe is
+	// nil, the input and output are formatted with %v.
 	Describe func(input I, output O, unknown bool) string
 }
 
@@ -52,22 +65,29 @@ type Verdict uint8
 
 // The verdicts.
 const (
+	// Linearizable means that some order of the operations explains the history.
 	Linearizable Verdict = iota
-	// Violated: no order explains the history.
+	// Violated means that no order of the operations explains the history, so it is not linearizable.
 	Violated
-	// Undecided: the search exceeded StepsMax or OperationsMax.
+	// Undecided means that a search gave up, because it exceeded [StepsMax] or [OperationsMax], or because operations
+	// with unknown outputs left too many possible states. The history may or may not be linearizable.
 	Undecided
 )
 
 // Report is the result of a check.
 type Report struct {
-	Verdict  Verdict
-	Searches int    // one for each stretch between points at which the state is known
-	Steps    int    // of all searches
-	Sentence string // which operation can't be explained, if one can't
+	// Verdict says whether the history is linearizable.
+	Verdict Verdict
+	// Searches is the number of parts of the history that were searched separately.
+	Searches int
+	// Steps is the total number of steps in all searches.
+	Steps int
+	// Sentence describes the first operation that can't be explained. It is empty unless Verdict is [Violated].
+	Sentence string
 }
 
-// Check checks the history of one object. The operations may be listed in any order.
+// Check reports whether the history of one object is linearizable with respect to the specification s. The operations
+// may be listed in any order. Check does not modify the history.
 func Check[S comparable, I, O any](s *Specification[S, I, O], history []Operation[I, O]) Report {
 	history = slices.Clone(history)
 	slices.SortFunc(history, func(a, b Operation[I, O]) int { return cmp.Compare(a.Invoked, b.Invoked) })

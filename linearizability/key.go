@@ -2,40 +2,47 @@ package linearizability
 
 import "fmt"
 
-// KeyKind is what is done to a key of a key-value store.
+// A KeyKind is the kind of an operation on one key of a key-value store.
 type KeyKind uint8
 
 // The operations on a key.
 const (
+	// Get reads the key's value and revision.
 	Get KeyKind = iota
+	// Put sets the key's value unconditionally.
 	Put
+	// Delete removes the key.
 	Delete
-	Swap // compare-and-swap by revision
+	// Swap sets the key's value only if the key has the expected revision (compare-and-swap).
+	Swap
 )
 
-// KeyInput is an operation on a key.
+// A KeyInput is a request for an operation on one key.
 type KeyInput struct {
-	Kind     KeyKind
-	Value    string // to put or to swap in
-	Expected uint64 // the revision a Swap expects; 0: no item
+	// Kind selects the operation.
+	Kind KeyKind
+	// Value is the new value for [Put] and [Swap].
+	Value string
+	// Expected is the revision that [Swap] requires the key to have. Zero requires that the key does not exist.
+	Expected uint64
 }
 
-// KeyOutput is the response to it.
+// A KeyOutput is the response to a [KeyInput].
 type KeyOutput struct {
-	// Failed: a Get or a Delete found nothing, or a Swap another revision than it
-	// expected.
+	// Failed means that [Get] or [Delete] did not find the key, or that [Swap] found another revision than it expected.
 	Failed bool
-	Value  string // of a Get
-	// Revision of the change, or of the item a Get found or a failed Swap did; 0 if
-	// that is none.
+	// Value is the value that [Get] found.
+	Value string
+	// Revision is the revision of the change if the operation changed the key. For a Get or a failed Swap, it is the
+	// revision that the key had, or 0 if the key did not exist.
 	Revision uint64
 }
 
 // KeyOperation is an operation on one key, as its client saw it.
 type KeyOperation = Operation[KeyInput, KeyOutput]
 
-// KeyState is what a key may hold. Revisions are the whole store's, so that one key's
-// history tells only that they rise.
+// A KeyState is the state of one key in the specification [Key]. The zero value is a key that does not exist. Revisions
+// are counted across the whole store, so the history of one key can show only that they increase.
 type KeyState struct {
 	present bool
 	value   string
@@ -63,7 +70,8 @@ func (s KeyState) withRevision(revision uint64) KeyState {
 	return s
 }
 
-// Key is one key of the store in package kv.
+// Key is the specification of one key in Driftless's key-value store, for use with [Check]. Initially, the key does not
+// exist.
 var Key = Specification[KeyState, KeyInput, KeyOutput]{
 	Step:   stepKey,
 	Effect: effectOnKey,

@@ -2,35 +2,43 @@ package linearizability
 
 import "fmt"
 
-// RegisterKind is what is done to a register.
+// A RegisterKind is the kind of an operation on a register.
 type RegisterKind uint8
 
 // The operations on a register.
 const (
+	// Read leaves the register unchanged.
 	Read RegisterKind = iota
+	// Write sets the register to [RegisterInput.Value].
 	Write
+	// Add adds [RegisterInput.Value] to the register, modulo 2⁶⁴.
 	Add
+	// CompareAndSwap sets the register to [RegisterInput.Value] only if it holds [RegisterInput.Expected].
 	CompareAndSwap
 )
 
-// RegisterInput is an operation on a register.
+// A RegisterInput is a request for an operation on a register.
 type RegisterInput struct {
-	Kind     RegisterKind
-	Value    uint64 // to write, to add, or to swap in
-	Expected uint64 // by a CompareAndSwap
+	// Kind selects the operation.
+	Kind RegisterKind
+	// Value is the number to write, to add, or to swap in.
+	Value uint64
+	// Expected is the value that [CompareAndSwap] requires the register to hold.
+	Expected uint64
 }
 
-// RegisterOutput is the response to it.
+// A RegisterOutput is the response to a [RegisterInput].
 type RegisterOutput struct {
-	Failed bool   // a CompareAndSwap found another value than it expected
-	Value  uint64 // in the register afterwards
+	// Failed means that [CompareAndSwap] found another value than it expected.
+	Failed bool
+	// Value is the register's value after the operation.
+	Value uint64
 }
 
 // RegisterOperation is an operation on one register, as its client saw it.
 type RegisterOperation = Operation[RegisterInput, RegisterOutput]
 
-// After is what a register holds after an operation, and whether a CompareAndSwap
-// fails.
+// After returns the correct response to the operation, given the value that the register held before it.
 func (in RegisterInput) After(value uint64) RegisterOutput {
 	switch in.Kind {
 	case Read:
@@ -47,7 +55,7 @@ func (in RegisterInput) After(value uint64) RegisterOutput {
 	return RegisterOutput{Value: value}
 }
 
-// Register is a register of 64 bits that begins as 0.
+// Register is the specification of a 64-bit register whose initial value is 0, for use with [Check].
 var Register = Specification[uint64, RegisterInput, RegisterOutput]{
 	Step: func(state uint64, in RegisterInput, out RegisterOutput) (uint64, bool) {
 		return out.Value, in.After(state) == out

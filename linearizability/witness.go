@@ -2,30 +2,36 @@ package linearizability
 
 import "fmt"
 
-// Witness checks clients' responses against the order in which commands were applied. The zero
-// value is ready; Reset restores it and keeps its memory.
+// A Witness checks the responses that clients receive against the order in which a cluster applied its commands. The
+// cluster's state must be a set of registers that behave like [Register]. Each command is identified by its session and
+// its sequence number within that session.
 //
-// A method that finds something wrong returns the rule that is broken and a sentence
-// about it, else Holds.
+// Call [Witness.Reset] first. Then report events as they happen: [Witness.Executed] when a command is applied,
+// [Witness.Answered] when a client receives the response to a command, and [Witness.Saw] when a client receives the
+// result of a read. Each of these methods returns the [Rule] that the event violates and a sentence about the
+// violation, or else [Holds] and "".
+//
+// A Witness is not safe for concurrent use.
 type Witness struct {
 	executions map[command]execution
 	registers  []history
 	observed   uint64 // the highest index whose effect any client has seen
 }
 
-// Rule is what a witness can find broken.
+// A Rule names an invariant that a [Witness] checks.
 type Rule string
 
-// The rules.
+// These are the results of a [Witness]'s checks.
 const (
-	Holds Rule = "" // none is
-	// ExactlyOnce: a command took effect twice, or never although it was answered.
+	// Holds means that no invariant is violated.
+	Holds Rule = ""
+	// ExactlyOnce is violated if a command took effect twice, or was acknowledged but never took effect.
 	ExactlyOnce Rule = "exactly-once"
-	// Effect: a command had the wrong effect, or a response that differs from its effect.
+	// Effect is violated if a command had the wrong effect, or if its response differs from its effect.
 	Effect Rule = "effect"
-	// RealTime: an operation missed an effect that a client had seen before it began.
+	// RealTime is violated if an operation missed an effect that a client had seen before the operation began.
 	RealTime Rule = "real-time"
-	// Value: a read saw what was not there.
+	// Value is violated if a read returned a value that the register did not hold at the read's log index.
 	Value Rule = "value"
 )
 
@@ -40,7 +46,8 @@ type execution struct {
 // A history is what a register held after each index that changed it.
 type history []struct{ index, value uint64 }
 
-// Reset begins with registers that hold 0.
+// Reset prepares the witness for a new history with the given number of registers, which are numbered from 0 and
+// initially hold 0. It reuses the witness's memory.
 func (w *Witness) Reset(registers int) {
 	if w.executions == nil {
 		w.executions = map[command]execution{}
@@ -55,12 +62,13 @@ func (w *Witness) Reset(registers int) {
 	w.observed = 0
 }
 
-// Told returns the highest index whose effect any client has seen. Every later operation must see
-// it.
+// Told returns the highest log index whose effect any client has seen. Every operation that begins later must see that
+// effect. Call Told when a client begins an operation, and pass the result as floor when the operation ends.
 func (w *Witness) Told() uint64 { return w.observed }
 
-// Executed records the first application of an entry's command on any server. Indexes must
-// increase. A command must run once, with the right output.
+// Executed records that the command in the log entry at index was applied to a register, with the output out. Call it
+// only for the first server that applies the entry, in the order of the indexes, and not for a retry that the session
+// has deduplicated. It checks that the command has not taken effect before, and that its output is correct.
 func (w *Witness) Executed(index, session, sequence uint64, register int, in RegisterInput, out RegisterOutput) (Rule, string) {
 	c := command{session, sequence}
 	if before, twice := w.executions[c]; twice {
@@ -77,8 +85,9 @@ func (w *Witness) Executed(index, session, sequence uint64, register int, in Reg
 	return Holds, ""
 }
 
-// Answered checks the response to a command. floor is the value of Told when the client first
-// sent it; the command must come later in the log.
+// Answered checks the response out that a client received to a command. The argument floor is the result of
+// [Witness.Told] from when the client first sent the command. The command must have been applied at a later index, and
+// with the same output.
 func (w *Witness) Answered(floor, session, sequence uint64, out RegisterOutput) (Rule, string) {
 	e, executed := w.executions[command{session, sequence}]
 	switch {
@@ -95,8 +104,9 @@ func (w *Witness) Answered(floor, session, sequence uint64, out RegisterOutput) 
 	return Holds, ""
 }
 
-// Saw checks a read of the state after index. floor is the value of Told when the read began, or
-// 0 for a stale read.
+// Saw checks a read that found value in a register, at a server that had applied the log up to index. The argument
+// floor is the result of [Witness.Told] from when the read began. For a stale read, pass 0 as floor and set stale, so
+// that later operations are not required to see what the read saw.
 func (w *Witness) Saw(floor, index uint64, register int, value uint64, stale bool) (Rule, string) {
 	if index < floor {
 		return RealTime, fmt.Sprintf("a read of register %d saw the state after %d, but %d had been told to a client before it was asked", register, index, floor)
