@@ -42,9 +42,10 @@ type (
 	Summary = simulation.Summary
 	// A StateCoverage is the set of abstract states that runs have gone through.
 	StateCoverage = simulation.StateCoverage
-	// A Failure is a rule that a run has shown to be broken.
+	// A Failure describes the invariant that a run has violated.
 	Failure = rules.Failure
-	// A Class says how a broken rule can be observed.
+	// A Class says how the violation of an invariant can be observed: by inspecting the servers ([Invariant]), in what
+	// clients and state machines see ([Outcome]), or as a lack of progress ([Liveness]).
 	Class = rules.Class
 	// Coverage counts what happened in a run, in the order of [CoverageNames].
 	Coverage = coverage.Counts
@@ -90,7 +91,7 @@ func Sweep(c context.Context, first, last uint64, expand func(seed uint64) Optio
 }
 
 type (
-	// A Workload is a test's own state machine with its clients.
+	// A Workload is a custom state machine together with its simulated clients: see [RunWorkload].
 	Workload = workload.Custom
 	// A WorkloadRun is the run that a Workload takes part in.
 	WorkloadRun = workload.Run
@@ -103,13 +104,14 @@ func RunWorkload(seed uint64, o Options, custom Workload) Result {
 }
 
 type (
-	// An InteractiveRun is a run that is played by hand.
+	// An InteractiveRun is a run in which the caller can act on the cluster between any two events. The seed makes all
+	// other choices. Start an interactive run with [Play].
 	InteractiveRun = simulation.InteractiveRun
 	// An InFlightMessage is a message that is under way.
 	InFlightMessage = simulation.InFlightMessage
 	// ReplayOptions set where a replay stops and what it reports.
 	ReplayOptions = simulation.ReplayOptions
-	// A Replayed recording is one that was run again.
+	// Replayed is the result of running a tape again with [Replay].
 	Replayed = simulation.Replayed
 	// A ReplayedServer is a server as it was when a replay ended.
 	ReplayedServer = simulation.ReplayedServer
@@ -133,9 +135,10 @@ func Perform(o Options, actions []trace.Action) Result {
 func Heading(t *trace.Tape, tool string) trace.Heading { return simulation.Heading(t, tool) }
 
 type (
-	// A ShrunkFailure is a short list of actions that breaks the same rule as a run that failed.
+	// A ShrunkFailure is a short list of actions that violates the same invariant as a failed run: see [Shrink].
 	ShrunkFailure = shrinking.ShrunkFailure
-	// A Counterfactual is a short failure performed again with one thing changed.
+	// A Counterfactual is a rerun of a shrunk failure with one change. If the rerun violates no invariant, the changed
+	// step was necessary for the failure.
 	Counterfactual = shrinking.Counterfactual
 )
 
@@ -149,5 +152,6 @@ func Shrink(c context.Context, failed *Result, limit time.Duration) (*ShrunkFail
 // Reopen restores a result of Shrink from its recording.
 func Reopen(t *trace.Tape) (*ShrunkFailure, error) { return shrinking.Reopen(t) }
 
-// A Runner runs the contract's scenarios on the real core and driver, on simulated machines.
+// A Runner runs the scenarios of the conformance suite, package contract, on simulated servers that use the real core
+// and driver.
 type Runner = scenarios.Runner
