@@ -47,7 +47,7 @@ const (
 	AnyFate = Lost | Torn | Garbage
 )
 
-// Options say what a disk can do, and what can happen to it.
+// Options set the geometry of a [Disk], and the faults that it may inject.
 type Options struct {
 	// SectorBytes is what the disk writes at once, by default 512.
 	SectorBytes int
@@ -61,10 +61,12 @@ type Options struct {
 	MisdirectedWrites uint32
 }
 
-// Disk is the device layer: simulated files and sectors, below the write-ahead log.
-// It is the [wal.Executor] and [wal.Files] of a log. Operations wait until
-// Perform is called. As on Linux, a failed sync makes some sectors durable and marks all as
-// clean: until Settle or a crash, the cache has data that the disk lacks.
+// A Disk simulates the files and sectors below a write-ahead log. It is both the [wal.Executor] and the [wal.Files] of
+// a log. A submitted operation waits until you pass its number to [Disk.Perform]. A Disk is not safe for concurrent
+// use.
+//
+// As on Linux, a failed sync makes only some sectors durable, but marks all as clean. Until [Disk.Settle] or a crash,
+// the page cache then holds data that is not on the disk.
 type Disk struct {
 	options         Options
 	choices         Choices
