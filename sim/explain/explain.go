@@ -16,7 +16,8 @@ import (
 	"github.com/driftless-raft/driftless/viewer"
 )
 
-// A Report is a page about one run.
+// A Report is an HTML page that explains one simulator run. Set the options, call [Report.Seeds] or [Report.Tape], and
+// then write the page with [viewer.Report.Write].
 type Report struct {
 	viewer.Report
 
