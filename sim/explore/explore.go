@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A Violation is a rule that does not hold.
+// A Violation describes an invariant that does not hold, and the steps that lead to the violating state.
 type Violation struct {
 	Rule string
 	What string // a description of the violation

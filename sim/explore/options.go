@@ -27,8 +27,8 @@ const (
 	Coverage Strategy = "coverage"
 )
 
-// Options say how far to explore. A budget counts over a whole history, not per
-// server.
+// Options limit an exploration. Most fields are budgets, which say how often an event may happen in one history of the
+// whole cluster, not per server.
 type Options struct {
 	Nodes      int // servers, all of them voters: 2 to 5
 	Elections  int // election timers that fire
