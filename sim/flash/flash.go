@@ -33,7 +33,7 @@ type Choices interface {
 // EraseSteps is how many steps an erase of a sector counts for.
 const EraseSteps = 4
 
-// Options are a device's shape and what can happen to it.
+// Options set the geometry and the endurance of a [Device].
 type Options struct {
 	Sectors     int64
 	SectorBytes int64
@@ -50,7 +50,8 @@ type Options struct {
 // ErrOff is what every call returns while there is no power.
 var ErrOff = errors.New("flash: there is no power")
 
-// Device is a simulated NOR flash of the shape of TinyGo's machine.BlockDevice.
+// A Device is a simulated NOR flash chip with the methods of TinyGo's machine.BlockDevice. Create it with [New]. A
+// Device is not safe for concurrent use.
 type Device struct {
 	options    Options
 	choices    Choices
