@@ -17,11 +17,11 @@ type ConfigurationSlot struct {
 	configuration raft.Configuration
 }
 
-// Memory holds the buffers of a [Blocks]. A program without a heap declares
-// the arrays as variables.
+// Memory holds the buffers of a [Blocks], all of which are required. An application without a heap declares the
+// underlying arrays as package variables.
 type Memory struct {
-	// Blocks is how many erase blocks Entries and Bytes are cut into. The
-	// lengths of both must be multiples of it.
+	// Blocks is the number of erase blocks into which Entries and Bytes are divided. The lengths of both slices must be
+	// multiples of Blocks.
 	Blocks uint32
 	// Entries has a slot for each entry of the log.
 	Entries []EntrySlot
@@ -33,21 +33,21 @@ type Memory struct {
 	// needs at least two, because a change appends a joint configuration and
 	// its successor.
 	Configurations []ConfigurationSlot
-	// Snapshots are for the bytes of the present snapshot and of one that is
-	// being taken or received. The smaller one bounds a snapshot's size.
+	// Snapshots are two buffers: one for the current snapshot, and one for a snapshot that is being taken or received.
+	// The length of the shorter buffer is the maximum size of a snapshot.
 	Snapshots [2][]byte
 }
 
-// Blocks is a circular log of erase blocks, each holding a fixed number of
-// entries and bytes. Compaction frees only whole blocks. Truncation rewrites
-// the block that it cuts, so it frees space at once. An empty log has all
-// blocks erased.
+// Blocks is log storage in a fixed amount of memory that the caller provides. It implements [raft.Storage]. Every write
+// counts as durable at once, although a reset of the board loses it. Call [Blocks.Format] before any other method. A
+// Blocks must not be copied, and is not safe for concurrent use.
 //
-// An entry's data may span blocks but is always contiguous: if it does not fit
-// before the end of Memory.Bytes, it goes to the start.
+// The log is a ring of erase blocks, each of which holds a fixed number of entries and bytes. Compaction frees only
+// whole blocks. Truncation rewrites the block that it cuts, so it frees space at once. In an empty log, all blocks are
+// erased.
 //
-// Every write counts as durable at once, though a reset loses it. Blocks must be given
-// memory with Format before anything else, and must not be copied.
+// An entry's data may span blocks, but is always contiguous. If the data does not fit before the end of [Memory.Bytes],
+// it is stored at the start.
 type Blocks struct {
 	contents
 	memory Memory
@@ -64,7 +64,8 @@ type Blocks struct {
 	entryQuota uint64 // entries allowed by the free configuration slots: see Room
 }
 
-// Format makes an empty store in the given memory.
+// Format initializes b as empty log storage, which owns the buffers in m from then on. It panics if a buffer has a
+// length that [Memory] does not allow, or if Blocks, Entries or Bytes is zero or empty.
 func (b *Blocks) Format(m *Memory) {
 	blocks := uint64(m.Blocks)
 	assert(blocks > 0, "there must be a block")
@@ -79,7 +80,8 @@ func (b *Blocks) Format(m *Memory) {
 	b.Wipe()
 }
 
-// Wipe empties the store, as a new board's is. The next write is number 1.
+// Wipe erases the identity, the hard state, the log and the snapshot, as on a new board. The next write must have the
+// number 1.
 func (b *Blocks) Wipe() {
 	b.images[0].bytes, b.images[1].bytes = b.memory.Snapshots[0], b.memory.Snapshots[1]
 	b.images[0].drop()
@@ -89,13 +91,13 @@ func (b *Blocks) Wipe() {
 	b.reclaim()
 }
 
-// Crash discards a snapshot that was being taken or received. Everything else
-// is durable.
+// Crash simulates a crash that the memory survives. It discards only a snapshot that was being taken or received,
+// because all writes count as durable.
 func (b *Blocks) Crash() { b.staged.drop() }
 
-// TakeSnapshot stages the state after the entry at index and describes it for
-// [raft.Driver.Compact], which must follow at once. It returns false if the
-// state does not fit. It discards a partly received snapshot, which the leader
+// TakeSnapshot stages a copy of state, which is the state machine's state after it has applied the entry at index. It
+// fills in taken with the description to pass to [raft.Driver.Compact], which must be called next. It returns false if
+// the state does not fit into [Memory.Snapshots]. Otherwise it discards any partly received snapshot, which the leader
 // will send again.
 func (b *Blocks) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot) bool {
 	if len(state) > cap(b.staged.bytes) {
@@ -105,7 +107,7 @@ func (b *Blocks) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapsh
 	return true
 }
 
-// LoadSnapshot reads the present snapshot and returns its length, or 0 if it does not fit.
+// LoadSnapshot copies the current snapshot to into and returns its length, or 0 if it does not fit.
 func (b *Blocks) LoadSnapshot(into []byte) int {
 	if len(b.present.bytes) > len(into) {
 		return 0
@@ -113,7 +115,8 @@ func (b *Blocks) LoadSnapshot(into []byte) int {
 	return copy(into, b.present.bytes)
 }
 
-// Tidy does nothing: this store has no background work.
+// Tidy does nothing and returns false, because Blocks has no background work. The interface embedded.Store requires the
+// method.
 func (*Blocks) Tidy() bool { return false }
 
 // Write applies a write, which is durable at once.
@@ -149,15 +152,15 @@ func (b *Blocks) Write(w *raft.Write) {
 	}
 }
 
-// Durable is the number of the last write.
+// Durable returns the number of the last write, and always [raft.OK].
 func (b *Blocks) Durable() (uint64, raft.Code) { return b.written, raft.OK }
 
-// Intact reports whether the received snapshot is complete and has the digest it
-// should have.
+// Intact reports whether the snapshot that is being received from the leader is complete, and matches the index, size
+// and digest in s.
 func (b *Blocks) Intact(s *raft.Snapshot) bool { return b.staged.intact(s) }
 
-// Header returns the term, kind and data size of the entry at an index, and false
-// where there is none.
+// Header returns the term, the kind and the data size in bytes of the entry at index. It returns false if the log does
+// not hold that entry.
 func (b *Blocks) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
 	if !b.holds(index) {
 		return 0, 0, 0, false
@@ -166,8 +169,8 @@ func (b *Blocks) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bo
 	return slot.term, slot.kind, slot.size, true
 }
 
-// Configuration fills in the ConfigurationChange at an index, and returns false
-// where there is none.
+// Configuration copies the configuration of the entry at index to into. It returns false if the log does not hold that
+// entry, or if the entry is not a [raft.ConfigurationChange].
 func (b *Blocks) Configuration(index raft.Index, into *raft.Configuration) bool {
 	slot := b.configuration(index)
 	if index == 0 || slot == nil {
@@ -177,7 +180,8 @@ func (b *Blocks) Configuration(index raft.Index, into *raft.Configuration) bool 
 	return true
 }
 
-// Entries reads entries from first up to last.
+// Entries reads the entries from first through last into the slice, and returns how many it has read. It may stop
+// early, as [raft.Storage.Entries] describes. The entries' data is valid only until the log storage is modified.
 func (b *Blocks) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	var read batch
 	last = min(last, b.last)
@@ -196,10 +200,12 @@ func (b *Blocks) Entries(first, last raft.Index, maxBytes uint32, into []raft.En
 	return read.count
 }
 
-// Room returns the free space. Data is contiguous, so Bytes is the larger of
-// the two gaps in Memory.Bytes. Each free configuration slot allows a share of
-// Entries, so that many configuration changes fill the log gradually. An
-// Append carries at most one.
+// Room returns how many more entries and bytes of data the log accepts. An entry's data is contiguous, so Bytes is the
+// larger of the two free gaps in [Memory.Bytes].
+//
+// Each free slot in [Memory.Configurations] allows an equal share of the entries, so that a series of configuration
+// changes fills the log gradually. One free slot is enough for any Append message, which carries at most one
+// configuration.
 func (b *Blocks) Room() raft.Room {
 	high, low := b.gaps()
 	return raft.Room{

@@ -14,7 +14,7 @@ type contents struct {
 	written   uint64
 }
 
-// Stored fills in what the store holds, durable or not.
+// Stored fills in a description of the log storage's contents, including writes that are not yet durable.
 func (c *contents) Stored(into *raft.Stored) {
 	into.Identity = c.identity
 	into.HardState = c.hardState
@@ -23,7 +23,8 @@ func (c *contents) Stored(into *raft.Stored) {
 	into.Written = c.written
 }
 
-// Chunk returns up to length bytes of the present snapshot at offset.
+// Chunk returns up to length bytes of the current snapshot, starting at offset. The bytes are not a copy, and are valid
+// only until the log storage is modified.
 func (c *contents) Chunk(offset uint64, length uint32) []byte {
 	held := c.present.bytes
 	from := min(offset, uint64(len(held)))
@@ -31,7 +32,8 @@ func (c *contents) Chunk(offset uint64, length uint32) []byte {
 	return held[from:to:to]
 }
 
-// SnapshotBytes are the bytes of the present snapshot.
+// SnapshotBytes returns the contents of the current snapshot. The bytes are not a copy, and are valid only until the
+// log storage is modified.
 func (c *contents) SnapshotBytes() []byte { return c.present.bytes }
 
 // holds reports whether there is an entry at an index.

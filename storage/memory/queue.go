@@ -6,14 +6,14 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Queue is a store whose writes can be read back at once, but are durable only
-// when its owner completes them, in any order. A crash rolls back some or all
-// of the writes that are not durable.
+// A Queue is log storage that behaves like an asynchronous disk, for simulators and tests. It implements
+// [raft.Storage]. A write can be read back at once, but stays pending until the caller passes its number to
+// [Queue.Complete], in any order. A simulated crash rolls back some or all of the writes that are not durable. Create a
+// Queue with [NewQueue]. A Queue is not safe for concurrent use.
 //
-// Each pending write has an undo record: a copy of the metadata, and the
-// entries that it removed, which are moved rather than copied. Buffers are
-// reused, so allocation stops once the log and the backlog have reached their
-// peaks.
+// Each pending write has an undo record: a copy of the metadata, and the entries that the write removed, which are
+// moved rather than copied. Buffers are reused, so allocation stops once the log and the backlog of pending writes have
+// reached their peak sizes.
 type Queue struct {
 	contents
 	capacity raft.Room
@@ -46,8 +46,8 @@ type undo struct {
 	removed *record
 }
 
-// NewQueue makes an empty store for a number of entries with a number of bytes of
-// data.
+// NewQueue returns an empty Queue that can hold the given number of entries, with the given total size of data in
+// bytes. It panics if entries is 0.
 func NewQueue(entries, bytes uint32) *Queue {
 	assert(entries > 0, "there must be place for an entry")
 	return &Queue{
@@ -60,8 +60,8 @@ func NewQueue(entries, bytes uint32) *Queue {
 	}
 }
 
-// Complete completes a pending write. It is durable once all earlier writes
-// are complete too. Completions after a failure are ignored.
+// Complete marks a pending write as complete. The write is durable once all earlier writes are complete too. Complete
+// does nothing between [Queue.Fail] and the next crash. Otherwise it panics if the write is not pending.
 func (q *Queue) Complete(number uint64) {
 	if q.failure != raft.OK {
 		return
@@ -73,8 +73,8 @@ func (q *Queue) Complete(number uint64) {
 	}
 }
 
-// Pending are the numbers of the writes not yet completed, in order. The slice is
-// valid until the next call.
+// Pending returns the numbers of the writes that are not yet complete, in ascending order. The slice is valid until the
+// next call of Pending.
 func (q *Queue) Pending() []uint64 {
 	q.listed = q.listed[:0]
 	for number := q.durable + 1; number <= q.written; number++ {
@@ -85,8 +85,8 @@ func (q *Queue) Pending() []uint64 {
 	return q.listed
 }
 
-// Fail simulates a failed sync: Durable returns the code until the next crash.
-// The pending writes may or may not have reached the disk.
+// Fail simulates a failed sync: [Queue.Durable] returns code until the next crash, and the pending writes may or may
+// not have reached the disk. Fail panics if code is [raft.OK].
 func (q *Queue) Fail(code raft.Code) {
 	assert(code != raft.OK, "a failure must have a code")
 	q.failure = code
@@ -96,11 +96,11 @@ func (q *Queue) Fail(code raft.Code) {
 // after the last durable one.
 func (q *Queue) Crash() { q.CrashKeeping(q.durable) }
 
-// CrashKeeping rolls back the writes after a number and makes the rest
-// durable. The number lies between the last durable and the last submitted
-// write, because a disk may have stored more than it has acknowledged.
+// CrashKeeping simulates a crash in which the disk has stored more than it has acknowledged. It makes the writes up to
+// and including number durable, and rolls back the later writes. It also discards a snapshot that was being taken or
+// received.
 //
-// A snapshot that was being taken or received is discarded.
+// CrashKeeping panics if number is below the last durable write, or above the last submitted write.
 func (q *Queue) CrashKeeping(number uint64) {
 	assert(q.durable <= number && number <= q.written, "a crash keeps all durable writes and makes up none")
 	for q.written > number {
@@ -114,7 +114,8 @@ func (q *Queue) CrashKeeping(number uint64) {
 	q.taken.drop()
 }
 
-// Wipe empties the store, as a new disk is. The next write is number 1.
+// Wipe erases the identity, the hard state, the log and the snapshot, as on a new disk. The next write must have the
+// number 1.
 func (q *Queue) Wipe() {
 	q.CrashKeeping(q.written)
 	for index := q.base + 1; index <= q.last; index++ {
@@ -125,8 +126,9 @@ func (q *Queue) Wipe() {
 	q.durable = 0
 }
 
-// TakeSnapshot stages the state after the entry at index and describes it for
-// [raft.Driver.Compact]. It returns true: every state fits.
+// TakeSnapshot stages a copy of state, which is the state machine's state after it has applied the entry at index. It
+// fills in taken with the description to pass to [raft.Driver.Compact]. It always returns true, because a Queue has no
+// limit on the size of a snapshot.
 func (q *Queue) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot) bool {
 	q.taken.drop()
 	q.taken.grow(len(state))
@@ -175,16 +177,16 @@ func (q *Queue) Write(w *raft.Write) {
 	}
 }
 
-// Durable is the highest number up to which all writes are complete, and the code
-// of a failure, or OK.
+// Durable returns the highest write number up to which all writes are complete. The code is [raft.OK], unless
+// [Queue.Fail] has been called since the last crash.
 func (q *Queue) Durable() (uint64, raft.Code) { return q.durable, q.failure }
 
-// Intact reports whether the received snapshot is complete and has the digest it
-// should have.
+// Intact reports whether the snapshot that is being received from the leader is complete, and matches the index, size
+// and digest in s.
 func (q *Queue) Intact(s *raft.Snapshot) bool { return q.staged.intact(s) }
 
-// Header returns the term, kind and data size of the entry at an index, and false
-// where there is none.
+// Header returns the term, the kind and the data size in bytes of the entry at index. It returns false if the log does
+// not hold that entry.
 func (q *Queue) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
 	if !q.holds(index) {
 		return 0, 0, 0, false
@@ -193,8 +195,8 @@ func (q *Queue) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, boo
 	return r.Term, r.Kind, uint32(len(r.Data)), true
 }
 
-// Configuration fills in the ConfigurationChange at an index, and returns false
-// where there is none.
+// Configuration copies the configuration of the entry at index to into. It returns false if the log does not hold that
+// entry, or if the entry is not a [raft.ConfigurationChange].
 func (q *Queue) Configuration(index raft.Index, into *raft.Configuration) bool {
 	if !q.holds(index) || (*q.at(index)).Kind != raft.ConfigurationChange {
 		return false
@@ -203,7 +205,8 @@ func (q *Queue) Configuration(index raft.Index, into *raft.Configuration) bool {
 	return true
 }
 
-// Entries reads entries from first up to last.
+// Entries reads the entries from first through last into the slice, and returns how many it has read. It may stop
+// early, as [raft.Storage.Entries] describes. The entries' data is valid only until the log storage is modified.
 func (q *Queue) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	var read batch
 	last = min(last, q.last)
@@ -221,7 +224,8 @@ func (q *Queue) Entries(first, last raft.Index, maxBytes uint32, into []raft.Ent
 	return read.count
 }
 
-// Room returns the free space. Removed entries free theirs at once.
+// Room returns how many more entries and bytes of data the log accepts. The space of a removed entry is free at once,
+// even while the write that removed it is pending.
 func (q *Queue) Room() raft.Room {
 	return raft.Room{
 		Entries: q.capacity.Entries - uint32(q.last-q.base),
