@@ -1,26 +1,29 @@
 package nor
 
-// A Device is a NOR flash, or a part of one. It has the shape of TinyGo's
-// machine.BlockDevice.
+// A Device is a NOR flash chip, or a region of a chip. Its methods match TinyGo's machine.BlockDevice. In this package,
+// a block is the unit of programming, and a sector is the unit of erasing. Each method must block until its operation
+// is complete.
 type Device interface {
-	// ReadAt reads bytes from the chip, past any cache: the log finds unstable bits by
-	// reading them repeatedly, and checks a write by reading it back. It must fill p, or return an error.
+	// ReadAt reads from the chip at the byte offset off. It must fill p or return an error. It must bypass any cache,
+	// because the log finds unstable bits by reading them repeatedly, and checks a write by reading it back.
 	ReadAt(p []byte, off int64) (int, error)
-	// WriteAt programs whole blocks. The log programs a block at most once
-	// between erases. A write may cross the boundary of a page: split it if the chip would wrap around.
+	// WriteAt programs whole blocks at the byte offset off. The log programs a block at most once between erases. A
+	// write may cross a page boundary, so split the write if the chip would wrap around within the page.
 	WriteAt(p []byte, off int64) (int, error)
-	// Size is in bytes.
+	// Size returns the size of the device in bytes.
 	Size() int64
-	// WriteBlockSize is the size of a block in bytes: a power of two up to 32. Keep it while a board may
-	// go back to 0.6.0, which can drop records that were written with another size.
+	// WriteBlockSize returns the size of a block in bytes, which must be a power of two up to 32. Do not change the
+	// size while a board may still be downgraded to release 0.6.0, which can drop records that were written with
+	// another block size.
 	WriteBlockSize() int64
-	// EraseBlockSize is the size of a sector in bytes.
+	// EraseBlockSize returns the size of a sector in bytes, which must be a multiple of 32.
 	EraseBlockSize() int64
-	// EraseBlocks erases sectors, which sets all their bits.
+	// EraseBlocks erases count sectors, which sets all their bits. The argument start is the number of the first
+	// sector, not a byte offset.
 	EraseBlocks(start, count int64) error
 }
 
-// A Sector is the in-memory state of a flash sector.
+// A Sector is the memory that a [Log] needs for one flash sector: see [Memory.Sectors].
 type Sector struct {
 	sequence uint32 // 0: it may be erased
 	end      uint32 // offset of the end of its records; 0 if it is not part of the log
@@ -35,30 +38,33 @@ type Address uint32
 // lost marks the address of a record whose body can't be read.
 const lost Address = 1 << 31
 
-// Memory holds the buffers and limits of a [Log]. A program without a heap
-// declares the arrays as variables. The limits should be the same on all
-// servers.
+// Memory holds the buffers and limits of a [Log]. No field has a default. An application without a heap declares the
+// underlying arrays as package variables. Use the same limits on all servers of a cluster.
 type Memory struct {
-	// Sectors has an element for each sector the log may use, from the first on: at least
-	// 4. It can't be changed once the flash holds a log.
+	// Sectors has an element for each flash sector that the log may use, starting at the device's first sector. At
+	// least 4 are required. The number can't be changed once the flash holds a log.
 	Sectors []Sector
 	// Entries has an element for each entry that the log can hold.
 	Entries []Address
-	// Bytes is how much data all entries together can have.
+	// Bytes is the maximum total size of the entries' data.
 	Bytes uint32
 	// Configurations is how many configuration changes the log can hold: at
 	// least two, because a change appends a joint configuration and its
 	// successor.
 	Configurations uint32
-	// SnapshotBytes is the size of the largest snapshot.
+	// SnapshotBytes is the maximum size of a snapshot.
 	SnapshotBytes uint32
-	// Pieces has an element for each piece of the present snapshot, and of one that is
-	// being taken or received: at least as many as the largest has chunks.
+	// Pieces holds the addresses of the pieces in which snapshots are stored: one slice for the current snapshot, and
+	// one for a snapshot that is being taken or received. A received snapshot has a piece for each chunk, and a
+	// snapshot that is taken locally has pieces of the length of Buffer. Each slice needs an element for every piece of
+	// the largest snapshot.
 	Pieces [2][]Address
-	// UserDataBytes is how many bytes [Log.WriteUserData] may be given.
+	// UserDataBytes is the maximum length of the data for [Log.WriteUserData]. It may be 0 if the application stores no
+	// user data.
 	UserDataBytes uint32
-	// Buffer holds the result of a read until the next call. It must fit an
-	// entry's data, the entries of a message, a chunk, and a snapshot piece.
+	// Buffer holds the result of a read until the next call of the log. It must be large enough for the data of all
+	// entries in one message, and for one snapshot chunk. Its length also limits the size of an entry's data and of a
+	// snapshot piece.
 	Buffer []byte
 }
 

@@ -7,8 +7,9 @@ import (
 
 const voteBytes = 8
 
-// Log is a durable store of one node, in NOR flash. It implements [raft.Storage]; every
-// write is durable at once. Open it before anything else, and do not copy it.
+// A Log is the durable log storage of one Raft node, in NOR flash. It implements [raft.Storage]. Its methods block
+// while the flash is busy, and every write is durable when it returns, unless [Log.Durable] reports a failure. Call
+// [Log.Open] before any other method. A Log must not be copied, and is not safe for concurrent use.
 type Log struct {
 	// The fields that are used most come first, because small offsets need shorter instructions.
 	failure raft.Code
@@ -47,7 +48,7 @@ type Log struct {
 	configuration raft.Configuration
 }
 
-// Stored fills in what the log holds.
+// Stored fills in a description of the log's contents.
 func (l *Log) Stored(into *raft.Stored) { *into = l.stored }
 
 // Durable returns the number of the last durable write. The code is
@@ -55,8 +56,8 @@ func (l *Log) Stored(into *raft.Stored) { *into = l.stored }
 // writable space left.
 func (l *Log) Durable() (uint64, raft.Code) { return l.durable, l.failure }
 
-// Header returns the term, kind and data size of the entry at an index, and false where
-// there is none.
+// Header returns the term, the kind and the data size in bytes of the entry at index i. It returns false if the log
+// does not hold that entry. It also returns false if the entry's header is corrupt, which makes the log fail.
 func (l *Log) Header(i raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
 	var h header
 	if !l.holds(i) || !l.entryHeader(i, &h) {
@@ -65,8 +66,8 @@ func (l *Log) Header(i raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
 	return raft.Term(h.term), entryKind(&h), dataBytes(&h), true
 }
 
-// Configuration fills in the ConfigurationChange at an index, and returns false where
-// there is none.
+// Configuration copies the configuration of the entry at index i to into. It returns false if the log does not hold
+// that entry, if the entry is not a [raft.ConfigurationChange], or if the entry can't be read.
 func (l *Log) Configuration(i raft.Index, into *raft.Configuration) bool {
 	var h header
 	return l.holds(i) && l.entryHeader(i, &h) && entryKind(&h) == raft.ConfigurationChange && l.readConfiguration(i, &h, into)
@@ -81,7 +82,9 @@ func (l *Log) readConfiguration(i raft.Index, h *header, into *raft.Configuratio
 	return true
 }
 
-// Entries reads entries from first up to last, and no more than fit into the buffer.
+// Entries reads the entries from first through last into the slice, and returns how many it has read. It may stop
+// early, as [raft.Storage.Entries] describes, and also stops when [Memory.Buffer] is full. The entries' data is in that
+// buffer, so it is valid only until the next call of the log.
 func (l *Log) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	count, used := 0, uint32(0)
 	last = min(last, l.stored.Last)
@@ -124,9 +127,12 @@ func (l *Log) readEntry(i raft.Index, h *header, data []byte, e *raft.Entry) boo
 	return whole
 }
 
-// Room returns the free space. Each free configuration slot allows a share of
-// Entries, so that many configuration changes fill the log gradually. An
-// Append carries at most one.
+// Room returns how many more entries and bytes of data the log accepts, and the index of the first damaged entry. Bytes
+// never exceeds the length of [Memory.Buffer].
+//
+// Each unused configuration of [Memory.Configurations] allows an equal share of the entries, so that a series of
+// configuration changes fills the log gradually. Room for one configuration is enough for any Append message, which
+// carries at most one.
 func (l *Log) Room() raft.Room {
 	m := &l.memory
 	slots := uint32(len(m.Entries))
@@ -138,7 +144,7 @@ func (l *Log) Room() raft.Room {
 	}
 }
 
-// Write applies a write and makes it durable.
+// Write applies a write, and blocks until the write is durable. If the flash fails, [Log.Durable] reports the failure.
 func (l *Log) Write(w *raft.Write) {
 	assert(w.Number == l.stored.Written+1, "the numbers of writes must be consecutive")
 	switch w.Kind {

@@ -6,13 +6,14 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Open recovers the log from a flash. A flash that is erased or holds no log
-// is an empty store without an identity. The log then owns the memory and the
-// device. After a refusal the stored log is left as it is, and [Log.Durable]
-// reports a failure.
+// Open recovers the log from the device d. If the flash is erased or holds no log, the result is empty log storage
+// without an identity. From then on, the log owns the device and the buffers in m.
 //
-// The log never writes where the power may have failed. It continues in a new
-// sector, so each start costs an erase.
+// Open returns the zero [Refusal] on success. After a failure, the stored log is unchanged, and [Log.Durable] reports
+// [raft.StorageFailed].
+//
+// The log never writes where a power failure may have interrupted a write. It continues in a new sector, so each Open
+// costs an erase.
 func (l *Log) Open(d Device, m *Memory) Refusal {
 	*l = Log{}
 	l.device, l.memory, l.ordinal = d, *m, 1

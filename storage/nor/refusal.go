@@ -1,36 +1,37 @@
 package nor
 
-// A Reason is why a log can't be opened.
+// A Reason says why [Log.Open] failed, or is [Opened] if it succeeded.
 type Reason uint8
 
-// The reasons.
+// These are the results of [Log.Open].
 const (
 	// Opened means success.
 	Opened Reason = iota
-	// BadGeometry: see [Device] and [Memory.Sectors].
+	// BadGeometry means that the device's block or sector size is not supported (see [Device]), or that
+	// [Memory.Sectors] has fewer than 4 elements or more than the device has sectors.
 	BadGeometry
-	// TooLittleMemory: [Memory] is invalid, or too small for the stored log.
+	// TooLittleMemory means that the [Memory] is invalid, or too small for the log that is stored in the flash.
 	TooLittleMemory
-	// TooLittleFlash: fewer entries, bytes or smaller snapshots would fit, or more sectors
-	// are needed.
+	// TooLittleFlash means that a full log would not fit into the sectors. Provide more sectors, or lower the limits on
+	// entries, bytes or snapshots in [Memory].
 	TooLittleFlash
-	// OtherFormat: the flash was written in a later version of the format, or with another
-	// number of member slots or sectors. A program built like the one that wrote it opens it.
+	// OtherFormat means that the log was written in a later format version, with another [raft.MaxMembers], or with
+	// another number or size of sectors. Firmware that is built like the firmware that wrote the log can still open it.
 	OtherFormat
-	// SectorLost: both headers of a required sector are corrupt.
+	// SectorLost means that both headers of a required sector are corrupt.
 	SectorLost
-	// RecordLost: a record that came before others is damaged beyond use.
+	// RecordLost means that a record in the middle of the log is corrupt beyond repair.
 	RecordLost
-	// EntryLost: an entry is not there, and its index and term can't be known.
+	// EntryLost means that an entry is missing, and that its index and term can't be recovered.
 	EntryLost
-	// SnapshotLost: the snapshot is damaged.
+	// SnapshotLost means that the current snapshot is corrupt.
 	SnapshotLost
-	// Unreadable: the device failed to read.
+	// Unreadable means that a read from the device failed.
 	Unreadable
-	// Worn: no sector is left that can be written.
+	// Worn means that no sector is left that can be written.
 	Worn
-	// OtherPlace: the flash holds a log that is shifted by some sectors. It
-	// can be opened at its original offset unless it was overwritten.
+	// OtherPlace means that the flash holds a log that is shifted by some sectors, because the start of the device has
+	// moved. The log can still be opened at its original offset, unless it has been overwritten.
 	OtherPlace
 )
 
@@ -65,10 +66,13 @@ func (r Reason) String() string {
 	return "unknown reason"
 }
 
-// A Refusal gives the reason that a log cannot be opened, and the byte offset
-// in the flash. To recover from corruption, erase the flash and add the server
-// as a new member, but only while a majority runs without it.
+// A Refusal is the result of [Log.Open]. The zero Refusal means success.
+//
+// To recover from corruption, erase the flash and add the server as a new member. Do so only while a majority of the
+// cluster is running without this server.
 type Refusal struct {
+	// Reason says why the log could not be opened, or is [Opened].
 	Reason Reason
-	At     uint32
+	// At is the byte offset in the flash at which recovery stopped.
+	At uint32
 }

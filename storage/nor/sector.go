@@ -69,8 +69,9 @@ func (l *Log) nextFreeSector() (uint32, bool) {
 	return 0, false
 }
 
-// Tidy erases the next sector in advance, so that writes seldom wait for an erase. An idle
-// node calls it, as embedded.Store requires. It returns whether there is more to do.
+// Tidy erases the next sector in advance, so that writes seldom have to wait for an erase. Call it when the node is
+// idle, as an embedded.Node does. It blocks for at most one erase, and returns true if that erase failed, so that it
+// should be called again.
 func (l *Log) Tidy() bool {
 	s, found := l.nextFreeSector()
 	if !found || l.failure != raft.OK || l.ready {
@@ -80,9 +81,9 @@ func (l *Log) Tidy() bool {
 	return !l.ready
 }
 
-// NeedsCompaction reports whether the log will soon have to copy its oldest sectors, which can take
-// several erases in one write. A snapshot with a compaction of all entries avoids that. After
-// a snapshot it is false until the next sector starts.
+// NeedsCompaction reports whether the log will soon have to copy its oldest sectors, which can delay one write by
+// several erases. To avoid that delay, take a snapshot and compact all entries. After a snapshot, NeedsCompaction
+// returns false until the log starts its next sector.
 func (l *Log) NeedsCompaction() bool {
 	return l.snapshotIn != l.newest && l.sectorsFrom(1)+1 >= l.maxSectors()
 }

@@ -82,10 +82,11 @@ func (l *Log) receive(w *raft.Write) {
 	l.addPiece(w.Chunk, endsWrite)
 }
 
-// TakeSnapshot stages the state after the entry at an index and describes it
-// for [raft.Driver.Compact], which must follow at once. It returns false if
-// the state does not fit. It discards a partly received snapshot, which the
-// leader will send again.
+// TakeSnapshot writes state to the flash as a staged snapshot. The argument state is the state machine's state after it
+// has applied the entry at index i. TakeSnapshot fills in taken with the description to pass to [raft.Driver.Compact],
+// which must be called next. It discards any partly received snapshot, which the leader will send again.
+//
+// TakeSnapshot returns false if the state is larger than [Memory.SnapshotBytes], or if the log has failed.
 func (l *Log) TakeSnapshot(i raft.Index, state []byte, taken *raft.Snapshot) bool {
 	if uint64(len(state)) > uint64(l.memory.SnapshotBytes) {
 		return false
@@ -101,8 +102,7 @@ func (l *Log) TakeSnapshot(i raft.Index, state []byte, taken *raft.Snapshot) boo
 	return l.failure == raft.OK
 }
 
-// LoadSnapshot reads the present snapshot and returns its length, or 0 if it does not fit
-// or is damaged.
+// LoadSnapshot copies the current snapshot to into and returns its length, or 0 if it does not fit or is corrupt.
 func (l *Log) LoadSnapshot(into []byte) int {
 	if l.stored.Snapshot.Size > uint64(len(into)) {
 		return 0
@@ -113,8 +113,8 @@ func (l *Log) LoadSnapshot(into []byte) int {
 	return int(l.stored.Snapshot.Size)
 }
 
-// Intact reports whether the received snapshot is complete and has the digest it should
-// have.
+// Intact reports whether the snapshot that is being received from the leader is complete, and matches the index, size
+// and digest in s. It reads the whole snapshot back from the flash.
 func (l *Log) Intact(s *raft.Snapshot) bool {
 	if !l.isStaged(s) {
 		return false
@@ -162,8 +162,9 @@ func (l *Log) piece(side uint8, piece uint32, offset uint64) []byte {
 	return bytes
 }
 
-// Chunk returns up to length bytes of the present snapshot at an offset, as many as the
-// buffer takes. If some are lost the store fails: a restart will refuse it.
+// Chunk returns up to length bytes of the current snapshot, starting at offset. The bytes are in [Memory.Buffer], which
+// limits their number, and are valid only until the next call of the log. If the bytes are corrupt, Chunk returns nil
+// and the log fails. The next [Log.Open] then rejects the log.
 func (l *Log) Chunk(offset uint64, length uint32) []byte {
 	if offset >= l.stored.Snapshot.Size {
 		return nil

@@ -4,7 +4,9 @@ package nor
 // history for detecting old copies. It is the body of a no-op record, which older
 // programs skip.
 
-// WriteUserData durably replaces the user data with at most [Memory.UserDataBytes] bytes.
+// WriteUserData replaces the user data, which is a small value that the application stores next to the log. It blocks
+// until the data is durable. If the flash fails, [Log.Durable] reports the failure. WriteUserData panics if data is
+// empty, or longer than [Memory.UserDataBytes].
 func (l *Log) WriteUserData(data []byte) {
 	assert(0 < len(data) && uint32(len(data)) <= l.memory.UserDataBytes, "user data must have a byte, and there must be room for it")
 	if at := l.append(&header{kind: emptyRecord, size: uint32(len(data))}, data); at != 0 {
@@ -12,14 +14,16 @@ func (l *Log) WriteUserData(data []byte) {
 	}
 }
 
-// ReadUserData reads as much of the user data as fits, and reports whether there is any. If not, into may hold corrupt bytes.
-// It is lost if it is corrupt, or if a program without support for it has used the flash since. Such a program drops
-// user data that no write follows, so an earlier version may be read instead.
+// ReadUserData copies as much of the user data as fits to into, and reports whether there is any intact user data. If
+// it returns false, into may hold corrupt bytes.
+//
+// User data can also be lost if firmware without support for it, such as release 0.6.0, has used the flash in between.
+// That firmware drops user data that no log write follows, so ReadUserData may return an earlier value instead.
 func (l *Log) ReadUserData(into []byte) bool {
 	var h header
 	return l.userDataAt != 0 && l.readHeader(uint32(l.userDataAt), true, &h) && l.readBody(uint32(l.userDataAt), &h, 0, into)
 }
 
-// Sequence returns the current sector's sequence number. It rises with each
-// Open and each full sector, even in programs without support for user data.
+// Sequence returns the sequence number of the current sector. The number increases with each [Log.Open] and whenever a
+// sector fills up, even under firmware that has no support for user data.
 func (l *Log) Sequence() uint64 { return uint64(l.newest) }
