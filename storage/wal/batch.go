@@ -125,16 +125,16 @@ func (l *Log) closeBatch(b *batch) {
 // footprint is about what a batch takes in memory, in bytes.
 func (b *batch) footprint() uint64 { return uint64(len(b.bodies)+len(b.head)) + 1024 }
 
-// Flush has what was written so far written to disk: at once, or, if a sync is
-// under way, together with all that is written until it is complete. The owner of
-// the log calls it after each call of the driver.
+// Flush starts making all earlier writes durable, and returns without waiting. If a sync is in progress, the writes go
+// into the next batch, together with any writes that arrive meanwhile. Call Flush after each call of the [raft.Driver].
 func (l *Log) Flush() {
 	l.wanted = l.written
 	l.advance()
 }
 
-// NeedsEndMarker reports whether [Log.WriteEndMarker] has something to do: no later batch proves that the last one
-// was durable, so that damage in it would pass for a torn write; or there was no space for another segment.
+// NeedsEndMarker reports whether [Log.WriteEndMarker] has work to do. That is the case if no later batch proves that
+// the last batch was durable, so that corruption in that batch would be mistaken for a torn write. It is also the case
+// while the disk has no space for another segment.
 func (l *Log) NeedsEndMarker() bool {
 	waits := !l.inFlight && l.newest > l.started && l.at(l.started+1).isEndMarker
 	return l.failure == raft.OK && (l.full || l.lacksEndMarker() || waits)
@@ -143,9 +143,12 @@ func (l *Log) NeedsEndMarker() bool {
 // lacksEndMarker reports whether the last batch is durable and not yet followed by another one.
 func (l *Log) lacksEndMarker() bool { return l.endUnmarked && !l.inFlight && l.newest == l.started }
 
-// WriteEndMarker writes an empty batch, which proves that the last one was durable, if there is none yet. Call it when
-// nothing was written for a while, such as 100 ms, and before closing. It also tries again to reserve space, if there was none:
-// call it at this interval while [Log.NeedsEndMarker] returns true.
+// WriteEndMarker starts writing an empty batch, the end marker, which proves that the last batch was durable. It writes
+// no marker if the log already ends with one, or if a batch is still pending. If the disk was full, it also tries again
+// to reserve space for the next segment.
+//
+// Call WriteEndMarker before you shut down, and when nothing has been written for a while, such as 100 ms. Repeat the
+// call at that interval while [Log.NeedsEndMarker] returns true.
 func (l *Log) WriteEndMarker() {
 	l.retryReserve = true
 	if l.lacksEndMarker() && l.failure == raft.OK {

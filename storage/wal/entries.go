@@ -2,9 +2,12 @@ package wal
 
 import "github.com/driftless-raft/driftless/raft"
 
-// Entries reads entries from first up to last. What it returns is valid until the
-// next call that reads or changes the store. A body that is found to be damaged
-// ends the read, and Room reports it until it is repaired, or [Log.Reread] finds it whole.
+// Entries reads the entries from first through last into the slice, and returns how many it has read. It may stop
+// early, as [raft.Storage.Entries] describes. The entries' data belongs to the log, and is valid only until the next
+// call that reads or changes the log.
+//
+// The read also stops before an entry whose data is corrupt or unreadable. [Log.Room] reports that entry as damaged
+// until a write repairs it, or until [Log.Reread] finds it intact.
 func (l *Log) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
 	count := l.selectEntries(first, last, maxBytes, into)
 	if count == 0 {
@@ -36,8 +39,9 @@ func (l *Log) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry
 	return count
 }
 
-// Reread reads the damaged entries again, up to the first that still is: a read error may have passed.
-// Call it now and then while Room reports damage that no peer repairs. A bad block can make it slow.
+// Reread reads the damaged entries from the disk again, because a read error may have been transient. It stops at the
+// first entry that is still damaged. Call it periodically while [Log.Room] reports damage that no peer repairs. A bad
+// disk block can make the call slow.
 func (l *Log) Reread() {
 	for index := l.locations.firstLost; l.locations.lost > 0; index++ {
 		s := l.locations.at(index)
@@ -55,9 +59,9 @@ func (l *Log) Reread() {
 	l.locations.findFirstLost()
 }
 
-// Body is where the body of an entry stands on disk, or should: file, offset and size
-// in bytes, for tools that examine a disk. It is false as long as it is on its way there,
-// and where there is no entry.
+// Body returns where the data of the entry at index is stored on disk: the file, and the offset and size in bytes. It
+// is meant for tools that examine a disk, and does not check that the data is intact. The result placed is false if the
+// log does not hold the entry, or if the entry's data is not yet durable.
 func (l *Log) Body(index raft.Index) (file File, offset uint64, size uint32, placed bool) {
 	if !l.locations.holds(index) {
 		return File{}, 0, 0, false

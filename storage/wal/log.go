@@ -6,8 +6,12 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Log is a durable store of one node. It implements [raft.Storage]. [Open] makes
-// one; it must not be copied.
+// A Log is the durable log storage of one Raft node: its identity, hard state, log entries and current snapshot. It
+// implements [raft.Storage]. Create a Log with [Open], and do not copy it. A Log is not safe for concurrent use.
+//
+// No method waits for a write, because the [Executor] performs all writes. [Log.Entries], [Log.Chunk] and [Log.Reread]
+// may block while they read from [Files]. A Log has no Close method. To shut it down, call [Log.WriteEndMarker],
+// complete all operations, and then close the files.
 type Log struct {
 	contents
 	options  Options
@@ -39,7 +43,7 @@ type configuration struct {
 	raft.Configuration
 }
 
-// Stored fills in what the store holds, durable or not.
+// Stored fills in a description of the log's contents, including writes that are not yet durable.
 func (l *Log) Stored(into *raft.Stored) {
 	into.Identity = l.identity
 	into.HardState = l.hardState
@@ -48,16 +52,17 @@ func (l *Log) Stored(into *raft.Stored) {
 	into.Written = l.written
 }
 
-// Durable is the number of the last write that will survive a crash, with all
-// before it, and raft.OK; or raft.StorageFailed for good once an operation has
-// failed: what the disk then holds is known only after a restart, see [Log.Cause].
+// Durable returns the highest write number for which that write and all earlier writes will survive a crash. The code
+// is [raft.OK] until the log fails, and [raft.StorageFailed] from then on. After a failure, [Log.Cause] returns the
+// error, and only opening the files again can show what the disk holds.
 func (l *Log) Durable() (uint64, raft.Code) { return l.durable, l.failure }
 
-// Cause is what made the store fail, nil as long as it has not.
+// Cause returns the error that made the log fail, or nil if the log has not failed. The error is an [*OperationError],
+// or a [*DamageError] if the snapshot is corrupt or unreadable.
 func (l *Log) Cause() error { return l.cause }
 
-// Header returns the term, kind and data size of the entry at an index, and false
-// where there is none.
+// Header returns the term, the kind and the data size in bytes of the entry at index. It returns false if the log does
+// not hold that entry.
 func (l *Log) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
 	if !l.locations.holds(index) {
 		return 0, 0, 0, false
@@ -66,8 +71,8 @@ func (l *Log) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bool)
 	return s.term, s.kind, s.size, true
 }
 
-// Configuration fills in the ConfigurationChange at an index, and returns false
-// where there is none.
+// Configuration copies the configuration of the entry at index to into. It returns false if the log does not hold that
+// entry, or if the entry is not a [raft.ConfigurationChange].
 func (l *Log) Configuration(index raft.Index, into *raft.Configuration) bool {
 	c := l.configurationAt(index)
 	if c == nil {
@@ -86,10 +91,13 @@ func (l *Log) configurationAt(index raft.Index) *raft.Configuration {
 	return nil
 }
 
-// Room is what still fits: the options' Entries and Bytes without what the log
-// holds, and in one write no more bytes than a segment takes. When no space can be
-// reserved for another segment, half of the last one is filled. Then nothing fits, until a
-// compaction has freed space or [Log.WriteEndMarker] has found some; see also [Log.AllowReserve].
+// Room returns how many more entries and bytes of data the log accepts, and the index of the first damaged entry. The
+// free space is [Options.Entries] and [Options.Bytes] minus what the log holds, but never more bytes than fit into one
+// segment. A log that has failed has no room.
+//
+// If the disk has no space for another segment, the log accepts entries only until the last segment is half full. Room
+// then reports no space until a compaction has freed some, or until [Log.WriteEndMarker] finds that the disk has space
+// again. [Log.AllowReserve] makes an exception for elections.
 func (l *Log) Room() raft.Room {
 	room := raft.Room{Damaged: l.locations.firstLost}
 	if l.failure != raft.OK {
@@ -117,10 +125,12 @@ func (l *Log) Room() raft.Room {
 	return room
 }
 
-// Bytes is how much data the log's entries have, and may have.
+// Bytes returns the total size of the entries' data, and the limit on that size (see [Options.Bytes]).
 func (l *Log) Bytes() (held, most uint64) { return l.locations.bytes, uint64(l.options.Bytes) }
 
-// Write takes a write. It becomes durable some time after the next [Log.Flush].
+// Write applies a write, which can be read back at once, and becomes durable some time after the next [Log.Flush].
+// Write copies the data that it keeps. It panics if the write breaks the rules of [raft.Storage], for example if its
+// number does not follow the previous number, or if its entries exceed the log's limits.
 func (l *Log) Write(w *raft.Write) {
 	assert(w.Number == l.written+1, "the numbers of writes must be consecutive")
 	problem := l.invalidWrite(w)

@@ -49,8 +49,13 @@ func (l *Log) submit(o Operation) uint64 {
 	return o.Number
 }
 
-// Complete reports the result of an operation. After a failure all later results are
-// ignored.
+// Complete tells the log the result of the [Operation] with the given number, where a nil error means success. The log
+// may submit further operations in response. Call [raft.Driver.Wake] afterwards, because [Log.Durable] may have
+// changed.
+//
+// An error normally makes the log fail, after which Complete ignores all results. The main exception is [ErrNoSpace]
+// for a new segment or a snapshot. Report each operation exactly once, because Complete may panic on the number of an
+// operation that is not in progress.
 func (l *Log) Complete(number uint64, err error) {
 	switch {
 	case l.failure != raft.OK:

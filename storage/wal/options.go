@@ -1,28 +1,33 @@
 package wal
 
-// Options are chosen when a store is opened. A zero leaves the default.
+// Options configure a [Log] when it is opened. A field that is zero selects the default.
 type Options struct {
-	// Entries is how many entries the log may hold, and Bytes how much data in
-	// them: what [raft.Room] counts from. By default 1,048,576 and 1 GiB. If the log
-	// already holds more, they count on top of that until it is opened again.
+	// Entries is the maximum number of entries in the log. The default is 1,048,576.
+	//
+	// If the log already holds more entries when it is opened, it accepts this many in addition until it is opened
+	// again, because it can't be compacted before a leader has written to it.
 	Entries uint32
-	Bytes   uint32
-	// SegmentBytes is the size of a segment, space for which is reserved before it
-	// is used: 64 KiB to 1 GiB, a multiple of 64 KiB, by default 64 MiB. No entry
-	// can be larger than a segment without two headers; see [Log.Room].
+	// Bytes is the maximum total size of the entries' data. The default is 1 GiB. If the log already holds more data
+	// when it is opened, the limit is raised in the same way as for Entries.
+	Bytes uint32
+	// SegmentBytes is the size of a segment file, whose disk space is reserved before the segment is used. It must be a
+	// multiple of 64 KiB, and at most 1 GiB. The default is 64 MiB. An entry must fit into one segment together with
+	// two batch headers, which [Log.Room] takes into account.
 	SegmentBytes uint32
-	// BatchBytes is about how much of bodies goes into one batch, by default 1 MiB.
+	// BatchBytes is the approximate limit on the entry data that one sync makes durable. The default is 1 MiB.
 	BatchBytes uint32
-	// CacheBytes is about how much of recent bodies is kept in memory, beside what
-	// is not yet durable, by default 16 MiB.
+	// CacheBytes is the approximate size of the in-memory cache of recent entry data. Data that is not yet durable
+	// stays in memory regardless of this limit. The default is 16 MiB.
 	CacheBytes uint32
-	// BlockBytes is what the disk may spoil at once: a power of two from 512 to
-	// 8,192, by default 4,096. It counts for a new store only.
+	// BlockBytes is the size of the unit that the disk may corrupt at once, for example in a torn write. It must be a
+	// power of two from 512 to 8,192. The default is 4,096. An existing log keeps the block size that it was created
+	// with.
 	BlockBytes uint32
-	// Salt is a random number that tells this store's blocks from those of others. It counts for a new store only.
+	// Salt distinguishes the blocks of this log from stale or misdirected blocks of other logs. Set it to a random
+	// number, because the package has no source of randomness. An existing log keeps the salt that it was created with.
 	Salt uint64
-	// SnapshotLater has Open leave the snapshot's bytes unread. They are checked when the snapshot is read by
-	// [Log.Chunk], from its start to its end.
+	// SnapshotLater makes [Open] skip reading the snapshot to verify its digest. The digest is then verified only when
+	// [Log.Chunk] has read the snapshot from start to end. By default, Open reads the whole snapshot.
 	SnapshotLater bool
 }
 

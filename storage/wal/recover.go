@@ -12,15 +12,19 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Open opens the store in some files, or begins one where there are none, and
-// reports what it found. It returns a *DamageError where something is lost that the
-// store may have promised, a *VersionError, an *OptionsError, or what reading has
-// failed with. What it returns as stored is durable. No operation of an earlier log on these files may
-// still be carried out or reported: each log numbers its operations from 1.
+// Open recovers the log from files, or starts an empty log if there are no files, and reports what it found. It blocks
+// while it reads the files. The recovered contents are durable, with the one exception below. Open may already submit
+// operations to the executor, whose results you must pass to [Log.Complete].
 //
-// The last batch may not be durable if its data can't be read. It is kept, although a crash may have
-// torn it, and a later Open that finds it torn cuts it off. To rule this out, call [Log.WriteEndMarker] and complete
-// all operations before the driver starts.
+// Open returns a [*DamageError] if data is lost that the server may have acknowledged, a [*VersionError] if the format
+// is unknown, and an [*OptionsError] if an option is out of range. Any other error comes from files.
+//
+// Before you open the same files again, make sure that no operation of the previous Log can still be performed or
+// reported, because each Log numbers its operations from 1.
+//
+// The exception is a last batch whose data can't be read. Open keeps that batch although a crash may have torn it, and
+// a later Open that finds the batch torn cuts it off. To rule this out, call [Log.WriteEndMarker] and complete all
+// operations before you start the driver.
 func Open(options Options, files Files, executor Executor) (*Log, *Report, error) {
 	if err := options.check(); err != nil {
 		return nil, nil, err

@@ -78,15 +78,19 @@ func (l *Log) handleReserved(err error) {
 // segments, so that a burst of writes is not refused while they are being reserved.
 const cautiousSegments = 16
 
-// KeepFree has the log leave so many bytes of the disk free when it reserves space for
-// another segment: what the next snapshot takes. Else the log could fill the disk, and the
-// snapshot that would shorten it would not fit. Until it is called that is what the present
-// snapshot and the entries take, of which the next one is made.
+// KeepFree sets how many bytes the log leaves free on the disk when it reserves space for another segment. Pass the
+// expected size of the next snapshot. Without this margin, the log could fill the disk and leave no space for the
+// snapshot that it needs for compaction.
+//
+// The default, which 0 restores, is the size of the current snapshot plus the size of the entries' data.
 func (l *Log) KeepFree(bytes uint64) { l.spare = bytes }
 
-// AllowReserve has [Log.Room] promise so many entries, and no more, in a part of the last segment that else is not
-// filled while there is no space for another one; 0 ends that. When the disks of a majority are full, it takes
-// some entries to elect a leader, and for others to have what it has.
+// AllowReserve lets the log accept entries into its emergency reserve, which is the third quarter of the last segment.
+// The reserve matters only while the disk has no space for another segment. If the disks of a majority are full, the
+// cluster still needs to write a few entries to elect a leader and to bring the followers up to date.
+//
+// While the reserve is allowed and the disk is full, [Log.Room] reports room for at most the given number of entries at
+// a time. The default is 0, which closes the reserve.
 func (l *Log) AllowReserve(entries uint32) { l.allowedReserve = entries }
 
 // bytesThatFit is how much data fits into the last segment up to an offset, after what waits to be written. The
@@ -181,8 +185,8 @@ func (l *Log) handleRemoved(err error) {
 	l.removing, l.retryReserve = 0, true
 }
 
-// Segments is how many files the log has on disk, and their bytes. The one that is reserved
-// ahead counts.
+// Segments returns the number of segment files, including the segment that is preallocated for later use, and their
+// total size in bytes. It assumes that each segment has the size [Options.SegmentBytes].
 func (l *Log) Segments() (count uint32, bytes uint64) {
 	if l.segment != 0 {
 		count = l.segment - l.first + 1

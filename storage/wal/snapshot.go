@@ -101,10 +101,13 @@ func (l *Log) storeSnapshots() {
 	}
 }
 
-// TakeSnapshot puts aside the state after the entry at index and describes it for
-// [raft.Driver.Compact]. It returns true: what fits, the disk will say. A log goes
-// on while a snapshot is written, but no further than the write that makes it the
-// store's: a server waits for [Log.Taken] before it calls Compact.
+// TakeSnapshot stages a new snapshot. The argument state is the state machine's state after it has applied the entry at
+// index. TakeSnapshot copies the state, starts writing it to a file, and fills in taken with the description to pass to
+// [raft.Driver.Compact]. It discards any snapshot that an earlier call has staged.
+//
+// TakeSnapshot always returns true, because only the disk can tell whether the snapshot fits. Wait until [Log.Taken]
+// returns true before you call Compact. Otherwise all later writes wait for the snapshot's file, and the log fails if
+// the snapshot does not fit.
 func (l *Log) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot) bool {
 	l.BeginSnapshot(index, uint64(len(state)))
 	l.add(l.taken, state)
@@ -112,9 +115,12 @@ func (l *Log) TakeSnapshot(index raft.Index, state []byte, taken *raft.Snapshot)
 	return true
 }
 
-// BeginSnapshot is [Log.TakeSnapshot] of a state of so many bytes that come piece by piece,
-// by [Log.AddSnapshot]: one so large that all of it at once would keep the log's owner, and
-// as much memory again, too long.
+// BeginSnapshot starts to stage a snapshot of size bytes, which the caller then supplies in pieces through
+// [Log.AddSnapshot]. Use it instead of [Log.TakeSnapshot] for a large state, where copying all of it at once would
+// block the caller for too long and need as much memory again. BeginSnapshot discards any snapshot that an earlier call
+// has staged.
+//
+// If the size is not known in advance, pass an upper bound, and finish with [Log.EndSnapshot].
 func (l *Log) BeginSnapshot(index raft.Index, size uint64) {
 	l.abandon(l.taken)
 	l.taken = l.beginSnapshotFile(&raft.Snapshot{Index: index, Size: size})
@@ -126,9 +132,12 @@ const (
 	piecesMost = 8       // on their way to the disk
 )
 
-// AddSnapshot takes a piece of the state, unless as many are on their way as may be, and
-// returns what is left of the bytes it was given. With the last of the state the snapshot is
-// described.
+// AddSnapshot appends the start of state to the snapshot that [Log.BeginSnapshot] has started, and returns the rest of
+// state. It copies a limited number of bytes in each call, and none while too many earlier pieces are still being
+// written. Pass the rest again after further operations have completed.
+//
+// When the snapshot reaches the size that was given to BeginSnapshot, AddSnapshot fills in taken, as [Log.TakeSnapshot]
+// does. Do not supply more bytes than that size.
 func (l *Log) AddSnapshot(state []byte, taken *raft.Snapshot) []byte {
 	if len(l.taken.pending) > piecesMost {
 		return state
@@ -141,15 +150,20 @@ func (l *Log) AddSnapshot(state []byte, taken *raft.Snapshot) []byte {
 	return state[len(piece):]
 }
 
-// EndSnapshot ends a snapshot that was begun with a size that it has not reached, because the true one was not known.
+// EndSnapshot finishes a snapshot that is shorter than the size given to [Log.BeginSnapshot], and fills in taken, as
+// [Log.TakeSnapshot] does. Call it only if [Log.AddSnapshot] has not already finished the snapshot.
 func (l *Log) EndSnapshot(taken *raft.Snapshot) {
 	l.taken.snapshot.Size = l.taken.arrived
 	l.describeTaken(taken)
 }
 
-// Bootstrap makes an empty store an initial member of a cluster that begins with the snapshot that was put aside. The
-// caller has added an index, a term and the members to its description. All of that is one batch, so a crash leaves
-// the store empty or complete.
+// Bootstrap initializes an empty log for an initial member of a cluster that starts from an existing state, such as a
+// backup. First stage that state as a snapshot, and set the Index, Term and Configuration in the snapshot's
+// description. Then pass the description as first.
+//
+// All of Bootstrap's writes form one batch, so a crash leaves the log either empty or fully initialized. They become
+// durable some time after the next [Log.Flush]. Bootstrap panics if the log is not empty, or if first does not describe
+// the staged snapshot.
 func (l *Log) Bootstrap(identity *raft.Identity, first *raft.Snapshot) {
 	l.Write(&raft.Write{Number: l.written + 1, Kind: raft.WriteIdentity, Identity: *identity, Snapshot: &raft.Snapshot{}})
 	l.Write(&raft.Write{Number: l.written + 1, Kind: raft.WriteHardState, HardState: raft.HardState{Term: first.Term}})
@@ -165,8 +179,9 @@ func (l *Log) describeTaken(taken *raft.Snapshot) {
 	l.complete(l.taken)
 }
 
-// Taken reports whether the snapshot that was put aside is durable, or what keeps
-// it from being so: there was no space, and another one is to be taken later.
+// Taken reports whether the snapshot that was staged with [Log.TakeSnapshot] or [Log.BeginSnapshot] is durable. It
+// returns false and nil while the snapshot is being written, and if no snapshot is staged. An error wraps [ErrNoSpace],
+// and means that the snapshot did not fit on the disk. The log itself still works, so take another snapshot later.
 func (l *Log) Taken() (bool, error) {
 	if l.taken == nil {
 		return false, nil
@@ -196,8 +211,8 @@ func (m *snapshotFile) matches(s *raft.Snapshot) bool {
 		m.snapshot.Size == s.Size && m.arrived == s.Size && m.digest == s.Digest
 }
 
-// Intact reports whether the received snapshot is complete and has the digest it
-// should have.
+// Intact reports whether the snapshot that is being received from the leader is complete, and matches the index, size
+// and digest in s.
 func (l *Log) Intact(s *raft.Snapshot) bool { return l.received.matches(s) && l.received.err == nil }
 
 // publish makes a snapshot the store's by a batch, which waits until the snapshot is
@@ -297,11 +312,13 @@ func (l *Log) handleSnapshotStep(m *snapshotFile, err error) {
 	l.queueObsoleteSnapshots()
 }
 
-// Chunk returns up to length bytes of the present snapshot at offset, or none where
-// they can't be read. They are valid until the next call. Their digest is checked by
-// [Open], by the server that receives them, and whenever all of them have been read: a
-// corrupt snapshot would be sent, and refused, for ever. Then the store
-// fails, as it does where they can't be read.
+// Chunk returns up to length bytes of the current snapshot, starting at offset. The bytes belong to the log, and are
+// valid only until the next call.
+//
+// Chunk verifies the snapshot's digest whenever the snapshot has been read from start to end, because a leader would
+// otherwise keep sending a corrupt snapshot that its followers keep rejecting. If the digest is wrong or the bytes
+// can't be read, the log fails with a [*DamageError]. Chunk returns nil once the log has failed, and if there is no
+// snapshot.
 func (l *Log) Chunk(offset uint64, length uint32) []byte {
 	if l.present == nil || l.failure != raft.OK {
 		return nil
