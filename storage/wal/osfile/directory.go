@@ -28,9 +28,12 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// Directory is a directory with the files of one store, locked against use by other
-// processes. It is a [wal.Files], and a [wal.Executor] that collects operations
-// until Perform.
+// A Directory is an open directory that holds the files of one [wal.Log]. It is locked against use by other processes.
+// A Directory implements [wal.SparseFiles]. It is also a [wal.Executor] that queues operations until you call
+// [Directory.Perform].
+//
+// Call Submit, Perform and Close from one goroutine at a time. That goroutine may read through the Directory while a
+// [Worker] performs operations on it.
 type Directory struct {
 	path    string
 	files   environment.FileSystem
@@ -46,18 +49,20 @@ type Directory struct {
 	open  map[wal.File]environment.File
 }
 
-// Open opens a directory, and makes it if there is none. It returns a *LockedError
-// where another process has it open.
+// Open opens and locks the directory at path, and creates the directory and its parents if necessary. It does not wait
+// for the lock, but returns a [*LockedError] if another process has the directory open. Call [Directory.Close] to
+// release the lock.
 func Open(path string) (*Directory, error) { return openIn(environment.SystemFiles{}, path) }
 
-// An Opener opens directories as [Open] and [Read] do. The project's simulator gives it another file system.
+// An Opener opens directories as [Open] and [Read] do. It exists so that Driftless's own simulator can substitute
+// another file system. Applications should call the functions instead.
 type Opener struct {
 	environmentSlot //nolint:unused // Package environment reaches it through its promoted method.
 }
 
 type environmentSlot = environment.Slot //nolint:unused // It is embedded, so that no name is exported for it.
 
-// Open is the function [Open].
+// Open is like the function [Open], but uses the Opener's file system.
 func (o *Opener) Open(path string) (*Directory, error) {
 	return openIn(environment.Of(o).Files(), path)
 }
@@ -80,7 +85,8 @@ func openIn(files environment.FileSystem, path string) (*Directory, error) {
 	return &Directory{path: path, files: files, root: root, locks: taken, open: map[wal.File]environment.File{}}, nil
 }
 
-// Close closes all files. Operations that wait are not carried out.
+// Close closes all files and releases the lock. It discards any operations that are still queued. If a [Worker] uses
+// the directory, stop the worker and wait for its Done channel to close first.
 func (d *Directory) Close() error {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
@@ -93,12 +99,14 @@ func (d *Directory) Close() error {
 	return errors.Join(err, d.locks.release())
 }
 
-// Submit takes an operation, to be carried out by Perform.
+// Submit implements [wal.Executor]. It queues the operation for the next call of [Directory.Perform].
 func (d *Directory) Submit(o wal.Operation) { d.waiting = append(d.waiting, o) }
 
-// Perform carries out the operations that wait, and those that their completion
-// brings, in the order of their numbers, and reports each to the log. If two logs use the directory,
-// those of one fail: they would write over each other.
+// Perform performs the queued operations in the order of their numbers, and reports each result to [wal.Log.Complete].
+// It blocks until the queue is empty, including any operations that the log submits in response.
+//
+// If two logs use the same Directory, the operations of one log fail, because the logs would overwrite each other's
+// files.
 func (d *Directory) Perform(log *wal.Log) {
 	for done := 0; done < len(d.waiting); done++ {
 		o := d.waiting[done]
@@ -257,8 +265,8 @@ func (d *Directory) handleOf(file wal.File) (environment.File, error) {
 	return handle, err
 }
 
-// Settle implements [wal.Files]: everything is synced, and then dropped from the
-// page cache, where an earlier sync that failed may have left what is not on disk.
+// Settle implements [wal.Files]. It syncs all of the log's files and the directory. On 64-bit Linux, it also drops the
+// files from the page cache, where a failed sync may have left data that is not on the disk.
 func (d *Directory) Settle() error {
 	d.executing.Lock()
 	d.owner = nil

@@ -15,18 +15,20 @@ import (
 // machines. It is never removed: a second process could then lock a new file of that name.
 const lockFile = "lock"
 
-// LockedError says that a directory is in use.
+// A LockedError reports that a directory could not be locked, normally because another process is using it.
 type LockedError struct {
+	// Path is the path of the directory.
 	Path string
-	Err  error
+	// Err is the error from the attempt to take the lock.
+	Err error
 }
 
-// Error names the directory and the way out.
+// Error names the directory, and explains how to resolve the conflict.
 func (e *LockedError) Error() string {
 	return fmt.Sprintf("osfile: %s is in use by another process: %v; stop that one, or choose another directory", e.Path, e.Err)
 }
 
-// Unwrap is the cause.
+// Unwrap returns Err.
 func (e *LockedError) Unwrap() error { return e.Err }
 
 // locks are the open files that keep other processes out of a directory.

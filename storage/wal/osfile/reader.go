@@ -11,8 +11,9 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// Reader reads the files of a store and changes none of them, whatever the log wants done: for looking at what
-// a server has left. It is a [wal.Files] and a [wal.Executor] that carries nothing out.
+// A Reader gives read-only access to the files of a [wal.Log], so that a tool can inspect the data directory of a
+// stopped server. Pass it to [wal.Open] as both the [wal.Files] and the [wal.Executor]. As an executor, it discards
+// every operation, so the files never change. A Reader is not safe for concurrent use.
 type Reader struct {
 	path  string
 	files environment.FileSystem
@@ -21,10 +22,11 @@ type Reader struct {
 	end   uint64   // and where it ends
 }
 
-// Read opens a directory for reading only. It returns a *LockedError where another process has it open.
+// Read opens and locks an existing directory for reading only. It returns a [*LockedError] if another process has the
+// directory open. Call [Reader.Close] to release the lock.
 func Read(path string) (*Reader, error) { return readIn(environment.SystemFiles{}, path) }
 
-// Read is the function [Read].
+// Read is like the function [Read], but uses the Opener's file system.
 func (o *Opener) Read(path string) (*Reader, error) { return readIn(environment.Of(o).Files(), path) }
 
 func readIn(files environment.FileSystem, path string) (*Reader, error) {
@@ -40,11 +42,12 @@ func readIn(files environment.FileSystem, path string) (*Reader, error) {
 	return &Reader{path: path, files: files, locks: taken}, nil
 }
 
-// Cut has the log end at an offset of a segment, as if nothing had been written since: for what is before
-// damage that a log can't be opened with.
+// Cut makes the log appear to end at a byte offset in a segment: the rest of that segment reads as zeros, and later
+// segments are not listed. The files do not change. After [wal.Open] has returned a [wal.DamageError], call Cut and
+// open the log again to read the part before the damage.
 func (r *Reader) Cut(segment wal.File, offset uint64) { r.cut, r.end = segment, offset }
 
-// Close lets others use the directory.
+// Close releases the lock on the directory.
 func (r *Reader) Close() error { return r.locks.release() }
 
 // Submit implements [wal.Executor], and does nothing.

@@ -7,8 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 )
 
-// WriteFile writes a small file beside those of the log, as a whole or not at all, and returns when it is
-// durable. Its name must not be one of a [wal.File].
+// WriteFile atomically creates or replaces a small file in the directory, and blocks until the file is durable. The
+// name must not be one that the log uses: see [wal.ParseFile].
 func (d *Directory) WriteFile(name string, content []byte) error {
 	replace := func() error { return environment.ReplaceFile(d.root, name, content) }
 	if err := retryWhileHeld(fileRetryTimeout, replace); err != nil {
@@ -17,8 +17,9 @@ func (d *Directory) WriteFile(name string, content []byte) error {
 	return d.root.Sync()
 }
 
-// Overwrite replaces a part of a file that [Directory.WriteFile] has made, and returns when that is durable. It
-// succeeds on a full disk, unless the file system always copies on write. A crash may leave the part damaged.
+// Overwrite writes content at a byte offset in a file that [Directory.WriteFile] has created, and blocks until the data
+// is durable. Overwriting existing bytes succeeds even on a full disk, unless the file system always copies on write.
+// The write is not atomic, so a crash may leave those bytes corrupt.
 func (d *Directory) Overwrite(name string, content []byte, offset int64) error {
 	file, err := d.root.OpenFile(name, os.O_WRONLY, 0)
 	if err != nil {

@@ -8,8 +8,11 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A Worker carries out operations in a goroutine of its own, one after the other, so
-// that the log's owner never waits for the disk.
+// A Worker is a [wal.Executor] that performs operations one at a time in its own goroutine, so that the goroutine that
+// uses the log does not wait for writes and syncs. That goroutine must receive the results from [Worker.Done] and pass
+// them to [wal.Log.Complete].
+//
+// The methods of a Worker are safe for concurrent use, except that Submit must not be called during or after Stop.
 type Worker struct {
 	directory *Directory
 	waiting   chan wal.Operation
@@ -18,15 +21,18 @@ type Worker struct {
 	ended     atomic.Bool
 }
 
-// A Completion is for [wal.Log.Complete].
+// A Completion is the result of an operation that a [Worker] has performed. Pass its Number and Err to
+// [wal.Log.Complete]. The other fields are for monitoring.
 type Completion struct {
+	// Number is the number of the [wal.Operation].
 	Number uint64
-	Err    error
-	// Synced is how long the disk took to make a file's data durable, if that was asked for.
+	// Err is the operation's error, or nil if it succeeded.
+	Err error
+	// Synced is how long a [wal.Sync] operation took. It is zero for other operations.
 	Synced time.Duration
-	// Free is how many bytes of the disk were free after space was reserved, or could not be,
-	// and Measured whether that is known.
-	Free     uint64
+	// Free is the free disk space in bytes after a [wal.Allocate] operation, even one that failed.
+	Free uint64
+	// Measured reports whether Free is valid.
 	Measured bool
 }
 
@@ -34,8 +40,8 @@ type Completion struct {
 // A log has few under way; beyond that Submit waits for the disk.
 const underWayMax = 1024
 
-// NewWorker starts a worker on a directory. Give each log its own. If two workers use one directory, the operations
-// of one fail.
+// NewWorker starts a worker that performs operations on d. Call [Worker.Stop] to end its goroutine. Give each log its
+// own directory and worker: if two workers use one directory, the operations of one worker fail.
 func NewWorker(d *Directory) *Worker {
 	w := &Worker{directory: d, waiting: make(chan wal.Operation, underWayMax), done: make(chan Completion, 2*underWayMax)}
 	d.succeedEndedWorker(w)
@@ -73,16 +79,17 @@ func (w *Worker) execute(r *reclaimer, o *wal.Operation) Completion {
 	return done
 }
 
-// Submit takes an operation.
+// Submit implements [wal.Executor]. It queues the operation, and blocks only if the worker's queue is full.
 func (w *Worker) Submit(o wal.Operation) { w.waiting <- o }
 
-// Free is how many bytes of the disk are free, and whether that is known.
+// Free returns the free space in bytes on the directory's disk. It returns false if the free space is not known.
 func (w *Worker) Free() (uint64, bool) { return w.directory.files.FreeBytes(w.directory.path) }
 
-// Done receives completed operations, in the order of their numbers. It is closed
-// when the worker has stopped.
+// Done returns the channel on which the worker delivers the results of operations, in the order of their numbers. Keep
+// receiving from the channel, or the worker eventually blocks. The channel is closed when the worker has stopped.
 func (w *Worker) Done() <-chan Completion { return w.done }
 
-// Stop ends the worker once it has carried out the submitted operations. Nothing may be
-// submitted afterwards. Further calls do nothing.
+// Stop tells the worker to end once it has performed the operations that are already submitted. Stop does not wait for
+// that: receive from [Worker.Done] until the channel is closed. Submit panics after Stop. Further calls of Stop do
+// nothing.
 func (w *Worker) Stop() { w.stop.Do(func() { close(w.waiting) }) }
