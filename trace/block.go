@@ -44,7 +44,7 @@ const (
 	Newer       Problem = "it was written by a version that this one does not know"
 )
 
-// An Error is a file that can't be read.
+// An Error reports that a tape, a journal or a trace file can't be read.
 type Error struct {
 	Problem Problem
 	Offset  int64  // up to where it could be read, in bytes

@@ -31,8 +31,8 @@ type Heading struct {
 	Replay string `json:"replay,omitempty"` // the command that runs it again
 }
 
-// A Lines writes a trace as JSON lines: a [Heading], then one [Event] a line. It keeps the first
-// error.
+// A Lines writes a trace file in the JSON Lines format: a [Heading], and then one [Event] per line. It remembers the
+// first error, which [Lines.Close] returns.
 type Lines struct {
 	out  *bufio.Writer
 	json *json.Encoder
