@@ -38,8 +38,8 @@ type Sink interface {
 // stepBytes bounds the encoded size of an input and its effects.
 const stepBytes = 512 + 200*raft.MaxMembers
 
-// A Recorder records a node. It is an observer: call Started when the driver has started,
-// and Stepped for every step. The zero value is ready.
+// A Recorder encodes the state and the inputs of one node, and passes the pieces to a [Sink]. Call [Recorder.Started]
+// when the driver has started, and [Recorder.Stepped] for every step. The zero value is ready for use.
 type Recorder struct {
 	last  raft.Instant
 	step  codec
@@ -119,7 +119,7 @@ func (r *Recorder) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects, 
 	sink.Record(Step, c.into)
 }
 
-// A Reader reads steps.
+// A Reader decodes the steps that a [Recorder] has encoded.
 type Reader struct {
 	// Members is raft.MaxMembers as it was where the steps were recorded; 0 if it is the
 	// same here.
