@@ -9,8 +9,9 @@ import (
 //go:embed play
 var play embed.FS
 
-// Playground returns the files of the playground's page by name. The page also
-// fetches simulators.json, a list of [Simulator], and the files listed there.
+// Playground returns the static files of the playground, a page that runs the simulator in the browser. The keys are
+// the file names. The page also fetches simulators.json, which is a JSON array of [Simulator], and the files that the
+// array lists. The caller must provide those files.
 func Playground() map[string][]byte {
 	all := map[string][]byte{}
 	for _, folder := range [...]struct {
@@ -32,10 +33,13 @@ func Playground() map[string][]byte {
 	return all
 }
 
-// A Simulator is one that the playground can run: viewer/playground, compiled to WebAssembly
-// and compressed with gzip.
+// A Simulator describes one build of the simulator that the playground can run. A build is the command
+// viewer/playground, compiled to WebAssembly and compressed with gzip. It may contain a deliberately injected bug.
 type Simulator struct {
-	Name    string `json:"name"`            // of the bug in it; empty if there is none
-	Address string `json:"address"`         // its URL, relative to the page
-	About   string `json:"about,omitempty"` // describes the bug
+	// Name is the name of the injected bug, or empty if the build has no bug.
+	Name string `json:"name"`
+	// Address is the URL of the build, relative to the page.
+	Address string `json:"address"`
+	// About describes the injected bug.
+	About string `json:"about,omitempty"`
 }

@@ -23,12 +23,13 @@ import (
 //go:embed page console
 var files embed.FS
 
-// Console is the page of a live cluster, in the folder console, beside the modules that it
-// shares with reports, in the folder page. The program that serves them also answers these requests:
-// console/cluster.json, console/incidents.json, and console/recording with a trace.
+// Console returns the static files of the console, which is the status page of a live cluster. The page is in the
+// directory "console", and the modules that it shares with reports are in the directory "page". An application that
+// serves these files must also respond to requests for console/cluster.json, console/incidents.json and
+// console/recording. The response to the last request is a trace file.
 func Console() fs.FS { return files }
 
-// Files are the page and its modules.
+// Files returns the static files of the viewer: index.html, its style sheet and its JavaScript modules.
 func Files() fs.FS {
 	page, err := fs.Sub(files, "page")
 	if err != nil {
@@ -37,18 +38,22 @@ func Files() fs.FS {
 	return page
 }
 
-// A Report is a page with recordings in it. It is about the first; the others can be looked
-// at beside it. Its zero value is ready.
+// A Report builds a self-contained HTML page that displays recordings. The first recording is the subject of the page,
+// and the reader can compare the others with it. Add recordings with [Report.Record], and then call [Report.Write]. The
+// zero value is an empty report. A Report and its recordings are not safe for concurrent use.
 type Report struct {
-	Title      string // of the page
+	// Title is the title of the HTML page.
+	Title      string
 	incidents  any
 	recordings []*Recording
 }
 
-// SetIncidents has the report begin with a timeline and incidents, in the form that page/incidents.js describes.
+// SetIncidents makes the report begin with a timeline and a list of incidents. [Report.Write] encodes page as JSON,
+// which must have the form that the module incidents.js in [Files] describes.
 func (r *Report) SetIncidents(page any) { r.incidents = page }
 
-// A Recording is a trace that is being written into a report.
+// A Recording is a sequence of trace events in a [Report]. It is kept in memory, compressed, until the report is
+// written.
 type Recording struct {
 	role, title string
 	packed      strings.Builder
@@ -58,11 +63,11 @@ type Recording struct {
 	describer   trace.Describer
 }
 
-// Near is the role of a recording of the nearest run in which no rule breaks.
+// Near is the role, for [Report.Record], of the recording of the most similar run that violates no invariant.
 const Near = "near"
 
-// Record starts a recording, labelled with the heading's title. The role gives
-// its relation to the first recording, such as [Near].
+// Record adds an empty recording to the report, labelled with the heading's title, and returns it. The role gives the
+// recording's relation to the first recording, such as [Near].
 func (r *Report) Record(role string, h trace.Heading) *Recording {
 	recording := &Recording{role: role, title: h.Title}
 	recording.text = base64.NewEncoder(base64.StdEncoding, &recording.packed)
@@ -72,7 +77,7 @@ func (r *Report) Record(role string, h trace.Heading) *Recording {
 	return recording
 }
 
-// Add adds the next event, and fills in its Story.
+// Add appends an event to the recording, and does not keep e. It also fills in e.Story, as a [trace.Describer] does.
 func (r *Recording) Add(e *trace.Event) {
 	r.describer.Describe(e)
 	r.lines.WriteEvent(e)
@@ -83,7 +88,8 @@ func (r *Recording) close() error {
 	return errors.Join(r.lines.Close(), r.zip.Close(), r.text.Close())
 }
 
-// Write ends the recordings and writes the page.
+// Write finishes the recordings, which accept no further events, and writes the HTML page to out. It returns an error
+// if the recordings or the incidents can't be encoded, or if writing to out fails.
 func (r *Report) Write(out io.Writer) error {
 	page, err := assemble(r.Title)
 	if err != nil {
