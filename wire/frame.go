@@ -89,8 +89,8 @@ func setNumber(m *raft.Message, i int, value uint64) bool {
 	return true
 }
 
-// Encode writes a message with its payload and returns how many bytes it took, or 0
-// if they don't fit.
+// Encode writes a message and its payload to into as one frame, and returns the length of the frame. It returns 0 if
+// the frame does not fit into the buffer, or would be 16 MiB or larger.
 func Encode(m *raft.Message, payload *raft.Payload, into []byte) int {
 	if len(into) < headBytes+checksumBytes {
 		return 0

@@ -15,8 +15,8 @@ const (
 	chunkOverhead         = frameOverhead + 9*wideNumber + wholeNumber
 )
 
-// Fit returns the MaxMessageBytes and ChunkBytes of [raft.Settings] with which every message fits into a frame of the
-// given size. Both are zero if the frame is too small.
+// Fit returns the largest values of [raft.Settings.MaxMessageBytes] and [raft.Settings.ChunkBytes] with which every
+// message is sure to fit into a frame of frameBytes bytes. Both results are zero if the frame size is too small.
 func Fit(frameBytes uint32) (maxMessageBytes, chunkBytes uint32) {
 	frameBytes = min(frameBytes, frameMax)
 	if frameBytes <= max(appendOverhead, chunkOverhead) {

@@ -6,20 +6,26 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Messages that detect a store which was replaced by an older copy: see package internal/oldcopy. Programs up to
-// 0.6.0 ignore them as [Malformed]. Round and Stamp hold the boot ID and the count of a generation, and Commit an index.
+// These are additional message kinds, with which boards detect that a member's log storage was replaced by an older
+// copy. They are not for the Raft core, so [Frame.Decode] reports them as [OldCopyCheckFrame]. Releases up to 0.6.0
+// ignore them as [Malformed].
+//
+// Both kinds carry a generation, which is the version number of a member's log storage. It consists of a boot ID, which
+// is drawn at random at each start, and a count that increases over time. The message's Round holds the boot ID, and
+// its Stamp holds the count. Term and Commit hold that member's term and commit index.
 const (
-	// OldCopyCheck carries the generation of the sender's store, its Term, and its commit index. Offset is the count that the
-	// receiver has reported to remember.
+	// OldCopyCheck announces the sender's own generation, term and commit index. Its Offset repeats the count that the
+	// receiver has reported as its record of the sender.
 	OldCopyCheck = raft.FetchEntryReply + 1 + iota
-	// OldCopyCheckReply carries what the sender remembers of the receiver's store.
+	// OldCopyCheckReply carries the generation, term and commit index that the sender has recorded for the receiver.
 	OldCopyCheckReply
 )
 
 const bootIDBytes = 8
 
-// PutBootID appends the boot ID of the sender's store to a frame if there is room, and returns the new length. Older receivers
-// ignore it as padding.
+// PutBootID appends the sender's boot ID (see [OldCopyCheck]) to the frame that [Encode] has written to into[:length],
+// and returns the new length. The boot ID takes 8 bytes. If there is no room for them, or if bootID is 0, PutBootID
+// appends nothing. Receivers that do not know boot IDs ignore the bytes as padding.
 func PutBootID(into []byte, length int, bootID uint32) int {
 	if bootID == 0 || length+bootIDBytes > len(into) {
 		return length
@@ -29,7 +35,8 @@ func PutBootID(into []byte, length int, bootID uint32) int {
 	return length + bootIDBytes
 }
 
-// BootID returns the boot ID that [PutBootID] has appended to an intact frame, or 0 if there is none.
+// BootID returns the boot ID that [PutBootID] has appended to a frame, or 0 if there is none. Call it only after
+// [Frame.Decode] has returned [Intact] or [OldCopyCheckFrame] for the frame, because it may panic on other bytes.
 func BootID(frame []byte) uint32 {
 	length := lengthOf(frame)
 	if length+bootIDBytes > len(frame) {

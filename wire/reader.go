@@ -7,26 +7,30 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// Damage says why bytes were refused as a frame. Intact is no damage.
+// Damage is the result of [Frame.Decode]. It says why the bytes are not a message for the Raft core, or is [Intact] if
+// they are.
 type Damage uint8
 
-// The kinds of damage.
+// These are the results of [Frame.Decode].
 const (
+	// Intact means that the frame holds a valid message.
 	Intact Damage = iota
-	// Truncated: there are fewer bytes than the frame says.
+	// Truncated means that there are fewer bytes than the frame's header declares, or than any frame has.
 	Truncated
-	// WrongMagic: the magic byte is wrong.
+	// WrongMagic means that the first byte is not the magic byte with which every frame starts.
 	WrongMagic
-	// UnknownVersion: the frame is of a later version than this program.
+	// UnknownVersion means that the frame has a format version that this release can't read.
 	UnknownVersion
-	// WrongChecksum: the bytes are not those that were sent.
+	// WrongChecksum means that the frame was corrupted in transit.
 	WrongChecksum
-	// Malformed: the checksum is right, but the contents are not a valid message.
+	// Malformed means that the frame declares an impossible length, or that its checksum is right but its contents are
+	// not a valid message.
 	Malformed
-	// TooLarge: the peer was built for more entries in a message, or for more
-	// members, than fit here.
+	// TooLarge means that the message has more entries than [raft.MaxBatch] or more members than [raft.MaxMembers],
+	// because the sender was built with larger limits.
 	TooLarge
-	// OldCopyCheckFrame: the frame is an [OldCopyCheck] or an [OldCopyCheckReply], which the core does not handle.
+	// OldCopyCheckFrame means that the frame is a valid [OldCopyCheck] or [OldCopyCheckReply]. [Frame.Message] holds
+	// the message, which must not be passed to the Raft core.
 	OldCopyCheckFrame
 )
 
@@ -53,10 +57,13 @@ func (d Damage) String() string {
 	return "unknown damage"
 }
 
-// A Frame is a message that was received, with the memory its payload needs beside
-// the frame's own bytes.
+// A Frame holds a decoded message, together with the memory that its payload needs in addition to the received bytes.
+// The zero value is ready for [Frame.Decode], and one Frame can be reused for every message. A Frame is not safe for
+// concurrent use.
 type Frame struct {
+	// Message is the message that was decoded last.
 	Message raft.Message
+	// Payload holds the message's entries or snapshot chunk, if it has any.
 	Payload raft.Payload
 
 	entries       [raft.MaxBatch]raft.Entry
@@ -64,9 +71,11 @@ type Frame struct {
 	snapshot      raft.Snapshot
 }
 
-// Decode parses a frame. The payload refers to the given bytes and to f, without a copy: reuse neither until
-// [raft.Driver.Receive] has returned, or other bytes are stored as the commands. Trailing bytes, such as Ethernet's
-// padding, are ignored. After invalid input the Frame's contents are undefined.
+// Decode parses the frame at the start of from into f, and returns [Intact] on success. It ignores trailing bytes, such
+// as Ethernet padding. After any result other than Intact or [OldCopyCheckFrame], the contents of f are undefined.
+//
+// Decode does not copy the payload, which refers both to from and to f. Reuse neither until [raft.Driver.Receive] has
+// returned, or the wrong bytes will be stored as commands.
 func (f *Frame) Decode(from []byte) Damage {
 	body, damage := unwrap(from)
 	if damage != Intact {

@@ -1,8 +1,11 @@
 package wire
 
-// A SerialDecoder reassembles frames from the bytes of a serial line. [EncodeSerial] encodes a frame by consistent overhead byte
-// stuffing (Cheshire and Baker 1999): it contains no zero, and a zero ends it. So a receiver that has lost bytes, or
-// was switched on in the middle, resynchronizes at the next frame.
+// A SerialDecoder reassembles frames from the bytes of a serial line. Set Buffer, and then pass each received byte to
+// [SerialDecoder.Take]. A SerialDecoder is not safe for concurrent use.
+//
+// The sender encodes each frame with [EncodeSerial], which uses consistent overhead byte stuffing (COBS, Cheshire and
+// Baker 1999). An encoded frame ends with a zero byte and contains no other zero. A receiver that has lost bytes, or
+// was switched on in the middle of a frame, therefore resynchronizes at the next frame.
 type SerialDecoder struct {
 	// Buffer holds the frame being received. Longer frames are dropped.
 	Buffer []byte
@@ -13,7 +16,9 @@ type SerialDecoder struct {
 	broken bool // the frame is dropped
 }
 
-// Take consumes a byte, and returns the frame that it completes, or nil. The frame is valid until the next call.
+// Take consumes one received byte. If the byte completes a frame, Take returns the frame, and otherwise nil. The frame
+// is in Buffer, and is valid until the next call. Take does not verify the checksum, so pass the frame to
+// [Frame.Decode].
 func (l *SerialDecoder) Take(b byte) []byte {
 	if b == 0 {
 		frame, whole := l.Buffer[:l.length], l.block == 0 && !l.broken && l.length > 0
@@ -44,11 +49,12 @@ func (l *SerialDecoder) put(b byte) {
 	l.length++
 }
 
-// SerialBytes returns the maximum length of a frame after [EncodeSerial].
+// SerialBytes returns the size of the buffer that [EncodeSerial] needs for a frame of the given length, which is the
+// maximum length of the encoded frame.
 func SerialBytes(frame int) int { return frame + frame/254 + 2 }
 
-// EncodeSerial writes a frame for a serial line and returns its length, or 0 if it doesn't
-// fit.
+// EncodeSerial encodes a frame for a serial line, including the delimiter that [SerialDecoder] expects. It writes the
+// result to into and returns its length. It returns 0 if into is shorter than [SerialBytes] of the frame's length.
 func EncodeSerial(frame, into []byte) int {
 	if len(into) < SerialBytes(len(frame)) {
 		return 0
