@@ -1,11 +1,16 @@
 package statemachine
 
-// A Digester is a machine that always knows a digest of its state. A server asks for it after each command, and
-// stops if its digest differs from that of a majority.
+// A Digester is a state machine that keeps a digest, which is a hash of its state. Servers compare their digests to
+// detect that their states have diverged, and a server stops if its digest differs from the majority's.
+//
+// A [Streaming] state machine needs only the Digest method. Name that method in [Declared.Digest], and read there how
+// to add a digest to an existing cluster.
 type Digester interface {
 	Machine
-	// Digest is the same for equal states on every machine, and in every version of the program, and
-	// another one for other states, except by a rare chance. It must cost next to nothing: keep a sum of the
-	// hashes of all items, and change it with them. It must leave the last response of Apply as it is.
+	// Digest returns the hash of the current state. Equal states must have equal digests on every server and in every
+	// version of the application. Different states should have different digests, except by rare chance.
+	//
+	// A server calls Digest after each command, so it must be very cheap: keep the sum of the hashes of all items, and
+	// update the sum whenever an item changes. Digest must not overwrite the response that Apply has just returned.
 	Digest() uint64
 }

@@ -1,25 +1,37 @@
 package statemachine
 
-// A Durable machine keeps its state in a database. After a restart, a server continues where that database has ended,
-// and does not load its snapshot.
+// Durable is the optional interface of a state machine that keeps its state in a database, such as SQLite or bbolt.
+// Name it in [Declared.Database]. The server stores small records of its own progress in the same transactions as your
+// data. After a restart, it reads the records and continues after the last command that the database contains, instead
+// of loading a snapshot.
 //
-// Apply collects its changes in an open transaction, and Commit ends that. The log already has the commands, so a
-// server answers them at once, and commits many together: after 10 ms or as long as the last Commit took, and before any
-// query, read, snapshot or restore. Loading a snapshot must replace the database completely or not at all, even if the
-// power fails.
+// Apply makes its changes in an open transaction, which it begins if necessary, and Commit ends that transaction. The
+// commands are already safe in the log, so a server responds to them at once, and commits many of them together. It
+// calls Commit:
 //
-// A transaction also ends with its 8,192nd command, and with the command that brings it to 4 MiB. That holds in a
-// restore and a recovery too. Only a batch of adapters/hashicorp is never divided.
+//   - 10 ms after the transaction began, or after as long as the previous Commit took, if that is longer.
+//   - Before any query, read, snapshot or restore.
+//   - Once the transaction has 8,192 commands or 4 MiB of commands, at the latest. These limits also apply during a
+//     restore and during disaster recovery. The only exception is a batch of package adapters/hashicorp, which is never
+//     split.
 //
-// Each server ends its transactions at other commands. So no command may undo an earlier one, act differently after a
-// Commit, or make Commit fail. [Declared.CommitEachCommand] lifts the first two of these rules.
+// Each server therefore ends its transactions at different commands. For all servers to reach the same state, a command
+// must not roll back earlier commands, must not behave differently after a Commit, and must not cause Commit to fail.
+// [Declared.CommitEachCommand] lifts the first two of these rules.
 //
-// The database belongs to one member, like the data directory. To replace the member, move both aside together.
+// Restoring a snapshot must replace the database completely or not at all, even if the power fails.
+//
+// The database belongs to one member, like the data directory. To replace the member, move both aside together. See
+// docs/embed/database.md for a guide.
 type Durable interface {
-	// Commit stores the record under the key, in place of an earlier one, in the same transaction as all changes since
-	// the last Commit. Records hold the applied index and the clients' sessions, under at most 1,024 short keys.
-	// Snapshots may contain them or not. An error stops the server.
+	// Commit stores record under key, replacing any earlier record with that key, and commits it in one transaction
+	// with all changes since the previous Commit. It must begin a transaction if none is open. An error stops the
+	// server.
+	//
+	// The records hold the index of the last applied entry and the clients' sessions, under at most 1,024 short keys.
+	// Keep them where no command can modify them. It does not matter whether your snapshots include them.
 	Commit(key string, record []byte) error
-	// Record returns a copy of what was last committed under a key, or nil.
+	// Record returns a copy of the record that was last committed under key. If there is no such record, it returns nil
+	// and no error.
 	Record(key string) ([]byte, error)
 }

@@ -9,8 +9,9 @@ import (
 	"io"
 )
 
-// WriteState writes a saved state to a stream. A state that is an [io.WriterTo] does so piece by piece, so that
-// there is never a whole copy of it in memory. It is an error if Save writes another length than SnapshotBytes says.
+// WriteState writes s to a stream as a snapshot. If s implements [io.WriterTo], WriteState calls that method, which
+// avoids a copy of the whole snapshot in memory. Otherwise it saves s into a temporary buffer, and fails if Save
+// returns a different length than SnapshotBytes. It also returns any error from writing.
 func WriteState(s State, to io.Writer) error {
 	if streams, can := s.(io.WriterTo); can {
 		_, err := streams.WriteTo(to)
@@ -24,17 +25,25 @@ func WriteState(s State, to io.Writer) error {
 	return err
 }
 
-// A StreamLoader is a machine that can load a snapshot piece by piece, so that there is never a whole copy of it in
-// memory.
+// A StreamLoader is a [Machine] that can load a snapshot from a stream, so that the whole snapshot never has to be in
+// memory. Servers call LoadFrom instead of Load. A [Streaming] state machine does not need this optional interface.
 type StreamLoader interface {
 	Machine
-	// LoadFrom replaces the state by a saved one, which is all that the stream holds. It must read all of it, except
-	// a final newline. A decoder, as of gob over gzip, leaves the end of a few snapshots unread, and these would be refused:
-	// discard the rest with [io.Copy]. A machine that returns damage is not used any more. It is called instead of Load.
+	// LoadFrom replaces the whole state with the snapshot in from, which contains nothing else. It returns [Intact] or
+	// the reason for rejecting the snapshot. Unlike Load, it may leave the state partly changed when it fails, because
+	// the state machine is not used again after that.
+	//
+	// LoadFrom must read the stream to its end, except for a final newline, or the snapshot is rejected as [Truncated].
+	// Some decoders, such as gob over gzip, occasionally leave the last bytes unread, so discard the rest with
+	// [io.Copy].
 	LoadFrom(from io.Reader) Damage
 }
 
-// LoadState has a machine load the snapshot that a stream holds: piece by piece if it is a [StreamLoader].
+// LoadState replaces the state of m with the snapshot in from, which must contain nothing else. It calls LoadFrom if m
+// is a [StreamLoader], also inside a [Declared]. Otherwise it reads the whole stream into memory and calls Load.
+//
+// LoadState returns the result of that method. It returns [Truncated] if its own reading of the stream fails, or if
+// LoadFrom leaves more than a final newline unread. Don't use a StreamLoader again after a failure.
 func LoadState(m Machine, from io.Reader) Damage {
 	if streams, can := undeclared(m).(StreamLoader); can {
 		return loadAll(streams.LoadFrom, from)
@@ -46,7 +55,8 @@ func LoadState(m Machine, from io.Reader) Damage {
 	return m.Load(saved)
 }
 
-// loadAll accepts a final newline that is left unread: a decoder of JSON reads it only if it falls into its buffer.
+// loadAll calls load, and checks that load has read the whole stream. A final newline may remain, because a JSON
+// decoder reads that newline only if it happens to fit into the decoder's buffer.
 func loadAll(load func(io.Reader) Damage, from io.Reader) Damage {
 	if damage := load(from); damage != Intact {
 		return damage
@@ -57,13 +67,17 @@ func loadAll(load func(io.Reader) Damage, from io.Reader) Damage {
 	return Intact
 }
 
-// UnknownLength is the length of a body that reaches up to the checksum at the end of its stream. Only [Format.Read]
-// reads such a frame, since release 0.8.0.
+// UnknownLength is the length to pass to [Format.Write] if the length of the body is not known in advance. The body
+// then extends to the checksum at the end of the stream. Only [Format.Read] can read such a frame, and only since
+// release 0.8.0.
 const UnknownLength = 1<<64 - 1
 
-// Write writes a frame around a body of the given length, which write writes. It returns how many bytes were written.
-// A body of another length is an error. Surplus bytes are not written: they could take the place of the checksum, and a
-// log would be cut for a snapshot that can't be loaded.
+// Write writes a framed snapshot to a stream, and returns the number of bytes written. It calls write once, which must
+// write exactly body bytes, unless body is [UnknownLength].
+//
+// Write fails if the stream or write fails, or if the body has a different length. Surplus bytes never reach the
+// stream. They could otherwise take the place of the checksum, and the log would be compacted for a snapshot that can't
+// be loaded.
 func (f *Format) Write(to io.Writer, body uint64, write func(io.Writer) error) (int64, error) {
 	out := &checksumStream{Writer: to}
 	var head [headerBytes]byte
@@ -75,14 +89,15 @@ func (f *Format) Write(to io.Writer, body uint64, write func(io.Writer) error) (
 	if err := write(limited); err != nil {
 		return out.written, err
 	}
-	if err := limited.check(); err != nil { // write may have dropped an error
+	// The function write may have ignored an error.
+	if err := limited.check(); err != nil {
 		return out.written, err
 	}
 	n, err := to.Write(binary.LittleEndian.AppendUint32(nil, out.checksum))
 	return out.written + int64(n), err
 }
 
-// A limitedWriter refuses a write that exceeds its limit, and all writes after one that has failed.
+// A limitedWriter rejects a write that would exceed its limit, and every write after a failed write.
 type limitedWriter struct {
 	to             io.Writer
 	limit, offered uint64
@@ -99,7 +114,7 @@ func (w *limitedWriter) Write(b []byte) (n int, err error) {
 	return n, w.err
 }
 
-// check returns an error unless exactly the limit was written.
+// check returns the stream's error, or an error if the number of bytes offered differs from a known limit.
 func (w *limitedWriter) check() error {
 	if w.err == nil && w.offered != w.limit && w.limit != UnknownLength {
 		return fmt.Errorf("statemachine: the body of a snapshot was to have %d bytes, and has %d", w.limit, w.offered)
@@ -107,8 +122,15 @@ func (w *limitedWriter) check() error {
 	return w.err
 }
 
-// Read reads a frame, which is all that a stream holds, and has load read all of the body, except a final newline.
-// The checksum is compared after that: what load returns as intact may not be.
+// Read reads a framed snapshot from a stream, which must contain nothing else. It checks the header, and then calls
+// load with the snapshot's format version and its body. The function load must read the whole body, except for a final
+// newline.
+//
+// Read returns [Intact] if both load and the frame's checks succeed. Otherwise it returns the result of load, or
+// [Truncated], [WrongFormat], [UnknownVersion] or [WrongChecksum]. A failure of the stream counts as Truncated.
+//
+// The checksum is at the end of the stream, so load may see corrupt bytes. Don't rely on what load has decoded until
+// Read has returned Intact.
 func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) Damage) Damage {
 	in := &checksumStream{Reader: from}
 	var head [headerBytes]byte
@@ -142,7 +164,7 @@ func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) 
 	return Intact
 }
 
-// A checksumStream keeps the checksum of what was written or read.
+// A checksumStream computes the checksum of the bytes that are written or read through it.
 type checksumStream struct {
 	io.Writer
 	io.Reader
@@ -165,7 +187,8 @@ func (s *checksumStream) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// An openBody reads a body of [UnknownLength]. It ends with [io.EOF] only if the checksum is right.
+// An openBody reads a body of [UnknownLength]. It holds back the last bytes that it has seen, because they may be the
+// checksum, and returns [io.EOF] only if the checksum is correct.
 type openBody struct {
 	from     *bufio.Reader
 	checksum uint32

@@ -1,15 +1,20 @@
 package statemachine
 
-// A Versioned machine can be upgraded one server at a time, while clients write. Give each new kind of command the next
-// version. A leader refuses such a command until all members have that version, and `driftless cluster
-// finalize-upgrade` has put it in force. A new cluster begins with the version that all its members have.
+// Versioned is the optional interface of a state machine that supports rolling upgrades, in which servers are upgraded
+// one at a time while clients keep writing. Name it in [Declared.Versions]. A state machine without these methods has
+// version 1.
 //
-// A machine without these methods has version 1. A new version must apply the older commands as before, and write
-// snapshots that the older program reads until it has applied a new command.
+// Give each new kind of command the next version number. The leader rejects such a command until all members run that
+// version and the upgrade has been finalized with "driftless cluster finalize-upgrade". No server therefore has to
+// apply a command that it does not know. A new cluster begins with the newest version that all of its members support.
+//
+// A new version must apply the older commands exactly as before. Until it has applied a new command, it must also write
+// snapshots that the older version can read. See docs/embed/ship.md for the steps of an upgrade.
 type Versioned interface {
-	// Version returns the newest version whose commands this program can apply.
+	// Version returns the newest version whose commands this binary can apply. Versions begin at 1.
 	Version() uint32
-	// Needs returns the version that has introduced a command, or more than Version if this program does not know the
-	// command. It must not use the state, because any goroutine may call it at any time.
+	// Needs returns the lowest version that can apply command. For a command that this binary does not know, it must
+	// return a number greater than Version. Needs must not use the state, because any goroutine may call it at any
+	// time, even while another method is running.
 	Needs(command []byte) uint32
 }
