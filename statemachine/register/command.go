@@ -2,15 +2,14 @@ package register
 
 import "encoding/binary"
 
-// A command's first byte is its [Kind], the second the register; numbers are little
-// endian:
+// A command's first byte is its [Kind], and its second byte is the number of the register. Numbers are little endian:
 //
 //	1, register, value (8 bytes)                       write
 //	2, register, value (8 bytes)                       add, modulo 2⁶⁴
 //	3, register, expected (8 bytes), value (8 bytes)   compare and swap
 //
-// A question is 4, register. A response is an [Outcome] and what the register holds
-// then (8 bytes).
+// A query is the byte 4 and the number of the register. A response or a query result is an [Outcome], followed by the
+// register's value after the operation (8 bytes).
 const (
 	read = 4
 
@@ -18,21 +17,21 @@ const (
 
 	// CommandBytes is the length of the longest command.
 	CommandBytes = 18
-	// ResponseBytes is the length of every response and answer.
+	// ResponseBytes is the length of every response and every query result.
 	ResponseBytes = 9
 )
 
-// Outcome is the result of a command or a query.
+// An Outcome says whether a command or a query has succeeded. [ParseResponse] returns it together with a value.
 type Outcome uint8
 
 // The outcomes.
 const (
-	// Done: the value is what the register holds now.
+	// Done means that the operation has succeeded. The value is the register's value after the operation.
 	Done Outcome = iota + 1
-	// Mismatch: the register did not hold what a compare and swap expected; the
-	// value is what it does hold.
+	// Mismatch means that a compare-and-swap has changed nothing, because the register did not hold the expected value.
+	// The value is the register's actual value.
 	Mismatch
-	// Malformed: the bytes are not a valid command or query.
+	// Malformed means that the bytes are not a valid command or query, for example because the register does not exist.
 	Malformed
 )
 
@@ -49,25 +48,32 @@ func (o Outcome) String() string {
 	return "unknown outcome"
 }
 
-// Kind is what a command does.
+// A Kind is the operation that a command performs.
 type Kind uint8
 
 // The kinds of commands.
 const (
-	Write          Kind = 1
-	Add            Kind = 2
+	// Write sets a register to a value.
+	Write Kind = 1
+	// Add adds a value to a register, modulo 2⁶⁴.
+	Add Kind = 2
+	// CompareAndSwap sets a register to a value if the register holds the expected value.
 	CompareAndSwap Kind = 3
 )
 
-// Command is a decoded command.
+// A Command is a decoded command, as [ParseCommand] returns it.
 type Command struct {
-	Kind     Kind
+	// Kind is the operation to perform.
+	Kind Kind
+	// Register is the number of the register, which is less than [Registers].
 	Register uint8
-	Expected uint64 // by a CompareAndSwap
-	Value    uint64 // to write, to add, or to swap in
+	// Expected is the value that a [CompareAndSwap] expects the register to hold. It is 0 for the other kinds.
+	Expected uint64
+	// Value is the value to write, to add or to swap in.
+	Value uint64
 }
 
-// ParseCommand decodes a command. It returns false for invalid bytes.
+// ParseCommand decodes a command, and reports whether it is valid. Ignore the Command if it is not.
 func ParseCommand(command []byte) (Command, bool) {
 	if len(command) < 10 || command[1] >= Registers {
 		return Command{}, false
@@ -86,23 +92,26 @@ func ParseCommand(command []byte) (Command, bool) {
 	return c, false
 }
 
-// PutWrite writes the command that sets a register, and returns its length.
+// PutWrite encodes the command that sets a register to value, and returns the command's length. It panics if into is
+// too short. [CommandBytes] bytes are always enough.
 func PutWrite(into []byte, register uint8, value uint64) int {
 	return put(into, Write, register, value)
 }
 
-// PutAdd writes the command that adds to a register, and returns its length.
+// PutAdd encodes the command that adds value to a register, modulo 2⁶⁴, and returns the command's length. It panics if
+// into is too short. [CommandBytes] bytes are always enough.
 func PutAdd(into []byte, register uint8, value uint64) int { return put(into, Add, register, value) }
 
-// PutCompareAndSwap writes the command that sets a register if it holds what is
-// expected, and returns its length.
+// PutCompareAndSwap encodes the command that sets a register to value if the register holds expected, and returns the
+// command's length. It panics if into is shorter than [CommandBytes].
 func PutCompareAndSwap(into []byte, register uint8, expected, value uint64) int {
 	n := put(into, CompareAndSwap, register, expected)
 	binary.LittleEndian.PutUint64(into[n:], value)
 	return n + 8
 }
 
-// PutRead writes the question what a register holds, and returns its length.
+// PutRead encodes the query that reads a register, and returns the query's length. It panics if into is shorter than
+// two bytes.
 func PutRead(into []byte, register uint8) int {
 	into[0], into[1] = read, register
 	return questionBytes
@@ -114,8 +123,8 @@ func put(into []byte, kind Kind, register uint8, value uint64) int {
 	return 10
 }
 
-// ParseResponse returns the outcome of a command or a query, and what the
-// register held then.
+// ParseResponse decodes a response or a query result. It returns the outcome and the register's value after the
+// operation. If response has the wrong length, it returns [Malformed] and 0.
 func ParseResponse(response []byte) (Outcome, uint64) {
 	if len(response) != ResponseBytes {
 		return Malformed, 0

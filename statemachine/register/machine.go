@@ -18,16 +18,21 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// Registers is how many there are. They begin as zeros.
+// Registers is the number of registers. They are numbered from 0, and each initially holds 0.
 const Registers = 16
 
-// Machine implements [statemachine.Machine]. The zero value is its first state.
+// Machine is the state machine that holds the registers. It implements [statemachine.Machine]. The zero value is ready
+// to use, with 0 in every register.
+//
+// A Machine is not safe for concurrent use. Its responses and query results share one buffer, so each is valid only
+// until the next call.
 type Machine struct {
 	values [Registers]uint64
 	answer [ResponseBytes]byte
 }
 
-// Apply implements [statemachine.Machine].
+// Apply executes a command from [PutWrite], [PutAdd] or [PutCompareAndSwap], and returns a response for
+// [ParseResponse]. An invalid command changes nothing, and has the outcome [Malformed].
 func (m *Machine) Apply(_ raft.Index, command []byte) []byte {
 	c, ok := ParseCommand(command)
 	if !ok {
@@ -48,8 +53,8 @@ func (m *Machine) Apply(_ raft.Index, command []byte) []byte {
 	return m.respond(Done, *value)
 }
 
-// Query implements [statemachine.Machine]. There is one question: what a register
-// holds.
+// Query executes a query from [PutRead], and returns a result for [ParseResponse]. Any other query has the outcome
+// [Malformed].
 func (m *Machine) Query(question []byte) []byte {
 	if len(question) != questionBytes || question[0] != read || question[1] >= Registers {
 		return m.respond(Malformed, 0)
@@ -68,10 +73,10 @@ var format = statemachine.Format{Name: [4]byte{'r', 'e', 'g', 's'}, Version: 1}
 
 const bodyBytes = 8 * Registers
 
-// SnapshotBytes implements [statemachine.Machine]. It is always the same.
+// SnapshotBytes returns the length of a snapshot, which is the same for every state.
 func (*Machine) SnapshotBytes() int { return statemachine.FrameBytes + bodyBytes }
 
-// Save implements [statemachine.Machine].
+// Save writes a snapshot to into and returns its length, or 0 if into is too short.
 func (m *Machine) Save(into []byte) int {
 	body := format.Frame(into, bodyBytes)
 	if body == nil {
@@ -83,7 +88,8 @@ func (m *Machine) Save(into []byte) int {
 	return format.Seal(into, bodyBytes)
 }
 
-// Load implements [statemachine.Machine].
+// Load replaces all registers with a snapshot from [Machine.Save]. If the snapshot is invalid, Load changes nothing and
+// returns the reason.
 func (m *Machine) Load(from []byte) statemachine.Damage {
 	body, damage := format.Open(from)
 	switch {

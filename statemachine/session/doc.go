@@ -8,7 +8,7 @@
 //
 //	var registers register.Machine
 //	var slots [16]session.TableEntry
-//	var responses [16 * session.CellBytes(register.ResponseBytes)]byte
+//	var responses [16 * (1 + register.ResponseBytes)]byte // 16 times CellBytes
 //	var machine session.Machine
 //	machine.Format(&session.Memory{Slots: slots[:], Responses: responses[:]}, &registers)
 //
@@ -18,7 +18,8 @@
 // A session's ID is the index of the log entry that opened it. If a new cluster starts from the snapshot of another
 // cluster, new IDs continue above the IDs that are already in the session table.
 //
-// The package never allocates, so it can be linked without a heap.
+// Encoding and applying commands, queries, [Machine.Save] and [Machine.Load] never allocate, so the package can be
+// linked without a heap. The other ways of saving and loading, such as [Machine.Freeze], may allocate.
 //
 // # One command at a time
 //

@@ -6,16 +6,19 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// frozenTable is a table with the state of the machine in it.
+// A frozenTable is a copy of the session table, together with the wrapped state machine's state at the same moment.
 type frozenTable struct {
 	table   Machine
 	wrapped statemachine.State
 }
 
-// Freeze implements [statemachine.Freezer].
+// Freeze captures the sessions and the wrapped state machine's state, so that another goroutine can save them while
+// further commands are applied. It copies the session table, and calls [statemachine.Freeze] for the wrapped state
+// machine.
 func (m *Machine) Freeze() statemachine.State {
 	f := &frozenTable{table: *m, wrapped: statemachine.Freeze(m.wrapped)}
-	f.table.slots, f.table.responses = slices.Clone(m.slots), slices.Clone(m.responses[:m.count*m.cell]) // open sessions have the first cells
+	// The open sessions occupy the first cells, so the other cells need not be copied.
+	f.table.slots, f.table.responses = slices.Clone(m.slots), slices.Clone(m.responses[:m.count*m.cell])
 	return f
 }
 

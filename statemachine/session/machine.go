@@ -8,45 +8,62 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// TableEntry is the memory of one session.
+// A TableEntry is the memory for one session in [Memory.Slots]. The caller only allocates it, and [Machine.Format]
+// initializes it.
 type TableEntry struct {
-	id       uint64 // the index of the entry that opened it; see Machine.latest
-	used     uint64 // the index of its last command
-	sequence uint64 // of its last command; 0: none yet
-	length   uint32 // of the last response, status included
-	cell     uint32 // where among the responses that stands
+	// id is the index of the entry that opened the session, unless Machine.latest was higher.
+	id uint64
+	// used is the index of the session's last command. The session with the lowest value is evicted first.
+	used uint64
+	// sequence is the sequence number of the session's last command, or 0 before the first command.
+	sequence uint64
+	// length is the length of the last response, including its status.
+	length uint32
+	// cell is the number of the cell in Machine.responses that holds the last response.
+	cell uint32
 }
 
-// Memory is what a machine works in. It belongs to the machine from then on.
+// Memory holds the buffers of a [Machine]. The caller provides them, so that the Machine needs no heap. After
+// [Machine.Format], the buffers belong to the Machine. Give them the same lengths on all servers.
 type Memory struct {
-	// Slots: one for each session that can be open at a time. At least one. A machine that
-	// loads a snapshot continues with the capacity of the one that saved it.
+	// Slots has one element for each session that can be open at the same time, and needs at least one element. A
+	// Machine that loads a snapshot adopts the capacity of the Machine that saved the snapshot.
 	Slots []TableEntry
-	// Responses is divided evenly among the sessions: len(Slots) times
-	// [CellBytes] of the longest response.
+	// Responses stores the last response of each session, and is divided evenly among the sessions. Its length should
+	// be len(Slots) times the [CellBytes] of the longest response. A longer response is replaced with [TooLong].
 	Responses []byte
 }
 
-// CellBytes is the memory that keeps one response of the wrapped machine, of up to
-// the given length.
+// CellBytes returns how many bytes of [Memory.Responses] each session needs, if the wrapped state machine's responses
+// are at most response bytes long.
 func CellBytes(response int) int { return 1 + response }
 
-// Machine is a wrapped machine with a table of sessions. It implements
-// [statemachine.Machine].
+// A Machine wraps a state machine and adds a table of sessions, so that a retried command is executed at most once. It
+// implements [statemachine.Machine] and [statemachine.Freezer]. Call [Machine.Format] before any other method. A
+// Machine is not safe for concurrent use.
+//
+// Package service has its own sessions, so you need a Machine only with package server or on a board. See
+// docs/reference/library.md for how the wrapper affects optional interfaces.
 type Machine struct {
-	wrapped   statemachine.Machine
-	slots     []TableEntry // as many as sessions may be open; the first count are in use, by rising id
+	wrapped statemachine.Machine
+	// slots has an element for each session that may be open. The first count elements are in use, sorted by ID.
+	slots     []TableEntry
 	count     int
 	responses []byte
-	cell      int // the length of each
-	answer    [openedBytes]byte
-	// latest is the highest used. It stands in for lower indexes, as in a new cluster that starts from the snapshot of
-	// another one: an id must not be given twice, and a table whose ids don't rise can't be searched or loaded.
+	// cell is the length of a cell, which is the part of responses that belongs to one session.
+	cell   int
+	answer [openedBytes]byte
+	// latest is the highest TableEntry.used so far. It replaces any lower index, which occurs when a new cluster starts
+	// from the snapshot of another cluster. Otherwise an ID could be assigned twice, and a table whose IDs don't
+	// increase can be neither searched nor loaded.
 	latest uint64
 }
 
-// Format begins with no sessions, around a machine in its own first state. It
-// returns false if the memory is for no session, or for no response.
+// Format initializes m with no open sessions. The state machine wrapped must be in its initial state. From then on,
+// both wrapped and the buffers in memory belong to m.
+//
+// Format returns false and changes nothing if [Memory.Slots] is empty, or if [Memory.Responses] has less than one byte
+// for each slot.
 func (m *Machine) Format(memory *Memory, wrapped statemachine.Machine) bool {
 	if len(memory.Slots) == 0 || len(memory.Responses) < len(memory.Slots) {
 		return false
@@ -61,8 +78,12 @@ func (m *Machine) Format(memory *Memory, wrapped statemachine.Machine) bool {
 	return true
 }
 
-// Apply implements [statemachine.Machine]. A duplicate has the sequence number of the
-// session's last command: it is not carried out, and gets the kept response (§6.3).
+// Apply executes a command from [PutOpen] or [PutCommand], and returns a response for [ParseResponse], which is valid
+// until the next call.
+//
+// Apply passes a command to the wrapped state machine only if its sequence number is higher than that of the session's
+// last command. A command with the same number is a duplicate, and gets the stored response (§6.3 of the Raft
+// dissertation). A command with a lower number gets [StaleSequence].
 func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 	if len(command) == OpenBytes && command[0] == openSession {
 		return m.open(m.nextID(index))
@@ -87,7 +108,7 @@ func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 	return m.lastResponse(slot)
 }
 
-// perform carries a command out and keeps its response.
+// perform executes a command in the wrapped state machine, and stores the response for duplicates.
 func (m *Machine) perform(slot *TableEntry, index raft.Index, sequence uint64, wrapped []byte) {
 	response := m.wrapped.Apply(index, wrapped)
 	cell := m.cellOf(slot)
@@ -100,7 +121,7 @@ func (m *Machine) perform(slot *TableEntry, index raft.Index, sequence uint64, w
 	slot.length = uint32(1 + copy(cell[1:], response))
 }
 
-// nextID returns the id of a new session: the index, unless the table has seen higher ones.
+// nextID returns the ID for a new session. The ID is the entry's index, unless the table has seen higher indexes.
 func (m *Machine) nextID(index raft.Index) uint64 {
 	m.latest = max(m.latest, uint64(index))
 	if m.count > 0 && m.slots[m.count-1].id == m.latest {
@@ -109,8 +130,8 @@ func (m *Machine) nextID(index raft.Index) uint64 {
 	return m.latest
 }
 
-// open opens a session. If there are too many, the one ends whose last command is
-// the oldest in the log.
+// open opens a session whose ID is index. If the table is full, open first evicts the session whose last command is the
+// oldest in the log.
 func (m *Machine) open(index uint64) []byte {
 	at := m.count
 	if m.count == len(m.slots) {
@@ -133,8 +154,8 @@ func (m *Machine) open(index uint64) []byte {
 	return m.answer[:]
 }
 
-// find is the slot of an open session. Ids rise from slot to slot, because those of
-// new sessions do.
+// find returns the position of a session in slots, and whether the session is open. A binary search works because each
+// new session is appended, and has a higher ID than all others.
 func (m *Machine) find(id uint64) (int, bool) {
 	low, high := 0, m.count
 	for low < high {
@@ -158,15 +179,16 @@ func (m *Machine) cellOf(slot *TableEntry) []byte {
 	return m.responses[start : start+m.cell]
 }
 
-// lastResponse is the response to a session's last command.
+// lastResponse returns the stored response to a session's last command, including its status.
 func (m *Machine) lastResponse(slot *TableEntry) []byte { return m.cellOf(slot)[:slot.length] }
 
-// Query implements [statemachine.Machine]: it asks the wrapped machine. Questions
-// need no session, because repeating one does no harm.
+// Query passes a query to the wrapped state machine, and returns the result unchanged. Queries have no header and need
+// no session, because repeating a query is harmless.
 func (m *Machine) Query(question []byte) []byte { return m.wrapped.Query(question) }
 
-// Sessions is how many sessions are open.
+// Sessions returns the number of open sessions.
 func (m *Machine) Sessions() int { return m.count }
 
-// Wrapped returns the machine that was given to Format. A server finds its database and its versions there.
+// Wrapped returns the state machine that was passed to [Machine.Format]. A server looks there for the methods of
+// [statemachine.Durable] and [statemachine.Versioned].
 func (m *Machine) Wrapped() statemachine.Machine { return m.wrapped }

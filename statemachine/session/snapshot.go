@@ -6,18 +6,19 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// The body of a snapshot, numbers little endian:
+// The body of a snapshot has this layout, with little-endian numbers. The part before the wrapped state machine's
+// snapshot is called the table.
 //
 //	4 bytes  the capacity in sessions
 //	4 bytes  the length of a response's cell
-//	4 bytes  how many sessions are open
-//	         for each, by rising id:
-//	8 bytes    id
-//	8 bytes    index of its last command
-//	8 bytes    sequence of its last command
-//	4 bytes    length of the response to it
-//	…          the response, status first
-//	…        the wrapped machine's snapshot
+//	4 bytes  the number of open sessions
+//	         for each session, by increasing ID:
+//	8 bytes    its ID
+//	8 bytes    the index of its last command
+//	8 bytes    the sequence number of its last command
+//	4 bytes    the length of the response to that command
+//	…          the response, beginning with its status
+//	…        the wrapped state machine's snapshot
 var format = statemachine.Format{Name: [4]byte{'s', 'e', 's', 's'}, Version: 1}
 
 const (
@@ -25,14 +26,14 @@ const (
 	slotBytes  = 28
 )
 
-// SnapshotBytes implements [statemachine.Machine].
+// SnapshotBytes returns the number of bytes that [Machine.Save] would write now.
 func (m *Machine) SnapshotBytes() int { return m.bytesWith(m.wrapped) }
 
 func (m *Machine) bytesWith(wrapped statemachine.State) int {
 	return statemachine.FrameBytes + m.tableBytes() + wrapped.SnapshotBytes()
 }
 
-// tableBytes is the length of the body without the wrapped machine's part.
+// tableBytes returns the length of the encoded table.
 func (m *Machine) tableBytes() int {
 	size := tableBytes + slotBytes*m.count
 	for i := range m.slots[:m.count] {
@@ -41,7 +42,8 @@ func (m *Machine) tableBytes() int {
 	return size
 }
 
-// Save implements [statemachine.Machine].
+// Save writes a snapshot of the sessions and the wrapped state machine to into, and returns its length. It returns 0 if
+// into is too short, or if the wrapped state machine fails to save its state.
 func (m *Machine) Save(into []byte) int { return m.saveWith(m.wrapped, into) }
 
 func (m *Machine) saveWith(wrapped statemachine.State, into []byte) int {
@@ -57,7 +59,7 @@ func (m *Machine) saveWith(wrapped statemachine.State, into []byte) int {
 	return format.Seal(into, len(body))
 }
 
-// putTable writes the body without the wrapped machine's part, and returns how long that is.
+// putTable encodes the table at the start of body, and returns the table's length.
 func (m *Machine) putTable(body []byte) int {
 	binary.LittleEndian.PutUint32(body, uint32(len(m.slots)))
 	binary.LittleEndian.PutUint32(body[4:], uint32(m.cell))
@@ -75,7 +77,9 @@ func (m *Machine) putTable(body []byte) int {
 	return at
 }
 
-// Load implements [statemachine.Machine].
+// Load replaces the sessions and the wrapped state machine's state with a snapshot from [Machine.Save], and adopts the
+// snapshot's capacity and response size. If those need more [Memory] than m has, Load returns
+// [statemachine.WrongShape]. If the snapshot is rejected for any reason, the sessions are unchanged.
 func (m *Machine) Load(from []byte) statemachine.Damage {
 	body, damage := format.Open(from)
 	if damage != statemachine.Intact {
@@ -93,8 +97,7 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	return statemachine.Intact
 }
 
-// checkTable finds out whether a body begins with a table that this machine can be in,
-// and how long that is.
+// checkTable verifies that body begins with a valid table that fits into m's memory, and returns the table's length.
 func (m *Machine) checkTable(body []byte) (int, statemachine.Damage) {
 	if len(body) < tableBytes {
 		return 0, statemachine.Truncated
@@ -127,7 +130,8 @@ func (m *Machine) checkTable(body []byte) (int, statemachine.Damage) {
 	return at, statemachine.Intact
 }
 
-// loadTable makes a checked table this machine's, with its capacity: all replicas must end the same sessions.
+// loadTable loads a table that checkTable has accepted. It adopts the table's capacity, because all servers must evict
+// the same sessions.
 func (m *Machine) loadTable(table []byte) {
 	m.slots = m.slots[:binary.LittleEndian.Uint32(table)]
 	m.cell = int(binary.LittleEndian.Uint32(table[4:]))

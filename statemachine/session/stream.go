@@ -21,8 +21,11 @@ func (f *frozenTable) WriteTo(to io.Writer) (int64, error) {
 	})
 }
 
-// LoadStream is Load of what a stream holds, read piece by piece if the wrapped machine is a
-// [statemachine.StreamLoader]. A machine that returns damage is not used any more.
+// LoadStream is like [Machine.Load], but reads the snapshot from a stream, which must contain nothing else. If the
+// wrapped state machine is a [statemachine.StreamLoader], its state is loaded piece by piece.
+//
+// The checksum is verified last, so the state may already have changed when LoadStream fails. Don't use m again after a
+// failure.
 func (m *Machine) LoadStream(from io.Reader) statemachine.Damage {
 	return format.Read(from, func(_ uint32, body io.Reader) statemachine.Damage {
 		table, err := readTable(body)
@@ -40,8 +43,8 @@ func (m *Machine) LoadStream(from io.Reader) statemachine.Damage {
 	})
 }
 
-// readTable reads the body without the wrapped machine's part. Lengths may be damaged: what is not there takes no
-// memory.
+// readTable reads the encoded table from the start of a snapshot's body. The lengths in the table may be corrupt, so
+// the buffer grows only as bytes actually arrive.
 func readTable(from io.Reader) ([]byte, error) {
 	var table bytes.Buffer
 	if _, err := io.CopyN(&table, from, tableBytes); err != nil {
@@ -59,8 +62,9 @@ func readTable(from io.Reader) ([]byte, error) {
 	return table.Bytes(), nil
 }
 
-// CapacityOf is for how many sessions the machine had memory that has saved a snapshot, by the first
-// [CapacityBytes] of it.
+// CapacityOf returns the capacity, in sessions, of the [Machine] that saved a snapshot. Use it to size [Memory.Slots]
+// before you load the snapshot. It reads only the first [CapacityBytes] bytes and does not verify them. It returns 0 if
+// snapshot is shorter than that.
 func CapacityOf(snapshot []byte) uint32 {
 	if len(snapshot) < CapacityBytes {
 		return 0
@@ -68,5 +72,5 @@ func CapacityOf(snapshot []byte) uint32 {
 	return binary.LittleEndian.Uint32(snapshot[CapacityBytes-4:])
 }
 
-// CapacityBytes is how much of a snapshot [CapacityOf] needs.
+// CapacityBytes is the number of bytes at the start of a snapshot that [CapacityOf] needs.
 const CapacityBytes = 20
