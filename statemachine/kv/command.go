@@ -8,27 +8,29 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A command's first byte says what it is; numbers are little endian:
+// A command's first byte is its kind. Numbers are little endian:
 //
 //	1, length of the key (2 bytes), key, value                       put
 //	2, length of the key (2 bytes), key                              delete
 //	3, expected revision (8 bytes), length (2 bytes), key, value     compare and swap
-//	6, …                                                             transaction: see transaction.go
+//	6, …                                                             transaction
 //	7, expected revision (8 bytes), length (2 bytes), key            renew
-//	8, clock (8 bytes), index (8 bytes)                              tick: see expiry.go
+//	8, clock (8 bytes), index (8 bytes)                              tick
 //
 // A response is an [Outcome] and a revision (8 bytes).
 //
-// A question is one of these:
+// There are two queries:
 //
 //	4, key                                                           get
 //	5, most items (4 bytes), length (2 bytes), from, to              range
 //
-// The answer to a get is an outcome, the item's revision (8 bytes) and its value.
-// That to a range is Done, the store's revision (8 bytes), 1 or 0 for whether there
-// are more, how many items follow (4 bytes), and for each its revision (8 bytes),
-// the length of its key (2 bytes) and of its value (4 bytes), key and value.
+// The result of a get is an Outcome, the item's revision (8 bytes) and its value. The result of a range is [Done], the
+// store's revision (8 bytes), a byte that is 1 if there are more items, and the number of items (4 bytes). Each item
+// follows as its revision (8 bytes), the lengths of its key (2 bytes) and of its value (4 bytes), the key and the
+// value.
 const (
+	// Adding a command also requires changes outside this package. Package service/internal/operations lists the files
+	// to edit.
 	put            = 1
 	remove         = 2
 	compareAndSwap = 3
@@ -38,35 +40,38 @@ const (
 	renew          = protocol.RenewCommand
 	tick           = protocol.TickCommand
 
-	// KeyBytesMax is the length of the longest key, 1 KiB. The shortest has one byte.
+	// KeyBytesMax is the maximum length of a key, 1 KiB. A key must have at least one byte.
 	KeyBytesMax = protocol.KeyBytesMax
-	// ValueBytesMax is the length of the longest value, 1 MiB.
+	// ValueBytesMax is the maximum length of a value, 1 MiB. A value may be empty.
 	ValueBytesMax = protocol.ValueBytesMax
-	// AnswerBytesMax is about what the answer to a range is cut to, but for its
-	// first item.
+	// AnswerBytesMax is the approximate limit on the length of a range query's result, 4 MiB. The limit never excludes
+	// the first item.
 	AnswerBytesMax = 1 << 22
 
-	headBytesMost = 11 // of a command before its key
+	// headBytesMost is the most bytes that a command has before its key.
+	headBytesMost = 11
 
 	// ResponseBytes is the length of every response to a command.
 	ResponseBytes = 9
 )
 
-// Outcome is the result of a command or a query.
+// An Outcome says whether a command or a query has succeeded. [ParseResponse] returns it together with a revision.
 type Outcome uint8
 
 // The outcomes.
 const (
-	// Done: the revision is that of the change, or of the item that was asked for.
+	// Done means that the operation has succeeded. The revision is that of the change, or of the item that was read.
 	Done Outcome = iota + 1
-	// NotFound: there is no such key.
+	// NotFound means that the key does not exist. For a renewal, it can also mean that the key has no TTL.
 	NotFound
-	// Mismatch: the item has not the revision that was expected, but this one; 0 if
-	// there is none.
+	// Mismatch means that nothing has changed, because the item does not have the expected revision. The response
+	// contains the item's actual revision, or 0 if the key does not exist. For a transaction, it contains the position
+	// of the failed condition instead.
 	Mismatch
 	// Malformed: the bytes are not a valid command or query.
 	Malformed
-	// TooLarge: the key or the value is over its limit, or the key is empty.
+	// TooLarge means that the key is empty or longer than [KeyBytesMax], or that the value is longer than
+	// [ValueBytesMax].
 	TooLarge
 )
 
@@ -87,7 +92,7 @@ func (o Outcome) String() string {
 	return "unknown outcome"
 }
 
-// KeySizeError is returned for a key that is empty or too long.
+// A KeySizeError reports a key that is empty or longer than [KeyBytesMax]. Its field Bytes is the length of that key.
 type KeySizeError struct{ Bytes int }
 
 // Error implements error.
@@ -95,7 +100,7 @@ func (e *KeySizeError) Error() string {
 	return fmt.Sprintf("kv: a key of %d bytes, but keys have 1 to %d", e.Bytes, KeyBytesMax)
 }
 
-// ValueSizeError is returned for a value that is too long.
+// A ValueSizeError reports a value that is longer than [ValueBytesMax]. Its field Bytes is the length of that value.
 type ValueSizeError struct{ Bytes int }
 
 // Error implements error.
@@ -103,33 +108,41 @@ func (e *ValueSizeError) Error() string {
 	return fmt.Sprintf("kv: a value of %d bytes, but values have at most %d: split it over several keys", e.Bytes, ValueBytesMax)
 }
 
-// Put is the command that stores a value, whatever was there. It returns a
-// [KeySizeError] or a [ValueSizeError].
+// Put encodes the command that stores value under key, replacing any existing value. If the key has a TTL, it keeps its
+// deadline. The response is [Done] with the revision of the change.
+//
+// Put returns a [*KeySizeError] or a [*ValueSizeError] if the key or the value has an invalid length.
 func Put(key string, value []byte) ([]byte, error) { return AppendPut(nil, key, value) }
 
-// AppendPut is Put behind other bytes: a long value is copied once if there is room behind them.
+// AppendPut is like [Put], but appends the command to the slice to, and returns the extended slice. Use it to put a
+// header in front of the command without copying a long value twice. On an error, it returns a nil slice.
 func AppendPut(to []byte, key string, value []byte) ([]byte, error) {
 	return encode(to, put, 0, key, value)
 }
 
-// Delete is the command that removes a key. It returns a [KeySizeError].
+// Delete encodes the command that deletes a key. The response is [Done] with the revision of the change, or [NotFound].
+//
+// Delete returns a [*KeySizeError] if the key has an invalid length.
 func Delete(key string) ([]byte, error) {
 	return encode(nil, remove, 0, key, nil)
 }
 
-// CompareAndSwap is the command that stores a value if the key's item has the
-// expected revision, 0 standing for no item. It returns a [KeySizeError] or a
-// [ValueSizeError].
+// CompareAndSwap encodes the command that stores value under key, like [Put], but only if the key's item has the
+// expected revision. If expected is 0, the key must not exist. The response is [Done] with the revision of the change,
+// or [Mismatch] with the item's actual revision.
+//
+// CompareAndSwap returns a [*KeySizeError] or a [*ValueSizeError] if the key or the value has an invalid length.
 func CompareAndSwap(key string, expected uint64, value []byte) ([]byte, error) {
 	return AppendCompareAndSwap(nil, key, expected, value)
 }
 
-// AppendCompareAndSwap is CompareAndSwap behind other bytes, like [AppendPut].
+// AppendCompareAndSwap is like [CompareAndSwap], but appends the command to the slice to, and returns the extended
+// slice. On an error, it returns a nil slice.
 func AppendCompareAndSwap(to []byte, key string, expected uint64, value []byte) ([]byte, error) {
 	return encode(to, compareAndSwap, expected, key, value)
 }
 
-// checkSizeLimits returns an error if a key is empty, or if it or the value is too long.
+// checkSizeLimits returns an error if the key is empty, or if the key or the value is too long.
 func checkSizeLimits(key string, value []byte) error {
 	if len(key) == 0 || len(key) > KeyBytesMax {
 		return &KeySizeError{len(key)}
@@ -153,7 +166,7 @@ func encode(to []byte, what byte, expected uint64, key string, value []byte) ([]
 	return append(command, value...), nil
 }
 
-// parsedCommand is a decoded command.
+// A parsedCommand is a decoded put, delete, compare-and-swap or renewal. Its value shares memory with the command.
 type parsedCommand struct {
 	what     byte
 	key      string
@@ -196,7 +209,8 @@ func (s *Store) respond(o Outcome, revision uint64) []byte {
 	return s.answer
 }
 
-// ParseResponse returns the outcome and the revision of a command.
+// ParseResponse decodes a response of [Store.Apply] into its outcome and its revision. The function that encodes each
+// command describes the possible responses. If response has the wrong length, ParseResponse returns [Malformed] and 0.
 func ParseResponse(response []byte) (Outcome, uint64) {
 	if len(response) != ResponseBytes {
 		return Malformed, 0

@@ -30,9 +30,6 @@
 // Items are kept in a copy-on-write B+tree, so a [View] is a single pointer. Another goroutine can therefore stream
 // a snapshot or read a long range while commands are being applied.
 //
-// Adding a command also requires changes outside this package. Package service/internal/operations lists the files
-// to edit.
-//
 // # Compatibility
 //
 // Stable: programs that use this package keep working in every later release.

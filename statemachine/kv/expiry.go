@@ -9,17 +9,21 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Keys expire by a clock that is part of the state, and that only the leader's ticks advance. A client's command
-// carries no time, so its repetitions are equal. Instead, a key's time starts with the next tick that was made after
-// the command was applied:
+// All servers must delete an expired key at the same place in the log, so they can't use their own clocks. Keys
+// therefore expire by the store's clock, which is part of the replicated state. Only a tick advances that clock. A tick
+// is a command that the leader proposes.
 //
-//	entry 7   put with 10 s to live     the clock shows 50 s, and the key is unstarted
-//	entry 8   tick to 53 s, seen 6      it was made before entry 7 was applied
-//	entry 9   tick to 54 s, seen 8      the deadline is 64 s
+// A client's command carries no time, so that its retries have the same bytes. Instead, a key's TTL starts with the
+// first tick that was created after the command had been applied. Until then, the key is called unstarted:
 //
-// So no key expires early if the clock never gains on true time between two ticks.
+//	entry 7   put with a TTL of 10 s    the clock shows 50 s, and the key is unstarted
+//	entry 8   tick to 53 s, seen 6      this tick was created before entry 7 was applied
+//	entry 9   tick to 54 s, seen 8      the key's deadline becomes 64 s
+//
+// So no key expires early, as long as the store's clock never gains on true time between two ticks.
 const (
-	// unstarted marks a deadline that is only the index of the key's last put or renewal.
+	// unstarted marks the deadline of a key whose TTL has not started. The other bits hold the index of the entry that
+	// last set or renewed the TTL.
 	unstarted = 1 << 63
 
 	tickBytes = 17
@@ -28,14 +32,20 @@ const (
 	deletionsPerTick = protocol.DeletionsPerTick
 )
 
-// An expiry holds the keys that expire. Other keys cost nothing here.
+// An expiry holds the deadlines of the keys that have a TTL. Other keys cost nothing here.
 type expiry struct {
-	byKey      *node // the revision of a record is the deadline, and its value the time to live (8 bytes)
-	byDeadline *node // the key of a record is the deadline, big endian, and the key
+	// byKey has a record for each key. The record's revision is the deadline, and its value is the TTL (8 bytes).
+	byKey *node
+	// byDeadline orders the same keys by deadline. A record's key is the big-endian deadline, followed by the key.
+	byDeadline *node
 	count      int
-	bytes      uint64 // of the records in byKey
-	digest     uint64 // the sum of their digests
-	clock      uint64 // nanoseconds; 0 while no key expires, so that earlier releases can read the snapshots
+	// bytes is the total length of the records in byKey.
+	bytes uint64
+	// digest is the sum of the digests of the records in byKey.
+	digest uint64
+	// clock is the store's clock in nanoseconds. It is 0 while no key has a TTL, so that snapshots can omit it and stay
+	// readable by earlier releases.
+	clock uint64
 }
 
 func deadlineKey(deadline uint64, key string) string {
@@ -52,7 +62,8 @@ func (e *expiry) set(key string, ttl time.Duration, deadline, epoch uint64) {
 	e.count, e.bytes, e.digest = e.count+1, e.bytes+uint64(len(r)), e.digest+r.digest()
 }
 
-// unlink takes a key out of all but byKey, and reports whether it was there.
+// unlink removes a key from byDeadline and from the totals, and reports whether the key had a TTL. The caller then
+// replaces or removes the key's record in byKey.
 func (e *expiry) unlink(key string, epoch uint64) bool {
 	r, found := e.byKey.find(key)
 	if found {
@@ -72,7 +83,7 @@ func (e *expiry) clear(key string, epoch uint64) {
 	}
 }
 
-// between returns the first keys whose deadlines lie in a range, both ends included.
+// between returns up to most keys whose deadlines lie between from and to, both included, earliest first.
 func (e *expiry) between(from, to uint64, most int) (keys []string) {
 	e.byDeadline.ascend(deadlineKey(from, ""), "", func(r record) bool {
 		if r.revision() > to {
@@ -84,7 +95,8 @@ func (e *expiry) between(from, to uint64, most int) (keys []string) {
 	return keys
 }
 
-// TTL returns the whole time to live of a key, or 0 if it does not expire.
+// TTL returns the time to live that a key was given, rather than the time that remains. It returns 0 if the key has no
+// TTL or does not exist.
 func (v View) TTL(key string) time.Duration {
 	if r, found := v.expiry.byKey.find(key); found {
 		return ttlOf(r)
@@ -92,7 +104,8 @@ func (v View) TTL(key string) time.Duration {
 	return 0
 }
 
-// Deadline returns when a key expires by [Store.Clock], or 0 if it does not, or its time has yet to start.
+// Deadline returns the time on the store's clock at which a key expires. See [Store.Clock]. It returns 0 if the key
+// does not exist, has no TTL, or is still waiting for the tick that starts its TTL.
 func (v View) Deadline(key string) time.Duration {
 	if r, found := v.expiry.byKey.find(key); found && r.revision() < unstarted {
 		return time.Duration(r.revision())
@@ -100,11 +113,17 @@ func (v View) Deadline(key string) time.Duration {
 	return 0
 }
 
-// Expiring returns how many keys have a time to live.
+// Expiring returns the number of keys that have a TTL.
 func (v View) Expiring() int { return v.expiry.count }
 
-// Clock returns the store's clock, the earliest deadline on it, and the earliest entry of a key whose time has yet to
-// start. The last two are 0 if there is none.
+// Clock returns what a leader needs to decide when to propose a tick with [AppendTick]:
+//
+//   - now is the time on the store's clock. That clock is part of the replicated state, and only ticks advance it.
+//   - deadline is the earliest time on that clock at which a key expires, or 0 if no key has a deadline yet.
+//   - waiting is the lowest index of an entry that has set or renewed a TTL which no tick has started yet, or 0 if
+//     there is no such entry.
+//
+// All three are 0 while no key has a TTL.
 func (s *Store) Clock() (now, deadline time.Duration, waiting raft.Index) {
 	e := &s.view.expiry
 	if e.count == 0 {
@@ -121,8 +140,17 @@ func (s *Store) Clock() (now, deadline time.Duration, waiting raft.Index) {
 	return time.Duration(e.clock), deadline, waiting
 }
 
-// AppendTick appends the command that advances the store's clock, and deletes some overdue keys. The clock was read
-// after the given entry was applied. Only the leader of that moment may propose the command, in that term.
+// AppendTick appends a tick command to the slice to, and returns the extended slice. Keys expire only through ticks.
+// Package service proposes ticks for its own store, but if you run a [Store] yourself, your leader must propose them.
+//
+// A tick advances the store's clock to clock, and never moves it back. It then starts the TTLs that were set or renewed
+// in entries up to index seen, and deletes keys whose deadlines have passed. Each tick handles only a limited number of
+// keys, so [Store.Clock] may show that another tick is needed. The response is [Done] with the store's revision, or
+// [Malformed] if clock is negative or more than about 146 years.
+//
+// So that no key expires early, clock must be measured after the entry at index seen was applied, and must not gain on
+// true time between two ticks. Only the server that was the leader at that moment may propose the tick, and only in
+// that term.
 func AppendTick(to []byte, clock time.Duration, seen raft.Index) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(append(to, tick), uint64(clock)), uint64(seen))
 }
@@ -146,9 +174,11 @@ func (s *Store) tick(body []byte) []byte {
 	return s.respond(Done, s.view.revision)
 }
 
-// AppendRenew appends the command that gives a key its whole time to live again, without a new revision or an event.
-// The item must have the expected revision, unless that is 0. The response is [Done] or [Mismatch] with the item's
-// revision, or [NotFound] if there is no such key that expires.
+// AppendRenew appends a renewal command to the slice to, and returns the extended slice. The command restarts the key's
+// TTL, without creating a revision or an event. Unless expected is 0, the key's item must have that revision.
+//
+// The response is [Done] or [Mismatch], each with the item's revision, or [NotFound] if the key does not exist or has
+// no TTL. AppendRenew returns nil and a [*KeySizeError] if the key has an invalid length.
 func AppendRenew(to []byte, key string, expected uint64) ([]byte, error) {
 	return encode(to, renew, expected, key, nil)
 }

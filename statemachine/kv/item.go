@@ -9,18 +9,24 @@ import (
 	"github.com/driftless-raft/driftless/internal/digest"
 )
 
-// Item is a key with what is stored under it. Its bytes must not be changed. Key and value may share
-// up to 10 KiB of memory with other items: copy them to keep them for long.
+// An Item is a key together with its value and revision.
+//
+// An Item from a [View] or an [Event] refers to the store's own memory, so you must not modify its Value. Its Key and
+// Value may share up to 10 KiB of memory with other items, so copy them if you keep them for long.
 type Item struct {
-	Key   string
+	// Key is the item's key, of 1 to [KeyBytesMax] bytes.
+	Key string
+	// Value is the value that is stored under Key, of up to [ValueBytesMax] bytes.
 	Value []byte
-	// Revision is that of the change that stored the value; never 0.
+	// Revision is the revision of the change that stored the value. It is never 0.
 	Revision uint64
 }
 
-const itemBytes = 14 // before its key
+// itemBytes is the length of an encoded item's header, which holds the revision and the lengths of the key and the
+// value.
+const itemBytes = 14
 
-// appendItem appends an item as answers and snapshots hold it.
+// appendItem appends an item in the encoding that query results, transactions and snapshots share.
 func appendItem(b []byte, item *Item) []byte {
 	return append(append(appendItemHead(b, item), item.Key...), item.Value...)
 }
@@ -31,8 +37,8 @@ func appendItemHead(b []byte, item *Item) []byte {
 	return binary.LittleEndian.AppendUint32(b, uint32(len(item.Value)))
 }
 
-// cutItem takes an item off the front of bytes, or returns false if they begin with
-// none. The value is a part of the bytes.
+// cutItem decodes the item at the start of b, and returns the bytes that follow it. It returns false if b does not
+// begin with a whole item. The item's value shares its memory with b.
 func cutItem(b []byte) (item Item, rest []byte, ok bool) {
 	if len(b) < itemBytes {
 		return Item{}, nil, false
@@ -44,15 +50,16 @@ func cutItem(b []byte) (item Item, rest []byte, ok bool) {
 		return Item{}, nil, false
 	}
 	item.Key = string(b[:key])
-	item.Value = slices.Clip(b[key : key+int(value)]) // an append must not overwrite the next item
+	// The value is clipped, so that appending to it can't overwrite the next item.
+	item.Value = slices.Clip(b[key : key+int(value)])
 	return item, b[key+int(value):], true
 }
 
-// A record is an item as appendItem writes it. The store keeps each item as one string: a key, a value and
-// two headers of their own would take 70 bytes more.
+// A record is an item in the encoding of appendItem. The store keeps each item as one string, because a separate key
+// and value, each with its own header, would take 70 bytes more.
 type record string
 
-// recordOf copies an item once.
+// recordOf encodes an item as a record, and copies its key and value only once.
 func recordOf(item *Item) record {
 	head := appendItemHead(make([]byte, 0, itemBytes), item)
 	return asRecord(bytes.Join([][]byte{head, bytesOfString(item.Key), item.Value}, nil))
@@ -68,7 +75,7 @@ func (r record) revision() uint64 {
 	return low | uint64(r[4])<<32 | uint64(r[5])<<40 | uint64(r[6])<<48 | uint64(r[7])<<56
 }
 
-// size is that of key and value.
+// size returns the total length of the key and the value.
 func (r record) size() uint64 { return uint64(len(r) - itemBytes) }
 
 func (r record) digest() uint64 { return digest.Of(bytesOfString(string(r))) }
@@ -78,7 +85,8 @@ func (r record) item() Item {
 	return Item{Key: key, Value: bytesOfString(string(r[itemBytes+len(key):])), Revision: r.revision()}
 }
 
-// bytesOfString returns the bytes of a string without a copy: a value may have a megabyte, and any number of watchers.
+// bytesOfString returns the bytes of a string without copying them, because a value may have a megabyte and any number
+// of watchers. The bytes must not be modified.
 func bytesOfString(s string) []byte {
 	if s == "" {
 		return []byte{}

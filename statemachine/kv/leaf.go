@@ -7,25 +7,29 @@ import (
 	"unsafe"
 )
 
-// A leaf holds up to fanOut records by rising key. Small records share one allocation: with one each, the garbage
-// collector takes seconds to visit a few million keys, and requests wait meanwhile.
+// A leaf holds up to fanOut records in key order. Its small records share one allocation, called packed. With an
+// allocation for each record, the garbage collector would take seconds to visit a few million keys, and requests would
+// wait meanwhile.
 //
-// Bytes of packed never change, since views and callers refer to them. A new record is appended, and the one that it
-// replaces stays until packed is full and the leaf is packed again. Only the store's copy of a leaf appends, so the
-// copies of views can share its memory.
+// Bytes in packed never change, because views and callers refer to them. A new record is appended, and the record that
+// it replaces stays until packed is full and the leaf is packed again. Only the store's copy of a leaf appends, so the
+// copies in views can share the same memory.
 type leaf struct {
 	packed []byte
 	large  []record
 	count  int
-	slots  [fanOut]uint16 // for each record an offset in packed, or largeSlot plus an index in large
+	// slots has an element for each record: either its offset in packed, or largeSlot plus its index in large.
+	slots [fanOut]uint16
 }
 
 const (
-	smallBytesMax = 256     // of a record in packed
-	largeSlot     = 1 << 15 // above all offsets
+	// smallBytesMax is the length of the longest record that is stored in packed.
+	smallBytesMax = 256
+	// largeSlot is greater than any offset in packed.
+	largeSlot = 1 << 15
 )
 
-// pack returns a leaf with these records, and with spare bytes for further ones.
+// pack returns a leaf with the given records, and with spare bytes of capacity for further records.
 func pack(records []record, spare int) leaf {
 	l := leaf{count: len(records), packed: slices.Grow([]byte(nil), smallBytes(records)+spare)}
 	for i, r := range records {
@@ -34,7 +38,8 @@ func pack(records []record, spare int) leaf {
 	return l
 }
 
-// repack is pack for a leaf that is changing. More spare bytes would cost memory, fewer would cost copies.
+// repack packs a leaf that is being changed, with an eighth of spare capacity. More would waste memory, and less would
+// cause more frequent copying.
 func repack(records []record) leaf { return pack(records, smallBytes(records)/8) }
 
 func smallBytes(records []record) (bytes int) {
@@ -66,7 +71,7 @@ func (l *leaf) at(position int) record {
 	return asRecord(rest[:itemBytes+int(binary.LittleEndian.Uint16(rest[8:]))+int(binary.LittleEndian.Uint32(rest[10:]))])
 }
 
-// asRecord returns bytes as a record, without a copy. They must not change while it is in use.
+// asRecord converts bytes to a record without copying them. The bytes must not change while the record is in use.
 func asRecord(b []byte) record { return record(unsafe.String(unsafe.SliceData(b), len(b))) }
 
 // appendRecords appends all records in order.
@@ -77,7 +82,7 @@ func (l *leaf) appendRecords(to []record) []record {
 	return to
 }
 
-// position returns where a key is, or where it would be.
+// position returns the position at which a key is or would be inserted, and reports whether the key exists.
 func (l *leaf) position(key string) (at int, found bool) {
 	at = sort.Search(l.count, func(i int) bool { return l.at(i).key() >= key })
 	return at, at < l.count && l.at(at).key() == key
@@ -88,7 +93,7 @@ func (l *leaf) hasRoomFor(r record) bool {
 	return len(r) > smallBytesMax || len(r) <= cap(l.packed)-len(l.packed)
 }
 
-// replace puts a record in the place of another.
+// replace overwrites the record at a position with r, which has the same key.
 func (l *leaf) replace(at int, r record) {
 	switch slot := l.slots[at]; {
 	case slot >= largeSlot && len(r) > smallBytesMax:
@@ -102,7 +107,7 @@ func (l *leaf) replace(at int, r record) {
 	}
 }
 
-// insert adds a record to a leaf that has fewer than fanOut.
+// insert adds a record at a position. The leaf must have fewer than fanOut records.
 func (l *leaf) insert(at int, r record) {
 	if !l.hasRoomFor(r) {
 		*l = repack(slices.Insert(l.appendRecords(make([]record, 0, fanOut)), at, r))

@@ -13,16 +13,22 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// Load implements [statemachine.Machine]. It restores the store from a snapshot, and keeps nothing of the bytes.
+// Load replaces the store's contents with a snapshot from [Store.Save] or [View.WriteTo], and discards the retained
+// events. It copies what it keeps of from. If the snapshot is invalid, Load changes nothing and returns the reason.
+// Existing views are not affected.
 func (s *Store) Load(from []byte) statemachine.Damage { return s.LoadStream(bytes.NewReader(from)) }
 
-// LoadStream is Load of what a stream holds, read piece by piece. Nothing is changed if there is damage. A program that
-// has a Store in a machine of its own calls it from that machine's [statemachine.StreamLoader].
+// LoadStream is like [Store.Load], but reads the snapshot piece by piece from a stream, which must contain nothing
+// else. It too changes nothing if the snapshot is invalid. If your own state machine contains a Store, call LoadStream
+// from your implementation of [statemachine.StreamLoader].
 func (s *Store) LoadStream(from io.Reader) statemachine.Damage { return s.LoadBackup(from, 0) }
 
-// LoadBackup is LoadStream for a new cluster, unless the revision is 0. In the order of their keys, the items get the
-// revisions after the given one. Keys that expire get their whole time again. If the store remembers as many events
-// as there are items, [Store.Events] has a put for each.
+// LoadBackup is like [Store.LoadStream], but renumbers the items, for a new cluster that starts from a backup. In key
+// order, the items get the revisions from revision+1 on, and the last of them becomes the store's revision. The TTLs of
+// all keys start again. If the store retains at least as many events as there are items, [Store.Events] reports a put
+// for each item.
+//
+// If revision is 0, LoadBackup does exactly what LoadStream does.
 func (s *Store) LoadBackup(from io.Reader, revision uint64) statemachine.Damage {
 	if probe.Enabled {
 		defer s.probeInvariants(true)
@@ -49,9 +55,13 @@ func (s *Store) LoadBackup(from io.Reader, revision uint64) statemachine.Damage 
 	return statemachine.Intact
 }
 
-// Scan reads a snapshot without keeping its items, and returns its revision. It finds the same damage as [Store.Load],
-// but only after it has passed on the items before. Their keys and values are valid only during the call. If the
-// function returns false, Scan ends as if there was damage.
+// Scan reads a snapshot of a [Store] from a stream, without keeping the items in memory. It calls each for every item
+// in key order, with the item's TTL, or 0 if the key does not expire. The item's Key and Value are valid only during
+// that call.
+//
+// Scan returns the snapshot's revision and [statemachine.Intact], or the reason why the snapshot is invalid. It detects
+// the same damage as [Store.Load], but may already have passed items to each by then, so don't rely on the items until
+// Scan has returned Intact. If each returns false, Scan stops and reports the snapshot as damaged.
 func Scan(from io.Reader, each func(item Item, ttl time.Duration) bool) (uint64, statemachine.Damage) {
 	var memory []byte
 	r := snapshotReader{allocate: func(bytes int) []byte {
@@ -62,10 +72,12 @@ func Scan(from io.Reader, each func(item Item, ttl time.Duration) bool) (uint64,
 	return r.view.revision, damage
 }
 
-// A snapshotReader decodes and checks a snapshot. It fills in a view, except for its tree and digest.
+// A snapshotReader decodes and verifies a snapshot. It fills in a view, except for the view's tree of items and its
+// digest.
 type snapshotReader struct {
-	epoch    uint64
-	after    uint64 // see [Store.LoadBackup]
+	epoch uint64
+	// after is the revision after which the items are renumbered, or 0 to keep their revisions. See [Store.LoadBackup].
+	after    uint64
 	allocate func(bytes int) []byte
 
 	from *bufio.Reader
@@ -144,7 +156,8 @@ func (r *snapshotReader) readItems(count uint64, each func(record) bool) statema
 	return damage
 }
 
-// readRecords reads records whose keys rise, and which a function must accept.
+// readRecords reads count records. It reports damage unless their keys increase and accept returns true for each
+// record.
 func (r *snapshotReader) readRecords(count uint64, accept func(encoded []byte) bool) statemachine.Damage {
 	var lastKey []byte
 	for range count {

@@ -13,7 +13,8 @@ func init() {
 
 // probeInvariants has the simulator check the store after a command or a load.
 func (s *Store) probeInvariants(loaded bool) {
-	const alwaysUpTo, otherwiseEvery = 32, 16 // A check reads all keys.
+	// A check reads all keys, so a larger store is checked only at some revisions.
+	const alwaysUpTo, otherwiseEvery = 32, 16
 	if !loaded && s.view.items > alwaysUpTo && s.view.revision%otherwiseEvery != 0 {
 		return
 	}

@@ -2,12 +2,15 @@ package kv
 
 import "encoding/binary"
 
-// GetQuestion asks for an item.
+// GetQuestion encodes the query that reads one key. Pass it to [Store.Query], and decode the result with [ParseGet].
 func GetQuestion(key string) []byte { return append([]byte{get}, key...) }
 
-// RangeQuestion asks for at most so many items from one key up to another, itself not
-// included; an empty key is no bound. It returns a [KeySizeError] for bounds that no
-// key can reach.
+// RangeQuestion encodes the query that reads the items whose keys are at least from and less than to, in byte order. An
+// empty string leaves that end of the range open. Pass the query to [Store.Query], and decode the result with
+// [ParseRange].
+//
+// The result has no more than most items, and has fewer if it would otherwise exceed [AnswerBytesMax]. RangeQuestion
+// returns a [*KeySizeError] if from or to is longer than [KeyBytesMax].
 func RangeQuestion(from, to string, most uint32) ([]byte, error) {
 	if length := max(len(from), len(to)); length > KeyBytesMax {
 		return nil, &KeySizeError{length}
@@ -17,8 +20,8 @@ func RangeQuestion(from, to string, most uint32) ([]byte, error) {
 	return append(append(question, from...), to...), nil
 }
 
-// Query implements [statemachine.Machine]. Within a program, [Store.View] is the
-// shorter way.
+// Query executes a query from [GetQuestion] or [RangeQuestion], and returns the encoded result. An invalid query has
+// the outcome [Malformed]. Code in the same process as the store can read more simply through [Store.View].
 func (s *Store) Query(question []byte) []byte {
 	if len(question) == 0 {
 		return s.respond(Malformed, 0)
@@ -38,7 +41,9 @@ func (s *Store) Query(question []byte) []byte {
 	return s.respond(Malformed, 0)
 }
 
-const rangeHeaderBytes = 14 // of the answer: outcome, revision, more, count
+// rangeHeaderBytes is the length of a range's result before its items: the outcome, the revision, the flag for more
+// items, and the count.
+const rangeHeaderBytes = 14
 
 func (s *Store) scan(question []byte) []byte {
 	if len(question) < 6 {
@@ -65,7 +70,8 @@ func (s *Store) scan(question []byte) []byte {
 	return s.answer
 }
 
-// ParseGet is the item of a key, from the answer to [GetQuestion].
+// ParseGet decodes the result of a [GetQuestion] query for key. It returns false if the key does not exist or the
+// result is invalid. The item's Value shares its memory with answer.
 func ParseGet(key string, answer []byte) (Item, bool) {
 	if len(answer) < ResponseBytes || Outcome(answer[0]) != Done {
 		return Item{}, false
@@ -73,9 +79,9 @@ func ParseGet(key string, answer []byte) (Item, bool) {
 	return Item{Key: key, Revision: binary.LittleEndian.Uint64(answer[1:]), Value: answer[ResponseBytes:]}, true
 }
 
-// ParseRange is the items of a range, from the answer to [RangeQuestion], the store's
-// revision, and whether there are more. It returns false for bytes that are no such
-// answer.
+// ParseRange decodes the result of a [RangeQuestion] query. It returns the items in key order, the store's revision at
+// the time of the query, and whether the range has more items than the result holds. If answer is not a valid result,
+// ok is false. The items' values share their memory with answer.
 func ParseRange(answer []byte) (items []Item, revision uint64, more, ok bool) {
 	if len(answer) < rangeHeaderBytes || Outcome(answer[0]) != Done {
 		return nil, 0, false, false

@@ -9,19 +9,20 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// The body of a snapshot, numbers little endian:
+// The body of a snapshot has this layout, with little-endian numbers:
 //
 //	8 bytes  the store's revision
-//	8 bytes  how many items there are
-//	8 + 8    in version 2: the clock, and how many keys expire
-//	…        in version 2: an item for each of those, as in expiry.byKey
-//	         for each item, by rising key:
+//	8 bytes  the number of items
+//	8 + 8    in version 2: the clock, and the number of keys with a TTL
+//	…        in version 2: an item for each of those keys, as in expiry.byKey
+//	         for each item, in key order:
 //	8 bytes    its revision
 //	2 bytes    the length of its key
 //	4 bytes    the length of its value
 //	…          key and value
 //
-// The checksum at the end of the frame (CRC-32C) serves as its digest. Version 2 is written only while keys expire.
+// The CRC-32C at the end of the frame serves as the snapshot's digest. Version 2 is written only while some key has a
+// TTL.
 var (
 	format           = statemachine.Format{Name: [4]byte{'k', 'v', 's', 't'}, Version: 1}
 	formatWithExpiry = statemachine.Format{Name: format.Name, Version: 2}
@@ -29,7 +30,7 @@ var (
 
 const storeBytes = 16
 
-// head returns the format of a view, and the numbers before its first item.
+// head returns the format in which the view is saved, and the numbers that precede the first item.
 func (v View) head() (*statemachine.Format, []uint64) {
 	if v.expiry.count == 0 {
 		return &format, []uint64{v.revision, uint64(v.items)}
@@ -45,17 +46,21 @@ func (v View) bodyBytes() uint64 {
 	return bytes
 }
 
-// SnapshotBytes is how many bytes WriteTo writes.
+// SnapshotBytes returns the number of bytes that [View.WriteTo] writes. It takes constant time.
 func (v View) SnapshotBytes() uint64 { return statemachine.FrameBytes + v.bodyBytes() }
 
-// WriteTo implements [io.WriterTo]: it writes the view as a snapshot, which
-// [Store.Load] loads, without ever holding more of it than an item. Equal views are
-// written as equal bytes. It fails if an item has changed in memory, so that the damage gets no valid checksum.
+// WriteTo writes the view to w as a snapshot for [Store.Load] or [Store.LoadStream], and returns the number of bytes
+// written. It streams the items through a small buffer, so it needs little memory. Equal views are written as equal
+// bytes.
+//
+// WriteTo fails if w fails. It also fails if an item has changed in memory, through a hardware fault or a write to
+// [Item.Value], so that the corrupt data does not get a valid checksum.
 func (v View) WriteTo(w io.Writer) (int64, error) {
 	format, head := v.head()
 	return format.Write(w, v.bodyBytes(), func(to io.Writer) error {
 		buffer := bufio.NewWriterSize(to, bufferBytes)
-		_ = binary.Write(buffer, binary.LittleEndian, head) // Flush returns the error
+		// Flush returns any error of this write.
+		_ = binary.Write(buffer, binary.LittleEndian, head)
 		sum := uint64(0)
 		for _, tree := range []*node{v.expiry.byKey, v.root} {
 			tree.ascend("", "", func(r record) bool {
@@ -76,16 +81,19 @@ var errChangedInMemory = errors.New("kv: an item has changed in memory, by a har
 // bufferBytes is how much of a snapshot is written or read at a time.
 const bufferBytes = 64 << 10
 
-// SnapshotBytes implements [statemachine.Machine].
+// SnapshotBytes returns the number of bytes that [Store.Save] would write now. It takes constant time.
 func (s *Store) SnapshotBytes() int { return state{s.view}.SnapshotBytes() }
 
-// Save implements [statemachine.Machine]. [View.WriteTo] does the same to a stream.
+// Save writes a snapshot of the store to into and returns its length, or 0 if into is too short. If an item has changed
+// in memory, Save returns less than [Store.SnapshotBytes]. To write the same bytes to a stream, use [View.WriteTo].
 func (s *Store) Save(into []byte) int { return state{s.view}.Save(into) }
 
-// Freeze implements [statemachine.Freezer].
+// Freeze captures the current state, so that another goroutine can save it while further commands are applied. It is as
+// cheap as [Store.View]. The result also implements [io.WriterTo].
 func (s *Store) Freeze() statemachine.State { return frozenState{state{s.View()}, s} }
 
-// A frozenState knows its store, so that [statemachine.Freeze] can tell it from the state of a machine around the store.
+// A frozenState names its store, so that [statemachine.Freeze] can distinguish the store from a state machine that
+// embeds it.
 type frozenState struct {
 	state
 	store *Store
@@ -94,7 +102,7 @@ type frozenState struct {
 // Source returns the store.
 func (f frozenState) Source() statemachine.Machine { return f.store }
 
-// A state is a view as machines save theirs.
+// A state adapts a [View] to [statemachine.State].
 type state struct{ view View }
 
 // SnapshotBytes implements [statemachine.State].
@@ -109,7 +117,7 @@ func (s state) Save(into []byte) int {
 	return int(n)
 }
 
-// A buffer is a writer into memory of a length that is known to do.
+// A buffer is a writer into a slice that is known to be long enough.
 type buffer struct{ rest []byte }
 
 // Write implements [io.Writer].

@@ -8,30 +8,41 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Store is the replicated store. It implements
-// [github.com/driftless-raft/driftless/statemachine.Machine].
+// A Store is the key-value store as a state machine. Create it with [New]. It implements [statemachine.Machine],
+// [statemachine.Freezer] and [statemachine.Digester].
+//
+// A Store is not safe for concurrent use. To read from other goroutines, give them a [View]. Responses and query
+// results share one buffer, so each is valid only until the next call of Apply or Query.
 type Store struct {
-	view    View
-	epoch   atomic.Uint64 // of the nodes that no view has; programs may call View under a read lock
+	view View
+	// epoch marks the tree nodes that no view shares. It is atomic because applications may call View under a read
+	// lock.
+	epoch   atomic.Uint64
 	history history
 	answer  []byte
-	changed func(key string, revision uint64, deleted bool) // or nil
+	// changed is the function that was passed to OnChange, or nil.
+	changed func(key string, revision uint64, deleted bool)
 }
 
-// New is an empty store that remembers a number of events for watchers, at least one, but no
-// more than 64 MiB of their keys and values.
+// New returns an empty store at revision 0. The store retains the given number of recent events for [Store.Events], but
+// always at least one event. It discards events sooner if their keys and values exceed 64 MiB.
 func New(events int) *Store {
 	return &Store{history: history{ring: make([]Event, max(events, 1))}}
 }
 
-// View is the store as it is now. The next changes copy what they change, so it should be taken only where it
-// is needed.
+// View returns the store's current contents, which later commands don't affect. The call itself copies nothing, but
+// later commands have to copy the parts of the store that they change, so take a view only when you need it.
+//
+// Several goroutines may call View at once, for example under a read lock, as long as nothing changes the store
+// meanwhile.
 func (s *Store) View() View {
 	s.epoch.Add(1)
 	return s.view
 }
 
-// Apply implements [statemachine.Machine].
+// Apply executes a command that a function of this package has encoded, such as [Put] or [AppendTransaction], and
+// returns a response for [ParseResponse]. An invalid command changes nothing, and has the outcome [Malformed] or
+// [TooLarge].
 func (s *Store) Apply(index raft.Index, command []byte) []byte {
 	if probe.Enabled {
 		defer s.probeInvariants(false)
@@ -63,12 +74,14 @@ func (s *Store) Apply(index raft.Index, command []byte) []byte {
 	return s.respond(Done, s.view.revision)
 }
 
-// change takes the next revision to replace a key's record, which is empty if there is none.
+// change stores or deletes a key at the next revision. The argument old is the key's current record, or empty if the
+// key does not exist.
 func (s *Store) change(old record, c *Change) {
 	if old != "" {
 		s.view.items--
 		s.view.bytes -= old.size()
-		s.view.digest -= old.digest() // anew, so that memory that has changed is noticed
+		// The old record is hashed again, so that corrupted memory shows in the digest.
+		s.view.digest -= old.digest()
 	}
 	s.view.revision++
 	if s.changed != nil {
@@ -92,7 +105,8 @@ func (s *Store) put(item *Item) {
 	s.history.add(Event{Item: r.item()})
 }
 
-// Digest implements [statemachine.Digester].
+// Digest returns a hash of the replicated state: the items, their deadlines, the store's clock and its revision. It
+// takes constant time.
 func (s *Store) Digest() uint64 {
 	return digest.Mix(s.view.digest+s.view.expiry.digest+s.view.expiry.clock, s.view.revision)
 }

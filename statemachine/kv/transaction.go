@@ -9,39 +9,54 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A transaction follows its first byte like this, with items as in a snapshot:
+// After its first byte, a transaction has this layout, with items encoded as in a snapshot:
 //
 //	1 byte  the number of conditions
 //	…       an item for each condition, without a value
-//	…       an item for each change. In place of a revision it has a time to live in milliseconds, or one of these
+//	…       an item for each change
+//
+// In place of a revision, the item of a change has a TTL in milliseconds, or one of these constants.
 const (
 	keepsDeadline = 0
 	dropsDeadline = 1<<64 - 2
 	deletes       = 1<<64 - 1
 )
 
-// Forever is the time to live of a key that no longer expires.
+// Forever is the [Change.TTL] that removes a key's TTL, so that the key no longer expires.
 const Forever time.Duration = -1
 
-// A Condition holds if a key's item has a revision, or if there is no item and the revision is 0.
+// A Condition is a requirement on one key that must hold for a transaction to take effect.
 type Condition struct {
-	Key      string
+	// Key is the key to check.
+	Key string
+	// Revision is the revision that the key's item must have, or 0 if the key must not exist.
 	Revision uint64
 }
 
-// A Change stores a value, or deletes a key.
+// A Change is one write of a transaction. It stores a value or deletes a key.
 type Change struct {
-	Key    string
-	Value  []byte
+	// Key is the key to change.
+	Key string
+	// Value is the value to store.
+	Value []byte
+	// Delete deletes the key instead of storing a value. Value must then be empty, and TTL must be 0.
 	Delete bool
-	// TTL is the key's time to live from now on: a second to a year, or [Forever]. With 0 it keeps any deadline.
+	// TTL is the key's new time to live, from one second to 366 days, and is rounded up to whole milliseconds.
+	// [Forever] removes the key's TTL. With 0, the key keeps any deadline that it has.
 	TTL time.Duration
 }
 
-// AppendTransaction appends the command that makes all changes if all conditions hold, and otherwise none. It may have
-// 128 of each, and as many bytes as the longest put. Each change takes a revision, unless it deletes a missing key.
+// AppendTransaction appends a transaction command to the slice to, and returns the extended slice. If all conditions
+// hold, the command makes all changes atomically, and otherwise it changes nothing. Each change gets its own revision,
+// except that deleting a key that does not exist has no effect.
 //
-// The response is [Done] with the store's revision, or [Mismatch] with the index of the first condition that fails.
+// The response is [Done] with the store's revision after the transaction, or [Mismatch] with the index in conditions of
+// the first condition that fails.
+//
+// A transaction may have 128 conditions and 128 changes, and may change each key only once. Its keys and values, plus
+// 14 bytes for each condition and change, may add up to [KeyBytesMax] + [ValueBytesMax] + 14 bytes, so the largest put
+// just fits. AppendTransaction returns nil and an error if a limit is exceeded or a [Change] is invalid. For a key or a
+// value of invalid length, the error is a [*KeySizeError] or a [*ValueSizeError].
 func AppendTransaction(to []byte, conditions []Condition, changes []Change) ([]byte, error) {
 	if err := checkTransaction(conditions, changes); err != nil {
 		return nil, err

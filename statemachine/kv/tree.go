@@ -6,27 +6,34 @@ import (
 )
 
 const (
-	fanOut = 32         // records or branches of a node, at most
-	few    = fanOut / 4 // with these or less a node is joined to a neighbour, if both fit into one
+	// fanOut is the most records or branches that a node can have.
+	fanOut = 32
+	// few is the size at or below which a node is merged with a neighbour, if both fit into one node.
+	few = fanOut / 4
 )
 
-// A node is the root of a B+tree: leaves hold the records, and the other nodes lead to them. A view shares
-// its nodes with the store. So the store changes only those nodes that it has made since the last view, in its
-// present epoch, and copies others first.
+// A node is the root of a copy-on-write B+tree. Leaves hold the records, and inner nodes lead to the leaves. A nil node
+// is an empty tree.
+//
+// A view shares its nodes with the store, and must never see them change. Copying the path to a leaf for every write
+// would be slow, so the store counts epochs: each call of [Store.View] begins a new epoch, and each node carries the
+// epoch in which it was created. No view can reach a node of the current epoch, so the store changes such a node in
+// place. It copies any older node before changing it.
 type node struct {
-	epoch    uint64
-	branches []branch // nil in a leaf
+	epoch uint64
+	// branches is nil in a leaf.
+	branches []branch
 	leaf
 }
 
-// A branch leads to the records from a key on, up to the next branch. The first has no key: it is for all that
-// are smaller.
+// A branch leads to the records whose keys are at least from, and less than the next branch's from. A node's first
+// branch has no key, and leads to all records before the second branch.
 type branch struct {
 	from  string
 	below *node
 }
 
-// branchTo returns the branch that leads to a key.
+// branchTo returns the position of the branch that leads to a key.
 func (n *node) branchTo(key string) int {
 	after, exact := slices.BinarySearchFunc(n.branches[1:], key, func(b branch, key string) int { return strings.Compare(b.from, key) })
 	if exact {
@@ -35,7 +42,7 @@ func (n *node) branchTo(key string) int {
 	return after
 }
 
-// find is the record of a key, if there is one.
+// find returns the record with a key, and reports whether it exists.
 func (n *node) find(key string) (record, bool) {
 	if n == nil {
 		return "", false
@@ -49,8 +56,8 @@ func (n *node) find(key string) (record, bool) {
 	return "", false
 }
 
-// ascend calls yield with the records from one key up to another, itself not included;
-// an empty one is no bound. It returns false when yield has.
+// ascend calls yield, in key order, with each record whose key is at least from and less than to. An empty string
+// leaves that end of the range open. If yield returns false, ascend stops and returns false.
 func (n *node) ascend(from, to string, yield func(record) bool) bool {
 	if n == nil {
 		return true
@@ -79,7 +86,8 @@ func (n *node) ascend(from, to string, yield func(record) bool) bool {
 	return true
 }
 
-// mutable is the node itself, or a copy that may be changed in this epoch.
+// mutable returns a node that may be changed in the given epoch: n itself if it belongs to that epoch, and otherwise a
+// copy.
 func (n *node) mutable(epoch uint64) *node {
 	if n.epoch == epoch {
 		return n
@@ -92,7 +100,7 @@ func (n *node) mutable(epoch uint64) *node {
 	return c
 }
 
-// with is the tree with a record, in place of the one that has its key.
+// with inserts a record, replacing any record with the same key, and returns the tree's new root.
 func (n *node) with(r record, epoch uint64) *node {
 	if n == nil {
 		return &node{epoch: epoch, leaf: repack([]record{r})}
@@ -104,8 +112,8 @@ func (n *node) with(r record, epoch uint64) *node {
 	return n
 }
 
-// put adds a record to a node that may be changed. If there was no place for it, the greater half of the node
-// is in another one then, which the returned branch leads to.
+// put inserts a record into a mutable node. If the node overflows, put moves its greater keys to a new node, and
+// returns the branch to that node. Otherwise it returns the zero branch.
 func (n *node) put(r record) (next branch) {
 	key := r.key()
 	if n.branches == nil {
@@ -139,7 +147,8 @@ func (n *node) put(r record) (next branch) {
 	return next
 }
 
-// split divides the elements of a full node, and an added one, between two nodes. Keys that only rise leave full nodes behind.
+// split divides the elements of a full node and one added element between two nodes. An element that is added at the
+// end gets the second node to itself, so that increasing keys leave full nodes behind.
 func split[T any](full []T, at int, added T) (smaller, greater []T) {
 	cut := len(full) / 2
 	if at == len(full) {
@@ -154,7 +163,7 @@ func split[T any](full []T, at int, added T) (smaller, greater []T) {
 	return smaller, slices.Insert(greater, at-cut, added)
 }
 
-// separator returns a short key that is greater than those of a leaf, and no greater than those of the next.
+// separator returns a short key that is greater than every key in left, and no greater than any key in right.
 func separator(left, right *leaf) string {
 	before, after := left.at(left.count-1).key(), right.at(0).key()
 	same := 0
@@ -164,7 +173,7 @@ func separator(left, right *leaf) string {
 	return strings.Clone(after[:same+1])
 }
 
-// without is the tree without a key that it has.
+// without removes a key, which must exist, and returns the tree's new root.
 func (n *node) without(key string, epoch uint64) *node {
 	n = n.mutable(epoch)
 	n.remove(key)
@@ -177,7 +186,7 @@ func (n *node) without(key string, epoch uint64) *node {
 	return n
 }
 
-// remove takes a key that it has out of a node that may be changed.
+// remove removes a key, which must exist, from a mutable node.
 func (n *node) remove(key string) {
 	if n.branches == nil {
 		at, _ := n.position(key)
@@ -195,7 +204,7 @@ func (n *node) remove(key string) {
 
 func (n *node) size() int { return n.count + len(n.branches) }
 
-// join makes one node of a branch's and the one before it, if both fit.
+// join merges the child at the given position into the child before it, if both fit into one node.
 func (n *node) join(at int) {
 	if at == len(n.branches) || n.branches[at-1].below.size()+n.branches[at].below.size() > fanOut {
 		return

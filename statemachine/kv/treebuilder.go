@@ -1,11 +1,14 @@
 package kv
 
-// A builder makes a tree of full nodes from records that come by rising key.
+// A builder builds a tree of full nodes from records that arrive in key order, as they do in a snapshot.
 type builder struct {
-	epoch   uint64
-	path    []*node  // the last node of each height, the leaf first
-	pending []record // for the next leaf
-	small   []byte   // the memory of the small ones among them, used again for each leaf
+	epoch uint64
+	// path holds the rightmost node at each height, beginning with the leaf.
+	path []*node
+	// pending holds the records for the next leaf.
+	pending []record
+	// small is the memory of the small records in pending. It is reused for each leaf.
+	small []byte
 }
 
 // allocate returns memory for the next record.
@@ -19,7 +22,7 @@ func (b *builder) allocate(bytes int) []byte {
 	return b.small[len(b.pending)*smallBytesMax:][:bytes]
 }
 
-// add takes a record in memory from allocate. Its key must be greater than all before.
+// add appends a record whose memory came from allocate. Its key must be greater than all earlier keys.
 func (b *builder) add(r record) {
 	b.pending = append(b.pending, r)
 	if len(b.pending) == fanOut {
@@ -38,7 +41,7 @@ func (b *builder) addLeaf() {
 	b.grow(0, branch{separator(&b.path[0].leaf, &next.leaf), next})
 }
 
-// grow adds the next node of a height.
+// grow appends a node at the given height, and adds parent nodes as needed.
 func (b *builder) grow(height int, next branch) {
 	above := height + 1
 	if above == len(b.path) {
@@ -52,7 +55,7 @@ func (b *builder) grow(height int, next branch) {
 	b.path[above].branches = append(b.path[above].branches, next)
 }
 
-// tree is the root of what was added.
+// tree completes the tree and returns its root, or nil if no record was added.
 func (b *builder) tree() *node {
 	if len(b.pending) > 0 {
 		b.addLeaf()

@@ -2,21 +2,23 @@ package kv
 
 import "fmt"
 
-// Event is a change: a value stored or, if Deleted, a key removed. Its revision is
-// that of the change.
+// An Event describes one change to the store, for watchers. [Store.Events] returns the recent events.
 type Event struct {
+	// Item holds the key, its new value and the revision of the change. A deletion has no value.
 	Item
+	// Deleted is true if the key was deleted or has expired, and false if a value was stored.
 	Deleted bool
-	// More says that the next event belongs to the same transaction.
+	// More is true if the next event belongs to the same transaction.
 	More bool `json:",omitzero"`
 }
 
-// CompactedError is returned to a watcher that asks for events the store no longer
-// remembers. It has to read what it watches again, and to continue from the revision of
-// what it has read.
+// A CompactedError reports that [Store.Events] was asked for events that the store no longer retains. The watcher must
+// read the current state from a [View], and continue watching from the revision of that view.
 type CompactedError struct {
-	Since  uint64 // what was asked for
-	Oldest uint64 // events after this revision are remembered
+	// Since is the revision after which events were requested.
+	Since uint64
+	// Oldest is the lowest revision that could have been requested. The store retains all events after it.
+	Oldest uint64
 }
 
 // Error implements error.
@@ -24,16 +26,18 @@ func (e *CompactedError) Error() string {
 	return fmt.Sprintf("kv: the events after revision %d are forgotten, those after %d are not: read again and continue from there", e.Since, e.Oldest)
 }
 
-// historyBytesMax is how many bytes of keys and values a store remembers for watchers, beside
-// the last event, however many events it is to remember.
+// historyBytesMax limits the total length of the keys and values in a store's history, however many events the store
+// was asked to retain. The newest event is always retained.
 const historyBytesMax = 64 << 20
 
-// A history is the last so many events, in a ring by revision.
+// A history holds the most recent events in a ring buffer that is indexed by revision.
 type history struct {
-	ring   []Event
-	oldest uint64 // events after this revision are held
+	ring []Event
+	// The ring holds the events after revision oldest, up to and including revision last.
+	oldest uint64
 	last   uint64
-	bytes  int // of their keys and values
+	// bytes is the total length of the events' keys and values.
+	bytes int
 }
 
 func (h *history) add(e Event) {
@@ -47,7 +51,7 @@ func (h *history) add(e Event) {
 	}
 }
 
-// continueLast marks the last event as one whose transaction has more.
+// continueLast notes in the newest event that another event of the same transaction follows.
 func (h *history) continueLast() { h.ring[h.last%uint64(len(h.ring))].More = true }
 
 // drop forgets the oldest event.
@@ -60,16 +64,18 @@ func (h *history) drop() {
 
 func (e *Event) bytes() int { return len(e.Key) + len(e.Value) }
 
-// restartAfter begins anew after a revision.
+// restartAfter discards all events, so that the history continues after the given revision.
 func (h *history) restartAfter(revision uint64) {
 	clear(h.ring)
 	h.oldest, h.last, h.bytes = revision, revision, 0
 }
 
-// Events appends the events after a revision, in their order and without a gap, but
-// at most so many, and returns the extended slice. It returns a [CompactedError] if
-// the first of them is no longer remembered. A revision the store has not reached has
-// no events after it.
+// Events appends the events after revision since to the slice into, and returns the extended slice. The events are in
+// revision order and have no gaps. Events appends no more than most of them, so the result may end in the middle of a
+// transaction, as [Event.More] shows.
+//
+// Events does not wait: if the store has no revision after since, it appends nothing. If the first requested event is
+// no longer retained, it returns into unchanged and a [*CompactedError]. The caller must not modify the events' values.
 func (s *Store) Events(into []Event, since uint64, most int) ([]Event, error) {
 	h := &s.history
 	if since < h.oldest {
@@ -82,8 +88,11 @@ func (s *Store) Events(into []Event, since uint64, most int) ([]Event, error) {
 	return into, nil
 }
 
-// OnChange sets a function that [Store.Apply] calls for each change, also if a command has more of them than the store
-// remembers. The function runs in the middle of the command, and must not use the store. A load does not call it.
+// OnChange sets the function that [Store.Apply] calls for each change, with the key, the revision of the change and
+// whether the key is deleted. It replaces any earlier function, and nil removes the function.
+//
+// Unlike [Store.Events], the function sees every change, even if one command makes more changes than the store retains.
+// It runs in the middle of the command, so it must not use the store. Loading a snapshot does not call it.
 func (s *Store) OnChange(changed func(key string, revision uint64, deleted bool)) {
 	s.changed = changed
 }
