@@ -21,33 +21,47 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A DurableMachine keeps its state in files. Close must not commit.
+// A DurableMachine is a state machine that keeps its state in database files, as [CutPower] requires. Its Close method
+// must close the database without committing an open transaction.
 type DurableMachine interface {
 	statemachine.Streaming
 	statemachine.Durable
 	io.Closer
 }
 
-// A Database is a machine under test by [CutPower], with its workload.
+// A Database describes a state machine for [CutPower] to test, and the commands to apply. All three functions are
+// required.
 type Database[M DurableMachine] struct {
-	// Open opens or creates the machine, with all its files in a directory.
+	// Open opens the state machine whose files are in directory, or creates an empty database if the directory is
+	// empty. The directory exists, and the state machine must keep all of its files there. Several state machines are
+	// open at the same time, each in its own directory.
 	Open func(directory string) (M, error)
-	// Command returns a command. It must choose by r alone.
+	// Command returns a random command. It must make all random choices with r, so that the test is reproducible.
 	Command func(r *rand.Rand) []byte
-	// Read returns all data of the machine, without the records.
+	// Read returns all of the state machine's data as text, without the records that were passed to Commit. The test
+	// compares these texts, so equal data must always give the same text.
 	Read func(m M) string
-	// CommitEachCommand is that of [statemachine.Declared].
+	// CommitEachCommand gives each command its own transaction. Set it if you set
+	// [statemachine.Declared.CommitEachCommand] in production. By default, a transaction has one to four commands.
 	CommitEachCommand bool
 }
 
-// CutPower checks that a machine's data and its record are always of the same commit. It opens copies of the files as a
-// power cut would leave them: between commands, during a restore, and with only one file of a commit written. It does
-// not look into a file, so it can't tell two transactions of one Commit apart if both go to the same file.
+// CutPower tests that a state machine with a database survives power failures. It complements [Run], which never
+// reopens a database. CutPower works in t.TempDir, and reports the first failure with t.Errorf, under the rule
+// machine-durability. It checks three properties:
 //
-// It also checks that the data is the same as that of a second machine, which commits after each command.
+//   - The data and the server's record always come from the same commit. CutPower copies the files as a power failure
+//     would leave them, and opens the copies. It does so between commands, during a restore, and with only one file of
+//     a commit written. Because it copies whole files, it can't detect a Commit that uses two transactions in the same
+//     file.
+//   - The data does not depend on where transactions end. It must equal the data of a second state machine that commits
+//     after each command.
+//   - A reopened database continues correctly. CutPower applies the same commands to state machines that are closed or
+//     lose power along the way. Each is reopened and continues after its record, as a restarted server does, and must
+//     reach the same data. One of these state machines begins by restoring a snapshot.
 //
-// Then it applies the same commands to machines that are closed or lose their power on the way. Each is opened again and
-// continues after its record, as a restarted server does, and must come to the same data. One begins with a snapshot.
+// The test also fails if no command changes what [Database.Read] returns. It always uses the same seed, and ignores
+// DRIFTLESS_SEEDS.
 func CutPower[M DurableMachine](t testing.TB, d Database[M]) {
 	t.Helper()
 	run := databaseRun[M]{Database: d, root: t.TempDir(), states: map[string]string{}}
@@ -66,13 +80,15 @@ type databaseRun[M DurableMachine] struct {
 	Database[M]
 	root    string
 	machine M
-	twin    M // commits after each command
-	index   raft.Index
-	states  map[string]string // by the record that was committed with them
-	log     []transaction
+	// twin applies the same commands as machine, but commits after each command.
+	twin  M
+	index raft.Index
+	// states maps each record to the data that was committed with it.
+	states map[string]string
+	log    []transaction
 }
 
-// diskFiles are the contents of a directory, by path.
+// diskFiles holds the contents of a directory's files, by path.
 type diskFiles = fstest.MapFS
 
 func (r *databaseRun[M]) play() (err error) {
@@ -122,7 +138,7 @@ func (r *databaseRun[M]) create(name string) (none M, _ error) {
 	return r.Open(filepath.Join(r.root, name))
 }
 
-// applySome applies the commands of one transaction, and returns them.
+// applySome applies the commands of one transaction to both state machines, and returns the commands.
 func (r *databaseRun[M]) applySome(random *rand.Rand) (commands [][]byte, err error) {
 	count := 1 + random.IntN(4)
 	if r.CommitEachCommand {
@@ -163,7 +179,8 @@ func (r *databaseRun[M]) commit(random *rand.Rand) error {
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		mixed := maps.Clone(before)
 		mixed[name] = after[name]
-		// A database that writes its files in a certain order may refuse another.
+		// A database that writes its files in a fixed order may refuse to open this mixture, so only mismatched data
+		// counts.
 		if wrong := r.check(mixed, "during Commit, when only "+name+" is written"); errors.Is(wrong, errApart) {
 			return wrong
 		}
@@ -182,7 +199,7 @@ func (r *databaseRun[M]) restore(saved []byte, want string) error {
 	return err
 }
 
-// A readerFunc is an empty reader that calls a function.
+// A readerFunc is an empty reader that calls a function when it is read.
 type readerFunc func()
 
 // Read implements [io.Reader].
@@ -191,7 +208,7 @@ func (f readerFunc) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// cut checks the files as they are now, and returns them.
+// cut simulates a power failure: it copies the live files as they are now, checks the copy, and returns it.
 func (r *databaseRun[M]) cut(when string) (diskFiles, error) {
 	files, err := readFiles(filepath.Join(r.root, "live"))
 	return files, cmp.Or(err, r.check(files, when))
@@ -209,7 +226,7 @@ func readFiles(directory string) (diskFiles, error) {
 	return files, err
 }
 
-// writeFiles replaces all that a directory holds.
+// writeFiles replaces the whole contents of a directory with the given files.
 func writeFiles(directory string, files diskFiles) error {
 	return cmp.Or(os.RemoveAll(directory), os.CopyFS(directory, files))
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A transaction is what the machine of a [databaseRun] has committed at once.
+// A transaction holds the commands that the state machine of a [databaseRun] has committed together, and their record.
 type transaction struct {
 	first    raft.Index
 	commands [][]byte
 	record   string
 }
 
-// A stop is a way in which a server ends at a transaction.
+// A stop is a way in which a server goes down at a transaction.
 type stop string
 
 const (
@@ -28,27 +28,32 @@ const (
 	closeAfterward  stop = "Close after the Commit"
 )
 
-// stops are repeated over the transactions. The gaps let a machine also run on for a while.
+// stops is the repeating pattern of stops, with one element for each transaction. The empty elements let a state
+// machine run through several transactions without a restart.
 var stops = []stop{cutAfterCommit, "", closeAfterward, "", cutBeforeCommit, "", ""}
 
 var errRestarted = errors.New("does Open or Restore fail to set something that the state machine keeps in memory, " +
 	"such as the next row's number?")
 
-// A restartedServer applies the log of a [databaseRun] again, and is restarted on the way. The run's own machine never
-// is, so it shows what the data must be.
+// A restartedServer applies the log of a [databaseRun] again, and is restarted along the way. The run's own state
+// machine is never restarted, so its data is the expected result.
 type restartedServer[M DurableMachine] struct {
 	run       *databaseRun[M]
 	directory string
 	machine   M
 	isOpen    bool
-	latest    string // what has last happened to it
+	// latest describes the last start or restore, for error messages.
+	latest string
 
-	snapshot   []byte
-	inSnapshot int // how many transactions that holds; 0: the server begins empty
-	committed  int // how many transactions the database holds
+	snapshot []byte
+	// inSnapshot is the number of transactions that the snapshot contains, or 0 if the server begins empty.
+	inSnapshot int
+	// committed is the number of transactions that the database contains.
+	committed int
 }
 
-// continueAfterRestarts checks a server that begins empty, or else with a snapshot of so many transactions.
+// continueAfterRestarts checks a server that is restarted repeatedly. The server begins with a snapshot of the first
+// inSnapshot transactions, or empty if that number is 0.
 func (r *databaseRun[M]) continueAfterRestarts(name string, snapshot []byte, inSnapshot int) (err error) {
 	s := restartedServer[M]{
 		run: r, directory: filepath.Join(r.root, name), latest: "a first start", snapshot: snapshot, inSnapshot: inSnapshot,
@@ -70,7 +75,7 @@ func (r *databaseRun[M]) continueAfterRestarts(name string, snapshot []byte, inS
 	return s.catchUp(len(r.log))
 }
 
-// start opens the database, and finds its place in the log by its record, as a server does.
+// start opens the database, and uses its record to find where to continue in the log, as a real server does.
 func (s *restartedServer[M]) start() (err error) {
 	s.machine, err = s.run.Open(s.directory)
 	if err != nil {
@@ -97,7 +102,7 @@ func (s *restartedServer[M]) close() error {
 	return s.machine.Close()
 }
 
-// catchUp applies and commits until the database holds so many transactions.
+// catchUp applies and commits transactions until the database contains count of them.
 func (s *restartedServer[M]) catchUp(count int) (err error) {
 	for s.committed < count && err == nil {
 		s.applyNext()
@@ -127,8 +132,9 @@ func (s *restartedServer[M]) commit() error {
 	return nil
 }
 
-// restartAt ends the server at a transaction, and starts it again. A machine can't be killed within a process, so for a
-// power cut it is closed, and its files are put back to what they were.
+// restartAt stops the server at a transaction, and starts it again. A state machine can't be killed within the test's
+// process. So to simulate a power failure, restartAt closes the state machine and then resets its files to their
+// earlier contents.
 func (s *restartedServer[M]) restartAt(at int, how stop) (err error) {
 	if err := s.catchUp(at); err != nil {
 		return err

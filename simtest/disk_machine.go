@@ -15,7 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A diskMachine is a [statemachine.Durable] one, called as a server calls it.
+// A diskMachine wraps a [statemachine.Durable] state machine, and calls it as a real server does.
 type diskMachine struct {
 	run     *subjectRun
 	name    string
@@ -24,30 +24,32 @@ type diskMachine struct {
 
 	applied     raft.Index
 	uncommitted bool
-	// shared holds the commands that had their transaction in common with the next one.
+	// shared is true at the index of each command that shared its transaction with the next command.
 	shared map[raft.Index]bool
 }
 
-// adopt takes a machine into a run, which closes it in the end.
+// adopt wraps a state machine and registers it with the run, which closes it at the end.
 func (v *subjectRun) adopt(name string, machine statemachine.Machine) *diskMachine {
 	m := &diskMachine{run: v, name: name, machine: machine, program: hosting.ProgramOf(machine), shared: map[raft.Index]bool{}}
 	v.disk.open = append(v.disk.open, m)
 	return m
 }
 
-// open returns a new machine.
+// open creates a state machine with an empty database, and adopts it.
 func (v *subjectRun) open(name string) *diskMachine {
 	var machine statemachine.Machine
 	v.catchPanic("New", func() { machine = v.subject.New() })
 	return v.adopt(name, machine)
 }
 
-// close leaves the machines of a run open after a panic, since one may hold its lock for ever.
+// close closes the state machine's database. After a panic it leaves the database open, because the state machine that
+// panicked may hold its lock for ever.
 func (m *diskMachine) close() {
 	disk := m.run.disk
 	disk.open = slices.DeleteFunc(disk.open, func(other *diskMachine) bool { return other == m })
 	if m.program.Closer != nil && !m.run.panicked {
-		_ = m.program.Closer.Close() // The test itself may close it, too.
+		// The error is ignored, because the user's test may close the database too.
+		_ = m.program.Closer.Close()
 	}
 }
 
@@ -77,14 +79,16 @@ func (m *diskMachine) commit() (err error) {
 	return err
 }
 
-// A view is what a machine shows after a commit. Snapshots would not do: equal databases differ in their files.
+// A view is what can be observed of a database after a commit: its query results and its digest. Databases are compared
+// by their views, because equal databases may have different files and snapshots.
 type view struct {
-	failure            error // of the commit
+	// failure is the error of the commit, if any.
+	failure            error
 	questions, answers [][]byte
 	digest             uint64
 }
 
-// show commits, and asks some questions.
+// show commits, runs the given queries, and returns the resulting view.
 func (m *diskMachine) show(questions [][]byte) *view {
 	shown := &view{failure: m.commit(), questions: questions}
 	for i := 0; i < len(questions) && shown.failure == nil; i++ {
@@ -94,7 +98,7 @@ func (m *diskMachine) show(questions [][]byte) *view {
 	return shown
 }
 
-// differenceFrom describes the first one, or is empty.
+// differenceFrom describes the first difference between two views, or returns "" if they are equal.
 func (got *view) differenceFrom(want *view) string {
 	if failure := cmp.Or(got.failure, want.failure); failure != nil {
 		return fmt.Sprint("Commit fails: ", failure)
@@ -111,17 +115,19 @@ func (got *view) differenceFrom(want *view) string {
 	return ""
 }
 
-// snapshotPatience is how long commands may wait for the release of a snapshot, as those of bbolt do when its file grows.
+// snapshotPatience is how long a command may be blocked by an open snapshot before another goroutine writes and
+// releases that snapshot. For example, bbolt waits for its readers when its file grows.
 const snapshotPatience = 100 * time.Millisecond
 
-// snapshot captures the committed state, calls a function, and then writes what it has captured.
+// snapshot captures the committed state, calls meanwhile, and then writes and returns the captured state.
 func (m *diskMachine) snapshot(meanwhile func()) []byte {
 	var saved bytes.Buffer
 	m.run.catchPanic(m.name+": Snapshot", func() {
 		frozen := m.program.Freeze()
 		write := sync.OnceValue(func() error { defer frozen.Release(); return frozen.WriteChecked(&saved) })
 		defer time.AfterFunc(snapshotPatience, func() {
-			defer func() { _ = recover() }() // The call below panics again.
+			// The call of write below repeats any panic, and reports it.
+			defer func() { _ = recover() }()
 			_ = write()
 		}).Stop()
 		meanwhile()
@@ -132,7 +138,7 @@ func (m *diskMachine) snapshot(meanwhile func()) []byte {
 	return saved.Bytes()
 }
 
-// restore replaces the state by that after a command. It returns why the machine has refused it.
+// restore loads a snapshot that was taken after the command at index, and commits. It returns the error of either step.
 func (m *diskMachine) restore(index raft.Index, from io.Reader) (err error) {
 	m.run.catchPanic(m.name+": Restore", func() {
 		if damage, refusal := m.program.Load(from); damage != statemachine.Intact {

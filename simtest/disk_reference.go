@@ -12,23 +12,31 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A diskRun is the part of a run for a [statemachine.Durable] machine. Its reference commits after each command, and
-// the steps keep what that has shown.
+// A diskRun is the part of a run that tests a [statemachine.Durable] state machine.
+//
+// Real servers end their transactions at different commands, which must not affect the data. So one state machine, the
+// reference, commits after every command, and the command's [step] keeps the reference's response and [view]. Each
+// server's [diskReplica] commits at random commands, and must then have the same view as the reference had at that
+// index.
 type diskRun struct {
 	reference, old *diskMachine
 	replicas       map[int]*diskReplica
 	open           []*diskMachine
 	commands       int
 
-	disputed          raft.Index // the last command that only the old version calls new
-	unexplained       raft.Index // the first one after which the two versions' snapshots differ
-	versionsMayDiffer bool       // in data that no question shows
+	// disputed is the index of the last command that only the old version considers too new.
+	disputed raft.Index
+	// unexplained is the index of the first command after which the two versions' snapshots differ.
+	unexplained raft.Index
+	// versionsMayDiffer is true if the versions may differ in data that no query has shown.
+	versionsMayDiffer bool
 }
 
 const (
-	// questionsMax is by how many of the latest questions machines are compared.
+	// questionsMax is the number of recent queries by which databases are compared.
 	questionsMax = 8
-	// The reference takes a snapshot every so many commands, and garbage is tried with every few of those.
+	// The reference takes a snapshot every diskSnapshotInterval commands, and corrupt input is tried every
+	// diskGarbageInterval commands.
 	diskSnapshotInterval = 8
 	diskGarbageInterval  = 4 * diskSnapshotInterval
 )
@@ -47,7 +55,8 @@ func (v *subjectRun) closeMachines() {
 	}
 }
 
-// commandsBetween yields the steps after one index and up to another, until the run fails.
+// commandsBetween yields the steps of the commands after index after, up to and including index last. It stops if the
+// run fails.
 func (v *subjectRun) commandsBetween(after, last raft.Index) iter.Seq2[raft.Index, *step] {
 	return func(yield func(raft.Index, *step) bool) {
 		for index := after + 1; index <= last && !v.failed; index++ {
@@ -58,7 +67,7 @@ func (v *subjectRun) commandsBetween(after, last raft.Index) iter.Seq2[raft.Inde
 	}
 }
 
-// latestQuestions returns different ones that clients have asked.
+// latestQuestions returns the clients' most recent distinct queries.
 func (v *subjectRun) latestQuestions() (questions [][]byte) {
 	for i := len(v.history) - 1; i >= 0 && len(questions) < questionsMax; i-- {
 		asked := v.history[i].Question
@@ -69,7 +78,7 @@ func (v *subjectRun) latestQuestions() (questions [][]byte) {
 	return questions
 }
 
-// advanceReference fills in the step of a new command.
+// advanceReference applies a new command to the reference, and records the outcome in the command's step.
 func (v *subjectRun) advanceReference(index raft.Index, s *step) {
 	m := v.disk.reference
 	before, advance := m.applied, func() {
@@ -113,8 +122,9 @@ func (v *subjectRun) restoreAndCompare(m *diskMachine, index raft.Index) {
 	v.compareWithReference(m)
 }
 
-// restoreBesideSnapshot restores while the machine has a reader, as in a server that is sent a snapshot while it writes
-// one. Many databases wait for the reader, so a run does that only once.
+// restoreBesideSnapshot restores the snapshot at index into m. It also restores that snapshot into a database with an
+// open snapshot, as happens when a server receives a snapshot while it is writing another. Many databases wait for the
+// open snapshot, so a run tries that case only once.
 func (v *subjectRun) restoreBesideSnapshot(m *diskMachine, index raft.Index) {
 	v.restoreAndCompare(m, index)
 	if v.failed || v.disk.commands != diskSnapshotInterval {
@@ -130,8 +140,10 @@ func (v *subjectRun) restoreBesideSnapshot(m *diskMachine, index raft.Index) {
 	other.snapshot(func() { v.restoreAndCompare(other, index) })
 }
 
-// explainDifference ends the run with the cause for which a machine differs from the reference. New machines get the same
-// commands: one with the reference's commits, and others with this machine's.
+// explainDifference finds out why a state machine differs from the reference, and fails the run with that cause. It
+// replays the log on new state machines. If a replay with the reference's commits differs too, the state machine is
+// nondeterministic. If a replay with m's commits differs, a command depends on its transaction. Otherwise a snapshot is
+// to blame.
 func (v *subjectRun) explainDifference(m *diskMachine, found string) {
 	if v.failed {
 		return
@@ -160,7 +172,8 @@ func (v *subjectRun) explainDifference(m *diskMachine, found string) {
 const sharedAdvice = "has another effect if it shares its transaction with earlier commands, as when it rolls them back. " +
 	"Each server commits at other places: let the command undo only itself, or set CommitEachCommand."
 
-// replay returns the last response and the view of a new machine, which commits after all commands but some.
+// replay applies the log to a new state machine, and returns the last response and the final view. It commits after
+// every command that is not in shared.
 func (v *subjectRun) replay(upTo raft.Index, shared map[raft.Index]bool, questions [][]byte) (response []byte, _ *view) {
 	m := v.open("another state machine")
 	defer m.close()
@@ -176,7 +189,8 @@ func (v *subjectRun) replay(upTo raft.Index, shared map[raft.Index]bool, questio
 	return response, m.show(questions)
 }
 
-// feedGarbageOnDisk is [subjectRun.feedGarbage]. A damaged snapshot ends with an error, as it does in a server.
+// feedGarbageOnDisk does the work of [subjectRun.feedGarbage] for a state machine with a database. The stream of a
+// truncated snapshot ends with an error, as it does in a real server.
 func (v *subjectRun) feedGarbageOnDisk(index raft.Index, command []byte) {
 	m := v.open("a restored state machine")
 	defer m.close()

@@ -12,15 +12,16 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A diskReplica is the [statemachine.Durable] machine of one server. It commits after other commands than its peers, and
-// is then compared with the reference. It implements [statemachine.Machine].
+// A diskReplica is the [statemachine.Durable] state machine of one simulated server. It commits at different commands
+// than its peers do, and is compared with the reference after each commit. It implements [statemachine.Machine].
 type diskReplica struct {
 	*diskMachine
 
 	server      int
 	random      *rand.Rand
 	commitOneIn int
-	transaction hosting.Transaction // ends where a server's must; commitOneIn stands for its timer
+	// transaction commits wherever a real server must. The random commits of commitOneIn stand in for a server's timer.
+	transaction hosting.Transaction
 }
 
 func (v *subjectRun) newDiskReplica(server int) *diskReplica {
@@ -72,8 +73,8 @@ func (r *diskReplica) Query(question []byte) []byte {
 	return answer
 }
 
-// SnapshotBytes implements [statemachine.Machine]. The simulated cluster passes around only the index of the last
-// command, so a database may have any size.
+// SnapshotBytes implements [statemachine.Machine]. A snapshot in the simulated cluster holds only the index of the last
+// command, so that the database may have any size.
 func (r *diskReplica) SnapshotBytes() int { return binary.Size(r.applied) }
 
 // Save implements [statemachine.Machine].
@@ -82,7 +83,8 @@ func (r *diskReplica) Save(into []byte) int {
 	return written
 }
 
-// Load implements [statemachine.Machine]. As in a recovery, it restores an earlier snapshot and applies the rest.
+// Load implements [statemachine.Machine]. As in a recovery, it restores an earlier snapshot of the reference, and then
+// applies the remaining commands.
 func (r *diskReplica) Load(from []byte) statemachine.Damage {
 	v, last := r.run, raft.Index(binary.LittleEndian.Uint64(from))
 	v.recent.add(v.host, r.server, loaded, nil)

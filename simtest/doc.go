@@ -36,7 +36,10 @@
 //   - No input causes a panic.
 //
 // Add your own invariants through the fields of [Subject]: Check examines the state, Judge examines each response,
-// and History examines a whole run. [Linearizable] builds a History function from a sequential model.
+// and History examines a whole run. [Linearizable] builds a History function from a sequential model. Failure reports
+// call an invariant a rule, and [RuleError] lists all rules.
+//
+// If your state machine keeps its state in a database, also test it with [CutPower].
 //
 // # Reproducing a run
 //

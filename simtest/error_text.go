@@ -2,7 +2,7 @@ package simtest
 
 import "fmt"
 
-// shownMax is how many bytes of a state are shown around where it differs.
+// shownMax is the number of bytes that a message shows of each state, from the first byte that differs.
 const shownMax = 24
 
 // quoteBytes quotes bytes for a message, shortening long ones.
@@ -13,7 +13,7 @@ func quoteBytes(b []byte) string {
 	return fmt.Sprintf("%q", b)
 }
 
-// difference says where two states differ.
+// difference describes where two states first differ.
 func difference(a, b []byte) string {
 	at := 0
 	for at < len(a) && at < len(b) && a[at] == b[at] {

@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/sim"
 )
 
-// An eventLog is a ring of the latest events that concern the subject.
+// An eventLog is a ring buffer of the latest events that concern the subject. A failure report lists them.
 type eventLog struct {
 	events [eventsMax]event
 	count  int
@@ -16,7 +16,8 @@ type eventLog struct {
 const eventsMax = 12
 
 type event struct {
-	at     uint64 // in nanoseconds
+	// at is the simulated time in nanoseconds.
+	at     uint64
 	server int
 	kind   eventKind
 	what   Operation
@@ -25,10 +26,14 @@ type event struct {
 type eventKind uint8
 
 const (
-	started  eventKind = iota // a server, with a new machine
-	loaded                    // a snapshot, on a server
-	applied                   // a command, by the first server
-	answered                  // an operation, to its client
+	// A server has started with a new state machine.
+	started eventKind = iota
+	// A server has loaded a snapshot.
+	loaded
+	// A server is the first to have applied a command.
+	applied
+	// A client has received a response or a query result.
+	answered
 )
 
 func (s *eventLog) add(host *sim.WorkloadRun, server int, kind eventKind, what *Operation) {

@@ -11,12 +11,16 @@ import (
 	"time"
 )
 
-// DifferingFields describes the fields in which the machine got differs from want, one text a
-// field, such as `Bank.balances["bob"] is 0 instead of 30`. The texts are for people, and may change.
+// DifferingFields compares two state machines by reflection, and describes each field in which got differs from want,
+// such as `Bank.balances["bob"] is 0 instead of 30`. It includes unexported fields, and names only one differing
+// element of a map or slice. The descriptions are meant for people, and their wording may change.
 //
-// Twins are further machines in the state of want. A field in which a twin differs from want, such
-// as a start time, is left out. So are the insides of other projects' types, which may have
-// goroutines of their own. No machine may be in use meanwhile.
+// The optional twins are further state machines that should be in the same state as want. A field in which a twin
+// differs from want, such as a start time, is left out of the result.
+//
+// DifferingFields does not look inside the structs of other projects, because those may have goroutines of their own.
+// It also ignores functions and channels, and treats nil and empty containers as equal. No other goroutine may use the
+// state machines during the call.
 func DifferingFields(got, want any, twins ...any) []string {
 	have, wanted := leavesOf(got), leavesOf(want)
 	skipped := map[string]bool{}
@@ -35,7 +39,7 @@ func DifferingFields(got, want any, twins ...any) []string {
 	return texts
 }
 
-// fieldOf cuts keys and indexes off a path.
+// fieldOf returns the part of a path before its first map key or index.
 func fieldOf(path string) string {
 	field, _, _ := strings.Cut(path, "[")
 	return field
@@ -54,8 +58,8 @@ func differingPaths(a, b map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(both)), func(path string) bool { return a[path] == b[path] })
 }
 
-// A fieldCollector collects the plain values in a machine by their paths. Nil and empty containers
-// have none, and so are equal.
+// A fieldCollector collects the leaves of a state machine, which are its plain values, by their paths. Nil and empty
+// containers have no leaves, and therefore compare as equal.
 type fieldCollector struct {
 	project string
 	leaves  map[string]string
@@ -78,8 +82,8 @@ func leavesOf(machine any) map[string]string {
 	return w.leaves
 }
 
-// projectOf is the start of a type's import path: the host and the owner, or the first element
-// if there is no host.
+// projectOf returns the project that a type belongs to, which is the start of its import path: the host and the owner,
+// or the first element if the path has no host.
 func projectOf(t reflect.Type) string {
 	parts := strings.Split(strings.TrimSuffix(t.PkgPath(), "_test"), "/")
 	if len(parts) > 1 && strings.Contains(parts[0], ".") {
@@ -92,11 +96,13 @@ func (w *fieldCollector) walk(path string, v reflect.Value) {
 	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
 		r := reference{v.Pointer(), v.Type()}
 		if w.entered[r] {
-			return // a cycle, or a second path to the same value
+			// This is a cycle, or a second path to the same value.
+			return
 		}
 		w.entered[r] = true
 		if kind != reflect.Pointer {
-			defer delete(w.entered, r) // slices of one array may have other lengths
+			// Another slice of the same array may have a different length, and must be walked too.
+			defer delete(w.entered, r)
 		}
 	}
 	switch v.Kind() {
@@ -144,7 +150,8 @@ func (w *fieldCollector) walkStruct(path string, v reflect.Value) {
 		at, _ := reflect.TypeAssert[time.Time](v)
 		w.leaves[path] = at.UTC().Format(time.RFC3339Nano)
 	case t.NumField() == 0:
-		w.leaves[path] = "present" // in a set
+		// An empty struct marks a member of a set.
+		w.leaves[path] = "present"
 	case t.PkgPath() == "sync/atomic":
 		w.walk(path, readable(v, t.NumField()-1))
 	case t.PkgPath() == "" || projectOf(t) == w.project:

@@ -37,8 +37,8 @@ func (v *subjectRun) checkHistory(history []Operation) (err error) {
 	return err
 }
 
-// historyAt returns the history as it was known at a return time. Commands still open then have
-// an unknown outcome, and open queries are omitted.
+// historyAt returns the history as it was known at a logical time. Commands that were still pending then have an
+// unknown outcome, and pending queries are omitted.
 func (v *subjectRun) historyAt(returned int64) []Operation {
 	var history []Operation
 	for i := range v.history {

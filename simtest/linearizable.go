@@ -9,14 +9,18 @@ import (
 	"github.com/driftless-raft/driftless/linearizability"
 )
 
-// Linearizable returns a check of histories: some order of each object's operations must explain
-// every answer and agree with real time. model is the sequential specification of an object.
-// parse returns an operation's object (a key, an account, or "" if the machine is one object) and
-// the model's input and output. The operation's Response is nil if it is unknown. Stale reads,
-// and operations for which parse returns false, are omitted.
+// Linearizable returns a function for [Subject.History] that checks linearizability. The function searches for a
+// sequence of the operations that respects their real-time order, and in which model gives the responses that the
+// clients saw. It returns an error if there is no such sequence.
 //
-// Porcupine's search is slow if many operations overlap on one object. A search that exceeds its
-// limit is an error, not a pass.
+// The state may consist of independent objects, such as keys or accounts, whose histories are searched separately. The
+// argument model is the sequential specification of one object. The function parse returns the name of the object that
+// an operation acts on, and the operation's input and output for the model. If the whole state is one object, return ""
+// as the name. To leave an operation out of the search, return false. For a command that got no response,
+// [Operation.Response] is nil. Stale reads are always left out.
+//
+// The search uses the Porcupine checker, and is slow if many operations overlap on one object. A search that exceeds
+// its limit counts as a failure. In that case, use fewer clients or more objects.
 func Linearizable[S comparable, I, O any](
 	model *linearizability.Specification[S, I, O], parse func(o *Operation) (object string, input I, output O, ok bool),
 ) func([]Operation) error {

@@ -8,22 +8,23 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// fieldsMax is how many fields a report names.
+// fieldsMax is the most fields that a failure report names.
 const fieldsMax = 3
 
-// failNamingFields ends the run because two machines differ, and adds the fields that may be
-// the cause.
+// failNamingFields ends the run because two state machines differ, and adds the fields that may be the cause to the
+// report.
 func (v *subjectRun) failNamingFields(rule, what string) {
 	if !v.failed {
 		v.fail(rule, what+v.suspectFields())
 	}
 }
 
-// suspectFields returns a sentence about the fields that Save and Load lose, or else those that
-// differ between machines with the same log. It uses new machines, since those of the run may all
-// have been loaded.
+// suspectFields returns a sentence about the fields that Save and Load lose. If there are none, the sentence names the
+// fields that differ between two state machines with the same log. It replays the log on new state machines, because
+// every state machine of the run may already have loaded a snapshot.
 func (v *subjectRun) suspectFields() (sentence string) {
-	defer func() { _ = recover() }() // the failure is reported without fields
+	// After a panic, the failure is reported without any fields.
+	defer func() { _ = recover() }()
 	original, twin, restored := v.replayLog(), v.replayLog(), v.subject.New()
 	state := make([]byte, original.SnapshotBytes())
 	restored.Load(state[:original.Save(state)])
@@ -37,7 +38,7 @@ func (v *subjectRun) suspectFields() (sentence string) {
 	return start + strings.Join(fields[:min(len(fields), fieldsMax)], ", and ") + "."
 }
 
-// replayLog returns a new machine that has applied the run's commands.
+// replayLog returns a new state machine that has applied the run's commands.
 func (v *subjectRun) replayLog() statemachine.Machine {
 	m := v.subject.New()
 	for index, s := range v.applied {

@@ -8,8 +8,9 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// freeze begins a snapshot as a real server does, by the optional methods of a machine, which the simulator's servers do
-// not call. The function that it returns ends the snapshot, and is called after the next command.
+// freeze begins a snapshot as a real server does, through the state machine's optional interfaces, which the simulated
+// servers never call. The caller applies the next command and then calls end, which writes the snapshot and checks that
+// it still has the earlier state.
 func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 	switch m.(type) {
 	case statemachine.Freezer, statemachine.StreamLoader, statemachine.Digester,
@@ -38,7 +39,7 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 	}
 }
 
-// loadFrozen writes a frozen state to a stream, and loads a machine from that.
+// loadFrozen writes a frozen state to a stream, and has m load that stream.
 func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen hosting.Frozen) {
 	if v.failed {
 		return

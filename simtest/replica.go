@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A replica wraps the subject's machine on one server and checks every call. It implements
+// A replica wraps the subject's state machine on one simulated server, and checks every call. It implements
 // [statemachine.Machine].
 type replica struct {
 	run     *subjectRun
@@ -86,11 +86,12 @@ func (r *replica) Load(from []byte) statemachine.Damage {
 	return statemachine.Intact
 }
 
-// apply applies a command, checks that the machine neither changes nor retains its bytes, and
-// returns the machine's state.
+// apply applies a command, checks that the state machine neither modifies nor retains the command's bytes, and returns
+// the response and the new state.
 func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Index, command []byte) (response, state []byte) {
 	response, borrowed := v.lend(where, m, index, command)
-	if v.takesSnapshotAt(index) && !v.comparesJSON { // A typed machine gets decoded commands only.
+	// A typed state machine gets only decoded commands, so it can't retain the command's bytes.
+	if v.takesSnapshotAt(index) && !v.comparesJSON {
 		state = v.save(where, m)
 		v.saveAgain(where, m, state)
 	}
@@ -103,8 +104,9 @@ func (v *subjectRun) apply(where string, m statemachine.Machine, index raft.Inde
 	return response, after
 }
 
-// applyAgain applies a command that the first server and the shadow have agreed on. It mostly returns no state, since
-// saving takes far longer than applying, and a difference that matters lasts or shows in a response.
+// applyAgain applies a command on which the first server and the shadow have already agreed. It usually returns no
+// state, because saving takes far longer than applying. A difference that matters either lasts until the next
+// comparison or shows in a response.
 func (r *replica) applyAgain(where string, index raft.Index, command []byte) (response, state []byte) {
 	v := r.run
 	response, borrowed := v.lend(where, r.machine, index, command)
@@ -115,7 +117,8 @@ func (r *replica) applyAgain(where string, index raft.Index, command []byte) (re
 	return response, state
 }
 
-// lend applies a copy of a command, checks that the machine does not change that, and returns it.
+// lend applies a copy of a command, and checks that the state machine does not modify the copy. It returns the copy
+// too, so that the caller can overwrite it.
 func (v *subjectRun) lend(where string, m statemachine.Machine, index raft.Index, command []byte) (response, lent []byte) {
 	lent = slices.Clone(command)
 	v.catchPanic(where+": Apply", func() { response = slices.Clone(m.Apply(index, lent)) })
@@ -125,7 +128,8 @@ func (v *subjectRun) lend(where string, m statemachine.Machine, index raft.Index
 	return response, lent
 }
 
-// noteResponse checks its length, and adds the first one to a command to the story.
+// noteResponse checks the length of a response. If the server is the first to apply the command, it also logs the event
+// for failure reports.
 func (v *subjectRun) noteResponse(server int, isFirst bool, command, response []byte) {
 	if isFirst {
 		o := v.operationOf(command)
@@ -137,7 +141,7 @@ func (v *subjectRun) noteResponse(server int, isFirst bool, command, response []
 	}
 }
 
-// askAgain checks that a question has one answer.
+// askAgain checks that repeating a query gives the same result.
 func (v *subjectRun) askAgain(where string, m statemachine.Machine, question, answer []byte) {
 	if again := v.query(where, m, question); !v.failed && !bytes.Equal(answer, again) {
 		v.fail(queryRule, fmt.Sprintf("%s: the same query returned %s and then %s", where, quoteBytes(answer), quoteBytes(again)))
@@ -153,8 +157,8 @@ func (v *subjectRun) query(where string, m statemachine.Machine, question []byte
 	return answer
 }
 
-// poison overwrites a borrowed buffer, each time with a different byte, to expose a machine that
-// retains it.
+// poison overwrites a buffer that the state machine has been given, to expose a state machine that retains the buffer.
+// Each call writes a different byte.
 func (v *subjectRun) poison(b []byte) {
 	v.poisonByte++
 	for i := range b {
@@ -162,7 +166,7 @@ func (v *subjectRun) poison(b []byte) {
 	}
 }
 
-// save returns a snapshot of a machine, and checks its size.
+// save returns a snapshot of a state machine, and checks the snapshot's size.
 func (v *subjectRun) save(where string, m statemachine.Machine) []byte {
 	var state []byte
 	size, written := 0, 0
@@ -181,7 +185,8 @@ func (v *subjectRun) save(where string, m statemachine.Machine) []byte {
 	return state
 }
 
-// whyNotSaved returns the reason that a machine's frozen state gives, since Save can't return one.
+// whyNotSaved returns the error with which a state machine's frozen state fails to be written, because Save can't
+// return an error.
 func (v *subjectRun) whyNotSaved(where string, m statemachine.Machine) (reason string) {
 	v.catchPanic(where+": Freeze", func() {
 		if frozen, streams := statemachine.Freeze(m).(io.WriterTo); streams {
@@ -193,10 +198,12 @@ func (v *subjectRun) whyNotSaved(where string, m statemachine.Machine) (reason s
 	return reason
 }
 
-// A snapshot is what Save wrote, and the state by which a machine that has loaded it is compared.
+// A snapshot holds the bytes that Save wrote, and the result of [subjectRun.stateOf] that a state machine must have
+// after loading them.
 type snapshot struct{ saved, state []byte }
 
-// load creates a new machine from a snapshot that another machine has been checked with.
+// load creates a new state machine from a snapshot. It does not compare the result, because the snapshot has already
+// been checked with another state machine.
 func (v *subjectRun) load(where string, saved []byte) statemachine.Machine {
 	var m statemachine.Machine
 	v.catchPanic("New", func() { m = v.subject.New() })
@@ -204,7 +211,7 @@ func (v *subjectRun) load(where string, saved []byte) statemachine.Machine {
 	return m
 }
 
-// loadInto loads a snapshot and checks that the machine then has its state.
+// loadInto loads a snapshot, and checks that the state machine then has the state that was saved.
 func (v *subjectRun) loadInto(where string, m statemachine.Machine, from snapshot) {
 	v.loadUnchecked(where, m, from.saved)
 	v.checkLoaded(where, m, from.state, v.stateOf(where, m))
@@ -223,7 +230,7 @@ func (v *subjectRun) loadUnchecked(where string, m statemachine.Machine, saved [
 	}
 }
 
-// checkLoaded compares the state that a machine has after Load with the one that was saved.
+// checkLoaded compares the state that was saved with again, which is the state of m after Load.
 func (v *subjectRun) checkLoaded(where string, m statemachine.Machine, state, again []byte) {
 	if !v.failed && !bytes.Equal(state, again) {
 		v.checkSaveIsStable(where, m)

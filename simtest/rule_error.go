@@ -10,20 +10,43 @@ import (
 	"github.com/driftless-raft/driftless/sim"
 )
 
-// A RuleError is a rule that a subject broke. Rules of every machine are machine-panic,
-// machine-determinism, machine-snapshot, machine-query, machine-size, machine-upgrade, machine-transaction and
-// machine-abilities; the subject's own are check, judge and history; the test's are workload, repetition and vacuity.
-// Any other is a rule of Raft, which no machine should be able to break.
+// A RuleError reports an invariant, here called a rule, that was violated in a simulated run. [Check] returns it, and
+// [Run] prints it.
+//
+// These rules apply to every state machine, and docs/embed/testing-your-machine.md describes them in detail:
+//
+//   - machine-determinism: the same log gives the same responses and snapshots on all servers.
+//   - machine-snapshot: loading a snapshot restores exactly the state that was saved.
+//   - machine-query: a query does not change the state, and its result depends only on the state.
+//   - machine-panic: neither the state machine nor a function of the [Subject] panics.
+//   - machine-size: commands, responses and snapshots stay within the limits of the Subject.
+//   - machine-upgrade: the old and the new version agree during a rolling upgrade.
+//   - machine-transaction: a database's data does not depend on where transactions end, and Commit succeeds.
+//   - machine-abilities: no optional interface that a server depends on is declared incorrectly or hidden by a wrapper.
+//
+// The rules check, judge and history mean that [Subject.Check], [Subject.Judge] or [Subject.History] has returned an
+// error. Three more rules concern the test itself:
+//
+//   - workload: [Subject.Next] returns either a command or a query.
+//   - repetition: a seed gives the same run every time.
+//   - vacuity: at least one command is applied.
+//
+// Any other rule is an invariant of Raft, which no state machine should be able to violate. Please report such a
+// failure.
 type RuleError struct {
+	// Seed is the lowest seed that failed. Set DRIFTLESS_SEEDS to this number to reproduce the failure.
 	Seed uint64
+	// Rule is the name of the violated invariant, such as "machine-snapshot".
 	Rule string
-	What string // what happened, in a sentence
-	// Setting is a simplified cluster that also fails, and Story its last events, one a line.
-	// Both are empty if the failure can't be reproduced.
+	// What describes the violation in words.
+	What string
+	// Setting describes the simplest cluster that was found to violate the same rule, and Story lists the last events
+	// of a run in that cluster, one per line. That run may have another seed than Seed. Both are empty if the failure
+	// can't be reproduced.
 	Setting, Story string
 }
 
-// Error returns the seed, the rule and the events that led to the failure.
+// Error returns a report of several lines, with the seed, the rule and the events that led to the failure.
 func (f *RuleError) Error() string {
 	text := fmt.Sprintf("seed %d breaks the rule %s: %s", f.Seed, f.Rule, f.What)
 	if !slices.Contains(rules, f.Rule) {
@@ -69,13 +92,15 @@ func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 	return f
 }
 
-// othersMax is how many seeds are tried for one that fails sooner.
+// othersMax is the number of other seeds that are tried in the simplified cluster, to find a run that fails after fewer
+// commands.
 const othersMax = 50
 
 // reductions each simplify one aspect of a run.
 var reductions = func() []func(*sim.Options) {
 	list := []func(*sim.Options){
-		func(o *sim.Options) { // all at once
+		// The first reduction switches off all faults at once.
+		func(o *sim.Options) {
 			for _, name := range faults {
 				fault(o, name).SetZero()
 			}
@@ -91,7 +116,8 @@ var reductions = func() []func(*sim.Options) {
 	return list
 }()
 
-// faults are the options that can be switched off, the least likely cause first.
+// faults names the fields of [sim.Options] that can be switched off, beginning with the least likely cause of a
+// failure.
 var faults = []string{
 	"FrozenCore", "Garbling", "Corruption", "Tail", "LinkCapacity", "Duplication", "Loss", "ApplyDelay",
 	"UnfitClocks", "ClockExcessPPM", "Drifts", "Jumps", "SlowNodes", "Pauses", "Lulls",

@@ -15,18 +15,23 @@ import (
 	"github.com/driftless-raft/driftless/sim"
 )
 
-// seedsVariable is the environment variable that says which seeds to run: one, or a
-// range such as 1-10000.
+// seedsVariable is the environment variable that selects a single seed, or a range of seeds such as 1-10000.
 const seedsVariable = seedrange.Variable
 
 const (
 	seedsDefault = 200
-	seedsShort   = 20 // with go test -short
-	rerunEvery   = 20 // every so many seeds, one runs twice to check determinism
+	// seedsShort is the number of seeds with go test -short.
+	seedsShort = 20
+	// Each seed that is a multiple of rerunEvery runs twice, to check that the test itself is deterministic.
+	rerunEvery = 20
 )
 
-// Run tests a subject with seeds 1 to 200, or those that DRIFTLESS_SEEDS names, and
-// fails the test with the lowest seed that breaks a rule.
+// Run tests a state machine in one simulated cluster for each seed, and returns when all seeds have run. It runs seeds
+// 1 to 200, or 1 to 20 with go test -short. To run other seeds, set the environment variable DRIFTLESS_SEEDS to a
+// single seed ("17") or a range ("1-10000"). Up to GOMAXPROCS seeds run in parallel.
+//
+// If an invariant is violated, Run calls t.Fatalf with the [RuleError] of the lowest failing seed, and with the command
+// that reproduces the failure. Otherwise it logs what the runs have covered.
 func Run(t *testing.T, s Subject) {
 	t.Helper()
 	first, last, err := seeds(os.Getenv(seedsVariable), testing.Short())
@@ -43,8 +48,9 @@ func Run(t *testing.T, s Subject) {
 	t.Logf("seeds %d to %d: %v", first, last, &sum)
 }
 
-// Check does what Run does, with seeds from first to last, and returns a [*RuleError], or
-// nil if all rules held.
+// Check is like [Run], but returns a failure instead of reporting it to a test. It runs the seeds from first to last,
+// both included, and ignores DRIFTLESS_SEEDS and -short. It returns a [*RuleError] for the lowest failing seed, or nil
+// if all invariants held.
 func Check(s Subject, first, last uint64) error {
 	if sum := sweep(s, first, last); sum.failure != nil {
 		return sum.failure
@@ -52,7 +58,7 @@ func Check(s Subject, first, last uint64) error {
 	return nil
 }
 
-// seeds reads which seeds to run.
+// seeds returns the range of seeds to run, given the value of the environment variable.
 func seeds(text string, short bool) (first, last uint64, err error) {
 	if text == "" {
 		if short {
@@ -63,7 +69,7 @@ func seeds(text string, short bool) (first, last uint64, err error) {
 	return seedrange.Parse(text)
 }
 
-// runPattern is for -run: the test of that name and no other.
+// runPattern returns a pattern for go test -run that matches only the test with the given name.
 func runPattern(name string) string {
 	parts := strings.Split(name, "/")
 	for i, part := range parts {
@@ -74,12 +80,16 @@ func runPattern(name string) string {
 
 // A summary is the outcome of a range of seeds.
 type summary struct {
-	failure  *RuleError // of the lowest seed that failed, or nil
-	commands int        // applied, each on all servers
-	answers  int        // received by clients
+	// failure belongs to the lowest seed that failed, and is nil if no seed failed.
+	failure *RuleError
+	// commands counts each applied command once, although every server applies it.
+	commands int
+	// answers counts the responses and query results that clients have received.
+	answers  int
 	coverage sim.Coverage
 
-	warnings                          []string // about the machine's abilities
+	// warnings are about the state machine's optional interfaces.
+	warnings                          []string
 	comparesStates, versionsMayDiffer bool
 }
 
@@ -96,7 +106,7 @@ func (s *summary) String() string {
 	return text.String()
 }
 
-// sweep runs seeds on all processors, up to the lowest that fails.
+// sweep runs a range of seeds on all CPUs. Once a seed has failed, it starts no higher seeds.
 func sweep(s Subject, first, last uint64) summary {
 	s = s.withDefaults()
 	var (
@@ -105,7 +115,8 @@ func sweep(s Subject, first, last uint64) summary {
 		lock    sync.Mutex
 		workers sync.WaitGroup
 	)
-	var stop atomic.Uint64 // the lowest seed that failed
+	// stop is the lowest seed that has failed, or last+1.
+	var stop atomic.Uint64
 	stop.Store(last + 1)
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
@@ -152,7 +163,8 @@ func (s *summary) add(r *seedResult) {
 // A seedResult is the outcome of one seed.
 type seedResult struct {
 	sim.Result
-	commands int // that any server applied
+	// commands counts the commands that at least one server has applied.
+	commands int
 	answers  int
 	story    string
 
@@ -160,7 +172,7 @@ type seedResult struct {
 	comparesStates, versionsMayDiffer bool
 }
 
-// run runs a seed with given options.
+// run runs one seed with the given simulator options.
 func (s *Subject) run(seed uint64, options *sim.Options) seedResult {
 	v := &subjectRun{subject: s, seed: seed, options: options}
 	defer v.closeMachines()
@@ -179,7 +191,7 @@ func (s *Subject) run(seed uint64, options *sim.Options) seedResult {
 	return r
 }
 
-// try runs a seed, and some seeds twice.
+// try runs a seed with its own options. It runs some seeds twice, and fails them if the two runs differ.
 func (s *Subject) try(seed uint64) seedResult {
 	options := s.options(seed)
 	r := s.run(seed, &options)

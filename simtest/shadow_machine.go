@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// compare checks a command's result against that on the first server to apply it. On the first
-// server, it checks it against the shadow machine.
+// compare checks the outcome of a command against the first server that applied the command. If this server is the
+// first, compare records the outcome, and checks it against the shadow and the old version.
 func (v *subjectRun) compare(m statemachine.Machine, index raft.Index, command []byte, s *step) {
 	first := v.stepAt(index)
 	differs := first.server != 0 && v.takesSnapshotAt(index) && !bytes.Equal(first.state, s.state)
@@ -34,12 +34,12 @@ func (v *subjectRun) compare(m statemachine.Machine, index raft.Index, command [
 	}
 }
 
-// repeatedSaves is enough saves to detect iteration over a map: a map of two entries yields its
-// rarer order one time in eight, so 70 saves miss it one time in 10,000.
+// repeatedSaves is enough saves to detect iteration over a map. A map of two entries yields its rarer order one time in
+// eight, so 70 saves miss that order one time in 10,000.
 const repeatedSaves = 70
 
-// checkSaveIsStable is called when a state differs, to report a nondeterministic Save as the
-// cause.
+// checkSaveIsStable is called when two states differ. It fails the run if Save is nondeterministic, so that the report
+// names the real cause.
 func (v *subjectRun) checkSaveIsStable(where string, m statemachine.Machine) {
 	state := v.save(where, m)
 	for range repeatedSaves {
@@ -47,7 +47,7 @@ func (v *subjectRun) checkSaveIsStable(where string, m statemachine.Machine) {
 	}
 }
 
-// saveAgain checks that saving a machine again gives the same bytes.
+// saveAgain checks that saving a state machine again gives the same bytes.
 func (v *subjectRun) saveAgain(where string, m statemachine.Machine, before []byte) {
 	if again := v.save(where, m); !v.failed && !bytes.Equal(before, again) {
 		v.fail(snapshotRule, fmt.Sprintf("%s: Save wrote the same state as other bytes the second time: %s. "+
@@ -57,7 +57,8 @@ func (v *subjectRun) saveAgain(where string, m statemachine.Machine, before []by
 
 const advice = "does Apply use a clock, randomness, the order of a map or bytes that it was lent, or does Save leave something out?"
 
-// applyToShadow applies a new command to the shadow machine and compares the results.
+// applyToShadow applies a new command to the shadow, and compares the outcome with the first server's. At the indexes
+// of the expensive checks, it then replaces the shadow with a state machine that has loaded the shadow's snapshot.
 func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 	rule, who, question := replicaRule, "by another state machine with the same log", advice
 	if v.loaded != 0 {
@@ -65,7 +66,8 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 		who = fmt.Sprintf("by a state machine that was saved and loaded after command %d", v.loaded)
 	}
 	endSnapshot := func() {}
-	if v.takesSnapshotAt(index) && !v.comparesJSON { // Save has tried the Freeze of a typed machine.
+	// The Save of a typed state machine calls Freeze, so that Freeze needs no test of its own.
+	if v.takesSnapshotAt(index) && !v.comparesJSON {
 		endSnapshot = v.freeze(fmt.Sprintf("before command %d", index), v.shadow)
 	}
 	response, state := v.apply("another state machine", v.shadow, index, command)
@@ -91,8 +93,9 @@ func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 	}
 }
 
-// receiver returns the machine that is to load a snapshot: in turns a new one, as after a restart, and one with an
-// earlier state, as in a follower that has fallen behind. The simulator's servers rarely do the latter.
+// receiver returns the state machine that is to load a snapshot. It alternates between a new state machine, as after a
+// restart, and one with an earlier state, as in a follower that has fallen behind. The second case is rare on the
+// simulated servers.
 func (v *subjectRun) receiver(lagging statemachine.Machine) (m statemachine.Machine) {
 	if v.reloads%2 == 1 && lagging != nil {
 		return lagging
@@ -101,10 +104,11 @@ func (v *subjectRun) receiver(lagging statemachine.Machine) (m statemachine.Mach
 	return m
 }
 
-// feedGarbage passes truncated and corrupted commands and snapshots to a machine. It must not panic.
+// feedGarbage passes truncated and corrupted commands and snapshots to a state machine, which must not panic.
 func (v *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
 	if v.comparesJSON {
-		// The former shadow will do, since Load replaces all of it. The checksum keeps garbage away from the user's types.
+		// The previous shadow can be spoiled, because the next Load replaces its whole state. Corrupt snapshots are not
+		// tried, because the checksum of package typed keeps them away from the user's types.
 		v.feedInvalidCommands(v.lagging, index, command)
 		return
 	}
@@ -114,7 +118,7 @@ func (v *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
 	v.feedInvalidSnapshots(index, state)
 }
 
-// feedInvalidCommands passes each also as a question.
+// feedInvalidCommands passes corrupted variants of a command to both Apply and Query.
 func (v *subjectRun) feedInvalidCommands(m statemachine.Machine, index raft.Index, command []byte) {
 	for _, garbage := range corruptions(uint64(index), command) {
 		where := fmt.Sprintf("an invalid command, %s", quoteBytes(garbage))
@@ -123,7 +127,8 @@ func (v *subjectRun) feedInvalidCommands(m statemachine.Machine, index raft.Inde
 	}
 }
 
-// feedInvalidSnapshots checks that a machine keeps its state when it refuses one.
+// feedInvalidSnapshots passes corrupted variants of a snapshot to Load, and checks that a rejected snapshot leaves the
+// state unchanged. A [statemachine.Streaming] state machine is exempt, because it is never used after a failed Restore.
 func (v *subjectRun) feedInvalidSnapshots(index raft.Index, state []byte) {
 	m := v.load("a saved state", state)
 	for _, garbage := range corruptions(uint64(index), state) {

@@ -9,38 +9,53 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// A Subject is a state machine under test, its workload and its guarantees. Seeds run in
-// parallel, so its functions must share no mutable state; run the test with -race if in doubt.
+// A Subject describes a state machine under test: how to create it, what the simulated clients do with it, and which
+// invariants of your own must hold. Pass it to [Run] or [Check]. Only New and Next are required.
+//
+// Seeds run in parallel, so the functions are called concurrently for different seeds, and must not share mutable
+// state. If in doubt, run the test with -race. A panic in a function fails the test.
 type Subject struct {
-	// New returns the machine in its initial state. It is called whenever a server starts.
-	// A [statemachine.Durable] one needs an empty database each time, and is closed if it is an [io.Closer].
+	// New returns a new state machine in its initial state. It is called whenever a simulated server starts, and also
+	// for the many further state machines with which the test compares the servers.
+	//
+	// A [statemachine.Durable] state machine needs a new, empty database on every call. The test closes it if it
+	// implements [io.Closer].
 	New func() statemachine.Machine
-	// Old returns the previous version of the machine, to test a rolling upgrade. It runs beside the new one until the
-	// first command that it does not support: see [statemachine.Versioned]. Optional.
+	// Old returns a new state machine of the application's previous version, to test a rolling upgrade. It is optional.
+	// The old version applies the same commands as the new version, up to the first command that it does not support
+	// according to [statemachine.Versioned]. Until then, both versions must return the same responses and load each
+	// other's snapshots.
 	Old func() statemachine.Machine
-	// Next chooses what a client does next: an [Operation] with a Command or a
-	// Question. All choice must be by [Client.Draw].
+	// Next returns a client's next operation, which must have either [Operation.Command] or [Operation.Question] set.
+	// It must make all random choices with [Client.Draw], so that the same seed always produces the same operations.
 	Next func(c *Client) Operation
 
-	// Check validates a machine after every command, on every server. It must not change it.
-	// A [statemachine.Durable] one is validated after every commit. Optional.
+	// Check returns an error if the state of m violates one of your invariants. It is optional. It is called on every
+	// server after every command, or after every commit for a [statemachine.Durable] state machine. Its argument is a
+	// value that New has returned, and Check must not change that state machine.
 	Check func(m statemachine.Machine) error
-	// Judge validates an operation that was answered. Optional.
+	// Judge returns an error if the response to an operation is wrong. It is optional, and is called whenever a client
+	// receives a response or a query result.
 	Judge func(o *Operation) error
-	// History validates all operations of a run, in order of invocation. Optional; see
-	// [Linearizable].
+	// History returns an error if the operations of a run, taken together, are wrong. It is optional, and
+	// [Linearizable] builds such a function from a sequential model.
+	//
+	// History is called at the end of a run, with the operations in the order in which they were invoked. Queries that
+	// never got a result are omitted. After a failure, History is called again with prefixes of the history, to find a
+	// short one to report.
 	History func(history []Operation) error
-	// Describe formats an operation and its response for failure reports. Optional; the default
-	// shows the bytes.
+	// Describe formats an operation and its response for failure reports, where the text follows words such as "client
+	// 2". It is optional. By default, reports quote the bytes.
 	Describe func(o *Operation) string
 
-	// Nodes is the initial number of servers, up to 7; 0: the seed chooses.
+	// Nodes is the initial number of servers. If it is 0, each seed chooses a number. Values above 7 count as 7.
 	Nodes int
-	// Clients is the number of concurrent clients, at most 16; 0: four. More clients make a
-	// linearizability search slower.
+	// Clients is the number of concurrent clients. The default is 4, and values above 16 count as 16. More clients make
+	// a linearizability search slower.
 	Clients int
-	// CommandBytes, ResponseBytes and SnapshotBytes bound a command, a response and a saved
-	// state; 0: 128, 128 and 4096. Exceeding a bound breaks the rule machine-size.
+	// CommandBytes, ResponseBytes and SnapshotBytes are the maximum lengths of a command, of the response to a command,
+	// and of a snapshot. The defaults are 128, 128 and 4096 bytes. Exceeding a limit fails the test with the rule
+	// machine-size. SnapshotBytes does not apply to a [statemachine.Durable] state machine.
 	CommandBytes, ResponseBytes, SnapshotBytes int
 }
 
@@ -59,40 +74,61 @@ const (
 	nodesMax   = 7
 )
 
-// An Operation is a client's command or query, with its outcome.
+// An Operation is a client's command or query, together with its outcome. [Subject.Next] sets either Command or
+// Question, and optionally About. The test fills in the other fields.
 type Operation struct {
-	Client   int
-	Command  []byte // for Apply, or
-	Question []byte // for Query
-	About    any    // passed from Next to Judge, History and Describe, such as the decoded command
-	Response []byte // of the machine
-	// Unknown: the client got no answer to its command, and does not know whether
-	// it took effect.
+	// Client is the [Client.Number] of the client that performs the operation.
+	Client int
+	// Command is the command for the state machine's Apply method. It must be nil for a query. The test copies the
+	// bytes.
+	Command []byte
+	// Question is the query for the state machine's Query method. It must be nil for a command. The test copies the
+	// bytes.
+	Question []byte
+	// About is any value that Next wants to pass to [Subject.Judge], [Subject.History] and [Subject.Describe], such as
+	// the decoded command.
+	About any
+	// Response is the state machine's response to the command, or the result of the query. It is nil if Unknown is set.
+	Response []byte
+	// Unknown is true if the client got no response to its command, and so does not know whether the command took
+	// effect.
 	Unknown bool
-	// Stale: the query was a stale read.
+	// Stale is true if the query was served as a stale read, which need not reflect all earlier commands. The simulator
+	// chooses the read consistency of each query.
 	Stale bool
-	// Invoked and Returned are unique, increasing logical times. Returned is
-	// [linearizability.Open] if the operation never ended.
+	// Invoked and Returned are the logical times at which the operation began and ended. These times are unique within
+	// a run, and only their order has a meaning. If Unknown is set, Returned is a time after which the command can no
+	// longer take effect. Returned is [linearizability.Open] if the operation never ended.
 	Invoked, Returned int64
 
-	at uint64 // when it was answered, in nanoseconds
+	// at is the simulated time of the response, in nanoseconds.
+	at uint64
 }
 
-// A Client runs one operation at a time.
+// A Client is a simulated client, which performs one operation at a time. The test creates the clients, and passes a
+// Client to [Subject.Next] whenever that client is ready for another operation.
 type Client struct {
-	Number int       // from 0
-	Last   Operation // its last one and what came of it; empty before the first
-	Memory any       // whatever Next wants to remember; nil in the beginning
+	// Number identifies the client within a run. Clients are numbered from 0.
+	Number int
+	// Last is the client's previous operation, with its outcome. It is the zero value before the first operation.
+	Last Operation
+	// Memory holds whatever Next wants to remember about this client between calls. It is nil at the start of a run.
+	Memory any
 
-	host      *sim.WorkloadRun
-	current   int   // its operation in the history, or -1
-	abandoned []int // its commands with unknown outcome
+	host *sim.WorkloadRun
+	// current is the position of the client's pending operation in the history, or -1.
+	current int
+	// abandoned holds the positions in the history of the commands that the client has given up, but that may still
+	// take effect.
+	abandoned []int
 }
 
-// Draw returns a random number in [0, below). below must be positive.
+// Draw returns a pseudo-random number that is at least 0 and less than below, which must be positive. The run's seed
+// determines the result, so that a failure can be reproduced.
 func (c *Client) Draw(below int) int { return int(c.host.Draw(uint64(below))) }
 
-// options are those of a seed, with room for the subject's commands and snapshots.
+// options returns the simulator's options for a seed, with limits that are large enough for the subject's commands and
+// snapshots.
 func (s *Subject) options(seed uint64) sim.Options {
 	o := sim.OptionsFromSeed(seed, s.Nodes)
 	o.Clients = uint8(s.Clients)
@@ -110,13 +146,14 @@ func (s *Subject) options(seed uint64) sim.Options {
 }
 
 const (
-	// Twice the clients: each may open a second session if the reply for its first is lost.
+	// sessions is twice the number of clients, because a client opens a second session if the response for its first is
+	// lost.
 	sessions = 2 * clientsMax
-	// Upper bounds for the rest of a snapshot: the simulator's own registers and frames, and each
+	// imageBytes and sessionBytes bound the rest of a snapshot: the simulator's own registers and frames, and each
 	// session.
 	imageBytes   = 1024
 	sessionBytes = 64
-	// The number of snapshot chunks that can be sent within a healed cluster's recovery deadline.
+	// chunksMax is the number of snapshot chunks that can be sent within a healed cluster's recovery deadline.
 	chunksMax = 64
 )
 

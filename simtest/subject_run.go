@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// The rules that a subject can break. Any other is one of Raft itself.
+// These are the names of the invariants that a subject can violate. Any other name is an invariant of Raft itself.
 const (
 	panicRule       = "machine-panic"
 	replicaRule     = "machine-determinism"
@@ -32,45 +32,68 @@ const (
 	vacuityRule     = "vacuity"
 )
 
-// snapshotInterval is after how many commands all servers are compared, the shadow is loaded anew, and garbage is tried.
+// snapshotInterval is the number of log entries between the expensive checks: comparing the states of all servers,
+// reloading the shadow from a snapshot, and feeding corrupt input to a state machine.
 const snapshotInterval = 4
 
-// A subjectRun runs the subject under one seed. It implements [sim.Workload].
+// A subjectRun tests the subject with one seed. It implements [sim.Workload].
+//
+// The test has no specification of the state machine, so it compares copies of the state machine with each other. Each
+// simulated server has a [replica]. The first server to apply an entry records the outcome as a [step], and every later
+// server must match that step.
+//
+// The simulated servers take and load too few snapshots to test them well. So one more state machine, the shadow,
+// applies each command along with the first server, and is replaced by a copy from its own snapshot every few entries.
+// Anything that a snapshot loses soon makes the shadow differ from the servers.
+//
+// A state machine with a database can't be compared by its snapshots, and is tested as described at [diskRun].
 type subjectRun struct {
-	subject    *Subject
-	seed       uint64
-	host       *sim.WorkloadRun
-	options    *sim.Options
-	clients    []Client
-	history    []Operation
-	applied    []step               // by index
-	shadow     statemachine.Machine // has applied all that any server has, and was saved and loaded in between
-	loaded     raft.Index           // the last command before that
-	reloads    int                  // how often that has happened
-	lagging    statemachine.Machine // the shadow before that
-	streamed   statemachine.Machine // the last one that loaded a frozen state
-	asked      statemachine.Machine // the last one that was loaded to repeat a query
-	old        statemachine.Machine // the previous version, until the upgrade is final
-	disk       *diskRun             // nil unless the machine is durable
-	warnings   []string
-	panicked   bool
-	failed     bool
-	recent     eventLog
-	stamps     int64
-	answers    int
-	poisonByte byte // the latest value that poison wrote
+	subject *Subject
+	seed    uint64
+	host    *sim.WorkloadRun
+	options *sim.Options
+	clients []Client
+	history []Operation
+	// applied holds the step of each command, by log index.
+	applied []step
+	// shadow has applied every command that any server has applied, and has been saved and loaded in between.
+	shadow statemachine.Machine
+	// loaded is the index after which the shadow was last reloaded, and reloads counts those reloads.
+	loaded  raft.Index
+	reloads int
+	// lagging is the shadow from before the last reload.
+	lagging statemachine.Machine
+	// streamed is the state machine that last loaded a frozen state.
+	streamed statemachine.Machine
+	// asked is the state machine that last loaded a snapshot in order to repeat a query.
+	asked statemachine.Machine
+	// old runs the application's previous version. It is nil without Subject.Old, and once the upgrade is finalized.
+	old statemachine.Machine
+	// disk is nil unless the state machine has a database.
+	disk     *diskRun
+	warnings []string
+	panicked bool
+	failed   bool
+	recent   eventLog
+	stamps   int64
+	answers  int
+	// poisonByte is the value that poison wrote last.
+	poisonByte byte
 
-	comparesJSON bool // in place of snapshots
+	// comparesJSON is true if states are compared by their JSON instead of their snapshots. See typed_state.go.
+	comparesJSON bool
 }
 
-// A step is what applying the command at an index did, on the server that was first.
+// A step records what the command at one index did on the first server that applied it.
 type step struct {
-	server                   int // 0: none
+	// server is 0 if no server has applied a command at this index.
+	server                   int
 	command, response, state []byte
-	view                     *view // of a machine on disk, which has a state only after some commands
+	// view is set only for a state machine with a database, whose state is recorded only after some commands.
+	view *view
 }
 
-// stepAt returns that of an index, which is empty if no server has applied a command there.
+// stepAt returns the step at an index. The step is empty if no server has applied a command there.
 func (v *subjectRun) stepAt(index raft.Index) *step {
 	for raft.Index(len(v.applied)) <= index {
 		v.applied = append(v.applied, step{})
@@ -78,7 +101,7 @@ func (v *subjectRun) stepAt(index raft.Index) *step {
 	return &v.applied[index]
 }
 
-// takesSnapshotAt reports whether the checks that need several snapshots follow a command.
+// takesSnapshotAt reports whether the expensive checks, which need several snapshots, follow the command at an index.
 func (v *subjectRun) takesSnapshotAt(index raft.Index) bool {
 	if v.comparesJSON { // The seed shifts the longer interval, so that no index is always left out.
 		return (uint64(index)+v.seed)%typedSnapshotInterval == 0
@@ -156,7 +179,7 @@ func (v *subjectRun) Next(client int) (body []byte, question bool) {
 	return o.Command, false
 }
 
-// operationOf finds the operation that has these command bytes.
+// operationOf returns the pending or abandoned operation that has these command bytes, or a placeholder with client -1.
 func (v *subjectRun) operationOf(command []byte) Operation {
 	for i := range v.clients {
 		c := &v.clients[i]
@@ -214,13 +237,13 @@ func (v *subjectRun) Over(client int) {
 	c.abandoned = c.abandoned[:0]
 }
 
-// fail ends the run.
+// fail ends the run because an invariant is violated. Only the first failure of a run is reported.
 func (v *subjectRun) fail(rule, what string) {
-	v.failed = true // only the first failure counts
+	v.failed = true
 	v.host.Fail(rule, what)
 }
 
-// describe says what an operation asked for, and what it was answered.
+// describe formats an operation and its response for a failure report.
 func (v *subjectRun) describe(o *Operation) (text string) {
 	if v.subject.Describe != nil {
 		defer func() {
@@ -240,7 +263,8 @@ func (v *subjectRun) describe(o *Operation) (text string) {
 	return fmt.Sprintf("%s, and is answered %s", text, quoteBytes(o.Response))
 }
 
-// catchPanic calls the subject's code and turns a panic into a broken rule.
+// catchPanic calls the subject's code, and reports a panic as a violated invariant. It does nothing once the run has
+// failed.
 func (v *subjectRun) catchPanic(what string, call func()) {
 	if v.failed {
 		return

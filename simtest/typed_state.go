@@ -9,17 +9,21 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// The Save of package typed decodes and compares all that it writes, which costs several times as much as the encoding.
-// Its snapshot is the JSON of the state and the digest, so those two are compared after each command in its place.
+// The Save method of package typed decodes and verifies everything that it writes, which costs several times as much as
+// the encoding. A typed snapshot consists of the state's JSON and the digest, so after most commands the test compares
+// those two directly instead of calling Save.
 const (
-	// typedSnapshotInterval is longer than snapshotInterval, since Save, Load and Freeze are not the user's code.
+	// typedSnapshotInterval is longer than snapshotInterval, because a typed state machine's Save, Load and Freeze are
+	// not the user's code.
 	typedSnapshotInterval = 32
-	// Up to this seed a typed machine is treated like any other, so that a test with few seeds saves it often enough.
+	// typedSavedSeedsMax is the highest seed at which a typed state machine is treated like any other, so that a test
+	// with few seeds still saves it often enough.
 	typedSavedSeedsMax = 4
 )
 
-// typedStateOf returns the state of a machine of package typed, or nil. It goes by the type's name, because importing that
-// package would link gRPC into every test, and because a type that embeds the machine may save more than it.
+// typedStateOf returns the state inside a state machine of package typed, or nil for any other state machine. It checks
+// the type's package path, because importing package typed would link gRPC into every test, and because a type that
+// embeds a typed state machine may save more than that state.
 func typedStateOf(m statemachine.Machine) any {
 	m = hosting.ProgramOf(m).Machine
 	machine, hasState := m.(interface{ State() any })
@@ -30,12 +34,13 @@ func typedStateOf(m statemachine.Machine) any {
 	return nil
 }
 
-// mayCompareJSON reports whether this run can do without a snapshot after each command. An old version loads each one.
+// mayCompareJSON reports whether this run can do without a snapshot after each command. A run with an old version
+// can't, because the old version loads every snapshot.
 func (v *subjectRun) mayCompareJSON() bool {
 	return v.seed > typedSavedSeedsMax && v.old == nil && typedStateOf(v.shadow) != nil
 }
 
-// stateOf returns the bytes by which machines are compared: a snapshot, unless the run compares JSON.
+// stateOf returns the bytes by which state machines are compared. They are a snapshot, unless the run compares JSON.
 func (v *subjectRun) stateOf(where string, m statemachine.Machine) (state []byte) {
 	if !v.comparesJSON {
 		return v.save(where, m)
@@ -46,12 +51,13 @@ func (v *subjectRun) stateOf(where string, m statemachine.Machine) (state []byte
 		state = binary.LittleEndian.AppendUint64(state, hosting.ProgramOf(m).Digest())
 	})
 	if err != nil || statemachine.FrameBytes+len(state) > v.subject.SnapshotBytes {
-		v.save(where, m) // It names the rule that the state breaks.
+		// Saving reports which invariant the state violates.
+		v.save(where, m)
 	}
 	return state
 }
 
-// snapshotOf returns a snapshot of a machine, given what [subjectRun.stateOf] has just returned for it.
+// snapshotOf returns a snapshot of m. The argument state is what [subjectRun.stateOf] has just returned for m.
 func (v *subjectRun) snapshotOf(where string, m statemachine.Machine, state []byte) snapshot {
 	if v.comparesJSON {
 		return snapshot{saved: v.save(where, m), state: state}

@@ -10,15 +10,17 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// mixedOperations is how many operations come before the upgrade is final.
+// mixedOperations is the number of operations at the start of a run for which the cluster is taken to have both
+// versions.
 const mixedOperations = 60
 
-// isNew reports whether a machine says that the old version can't apply a command.
+// isNew reports whether a command is too new for the old version, according to the Needs method of judge.
 func (v *subjectRun) isNew(judge statemachine.Machine, command []byte) bool {
 	return hosting.ProgramOf(judge).Needs(command) > hosting.ProgramOf(v.old).Version()
 }
 
-// nextAllowed returns a client's next operation. During the upgrade it skips those that a leader would refuse.
+// nextAllowed returns a client's next operation. During the upgrade, it skips commands that a leader would reject as
+// too new.
 func (v *subjectRun) nextAllowed(c *Client) Operation {
 	o := v.subject.Next(c)
 	for tries := 0; v.old != nil && len(v.history) < mixedOperations && tries < 100 && v.isNew(v.shadow, o.Command); tries++ {
@@ -27,7 +29,8 @@ func (v *subjectRun) nextAllowed(c *Client) Operation {
 	return o
 }
 
-// applyToOld checks that the old version can be a member: it answers alike, and each version loads the other's snapshots.
+// applyToOld checks that the old version could be a member of the same cluster: it must return the same response and
+// digest, and each version must load the other version's snapshot.
 func (v *subjectRun) applyToOld(index raft.Index, command []byte, s *step) {
 	if !v.oldTakes(index, command) {
 		return
@@ -60,7 +63,8 @@ func (v *subjectRun) failUpgrade(index raft.Index, format string, values ...any)
 	v.fail(upgradeRule, fmt.Sprintf("command %d, %s: ", index, quoteBytes(v.applied[index].command))+fmt.Sprintf(format, values...))
 }
 
-// oldTakes reports whether the old version gets a command. The first new one makes the upgrade final.
+// oldTakes reports whether the old version is to apply a command. The first command that needs the new version
+// finalizes the upgrade, and the old version takes no further part.
 func (v *subjectRun) oldTakes(index raft.Index, command []byte) bool {
 	v.catchPanic("the old version", func() {
 		if v.old == nil || !v.isNew(v.shadow, command) {
@@ -74,7 +78,8 @@ func (v *subjectRun) oldTakes(index raft.Index, command []byte) bool {
 	return v.old != nil && !v.failed
 }
 
-// applyToOldOnDisk is [subjectRun.applyToOld] for a database.
+// applyToOldOnDisk does the work of [subjectRun.applyToOld] for a state machine with a database, except for the
+// snapshots.
 func (v *subjectRun) applyToOldOnDisk(index raft.Index, s *step) {
 	if !v.oldTakes(index, s.command) {
 		return
@@ -87,13 +92,14 @@ func (v *subjectRun) applyToOldOnDisk(index raft.Index, s *step) {
 	if response := v.disk.old.apply(index, s.command); !bytes.Equal(response, s.response) {
 		v.failUpgrade(index, answersDiffer, quoteBytes(response), quoteBytes(s.response))
 	}
-	// The old version need not know the new one's questions.
+	// No queries are compared, because the old version need not know the new version's queries.
 	if found := v.disk.old.show(nil).differenceFrom(s.view); found != "" {
 		v.failUpgrade(index, "in the old version, %s", found)
 	}
 }
 
-// exchangeSnapshotsWithOld has each version of a database restore the other's state after a command.
+// exchangeSnapshotsWithOld has each version of a database restore the snapshot that the other version took after the
+// command at index.
 func (v *subjectRun) exchangeSnapshotsWithOld(index raft.Index) {
 	if v.old == nil || v.failed {
 		return
@@ -113,8 +119,9 @@ func (v *subjectRun) exchangeSnapshotsWithOld(index raft.Index) {
 	}
 }
 
-// judgeDifferentSnapshots is called if the two versions' states after a command are saved as different bytes. That alone
-// proves nothing, because equal databases may differ in their files. It takes a second sign.
+// judgeDifferentSnapshots is called if the two versions save different bytes after a command. That alone proves
+// nothing, because equal databases may have different files. The run fails at once only if the snapshots are
+// reproducible and the two versions also disagree on whether a command is new.
 func (v *subjectRun) judgeDifferentSnapshots(index raft.Index) {
 	switch d := v.disk; {
 	case d.disputed != 0 && v.savesOnlyItsData(index):
@@ -124,8 +131,8 @@ func (v *subjectRun) judgeDifferentSnapshots(index raft.Index) {
 	}
 }
 
-// endUpgradeOnDisk lets the snapshots decide if no question has compared the two versions. Otherwise they only warn, since
-// a version may store the same data in another form.
+// endUpgradeOnDisk judges differing snapshots at the end of a run. They fail the run only if no query has compared the
+// two versions. Otherwise they cause a warning, because a new version may store the same data in another form.
 func (v *subjectRun) endUpgradeOnDisk() {
 	switch {
 	case v.disk == nil || v.failed || v.disk.unexplained == 0 || !v.savesOnlyItsData(v.disk.unexplained):
@@ -136,7 +143,8 @@ func (v *subjectRun) endUpgradeOnDisk() {
 	}
 }
 
-// savesOnlyItsData reports whether the snapshot after a command stays the same through restores and commits.
+// savesOnlyItsData reports whether the snapshot after a command is reproducible: restoring, committing and saving it
+// again must always give the same bytes.
 func (v *subjectRun) savesOnlyItsData(index raft.Index) bool {
 	m, want := v.open("a restored state machine"), v.applied[index].state
 	defer m.close()
