@@ -30,25 +30,34 @@ import (
 	"github.com/driftless-raft/driftless/adapters/internal/harness"
 )
 
-// A Subject is a machine under test, with its workload. M implements IStateMachine,
-// IConcurrentStateMachine or IOnDiskStateMachine.
+// A Subject describes a state machine for [Run] to test, and the commands to apply. The type M must implement
+// dragonboat's IStateMachine, IConcurrentStateMachine or IOnDiskStateMachine, which determines how the test calls it.
+// Command, Read, and either New or NewOnDisk are required.
 type Subject[M any] struct {
-	// New returns a regular or concurrent machine in its initial state, which shares no state
-	// with others.
+	// New returns a new regular or concurrent state machine in its initial state. Many state machines exist at the same
+	// time, so they must not share any state.
 	New func() M
-	// NewOnDisk is used instead of New for an on-disk machine, which must keep its files in the
-	// directory. A restart is Close, then NewOnDisk with the same directory, then Open.
+	// NewOnDisk replaces New for an on-disk state machine, which must keep all of its files in directory. The test
+	// calls Open on the result. To simulate a restart, it calls Close, then NewOnDisk with the same directory, and then
+	// Open.
 	NewOnDisk func(directory string) M
-	// Command returns the Cmd of an entry. It must choose by r alone. Few keys find more than many.
+	// Command returns a random valid command, which becomes the Cmd of an entry. It must make all random choices with
+	// r, so that a seed reproduces its run. Use a small set of keys, because commands that interact find more bugs.
 	Command func(r *rand.Rand) []byte
-	// Read returns all that clients can see of the state, by calls of Lookup. With -race it also
-	// runs during Update, unless the machine is a regular one.
+	// Read returns all of the state that clients can observe, by calling Lookup. The test compares the results by their
+	// contents. With -race, Read also runs concurrently with Update and RecoverFromSnapshot, unless the state machine
+	// is a regular IStateMachine.
 	Read func(machine M) any
 }
 
-// Run tests a subject with seeds 1 to 200 (on disk 1 to 10) for at most a minute, or with those
-// that DRIFTLESS_SEEDS names, such as 17 or 1-10000.
-// A failure is reported with a test that repeats it.
+// Run tests a state machine in one simulated cluster for each seed, one seed after another. It runs seeds 1 to 200, or
+// 1 to 10 for an on-disk state machine, and a tenth as many with go test -short. It starts no new seed after one
+// minute. To run exact seeds without that time limit, set the environment variable DRIFTLESS_SEEDS to a single seed
+// ("17") or a range ("1-10000").
+//
+// On a failure, Run spends up to about 30 seconds reducing it to a few steps. It then calls t.Fatalf with an
+// explanation and the source of a test that reproduces the failure without Driftless. Run also fails if no command
+// changes what Read returns.
 func Run[M any](t testing.TB, s Subject[M]) {
 	t.Helper()
 	subject := harness.Subject{Command: s.Command, New: s.New, Read: s.Read}

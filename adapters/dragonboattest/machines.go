@@ -41,7 +41,8 @@ func concurrent(value any) *harness.Machine {
 	return adapted
 }
 
-// onDisk calls Sync where dragonboat does: with each snapshot, and after each recovery.
+// onDisk adapts an on-disk state machine. It calls Sync where dragonboat does: before each snapshot, and after each
+// recovery.
 func onDisk(value any) *harness.Machine {
 	m, _ := value.(sm.IOnDiskStateMachine)
 	adapted := batching(m.Update)
@@ -70,7 +71,8 @@ func syncError(err error) error {
 	return fmt.Errorf("in the Sync that goes with it: %w", err)
 }
 
-// batching returns a machine that has only Apply and Reclaim.
+// batching adapts an Update method that takes a batch of entries. The result has only Apply and Reclaim, and the caller
+// adds the other functions.
 func batching(update func([]sm.Entry) ([]sm.Entry, error)) *harness.Machine {
 	var lent []sm.Entry
 	return &harness.Machine{

@@ -18,34 +18,42 @@ import (
 	"github.com/driftless-raft/driftless/adapters/internal/harness"
 )
 
-// A Machine is what a program does with each Ready.
+// A Machine wraps the code with which your application handles committed entries and snapshots in its etcd-raft Ready
+// loop. The test calls its methods from one goroutine at a time.
 type Machine interface {
-	// Apply handles an entry of CommittedEntries whose type is EntryNormal, and returns the
-	// client's response, or nil. Indexes have no gaps. The data is empty in the entry that a new
-	// leader appends.
+	// Apply handles one entry of Ready.CommittedEntries whose type is EntryNormal, and returns the response for the
+	// client, or nil. The indexes have no gaps. As in etcd-raft, data is empty for the entry that a new leader appends.
 	Apply(index uint64, data []byte) any
-	// Snapshot returns the data for the storage's CreateSnapshot.
+	// Snapshot returns the current state as the data that you would pass to the storage's CreateSnapshot method. An
+	// error fails the test.
 	Snapshot() ([]byte, error)
-	// Restore replaces the state by the data of a snapshot, whose Metadata has that index.
+	// Restore replaces the whole state with the data of a snapshot, whose Metadata.Index is index. An error fails the
+	// test.
 	Restore(index uint64, data []byte) error
 }
 
-// A Subject is a machine under test, with its workload.
+// A Subject describes a state machine for [Run] to test, and the commands to apply. New, Command and Read are required.
 type Subject[M Machine] struct {
-	// New returns a machine in its initial state, which shares no state with others.
+	// New returns a new state machine in its initial state. Many state machines exist at the same time, so they must
+	// not share any state.
 	New func() M
-	// Command returns the data of a proposal. It must choose by r alone. Few keys find more
-	// than many.
+	// Command returns a random valid command, which is the data of a proposal. It must make all random choices with r,
+	// so that a seed reproduces its run. Use a small set of keys, because commands that interact find more bugs.
 	Command func(r *rand.Rand) []byte
-	// Read returns all that clients can see of the state. It must not change it.
+	// Read returns all of the state that clients can observe, and must not change the state. The test compares the
+	// results by their contents.
 	Read func(machine M) any
-	// Close releases a machine's files and goroutines. Optional.
+	// Close releases the files and goroutines of a state machine that the test no longer needs. It is optional.
 	Close func(machine M)
 }
 
-// Run tests a subject with seeds 1 to 200 for at most a minute, or with those that
-// DRIFTLESS_SEEDS names, such as 17 or 1-10000.
-// A failure is reported with a test that repeats it.
+// Run tests a state machine in one simulated cluster for each seed, one seed after another. It runs seeds 1 to 200, or
+// 1 to 20 with go test -short, and starts no new seed after one minute. To run exact seeds without that time limit, set
+// the environment variable DRIFTLESS_SEEDS to a single seed ("17") or a range ("1-10000").
+//
+// On a failure, Run spends up to about 30 seconds reducing it to a few steps. It then calls t.Fatalf with an
+// explanation and the source of a test that reproduces the failure without Driftless. Run also fails if no command
+// changes what Read returns.
 func Run[M Machine](t testing.TB, s Subject[M]) {
 	t.Helper()
 	harness.Run(t, &harness.Subject{Library: library, Start: s.start, Command: s.Command, New: s.New, Read: s.Read})

@@ -21,40 +21,57 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A Config holds an FSM and what the server needs beside it. All but FSM are optional.
+// A Config holds a hashicorp/raft FSM and the settings for running it on a Driftless server. Only FSM is required.
 type Config struct {
-	// FSM gets each command as a LogCommand with Term 1 and without AppendedAt. It may keep the
-	// data. A BatchingFSM gets the commands that are committed together. A panic ends the process, as in hashicorp/raft.
-	// It may have the methods of [statemachine.Durable] and [statemachine.Versioned].
+	// FSM is the state machine to run. It receives each command as a Log of type LogCommand, whose Term is always 1 and
+	// whose AppendedAt and Extensions are empty. It may keep Log.Data. It never receives configuration entries. A
+	// BatchingFSM receives the commands that are committed together as a batch. A panic in Apply ends the process, as
+	// it does in hashicorp/raft.
+	//
+	// The FSM may also implement [statemachine.Durable] and [statemachine.Versioned].
 	FSM hraft.FSM
-	// Encode turns what Apply returned into the client's response, the same on every server. By
-	// default nil is empty, bytes and strings stay as they are, an error is its text, and any other
-	// value is JSON, which omits unexported fields. If that would omit an error or the whole response, or
-	// change a string that is not UTF-8, the response is a sentence that says so.
+	// Encode converts the value that the FSM's Apply method returns into the bytes of the client's response. It must
+	// return the same bytes on every server.
+	//
+	// By default, nil becomes an empty response, a byte slice or string is sent as it is, and an error becomes its
+	// text. Any other value is encoded as JSON, which omits unexported fields. If the JSON encoding fails, omits an
+	// error or all fields of the value, or alters a string that is not valid UTF-8, the response is instead a sentence
+	// that explains the problem. The command has been applied in any case.
 	Encode func(response any) []byte
-	// Query answers a client's question from the FSM. By default every answer is empty.
+	// Query returns the result of a client's query, usually by reading the FSM. It must not change the FSM, and must
+	// not keep or modify its argument. It never runs concurrently with Apply or Restore. By default, every query has an
+	// empty result.
 	Query func(question []byte) []byte
-	// IndexOffset is added to each Log.Index. Only a cluster that was moved with release 0.7.0 needs it, and must keep it
-	// on all servers: a snapshot with another one is refused. If it is above 0, the status shows the first snapshot.
-	// A cluster that begins with a backup has high indexes anyway: see package backup.
+	// IndexOffset is added to each Log.Index. Leave it 0 unless your cluster was migrated from hashicorp/raft with
+	// Driftless 0.7.0. Such a cluster must keep the same offset on all servers, because a snapshot with another offset
+	// is rejected. If the offset is above 0, the server's status also shows the snapshot of the initial state, which it
+	// otherwise omits.
+	//
+	// A cluster that starts from a backup needs no offset, because its indexes are high anyway. See package
+	// [github.com/driftless-raft/driftless/backup].
 	IndexOffset uint64
-	// Logger receives the errors of Snapshot, Persist and Restore. By default it is [slog.Default].
+	// Logger receives the errors of the FSM's Snapshot, Persist and Restore methods. The default is [slog.Default].
 	Logger *slog.Logger
-	// BackgroundPersist has Persist run beside Apply, as hashicorp/raft does, and stream to the disk. Set it unless
-	// Persist reads state that Apply changes. It takes effect once the upgrade to release 0.8.0 or later is final.
+	// BackgroundPersist lets Persist run concurrently with Apply and stream the snapshot to disk, as it does in
+	// hashicorp/raft. Set it unless your Persist method reads state that Apply modifies. It takes effect at feature
+	// level 3, which a cluster has once its upgrade to Driftless 0.8.0 or later is finalized.
+	//
+	// By default, commands are blocked while Persist runs, and a snapshot larger than 32 MiB is staged in a temporary
+	// file.
 	BackgroundPersist bool
 }
 
-// New returns the state machine for package server or service. Each start of a server needs a new FSM:
-// one that has served before gets its commands a second time, and nothing notices that.
+// New wraps c.FSM as a state machine for package server or package service. Pass a new FSM every time you start a
+// server. An FSM that has served before would apply its commands a second time, and nothing detects that mistake.
 //
-// Commands wait while Persist runs, unless Config.BackgroundPersist is set. If Persist fails, the server keeps its log
-// and tries again later.
+// Commands are blocked while Persist runs, unless [Config.BackgroundPersist] is set. If Persist fails, the server keeps
+// its log and tries again later.
 //
-// An FSM can't tell the size of its state, so the machine's SnapshotBytes is that of the last
-// snapshot. Save it through [statemachine.Freeze], as servers do. A machine that wraps it must
-// be a [statemachine.Freezer] too. It hides Config.IndexOffset from the server, which then neither
-// compares it nor takes the first snapshot unasked. Package service hides nothing.
+// An FSM can't report the size of its state, so the result's SnapshotBytes method returns the size of the last
+// snapshot. To save the state yourself, use [statemachine.Freeze], as servers do. For the same reason, a type of your
+// own that wraps the result must implement [statemachine.Freezer] too. Such a wrapper also hides [Config.IndexOffset],
+// so that servers neither compare their offsets nor show the snapshot of the initial state in their status. Package
+// service hides nothing.
 func New(c Config) statemachine.Machine {
 	if c.Encode == nil {
 		c.Encode = encode
@@ -65,20 +82,25 @@ func New(c Config) statemachine.Machine {
 
 type machine struct {
 	config Config
-	// lastBytes is the length of what the FSM last persisted or restored.
+	// lastBytes is the length of the snapshot that the FSM last persisted or restored.
 	lastBytes int
-	// persisting is set while a snapshot persists in the background, because hashicorp/raft has only one snapshot open.
+	// persisting is set while a snapshot is open in the background. No second snapshot is taken meanwhile, because
+	// hashicorp/raft never has two snapshots open.
 	persisting atomic.Bool
 
-	expected  []*hraft.Log // the next calls of Apply, until the first of them
-	responses []any        // for the others
+	// expected holds the batch that ExpectBatch has announced. The next call of Apply passes the whole batch to the
+	// FSM.
+	expected []*hraft.Log
+	// responses holds the FSM's responses for the remaining calls of Apply in the batch.
+	responses []any
 }
 
 func (m *machine) logOf(index raft.Index, command []byte) *hraft.Log {
 	return &hraft.Log{Index: m.config.IndexOffset + uint64(index), Term: fsmcall.Term, Data: bytes.Clone(command)}
 }
 
-// ExpectBatch is called by a server with the commands of the next calls of Apply.
+// ExpectBatch is how a server announces the commands of the next calls of Apply, so that a BatchingFSM can get them at
+// once.
 func (m *machine) ExpectBatch(indexes []raft.Index, commands [][]byte) {
 	if _, batches := m.config.FSM.(hraft.BatchingFSM); batches {
 		for i, index := range indexes {
@@ -95,7 +117,8 @@ func (m *machine) Apply(index raft.Index, command []byte) []byte {
 		}
 		m.responses = fsmcall.Apply(m.config.FSM, m.expected)
 		if len(m.responses) != len(m.expected) {
-			panic("ApplyBatch must return one response for each entry") // as in hashicorp/raft
+			// A wrong number of responses causes a panic in hashicorp/raft too.
+			panic("ApplyBatch must return one response for each entry")
 		}
 	}
 	response := m.responses[0]
@@ -103,13 +126,16 @@ func (m *machine) Apply(index raft.Index, command []byte) []byte {
 	return m.config.Encode(response)
 }
 
-// Digest implements [statemachine.Digester], so that servers compare their offsets. It does not cover the FSM.
+// Digest implements [statemachine.Digester], so that servers compare their [Config.IndexOffset]. It does not cover the
+// FSM's state.
 func (m *machine) Digest() uint64 { return m.config.IndexOffset }
 
-// StartsFromImport has the status show the first snapshot, for which the manual of 0.7.0 tells programs to wait.
+// StartsFromImport makes the server's status show the snapshot of the initial state, because the manual of 0.7.0 tells
+// applications to wait for that snapshot.
 func (m *machine) StartsFromImport() bool { return m.config.IndexOffset > 0 }
 
-// AdaptedFSM lets a server find the methods of [statemachine.Durable] and [statemachine.Versioned] at the FSM.
+// AdaptedFSM returns the FSM, so that a server can find the methods of [statemachine.Durable] and
+// [statemachine.Versioned] on it.
 func (m *machine) AdaptedFSM() any { return m.config.FSM }
 
 // Query implements [statemachine.Machine].

@@ -8,8 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-// changesString reports whether JSON has put U+FFFD in the place of bytes that are not UTF-8. The JSON alone can't
-// tell: whether that character is escaped depends on the version of Go, and all servers must give the same answer.
+// changesString reports whether the JSON encoding has replaced invalid UTF-8 with U+FFFD. The encoded bytes alone can't
+// tell, because whether that character is escaped depends on the version of Go, and all servers must return the same
+// response.
 func changesString(response any, encoded []byte) bool {
 	return hasReplacement(encoded) && hasInvalidString(reflect.ValueOf(response), false, visited{})
 }
@@ -18,7 +19,8 @@ func hasReplacement(encoded []byte) bool {
 	return bytes.Contains(encoded, []byte("\ufffd")) || bytes.Contains(encoded, []byte(`\ufffd`))
 }
 
-// hasInvalidString searches what JSON shows of a value. Within a value that encodes itself, that may be any field.
+// hasInvalidString searches the parts of a value that JSON encodes for invalid UTF-8. A value with its own MarshalJSON
+// method may encode any of its fields, so anyField is set inside such a value.
 func hasInvalidString(v reflect.Value, anyField bool, seen visited) bool {
 	if !v.IsValid() || !seen.visit(v, anyField) {
 		return false
@@ -27,7 +29,8 @@ func hasInvalidString(v reflect.Value, anyField bool, seen visited) bool {
 		return hasInvalidString(v.Elem(), anyField, seen)
 	}
 	if !anyField {
-		switch own := withMethods(v).(type) { // their errors were reported for the response
+		// The errors are ignored, because encoding the whole response has already reported them.
+		switch own := withMethods(v).(type) {
 		case json.Marshaler:
 			encoded, _ := own.MarshalJSON()
 			return hasReplacement(encoded) && hasInvalidString(v, true, seen)
@@ -57,7 +60,8 @@ func hasInvalidString(v reflect.Value, anyField bool, seen visited) bool {
 	return false
 }
 
-// withMethods returns a value with the methods that JSON finds for it, or nil.
+// withMethods returns v, or its address if it has one, so that the result has the methods that JSON would find. It
+// returns nil for an unexported field.
 func withMethods(v reflect.Value) any {
 	if v.CanAddr() {
 		v = v.Addr()

@@ -22,7 +22,8 @@ func encode(response any) []byte {
 	case string:
 		return []byte(r)
 	case error:
-		if v := reflect.ValueOf(r); v.Kind() == reflect.Pointer && v.IsNil() { // its Error could panic, and stop every server
+		// Calling Error on a nil pointer could panic, which would stop every server.
+		if v := reflect.ValueOf(r); v.Kind() == reflect.Pointer && v.IsNil() {
 			return nil
 		}
 		return []byte(r.Error())
@@ -37,7 +38,8 @@ func encode(response any) []byte {
 	return encoded
 }
 
-// checkEncoding returns an error if JSON has made a refusal look like a success, or has changed a string.
+// checkEncoding returns an error if the JSON encoding has lost part of the response in a way that misleads the client:
+// if it makes a rejected command look like a success, or has changed a string.
 func checkEncoding(response any, encoded []byte) error {
 	v := reflect.ValueOf(response)
 	if field := (errorSearch{encoded, visited{}}).find(v, false); field != "" {
@@ -64,13 +66,14 @@ func encodesItself(value any) bool {
 	return false
 }
 
-// An errorSearch looks for errors that the JSON of a response lacks.
+// An errorSearch looks for errors in a response that are missing from the response's JSON encoding.
 type errorSearch struct {
 	encoded []byte
 	visited
 }
 
-// visited has the pointers, slices and maps that were followed: a promoted field that JSON skips may have a cycle.
+// visited holds the pointers, slices and maps that a search has followed. A successful encoding does not rule out
+// cycles, because a promoted field that JSON skips may contain a cycle.
 type visited map[reference]bool
 
 type reference struct {
@@ -96,8 +99,9 @@ func (s visited) visit(v reflect.Value, omitted bool) bool {
 	return !seen
 }
 
-// find returns the name of a field, at any depth, that holds an error and that JSON leaves out, or "". Of several it is the
-// same on all servers. omitted: JSON leaves out all of the value.
+// find returns the name of a field, at any depth, that holds an error which JSON omits, or "" if there is none. If
+// there are several, it returns the greatest name, so that all servers agree. The argument omitted says that JSON omits
+// all of v.
 func (s errorSearch) find(v reflect.Value, omitted bool) (name string) {
 	if !v.IsValid() || !s.visit(v, omitted) || !omitted && hasOwnEncoding(v) {
 		return ""
@@ -106,7 +110,8 @@ func (s errorSearch) find(v reflect.Value, omitted bool) (name string) {
 	case reflect.Pointer, reflect.Interface:
 		return s.find(v.Elem(), omitted)
 	case reflect.Slice, reflect.Array, reflect.Map:
-		if v.Type().Elem().Kind() > reflect.Complex128 { // numbers hold none, and there may be many
+		// Numbers can't hold an error, and there may be many of them.
+		if v.Type().Elem().Kind() > reflect.Complex128 {
 			for _, element := range v.Seq2() {
 				name = max(name, s.find(element, omitted))
 			}
@@ -120,7 +125,9 @@ func (s errorSearch) find(v reflect.Value, omitted bool) (name string) {
 				name = max(name, field.Name)
 			case field.Anonymous:
 				name = max(name, s.find(value, skipped))
-			case !hidden || value.Kind() == reflect.Struct: // a hidden reference may lead into the FSM, whose errors are no part of the response
+			// A hidden reference is not followed, because it may lead into the FSM, whose errors are not part of the
+			// response.
+			case !hidden || value.Kind() == reflect.Struct:
 				name = max(name, s.find(value, hidden))
 			}
 		}
@@ -129,15 +136,16 @@ func (s errorSearch) find(v reflect.Value, omitted bool) (name string) {
 	return name
 }
 
-// shows reports whether the JSON has a value under a field's name. It drops fields whose names clash.
+// shows reports whether the JSON has a value other than null under a field's name. Even an exported field can be
+// missing, because JSON drops fields whose names clash.
 func (s errorSearch) shows(field reflect.StructField) bool {
 	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 	key := `"` + cmp.Or(name, field.Name) + `":`
 	return bytes.Count(s.encoded, []byte(key)) > bytes.Count(s.encoded, []byte(key+"null"))
 }
 
-// hasOwnEncoding reports whether a value encodes itself, other than by the method of an embedded field, such as a
-// time, which leaves out the fields beside it.
+// hasOwnEncoding reports whether a value has its own method for encoding itself. A method that is promoted from an
+// embedded field, such as a time, does not count, because it omits the other fields.
 func hasOwnEncoding(v reflect.Value) bool {
 	if v.CanAddr() && v.Kind() != reflect.Pointer && v.Kind() != reflect.Interface {
 		v = v.Addr()
@@ -150,7 +158,8 @@ func hasOwnEncoding(v reflect.Value) bool {
 	if v.Kind() == reflect.Struct {
 		for field, value := range v.Fields() {
 			if field.Anonymous && value.CanInterface() && encodesItself(value.Interface()) {
-				all, _ := json.Marshal(whole) // its errors were reported for the response
+				// The errors are ignored, because encoding the whole response has already reported them.
+				all, _ := json.Marshal(whole)
 				part, _ := json.Marshal(value.Interface())
 				return !bytes.Equal(all, part)
 			}
@@ -159,7 +168,7 @@ func hasOwnEncoding(v reflect.Value) bool {
 	return true
 }
 
-// holdsError reports whether a value is an error, or a slice or map of errors that has one.
+// holdsError reports whether a value is a non-nil error, or a slice or map of errors with a non-nil element.
 func holdsError(v reflect.Value) bool {
 	if (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Type().Elem() == reflect.TypeFor[error]() {
 		for _, element := range v.Seq2() {

@@ -10,24 +10,27 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// offsetBytes is the length of [Config.IndexOffset], little endian, in front of what Persist wrote.
+// offsetBytes is the length of the little-endian [Config.IndexOffset] that precedes the bytes from Persist in a
+// snapshot's body.
 const offsetBytes = 8
 
-// format frames both, so that other bytes don't reach Restore.
+// format frames the offset and the bytes from Persist, so that no other kind of snapshot reaches the FSM's Restore
+// method.
 var format = statemachine.Format{Name: [4]byte{'h', 'f', 's', 'm'}, Version: 1}
 
-// A snapshot is what Persist wrote, or why it did not. It implements [statemachine.State].
+// A snapshot holds the bytes that Persist wrote, or the error that prevented it. It implements [statemachine.State].
 type snapshot struct {
 	machine *machine
 	body    []byte
 	err     error
 }
 
-// Source returns the machine, for [statemachine.Freeze].
+// Source returns the state machine that was frozen, so that [statemachine.Freeze] accepts the snapshot without
+// comparing sizes.
 func (s *snapshot) Source() statemachine.Machine { return s.machine }
 
-// Freeze implements [statemachine.Freezer]. It persists at once, since the server needs a
-// snapshot's length before its bytes.
+// Freeze implements [statemachine.Freezer]. It calls Persist at once, because the caller needs the snapshot's length
+// before its bytes.
 func (m *machine) Freeze() statemachine.State {
 	taken, err := m.takeSnapshot()
 	if err != nil {
@@ -41,8 +44,8 @@ func (m *machine) Freeze() statemachine.State {
 	return &snapshot{machine: m, body: body}
 }
 
-// SnapshotBytes implements [statemachine.Machine]. It must be cheap, since a server calls it
-// whenever it measures its disk.
+// SnapshotBytes implements [statemachine.Machine]. It returns the size of the last snapshot, because a server may call
+// it whenever it measures its disk, so it must be cheap.
 func (m *machine) SnapshotBytes() int { return statemachine.FrameBytes + offsetBytes + m.lastBytes }
 
 // Save implements [statemachine.Machine].
@@ -62,7 +65,7 @@ func (s *snapshot) Save(into []byte) int {
 	return format.Seal(into, len(body))
 }
 
-// WriteTo implements [io.WriterTo], which saves the server a second copy.
+// WriteTo implements [io.WriterTo], so that the server needs no second copy of the snapshot in memory.
 func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	if s.err != nil {
 		return 0, s.err
@@ -78,7 +81,7 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 
 // Load implements [statemachine.Machine].
 func (m *machine) Load(from []byte) statemachine.Damage {
-	// The first pass keeps damaged bytes from the FSM.
+	// A first pass verifies the checksum, so that corrupt bytes never reach the FSM.
 	if damage := format.Read(bytes.NewReader(from), func(_ uint32, body io.Reader) statemachine.Damage {
 		_, _ = io.Copy(io.Discard, body) // Read notices what is missing.
 		return statemachine.Intact
@@ -102,12 +105,13 @@ func (m *machine) restore(from io.Reader) statemachine.Damage {
 		m.config.Logger.Error("the snapshot has another IndexOffset: start with that one", "snapshot", offset, "config", m.config.IndexOffset)
 		return statemachine.WrongFormat
 	}
-	body := &io.LimitedReader{R: from, N: math.MaxInt} // to count the bytes
+	// The limit is never reached, and only serves to count the bytes.
+	body := &io.LimitedReader{R: from, N: math.MaxInt}
 	if err := m.config.FSM.Restore(io.NopCloser(body)); err != nil {
 		m.config.Logger.Error("FSM.Restore failed", "error", err)
 		return statemachine.Contradictory
 	}
-	// A decoder may stop before the end, and the checksum covers all.
+	// A decoder may stop before the end of the body, but the checksum covers the whole body.
 	if _, err := io.Copy(io.Discard, body); err != nil {
 		return statemachine.Truncated
 	}

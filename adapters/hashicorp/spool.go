@@ -9,16 +9,20 @@ import (
 
 const spoolMemoryBytes = 32 << 20
 
-// A spool keeps what Persist wrote until the server takes it. A state may not fit into memory twice, so a large one
-// goes into a temporary file. A container may have no room for such files, so what the file refuses stays in memory.
+// A spool holds the bytes that Persist wrote until the server takes them. The state may not fit into memory twice, so a
+// large snapshot goes into a temporary file. A container may have no space for such a file, so whatever can't be
+// written to the file stays in memory.
 type spool struct {
-	memoryBytes int // how much is collected before it goes into the file
+	// memoryBytes is how many bytes are collected in memory before they are moved to the file.
+	memoryBytes int
 
 	file      *os.File
 	fileBytes int64
 	fileError error
-	named     bool         // the file is still in its folder
-	rest      bytes.Buffer // what follows the bytes of the file
+	// named is true if the file could not be unlinked while open, so that discard has to remove it.
+	named bool
+	// rest holds the bytes that follow those in the file.
+	rest bytes.Buffer
 }
 
 // Write implements [io.Writer]. It never fails.
@@ -38,7 +42,7 @@ func (s *spool) moveToFile() (err error) {
 		if err != nil {
 			return err
 		}
-		// A file without a name does not outlast a crash. Windows removes only closed files.
+		// Unlinking the open file ensures that a crash does not leave it behind. Windows can remove only closed files.
 		s.named = os.Remove(s.file.Name()) != nil
 	}
 	moved, err := s.rest.WriteTo(s.file)
@@ -56,7 +60,7 @@ func (s *spool) copyTo(to io.Writer) error {
 	return err
 }
 
-// discard ignores errors, since nobody needs the file any more.
+// discard closes and removes the file. It ignores errors, because the file is no longer needed.
 func (s *spool) discard() {
 	if s.file != nil {
 		_ = s.file.Close()

@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// With these methods the machine is a statemachine.Streaming. It names nothing of release 0.8.0, so that this module
-// also builds with the one before, whose servers don't call them.
+// The methods in this file make the adapter a statemachine.Streaming. They use no name that was added in Driftless
+// 0.8.0, so that they also compile with the release before it, whose servers don't call them.
 
 const unknownLength = 1<<64 - 1
 
@@ -22,8 +22,8 @@ var (
 	errNilSnapshot = errors.New("it returned nil and no error: return a snapshot, even of an empty state")
 )
 
-// Snapshot calls that of the FSM. Without Config.BackgroundPersist it also calls Persist, so that no other call can
-// reach the FSM in between.
+// Snapshot calls the FSM's Snapshot method. Without [Config.BackgroundPersist], it also calls Persist before it
+// returns, so that no other call can reach the FSM in between.
 func (m *machine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	taken, err := m.takeSnapshot()
 	if err != nil {
@@ -43,7 +43,7 @@ func (m *machine) Snapshot() (write func(io.Writer) error, release func(), err e
 	return m.framed(kept.copyTo), kept.discard, nil
 }
 
-// takeSnapshot calls Snapshot of the FSM, and returns either a snapshot or an error.
+// takeSnapshot calls the FSM's Snapshot method. It never returns a nil snapshot without an error.
 func (m *machine) takeSnapshot() (hraft.FSMSnapshot, error) {
 	if m.persisting.Load() {
 		return nil, errPersisting
@@ -55,8 +55,9 @@ func (m *machine) takeSnapshot() (hraft.FSMSnapshot, error) {
 	return taken, m.logged("FSM.Snapshot", err)
 }
 
-// releaseInBackground ends a snapshot that has outlasted the call of Snapshot. A server survives a panic in Snapshot and
-// Persist, but not one in release, which a nil pointer in place of a snapshot would cause.
+// releaseInBackground releases a snapshot that has stayed open after Snapshot returned, and logs any panic. A server
+// survives a panic in Snapshot or Persist, but not in the release function. Release would panic if the FSM had returned
+// a nil pointer as its snapshot.
 func (m *machine) releaseInBackground(taken hraft.FSMSnapshot) {
 	defer m.persisting.Store(false)
 	defer func() {
@@ -68,7 +69,7 @@ func (m *machine) releaseInBackground(taken hraft.FSMSnapshot) {
 	taken.Release()
 }
 
-// framed returns a function that writes a whole snapshot, given one that writes the FSM's part.
+// framed returns a function that writes a whole snapshot, given the function that writes the FSM's part.
 func (m *machine) framed(body func(io.Writer) error) func(io.Writer) error {
 	return func(to io.Writer) error {
 		_, err := format.Write(to, unknownLength, func(to io.Writer) error {
@@ -89,7 +90,7 @@ func (m *machine) logged(method string, err error) error {
 	return err
 }
 
-// Restore is LoadFrom with an error.
+// Restore implements [statemachine.Streaming]. It calls LoadFrom, and converts any damage to an error.
 func (m *machine) Restore(from io.Reader) error {
 	if damage := m.LoadFrom(from); damage != statemachine.Intact {
 		return errors.New(damage.String())

@@ -34,22 +34,31 @@ import (
 	"github.com/driftless-raft/driftless/adapters/internal/harness"
 )
 
-// A Subject is an FSM under test, with its workload.
+// A Subject describes an FSM for [Run] to test, and the commands to apply. New, Command and Read are required.
 type Subject[M raft.FSM] struct {
-	// New returns an FSM in its initial state, which shares no state with others.
+	// New returns a new FSM in its initial state. Many FSMs exist at the same time, so they must not share any state.
 	New func() M
-	// Command returns the Data of a log entry. It must choose by r alone. Few keys find more
-	// than many.
+	// Command returns a random valid command, which becomes the Data of a log entry. It must make all random choices
+	// with r, so that a seed reproduces its run. Use a small set of keys, because commands that interact find more
+	// bugs.
 	Command func(r *rand.Rand) []byte
-	// Read returns all that clients can see of the state. It must not change it.
+	// Read returns all of the state that clients can observe, and must not change the state. The test compares the
+	// results by their contents.
 	Read func(fsm M) any
-	// Close releases an FSM's files and goroutines. Optional.
+	// Close releases the files and goroutines of an FSM that the test no longer needs. It is optional.
 	Close func(fsm M)
 }
 
-// Run tests a subject with seeds 1 to 200 for at most a minute, or with those that
-// DRIFTLESS_SEEDS names, such as 17 or 1-10000.
-// A failure is reported with a test that repeats it.
+// Run tests an FSM in one simulated cluster for each seed, one seed after another. It runs seeds 1 to 200, or 1 to 20
+// with go test -short, and starts no new seed after one minute. To run exact seeds without that time limit, set the
+// environment variable DRIFTLESS_SEEDS to a single seed ("17") or a range ("1-10000").
+//
+// On a failure, Run spends up to about 30 seconds reducing it to a few steps. It then calls t.Fatalf with an
+// explanation and the source of a test that reproduces the failure without Driftless. Run also fails if no command
+// changes what Read returns.
+//
+// Finally, Run tries three rare situations once each, and checks that the FSM neither hangs nor panics: a call of
+// StoreConfiguration, a snapshot that is released without being persisted, and a Restore while a snapshot is open.
 func Run[M raft.FSM](t testing.TB, s Subject[M]) {
 	t.Helper()
 	harness.Run(t, &harness.Subject{Library: s.library(), Start: s.start, Command: s.Command, New: s.New, Read: s.Read})
@@ -107,7 +116,7 @@ func (s *Subject[M]) start(string) *harness.Machine {
 	}
 }
 
-// configuration is the content of entries that are not commands, here and in batchCode.
+// configuration is the content of every entry that is not a command. The template batchCode repeats the same value.
 var configuration = raft.Configuration{Servers: []raft.Server{{ID: "1", Address: "one:1"}}}
 
 func logsOf(entries []harness.Entry) []*raft.Log {

@@ -16,14 +16,16 @@ import (
 	"github.com/driftless-raft/driftless/adapters/internal/harness"
 )
 
-// hangTimeout is after how long a call is taken to wait for ever.
+// hangTimeout is how long the rare calls may take together before the FSM is reported as hanging.
 const hangTimeout = 10 * time.Second
 
-// checkRareCalls makes the calls that hashicorp/raft makes around a change of members, and the simulated clusters don't.
+// checkRareCalls makes the calls that hashicorp/raft makes around a membership change, which the simulated clusters
+// never make. It returns an error if the FSM hangs or panics, or if the final snapshot and restore fail.
 func (s *Subject[M]) checkRareCalls() error {
 	var step atomic.Value
 	ended := make(chan error, 1)
-	go func() { // It stays behind only if the FSM hangs.
+	// This goroutine outlives the call only if the FSM hangs.
+	go func() {
 		defer func() {
 			if cause := recover(); cause != nil {
 				ended <- fmt.Errorf("the FSM panics: %v", cause)
@@ -69,14 +71,16 @@ func (s *Subject[M]) makeRareCalls(begin func(step string)) error {
 	apply(true, leader)
 	open, err := follower.Snapshot()
 	if err != nil {
-		return nil // The simulated runs judge a snapshot's errors.
+		// The simulated runs have already judged the errors of Snapshot.
+		return nil
 	}
 	begin("a Restore beside an open snapshot")
 	return restoreBeside(open, follower, leader)
 }
 
 func restoreBeside(open raft.FSMSnapshot, follower, leader raft.FSM) error {
-	persist := sync.OnceFunc(func() { _, _ = fsmcall.Persist(open) }) // It may fail, since it is outdated.
+	// Persist may fail, because the restore makes the open snapshot outdated.
+	persist := sync.OnceFunc(func() { _, _ = fsmcall.Persist(open) })
 	defer persist()
 	taken, err := leader.Snapshot()
 	if err != nil {
@@ -86,6 +90,8 @@ func restoreBeside(open raft.FSMSnapshot, follower, leader raft.FSM) error {
 	if err != nil {
 		return err
 	}
-	defer time.AfterFunc(100*time.Millisecond, persist).Stop() // Restore may wait for Release.
+	// Restore may wait until the open snapshot is released, so another goroutine persists and releases it after a
+	// moment.
+	defer time.AfterFunc(100*time.Millisecond, persist).Stop()
 	return follower.Restore(io.NopCloser(bytes.NewReader(state)))
 }

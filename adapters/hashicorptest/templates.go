@@ -1,6 +1,6 @@
 package hashicorptest
 
-// The templates of the generated test: see [harness.Library].
+// These are the templates for the generated regression test. See [harness.Library].
 const (
 	applyCode = `{{define "apply"}}{{$e := index .Entries 0}}
 		{{with .Into}}{{.}} := {{end}}{{.Machine}}.Apply(&raft.Log{Index: {{$e.Index}}, Term: 1, Data: {{bytes $e.Data}}})

@@ -1,4 +1,5 @@
-// Package fsmcall calls an FSM as hashicorp/raft does, for the server and for tests alike.
+// Package fsmcall calls an FSM in the same way as hashicorp/raft does. Both the adapter that runs an FSM on a server
+// and the adapter that tests an FSM use it.
 package fsmcall
 
 import (
@@ -9,10 +10,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Term is the term of every entry, since a state machine of Driftless is not given terms.
+// Term is the term of every entry, because Driftless does not pass terms to a state machine.
 const Term = 1
 
-// Apply applies entries: all in one call if the FSM is a BatchingFSM.
+// Apply applies log entries to an FSM, and returns the responses. A BatchingFSM gets all entries in one call.
 func Apply(fsm raft.FSM, logs []*raft.Log) []any {
 	if batching, is := fsm.(raft.BatchingFSM); is {
 		return batching.ApplyBatch(logs)
@@ -28,7 +29,7 @@ func Apply(fsm raft.FSM, logs []*raft.Log) []any {
 	return responses
 }
 
-// Persist returns the bytes of a snapshot, and releases it.
+// Persist writes a snapshot into memory, releases the snapshot, and returns its bytes.
 func Persist(snapshot raft.FSMSnapshot) ([]byte, error) {
 	defer snapshot.Release()
 	var data bytes.Buffer
@@ -38,7 +39,8 @@ func Persist(snapshot raft.FSMSnapshot) ([]byte, error) {
 	return data.Bytes(), nil
 }
 
-// PersistTo writes a snapshot.
+// PersistTo writes a snapshot to a stream, and leaves releasing it to the caller. It also fails if the snapshot's
+// Persist method cancels the sink or writes after closing it, even if that method returns no error.
 func PersistTo(to io.Writer, snapshot raft.FSMSnapshot) error {
 	s := sink{data: to}
 	if err := snapshot.Persist(&s); err != nil {
@@ -47,13 +49,15 @@ func PersistTo(to io.Writer, snapshot raft.FSMSnapshot) error {
 	if s.cancelled {
 		return errors.New("it cancelled the sink, and returned no error")
 	}
-	if s.writtenLate { // as by a deferred Flush, whose error is dropped
+	// A typical cause of a late write is a deferred Flush, whose error is ignored.
+	if s.writtenLate {
 		return errors.New("it wrote after closing the sink, and returned no error: flush before Close")
 	}
 	return nil
 }
 
-// A sink passes a snapshot on. As with a file, the first of Close and Cancel counts.
+// A sink passes the bytes of a snapshot to a writer. As with hashicorp/raft's file sink, only the first call of Close
+// or Cancel counts.
 type sink struct {
 	data                           io.Writer
 	closed, cancelled, writtenLate bool

@@ -11,12 +11,13 @@ import (
 	"time"
 )
 
-// An answer is a response or the result of a read, as text. Answers that a client could not tell
-// apart have the same text: addresses, the order of a map, nil or empty, a time's zone and an
-// error's stack trace are not in it.
+// An answer is a response or a result of Read, converted to text for comparison. Values that a client could not tell
+// apart have the same text. The text therefore omits addresses, the order of a map, the difference between nil and
+// empty, a time's zone and an error's stack trace.
 type answer struct {
 	text string
-	// nested: package fmt would print something else, such as the addresses of pointers inside, or what String returns.
+	// nested is true if package fmt would print something else than text, such as the addresses of inner pointers or
+	// the result of a String method. The generated test then can't compare the values with fmt.
 	nested bool
 }
 
@@ -27,11 +28,12 @@ func answerOf(value any) answer {
 }
 
 type answerFormatter struct {
-	entered map[uintptr]bool // pointers on the way to the present value
+	// entered holds the pointers on the path to the current value, to detect cycles.
+	entered map[uintptr]bool
 	nested  bool
 }
 
-// depthMax ends cycles that have no pointer.
+// depthMax ends cycles that contain no pointer, such as a map that contains itself.
 const depthMax = 1000
 
 func (w *answerFormatter) text(v reflect.Value, depth int) string {
@@ -80,7 +82,8 @@ func (w *answerFormatter) text(v reflect.Value, depth int) string {
 	}
 }
 
-// ownText returns the text of a value that is not compared by its parts.
+// ownText returns the text of a value that is compared as a whole rather than by its parts, and reports whether value
+// is of such a type.
 func ownText(value any) (text string, has bool) {
 	switch value := value.(type) {
 	case []byte:
@@ -99,8 +102,9 @@ func ownText(value any) (text string, has bool) {
 	return "", false
 }
 
-// isOpaque reports whether a type may have caches inside: it is another module's, a time or a protocol buffer. The
-// String of the user's own types often shows only a name, and would hide a field that was lost.
+// isOpaque reports whether a type should be compared by its String method, because it may contain caches. That applies
+// to the types of other modules, to times and to protocol buffers. It does not apply to the user's own types, whose
+// String method often shows only a name, and would hide a lost field.
 func isOpaque(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()

@@ -12,7 +12,8 @@ func (p *scriptRunner) apply(s *server, upTo uint64) *failure {
 	for s.index < upTo {
 		batch := p.nextBatch(s, upTo)
 		if len(batch) == 0 {
-			s.index++ // the library keeps this entry to itself
+			// The library does not pass this entry to the state machine.
+			s.index++
 			continue
 		}
 		if f := p.start(s); f != nil {
@@ -25,7 +26,7 @@ func (p *scriptRunner) apply(s *server, upTo uint64) *failure {
 	return nil
 }
 
-// nextBatch returns the entries for a server's next call. They have no gaps.
+// nextBatch returns the consecutive entries for a server's next call of Apply.
 func (p *scriptRunner) nextBatch(s *server, upTo uint64) []Entry {
 	var batch []Entry
 	for _, e := range p.script.log[s.index:upTo] {
@@ -68,7 +69,7 @@ func (p *scriptRunner) applyBatch(s *server, batch []Entry) *failure {
 	return nil
 }
 
-// callApply calls the machine with its own copy of the entries.
+// callApply calls the state machine's Apply method with its own copy of the entries.
 func (p *scriptRunner) callApply(s *server, batch []Entry) (got []answer, f *failure) {
 	own := slices.Clone(batch)
 	for i := range own {
@@ -90,7 +91,8 @@ func (p *scriptRunner) callApply(s *server, batch []Entry) (got []answer, f *fai
 	return got, f
 }
 
-// readMeanwhile reads a machine during a call, if its library does. The result waits for that, and reports a failure.
+// readMeanwhile starts a Read that runs concurrently with the next call, if the mode and the library allow that. The
+// returned function waits for the Read, and stores any failure in f.
 func (p *scriptRunner) readMeanwhile(s *server, f **failure) (wait func()) {
 	if p.mode != concurrent || !p.ConcurrentReads {
 		return func() {}
@@ -98,13 +100,14 @@ func (p *scriptRunner) readMeanwhile(s *server, f **failure) (wait func()) {
 	m, read := s.Machine, make(chan *failure, 1)
 	go func() { read <- guard("Read", func() error { m.Read(); return nil }) }()
 	return func() {
-		if *f == nil { // after a panic, Read may wait for a lock for ever
+		// After a panic, Read may wait for a lock for ever, so it is not awaited.
+		if *f == nil {
 			*f = <-read
 		}
 	}
 }
 
-// referenceName is the name of machines that only apply the log, one entry at a time.
+// referenceName is the name of the servers that only apply the log, one entry at a time.
 const referenceName = "reference"
 
 func (s *server) isReference() bool { return s.name == referenceName }

@@ -13,14 +13,17 @@ import (
 )
 
 const (
-	clients       = 4
-	sessions      = 32
-	snapshotBytes = 4096 // the simulator's own state, the sessions and a recorder
-	chunksMax     = 64   // that can be sent within a healed cluster's recovery deadline
+	clients  = 4
+	sessions = 32
+	// snapshotBytes is enough for the simulator's own state, the sessions and a recorder.
+	snapshotBytes = 4096
+	// chunksMax is the number of snapshot chunks that can be sent within a healed cluster's recovery deadline.
+	chunksMax = 64
 )
 
-// simulate runs the cluster of a seed, and returns what its servers did with their machines.
-// The machines under test take no part, so their commands and snapshots may have any size.
+// simulate runs the simulated cluster of a seed, and returns a script of the calls that its servers made to their state
+// machines. The state machines under test take no part in the simulation, so their commands and snapshots may have any
+// size.
 func simulate(seed uint64, command func(*rand.Rand) []byte) (script, error) {
 	options := sim.OptionsFromSeed(seed, 0)
 	options.Clients, options.Sessions, options.SnapshotBytes = clients, sessions, snapshotBytes
@@ -44,13 +47,18 @@ func simulate(seed uint64, command func(*rand.Rand) []byte) (script, error) {
 
 // A cluster records the steps of a simulated run. It implements [sim.Workload].
 type cluster struct {
-	random    *rand.Rand
-	steps     []step
-	commands  map[int]bool // by index
-	last      int          // the highest of them
-	snapshots map[int]int  // the ID of the latest, by the index of its last command
-	newest    int          // the highest of those indexes
-	disks     map[int]int  // a server's number in the script, which changes with its disk
+	random *rand.Rand
+	steps  []step
+	// commands is true at each log index that holds a command.
+	commands map[int]bool
+	// last is the highest index in commands.
+	last int
+	// snapshots maps the index of a command to the ID of the latest snapshot that ends with that command.
+	snapshots map[int]int
+	// newest is the highest index in snapshots.
+	newest int
+	// disks maps a simulated server to its number in the script. The number changes when the server gets a new disk.
+	disks     map[int]int
 	diskCount int
 }
 
@@ -87,7 +95,8 @@ func (*cluster) Over(int) {}
 // End implements [sim.Workload].
 func (*cluster) End() {}
 
-// A recorder stands in for the machine of one server. Its state is the index of its last command.
+// A recorder stands in for the state machine of one simulated server, and records its calls as steps. Its only state is
+// the index of its last command.
 type recorder struct {
 	*cluster
 	server, index int
@@ -99,7 +108,8 @@ func (r *recorder) Apply(index raft.Index, _ []byte) []byte {
 	first := r.index > r.last
 	r.commands[r.index], r.last = true, max(r.last, r.index)
 	if n := len(r.steps) - 1; n >= 0 && r.steps[n].kind == applyStep && r.steps[n].server == r.server && r.random.IntN(4) != 0 {
-		r.steps[n].id = r.index // a batch
+		// Extending the previous step makes a batch.
+		r.steps[n].id = r.index
 	} else {
 		r.steps = append(r.steps, step{applyStep, r.server, r.index})
 	}
@@ -127,10 +137,12 @@ func (r *recorder) snapshot() {
 	r.steps = append(r.steps, step{snapshotStep, r.server, len(r.steps)})
 }
 
-// Simulated servers rarely restore a snapshot over a running machine's state. So scripts have an
-// extra follower that keeps falling behind, and gets a snapshot every so many commands.
+// Simulated servers rarely restore a snapshot into a state machine that already has data. Each script therefore has an
+// extra follower, the straggler, which keeps falling behind. On average, it gets a snapshot every stragglerInterval
+// commands.
 const (
-	straggler         = 0 // its number
+	// straggler is that follower's server number in the script.
+	straggler         = 0
 	stragglerInterval = 12
 )
 

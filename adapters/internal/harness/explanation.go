@@ -6,12 +6,14 @@ import (
 )
 
 const (
-	listedMax = 3   // commands or fields in a sentence
-	shownMax  = 100 // bytes of a command or an answer
+	// listedMax is the most commands or fields that a sentence lists.
+	listedMax = 3
+	// shownMax is the most bytes that are shown of a command or a result.
+	shownMax = 100
 )
 
-// explain explains a finding in three sentences: the commands, the crash with its effect, and the
-// fields with the likely cause. An error or a panic needs only the first two.
+// explain describes a finding in three sentences: the commands, the crash and its effect, and the differing fields with
+// the likely cause. An error or a panic needs only the first two sentences.
 func (d *finding) explain(l *Library) string {
 	f := d.failure
 	setting, event, cause := d.circumstances(l)
@@ -89,7 +91,8 @@ func (d *finding) restoreCircumstances(l *Library) (setting, event, cause string
 func (d *finding) commandsSince(index uint64) string {
 	last := d.failure.index
 	if d.failure.kind != readDiffers {
-		last = max(d.failure.answered, last, 1) - 1 // the symptom names that one
+		// The last command is left out, because the symptom names it.
+		last = max(d.failure.answered, last, 1) - 1
 	}
 	if len(d.script.commands(index, last)) == 0 {
 		return ""
@@ -97,7 +100,7 @@ func (d *finding) commandsSince(index uint64) string {
 	return "after " + d.commandsBetween(index, last) + ", "
 }
 
-// lastApplied is the index of the last entry before the call that failed.
+// lastApplied returns the index of the last entry before the call that failed.
 func (d *finding) lastApplied(l *Library) uint64 {
 	if d.failure.method == l.Apply {
 		return d.failure.index - 1
@@ -133,7 +136,7 @@ func (d *finding) symptom(l *Library) string {
 	return fmt.Sprintf("%s got %s and %s", f.method, d.commandsBetween(f.index-1, f.index), f.what)
 }
 
-// commandsBetween names the commands after one index and up to another.
+// commandsBetween names the commands after index after, up to and including index upTo.
 func (d *finding) commandsBetween(after, upTo uint64) string {
 	var texts []string
 	for _, command := range d.script.commands(after, upTo) {
@@ -151,7 +154,7 @@ func (d *finding) commandsBetween(after, upTo uint64) string {
 	}
 }
 
-// trimToDifference shortens two texts to where they begin to differ.
+// trimToDifference shortens two long texts to the part around their first difference.
 func trimToDifference(a, b string) (shortA, shortB string) {
 	at := 0
 	for at < min(len(a), len(b)) && a[at] == b[at] {

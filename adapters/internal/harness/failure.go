@@ -10,18 +10,26 @@ import (
 
 // A failure is the first thing that went wrong in a script.
 type failure struct {
-	kind      failureKind
-	method    string // that failed or answered
-	what      string // of methodFailed: "panicked: …"
+	kind failureKind
+	// method names the method that failed or returned a wrong result.
+	method string
+	// what describes a methodFailed, as in "panicked: …".
+	what      string
 	got, want answer
-	answered  uint64 // of responseDiffers: the index of the command
+	// answered is the index of the command in a responseDiffers.
+	answered uint64
 
-	stateOrigin        // of the machine that failed
-	index       uint64 // of the entry that it applied last, or was applying
-	steps       int    // how many were begun
+	// stateOrigin belongs to the state machine that failed.
+	stateOrigin
+	// index is the index of the entry that the state machine applied last, or was applying.
+	index uint64
+	// steps is the number of steps that had begun.
+	steps int
 
-	fields      []string // that differ from the reference's
-	earlyFields bool     // they are from before the last commands
+	// fields describes the fields that differ from the reference's.
+	fields []string
+	// earlyFields is true if the fields were compared right after a restore or restart, before the last commands.
+	earlyFields bool
 
 	calls, referenceCalls []call
 }
@@ -29,13 +37,17 @@ type failure struct {
 type failureKind uint8
 
 const (
-	methodFailed    failureKind = iota // an error or a panic
-	responseDiffers                    // from the reference's
-	readDiffers                        // from the reference's
-	readVaries                         // between two calls
+	// A method has returned an error or panicked.
+	methodFailed failureKind = iota
+	// A response differs from the reference's response.
+	responseDiffers
+	// A result of Read differs from the reference's result.
+	readDiffers
+	// Two consecutive calls of Read have returned different results.
+	readVaries
 )
 
-// differs reports whether a machine and the reference gave different answers.
+// differs reports whether the failure is that a state machine and the reference returned different results.
 func (f *failure) differs() bool { return f.kind == responseDiffers || f.kind == readDiffers }
 
 // resembles reports whether two failures may have the same cause.
@@ -43,7 +55,8 @@ func (f *failure) resembles(other *failure) bool {
 	return f.differs() && other.differs() || f.kind == other.kind && f.method == other.method
 }
 
-// guard calls a method of the machine, and turns its error or panic into a failure.
+// guard calls a method of the state machine, and turns an error or a panic into a failure. [ErrDeclined] is not a
+// failure.
 func guard(method string, call func() error) (f *failure) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -56,10 +69,11 @@ func guard(method string, call func() error) (f *failure) {
 	return nil
 }
 
-// framesMax is how many callers of a panic are named.
+// framesMax is the most stack frames that the report of a panic names.
 const framesMax = 3
 
-// panicOrigin names the innermost calls of a panic, up to the adapter. Only guard calls it.
+// panicOrigin names the innermost stack frames of a panic, up to the adapter's own code. Only guard may call it,
+// because it skips a fixed number of frames.
 func panicOrigin() string {
 	var callers [32]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(3, callers[:])])

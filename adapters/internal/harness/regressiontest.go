@@ -11,22 +11,31 @@ import (
 	"text/template"
 )
 
-// A call is one call on a machine, as the templates of a [Library] see it. They may use
-// check(error), err and t.
+// A call is one call of a state machine's method, and is the data for the templates in [Library.Code]. The generated
+// statements may use check(error), err and t.
 type call struct {
-	kind     string // the template's name, "new" or "read"
-	Machine  string // its variable
-	Number   int    // unique, for variables
-	Snapshot int    // the snapshot's number
-	Index    uint64 // of the snapshot to restore
+	// kind is the name of a template, or "new" or "read".
+	kind string
+	// Machine is the name of the state machine's variable.
+	Machine string
+	// Number is unique to this call, for use in variable names.
+	Number int
+	// Snapshot is the number of the snapshot to take, persist or restore.
+	Snapshot int
+	// Index is the log index of the snapshot to restore.
+	Index uint64
 
 	Entries []Entry
-	Lent    bool   // overwrite what was lent afterwards
-	Into    string // the variable to declare for the response at position At; or empty
-	At      int
-	Failed  bool // this call returned an error or panicked
+	// Lent says to overwrite, after the call, the memory that Apply must not keep.
+	Lent bool
+	// Into is the variable to declare for the response at position At in the batch, or empty.
+	Into string
+	At   int
+	// Failed is true if this call returned an error or panicked.
+	Failed bool
 
-	Low, High uint64 // the bounds of the index that "open" stores in the variable opened
+	// Low and High are the bounds for the index that the template "open" stores in the variable opened.
+	Low, High uint64
 }
 
 // A testWriter writes a finding as a Go test that needs no package of this module.
@@ -39,7 +48,7 @@ type testWriter struct {
 	count     int
 }
 
-// regressionTest returns the source of a test file.
+// regressionTest returns the source of a test file that reproduces the finding.
 func (d *finding) regressionTest(s *Subject, testName string, from callSite) string {
 	w := &testWriter{finding: d, library: &s.Library, declared: map[string]bool{}}
 	w.templates = template.Must(template.New("").Funcs(template.FuncMap{
@@ -68,7 +77,8 @@ func (d *finding) regressionTest(s *Subject, testName string, from callSite) str
 	return file
 }
 
-// writeCalls writes the calls that led to the failure, then those of the reference and the comparison.
+// writeCalls writes the calls that led to the failure, then the reference's calls, and then the comparison of the two
+// results.
 func (w *testWriter) writeCalls() {
 	f := w.failure
 	for i, c := range f.calls {
@@ -101,7 +111,8 @@ func (w *testWriter) writeReference() {
 	if w.script.late {
 		w.body.WriteString("time.Sleep(time.Second)\n")
 	}
-	// A repair may change the index that Open returns, and the reference must follow it.
+	// Fixing the bug may change the index that Open returns, so the reference applies the log up to whichever index
+	// that is.
 	followsOpen := f.kind == readDiffers && f.calls[len(f.calls)-2].kind == "open"
 	if followsOpen {
 		w.body.WriteString("reopened := opened\n")
@@ -139,7 +150,8 @@ func (w *testWriter) write(c call) {
 	default:
 		var code strings.Builder
 		if err := w.templates.ExecuteTemplate(&code, c.kind, c); err != nil {
-			panic(err) // the templates are constants
+			// The templates are constants, so an error is a bug in the adapter.
+			panic(err)
 		}
 		for line := range strings.Lines(code.String()) {
 			line = strings.TrimSpace(line)
@@ -168,8 +180,8 @@ func (w *testWriter) writeNew(machine string) {
 
 var declaration = regexp.MustCompile(`(?m)^(?:var )?([a-z]\w*)(?:, \w+)? (?::=|bytes\.Buffer)`)
 
-// withDeclarations completes the body so that it compiles, and repeats it if the failure
-// depends on chance.
+// withDeclarations returns the test's body, completed so that it compiles. If the failure depends on chance, the body
+// runs in a loop.
 func (w *testWriter) withDeclarations() string {
 	body := w.body.String()
 	for _, match := range declaration.FindAllStringSubmatch(body, -1) {
@@ -193,7 +205,7 @@ func mentions(code, function string) bool {
 	return regexp.MustCompile(`\b` + function + `\(`).MatchString(code)
 }
 
-// importLines returns the imports that code uses, the standard library's first.
+// importLines returns the lines of an import block for the packages that code uses, with the standard library first.
 func importLines(code string, imports map[string]string) string {
 	var standard, others string
 	used := packagesIn(code)
@@ -213,7 +225,7 @@ func importLines(code string, imports map[string]string) string {
 	return standard + "\n" + others
 }
 
-// identifier turns the name of a test or subtest into that of a function.
+// identifier turns the name of a test or subtest into a valid function name.
 func identifier(testName string) string {
 	return regexp.MustCompile(`[^\pL\pN]+`).ReplaceAllString(testName, "_")
 }

@@ -18,26 +18,33 @@ import (
 const seedsVariable = seedrange.Variable
 
 const (
-	seedsInMemory   = 200
-	seedsOnDisk     = 10 // since each call may sync
-	shortDivisor    = 10 // with go test -short
-	concurrentSeeds = 10 // that run a second time for the race detector
+	seedsInMemory = 200
+	// seedsOnDisk is small, because each call of an on-disk state machine may sync.
+	seedsOnDisk = 10
+	// shortDivisor divides the number of seeds under go test -short.
+	shortDivisor = 10
+	// concurrentSeeds is the number of seeds that run a second time, with overlapping calls, for the race detector.
+	concurrentSeeds = 10
 
-	// A slow machine gets fewer seeds, unless they are named.
+	// defaultDuration is the time after which no new seed starts, unless the user has chosen the seeds.
 	defaultDuration = time.Minute
 )
 
 // A tester holds what the scripts of one test share.
 type tester struct {
 	*Subject
-	t         testing.TB
-	directory string // for machines on disk
+	t testing.TB
+	// directory holds the directories of on-disk state machines.
+	directory string
 	counts    struct{ commands, crashes, restores, declined int }
-	stateSeen bool         // Read has changed with a command
-	blocked   atomic.Int32 // how many calls seemed to wait for a pending snapshot
+	// stateSeen is true once a command has changed the result of Read.
+	stateSeen bool
+	// blocked counts the calls that seemed to wait for a pending snapshot.
+	blocked atomic.Int32
 }
 
-// Run tests a subject and fails the test with the first finding. Only an adapter's Run calls it.
+// Run tests a subject, and fails the test with the first finding. Only an adapter's Run function may call it, because
+// Run looks two frames up the stack for the user's test.
 func Run(t testing.TB, s *Subject) {
 	t.Helper()
 	if reflect.ValueOf(s.New).IsNil() || s.Command == nil || reflect.ValueOf(s.Read).IsNil() {
@@ -79,7 +86,8 @@ func Run(t testing.TB, s *Subject) {
 	}
 }
 
-// trySeed plays the script of a seed. With clocks, it plays it again in another second of the wall clock.
+// trySeed plays the script of a seed, and returns the shrunk failure, if any. If clocks is set, it plays the script
+// again with the servers running in a later second than the reference, to expose a dependence on the wall clock.
 func (t *tester) trySeed(seed uint64, clocks bool) *finding {
 	s := t.scriptOf(seed)
 	f := t.play(&s, plain)
@@ -104,8 +112,8 @@ func (t *tester) scriptOf(seed uint64) script {
 	return s
 }
 
-// runConcurrently lets calls overlap as in the library. It comes last, since a race on a map ends the process
-// without an explanation.
+// runConcurrently plays the scripts again, and lets calls overlap as they do in the library. It runs last, because a
+// data race on a map ends the process without an explanation.
 func (t *tester) runConcurrently(first, last uint64) {
 	t.t.Helper()
 	beside := t.Persist
@@ -122,7 +130,7 @@ func (t *tester) runConcurrently(first, last uint64) {
 	}
 }
 
-// seeds reads which seeds to run.
+// seeds returns the range of seeds to run, given the value of the environment variable.
 func seeds(text string, onDisk bool) (first, last uint64, err error) {
 	if text == "" {
 		last = seedsInMemory
@@ -137,7 +145,7 @@ func seeds(text string, onDisk bool) (first, last uint64, err error) {
 	return seedrange.Parse(text)
 }
 
-// runFlagPattern is for -run: the test of that name and no other.
+// runFlagPattern returns a pattern for go test -run that matches only the test with the given name.
 func runFlagPattern(name string) string {
 	return "^" + strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^") + "$"
 }

@@ -2,21 +2,29 @@ package harness
 
 import "slices"
 
-// A script is a log and what servers do with it. It stays valid if entries or steps are removed:
-// the player skips steps that are impossible.
+// A script is a log, and the steps that servers perform with that log. Shrinking may remove any entries or steps,
+// because steps refer to entries by ID, and the runner skips steps that have become impossible.
 type script struct {
-	log   []logEntry // the first has index 1
+	// log holds the entries, beginning with index 1.
+	log   []logEntry
 	steps []step
 
-	// What a library may do, each of which shrinking tries to switch off.
-	batches  bool // apply several entries in one call
-	lends    bool // overwrite lent buffers
-	overlaps bool // persist a snapshot as late as possible
-	late     bool // let the wall clock reach the next second after the reference has run
+	// The remaining fields enable behaviour of the library or the environment. Shrinking tries to switch off each of
+	// them.
+	//
+	// batches applies several entries in one call.
+	batches bool
+	// lends overwrites the buffers that Apply must not keep.
+	lends bool
+	// overlaps persists each snapshot as late as possible.
+	overlaps bool
+	// late waits for the next second of the wall clock after the reference has run.
+	late bool
 }
 
 type logEntry struct {
-	id      int // rising; it stays when other entries are removed
+	// id increases along the log. Unlike the index, it stays the same when other entries are removed.
+	id      int
 	data    []byte
 	command bool
 }
@@ -24,7 +32,8 @@ type logEntry struct {
 type step struct {
 	kind   stepKind
 	server int
-	id     int // of the last entry to apply, or of the snapshot
+	// id is the ID of the last entry to apply, or of the snapshot to take or restore.
+	id int
 }
 
 type stepKind uint8
@@ -42,7 +51,7 @@ func (s *script) indexOf(id int) uint64 {
 	return uint64(count)
 }
 
-// commands returns the commands after one index and up to another.
+// commands returns the commands after index after, up to and including index upTo.
 func (s *script) commands(after, upTo uint64) [][]byte {
 	var list [][]byte
 	for _, e := range s.log[min(after, upTo):upTo] {
@@ -53,7 +62,7 @@ func (s *script) commands(after, upTo uint64) [][]byte {
 	return list
 }
 
-// cutAt returns the script without what follows a failure.
+// cutAt returns a copy of the script without the steps and entries that follow a failure.
 func (s *script) cutAt(f *failure) script {
 	cut := *s
 	cut.steps = s.steps[:f.steps]

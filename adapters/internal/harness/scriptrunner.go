@@ -10,15 +10,16 @@ import (
 	"time"
 )
 
-// A scriptRunner makes the calls of one script, on one goroutine, so that machines may share package
-// variables such as metrics.
+// A scriptRunner makes the calls of one script. All servers run on one goroutine, so that the state machines may share
+// package variables such as metrics.
 type scriptRunner struct {
 	*tester
 	script *script
 	mode   mode
 
-	reference        *server
-	responses, reads []answer // of the reference, by index
+	reference *server
+	// responses and reads hold the reference's results, by log index.
+	responses, reads []answer
 	servers          map[int]*server
 	snapshots        map[int]*snapshot
 	started          []*server
@@ -28,31 +29,44 @@ type scriptRunner struct {
 type mode uint8
 
 const (
-	plain      mode = iota
-	concurrent      // calls that may overlap run on several goroutines, for the race detector
-	inspecting      // differing fields are collected for the report
+	plain mode = iota
+	// In mode concurrent, calls that may overlap run on several goroutines, for the race detector.
+	concurrent
+	// In mode inspecting, the differing fields are collected for the report.
+	inspecting
 )
 
-// A server is a machine and its place in the log.
+// A server is a state machine and its position in the log.
 type server struct {
-	*Machine // nil once it is closed
+	// Machine is nil before the server starts, and once it is closed.
+	*Machine
 	stateOrigin
-	name      string // its variable in the generated test
+	// name is the server's variable in the generated test.
+	name      string
 	directory string
-	index     uint64 // of the last entry that it has applied
-	command   uint64 // of the last command
-	synced    uint64 // of the last command that must survive a restart
-	settled   uint64 // up to which a fuzzy snapshot may be ahead of the log
-	pending   *snapshot
-	fields    []string // that differed when it was last restored or reopened
+	// index is the index of the last entry that the server has applied.
+	index uint64
+	// command is the index of the last command among those entries.
+	command uint64
+	// synced is the index of the last command that must survive a restart.
+	synced uint64
+	// settled is the index up to which a restored fuzzy snapshot may be ahead of the log. Earlier results are not
+	// compared.
+	settled uint64
+	pending *snapshot
+	// fields describes the fields that differed from the reference after the last restore or restart.
+	fields []string
 }
 
-// A stateOrigin is how a machine came to its state, other than by applying the log.
+// A stateOrigin records how a state machine got its state, other than by applying the log.
 type stateOrigin struct {
-	restored *snapshot // the last one, or nil
-	reopened bool      // after that
-	before   uint64    // its index before the restore or restart
-	after    uint64    // and after it
+	// restored is the snapshot that was last restored, or nil.
+	restored *snapshot
+	// reopened is true if an on-disk state machine has been restarted since its last restore.
+	reopened bool
+	// before and after are the server's index before and after that restore or restart.
+	before uint64
+	after  uint64
 }
 
 // play runs a script, and returns its first failure or nil.
@@ -81,7 +95,7 @@ func (t *tester) play(s *script, mode mode) *failure {
 	return nil
 }
 
-// locateFailure adds to a failure where it happened.
+// locateFailure records in f where in the script the failure happened, and the calls that led to it.
 func (p *scriptRunner) locateFailure(f *failure, s *server, steps int) *failure {
 	f.stateOrigin, f.index, f.steps, f.calls = s.stateOrigin, max(f.index, s.index), steps, p.calls
 	if p.mode == inspecting && f.differs() {
@@ -90,7 +104,7 @@ func (p *scriptRunner) locateFailure(f *failure, s *server, steps int) *failure 
 	return f
 }
 
-// runReference records the answers of a machine that applies the log one entry at a time.
+// runReference records the responses and reads of the reference, which applies the log one entry at a time.
 func (p *scriptRunner) runReference() *failure {
 	p.reference = p.newServer(referenceName)
 	p.responses = make([]answer, len(p.script.log)+1)
@@ -116,7 +130,7 @@ func (p *scriptRunner) runReference() *failure {
 	return nil
 }
 
-// perform does a step, and then compares what the server's machine reads with the reference.
+// perform executes a step, and then compares the server's result of Read with the reference's result at the same index.
 func (p *scriptRunner) perform(st step) *failure {
 	s := p.servers[st.server]
 	if s == nil {
@@ -154,7 +168,7 @@ func (p *scriptRunner) newServer(name string) *server {
 	return s
 }
 
-// start gives a server a machine, unless it has one.
+// start creates a server's state machine, unless the server already has one.
 func (p *scriptRunner) start(s *server) *failure {
 	if s.Machine != nil {
 		return nil
@@ -184,7 +198,8 @@ func (p *scriptRunner) start(s *server) *failure {
 	})
 }
 
-// crash ends a server's machine. One on disk is opened again; another starts empty when it is needed.
+// crash closes a server's state machine. An on-disk state machine is reopened at once. Any other server gets a new,
+// empty state machine when it next needs one.
 func (p *scriptRunner) crash(s *server) *failure {
 	if s.Machine == nil {
 		return nil
@@ -236,15 +251,16 @@ func (p *scriptRunner) record(s *server, c call) {
 	p.calls = append(p.calls, c)
 }
 
-// cleanUp releases the machines. One that has panicked may hold its lock for ever, so the wait
-// is bounded.
+// cleanUp closes all state machines and deletes their files. It waits for a limited time, because a state machine that
+// has panicked may hold its lock for ever.
 func (p *scriptRunner) cleanUp() {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for _, s := range p.started {
 			if s.pending != nil {
-				_ = s.pending.wait() // an earlier failure is reported
+				// An error is ignored, because an earlier failure is being reported.
+				_ = s.pending.wait()
 			}
 			_ = s.close()
 		}
@@ -255,7 +271,8 @@ func (p *scriptRunner) cleanUp() {
 	}
 	for _, s := range p.started {
 		if s.directory != "" {
-			_ = os.RemoveAll(s.directory) // the test's own cleanup reports what is left
+			// The test's own cleanup reports any files that remain.
+			_ = os.RemoveAll(s.directory)
 		}
 	}
 }

@@ -6,8 +6,9 @@ import (
 )
 
 const (
-	// A map of two entries yields its rarer order one time in eight. Two machines then differ
-	// in one try of five, and 50 tries miss that about one time in 100,000.
+	// triesInMemory is enough tries to reproduce a failure that depends on map order. A map of two entries yields its
+	// rarer order one time in eight. Two state machines then differ in one try out of five, and 50 tries miss that
+	// about one time in 100,000.
 	triesInMemory = 50
 	triesOnDisk   = 4
 	shrinkTimeout = 30 * time.Second
@@ -17,18 +18,20 @@ const (
 type finding struct {
 	script  script
 	failure *failure
-	chance  bool // it does not fail every time
+	// chance is true if the script does not fail every time.
+	chance bool
 }
 
-// A shrinker looks for the shortest script that fails like a given one.
+// A shrinker looks for the shortest script that fails in the same way as a given script.
 type shrinker struct {
 	*tester
 	finding
-	tries    int // for each candidate, since the failure may depend on chance
+	// tries is how often each candidate is played, because the failure may depend on chance.
+	tries    int
 	deadline time.Time
 }
 
-// shrink returns the shortest script that it finds, with the fields that differ.
+// shrink returns the shortest failing script that it finds, together with the fields that differ.
 func (t *tester) shrink(s *script, f *failure) finding {
 	tries := triesInMemory
 	if t.OnDisk {
@@ -56,8 +59,8 @@ func (t *tester) shrink(s *script, f *failure) finding {
 	return k.finding
 }
 
-// shrinkFlaky handles a failure that does not repeat at once. A clock that counts seconds may be
-// the cause. Each try takes up to a second, so there are only two.
+// shrinkFlaky handles a failure that does not repeat at once, which may be caused by a clock that counts whole seconds.
+// Each try takes up to a second, so it tries only two candidates.
 func (k *shrinker) shrinkFlaky() {
 	log := k.script.log[:max(k.failure.index, min(1, uint64(len(k.script.log))))]
 	if len(log) > 0 {
@@ -88,7 +91,8 @@ func (k *shrinker) simplify() (progress bool) {
 	return removeItems(k, func(s *script) *[]logEntry { return &s.log }) || progress
 }
 
-// removeItems removes ever shorter runs from one of a script's lists.
+// removeItems tries to remove ever shorter runs of elements from one of the script's lists, and reports whether it has
+// removed any.
 func removeItems[T any](k *shrinker, list func(*script) *[]T) (progress bool) {
 	for size := max(len(*list(&k.script))/2, 1); size > 0; size /= 2 {
 		for at := 0; at+size <= len(*list(&k.script)); {
@@ -105,13 +109,14 @@ func removeItems[T any](k *shrinker, list func(*script) *[]T) (progress bool) {
 	return progress
 }
 
-// attempt keeps a candidate if it fails like the present script.
+// attempt adopts a candidate script if it fails in the same way as the current script, and reports whether it does.
 func (k *shrinker) attempt(candidate script) bool {
 	for try := 0; try < k.tries && time.Now().Before(k.deadline); try++ {
 		second := time.Now().Unix()
 		f := k.play(&candidate, plain)
 		if f != nil && time.Now().Unix() != second {
-			f = k.play(&candidate, plain) // the new second may have been the cause
+			// The start of a new second may have caused the failure, so the candidate must fail again.
+			f = k.play(&candidate, plain)
 		}
 		if f != nil && f.resembles(k.failure) {
 			k.script, k.failure = candidate.cutAt(f), f

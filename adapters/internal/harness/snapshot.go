@@ -7,19 +7,25 @@ import (
 	"time"
 )
 
-// A snapshot is taken in one step, and persisted when it is needed or its server moves on.
+// A snapshot is captured in one step, but may be persisted later: when a server restores it, or when its own server
+// takes another snapshot, restores or crashes. The delay exposes a snapshot that shares memory with the live state.
 type snapshot struct {
-	number         int // in the generated test
-	server         *server
-	index, command uint64 // of its last entry, and its last command
-	persistedAt    uint64 // its server's index by then
+	// number identifies the snapshot in the generated test.
+	number int
+	server *server
+	// index and command are the indexes of the snapshot's last entry and of its last command.
+	index, command uint64
+	// persistedAt is the index that the server had reached when the snapshot was persisted.
+	persistedAt uint64
 
-	wait     func() *failure // persists it, once
+	// wait persists the snapshot on its first call, and returns the same result on every call.
+	wait     func() *failure
 	data     []byte
 	declined bool
 }
 
-// snapshot has a server take a snapshot. No library does so before the first command.
+// snapshot has a server take a snapshot. It does nothing before the server's first command, because no library takes a
+// snapshot then.
 func (p *scriptRunner) snapshot(s *server, id int) *failure {
 	if s.command == 0 || s.index < s.settled {
 		return nil
@@ -59,7 +65,7 @@ func (p *scriptRunner) snapshot(s *server, id int) *failure {
 	return nil
 }
 
-// persist completes a snapshot, unless it is nil or complete.
+// persist completes a snapshot, unless the snapshot is nil or already complete.
 func (p *scriptRunner) persist(taken *snapshot) *failure {
 	if taken == nil || taken.server.pending != taken {
 		return nil
@@ -77,12 +83,13 @@ func (p *scriptRunner) persist(taken *snapshot) *failure {
 const (
 	// blockTimeout is how long a call may take before it is assumed to wait for a pending snapshot.
 	blockTimeout = 500 * time.Millisecond
-	// After blockedMax such calls, snapshots are persisted at once. One may be due to a busy host.
+	// blockedMax is the number of blocked calls after which snapshots are persisted at once. A single slow call may
+	// just be due to a busy host.
 	blockedMax = 4
 )
 
-// unblockLater persists a server's pending snapshot if the next call takes long: a machine may
-// hold a lock from Snapshot to Release. It returns the function to call afterwards.
+// unblockLater persists a server's pending snapshot if the next call takes long, because a state machine may hold a
+// lock from Snapshot until Release. Call stop once that call has returned.
 func (p *scriptRunner) unblockLater(s *server) (stop func() bool) {
 	pending := s.pending
 	if pending == nil || p.mode == concurrent {
@@ -90,11 +97,12 @@ func (p *scriptRunner) unblockLater(s *server) (stop func() bool) {
 	}
 	return time.AfterFunc(blockTimeout, func() {
 		p.blocked.Add(1)
-		_ = pending.wait() // persist reports it
+		// The method persist reports any failure later.
+		_ = pending.wait()
 	}).Stop
 }
 
-// restore has a server load a snapshot, if it exists and is ahead of the server.
+// restore has a server load a snapshot, if the snapshot exists and is ahead of the server.
 func (p *scriptRunner) restore(s *server, taken *snapshot) *failure {
 	if taken == nil || taken.command <= s.index {
 		return nil

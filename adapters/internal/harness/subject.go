@@ -1,11 +1,14 @@
 // Package harness tests state machines that were written for other Raft libraries.
 //
-// A simulated cluster yields a script: which server applies, snapshots, crashes and restores, and
-// when. A runner makes those calls on the machines under test, and compares their answers with
-// those of a reference machine that only applies the log. A failing script is shrunk, and then
+// A simulated cluster produces a script, which says when each server applies entries, takes a snapshot, crashes or
+// restores a snapshot. A runner makes those calls on the state machines under test, and compares their responses and
+// reads with those of a reference state machine that only applies the log. A failing script is shrunk, and is then
 // reported as three sentences and a Go test.
 //
-// It uses only exported names of the main module, so that users can upgrade that one alone.
+//	seed -> simulate -> script -> play -> failure -> shrink -> finding -> explain, regressionTest
+//
+// Users can upgrade the main module without upgrading this module, so the harness should use only the main module's
+// public API.
 package harness
 
 import (
@@ -13,29 +16,36 @@ import (
 	"math/rand/v2"
 )
 
-// A Subject is a machine under test with its workload.
+// A Subject describes a state machine under test and its commands, independently of the Raft library.
 type Subject struct {
 	Library
-	// Start makes a machine. The directory is empty unless the library is OnDisk.
+	// Start creates a state machine. The argument directory is "" unless the library is OnDisk.
 	Start   func(directory string) *Machine
 	Command func(*rand.Rand) []byte
-	// New and Read are the user's functions, whose source goes into the generated test.
+	// New and Read are the user's functions, whose source is copied into the generated test.
 	New, Read any
 }
 
 // A Library says how a Raft library calls its state machines.
 type Library struct {
-	// The names of the methods, for reports. Open is used if OnDisk is set.
+	// Apply, Snapshot, Persist, Restore and Open are the library's names for these methods, for use in reports. Open is
+	// used only if OnDisk is set.
 	Apply, Snapshot, Persist, Restore, Open string
-	// Lends names what Apply must not keep; empty if it may keep everything.
+	// Lends names the memory that Apply must not keep, for use in reports. It is empty if Apply may keep everything.
 	Lends string
 
-	Batches         bool // Apply takes several entries
-	AllEntries      bool // Apply also gets entries that are not commands
-	LatePersist     bool // Apply continues between Snapshot and Persist
-	Fuzzy           bool // a snapshot may contain later commands, if applying them again does no harm
-	ConcurrentReads bool // reads run during Apply and Restore
-	OnDisk          bool // the state survives a restart
+	// Batches says that Apply takes several entries at once.
+	Batches bool
+	// AllEntries says that Apply also gets the entries that are not commands.
+	AllEntries bool
+	// LatePersist says that Apply may be called between Snapshot and Persist.
+	LatePersist bool
+	// Fuzzy says that a snapshot may contain the effects of later commands, if applying them again is harmless.
+	Fuzzy bool
+	// ConcurrentReads says that reads may run during Apply and Restore.
+	ConcurrentReads bool
+	// OnDisk says that the state survives a restart.
+	OnDisk bool
 
 	// Code defines the templates "apply", "snapshot", "persist" and "restore", and if OnDisk is set
 	// "open" and "close". Each writes a [call] as Go statements.
@@ -46,27 +56,31 @@ type Library struct {
 
 // An Entry is an entry of the log.
 type Entry struct {
-	Index   uint64
-	Data    []byte
-	Command bool // false for entries of Raft itself
+	Index uint64
+	Data  []byte
+	// Command is false for the entries that Raft itself appends.
+	Command bool
 }
 
-// A Machine is one instance of the machine under test.
+// A Machine is one instance of the state machine under test, with its methods adapted to a form that is common to all
+// libraries.
 type Machine struct {
-	Value any // the user's own, for its fields
+	// Value is the user's own state machine, whose fields are compared for a failure report.
+	Value any
 	Read  func() any
-	// Apply returns a response for each entry. It owns their data.
+	// Apply applies entries, and returns a response for each entry. The entries' data is a copy that belongs to Apply.
 	Apply func([]Entry) ([]any, error)
-	// Reclaim overwrites what the last Apply lent. It is set if the library lends anything.
+	// Reclaim overwrites the memory that the last Apply was not allowed to keep. It is required if [Library.Lends] is
+	// set.
 	Reclaim func()
 	// Snapshot captures the state, and returns the function that writes it.
 	Snapshot func() (persist func() ([]byte, error), err error)
 	Restore  func(index uint64, snapshot []byte) error
-	// Open returns the index of the last command on disk. It is set if the library is OnDisk.
+	// Open returns the index of the last command on disk. It is required if [Library.OnDisk] is set.
 	Open func() (uint64, error)
-	// Close is optional.
+	// Close releases the state machine's resources. It may be nil.
 	Close func() error
 }
 
-// ErrDeclined is returned by a Machine that refuses a snapshot in a way that its library allows.
+// ErrDeclined is returned by a [Machine] that declines to take a snapshot, in a way that its library allows.
 var ErrDeclined = errors.New("the snapshot was declined")

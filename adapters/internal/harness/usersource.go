@@ -18,7 +18,7 @@ import (
 	"strings"
 )
 
-// A callSite is the place of the user's test.
+// A callSite is the file and function of the user's test.
 type callSite struct{ file, function string }
 
 func (c callSite) packageName() string {
@@ -29,7 +29,8 @@ func (c callSite) packageName() string {
 	return importName(importPath)
 }
 
-// splitFunction splits a name that the runtime gives to a function.
+// splitFunction splits a function's full name, as the runtime reports it, into the import path and the name within the
+// package.
 func splitFunction(full string) (importPath, name string) {
 	slash := strings.LastIndex(full, "/") + 1
 	last, name, _ := strings.Cut(full[slash:], ".")
@@ -45,8 +46,10 @@ func importName(importPath string) string {
 // A userSource copies the user's functions into the generated test.
 type userSource struct {
 	callSite
-	imports map[string]string // of the files that they are in
-	copied  map[int]string    // declarations of the local variables that they use, by offset
+	// imports maps package names to import paths, for the packages that the user's functions may need.
+	imports map[string]string
+	// copied holds the declarations of the local variables that the functions use, by their offset in the file.
+	copied map[int]string
 }
 
 var closureName = regexp.MustCompile(`\.func\d|-fm$|\[`)
@@ -71,7 +74,8 @@ func (u *userSource) declare(variable string, function any) string {
 	return fmt.Sprintf("%s := nil // put the Subject's function here: its source was not found\n", variable)
 }
 
-// copyContext notes the imports of a function literal's file, and the local variables that it uses.
+// copyContext notes the imports of a function literal's file, and the declarations of the local variables that the
+// literal uses.
 func (u *userSource) copyContext(file *sourceFile, literal *ast.FuncLit) {
 	for _, spec := range file.Imports {
 		importPath, _ := strconv.Unquote(spec.Path.Value)
@@ -147,7 +151,8 @@ func declaredBy(node ast.Node) (names []string) {
 	return names
 }
 
-// packagesIn returns the names before a dot in declarations.
+// packagesIn returns every expression that precedes a dot in code. These include the names of all packages that code
+// uses.
 func packagesIn(code string) map[string]bool {
 	names := map[string]bool{}
 	file, err := parser.ParseFile(token.NewFileSet(), "", "package p\n"+code, parser.SkipObjectResolution)
@@ -168,11 +173,13 @@ type sourceFile struct {
 	text []byte
 }
 
-// parseFile returns nil if the file can't be read.
+// parseFile parses a Go source file, and returns nil if the file can't be read or parsed.
 func parseFile(name string) *sourceFile {
 	text, err := os.ReadFile(name)
 	if err != nil {
-		text, _ = os.ReadFile(filepath.Base(name)) // with -trimpath; a test runs in its package's directory
+		// With -trimpath, the name is not a real path. A test runs in its package's directory, so the base name may
+		// work.
+		text, _ = os.ReadFile(filepath.Base(name))
 	}
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, name, string(text), parser.SkipObjectResolution)
@@ -186,7 +193,8 @@ func (f *sourceFile) textOf(n ast.Node) string {
 	return string(f.text[f.set.Position(n.Pos()).Offset:f.set.Position(n.End()).Offset])
 }
 
-// literalAt returns the innermost function literal around a line that has the shape of a type.
+// literalAt returns the innermost function literal that surrounds a line and whose signature resembles the given type,
+// or nil.
 func (f *sourceFile) literalAt(line int, of reflect.Type) (found *ast.FuncLit) {
 	for node := range ast.Preorder(f.File) {
 		literal, is := node.(*ast.FuncLit)

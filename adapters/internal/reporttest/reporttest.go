@@ -1,4 +1,4 @@
-// Package reporttest checks the reports of the adapters. Only tests import it.
+// Package reporttest checks the failure reports of the test adapters. Only tests import it.
 package reporttest
 
 import (
@@ -17,33 +17,36 @@ import (
 
 const repairedVariable = "DRIFTLESS_TEST_REPAIRED"
 
-// Repaired reports whether machines are to leave their seeded faults out.
+// Repaired reports whether the state machines in the tests should leave out their deliberate bugs.
 var Repaired = os.Getenv(repairedVariable) != ""
 
-// Main runs a package's tests with few seeds, unless DRIFTLESS_SEEDS names others.
+// Main runs a package's tests with only ten seeds, unless DRIFTLESS_SEEDS is set.
 func Main(m *testing.M) {
 	if os.Getenv("DRIFTLESS_SEEDS") == "" {
-		_ = os.Setenv("DRIFTLESS_SEEDS", "1-10") // the name and the value are valid
+		// Setenv can't fail, because the name and the value are valid.
+		_ = os.Setenv("DRIFTLESS_SEEDS", "1-10")
 	}
 	m.Run()
 }
 
-// A Fault is a test of a faulty machine.
+// A Fault is a test of a state machine that has a deliberate bug.
 type Fault struct {
 	Name string
 	Run  func(testing.TB)
-	Says string // a regular expression for the sentences of the report
+	// Says is a regular expression that the explanation in the failure report must match.
+	Says string
 }
 
 var replaySource = regexp.MustCompile(`(?s)\n(package .*\nfunc (Test\w+)\(.*\n}\n)`)
 
-// ExpectFound checks that each fault is reported as expected. Unless the run is short, it also checks
-// that each generated test compiles, fails, and passes once the machine is repaired.
+// ExpectFound checks that each bug is reported as expected. Without -short, it also checks that each generated
+// regression test compiles, fails, and passes once the state machine is repaired.
 func ExpectFound(t *testing.T, faults []Fault) {
 	t.Helper()
 	var lock sync.Mutex
 	replays := map[string]string{}
-	t.Cleanup(func() { // after the subtests
+	// A cleanup function runs after the parallel subtests have finished.
+	t.Cleanup(func() {
 		if !t.Failed() && !testing.Short() && len(replays) > 0 {
 			runReplays(t, replays)
 		}
