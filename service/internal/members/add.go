@@ -15,13 +15,16 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// Add implements [api.ClusterServer].
+// Add implements [api.ClusterServer]. It adds a server as a learner and, if the request asks for a voter, promotes the
+// learner once it has caught up. It waits until these changes are committed. Only the leader serves the request.
+//
+// An earlier incarnation with the same ID is replaced, but only if it has stopped responding.
 func (c *Manager) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse, error) {
 	newMember := raft.Member{ID: raft.ID(r.GetId()), Incarnation: r.GetIncarnation()}
 	if newMember.ID == 0 || newMember.Incarnation == 0 || r.GetAddress() == "" {
 		return nil, apierror.New(protocol.BadRequest, "a member needs an id, an incarnation and an address; Join fills them in")
 	}
-	// A new member would not know of the restore, and serve clients.
+	// No server is added during a key-by-key restore, because it would not know of the restore and would serve clients.
 	if err := c.config.Requests.AdmitCall(ctx, "", nil); err != nil {
 		return nil, err
 	}
@@ -49,7 +52,8 @@ func (c *Manager) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse,
 			return nil, apierror.New(protocol.NoSuchMember, fmt.Sprintf("another request has removed server %d again",
 				newMember.ID))
 		case len(now) == raft.MaxMembers && len(wanted) < len(now):
-			return wanted, nil // the old member's slot is free only after its removal
+			// The cluster is full, so the old member must be removed in a step of its own to free its slot.
+			return wanted, nil
 		case at < 0:
 			return append(wanted, server.MemberStatus{Member: newMember, Learner: true}), nil
 		}
@@ -57,7 +61,8 @@ func (c *Manager) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse,
 		wanted[at].Voter = wanted[at].Voter || r.GetVoter()
 		return wanted, nil
 	})
-	if err != nil && added { // perhaps by an earlier attempt
+	// The server has become a member, perhaps through an earlier attempt of the same request.
+	if err != nil && added {
 		err = markBegun(err)
 	}
 	if err != nil {
@@ -66,8 +71,9 @@ func (c *Manager) Add(ctx context.Context, r *api.AddRequest) (*api.AddResponse,
 	return &api.AddResponse{Cluster: status.Identity.Cluster, Members: apistatus.Members(&status)}, nil
 }
 
-// awaitFreeID returns nil once no other member has a new member's ID, or only one that has been silent for a while. A
-// server that was added just now, with the same ID, is not replaced before it could answer.
+// awaitFreeID waits until no other member has the new member's ID, or that other member has been silent for a while. It
+// returns an error if the other member keeps responding. The minimum wait protects a server that was just added with
+// the same ID from being replaced before it could respond.
 func (c *Manager) awaitFreeID(ctx context.Context, newMember raft.Member) error {
 	started := time.Now()
 	_, err := poll.Status(ctx, c.server, func(status *server.Status) (bool, error) {

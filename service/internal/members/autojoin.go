@@ -25,26 +25,42 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// An autoJoin makes a server a voter of the cluster of service.Config.Members. It observes the members, and does what
-// [formation.FollowList] decides.
+// An autoJoin makes this server a voter of the cluster of [Config.Members], without an operator.
+//
+// All servers start with the same list, in any order, and any of them may crash or lose its disk on the way. They must
+// still form only one cluster. So each server repeatedly asks the listed servers for their status, and does what
+// [formation.FollowList] decides:
+//
+//	a listed server leads        ->  join that leader's cluster
+//	all respond, and are empty   ->  the first on the list bootstraps a cluster of itself alone
+//	anything else                ->  wait
+//
+// A new cluster thus begins with a single voter, and a write that it acknowledged would be lost with one disk. So the
+// server refuses writes until it has seen a settled configuration with [votersMin] voters, or with as many voters as
+// the list has servers. The file [datadir.VotersJoined] records that moment across restarts.
 type autoJoin struct {
 	*Manager
-	members        []string // sorted
-	ownAddress     string
-	seen           formation.Observations
-	notReadyReason atomic.Pointer[error] // why the last step has failed
+	// members is Config.Members, which is sorted.
+	members    []string
+	ownAddress string
+	seen       formation.Observations
+	// notReadyReason is the error of the last step.
+	notReadyReason atomic.Pointer[error]
 	done           chan struct{}
-	err            error // set before done is closed
+	// err is why the server can never become ready, or nil. It is set before done is closed.
+	err error
 }
 
 const (
 	autoJoinPause = 50 * time.Millisecond
-	statusTimeout = time.Second      // for each member's status
-	joinTimeout   = 10 * time.Second // then the next step looks for the leader again, and continues
+	// statusTimeout limits a request for another server's status.
+	statusTimeout = time.Second
+	// joinTimeout limits one attempt to join. The next step then looks for the leader again, and continues.
+	joinTimeout = 10 * time.Second
 )
 
-// votersMin is how many voters survive the loss of one. A new cluster takes no writes before it has as many, or all
-// its members.
+// votersMin is the smallest number of voters that survives the loss of one voter. A new cluster accepts no writes until
+// it has that many voters, or all of its members are voters.
 const votersMin = 3
 
 var (
@@ -62,14 +78,15 @@ func newAutoJoin(c *Manager) *autoJoin {
 	return a
 }
 
-// run takes steps until the server is ready, or never can be.
+// run takes steps until the server is ready, or can never become ready.
 func (a *autoJoin) run(ctx context.Context) {
 	defer close(a.done)
 	logger, logged := a.config.Settings.Logger, ""
 	for loggedAt := time.Now(); ; {
 		own, err := a.server.Status(ctx)
 		if err != nil {
-			a.err = cmp.Or(a.server.Wait(), server.ErrClosed) // the context ends after the server
+			// The context ends only after the server has ended, so Wait does not block for long.
+			a.err = cmp.Or(a.server.Wait(), server.ErrClosed)
 			return
 		}
 		if err = a.step(ctx, &own); errors.Is(err, firststate.ErrDifferent) || errors.Is(err, errRefused) {
@@ -90,11 +107,12 @@ func (a *autoJoin) run(ctx context.Context) {
 			logger.Info("this server is not ready", "because", logged)
 		}
 		a.notReadyReason.Store(&err)
-		_ = poll.Pause(ctx, autoJoinPause) // the next status fails if the context has ended
+		// If the context has ended, the next request for the status fails and ends the loop.
+		_ = poll.Pause(ctx, autoJoinPause)
 	}
 }
 
-// wait returns when run has, or the context ends.
+// wait blocks until run has returned or the context ends. It returns nil if the server is ready.
 func (a *autoJoin) wait(ctx context.Context) error {
 	select {
 	case <-a.done:
@@ -107,9 +125,11 @@ func (a *autoJoin) wait(ctx context.Context) error {
 	}
 }
 
-// step returns nil if the server is ready. Otherwise it does what it can about that, and returns what is missing.
+// step returns nil if the server is ready. Otherwise it takes the next action towards that goal, if there is any, and
+// returns an error that says what is still missing.
 func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
-	if own.Identity.Cluster == 0 { // a directory that was not emptied wholly may have the marker of an earlier cluster
+	// A directory that was only partly emptied may still have the marker file of an earlier cluster.
+	if own.Identity.Cluster == 0 {
 		a.config.Requests.SetAwaitsVoters(true)
 		if err := a.config.Directory.Remove(datadir.VotersJoined); err != nil {
 			return err
@@ -123,10 +143,12 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 	}
 	if own.Settled && voters >= min(len(a.members), votersMin) && a.config.Requests.AwaitsVoters() {
 		a.config.Requests.SetAwaitsVoters(false)
-		_ = a.config.Directory.Write(datadir.VotersJoined, nil) // without it, the next start counts the voters again
+		// If the write fails, the next start merely counts the voters again.
+		_ = a.config.Directory.Write(datadir.VotersJoined, nil)
 	}
 	if own.Leader.ID != 0 && voter(own, own.Identity.Self.ID) == own.Identity.Self {
-		if !own.Settled { // until then the cluster does not survive the loss of another server
+		// Until the change is complete, the cluster may not survive the loss of another server.
+		if !own.Settled {
 			return errors.New("a change of the members is not complete")
 		}
 		if a.config.Requests.AwaitsVoters() {
@@ -151,7 +173,7 @@ func (a *autoJoin) step(ctx context.Context, own *server.Status) error {
 	}
 }
 
-// observe asks the other members concurrently.
+// observe returns the status of each listed server, in the order of the list. It asks the other servers concurrently.
 func (a *autoJoin) observe(ctx context.Context, own *server.Status) []formation.Observed {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -172,7 +194,8 @@ func (a *autoJoin) observe(ctx context.Context, own *server.Status) []formation.
 	return answers
 }
 
-// create creates a cluster of this server alone, and returns what is missing then.
+// create bootstraps a cluster of this server alone. Like step, it returns what is still missing, so its result is never
+// nil.
 func (a *autoJoin) create(ctx context.Context, request *api.BootstrapRequest) error {
 	if a.config.StageBackup != nil {
 		if err := a.config.StageBackup(ctx, request); err != nil {
@@ -191,7 +214,8 @@ func (a *autoJoin) create(ctx context.Context, request *api.BootstrapRequest) er
 	return formation.ErrNoLeader
 }
 
-// join asks a leader to make the server a voter, and returns what is missing then.
+// join asks the leader to make this server a voter. Like step, it returns what is still missing, so its result is never
+// nil.
 func (a *autoJoin) join(ctx context.Context, request *api.JoinRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()

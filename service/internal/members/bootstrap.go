@@ -11,7 +11,15 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// Bootstrap implements [api.ClusterServer].
+// Bootstrap implements [api.ClusterServer]. It makes this empty server an initial member of a new cluster, in which all
+// of the request's members are voters. It does not wait for an election.
+//
+// The caller sends the same cluster ID and members to each initial member, and may be interrupted at any point. So a
+// request for the identity that the server already has succeeds again.
+//
+// A repeated request is dangerous if the server has voted and then lost its disk, because the server would return as
+// the same member and could vote twice. A request may therefore name the process in which the caller saw the server
+// empty, and any other process refuses that request.
 func (c *Manager) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.BootstrapResponse, error) {
 	identity := raft.Identity{Cluster: r.GetCluster()}
 	var initial raft.Configuration
@@ -42,7 +50,8 @@ func (c *Manager) Bootstrap(ctx context.Context, r *api.BootstrapRequest) (*api.
 	if err != nil {
 		return nil, apierror.Of(err)
 	}
-	// The addresses are stored before the identity, so that no power failure leaves a member that can't find the others.
+	// The addresses are stored before the identity, so that a power failure can't leave a member that is unable to find
+	// its peers.
 	repeated := own.Identity == identity
 	if own.Identity.Cluster == 0 || repeated && own.Leader.ID == 0 {
 		if err := c.locateFounders(ctx, r); err != nil {

@@ -20,19 +20,33 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// learnerTimeout is how long a learner may be silent, and take no entries, until its promotion fails. While it receives
-// a snapshot it takes no entries, but is not silent.
+// Changing the membership
+//
+// Raft allows one change at a time, and the core refuses a change that is unsafe for the moment, such as the promotion
+// of a learner that lags behind. Other requests may change the members meanwhile. So a request does not plan its steps
+// ahead. It supplies a [memberChange], and [Manager.changeMembers] repeats this loop on the leader:
+//
+//   1. Wait until the configuration is settled, which means committed and not joint.
+//   2. Ask the memberChange for the wanted members, and return if they equal the current members.
+//   3. Propose the wanted members. A [refusedChange] decides whether a refusal is worth another attempt.
+//
+// The server refuses the proposal if the configuration has changed since step 1, so a proposal never undoes a change
+// that it has not seen.
+
+// learnerTimeout is how long a learner may be silent, and store no entries, before its promotion fails. Both conditions
+// are needed, because a learner that is receiving a snapshot stores no entries but is not silent.
 const learnerTimeout = 30 * time.Second
 
-// voterTimeout is how long voters may take to answer before a change that needs them is refused. A new leader has not
-// heard from them yet.
+// voterTimeout is how long the leader waits to hear from voters before it refuses a change that needs them. The wait is
+// for a new leader, which has not heard from any voter yet.
 const voterTimeout = time.Second
 
-// A memberChange returns the wanted members for the present ones. It is called after each step, until nothing is left to
-// change.
+// A memberChange returns the wanted members, given the current members. It may modify its argument. It is called again
+// after each step, until it returns the members unchanged.
 type memberChange func(now []server.MemberStatus) ([]server.MemberStatus, error)
 
-// Promote implements [api.ClusterServer].
+// Promote implements [api.ClusterServer]. It makes a learner a voter, and waits until the learner has caught up and the
+// change is committed. Only the leader serves the request.
 func (c *Manager) Promote(ctx context.Context, r *api.PromoteRequest) (*api.PromoteResponse, error) {
 	_, err := c.changeMembers(ctx, func(now []server.MemberStatus) ([]server.MemberStatus, error) {
 		at := slices.IndexFunc(now, func(m server.MemberStatus) bool { return m.ID == raft.ID(r.GetId()) })
@@ -45,8 +59,11 @@ func (c *Manager) Promote(ctx context.Context, r *api.PromoteRequest) (*api.Prom
 	return &api.PromoteResponse{}, err
 }
 
-// Remove implements [api.ClusterServer]. A leader that is to be removed transfers its leadership first. Then the client
-// has to repeat the request at the new leader, which the error names.
+// Remove implements [api.ClusterServer]. It removes a member, and waits until the change is committed. It also succeeds
+// if no member has the ID. Only the leader serves the request.
+//
+// A leader that is asked to remove itself transfers its leadership first. The client then has to repeat the request at
+// the new leader, which the error names.
 func (c *Manager) Remove(ctx context.Context, r *api.RemoveRequest) (*api.RemoveResponse, error) {
 	status, err := c.server.Status(ctx)
 	if err != nil {
@@ -73,7 +90,8 @@ func (c *Manager) Remove(ctx context.Context, r *api.RemoveRequest) (*api.Remove
 	return &api.RemoveResponse{}, err
 }
 
-// isSuccessor reports whether a member has only the ID of the one that a request is for.
+// isSuccessor reports whether a member has the ID that a request names, but another incarnation. Such a member has
+// replaced the server that the request is meant to remove.
 func isSuccessor(m raft.Member, r *api.RemoveRequest) bool {
 	return m.ID == raft.ID(r.GetId()) && r.GetIncarnation() != 0 && m.Incarnation != r.GetIncarnation()
 }
@@ -83,7 +101,8 @@ func successorError(r *api.RemoveRequest) error {
 		fmt.Sprintf("another server has ID %d by now, and stays a member: keep its directory", r.GetId()))
 }
 
-// changeMembers takes one step after the other until the wanted members are committed.
+// changeMembers proposes one change after another until the wanted members are committed. It returns the last status
+// that it has seen.
 func (c *Manager) changeMembers(ctx context.Context, wanted memberChange) (server.Status, error) {
 	var refused refusedChange
 	started, isDoneAlready, begun := time.Now(), true, false
@@ -112,8 +131,8 @@ func (c *Manager) changeMembers(ctx context.Context, wanted memberChange) (serve
 	return status, err
 }
 
-// markBegun adds to an error that a step of the change is in the log. The reason stays, since it tells clients whether
-// to retry.
+// markBegun marks an error to say that a step of the change has been taken, so the client can't assume that nothing has
+// changed. The error keeps its reason, because the reason tells clients whether to retry.
 func markBegun(err error) error {
 	reason, details := errorinfo.Reason(err)
 	if reason == protocol.OutcomeUnknown || details[protocol.Begun] != "" {
@@ -127,8 +146,8 @@ func markBegun(err error) error {
 		details[protocol.LeaderAddress])
 }
 
-// confirmLeadership returns an error unless a majority still follows the leader of a term. A server that is cut off
-// does not know of a later leader, or of its changes.
+// confirmLeadership returns an error unless a quorum still follows the leader of the given term. A server that is cut
+// off does not know of a later leader, or of the changes that such a leader has made.
 func (c *Manager) confirmLeadership(ctx context.Context, term raft.Term) error {
 	if err := c.server.Read(ctx, raft.Linearizable, nil); err != nil {
 		return apierror.Of(err)
@@ -140,7 +159,8 @@ func (c *Manager) confirmLeadership(ctx context.Context, term raft.Term) error {
 	return apierror.Of(err)
 }
 
-// startChange starts a change to other members.
+// startChange proposes a configuration with the given members, and does not wait for its commit. It refuses to remove a
+// voter until an election timeout after the request arrived, because a voter that has just failed still looks alive.
 func (c *Manager) startChange(
 	ctx context.Context, now *server.Status, members []server.MemberStatus, requested time.Time,
 ) error {
@@ -154,10 +174,12 @@ func (c *Manager) startChange(
 	return apierror.Of(c.config.Owned.Change(ctx, configurationOf(members), now.Commit))
 }
 
-// A refusedChange is retried for a while, because it may become possible.
+// A refusedChange tracks the refusals of one request. A refused change is retried for a while, because a learner may
+// catch up, or a voter may respond.
 type refusedChange struct {
-	learners    learnerProgress
-	silentSince time.Time // when voters were found not to answer
+	learners learnerProgress
+	// silentSince is when the change was first refused because too few voters respond.
+	silentSince time.Time
 }
 
 // check returns the refusal if it is final, and nil if the change has started or should be retried.
@@ -181,10 +203,11 @@ func (c *refusedChange) check(refusal error, status *server.Status, members []se
 	return nil
 }
 
-// ElectionTimeout is how long it takes a leader to notice that a voter is silent. To remove another voter before could
-// stop the cluster for good.
+// ElectionTimeout returns the server's election timeout, with the default filled in. A leader needs that long to notice
+// that a voter is silent, and removing another voter before then could stop the cluster permanently.
 func (c *Manager) ElectionTimeout() time.Duration {
-	return cmp.Or(c.config.Settings.ElectionTimeout, 500*time.Millisecond) // the server's default
+	// The default must equal that of package server.
+	return cmp.Or(c.config.Settings.ElectionTimeout, 500*time.Millisecond)
 }
 
 // removesVoter reports whether a change removes or demotes a voter.
@@ -196,9 +219,10 @@ func removesVoter(now, wanted []server.MemberStatus) bool {
 	})
 }
 
-// isSilent reports whether a member is a voter that does not answer.
+// isSilent reports whether a member is a voter from which the leader has not heard recently.
 func isSilent(m server.MemberStatus) bool { return m.Voter && !m.Heard }
 
+// nothingChanged begins the message of a refusal. [markBegun] removes it if an earlier step did change something.
 const nothingChanged = "nothing was changed: "
 
 // noQuorumMessage explains why a cluster of these members would have no quorum.
@@ -222,13 +246,14 @@ func configurationOf(members []server.MemberStatus) *raft.Configuration {
 	return (&server.Status{Members: members}).Configuration()
 }
 
-// learnerProgress is how much of the log the learners have, and since when.
+// A learnerProgress records the sum of the learners' match indexes, and when the learners last showed a sign of life.
 type learnerProgress struct {
 	match raft.Index
 	since time.Time
 }
 
-// stalled reports whether no learner has taken an entry for a long time, and one is silent.
+// stalled updates the progress from a status. It reports whether, for all of [learnerTimeout], no learner has stored an
+// entry and some learner has been silent.
 func (l *learnerProgress) stalled(status *server.Status) bool {
 	match, silent := raft.Index(0), false
 	for i := range status.Members {

@@ -18,7 +18,19 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/requests"
 )
 
-// Join implements [api.ClusterServer].
+// Join implements [api.ClusterServer]. It makes this server a member of the cluster of another server, and waits until
+// this server is a voter, or a learner if the request asks for that.
+//
+// Joining has two parts, and the request may be interrupted between them:
+//
+//	this server                          the cluster
+//	checks that it may join          ->  any member: Status
+//	stores its new identity
+//	asks to be added, and retries    ->  the leader: Add
+//
+// The identity is stored first, so that a repeated request continues with the same incarnation. But a server with an
+// identity is no longer empty, and can't join another cluster. So everything that can be checked in advance is checked
+// before the identity is stored.
 func (c *Manager) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinResponse, error) {
 	own, err := c.ensureIdentity(ctx, r)
 	if err != nil {
@@ -52,8 +64,8 @@ func (c *Manager) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinRespon
 	}
 }
 
-// ensureIdentity gives an empty server an identity in the cluster of another one. It returns the identity that the
-// server has.
+// ensureIdentity returns this server's identity. An empty server first gets a new identity in the cluster that the
+// request leads to, provided that the server fits into that cluster. An existing identity must agree with the request.
 func (c *Manager) ensureIdentity(ctx context.Context, r *api.JoinRequest) (raft.Identity, error) {
 	status, err := c.server.Status(ctx)
 	own := status.Identity
@@ -65,7 +77,8 @@ func (c *Manager) ensureIdentity(ctx context.Context, r *api.JoinRequest) (raft.
 			return own, apierror.New(protocol.OtherCluster, fmt.Sprintf("this server is already server %d of cluster %016x",
 				own.Self.ID, own.Cluster))
 		}
-		if r.GetCluster() != 0 && r.GetCluster() != own.Cluster { // a leader of 0.6.0 would add it, and send clients here
+		// A leader of 0.6.0 would add this server despite its other cluster ID, and would send clients here.
+		if r.GetCluster() != 0 && r.GetCluster() != own.Cluster {
 			return own, apierror.New(protocol.WrongCluster,
 				fmt.Sprintf("this server belongs to cluster %016x, not to %016x: name an empty one", own.Cluster, r.GetCluster()))
 		}
@@ -112,8 +125,8 @@ func (c *Manager) ensureIdentity(ctx context.Context, r *api.JoinRequest) (raft.
 	return own, apierror.Of(c.server.Join(ctx, &own))
 }
 
-// awaitMajority returns once a member has shown that its cluster can add a server. An identity in a cluster that is lost
-// for good would keep this server out of its recovery.
+// awaitMajority waits until a member has shown that its cluster has a quorum, and so can add a server. If this server
+// took an identity in a cluster that is permanently lost, it could not take part in that cluster's recovery.
 func awaitMajority(ctx context.Context, member api.ClusterClient) error {
 	for {
 		_, err := member.Status(ctx, &api.StatusRequest{NeedsMajority: true})

@@ -17,7 +17,9 @@ import (
 // monitorInterval is how often a server without a leader asks whether it was removed.
 const monitorInterval = 2 * time.Second
 
-// monitor reports when the server was removed from its cluster.
+// monitor checks periodically whether this server was removed from its cluster, until the context or the server ends.
+// It reports a removal as a problem, and marks it with the file [datadir.Removed]. It withdraws both when the server
+// has a leader again.
 func (c *Manager) monitor(ctx context.Context) {
 	directory, mayBeMarked, isMarked := c.config.Directory, true, false
 	for poll.Pause(ctx, monitorInterval) == nil {
@@ -36,14 +38,16 @@ func (c *Manager) monitor(ctx context.Context) {
 			c.removed.Store(true)
 			c.config.Problems.Set(problems.Removed, "")
 		}
-		if c.removed.Load() && !isMarked { // without the file, a recovery does not warn
+		// A failed write is retried, because without the file a disaster recovery from this directory gives no warning.
+		if c.removed.Load() && !isMarked {
 			mayBeMarked, isMarked = true, directory.Write(datadir.Removed, fmt.Append(nil, status.Identity)) == nil
 		}
 	}
 }
 
-// isRemoved reports whether a leader's committed configuration lacks this server. The server has to ask: it is sent
-// nothing after its removal, and may have been down then.
+// isRemoved reports whether the leader's committed configuration lacks this server. The server has to ask the other
+// members, because nothing is sent to it after its removal, and it may have been down when it was removed. If no leader
+// responds, the result is false.
 func (c *Manager) isRemoved(ctx context.Context, own *server.Status) bool {
 	isSelf := func(m *api.Member) bool {
 		return own.Identity.Self == raft.Member{ID: raft.ID(m.GetId()), Incarnation: m.GetIncarnation()}
@@ -65,7 +69,8 @@ func (c *Manager) isRemoved(ctx context.Context, own *server.Status) bool {
 			return other.GetSettled() && other.GetCommit() >= uint64(own.Commit) &&
 				!slices.ContainsFunc(other.GetMembers(), isSelf)
 		}
-		for _, m := range other.GetMembers() { // the leader may be a newer member
+		// The leader may be a newer member, whose address this server does not know yet.
+		for _, m := range other.GetMembers() {
 			if m.GetId() == other.GetLeader() && !slices.Contains(addresses, m.GetClientAddress()) {
 				addresses = append(addresses, m.GetClientAddress())
 			}

@@ -12,7 +12,9 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// Transfer implements [api.ClusterServer].
+// Transfer implements [api.ClusterServer]. It transfers leadership to the requested voter, or to the best other voter
+// if the request names none, and waits until this server knows the new leader. It also succeeds if the requested voter
+// leads already. Otherwise only the leader serves the request.
 func (c *Manager) Transfer(ctx context.Context, r *api.TransferRequest) (*api.TransferResponse, error) {
 	if c.config.BeforeTransfer != nil {
 		c.config.BeforeTransfer(ctx)
@@ -23,7 +25,7 @@ func (c *Manager) Transfer(ctx context.Context, r *api.TransferRequest) (*api.Tr
 		case status.Leader.ID != 0 &&
 			(status.Leader.ID == raft.ID(r.GetTo()) || started && r.GetTo() == 0 && status.Role != raft.Leader):
 			return true, nil
-			// Another server leads than was asked to, and can transfer leadership again.
+		// Only the leader can start a transfer. If the wrong server has taken over, the client asks that server again.
 		case status.Role != raft.Leader && (!started || status.Leader.ID != 0):
 			return false, apierror.NotLeader(status)
 		case status.Role == raft.Leader:
@@ -54,7 +56,7 @@ func (c *Manager) Transfer(ctx context.Context, r *api.TransferRequest) (*api.Tr
 	return &api.TransferResponse{Leader: uint32(status.Leader.ID)}, nil
 }
 
-// voter returns the voter with an ID, and zero if there is none.
+// voter returns the voter with the given ID, or the zero Member if there is no such voter.
 func voter(status *server.Status, id raft.ID) raft.Member {
 	for i := range status.Members {
 		if m := &status.Members[i]; m.Voter && m.ID == id {

@@ -13,9 +13,11 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// Snapshot implements [api.ClusterServer].
+// Snapshot implements [api.ClusterServer]. It takes a snapshot on this server, and waits until the snapshot is
+// complete. With a custom state machine, the snapshot includes every command that the cluster has acknowledged so far.
 func (c *Manager) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.SnapshotResponse, error) {
-	// The next version of a custom machine may apply commands differently, so all that are acknowledged must be covered.
+	// The next version of a custom state machine may apply commands differently, so it must not have to apply an
+	// acknowledged command again. The linearizable read makes this server apply all of them first.
 	if c.config.Requests.Kind() == hosting.Custom {
 		if err := c.server.Read(ctx, raft.Linearizable, func() {}); err != nil {
 			return nil, apierror.Of(err)
@@ -24,7 +26,8 @@ func (c *Manager) Snapshot(ctx context.Context, _ *api.SnapshotRequest) (*api.Sn
 	return c.SnapshotApplied(ctx)
 }
 
-// SnapshotApplied waits for a snapshot of all that this server has applied.
+// SnapshotApplied waits until a snapshot includes every entry that this server has applied so far, and starts a
+// snapshot if necessary. Unlike [Manager.Snapshot], it never needs a leader.
 func (c *Manager) SnapshotApplied(ctx context.Context) (*api.SnapshotResponse, error) {
 	before, err := c.server.Status(ctx)
 	if err != nil {
@@ -46,7 +49,9 @@ func (c *Manager) SnapshotApplied(ctx context.Context) (*api.SnapshotResponse, e
 	return &api.SnapshotResponse{Index: uint64(status.Snapshot)}, nil
 }
 
-// FinalizeUpgrade implements [api.ClusterServer].
+// FinalizeUpgrade implements [api.ClusterServer]. It raises the cluster's feature level and state machine version to
+// the newest that any member supports, and returns both. It is refused unless all members support them. Only the leader
+// serves the request.
 func (c *Manager) FinalizeUpgrade(
 	ctx context.Context, _ *api.FinalizeUpgradeRequest,
 ) (*api.FinalizeUpgradeResponse, error) {
@@ -57,22 +62,27 @@ func (c *Manager) FinalizeUpgrade(
 		}
 		response.Release, err = c.server.FinalizeUpgrade(ctx)
 		if errors.Is(err, server.ErrNotUpgraded) && time.Since(started) < voterTimeout+c.ElectionTimeout() {
-			return false, nil // the leader may not have heard yet from a member that was just started
+			// The leader may not have heard yet from a member that was just started.
+			return false, nil
 		}
 		return true, apierror.Of(err)
 	})
 	if err != nil {
 		return nil, err
 	}
-	now, _ := c.server.Status(ctx) // The upgrade is final all the same.
+	// An error is ignored, because the upgrade is final all the same.
+	now, _ := c.server.Status(ctx)
 	response.MachineVersion = now.MachineVersion
 	return response, nil
 }
 
-// firstJoinsTime is how long the other service.Config.Members may need to join a cluster that this server has created.
+// firstJoinsTime is how long the other servers of [Config.Members] may need to join a cluster that this server has
+// bootstrapped.
 const firstJoinsTime = 10 * time.Second
 
-// awaitsFirstMembers reports whether some are about to join. An upgrade that is final without them may stop them.
+// awaitsFirstMembers reports whether this server has just bootstrapped the cluster, and other servers of
+// [Config.Members] are about to join. An upgrade that is finalized without them could lock them out, if their binaries
+// are older.
 func (c *Manager) awaitsFirstMembers(ctx context.Context) bool {
 	created := c.bootstrappedAt.Load()
 	if len(c.config.Members) == 0 || created == nil || time.Since(*created) > firstJoinsTime {
