@@ -14,17 +14,19 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/requests"
 )
 
-// A ClusterCheck refuses requests for another cluster, and names this server's cluster in its own requests to others.
-// A member's address may belong to a server of another cluster, because it was reassigned or mistyped, and nothing may
-// be carried out there.
+// A ClusterCheck refuses incoming requests that are meant for another cluster, and adds this server's cluster ID to
+// outgoing requests. A member's address may belong to a server of another cluster, because the address was reassigned
+// or mistyped, and no request may be carried out there.
 type ClusterCheck struct{ Requests *requests.Handler }
 
-// admit returns an error if a request is for another cluster. Status is for everyone: it tells which cluster this is.
+// admit returns an error if a request is meant for another cluster. A status request is always admitted, because that
+// is how a caller learns which cluster this is.
 func (c ClusterCheck) admit(ctx context.Context, method string) error {
 	if method == api.Cluster_Status_FullMethodName {
 		return nil
 	}
-	// A client adds its own to its caller's.
+	// There may be several IDs, because a client adds its own to any ID in its caller's context. All of them must
+	// match.
 	for _, value := range metadata.ValueFromIncomingContext(ctx, protocol.ClusterMetadata) {
 		requested, err := strconv.ParseUint(value, 16, 64)
 		if err != nil {
@@ -39,7 +41,7 @@ func (c ClusterCheck) admit(ctx context.Context, method string) error {
 	return nil
 }
 
-// Unary is a [grpc.UnaryServerInterceptor].
+// Unary is a [grpc.UnaryServerInterceptor] that refuses a call for another cluster with [protocol.WrongCluster].
 func (c ClusterCheck) Unary(
 	ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (any, error) {
@@ -49,7 +51,7 @@ func (c ClusterCheck) Unary(
 	return handle(ctx, request)
 }
 
-// Stream is a [grpc.StreamServerInterceptor].
+// Stream is the [grpc.StreamServerInterceptor] that corresponds to [ClusterCheck.Unary].
 func (c ClusterCheck) Stream(
 	service any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
@@ -59,7 +61,8 @@ func (c ClusterCheck) Stream(
 	return handle(service, stream)
 }
 
-// withCluster names the cluster in a request to another server, unless this server has none yet and asks to join.
+// withCluster adds this server's cluster ID to the metadata of an outgoing request. It adds nothing while the server
+// belongs to no cluster, as when it is about to join.
 func (c ClusterCheck) withCluster(ctx context.Context) context.Context {
 	own, err := c.Requests.Cluster(ctx)
 	if err != nil {
@@ -68,7 +71,7 @@ func (c ClusterCheck) withCluster(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, protocol.ClusterMetadata, fmt.Sprintf("%016x", own))
 }
 
-// dialOptions apply withCluster and sendChecked to all requests of a connection.
+// dialOptions returns the options that apply withCluster and sendChecked to all requests on a connection.
 func (c ClusterCheck) dialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithPerRPCCredentials(checkedLinksOnly{}),

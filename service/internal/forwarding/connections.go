@@ -29,35 +29,47 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/tracing"
 )
 
-// Connections lead to the services of other members, for forwarded requests.
+// Connections holds the gRPC connections to the client ports of other servers, one for each address. They carry
+// forwarded requests, and this server's own requests, such as those for a status. It is safe for concurrent use.
 type Connections struct {
-	security    credentials.TransportCredentials
-	options     []grpc.DialOption
-	paths       port.PathFinder      // nil: nothing is paced
-	unreachable func(address string) // is told when a member's address has refused or misdirected a request.
-	doubted     chan string          // gets an address that a request has not reached: see [Forwarder.ReportUnreachableLeader].
-	mutex       sync.Mutex
-	byAddress   map[string]*grpc.ClientConn // nil: closed
+	security credentials.TransportCredentials
+	options  []grpc.DialOption
+	// paths is nil if the connections are not paced.
+	paths port.PathFinder
+	// unreachable is called when a member's address has refused a connection, or has led to the wrong server.
+	unreachable func(address string)
+	// doubted receives an address that a request has not reached, for [Forwarder.ReportUnreachableLeader] to probe.
+	doubted chan string
+	mutex   sync.Mutex
+	// byAddress is guarded by mutex, and is nil after Close.
+	byAddress map[string]*grpc.ClientConn
 }
 
-// connectionsMax is how many connections are kept: more than a cluster has members.
+// connectionsMax is how many connections are kept. It exceeds the number of members that a cluster can have, so it is
+// reached only after many addresses have come and gone. All connections are then closed, and opened again on demand.
 const connectionsMax = 32
 
-// addressScheme has gRPC dial an address as it is.
+// addressScheme makes gRPC pass an address to the dialer as it is, without resolving it.
 const addressScheme = "passthrough:///"
 
-// A ConnectionsConfig has all that [Connections] use.
+// A ConnectionsConfig holds the dependencies and settings of [Connections].
 type ConnectionsConfig struct {
-	Requests   *requests.Handler
-	OwnAddress string             // this server's client address
-	TLS        func() *tls.Config // nil: plaintext
-	Dial       func(ctx context.Context, address string) (net.Conn, error)
-	Paths      port.PathFinder
-	Leader     LeaderSource
-	Causes     failures.Causes
+	// Requests supplies this server's cluster ID.
+	Requests *requests.Handler
+	// OwnAddress is this server's client address, which is sent with each request.
+	OwnAddress string
+	// TLS is called for each handshake, so that certificates can be rotated. If it is nil, connections use plaintext.
+	TLS  func() *tls.Config
+	Dial func(ctx context.Context, address string) (net.Conn, error)
+	// Paths finds the network paths by which the connections are paced. If it is nil, they are not paced.
+	Paths  port.PathFinder
+	Leader LeaderSource
+	// Causes is told when a request could not be forwarded to the leader.
+	Causes failures.Causes
 }
 
-// NewConnections returns connections that are opened when they are needed. The caller closes them.
+// NewConnections returns an empty set of connections, each of which is opened when it is first needed. The caller must
+// call [Connections.Close].
 func NewConnections(config *ConnectionsConfig) *Connections {
 	options := slices.Concat(ClusterCheck{config.Requests}.dialOptions(), clientconn.Options(config.Dial))
 	c := newConnections(config.TLS, append(options, grpc.WithPerRPCCredentials(port.SenderAddress(config.OwnAddress)))...)
@@ -79,7 +91,7 @@ func newConnections(settings func() *tls.Config, options ...grpc.DialOption) *Co
 	return c
 }
 
-// reloadedCredentials calls a function for the TLS settings of each connection.
+// reloadedCredentials fetches the TLS settings anew for each handshake, so that a rotated certificate is used.
 type reloadedCredentials struct {
 	credentials.TransportCredentials
 	settings func() *tls.Config
@@ -95,7 +107,8 @@ func (r reloadedCredentials) ClientHandshake(
 // Clone implements [credentials.TransportCredentials].
 func (r reloadedCredentials) Clone() credentials.TransportCredentials { return r }
 
-// At returns the connection to an address, which may not be open yet.
+// At returns the connection to a client address, without waiting for it to open. The connection is shared, so the
+// caller must not close it. After [Connections.Close], At returns an error with the reason [protocol.Stopped].
 func (c *Connections) At(address string) (*grpc.ClientConn, error) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -123,15 +136,15 @@ func (c *Connections) At(address string) (*grpc.ClientConn, error) {
 	return connection, nil
 }
 
-// connect returns the connection to an address once it is open. A request that fails after that may have had an
-// effect; one that was never sent has none.
+// connect returns the connection to an address once it is open. Connecting first separates two kinds of failure: an
+// error from connect means that the request was never sent, while a request that fails later may have had an effect.
 func (c *Connections) connect(ctx context.Context, address string) (*grpc.ClientConn, error) {
 	connection, err := c.At(address)
 	if err != nil {
 		return nil, err
 	}
 	for !clientconn.Connect(ctx, connection) {
-		// Only a call returns the cause.
+		// gRPC reveals why a connection has failed only in the error of a call.
 		_, err := grpc_health_v1.NewHealthClient(connection).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
 		if err != nil {
 			c.doubt(address)
@@ -145,8 +158,10 @@ func (c *Connections) connect(ctx context.Context, address string) (*grpc.Client
 	return connection, nil
 }
 
+// probe makes the server at an address send something, to show that the connection is alive. The response does not
+// matter.
 func (c *Connections) probe(ctx context.Context, address string) {
-	_, _ = c.StatusAt(ctx, address) // Any byte will do.
+	_, _ = c.StatusAt(ctx, address)
 }
 
 // closeAll closes all connections. The caller holds the mutex.
@@ -178,8 +193,8 @@ func (c *Connections) StatusAt(ctx context.Context, address string) (*api.Status
 		protocol.NotSampled), &api.StatusRequest{})
 }
 
-// noteMisdirected takes the error of a request that was forwarded to the leader's address. A server that answers
-// there, and names that same address as the leader's, shows that the address leads to the wrong server.
+// noteMisdirected examines the error of a request that was forwarded to the leader's address. If the server there does
+// not lead, but names that same address as the leader's, then the address leads to the wrong server.
 func (c *Connections) noteMisdirected(leader string, err error) {
 	reason, details := errorinfo.Reason(err)
 	if reason == protocol.NotLeader && leader != "" && details[protocol.LeaderAddress] == leader {
@@ -188,9 +203,11 @@ func (c *Connections) noteMisdirected(leader string, err error) {
 	}
 }
 
+// doubt asks [Forwarder.ReportUnreachableLeader] to probe an address. It never blocks.
 func (c *Connections) doubt(address string) {
 	select {
 	case c.doubted <- address:
-	default: // An earlier doubt waits, and the next request that fails raises this one again.
+	// An earlier doubt is still waiting. The next request that fails reports this address again.
+	default:
 	}
 }

@@ -7,13 +7,16 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/requests"
 )
 
-// A Forwarder passes requests on to other members. Its fields are set before its first use, and never change.
+// A Forwarder passes requests on to other members. All of its fields must be set before its first use, and must not
+// change afterwards. It is safe for concurrent use.
 type Forwarder struct {
 	Server      *server.Server
 	Requests    *requests.Handler
 	Connections *Connections
 	Leader      LeaderSource
-	OwnAddress  string // this server's client address
-	// Begun returns since when this server can have had a leader: its start, or its bootstrap if that came later.
+	// OwnAddress is this server's client address.
+	OwnAddress string
+	// Begun returns the earliest time at which this server can have had a leader: its start, or its bootstrap if that
+	// came later.
 	Begun func() time.Time
 }

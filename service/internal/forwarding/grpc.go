@@ -26,11 +26,12 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/tracing"
 )
 
-// A client of gRPC goes to the leader by itself. If it can't reach a member, its metadata name that member, or the leader:
-// see [protocol.ForMetadata]. A forwarded request lacks them, so it is not forwarded again.
+// A gRPC client goes to the leader by itself. If it can't reach a member, it calls another member, and names the wanted
+// member, or just "the leader", in the metadata [protocol.ForMetadata]. The forwarded request lacks that metadata, so
+// it is not forwarded again.
 
-// target returns the connection to the member that a request is for, or nil if that is this server. If the member
-// leads, target returns its address, too.
+// target returns the connection to the member that a request is for, or nil if this server should serve the request. If
+// that member is the leader, target also returns the member's address.
 func (f *Forwarder) target(ctx context.Context) (connection *grpc.ClientConn, leader string, err error) {
 	addresses := metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)
 	if len(addresses) == 0 || addresses[0] == f.OwnAddress {
@@ -42,7 +43,8 @@ func (f *Forwarder) target(ctx context.Context) (connection *grpc.ClientConn, le
 		return nil, "", apierror.Of(err)
 	}
 	if address == protocol.ForLeader {
-		if known.Role == raft.Leader || known.Identity.Cluster == 0 { // an empty server says why it is
+		// An empty server handles the request itself, because its refusal explains why it has no cluster.
+		if known.Role == raft.Leader || known.Identity.Cluster == 0 {
 			return nil, "", nil
 		}
 		address = apierror.LeaderAddress(&known)
@@ -61,7 +63,8 @@ func (f *Forwarder) target(ctx context.Context) (connection *grpc.ClientConn, le
 	return connection, leader, err
 }
 
-// Unary is a [grpc.UnaryServerInterceptor].
+// Unary is a [grpc.UnaryServerInterceptor] that forwards a call if its metadata names another member, and otherwise
+// passes the call to the handler. If the member's response is lost, the error is [protocol.OutcomeUnknown].
 func (f *Forwarder) Unary(
 	ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (any, error) {
@@ -73,7 +76,8 @@ func (f *Forwarder) Unary(
 		return handle(ctx, request)
 	}
 	forwarded := ctx
-	// A snapshot takes long, and any member can take it.
+	// A call to the leader is given up soon after another server leads. A snapshot is exempt, because it takes long and
+	// any member can take it.
 	if leader != "" && call.FullMethod != api.Cluster_Snapshot_FullMethodName {
 		var end context.CancelFunc
 		forwarded, end = whileLeading(ctx, f.Leader, leader, formerLeaderTimeout)
@@ -90,7 +94,7 @@ func (f *Forwarder) Unary(
 	return answer, err
 }
 
-// invoke sends a request of any kind to a member.
+// invoke sends a unary request of any method to a member. A request for a lock goes through a [Waiter].
 func invoke(ctx context.Context, member *grpc.ClientConn, method string, request any) (any, error) {
 	if acquire, is := request.(*api.AcquireRequest); is {
 		ctx, stop := port.WatchCaller(ctx)
@@ -105,12 +109,13 @@ func invoke(ctx context.Context, member *grpc.ClientConn, method string, request
 		}
 		return answer, err
 	}
-	answer := new(emptypb.Empty) // it keeps all fields as unknown ones
+	// An Empty keeps all fields of the response as unknown fields, so it can carry a response of any type.
+	answer := new(emptypb.Empty)
 	return answer, member.Invoke(ctx, method, request, answer)
 }
 
-// forwardingError returns the error of a forwarded request. If it does not come from the other server, the answer was
-// lost, and the outcome is unknown.
+// forwardingError returns the error that the client gets for a forwarded request. An error with a reason comes from the
+// other server, and is passed on. Any other error means that the response was lost, so the outcome is unknown.
 func forwardingError(ctx context.Context, err error) error {
 	if reason, _ := errorinfo.Reason(err); reason != "" {
 		return err
@@ -122,7 +127,9 @@ func forwardingError(ctx context.Context, err error) error {
 	return apierror.New(protocol.OutcomeUnknown, "the answer was lost: "+message)
 }
 
-// Stream is a [grpc.StreamServerInterceptor].
+// Stream is a [grpc.StreamServerInterceptor] that forwards a stream if its metadata names another member, and otherwise
+// passes the stream to the handler. It copies messages in both directions until the member or the client ends the
+// stream, or this server stops.
 func (f *Forwarder) Stream(
 	service any, client grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
@@ -139,9 +146,11 @@ func (f *Forwarder) Stream(
 		return err
 	}
 	ended := make(chan error, 1)
-	go func() { // it ends with the stream, as the other one does
+	// Both goroutines end with the stream.
+	go func() {
 		if errors.Is(copyMessages(client, member, RequestTypeOf(call.FullMethod)), io.EOF) {
-			_ = member.CloseSend() // the other direction gets the error
+			// If closing fails, the goroutine for the other direction gets the error.
+			_ = member.CloseSend()
 		}
 	}()
 	go func() { ended <- copyMessages(member, client, anyMessage) }()
@@ -155,7 +164,8 @@ func (f *Forwarder) Stream(
 		port.KeepAlive(client.Context()) // A proxy would close the connection of an idle watch.
 	}
 	select {
-	case <-fallsSilent: // The stream holds only a place in the queue, and its client takes another when it is back.
+	// The stream holds only a place in the lock's queue, and its client takes a new place when it is back.
+	case <-fallsSilent:
 		return errSilentWaiter
 	case err := <-ended:
 		if errors.Is(err, io.EOF) {
@@ -164,15 +174,17 @@ func (f *Forwarder) Stream(
 		}
 		return err
 	case <-f.Requests.Ended():
-		// The leader may have put keys of a restore already.
+		// The outcome of a restore is unknown, because the leader may have stored some of its keys already.
 		return apierror.Of(&server.Error{Err: server.ErrClosed, Unknown: call.FullMethod == api.Cluster_Restore_FullMethodName})
 	}
 }
 
-// anyMessage keeps all fields as unknown ones.
+// anyMessage is a message type that can carry any message, because it keeps all fields as unknown fields.
 var anyMessage = new(emptypb.Empty).ProtoReflect().Type()
 
-// RequestTypeOf returns the type of a method's requests. They are decoded on their way, so that rules can decide them.
+// RequestTypeOf returns the request type of a gRPC method, given the method's full name. For an unknown method it
+// returns a type without fields. The requests of a forwarded stream are decoded on their way, so that they can be
+// checked against the access rules.
 func RequestTypeOf(method string) protoreflect.MessageType {
 	name := protoreflect.FullName(strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", "."))
 	found, _ := protoregistry.GlobalFiles.FindDescriptorByName(name)
@@ -184,7 +196,8 @@ func RequestTypeOf(method string) protoreflect.MessageType {
 	return anyMessage
 }
 
-// copyMessages forwards messages until there are no more.
+// copyMessages forwards messages of the given type until receiving or sending fails, and returns that error. The error
+// is [io.EOF] at the end of a stream.
 func copyMessages(
 	from interface{ RecvMsg(message any) error }, to interface{ SendMsg(message any) error }, of protoreflect.MessageType,
 ) error {

@@ -8,18 +8,21 @@ import (
 	"github.com/driftless-raft/driftless/internal/hosting"
 )
 
-// formerLeaderTimeout is how long a replaced leader may still answer a request that can't be repeated. One that has merely
-// stepped down answers by then. One that is suspended, or has lost its power, keeps its connections and says nothing.
+// formerLeaderTimeout is how long a replaced leader may still respond to a request that can't be repeated. A leader
+// that has merely stepped down responds within that time. A leader that is suspended, or has lost power, leaves its
+// connections open and never responds.
 const formerLeaderTimeout = time.Second
 
-// A LeaderSource is [hosting.Server.Leader].
+// A LeaderSource returns the leader that this server knows, and a channel that is closed when the leader changes. In a
+// service it is [hosting.Server.Leader].
 type LeaderSource func() (hosting.Leader, <-chan struct{})
 
-// whileLeading returns a context for a request to the leader at an address. It ends some time after another server has
-// become the leader, with a cause that names both.
+// whileLeading returns a context for a request to the leader at an address. Once another server has been the leader for
+// the grace period, the context ends with a cause that names both servers. The caller must call the returned function.
 func whileLeading(ctx context.Context, known LeaderSource, address string, grace time.Duration) (context.Context, func()) {
 	ctx, end := context.WithCancelCause(ctx)
-	go func() { // It ends with the context.
+	// The goroutine ends with the context.
+	go func() {
 		for ctx.Err() == nil {
 			var replaced <-chan time.Time
 			leader, changed := known()

@@ -22,11 +22,13 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/tracing"
 )
 
-// Servers of 0.6.0 ignore the cluster that a request names, and name their own only in their status. So that is checked
-// before requests are sent to them. gRPC reconnects at any time, perhaps to another process: the check counts for one
-// TCP connection.
+// A server of 0.6.0 ignores the cluster ID in a request, so it would carry out a request that is meant for another
+// cluster. It reveals its own cluster ID only in its status. The sender therefore checks the status before it sends a
+// request that could do harm. gRPC may reconnect at any time, perhaps to another process, so a check is valid for only
+// one TCP connection, which this file calls a link.
 
-// A link is the [credentials.AuthInfo] of one TCP connection to a member's address.
+// A link is the [credentials.AuthInfo] of one TCP connection to a member's address. It records whether the server at
+// the other end has been checked.
 type link struct {
 	credentials.AuthInfo
 	checked atomic.Bool
@@ -50,8 +52,8 @@ func (l linkCredentials) Clone() credentials.TransportCredentials { return l }
 
 var errUncheckedLink = apierror.New(protocol.NoLeader, "the connection to the member has just been replaced")
 
-// checkedLinksOnly refuses requests on a link that is not checked. gRPC asks it once it has chosen the link, and
-// before it sends anything.
+// checkedLinksOnly refuses a request that needs a checked link, if its link has not been checked. It poses as per-call
+// credentials because gRPC consults those after it has chosen the link, and before it sends anything.
 type checkedLinksOnly struct{}
 
 // GetRequestMetadata implements [credentials.PerRPCCredentials].
@@ -66,7 +68,9 @@ func (checkedLinksOnly) GetRequestMetadata(ctx context.Context, _ ...string) (ma
 // RequireTransportSecurity implements [credentials.PerRPCCredentials].
 func (checkedLinksOnly) RequireTransportSecurity() bool { return false }
 
-// needsCheck reports whether a method reads or changes data, or takes a member out of the cluster, as Add may.
+// needsCheck reports whether a method may be sent only on a checked link. That applies to the services KeyValue and
+// Machine, to a restore, and to the methods that can take a member out of the cluster, as Add does when it replaces a
+// member.
 func needsCheck(method string) bool {
 	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
 	return service == api.KeyValue_ServiceDesc.ServiceName || service == api.Machine_ServiceDesc.ServiceName ||
@@ -74,7 +78,8 @@ func needsCheck(method string) bool {
 		method == api.Cluster_Remove_FullMethodName
 }
 
-// sendChecked sends a request, and checks its link first if that is new.
+// sendChecked calls send. If send is refused because its link is new, sendChecked checks the server's cluster ID on
+// that link, and calls send once more.
 func (c ClusterCheck) sendChecked(ctx context.Context, to *grpc.ClientConn, send func() error) error {
 	if err := send(); !errors.Is(err, errUncheckedLink) {
 		return err
@@ -87,7 +92,8 @@ func (c ClusterCheck) sendChecked(ctx context.Context, to *grpc.ClientConn, send
 	address := strings.TrimPrefix(to.Target(), addressScheme)
 	other, err := api.NewClusterClient(to).Status(metadata.NewOutgoingContext(ctx,
 		metadata.Pairs(tracing.Header, protocol.NotSampled)), &api.StatusRequest{}, grpc.Peer(&asked))
-	// After any other error the link is broken, or leads to a proxy that has no route for the status.
+	// Only a refusal, a timeout or a cancellation fails the check. After any other error the link is broken, or leads
+	// to a proxy that has no route for status requests.
 	if reason, _ := errorinfo.Reason(err); reason != "" || status.Code(err) == codes.DeadlineExceeded ||
 		status.Code(err) == codes.Canceled {
 		return apierror.New(protocol.NoLeader, fmt.Sprintf("the server at %s does not name its cluster: %s", address,

@@ -19,11 +19,12 @@ const (
 
 var errOtherServer = errors.New("another server answers there")
 
-// ReportUnreachableLeader lists a problem while the leader can't be reached at its client address, until the context ends.
+// ReportUnreachableLeader reports the problem [problems.FailingForwarding] while the leader can't be reached at its
+// client address. It blocks until the context ends.
 //
-// Requests alone are a poor witness: they may be rare, and may give up before a dial fails. So a request that has not
-// reached the leader only raises a doubt. This server then keeps asking the leader's address, until the leader answers
-// there or another server leads.
+// Failed requests alone are poor evidence, because requests may be rare, and may give up before a dial fails. So a
+// request that has not reached the leader only raises a doubt. This server then keeps probing the leader's address,
+// until the leader responds there or another server leads.
 func (f *Forwarder) ReportUnreachableLeader(ctx context.Context, list *problems.List) {
 	for {
 		select {
@@ -39,7 +40,8 @@ func (f *Forwarder) ReportUnreachableLeader(ctx context.Context, list *problems.
 	}
 }
 
-// isUnreachableLeader probes an address if it is the leader's, and lists the problem if the leader does not answer there.
+// isUnreachableLeader reports whether an address is the leader's, and the leader does not respond there to a probe. In
+// that case it also sets the problem.
 func (f *Forwarder) isUnreachableLeader(ctx context.Context, address string, list *problems.List) bool {
 	isLeaders := func() bool {
 		leader, _ := f.Leader()

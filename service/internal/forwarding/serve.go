@@ -22,7 +22,8 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/tracing"
 )
 
-// A Member calls the services of another member.
+// A Member has the gRPC clients for the data services of another member. Its method expressions, such as Member.Put,
+// are the remote functions that [Serve] takes.
 type Member struct {
 	api.KeyValueClient
 	api.MachineClient
@@ -30,7 +31,9 @@ type Member struct {
 	api.LocksClient
 }
 
-// Serve answers a request at this server or, if only the leader can, at the leader.
+// Serve serves a request at this server or, if only the leader can serve it, at the leader. It first checks the request
+// against the context's [guard.Permit]. Each attempt calls local, and then calls remote if local has refused the
+// request and named the leader. Failed attempts are repeated as [Forwarder.Retry] describes.
 func Serve[Q proto.Message, A any](ctx context.Context, f *Forwarder, request Q,
 	local func(context.Context, Q) (A, error),
 	remote func(Member, context.Context, Q, ...grpc.CallOption) (A, error),
@@ -61,11 +64,19 @@ func isRepeatable(request any) bool {
 	return false
 }
 
-// Retry makes attempts until the context ends, and one at once when the leader changes. If the log is full it retries
-// once: if that does not help, the disks are full, too. It does not retry if there has been no leader for so long that a
-// majority must have failed.
+// Retry calls attempt until it succeeds, it fails in a way that is not worth retrying, or the context ends. Between
+// attempts it waits for the retry delay of the error's reason, or until the leader changes. These cases are special:
+//
+//   - An attempt with an unknown outcome is repeated only if isRepeatable is set. If the request fails in the end, Retry
+//     returns the unknown outcome instead of a later refusal, because the earlier attempt may have had an effect.
+//     The exception is [protocol.ResponseTooLong], which settles the outcome.
+//   - A full log is retried once. If that does not help, the disks are full too.
+//   - A missing leader is not retried once it has been missing for so long that a majority must have failed.
+//   - A restore in progress is not retried.
+//   - A server that is stopping is retried only if it is the leader to which the attempt was forwarded.
 func (f *Forwarder) Retry(ctx context.Context, isRepeatable bool, attempt func() (isForwarded bool, _ error)) error {
-	var unknown error // of an attempt that may have had an effect
+	// unknown is the error of the last attempt that may have had an effect.
+	var unknown error
 	for logFull := 0; ; {
 		_, changed := f.Leader()
 		isForwarded, err := attempt()
@@ -86,7 +97,7 @@ func (f *Forwarder) Retry(ctx context.Context, isRepeatable bool, attempt func()
 	}
 }
 
-// electionMax is for how long a request waits after this server has given up its leader.
+// electionMax is how long a request waits for an election after this server has lost its leader.
 const electionMax = 3 * time.Second
 
 // lacksMajority reports whether there has been no leader for longer than any election takes.
@@ -98,7 +109,8 @@ func (f *Forwarder) lacksMajority(ctx context.Context) bool {
 	return time.Since(leader.Since) >= electionMax
 }
 
-// forward sends a request to the leader.
+// forward sends a request to the leader once. If another server becomes the leader meanwhile, a request that can be
+// repeated is given up at once, and any other request after [formerLeaderTimeout].
 func forward[Q, A any](ctx context.Context, f *Forwarder, leader string, request Q,
 	remote func(Member, context.Context, Q, ...grpc.CallOption) (A, error),
 ) (answer A, err error) {
@@ -109,7 +121,8 @@ func forward[Q, A any](ctx context.Context, f *Forwarder, leader string, request
 		return answer, err
 	}
 	_, isCommand := any(request).(*api.ApplyRequest)
-	mayBeLong := isCommand && f.Requests.Limits().Response() > protocol.ResponseBytesMax // No session keeps such a response.
+	// A session does not keep a long response, so a repetition of the command could not return that response.
+	mayBeLong := isCommand && f.Requests.Limits().Response() > protocol.ResponseBytesMax
 	if !isRepeatable(request) || mayBeLong {
 		leading, end = whileLeading(ctx, f.Leader, leader, formerLeaderTimeout)
 		defer end()
@@ -137,8 +150,8 @@ func forward[Q, A any](ctx context.Context, f *Forwarder, leader string, request
 	return answer, forwardingError(leading, err)
 }
 
-// isTooLongToReceive reports whether gRPC has refused a request for its length. It has the same code for an answer, whose
-// request was carried out.
+// isTooLongToReceive reports whether gRPC has refused a request because of its length. gRPC uses the same code for a
+// response that is too long, whose request was carried out. Only the size in the message tells the two cases apart.
 func isTooLongToReceive(err error, request any) bool {
 	message, is := request.(proto.Message)
 	return is && status.Code(err) == codes.ResourceExhausted &&

@@ -21,14 +21,20 @@ var (
 		"the waiter's connection was silent for seconds, and it has not got the lock since: wait for the lock again")
 )
 
-// A Waiter forwards one request for a lock, to one leader after another. The zero value is ready.
+// A Waiter forwards one request for a lock, to one leader after another. The zero value is ready to use. A Waiter is
+// not safe for concurrent use.
 //
-// The leader passes over a waiter while that waiter is silent. But of a forwarded request, the leader hears only the
-// forwarding server. So the forwarding server keeps the request out of the leader's queue while its caller is silent,
-// and a caller that is back joins the end of the queue.
+// The leader passes over a waiter whose connection is silent, so that a dead client does not get the lock. But for a
+// forwarded request, the leader sees only the connection of the forwarding server. So the forwarding server withdraws
+// the request from the leader's queue while its caller is silent. A caller that comes back joins the end of the queue.
 type Waiter struct{ wasWithdrawn bool }
 
-// Acquire waits for the lock at a member. The context must come from [port.WatchCaller].
+// Acquire waits for the lock at the leader, for as long as the request allows. A response with revision 0 means that
+// the lock was not acquired, and the caller must then pass its error through [Waiter.Failure]. The context must come
+// from [port.WatchCaller].
+//
+// The member is the first parameter so that Acquire has the form of a method expression of [Member], which [Serve]
+// takes.
 func (w *Waiter) Acquire(
 	leader Member, ctx context.Context, request *api.AcquireRequest, _ ...grpc.CallOption, //nolint:revive // as a method of Member
 ) (*api.AcquireResponse, error) {
@@ -72,7 +78,8 @@ func (w *Waiter) Failure(err error) error {
 	return err
 }
 
-// acquireUntil sends a request, and withdraws it when a channel is closed.
+// acquireUntil sends a request for a lock, and cancels the request if the channel withdraw is closed first. The
+// response may grant the lock even if the request was withdrawn.
 func (m Member) acquireUntil(
 	ctx context.Context, withdraw <-chan struct{}, request *api.AcquireRequest,
 ) (_ *api.AcquireResponse, isWithdrawn bool, _ error) {
