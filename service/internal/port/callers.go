@@ -17,7 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// muxCredentials take the client's certificate from the connection: the [Mux] has done the TLS handshake.
+// muxCredentials give gRPC the TLS state of a connection, including the client's certificate. They perform no
+// handshake, because the [Mux] has already done that.
 type muxCredentials struct {
 	credentials.TransportCredentials
 }
@@ -49,7 +50,7 @@ func callerOf(state *tls.ConnectionState) *x509.Certificate {
 	return state.PeerCertificates[0]
 }
 
-// GRPCCaller returns the certificate of a call's client, or nil.
+// GRPCCaller returns the certificate of the client that made a gRPC call, or nil if the client presented none.
 func GRPCCaller(ctx context.Context) *x509.Certificate {
 	if client, known := peer.FromContext(ctx); known {
 		if secured, is := client.AuthInfo.(credentials.TLSInfo); is {
@@ -61,12 +62,15 @@ func GRPCCaller(ctx context.Context) *x509.Certificate {
 
 type callerKey struct{}
 
-// withCaller is for [http.Server.ConnContext]. Package http sees no TLS in a [peekedConnection].
+// withCaller is the [http.Server.ConnContext] that adds the socket and the client's certificate to a connection's
+// context. [http.Request.TLS] would not do, because package http does not see the TLS below a [peekedConnection].
 func withCaller(ctx context.Context, connection net.Conn) context.Context {
 	return context.WithValue(withSocket(ctx, connection), callerKey{}, callerOf(handshakeOf(connection)))
 }
 
-// HTTPCaller trusts a certificate at a program's own HTTP server only if that has verified it, and while it is valid.
+// HTTPCaller returns the certificate of the client that made an HTTP request, or nil. If the request came through the
+// application's own HTTP server instead of a [Mux], the certificate is returned only if that server has verified it and
+// it has not expired.
 func HTTPCaller(r *http.Request) *x509.Certificate {
 	if caller, isOwnPort := r.Context().Value(callerKey{}).(*x509.Certificate); isOwnPort {
 		return caller
@@ -77,8 +81,9 @@ func HTTPCaller(r *http.Request) *x509.Certificate {
 	return nil
 }
 
-// IsRedirect reports whether an error only tells a caller of gRPC, which chooses servers itself, to choose another. It
-// does not if it names the very address that the caller has used.
+// IsRedirect reports whether an error merely tells a gRPC caller, which chooses servers itself, to choose another
+// server. Such an error is no failure. An error is not a redirect if it names the very address that the caller has
+// used, or if the caller has left it to this server to find the leader.
 func IsRedirect(ctx context.Context, err error) bool {
 	reason, details := errorinfo.Reason(err)
 	chosen := metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)
@@ -93,15 +98,18 @@ func IsRedirect(ctx context.Context, err error) bool {
 	return reason == protocol.NotLeader && !slices.Contains(chosen, details[protocol.LeaderAddress])
 }
 
-// IsFromMember reports whether another server has sent or forwarded a call.
+// IsFromMember reports whether a gRPC call says that another server has sent or forwarded it. Any client can make that
+// claim, so the result must not grant any permission.
 func IsFromMember(ctx context.Context) bool {
 	return len(metadata.ValueFromIncomingContext(ctx, fromMetadata)) > 0
 }
 
-// AsksToForward reports whether a call names another member that it is for.
+// AsksToForward reports whether a gRPC call names the member that it is for, in the metadata [protocol.ForMetadata].
+// The named member may turn out to be this server.
 func AsksToForward(ctx context.Context) bool {
 	return len(metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata)) > 0
 }
 
-// HasAccepted reports whether a request has come through a [Mux], and not through a program's own HTTP server.
+// HasAccepted reports whether an HTTP request has come through a [Mux], and not through the application's own HTTP
+// server.
 func HasAccepted(r *http.Request) bool { return r.Context().Value(callerKey{}) != nil }

@@ -7,25 +7,29 @@ import (
 	"sync/atomic"
 )
 
-// reservedFiles is how many open files are reserved for the log, snapshots and other servers, but at most half of all.
+// reservedFiles is how many file descriptors are reserved for the log, snapshots and connections to other servers. The
+// reserve is never more than half of the process's limit.
 const reservedFiles = 256
 
 var errTooManyConnections = errors.New("there are as many connections as the limit of open files allows: " +
 	"raise it (ulimit -n, LimitNOFILE)")
 
-// A connectionLimit bounds the clients' connections. If they took all open files that the process may have, the log could
-// not create its next segment, and the server would stop.
+// A connectionLimit bounds the number of client connections. If clients used up the process's file descriptors, the log
+// could not create its next segment, and the server would stop.
 type connectionLimit struct {
-	openMax int64 // 0: no limit
+	// openMax is 0 if there is no limit.
+	openMax int64
 	open    atomic.Int64
 }
 
-// newConnectionLimit returns the limit for a process that may have so many open files; 0: any number.
+// newConnectionLimit returns the limit for a process that may have the given number of open files. If that number is 0,
+// connections are not limited.
 func newConnectionLimit(files uint64) *connectionLimit {
 	return &connectionLimit{openMax: int64(min(files, 1<<30) - min(files/2, reservedFiles))}
 }
 
-// admit counts a connection until it is closed. If there are too many, it closes the connection.
+// admit returns a wrapper that counts a connection until it is closed. If there are too many connections, admit closes
+// the new connection and returns [errTooManyConnections].
 func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
 	if l.open.Add(1) > l.openMax && l.openMax > 0 {
 		l.open.Add(-1)
@@ -34,13 +38,14 @@ func (l *connectionLimit) admit(connection net.Conn) (net.Conn, error) {
 	return &countedConnection{Conn: connection, limit: l}, nil
 }
 
+// A countedConnection counts towards a [connectionLimit] until it is first closed.
 type countedConnection struct {
 	net.Conn
 	limit   *connectionLimit
 	closing sync.Once
 }
 
-// NetConn returns the connection below.
+// NetConn returns the wrapped connection.
 func (c *countedConnection) NetConn() net.Conn { return c.Conn }
 
 // Close implements [net.Conn].

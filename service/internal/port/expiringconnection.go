@@ -9,15 +9,18 @@ import (
 
 var errCertificateExpired = errors.New("the client's certificate has expired")
 
-// An expiringConnection lies below TLS, and ends when the client's certificate does. Its timer is for an idle
-// connection. Each transfer reads the clock too, since a timer is late after a pause, or when the time of day is set.
+// An expiringConnection lies below TLS, and closes when the client's certificate expires. A timer closes an idle
+// connection. Each read and write also checks the clock, because the timer fires late if the server was paused or the
+// wall clock was set forward.
 type expiringConnection struct {
 	net.Conn
 	until time.Time
-	timer *time.Timer // nil: it does not expire
+	// timer is nil if the connection does not expire.
+	timer *time.Timer
 }
 
-// expireWith is called once, before other goroutines get the connection.
+// expireWith makes the connection expire with a certificate, unless the certificate is nil. It may be called only once,
+// and before other goroutines get the connection.
 func (c *expiringConnection) expireWith(caller *x509.Certificate) {
 	if caller != nil {
 		c.until, c.timer = caller.NotAfter, time.AfterFunc(time.Until(caller.NotAfter), func() { _ = c.Conn.Close() })
@@ -41,7 +44,7 @@ func (c *expiringConnection) Write(data []byte) (int, error) {
 	return c.Conn.Write(data)
 }
 
-// NetConn returns the connection below.
+// NetConn returns the wrapped connection.
 func (c *expiringConnection) NetConn() net.Conn { return c.Conn }
 
 // Close implements [net.Conn].

@@ -11,25 +11,33 @@ import (
 	"time"
 )
 
-// After an outage, thousands of clients may begin a TLS handshake at once. If all were computed together, the server's
-// main loop and its established clients would wait behind them, and each handshake would end too late for its client.
-// So handshakes take turns, and leave half of the CPUs to other work.
+// The queue of TLS handshakes
 //
-// A turn begins when the client's first message is complete, and ends when the server sends its reply. So a slow client
-// never has a turn while the server waits for that client.
+// After an outage, thousands of clients may begin a TLS handshake at once. If all handshakes were computed together,
+// the server's main loop and its established clients would wait behind them, and each handshake would end too late for
+// its client. So a handshake needs a turn, and there are only half as many turns as CPUs, but at least one.
+//
+//	the ClientHello is complete      the turn begins      the server writes its reply
+//	             |---- in the queue ----|------ computing ------|---- the rest needs no turn ---->
+//
+// A turn begins only when the client's first message is complete, and ends when the server sends its reply, or after
+// [handshakeTurnMax]. So a slow client never has a turn while the server waits for that client.
 //
 // The newest handshake goes first, because its client has the most time left. In the order of arrival, a long queue
 // would give every turn to a client that is about to give up, and that client would then join the queue again. A
 // handshake leaves the queue without any work when its client hangs up, or when its connection's deadline passes.
 
-// handshakeTurnMax ends the turn of a handshake that waits for something, such as a key in a remote service.
+// handshakeTurnMax is the longest time for which a handshake keeps its turn. A handshake that waits for something, such
+// as a key in a remote service, continues without its turn, so that it does not hold up the queue.
 const handshakeTurnMax = 10 * time.Millisecond
 
 // handshakeTurns limits how many handshakes are computed at a time.
 type handshakeTurns struct {
-	mutex   sync.Mutex
-	free    int
-	waiting list.List // It has a channel for each handshake, the newest last. Closing the channel passes a turn.
+	mutex sync.Mutex
+	// free is the number of unused turns. It is 0 while any handshake waits.
+	free int
+	// waiting has a channel for each queued handshake, the newest last. Closing a channel gives its handshake a turn.
+	waiting list.List
 }
 
 func newHandshakeTurns() *handshakeTurns {
@@ -51,7 +59,7 @@ func (t *handshakeTurns) limit(settings *tls.Config) *tls.Config {
 	return settings
 }
 
-// begin starts the turn of a handshake. It returns [io.EOF] if the client has left.
+// begin waits for a handshake's turn, and arranges for that turn to end. It returns [io.EOF] if the client has left.
 func (t *handshakeTurns) begin(ctx context.Context, connection *queuedConnection) error {
 	err := t.await(ctx, connection)
 	if err != nil {
@@ -70,7 +78,8 @@ func (t *handshakeTurns) begin(ctx context.Context, connection *queuedConnection
 	return connection.SetDeadline(time.Now().Add(detectTimeout))
 }
 
-// await takes a turn, unless it returns an error.
+// await blocks until the handshake has a turn. If the client hangs up, the deadline passes or the context ends first,
+// await returns an error, and the handshake has no turn.
 func (t *handshakeTurns) await(ctx context.Context, connection *queuedConnection) (err error) {
 	t.mutex.Lock()
 	if t.free > 0 {
@@ -99,7 +108,7 @@ func (t *handshakeTurns) await(ctx context.Context, connection *queuedConnection
 	return err
 }
 
-// pass gives a turn that has ended to the newest handshake that waits.
+// pass gives a turn that has ended to the newest waiting handshake, or frees the turn if no handshake waits.
 func (t *handshakeTurns) pass() {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
@@ -115,12 +124,15 @@ func (t *handshakeTurns) pass() {
 // A queuedConnection lies below TLS, and ends the turn of its handshake with its first write.
 type queuedConnection struct {
 	net.Conn
-	turn  func()      // ends the turn; nil: it has none
-	ahead chan []byte // gets what readAhead has read; nil: no such read is open
+	// turn ends the handshake's turn. It is nil while the handshake has no turn.
+	turn func()
+	// ahead receives what readAhead has read. It is nil unless Read has yet to collect that result.
+	ahead chan []byte
 }
 
-// readAhead begins the connection's next read, and reports if that read fails. A client is silent until the server
-// replies, so the read ends early only if the client hangs up or the deadline passes.
+// readAhead begins the connection's next read in the background, and returns a channel that receives the error if that
+// read fails. A client is silent until the server replies, so the read ends early only if the client hangs up or the
+// deadline passes.
 func (c *queuedConnection) readAhead() <-chan error {
 	ahead, failed := make(chan []byte, 1), make(chan error, 1)
 	c.ahead = ahead
@@ -135,7 +147,7 @@ func (c *queuedConnection) readAhead() <-chan error {
 	return failed
 }
 
-// Read implements [net.Conn].
+// Read implements [net.Conn]. It first returns the byte that readAhead has read, if any.
 func (c *queuedConnection) Read(into []byte) (int, error) {
 	if c.ahead != nil {
 		first := <-c.ahead
@@ -156,5 +168,5 @@ func (c *queuedConnection) Write(data []byte) (int, error) {
 	return c.Conn.Write(data)
 }
 
-// NetConn returns the connection below.
+// NetConn returns the wrapped connection.
 func (c *queuedConnection) NetConn() net.Conn { return c.Conn }

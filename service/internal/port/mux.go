@@ -18,19 +18,28 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/failures"
 )
 
-// http2Preface is how connections of HTTP/2, and so of gRPC, begin. No HTTP/1 request begins like that.
+// http2Preface is the beginning of every HTTP/2 connection, and so of every gRPC connection. No HTTP/1 request begins
+// with these bytes.
 const http2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
-// detectTimeout is how long a client may take until its protocol is known. With TLS, it also limits the wait for
-// the handshake's turn, and begins anew with that turn.
+// detectTimeout is how long a client may take to reveal its protocol. With TLS, it also limits the wait for the
+// handshake's turn, and starts again when that turn begins.
 const detectTimeout = 10 * time.Second
 
-// A Mux accepts connections and hands each to the listener of its protocol: gRPC or HTTP/1. With TLS, a client
-// that offers HTTP/1 gets it, as curl does; gRPC clients offer HTTP/2 only. In plaintext the first bytes tell.
+// A Mux lets gRPC and HTTP/1 share one port. The server of each protocol wants a listener of its own, so the Mux
+// accepts all connections, performs the TLS handshake, and hands each connection to [Mux.GRPC] or [Mux.HTTP].
+//
+// With TLS, the negotiated protocol (ALPN) decides. A client that offers HTTP/1, as curl does, gets HTTP/1, and gRPC
+// clients offer only HTTP/2. In plaintext, or if the client offers no protocol, the first bytes decide.
+//
+// Each connection is examined in its own goroutine and under a deadline, so a slow client holds up no other client. A
+// Mux is safe for concurrent use.
 type Mux struct {
-	listener     net.Listener
-	tls          *tls.Config // nil: plaintext
-	expires      bool        // connections end with their certificates
+	listener net.Listener
+	// tls is nil for plaintext.
+	tls *tls.Config
+	// expires is Config.Expires.
+	expires      bool
 	problems     *problems.List
 	warnings     ratelog.Logger
 	causes       failures.Causes
@@ -40,17 +49,23 @@ type Mux struct {
 	detections   sync.WaitGroup
 }
 
-// A Config has all that a [Mux] uses.
+// A Config holds the dependencies and settings of a [Mux].
 type Config struct {
-	Listener     net.Listener
-	TLS          *tls.Config // nil: plaintext
-	Expires      bool        // connections end with their certificates
-	Problems     *problems.List
-	Causes       failures.Causes
+	// Listener supplies the connections. [Mux.Run] closes it when its context ends.
+	Listener net.Listener
+	// TLS secures the connections. If it is nil, they use plaintext.
+	TLS *tls.Config
+	// Expires makes the Mux close a connection when the client's certificate expires.
+	Expires bool
+	// Problems is told when a connection can't be accepted, and supplies the logger.
+	Problems *problems.List
+	// Causes is told why a client was refused.
+	Causes failures.Causes
+	// Certificates is told the result of each TLS handshake.
 	Certificates *failures.Certificates
 }
 
-// New returns a mux, which accepts connections once it runs.
+// New returns a Mux, which accepts no connections until [Mux.Run] is called.
 func New(c *Config) *Mux {
 	listener, settings := c.Listener, c.TLS
 	if settings != nil {
@@ -66,19 +81,22 @@ func New(c *Config) *Mux {
 // Address returns the address on which the mux listens.
 func (m *Mux) Address() net.Addr { return m.listener.Addr() }
 
-// GRPC returns the listener that gets the connections of gRPC.
+// GRPC returns the listener for gRPC connections, whose TLS handshakes are already done. Serve it with [GRPCOptions].
 func (m *Mux) GRPC() net.Listener { return m.grpc }
 
-// HTTP returns the listener that gets the connections of HTTP/1.
+// HTTP returns the listener for HTTP/1 connections, whose TLS handshakes are already done. Serve it with
+// [NewHTTPServer].
 func (m *Mux) HTTP() net.Listener { return m.http }
 
-// OpenConnections returns how many connections count towards their limit.
+// OpenConnections returns the number of accepted connections that have not been closed yet.
 func (m *Mux) OpenConnections() int64 { return m.limit.open.Load() }
 
-// withProtocols adds the supported protocols to TLS settings, and to those that they return for single clients.
+// withProtocols returns a copy of TLS settings that offers the supported protocols. So do the settings that the copy
+// chooses for individual clients.
 func withProtocols(settings *tls.Config) *tls.Config {
 	settings = settings.Clone()
-	settings.NextProtos = []string{"http/1.1", "h2"} // in order of preference
+	// The protocols are in order of preference.
+	settings.NextProtos = []string{"http/1.1", "h2"}
 	if choose := settings.GetConfigForClient; choose != nil {
 		settings.GetConfigForClient = func(client *tls.ClientHelloInfo) (*tls.Config, error) {
 			chosen, err := choose(client)
@@ -91,7 +109,8 @@ func withProtocols(settings *tls.Config) *tls.Config {
 	return settings
 }
 
-// Run accepts connections until the context ends.
+// Run accepts connections until the context ends or the listener is closed. Before it returns, it waits until each
+// accepted connection has been handed over or closed. It does not close the connections that it has handed over.
 func (m *Mux) Run(ctx context.Context) {
 	defer m.detections.Wait()
 	defer context.AfterFunc(ctx, func() { _ = m.listener.Close() })()
@@ -100,12 +119,15 @@ func (m *Mux) Run(ctx context.Context) {
 		if err == nil {
 			connection, err = m.limit.admit(connection)
 		}
-		if err != nil && ctx.Err() != nil || errors.Is(err, net.ErrClosed) { // dispatch closes one that arrives too late
+		// A connection that is accepted after the context has ended goes on to dispatch, which closes it.
+		if err != nil && ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // it may be temporary, such as too many open files
+		// The error may be temporary, such as too many open files, so the loop goes on.
+		if err != nil {
 			m.problems.Set(problems.NoClientAccepted, "", "", err)
-			if errors.Is(err, errTooManyConnections) { // the next client should learn that at once, too
+			// There is no pause in this case, so that the next client also learns at once that it is refused.
+			if errors.Is(err, errTooManyConnections) {
 				m.causes.Note(recording.TooManyClients)
 				continue
 			}
@@ -120,7 +142,8 @@ func (m *Mux) Run(ctx context.Context) {
 	}
 }
 
-// dispatch hands a connection to the listener of its protocol.
+// dispatch hands a connection to the listener of its protocol. It closes the connection if the protocol can't be
+// detected, or if the context ends during the detection.
 func (m *Mux) dispatch(ctx context.Context, connection net.Conn) {
 	stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
 	expiring := &expiringConnection{Conn: connection}
@@ -145,7 +168,8 @@ var errPlaintext = errors.New("the client does not speak TLS, which this server 
 const httpsAdvice = "this port requires TLS, but the request was plain HTTP: use https://, with the CA certificate " +
 	"and, for mutual TLS, a client certificate (see docs/program/connect.md)"
 
-// detectProtocol finds out the protocol of a connection. It returns the connection to serve, and the protocol's listener.
+// detectProtocol performs the TLS handshake, if any, and finds out the protocol of a connection. It returns the
+// connection to serve, and the protocol's listener.
 func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn, *muxListener, error) {
 	if err := connection.SetDeadline(time.Now().Add(detectTimeout)); err != nil {
 		return nil, nil, err
@@ -167,7 +191,8 @@ func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn
 		case "http/1.1":
 			return secured, m.http, secured.SetDeadline(time.Time{})
 		}
-		connection = secured // the client offers no protocols: look at its first bytes
+		// The client offers no protocol, so its first bytes have to tell.
+		connection = secured
 	}
 	first := make([]byte, len(http2Preface))
 	read := 0
@@ -201,10 +226,10 @@ func (c *peekedConnection) Read(into []byte) (int, error) {
 	return n, nil
 }
 
-// NetConn returns the connection below.
+// NetConn returns the wrapped connection.
 func (c *peekedConnection) NetConn() net.Conn { return c.Conn }
 
-// A muxListener accepts the connections of one protocol.
+// A muxListener is the [net.Listener] of one protocol. It gets its connections from the [Mux].
 type muxListener struct {
 	address     net.Addr
 	connections chan net.Conn
@@ -244,9 +269,11 @@ func (l *muxListener) Close() error {
 // Addr implements [net.Listener].
 func (l *muxListener) Addr() net.Addr { return l.address }
 
-// noteHandshake leaves out connections that merely end, as those of a load balancer's checks do.
+// noteHandshake tells the flight recorder of a handshake that failed because of a certificate, or because the client
+// spoke plaintext. It ignores connections that merely end, as those of a load balancer's health checks do.
 func (m *Mux) noteHandshake(err error) {
-	if errors.Is(err, errPlaintext) || strings.Contains(err.Error(), "certificate") { // A client's alert has no type.
+	// The error for a client's TLS alert has no exported type, so only its text can be examined.
+	if errors.Is(err, errPlaintext) || strings.Contains(err.Error(), "certificate") {
 		m.causes.Note(recording.ClientCertificate)
 	}
 }

@@ -15,33 +15,50 @@ import (
 	"github.com/driftless-raft/driftless/internal/hosting"
 )
 
-// A PathFinder returns the path to the member with a client address, or nil.
+// A PathFinder returns the network path to the member with a given client address, or nil if this server has no link to
+// such a member.
 type PathFinder func(ctx context.Context, address string) hosting.Path
 
-// A pacedConnection carries gRPC. If a member is at the other end, it sends no more at a time than the path to that
-// member takes. Otherwise heartbeats would wait behind a long forwarded request or its answer, and cause an election.
+// A pacedConnection carries gRPC, at the accepting end or at the dialling end.
+//
+// Forwarded requests share the network between two members with Raft's messages. On a slow network, heartbeats would
+// wait behind a long request or response, and the delay would cause an election. So if a member is at the other end,
+// the connection writes through that member's [hosting.Path], which sends no more at a time than the network can carry.
+// The dialling end knows the member from the start. The accepting end learns it from the [SenderAddress] of a request.
+// Writes to ordinary clients are not paced.
+//
+// The connection sees all reads and writes, so it also keeps the counters by which silence is detected and pings are
+// sent.
 type pacedConnection struct {
 	net.Conn
 	open   context.Context //nolint:containedctx // Write takes none, and Close must end its wait.
 	cancel context.CancelCauseFunc
-	member atomic.Pointer[string] // the client address of the other end; nil: it is no member
-	reads  atomic.Uint64          // that have returned
-	// unanswered is how many bytes were written since the last of those.
+	// member is the client address of the other end, or nil if that end is not known to be a member.
+	member atomic.Pointer[string]
+	// reads counts the calls of Read that have returned.
+	reads atomic.Uint64
+	// unanswered is how many bytes were written since Read last returned.
 	unanswered atomic.Int64
-	isPinged   atomic.Bool // A ping was begun since then.
+	// isPinged is set if a ping was begun since Read last returned.
+	isPinged atomic.Bool
 
-	isKeptAlive atomic.Bool // See [KeepAlive].
+	// isKeptAlive is set once [KeepAlive] has started its goroutine.
+	isKeptAlive atomic.Bool
 
-	isAccepted     bool
-	unacknowledged atomic.Int64 // counts the bytes that were read since the last write.
-	acknowledgedAt time.Time    // belongs to the goroutine that reads.
+	// isAccepted is set at the accepting end.
+	isAccepted bool
+	// unacknowledged counts the bytes that were read since gRPC last wrote.
+	unacknowledged atomic.Int64
+	// acknowledgedAt is when acknowledge last sent a ping. Only the goroutine that reads may use it.
+	acknowledgedAt time.Time
 
-	// writing holds an element during a write, and guards the other fields. It is no mutex, because a write may wait for
-	// long, and virtual time stands still while a goroutine waits for a mutex.
+	// writing holds an element during a write, and guards the fields below. It is not a mutex, because a write may
+	// block for a long time, and virtual time stands still while a goroutine waits for a mutex.
 	writing chan struct{}
-	sent    frames // Only those of the accepting end make sense: a client begins with a preface.
-	find    PathFinder
-	path    hosting.Path
+	// sent is meaningful only at the accepting end, because a client begins with a preface that is not a frame.
+	sent frames
+	find PathFinder
+	path hosting.Path
 }
 
 func newPacedConnection(plain net.Conn, find PathFinder) *pacedConnection {
@@ -69,6 +86,7 @@ func (c *pacedConnection) Write(data []byte) (int, error) {
 	return c.write(data)
 }
 
+// write sends data, paced if the path to the other end is known. The caller must have put an element into writing.
 func (c *pacedConnection) write(data []byte) (int, error) {
 	c.unanswered.Add(int64(len(data)))
 	if member := c.member.Load(); member != nil && c.path == nil {
@@ -80,26 +98,31 @@ func (c *pacedConnection) write(data []byte) (int, error) {
 	return c.path.WriteBeside(c.open, c.Conn, data)
 }
 
-// Close also ends a Write that waits for the path.
+// Close closes the connection, and also ends a Write that is waiting for the path.
 func (c *pacedConnection) Close() error {
 	c.cancel(net.ErrClosed)
 	return c.Conn.Close()
 }
 
-// closeWhenSilent ends a connection that a firewall or a partition has left dead, so that the next request dials again.
-// A member pings an idle connection, and one before 0.10.0 answers a probe.
+// closeWhenSilent closes a dialled connection that a firewall or a partition has left dead, so that the next request
+// dials again. A living member is never silent for long, because it pings an idle connection. A member before 0.10.0
+// sends no pings, so it is probed shortly before the limit. The limit grows with the bytes that may still be on their
+// way.
 func (c *pacedConnection) closeWhenSilent(probe func(ctx context.Context, address string)) {
 	for silent := range c.silentSeconds(c.open) {
 		switch {
 		case silent >= silentSecondsMax+int(clientconn.SendingTime(c.unanswered.Load())/time.Second):
-			_ = c.Close() // gRPC fails its calls.
+			// gRPC then fails the calls on this connection.
+			_ = c.Close()
 		case silent == silentSecondsMax-1:
-			go probe(c.open, *c.member.Load()) // It ends with the connection.
+			// The probe ends with the connection, at the latest.
+			go probe(c.open, *c.member.Load())
 		}
 	}
 }
 
-// A pacedAddress leads from a request to its connection, of which gRPC shows handlers only the addresses.
+// A pacedAddress is a local address that points to its connection. It lets a handler find the connection of a request,
+// although gRPC shows handlers only the addresses.
 type pacedAddress struct {
 	net.Addr
 	connection *pacedConnection
@@ -111,13 +134,15 @@ func (c *pacedConnection) LocalAddr() net.Addr { return pacedAddress{c.Conn.Loca
 // pacedCredentials turn each connection into a [pacedConnection].
 type pacedCredentials struct {
 	credentials.TransportCredentials
-	find    PathFinder
-	dialled string // the member's client address; empty at the accepting end
+	find PathFinder
+	// dialled is the member's client address. It is empty at the accepting end.
+	dialled string
 	probe   func(ctx context.Context, address string)
 }
 
-// ToMember returns the credentials for paced connections to a member. If one falls silent, probe is called to make the
-// member answer.
+// ToMember wraps the credentials for dialling the member at a client address, so that each connection is paced, and is
+// closed if it stays silent for about three seconds. Shortly before that, probe is called in a new goroutine, and
+// should send a request that makes the member respond.
 func ToMember(
 	security credentials.TransportCredentials, address string, find PathFinder, probe func(context.Context, string),
 ) credentials.TransportCredentials {
@@ -134,7 +159,8 @@ func (p pacedCredentials) ClientHandshake(
 	}
 	paced := newPacedConnection(secured, p.find)
 	paced.member.Store(&p.dialled)
-	go paced.closeWhenSilent(p.probe) // It ends with the connection.
+	// The goroutine ends with the connection.
+	go paced.closeWhenSilent(p.probe)
 	return paced, info, nil
 }
 
@@ -152,10 +178,12 @@ func (p pacedCredentials) ServerHandshake(plain net.Conn) (net.Conn, credentials
 // Clone implements [credentials.TransportCredentials].
 func (p pacedCredentials) Clone() credentials.TransportCredentials { return p }
 
-// fromMetadata holds the client address of the member that sends a request. It grants nothing: it only paces answers.
+// fromMetadata is the metadata key for the client address of the member that sends a request. The value is not
+// verified, and grants no permission.
 const fromMetadata = "driftless-from-bin"
 
-// A SenderAddress is added to each request of a member.
+// A SenderAddress is this server's client address, as per-call credentials. It is added to each request to another
+// member, so that the receiver can pace its responses.
 type SenderAddress string
 
 // GetRequestMetadata implements [credentials.PerRPCCredentials].
@@ -166,7 +194,7 @@ func (s SenderAddress) GetRequestMetadata(context.Context, ...string) (map[strin
 // RequireTransportSecurity implements [credentials.PerRPCCredentials].
 func (SenderAddress) RequireTransportSecurity() bool { return false }
 
-// paceAnswers has the connection of a request paced from now on, if a member has sent the request.
+// paceAnswers turns on pacing for the connection of a request, if a member has sent the request.
 func paceAnswers(ctx context.Context) {
 	from := metadata.ValueFromIncomingContext(ctx, fromMetadata)
 	if connection := connectionOf(ctx); connection != nil && len(from) > 0 && connection.member.Swap(&from[0]) == nil {
@@ -174,7 +202,7 @@ func paceAnswers(ctx context.Context) {
 	}
 }
 
-// connectionOf returns the connection on which a request has arrived, or nil.
+// connectionOf returns the connection on which a gRPC request has arrived, or nil for any other request.
 func connectionOf(ctx context.Context) *pacedConnection {
 	if sender, known := peer.FromContext(ctx); known {
 		if local, is := sender.LocalAddr.(pacedAddress); is {
@@ -184,7 +212,8 @@ func connectionOf(ctx context.Context) *pacedConnection {
 	return nil
 }
 
-// UnaryPacing is a [grpc.UnaryServerInterceptor] that paces the answers to members.
+// UnaryPacing is a [grpc.UnaryServerInterceptor] that turns on pacing for a connection once a request on it has a
+// [SenderAddress].
 func UnaryPacing(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	paceAnswers(ctx)
 	return handle(ctx, request)

@@ -6,9 +6,12 @@ import (
 	"time"
 )
 
-// Every living client answers a ping of HTTP/2. But gRPC pings either all idle connections of a server or none, and
-// frequent pings to thousands of clients cost more than all their other traffic. So this file sends pings of its own,
-// between gRPC's frames, on the few connections whose silence matters. gRPC ignores the answers.
+// Every living client answers an HTTP/2 ping. But gRPC pings either all idle connections of a server or none of them,
+// and frequent pings to thousands of clients cost more than all their other traffic. So this file sends its own pings,
+// on the few connections whose silence matters. gRPC ignores the replies.
+//
+// A ping in the wrong place would corrupt gRPC's stream of frames. So a ping is written only while gRPC is not writing,
+// and only between two frames, outside a header block.
 
 // The layout of a frame is in RFC 9113, section 4.1.
 const (
@@ -19,15 +22,17 @@ const (
 
 var ping = [frameHeaderBytes + 8]byte{2: 8, 3: pingFrame}
 
-// frames follows the bytes that a server sends, to know where a ping fits in.
+// frames follows the HTTP/2 frames in the bytes that a server sends, to know where a ping fits in.
 type frames struct {
-	header        [frameHeaderBytes]byte
-	headerBytes   int // that were sent of the next frame's header
-	payloadLeft   int
-	inHeaderBlock bool // No other frame may come before its last one.
+	header [frameHeaderBytes]byte
+	// headerBytes is how much of the next frame's header has been sent.
+	headerBytes int
+	payloadLeft int
+	// inHeaderBlock is set until the last frame of a header block, because no other frame may interrupt the block.
+	inHeaderBlock bool
 }
 
-// advance takes in the next bytes.
+// advance moves the position past the next bytes that the server sends.
 func (f *frames) advance(data []byte) {
 	for len(data) > 0 {
 		skipped := min(f.payloadLeft, len(data))
@@ -48,10 +53,13 @@ func (f *frames) hasRoomForPing() bool {
 	return f.headerBytes == 0 && f.payloadLeft == 0 && !f.inHeaderBlock
 }
 
-// KeepAlive has the connection of a gRPC request pinged from now on, so that it is idle for two seconds at most.
+// KeepAlive makes the server ping the connection of a gRPC request whenever it is idle, so that it is never idle for
+// more than two seconds. The pings continue after the request, until the connection closes. KeepAlive does not block,
+// and does nothing for other kinds of request.
 func KeepAlive(ctx context.Context) {
 	if connection := connectionOf(ctx); connection != nil && !connection.isKeptAlive.Swap(true) {
-		go func() { // It ends with the connection.
+		// The goroutine ends with the connection.
+		go func() {
 			for range connection.pingWhileSilent(connection.open) { // Only the pings matter.
 			}
 		}()
@@ -73,8 +81,9 @@ func (c *pacedConnection) pingWhileSilent(ctx context.Context) iter.Seq[int] {
 	}
 }
 
-// acknowledge takes in that some bytes have arrived. It pings a client that keeps sending without getting a response. A long
-// request on a narrow link would otherwise look like a dead connection to its client, whose own pings wait behind it.
+// acknowledge records that some bytes have arrived, and pings a client that keeps sending without getting a response. A
+// long request on a slow link would otherwise look like a dead connection to its client, whose own pings wait behind
+// the request.
 func (c *pacedConnection) acknowledge(bytes int) {
 	const longRequestBytes, pause = 8 << 10, 500 * time.Millisecond
 	if c.unacknowledged.Add(int64(bytes)) >= longRequestBytes && time.Since(c.acknowledgedAt) >= pause {
@@ -83,7 +92,8 @@ func (c *pacedConnection) acknowledge(bytes int) {
 	}
 }
 
-// sendPing waits as long as the client reads nothing. If gRPC is in the middle of a frame, the next second tries again.
+// sendPing writes a ping, and blocks for as long as the client reads nothing. If gRPC is in the middle of a frame,
+// sendPing writes nothing, and pingWhileSilent tries again a second later.
 func (c *pacedConnection) sendPing() {
 	c.writing <- struct{}{}
 	defer func() { <-c.writing }()

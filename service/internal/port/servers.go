@@ -11,18 +11,20 @@ import (
 )
 
 const (
-	// StreamsMax is how many streams one connection may have.
+	// StreamsMax is how many concurrent gRPC streams, including unary calls, one connection may have.
 	StreamsMax = 4096
-	// windowBytes is how many bytes a client may send before they are read. The size is fixed: to adapt it, gRPC
-	// would send a ping with most messages.
+	// windowBytes is the flow control window: how many bytes a client may send before the server reads them. The size
+	// is fixed, because gRPC would send a ping with most messages to adapt it.
 	windowBytes = 4 << 20
-	// pingInterval is after how much silence any client is pinged, and pingTimeout after how much more its connection is
-	// closed. The pings also keep firewalls and balancers from dropping an idle connection.
+	// pingInterval is how long a client may be silent before gRPC pings it, and pingTimeout is how much longer it may
+	// be silent before its connection is closed. The pings also keep firewalls and load balancers from dropping an idle
+	// connection.
 	pingInterval = 20 * time.Second
 	pingTimeout  = time.Minute
 )
 
-// GRPCOptions returns the options of a server for the connections of [Mux.GRPC].
+// GRPCOptions returns the options for the gRPC server that serves [Mux.GRPC]. [GRPCCaller], [WatchCaller], [KeepAlive]
+// and pacing depend on these options. The responses to members are paced by the paths that the PathFinder returns.
 func GRPCOptions(paths PathFinder) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.MaxConcurrentStreams(StreamsMax), grpc.ConnectionTimeout(detectTimeout),
@@ -33,7 +35,8 @@ func GRPCOptions(paths PathFinder) []grpc.ServerOption {
 	}
 }
 
-// NewHTTPServer returns a server for the connections of [Mux.HTTP].
+// NewHTTPServer returns the HTTP server that serves [Mux.HTTP]. It adds to each request's context what [HTTPCaller],
+// [HasAccepted] and [WatchCaller] need. The server's own errors are logged at the debug level.
 func NewHTTPServer(handler http.Handler, logger *slog.Logger) *http.Server {
 	return &http.Server{
 		Handler: handler, ReadHeaderTimeout: detectTimeout, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
@@ -41,5 +44,5 @@ func NewHTTPServer(handler http.Handler, logger *slog.Logger) *http.Server {
 	}
 }
 
-// CloseTimeout is how long clients have to read their last answers.
+// CloseTimeout is how long clients have to read their last responses before their stream or connection is closed.
 const CloseTimeout = time.Second

@@ -10,26 +10,37 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 )
 
-// A caller that is frozen, or whose machine is gone, keeps its connection. If it waited for a lock, it would be given
-// its turn or even the lock, and so would each of its neighbours, one after the other. So a waiter is passed over while
-// it is silent. Silence proves nothing, because the waiter's network may be back in a moment: it ends no request and no
-// connection.
+// Silent callers
+//
+// A caller that is frozen, or whose computer has failed, leaves its connection open. If that caller were waiting for a
+// lock, it would be given its turn or even the lock, and so would each other dead waiter, one after another. So a
+// waiter is passed over while it is silent. Silence is detected by protocol:
+//
+//   - A gRPC caller is silent once nothing has arrived for [silentSecondsMax] seconds, although it was pinged (pings.go).
+//   - An HTTP/1 caller is silent once [silentProbes] TCP keepalive probes are unanswered. This works only on Linux, and
+//     does not detect a frozen process, whose operating system still answers.
+//
+// Silence proves nothing, because the waiter's network may be back in a moment. So this file only reports silence, and
+// ends no request and no connection.
 
-// silentSecondsMax counts seconds one by one, since the server itself may have been paused.
+// silentSecondsMax is the number of seconds without incoming data after which a gRPC connection counts as silent. The
+// seconds are counted one by one, not read from the clock, because the server itself may have been paused.
 const silentSecondsMax = 3
 
-// A watchedCaller holds what is known of the silence of a request's caller. Silence belongs to the request, and not to one of
-// its attempts: an attempt that watched for itself would take a dead caller for a living one during its first seconds.
+// A watchedCaller records whether the caller of a request is silent. It belongs to the whole request, and not to one
+// attempt, because each new attempt would otherwise take a dead caller for a living caller during its first seconds.
 type watchedCaller struct {
 	mutex    sync.Mutex
 	isSilent bool
-	changed  chan struct{} // is closed and replaced with each change.
+	// changed is closed and replaced whenever isSilent changes.
+	changed chan struct{}
 }
 
 type silenceKey struct{}
 
-// WatchCaller watches the caller of a request until stop is called, unless that caller is watched already. It returns the
-// context for [Silence].
+// WatchCaller starts to watch whether the caller of a request is silent, and returns the context to pass to [Silence].
+// The stop function must be called to end the watching. If the caller is already being watched, WatchCaller returns the
+// same context, and stop does nothing.
 func WatchCaller(request context.Context) (_ context.Context, stop func()) {
 	if request.Value(silenceKey{}) != nil {
 		return request, func() {}
@@ -58,7 +69,8 @@ func (c *watchedCaller) set(isSilent bool) {
 }
 
 // Silence reports whether the caller of a request is silent, and returns a channel that is closed when that changes. A
-// caller is never silent if it is not watched, or its request has not come through a [Mux].
+// caller never counts as silent if the context does not come from [WatchCaller], or if the request has not come through
+// a [Mux].
 func Silence(request context.Context) (isSilent bool, changed <-chan struct{}) {
 	c, isWatched := request.Value(silenceKey{}).(*watchedCaller)
 	if !isWatched {
@@ -79,7 +91,8 @@ func callerSilence(ctx context.Context) iter.Seq[bool] {
 				}
 			}
 		} else if socket, is := ctx.Value(socketKey{}).(probedSocket); is {
-			_ = socket.SetKeepAliveConfig(waiterProbes) // Some systems lack these settings.
+			// The error is ignored, because some operating systems lack these settings.
+			_ = socket.SetKeepAliveConfig(waiterProbes)
 			defer func() { _ = socket.SetKeepAliveConfig(usualProbes) }()
 			for environment.Sleep(ctx, time.Second) {
 				if !yield(unansweredProbes(socket) >= silentProbes) {
@@ -90,7 +103,8 @@ func callerSilence(ctx context.Context) iter.Seq[bool] {
 	}
 }
 
-// silentSeconds yields each second for how many in a row nothing has arrived, until the context ends.
+// silentSeconds yields, once a second, the number of consecutive seconds in which nothing has arrived. It stops when
+// the context ends.
 func (c *pacedConnection) silentSeconds(ctx context.Context) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for silent, reads := 0, c.reads.Load(); environment.Sleep(ctx, time.Second); {
@@ -105,17 +119,19 @@ func (c *pacedConnection) silentSeconds(ctx context.Context) iter.Seq[int] {
 	}
 }
 
-// HTTP/1 has no pings, but the system of a living client answers the keepalive probes of TCP. A waiter gets them more
-// often than usual, and so more of them, so that its connection outlasts as long an outage as any other.
+// HTTP/1 has no pings, but the operating system of a living client answers TCP keepalive probes. A waiter is probed
+// more often than usual. It may also miss more probes, so that its connection survives as long an outage as any other
+// connection.
 var (
 	waiterProbes = net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: 2 * time.Second, Count: 75}
 	usualProbes  = net.KeepAliveConfig{Enable: true}
 )
 
-// silentProbes is how many probes a silent caller has not answered. The last of them may just have been sent.
+// silentProbes is the number of unanswered probes at which an HTTP/1 caller counts as silent. One is not enough,
+// because the last probe may only just have been sent.
 const silentProbes = 2
 
-// A probedSocket is a TCP connection.
+// A probedSocket is a TCP connection, real or simulated, whose keepalive probes can be configured.
 type probedSocket interface {
 	SetKeepAliveConfig(net.KeepAliveConfig) error
 }
@@ -128,7 +144,7 @@ func unansweredProbes(socket probedSocket) int {
 	return tcpStateOf(socket).unansweredProbes
 }
 
-// A tcpState is what the system knows of a TCP connection. It is zero where the system does not tell.
+// A tcpState is what the operating system knows about a TCP connection. It is zero on systems that do not tell.
 type tcpState struct {
 	unansweredProbes int
 	isClosedByPeer   bool
@@ -136,7 +152,7 @@ type tcpState struct {
 
 type socketKey struct{}
 
-// withSocket keeps the TCP connection that lies below a connection of the [Mux].
+// withSocket returns a context that holds the TCP connection below a connection of the [Mux].
 func withSocket(ctx context.Context, connection net.Conn) context.Context {
 	return context.WithValue(ctx, socketKey{}, socketOf(connection))
 }

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tcpStateOf asks the system about a socket, which may be nil.
+// tcpStateOf asks the kernel about a socket. It returns the zero state if the socket is nil, closed or simulated.
 func tcpStateOf(socket probedSocket) (state tcpState) {
 	system, is := socket.(syscall.Conn)
 	if !is {
@@ -16,7 +16,8 @@ func tcpStateOf(socket probedSocket) (state tcpState) {
 	if err != nil {
 		return state
 	}
-	_ = raw.Control(func(descriptor uintptr) { // Nothing is known of a socket that is closed.
+	// Control fails for a closed socket, whose state then stays zero.
+	_ = raw.Control(func(descriptor uintptr) {
 		if info, err := unix.GetsockoptTCPInfo(int(descriptor), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
 			state.unansweredProbes = int(info.Probes)
 			state.isClosedByPeer = info.State == unix.BPF_TCP_CLOSE_WAIT || info.State == unix.BPF_TCP_CLOSE

@@ -2,5 +2,5 @@
 
 package port
 
-// tcpStateOf knows nothing, since only Linux counts the unanswered probes of a socket.
+// tcpStateOf returns the zero state, because only Linux counts the unanswered probes of a socket.
 func tcpStateOf(probedSocket) tcpState { return tcpState{} }
