@@ -16,9 +16,13 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/port"
 )
 
+// begin admits a gRPC call by the audience of its method, and logs a call that only operators may make. The request is
+// nil for a stream.
 func (g *Guard) begin(ctx context.Context, method string, request any) (context.Context, error) {
 	caller, call, allowed := port.GRPCCaller(ctx), path.Base(method), audiences[method]
-	if allowed == AnyClient && port.AsksToForward(ctx) { // It takes one of the streams that all callers share.
+	// A forwarded health check takes one of the streams that all callers share, so an unlisted client may not ask for
+	// it.
+	if allowed == AnyClient && port.AsksToForward(ctx) {
 		allowed = anyListed
 	}
 	ctx, err := g.Admit(ctx, caller, call, allowed)
@@ -28,9 +32,11 @@ func (g *Guard) begin(ctx context.Context, method string, request any) (context.
 	return ctx, err
 }
 
-// dropUndecided removes the fields that this server does not know. A newer leader would take them as an operator's.
+// dropUndecided removes from a request, at every depth, the fields that this server does not know and so could not
+// authorize. A newer leader would otherwise act on those fields as if an operator had sent them.
 func dropUndecided(request proto.Message) {
-	_ = protorange.Range(request.ProtoReflect(), func(at protopath.Values) error { // It returns only this one's errors.
+	// Range returns only the errors of its callback, which has none.
+	_ = protorange.Range(request.ProtoReflect(), func(at protopath.Values) error {
 		if part, is := at.Index(-1).Value.Interface().(protoreflect.Message); is {
 			part.SetUnknown(nil)
 		}
@@ -38,7 +44,8 @@ func dropUndecided(request proto.Message) {
 	})
 }
 
-// Unary is a [grpc.UnaryServerInterceptor].
+// Unary is a [grpc.UnaryServerInterceptor] that authorizes a call before its handler runs. It must come before the
+// interceptor that forwards calls.
 func (g *Guard) Unary(ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	ctx, err := g.begin(ctx, call.FullMethod, request)
 	p := PermitOf(ctx)
@@ -56,7 +63,8 @@ func (g *Guard) Unary(ctx context.Context, request any, call *grpc.UnaryServerIn
 	return answer, p.Outcome(err)
 }
 
-// Stream is a [grpc.StreamServerInterceptor].
+// Stream is a [grpc.StreamServerInterceptor] that admits a stream, and authorizes its requests as the handler receives
+// them. It must come before the interceptor that forwards streams.
 func (g *Guard) Stream(
 	service any, stream grpc.ServerStream, call *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
@@ -75,14 +83,18 @@ func (g *Guard) Stream(
 	return p.Outcome(handle(service, stream))
 }
 
-// A permittedStream passes on only the requests that its permit allows, and no answer once that is revoked.
+// A permittedStream passes on only the requests that its permit allows, and sends no response once the permit is
+// revoked.
 type permittedStream struct {
 	grpc.ServerStream
 	ctx       context.Context //nolint:containedctx // It replaces the stream's.
 	permit    *Permit
 	forwarded bool
-	undecided bool       // the first request is yet to come; later ones name no key, except in a pipeline
-	sending   sync.Mutex // the receiver sends refusals
+	// undecided is set until the first request has been authorized. Later requests name no key, except in a pipeline,
+	// where every request is authorized.
+	undecided bool
+	// sending serializes SendMsg, because RecvMsg sends refusals while the handler sends responses.
+	sending sync.Mutex
 }
 
 // Context implements [grpc.ServerStream].
@@ -117,10 +129,12 @@ func (s *permittedStream) RecvMsg(message any) error {
 	return nil
 }
 
-// refusalsPerMessage bounds their memory: a refusal can be a hundred times as long as its question.
+// refusalsPerMessage bounds the memory that refusals take, because a refusal can be a hundred times as long as its
+// request.
 const refusalsPerMessage = 256
 
-// sift answers the questions that are not allowed, and leaves the others in the message.
+// sift sends a refusal for each request in a pipeline's message that is not allowed, and leaves only the allowed
+// requests in the message.
 func (s *permittedStream) sift(message *api.PipelineRequest) error {
 	all := message.GetQuestions()
 	message.Questions = all[:0]

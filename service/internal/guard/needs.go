@@ -14,20 +14,25 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/operations"
 )
 
-// This file decides who may make which request. What it does not know is for operators alone.
+// This file defines what each method and each type of request requires of its caller. Anything that is not listed here
+// is only for operators, so a new method is safe by default.
 
-// An Audience is who may make a call.
+// An Audience is the group of callers who may make a call. Operators belong to every audience.
 type Audience int
 
-// These are the audiences, from the smallest.
+// These are the audiences, from the smallest to the largest.
 const (
+	// operatorsOnly is the zero value, so it applies to any method that is missing from audiences.
 	operatorsOnly Audience = iota
-	ByRequest              // those whose rights cover the request: see [lackOf]
-	anyListed              // all whom a rule names
+	// ByRequest admits the callers whose rights cover the particular request, as [Permit.Allow] decides.
+	ByRequest
+	// anyListed admits the callers whom any access rule names.
+	anyListed
+	// AnyClient admits every caller who can connect.
 	AnyClient
 )
 
-// audiences has each method of gRPC.
+// audiences maps the full name of each gRPC method to its audience.
 var audiences = map[string]Audience{
 	api.KeyValue_Put_FullMethodName:            ByRequest,
 	api.KeyValue_Delete_FullMethodName:         ByRequest,
@@ -58,26 +63,30 @@ var audiences = map[string]Audience{
 	api.Recovery_Stage_FullMethodName:          operatorsOnly,
 	api.FlightRecorder_Read_FullMethodName:     operatorsOnly,
 
-	api.Cluster_Status_FullMethodName:        anyListed, // Clients find the leader by it.
+	// Clients need the status to find the leader.
+	api.Cluster_Status_FullMethodName:        anyListed,
 	api.FlightRecorder_Recent_FullMethodName: anyListed,
 
 	grpc_reflection_v1.ServerReflection_ServerReflectionInfo_FullMethodName:      anyListed,
 	grpc_reflection_v1alpha.ServerReflection_ServerReflectionInfo_FullMethodName: anyListed,
 
-	// New rules must not make a load balancer drop all servers.
+	// Health checks are open to all, so that new access rules can't make a load balancer drop all servers.
 	grpc_health_v1.Health_Check_FullMethodName: AnyClient,
 	grpc_health_v1.Health_List_FullMethodName:  AnyClient,
 	grpc_health_v1.Health_Watch_FullMethodName: AnyClient,
 }
 
-// IsForData reports whether a method reads or changes the data of applications.
+// IsForData reports whether a gRPC method, given by its full name, is one with which applications read or change their
+// data. Administrative methods, the status and health checks are not.
 func IsForData(method string) bool { return audiences[method] == ByRequest }
 
-// A lack is why rights do not cover a request.
+// A lack is the reason why a caller's rights do not cover a request.
 type lack struct {
-	right  string // empty: none would do
-	key    string
-	action string // what the caller may not do
+	// right is the missing right. It is empty if the refusal is not about one particular right.
+	right string
+	key   string
+	// action is what the caller may not do, in the words of the error message.
+	action string
 }
 
 var (
@@ -85,8 +94,10 @@ var (
 	lacksDecision = &lack{action: "make a request of a kind that this server does not know"}
 )
 
-// lackOf returns nil if some rights cover a request. A session carries no rights: each of its commands is decided like
-// any other, and gets a kept response only if it equals the command that this was for.
+// lackOf returns what the rights lack for a request, or nil if they cover it.
+//
+// Any listed caller may open or use a session, because a session carries no rights. Each of its commands is authorized
+// like any other command, and gets a stored response only if it equals the command that produced that response.
 func lackOf(rights access.Rights, request proto.Message) *lack {
 	switch r := request.(type) {
 	case *api.GetRequest:
@@ -126,7 +137,8 @@ func lackFor(rights access.Rights, right access.Right, what, key string) *lack {
 	return &lack{right.String(), shownKey(key), fmt.Sprintf("%v %s %q", right, what, shownKey(key))}
 }
 
-// shownKey makes any bytes fit into an error, for which clients have little room.
+// shownKey returns a key in a form that fits into an error: valid UTF-8, and short, because clients limit the size of
+// errors.
 func shownKey(key string) string {
 	const bytesMax = 200
 	if len(key) > bytesMax {
@@ -135,7 +147,8 @@ func shownKey(key string) string {
 	return strings.ToValidUTF8(key, "?")
 }
 
-// lackForRange refuses a range that is covered only in part. A filtered one would look like deleted keys.
+// lackForRange requires the right to read the whole range. A range that is covered only in part is refused instead of
+// filtered, because the omitted keys would look as if they had been deleted.
 func lackForRange(rights access.Rights, r *api.RangeRequest) *lack {
 	if rights.AllowRange(operations.Range{RangeRequest: r}.Bounds()) {
 		return nil
@@ -147,6 +160,7 @@ func lackForRange(rights access.Rights, r *api.RangeRequest) *lack {
 	return &lack{access.Read.String(), from, fmt.Sprintf("read all keys from %q to %q", from, shownKey(r.GetTo()))}
 }
 
+// lackForTransaction requires the right to write each changed key, and to read the key of each condition.
 func lackForTransaction(rights access.Rights, r *api.TransactRequest) *lack {
 	for _, change := range r.GetChanges() {
 		if lacking := lackFor(rights, access.Write, "the key", change.GetKey()); lacking != nil {
@@ -168,7 +182,7 @@ func lackForMachine(rights access.Rights, right access.Right, action string) *la
 	return &lack{right: right.String(), action: fmt.Sprintf("%s without the right %v", action, right)}
 }
 
-// requestOf returns the request of a pipeline's question, or nil.
+// requestOf returns the request inside a pipeline's Question, or nil if its kind is unknown.
 func requestOf(q *api.Question) proto.Message {
 	if wrapped, is := operations.Of(q).(proto.Message); is {
 		return wrapped.ProtoReflect().Interface()
@@ -176,7 +190,7 @@ func requestOf(q *api.Question) proto.Message {
 	return nil
 }
 
-// mayChange reports whether a request can change the machine.
+// mayChange reports whether a request can change the state machine's state.
 func mayChange(request proto.Message) bool {
 	switch request.(type) {
 	case *api.AcquireRequest, interface{ GetSession() *api.Session }:

@@ -17,18 +17,24 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// A Permit goes with a call of a caller whom rules limit. If new rules no longer allow the call, the permit is revoked,
-// and the call's context ends. Operators and the server's own program have a nil permit, which allows all.
+// A Permit accompanies one call of a caller whom access rules limit. It remembers the call's request, so that the
+// request can be checked again when the access rules change. If they no longer allow the call, the permit is revoked
+// permanently, and the call's context ends.
+//
+// A nil Permit allows everything. Operators, the embedding application and all callers of a server without access rules
+// have a nil Permit. A Permit is safe for concurrent use.
 type Permit struct {
 	guard  *Guard
 	names  []string
 	cancel context.CancelFunc
 
-	mutex      sync.Mutex
-	rights     access.Rights
-	request    proto.Message // that was allowed, or nil
+	mutex  sync.Mutex
+	rights access.Rights
+	// request is the last request that was passed to Allow, or nil.
+	request    proto.Message
 	isPipeline bool
-	revoked    error
+	// revoked is the error for the caller once the permit is revoked, and nil before.
+	revoked error
 }
 
 type permitKey struct{}
@@ -39,7 +45,7 @@ func PermitOf(ctx context.Context) *Permit {
 	return p
 }
 
-// Close follows the end of the call.
+// Close releases the permit and cancels the call's context. It must be called when the call has ended.
 func (p *Permit) Close() {
 	if p == nil {
 		return
@@ -50,7 +56,9 @@ func (p *Permit) Close() {
 	delete(p.guard.permits, p)
 }
 
-// Allow decides the call's request, now and after each change of the rules.
+// Allow returns nil if the caller's rights cover the call's request. Otherwise it revokes the permit, and returns an
+// error with the reason [protocol.NotAllowed]. The permit keeps the request, and checks it again after each change of
+// the access rules.
 func (p *Permit) Allow(request proto.Message) error {
 	if p == nil {
 		return nil
@@ -62,7 +70,8 @@ func (p *Permit) Allow(request proto.Message) error {
 	return p.revoked
 }
 
-// sift decides some questions of a pipeline, and reuses their memory.
+// sift divides some requests of a pipeline into the allowed requests and the refusals of the others. A refusal does not
+// revoke the permit. The allowed requests reuse the memory of the argument.
 func (p *Permit) sift(questions []*api.Question) (allowed []*api.Question, refusals []*api.Answer) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -78,12 +87,12 @@ func (p *Permit) sift(questions []*api.Question) (allowed []*api.Question, refus
 	return allowed, refusals
 }
 
-// ErrRightsNarrowed ends a pipeline whose caller has lost a right. It has no reason, so that clients of all releases
-// send their open requests again.
+// ErrRightsNarrowed ends a pipeline whose caller has lost a right. It carries no error reason, so that clients of all
+// releases treat it as a broken stream, and send their open requests again.
 var ErrRightsNarrowed = status.Error(codes.Unavailable, "the caller has lost a right: open the pipeline again")
 
-// review takes in new rights. A pipeline ends with the loss of any: its reads are looked up only when their answers are
-// sent, which the caller can put off.
+// review gives the permit the caller's new rights, and revokes it if they no longer cover the call. A pipeline ends if
+// any right is lost, because its reads are executed only when their responses are sent, which the caller can delay.
 func (p *Permit) review(rights access.Rights) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -100,6 +109,7 @@ func (p *Permit) review(rights access.Rights) {
 	}
 }
 
+// revokeFor revokes the permit, unless nothing is lacking or it is revoked already. The caller holds the mutex.
 func (p *Permit) revokeFor(lacking *lack) {
 	if lacking != nil && p.revoked == nil {
 		p.revoked = p.refuse(lacking)
@@ -107,8 +117,10 @@ func (p *Permit) revokeFor(lacking *lack) {
 	}
 }
 
-// Outcome returns what the caller may be told of a call that has come to some result. Once the permit is revoked, that
-// is the refusal, unless a change was made or may have been.
+// Outcome takes the result of a call, and returns the error that the caller may be told. While the permit is valid,
+// that is err itself. Once the permit is revoked, it is the refusal, unless the request can change data and was not
+// cancelled without effect. Such a request keeps its definite result, or else gets [protocol.OutcomeUnknown], because a
+// refusal would claim that nothing has changed.
 func (p *Permit) Outcome(err error) error {
 	if p == nil {
 		return err
@@ -127,6 +139,7 @@ func (p *Permit) Outcome(err error) error {
 	return err
 }
 
+// refuse counts and logs a refusal, and returns its error for the caller.
 func (p *Permit) refuse(lacking *lack) error {
 	name, cluster := firstName(p.names), fmt.Sprintf("%016x", p.guard.cluster())
 	message := fmt.Sprintf("the certificate %q may not %s: see the servers' access rules", name, lacking.action)
