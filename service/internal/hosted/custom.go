@@ -12,19 +12,21 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// CustomSessionsMax is how many sessions a custom machine may have open: 64 MiB if all have a long response. It must
-// be the same on all servers.
+// CustomSessionsMax is how many sessions a custom state machine may have open. Their stored responses take up to 64
+// MiB. The limit must be the same on all servers, because it decides when a session is evicted.
 const CustomSessionsMax = 1 << 13
 
-// A Custom is the hosted service.Config.Machine. In a status, the field "program" reports it.
+// A Custom hosts an application's state machine, service.Config.Machine, inside a table of sessions. A server with a
+// Custom sets the field "program" in its status.
 type Custom struct {
 	SessionMachine
 
-	tap         responseTap
-	lastCommand atomic.Uint64 // the index of the last one that was applied
+	tap responseTap
+	// lastCommand is the log index of the last command that was applied.
+	lastCommand atomic.Uint64
 }
 
-// NewCustom puts sessions around a program's machine.
+// NewCustom wraps an application's state machine in an empty table of sessions.
 func NewCustom(inner statemachine.Machine) *Custom {
 	program := hosting.ProgramOf(inner)
 	m := &Custom{SessionMachine: SessionMachine{Inner: program.Machine}, tap: responseTap{Machine: program.Machine}}
@@ -42,7 +44,8 @@ func NewCustom(inner statemachine.Machine) *Custom {
 // Apply implements [statemachine.Machine].
 func (m *Custom) Apply(index raft.Index, command []byte) []byte {
 	m.tap.last = nil
-	// The bytes are the log's, and may yet be sent to a follower: a machine that changes them must not change that.
+	// The command's bytes belong to the log, and may yet be sent to a follower. The application gets a copy, in case
+	// its state machine modifies them.
 	response := m.Dispatch(index, command, slices.Clone(command))
 	m.lastCommand.Store(uint64(index))
 	return response
@@ -51,7 +54,8 @@ func (m *Custom) Apply(index raft.Index, command []byte) []byte {
 // Freeze implements [statemachine.Freezer].
 func (m *Custom) Freeze() statemachine.State { return sourcedState{m.Machine.Freeze(), m} }
 
-// freezeAround is [hosting.Descriptor.FreezeAround].
+// freezeAround is [hosting.Descriptor.FreezeAround]. It freezes the sessions together with the given state of the
+// application, instead of the application's current state.
 func (m *Custom) freezeAround(program statemachine.State) statemachine.State {
 	m.tap.frozen = program
 	defer func() { m.tap.frozen = nil }()
@@ -61,12 +65,16 @@ func (m *Custom) freezeAround(program statemachine.State) statemachine.State {
 // LoadFrom implements [statemachine.StreamLoader].
 func (m *Custom) LoadFrom(from io.Reader) statemachine.Damage { return m.LoadStream(from) }
 
-// A responseTap stands between the sessions and the program, and sees the responses that are too long for them.
+// A responseTap stands between the table of sessions and the application's state machine. The table does not store a
+// response above [protocol.ResponseBytesMax], so the tap catches each response on its way, and the proposer can still
+// get a long response.
 type responseTap struct {
 	statemachine.Machine
 
-	last   []byte             // to the present command, if that has reached the program in a session
-	frozen statemachine.State // stands for the program's state while the sessions are frozen around it, or is nil
+	// last is the response to the current command, if that command has reached the application through a session.
+	last []byte
+	// frozen stands in for the application's state during freezeAround, and is nil otherwise.
+	frozen statemachine.State
 }
 
 // Apply implements [statemachine.Machine].
@@ -75,7 +83,8 @@ func (t *responseTap) Apply(index raft.Index, command []byte) []byte {
 	return t.last
 }
 
-// reply is [hosting.Descriptor.Reply]. Only a repetition has to do without a long response.
+// reply is [hosting.Descriptor.Reply]. It replaces the table's response with the application's response if that was too
+// long for the table. So only a repetition of the command has to do without its long response.
 func (t *responseTap) reply(response []byte) []byte {
 	if len(t.last) <= protocol.ResponseBytesMax || len(response) == 0 {
 		return response
@@ -96,14 +105,15 @@ func (t *responseTap) LoadFrom(from io.Reader) statemachine.Damage {
 	return statemachine.LoadState(t.Machine, from)
 }
 
-// A sourcedState names its machine, or [statemachine.Freeze] would have the program measure its state a second time.
+// A sourcedState is a frozen state that names the state machine from which it came. Without that, [statemachine.Freeze]
+// would make the application measure its state a second time, which may be costly.
 type sourcedState struct {
 	statemachine.State
 
 	machine statemachine.Machine
 }
 
-// Source returns the machine.
+// Source returns the state machine whose whole state this is.
 func (s sourcedState) Source() statemachine.Machine { return s.machine }
 
 // WriteTo implements [io.WriterTo].
@@ -114,5 +124,5 @@ func (s sourcedState) WriteTo(to io.Writer) (int64, error) {
 	return int64(s.SnapshotBytes()), nil
 }
 
-// LastCommand returns the index of the last command that was applied. Any goroutine may call it.
+// LastCommand returns the log index of the last command that this process has applied, or 0. Any goroutine may call it.
 func (m *Custom) LastCommand() raft.Index { return raft.Index(m.lastCommand.Load()) }

@@ -9,23 +9,37 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// reusedNumbers finds the commands that the table of sessions drops because another command had their sequence number.
-// The table answers them with that command's response, and must go on doing so: members compare their responses, also
-// with 0.6.0. Since release 3, snapshots keep the last command of each session: see storedsessions.go.
+// reusedNumbers detects commands that the table of sessions drops because a different command had the same sequence
+// number.
+//
+// That happens if a client misuses a session, for example by sharing it between processes. The table takes the second
+// command for a retry, and returns the first command's response, so the client would believe that its command was
+// applied. The table itself must keep doing that, because members compare their responses, also with members of 0.6.0.
+//
+// So reusedNumbers only observes, and never changes a response. It remembers hashes of each session's last command, and
+// notes a repetition whose hashes differ. The server that proposed the command then asks isDropped, and returns an
+// error to its client. From feature level 3, snapshots keep the last command of each session: see storedsessions.go.
 type reusedNumbers struct {
-	last map[uint64]numberedCommand // by session; only for the goroutine that applies commands
+	// last holds the last command of each session, by session ID. Only the goroutine that applies commands may use it.
+	last map[uint64]numberedCommand
 
-	mutex   sync.Mutex
-	dropped recent[struct{}] // by the command's fingerprint, which covers session and sequence number
-	numbers recent[struct{}] // of those commands, by session and sequence number: others need not be hashed again
+	mutex sync.Mutex
+	// dropped holds the fingerprints of dropped commands. A fingerprint also covers the session and the sequence
+	// number.
+	dropped recent[struct{}]
+	// numbers holds the session and sequence number of each dropped command, so that isDropped need not hash any other
+	// command.
+	numbers recent[struct{}]
 }
 
-// A numberedCommand is known by two hashes. The digest is stored, so it is the same everywhere, and another application
-// could forge it. The fingerprint depends on a secret of this process. It is 0 for a command that was loaded.
+// A numberedCommand identifies a command by its sequence number and two hashes. The digest is stored, so it must be the
+// same on all servers, which means that another application could forge it. The fingerprint can't be forged, because it
+// depends on a secret of this process. It is 0 for a command that was loaded from storage.
 type numberedCommand struct{ sequence, digest, fingerprint uint64 }
 
 var fingerprintSeed = maphash.MakeSeed()
 
+// fingerprintOf never returns 0, which stands for an unknown fingerprint.
 func fingerprintOf(command []byte) uint64 { return maphash.Bytes(fingerprintSeed, command) | 1 }
 
 func hashesOf(command []byte) (sum, fingerprint uint64) {
@@ -36,7 +50,9 @@ func (c numberedCommand) differsFrom(earlier numberedCommand) bool {
 	return c.digest != earlier.digest || earlier.fingerprint != 0 && c.fingerprint != earlier.fingerprint
 }
 
-// observe takes in a command that was applied, and its response.
+// observe records a command that the table has just processed, given the table's response. It ignores commands outside
+// a session, and commands that the table has rejected. The function hashes returns the command's digest and
+// fingerprint.
 func (r *reusedNumbers) observe(table *session.Machine, command, response []byte, hashes func([]byte) (uint64, uint64)) {
 	if len(command) == 0 || command[0] != SessionCommand {
 		return
@@ -65,6 +81,7 @@ func (r *reusedNumbers) observe(table *session.Machine, command, response []byte
 	}
 }
 
+// forgetEnded deletes the last commands of the sessions that are no longer in the table.
 func (r *reusedNumbers) forgetEnded(table *session.Machine) {
 	maps.DeleteFunc(r.last, func(id uint64, _ numberedCommand) bool {
 		_, open := table.Sequence(id)
@@ -80,7 +97,7 @@ func (r *reusedNumbers) isReused(id, sequence uint64) bool {
 	return reused
 }
 
-// isDropped reports whether a command of a session got the response of another one.
+// isDropped reports whether a session command got the response of a different command with the same sequence number.
 func (r *reusedNumbers) isDropped(command []byte) bool {
 	if id, sequence, _, _ := session.ParseCommand(command[1:]); !r.isReused(id, sequence) {
 		return false
@@ -92,7 +109,7 @@ func (r *reusedNumbers) isDropped(command []byte) bool {
 	return dropped
 }
 
-// recentMax is as many as the store has sessions.
+// recentMax equals the number of sessions that the key-value store can have.
 const recentMax = 1 << 16
 
 // recent is a map that keeps at least the last [recentMax] keys that were put, and at most twice as many.

@@ -12,11 +12,12 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// Sessions are stored like this, in a snapshot or a machine's database, little endian:
+// lastCommandBytes is the size of one session's last command in stored sessions. Sessions are stored like this, in a
+// snapshot or in a state machine's database, with little-endian numbers:
 //
-//	4 bytes  how many have a known last command
-//	24 bytes for each: its ID, and the sequence number and the digest of that command
-//	…        the table of package session
+//	4 bytes        the number of sessions whose last command is known
+//	24 bytes each  the session's ID, and the sequence number and the digest of its last command
+//	the rest       the table, as package session encodes it
 const lastCommandBytes = 24
 
 // AppendSessions implements [hosting.Sessions].
@@ -31,7 +32,8 @@ func (m *SessionMachine) AppendSessions(to []byte) []byte {
 	return m.AppendTable(to)
 }
 
-// SplitSessions returns the two parts of stored sessions. The table is empty if they are cut short.
+// SplitSessions splits the output of [SessionMachine.AppendSessions] into the last commands and the table. Both results
+// share the memory of the argument. If the input is cut short, the table is incomplete or empty.
 func SplitSessions(stored []byte) (lastCommands, table []byte) {
 	if len(stored) < 4 {
 		return nil, stored
