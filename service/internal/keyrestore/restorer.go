@@ -28,18 +28,24 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A Config has all that a [Restorer] uses.
+// A Config holds the dependencies and settings of a [Restorer].
 type Config struct {
-	Server     *server.Server
-	ClusterID  func() uint64 // of the same server
-	Requests   *requests.Handler
-	Directory  *datadir.Directory
-	Record     *Record        // in the directory, or nil
-	View       func() kv.View // nil for a custom machine, which never has a record
-	QuotaBytes int64          // 0: none
+	Server *server.Server
+	// ClusterID returns the cluster ID of Server, or 0 while the server is empty.
+	ClusterID func() uint64
+	Requests  *requests.Handler
+	Directory *datadir.Directory
+	// Record is what [Read] has found in Directory. It may be nil.
+	Record *Record
+	// View returns the current state of the key-value store. It is nil for a custom state machine, which never has a
+	// record.
+	View func() kv.View
+	// QuotaBytes is the store's quota, which limits the size of an uploaded backup. 0 means no limit.
+	QuotaBytes int64
 }
 
-// A Restorer serves Cluster.Restore. It is the [requests.Hold] of a cluster that was created for such a restore.
+// A Restorer serves Cluster.Restore. In a cluster that was bootstrapped for such a restore, it is also the
+// [requests.Hold] that keeps clients out until the restore has ended. It is safe for concurrent use.
 type Restorer struct {
 	server     *server.Server
 	requests   *requests.Handler
@@ -47,7 +53,8 @@ type Restorer struct {
 	gate       gate
 }
 
-// New returns the restorer of a server that serves no client yet.
+// New returns the restorer of a server. Call it before the server serves clients, because it installs the hold if
+// [Config.Record] is set.
 func New(c *Config) *Restorer {
 	k := &Restorer{server: c.Server, requests: c.Requests, quotaBytes: c.QuotaBytes}
 	k.gate.directory, k.gate.cluster, k.gate.view = c.Directory, c.ClusterID, c.View
@@ -58,7 +65,8 @@ func New(c *Config) *Restorer {
 	return k
 }
 
-// Expect records the backup that clients have to wait for.
+// Expect stores the record of a backup in the data directory, and makes the record's cluster refuse clients at this
+// server until that backup is restored.
 func (k *Restorer) Expect(record *Record) error {
 	if err := k.gate.save(record); err != nil {
 		return fmt.Errorf("%s can't be written: %w", datadir.Restore, err)
@@ -68,19 +76,23 @@ func (k *Restorer) Expect(record *Record) error {
 	return nil
 }
 
-// Applies implements [requests.Hold].
+// Applies implements [requests.Hold]. It reports whether this server has a record for its current cluster, even if the
+// restore has ended.
 func (k *Restorer) Applies() bool { return k.gate.Record() != nil }
 
-// Refusal implements [requests.Hold].
+// Refusal implements [requests.Hold]. It returns an error while clients have to wait for the restore.
 func (k *Restorer) Refusal() error { return k.gate.Check() }
 
-const restoreWorkers = 256 // concurrent puts of a restore
+// restoreWorkers is how many puts one restore makes concurrently.
+const restoreWorkers = 256
 
-// uploadSlack is by how much an upload, which is held in memory, may exceed the quota. It lets the parts of a backup pass
-// whose keys exist already.
+// uploadSlack is the number of bytes by which an upload may exceed the quota. Uploads are limited because they are held
+// in memory. The slack admits those parts of a backup whose keys exist already.
 const uploadSlack = 4 << 20
 
-// Restore implements [api.ClusterServer]. It puts nothing before the whole backup has been checked.
+// Restore implements [api.ClusterServer]. It receives a backup, checks all of it, and only then creates those of its
+// keys that the store lacks. Only the leader serves the request. If the request fails after a key may have been
+// created, the error is [protocol.OutcomeUnknown], and the request can be repeated.
 func (k *Restorer) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest, api.RestoreResponse]) error {
 	own, err := k.server.Status(stream.Context())
 	if err != nil {
@@ -116,7 +128,8 @@ func (k *Restorer) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest,
 	if err := k.checkExpectedBackup(stream.Context(), summary); err != nil {
 		return err
 	}
-	if summary != nil && store.View().Items() > 0 && k.gate.Record() == nil { // it could not tell which keys may still be put
+	// Without a record, this leader could not tell which keys may still be put, and which keys clients have deleted.
+	if summary != nil && store.View().Items() > 0 && k.gate.Record() == nil {
 		return apierror.New(protocol.BadBackup,
 			"the leader does not know that its cluster was created for this backup: "+
 				"the restore has ended before it joined, or the cluster was created otherwise")
@@ -128,14 +141,16 @@ func (k *Restorer) Restore(stream grpc.ClientStreamingServer[api.RestoreRequest,
 	return stream.SendAndClose(response)
 }
 
-// restore puts the items of a view whose keys the store does not have. The view may be a part of the backup that the
-// cluster was created for.
+// restore creates those items of a view whose keys the store lacks. The view may hold only a part of the backup for
+// which the cluster was bootstrapped. The summary describes that backup, and is nil if the request only adds missing
+// keys.
 func (k *Restorer) restore(
 	ctx context.Context, view kv.View, summary *api.BackupSummary, term raft.Term,
 ) (*api.RestoreResponse, error) {
 	items, failed := make(chan kv.Item), make(chan error, restoreWorkers)
 	var restored, present atomic.Uint64
-	var unknown atomic.Bool // a put has failed, and may still take effect
+	// unknown is set if a put has failed but may still take effect.
+	var unknown atomic.Bool
 	var tasks sync.WaitGroup
 	for range restoreWorkers {
 		tasks.Go(func() {
@@ -180,8 +195,8 @@ func (k *Restorer) restoreItem(
 	ctx context.Context, item *kv.Item, summary *api.BackupSummary, term raft.Term,
 ) (*api.CompareAndSwapResponse, error) {
 	for {
-		// Once the gate is open, clients may delete the key. The revision does not tell: a new leader may still be applying
-		// its log.
+		// Once the gate is open, a client may have deleted the key, so the item is skipped. A low revision alone does
+		// not prove that the restore is still running, because a new leader may still be applying its log.
 		if summary != nil && !k.gate.AdmitPut() {
 			return &api.CompareAndSwapResponse{}, nil
 		}
@@ -196,7 +211,7 @@ func (k *Restorer) restoreItem(
 	}
 }
 
-// distribute sends the items to the restorers until one of them fails.
+// distribute sends the items of a view to the workers. It stops at the first error of a worker, and returns that error.
 func distribute(view kv.View, items chan<- kv.Item, failed <-chan error) error {
 	for item := range view.Range("", "") {
 		select {
@@ -208,7 +223,8 @@ func distribute(view kv.View, items chan<- kv.Item, failed <-chan error) error {
 	return nil
 }
 
-// checkExpectedBackup returns an error if the cluster waits for another backup than the one that is being restored.
+// checkExpectedBackup returns an error if the cluster was bootstrapped for a different backup than the given one. A
+// request that names no backup only adds missing keys, and is admitted whenever clients are.
 func (k *Restorer) checkExpectedBackup(ctx context.Context, backup *api.BackupSummary) error {
 	err := k.requests.RefusalOfClients(ctx)
 	if reason, _ := errorinfo.Reason(err); reason != protocol.Restoring && (err != nil || backup == nil) {
@@ -226,7 +242,9 @@ func (k *Restorer) checkExpectedBackup(ctx context.Context, backup *api.BackupSu
 	return nil
 }
 
-// BeforeBootstrap has an empty server refuse clients until the restore has ended, if the cluster is created for a backup.
+// BeforeBootstrap prepares an empty server for a bootstrap request that names a backup, so that the server refuses
+// clients until that backup is restored. It does nothing if the request names no backup, or if the server belongs to a
+// cluster already. It returns an error if the server has a custom state machine, or can't store the record.
 func (k *Restorer) BeforeBootstrap(ctx context.Context, r *api.BootstrapRequest) error {
 	const digestBytesMax = 64
 	if r.GetRestore() == nil {
@@ -244,8 +262,9 @@ func (k *Restorer) BeforeBootstrap(ctx context.Context, r *api.BootstrapRequest)
 	return apierror.Of(k.Expect(&record))
 }
 
-// createItem creates an item of a backup, in the term in which the restore was checked. Under another leader the restore
-// could end, and clients delete keys, without this server's gate knowing.
+// createItem creates an item of a backup unless its key exists. The write is refused outside the term in which the
+// restore was checked, because under another leader the restore could end, and clients could delete keys, without this
+// server's gate knowing.
 func (k *Restorer) createItem(ctx context.Context, item *kv.Item, term raft.Term) (*api.Answer, error) {
 	create := &api.CompareAndSwapRequest{Key: item.Key, Value: item.Value}
 	return k.requests.WriteDespiteHold(ctx, operations.Swap{CompareAndSwapRequest: create}, term)
