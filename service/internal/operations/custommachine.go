@@ -2,7 +2,8 @@ package operations
 
 import "github.com/driftless-raft/driftless/api"
 
-// Apply is a command for a custom machine.
+// Apply is the [Write] that sends a command to a custom state machine. The command and its response are passed on
+// unchanged.
 type Apply struct{ *api.ApplyRequest }
 
 // Method implements [Operation].
@@ -23,7 +24,8 @@ func (Apply) Answer(response []byte) (*api.Answer, error) {
 	return &api.Answer{Response: &api.Answer_Apply{Apply: &api.ApplyResponse{Response: response}}}, nil
 }
 
-// A Query is no [Read]: a custom machine has no views.
+// Query is the [Operation] that sends a read-only query to a custom state machine. It is not a [Read], because a custom
+// state machine has no [kv.View].
 type Query struct{ *api.QueryRequest }
 
 // Method implements [Operation].

@@ -11,12 +11,13 @@ import (
 )
 
 const (
+	// pageItems is how many items a page of a range has at most, if the request sets no limit.
 	pageItems = 1000
 	pageBytes = 1 << 20
 )
 
-// PageBytes returns the length at which a message with many items or answers ends. The last of them may exceed it. This
-// is a function so that the simulator can shrink the limit for all packages.
+// PageBytes returns the size after which no further item or response is added to a message. The last of them may take
+// the message beyond that size. PageBytes is a function so that the simulator can shrink the limit for all packages.
 func PageBytes() int { return pageBytes }
 
 // checkKey returns an error if a key is empty or too long.
@@ -27,7 +28,8 @@ func checkKey(key string) error {
 	return nil
 }
 
-// CheckWrittenKey is checkKey for a write, whose key must also be UTF-8.
+// CheckWrittenKey returns an error for the client if a key can't be written, because it is empty, too long or not valid
+// UTF-8.
 func CheckWrittenKey(key string) error {
 	if err := checkKey(key); err != nil {
 		return err
@@ -38,13 +40,14 @@ func CheckWrittenKey(key string) error {
 	return nil
 }
 
-// bytesToReserve returns how many bytes to reserve for an item. A value above the limit is refused when its command is
-// encoded: see checkSizeLimits in package kv.
+// bytesToReserve returns how many bytes to reserve for an item's command. A value counts only up to its size limit,
+// because a longer value is refused when the command is encoded: see checkSizeLimits in package kv.
 func bytesToReserve(key string, value []byte) int {
 	return len(key) + min(len(value), kv.ValueBytesMax)
 }
 
-// outcomeOf decodes a response of the store: whether the command has changed it, and a revision.
+// outcomeOf decodes the store's response to a command: whether the command has changed the store, and a revision. It
+// returns an internal error if the store found the command invalid, which the earlier checks should have prevented.
 func outcomeOf(response []byte) (changed bool, revision uint64, err error) {
 	outcome, revision := kv.ParseResponse(response)
 	if outcome == kv.Malformed || outcome == kv.TooLarge {
@@ -53,12 +56,12 @@ func outcomeOf(response []byte) (changed bool, revision uint64, err error) {
 	return outcome == kv.Done, revision, nil
 }
 
-// ItemOf converts an item for clients.
+// ItemOf converts an item of the store into its API message, without the TTL. The message shares the item's value.
 func ItemOf(item *kv.Item) *api.Item {
 	return &api.Item{Key: item.Key, Value: item.Value, Revision: item.Revision}
 }
 
-// storedItem is [ItemOf] with the time to live.
+// storedItem is like [ItemOf], but also fills in the item's TTL from a view.
 func storedItem(view kv.View, item *kv.Item) *api.Item {
 	stored := ItemOf(item)
 	stored.TtlMs = uint64(view.TTL(item.Key).Milliseconds())

@@ -7,35 +7,42 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// An Operation is a request: a [Write], a [Read], a query of a custom machine, or the opening of a session. Each type
-// wraps a pointer to its request and nothing else, so that it fits into an interface without an allocation.
+// An Operation is a data request: a [Write], a [Read], a [Query] or an [OpenSession]. Each type wraps a pointer to its
+// request and nothing else, so that it fits into an interface without an allocation.
 type Operation interface {
-	// Method returns the name of the gRPC method, which also names the operation's spans.
+	// Method returns the full name of the gRPC method, which also names the operation's spans.
 	Method() string
 }
 
 // A Write is an operation that is replicated as one command.
 type Write interface {
 	Operation
+	// GetSession returns the session that makes retries of the write idempotent, or nil.
 	GetSession() *api.Session
-	// Check returns an error if the request is invalid, or else about how many bytes its command has.
+	// Check returns an error if the request is invalid, and otherwise the approximate size of its command.
 	Check() (bytes int, err error)
+	// AppendCommand appends the encoded command to header, and returns the extended slice. It can fail even if Check
+	// has passed, for example because a value is too long.
 	AppendCommand(header []byte) ([]byte, error)
-	// Answer converts the machine's response to the command.
+	// Answer converts the state machine's response to the command into the response for the client.
 	Answer(response []byte) (*api.Answer, error)
 }
 
-// A Read is an operation that is answered from a view of the store.
+// A Read is an operation that is served from a view of the key-value store, without a command in the log.
 type Read interface {
 	Operation
+	// GetFreshness returns the read consistency that the client asks for.
 	GetFreshness() api.Freshness
+	// GetStalenessMaxMs returns the staleness bound of a stale read, in milliseconds.
 	GetStalenessMaxMs() uint32
 	// Check returns an error if the request is invalid.
 	Check() error
+	// Answer executes the read on a view. The cluster ID is for responses that name their cluster.
 	Answer(view kv.View, cluster uint64) *api.Answer
 }
 
-// Of returns the operation of a pipelined request.
+// Of returns the operation of a pipelined request. It never returns nil: for a request that is empty or of an unknown
+// kind, it returns an Operation that is neither a [Read] nor a [Write].
 func Of(q *api.Question) Operation {
 	switch r := q.GetRequest().(type) {
 	case *api.Question_Put:
@@ -62,7 +69,7 @@ func Of(q *api.Question) Operation {
 	return unknown{}
 }
 
-// Put stores a value.
+// Put is the [Write] that stores a value under a key.
 type Put struct{ *api.PutRequest }
 
 // Method implements [Operation].
@@ -84,7 +91,7 @@ func (Put) Answer(response []byte) (*api.Answer, error) {
 	return &api.Answer{Response: &api.Answer_Put{Put: &api.PutResponse{Revision: revision}}}, err
 }
 
-// Delete removes a key.
+// Delete is the [Write] that removes a key.
 type Delete struct{ *api.DeleteRequest }
 
 // Method implements [Operation].
@@ -107,7 +114,8 @@ func (Delete) Answer(response []byte) (*api.Answer, error) {
 	return &api.Answer{Response: &api.Answer_Delete{Delete: &api.DeleteResponse{Found: found, Revision: revision}}}, err
 }
 
-// Swap stores a value if its key has a revision.
+// Swap is the [Write] for compare-and-swap. It stores a value only if the key has the expected revision, where revision
+// 0 means that the key must not exist.
 type Swap struct{ *api.CompareAndSwapRequest }
 
 // Method implements [Operation].
@@ -131,7 +139,7 @@ func (Swap) Answer(response []byte) (*api.Answer, error) {
 	}}, err
 }
 
-// Get reads one key.
+// Get is the [Read] of one key.
 type Get struct{ *api.GetRequest }
 
 // Method implements [Operation].
@@ -149,7 +157,7 @@ func (o Get) Answer(view kv.View, _ uint64) *api.Answer {
 	return &api.Answer{Response: &api.Answer_Get{Get: response}}
 }
 
-// Range reads a page of keys.
+// Range is the [Read] of one page of keys, which are selected by a prefix or by bounds.
 type Range struct{ *api.RangeRequest }
 
 // Method implements [Operation].
@@ -163,7 +171,8 @@ func (o Range) Check() error {
 	return nil
 }
 
-// Bounds returns the first key, and the first that is left out or nothing.
+// Bounds returns the keys that the request covers, as an interval that includes from and excludes to. An empty to means
+// that there is no upper bound. If the request continues an earlier page, the interval begins after that page.
 func (o Range) Bounds() (from, to string) {
 	from, to = o.GetFrom(), o.GetTo()
 	if o.GetPrefix() != "" {
@@ -197,13 +206,14 @@ func (o Range) Answer(view kv.View, cluster uint64) *api.Answer {
 	return &api.Answer{Response: &api.Answer_Range{Range: page}}
 }
 
-// An OpenSession is a command for the table of sessions, not for the store: see requests.Handler.OpenSession.
+// OpenSession is the [Operation] that opens a session. It is not a [Write], because its command is for the table of
+// sessions, and not for the state machine: see requests.Handler.OpenSession.
 type OpenSession struct{ *api.OpenSessionRequest }
 
 // Method implements [Operation].
 func (OpenSession) Method() string { return api.KeyValue_OpenSession_FullMethodName }
 
-// An unknown is an empty request, or one of a newer release.
+// An unknown is the operation of an empty request, or of a request that only a newer release knows.
 type unknown struct{}
 
 // Method implements [Operation].

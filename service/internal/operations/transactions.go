@@ -13,7 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// Transact makes several changes if all its conditions hold.
+// Transact is the [Write] that makes several changes atomically, if all of its conditions hold.
 type Transact struct{ *api.TransactRequest }
 
 // Method implements [Operation].
@@ -42,7 +42,8 @@ func (o Transact) AppendCommand(header []byte) ([]byte, error) {
 		conditions[i] = kv.Condition{Key: c.GetKey(), Revision: c.GetRevision()}
 	}
 	for i, c := range o.GetChanges() {
-		const farBeyondMs = 1 << 40 // It is refused, and does not overflow.
+		// A TTL is clamped to a value that is still refused as out of range, but does not overflow a Duration.
+		const farBeyondMs = 1 << 40
 		ttl := time.Duration(max(-farBeyondMs, min(c.GetTtlMs(), farBeyondMs))) * time.Millisecond
 		if c.GetTtlMs() == -1 {
 			ttl = kv.Forever
@@ -66,7 +67,7 @@ func (Transact) Answer(response []byte) (*api.Answer, error) {
 	return &api.Answer{Response: &api.Answer_Transact{Transact: answer}}, err
 }
 
-// Renew starts the time of a key anew.
+// Renew is the [Write] that restarts the TTL of a key.
 type Renew struct{ *api.RenewRequest }
 
 // Method implements [Operation].
