@@ -15,18 +15,23 @@ import (
 	"github.com/driftless-raft/driftless/internal/problems"
 )
 
-// issuersMax limits the memory of a port that accepts certificates without verifying them.
+// issuersMax is how many accepted issuers are remembered. It bounds the memory of a port that accepts certificates
+// without verifying them, where clients can invent any number of issuers.
 const issuersMax = 64
 
-// Certificates counts the client certificates that a port refuses, and lists a problem while that keeps happening.
+// Certificates counts the client certificates that a port refuses, and reports a problem while that keeps happening.
 //
-// A health check presents no certificate, so it is not counted. A stray client, such as one of another cluster, is
-// counted but raises no alarm, however long it tries. A refusal is more than that if the certificate is out of date, if
-// the port has accepted the certificate's issuer before, or if several clients are refused.
+// A health check presents no certificate, so it is not counted. A single stray client, such as a client of another
+// cluster, is counted but causes no problem report, however long it tries. A refusal counts towards the problem only if
+// the certificate has expired or is not valid yet, if the port has accepted the certificate's issuer before, or if the
+// client differs from the last client that was refused.
 //
-// The exported fields are set before the first use. Any goroutine may call the methods. Nil counts nothing.
+// The exported fields must be set before the first use. Certificates is safe for concurrent use. A nil pointer counts
+// nothing.
 type Certificates struct {
+	// Problems is the list in which [problems.RefusedCertificates] is reported.
 	Problems *problems.List
+	// Refusals is incremented for each refused certificate.
 	Refusals *atomic.Uint64
 
 	mutex           sync.Mutex
@@ -36,7 +41,8 @@ type Certificates struct {
 	lastRefused     *x509.Certificate
 }
 
-// Handshake takes in the result of a TLS handshake with a client.
+// Handshake records the result of a TLS handshake, given the client's address, the certificates that it presented, and
+// the handshake's error or nil. It ignores a handshake without a certificate, and a handshake whose connection broke.
 func (c *Certificates) Handshake(client net.Addr, presented []*x509.Certificate, err error) {
 	if unverified, is := errors.AsType[*tls.CertificateVerificationError](err); is {
 		presented = unverified.UnverifiedCertificates
@@ -78,7 +84,8 @@ func (c *Certificates) refused(host string, leaf *x509.Certificate, err error) {
 	if holdsFor == 0 {
 		return
 	}
-	// Every client may read the status, and anyone may have written the certificate, so little of it is repeated.
+	// Every client may read the status, and anyone may have written the certificate, so the problem quotes little of
+	// it.
 	name, reason := append(access.NamesOf(leaf), "")[0], "it is not valid for this port"
 	switch {
 	case isOutOfDate:

@@ -10,34 +10,42 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// An Answer is an error on its way to a client.
+// An Answer describes an error response on its way to a client.
 type Answer struct {
-	Err       error
-	Took      time.Duration // 0 for a request that is meant to wait, such as a watch
-	IsGivenUp bool          // the caller has left, or its deadline has passed
+	Err error
+	// Took is how long the client has waited. It is 0 for a request that is meant to wait, such as a watch.
+	Took time.Duration
+	// IsGivenUp is set if the caller has left, or its deadline has passed. See [HasGivenUp].
+	IsGivenUp bool
 }
 
-// isFailure leaves out the errors with which a served request can end.
+// isFailure reports whether the error means that the server has failed its client. Some errors are merely how a request
+// that was served ends.
 func (a Answer) isFailure(reason string) bool {
 	switch {
-	case reason == protocol.NotFound, reason == protocol.Mismatch: // These are results, which HTTP gives as errors.
+	// These are ordinary results, which the HTTP API returns as errors.
+	case reason == protocol.NotFound, reason == protocol.Mismatch:
 		return false
-	case a.IsGivenUp, reason == protocol.Cancelled: // That is how a watch ends, and a call with a tiny deadline.
+	// A watch always ends this way, and so does a call with a tiny deadline. Only a noticeable wait is a failure.
+	case a.IsGivenUp, reason == protocol.Cancelled:
 		return a.Took >= recording.Noticeable
 	}
 	return true
 }
 
-// A Counter tells the flight recorder of failed answers. Nil counts nothing.
+// A Counter is told the error reason and the duration of each failed request, and passes them on to the flight
+// recorder. The reason is empty if the error has no known reason. A nil Counter counts nothing.
 type Counter func(reason string, took time.Duration)
 
-// Count records an answer, unless its request was served.
+// Count records an error response as a failure. It ignores errors that are ordinary results, such as a missing key, and
+// callers who gave up before they had waited noticeably.
 func (c Counter) Count(a Answer) {
 	reason, _ := errorinfo.Reason(a.Err)
 	if c == nil || !a.isFailure(reason) {
 		return
 	}
-	if apierror.Describe(reason).Reason != reason { // A summary holds only fixed words, and another server may say any.
+	// The recorder's summaries hold only known reasons, and an error from another server may have any reason.
+	if apierror.Describe(reason).Reason != reason {
 		reason = ""
 	}
 	c(reason, a.Took)
@@ -49,7 +57,8 @@ func HasGivenUp(caller context.Context) bool {
 	return caller.Err() != nil || has && time.Until(deadline) <= 0
 }
 
-// CountSince takes the error of a request that any server should answer at once.
+// CountSince is like [Counter.Count], for a request that began at the given time and is not meant to wait. The context
+// is the request's.
 func (c Counter) CountSince(ctx context.Context, err error, begun time.Time) {
 	c.Count(Answer{Err: err, Took: time.Since(begun), IsGivenUp: HasGivenUp(ctx)})
 }

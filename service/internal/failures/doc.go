@@ -1,5 +1,9 @@
-// Package failures tells the flight recorder of the requests that fail, and lists a problem if they keep failing.
+// Package failures tells the flight recorder about failed requests, and reports a problem if requests keep failing.
 //
-// Each way on which answers leave counts the failed ones, whatever their reason. So `driftless explain` also knows of
-// the failures whose cause no code has foreseen. Checks of health and the requests of operators are not counted.
+// If a server reported only the failures whose cause it recognizes, it would look healthy during any failure that
+// nobody has foreseen. So failures are counted where responses leave the server, whatever their reason, and `driftless
+// explain` knows of all of them. Health checks and the requests of operators are not counted.
+//
+// A [Counter] counts the failed requests, and [Causes] adds a cause where the service knows it. [Symptoms] and
+// [Certificates] report a problem once failures have gone on for a while, as docs/reference/problems.md describes.
 package failures

@@ -10,25 +10,31 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// Symptoms put a duty that keeps failing on the server's list of problems, whatever the cause. The exported fields are
-// set before the first use. Any goroutine may call the methods.
+// Symptoms reports the problem [problems.FailingRequests] while valid requests keep failing, whatever the cause. The
+// problem clears by itself once the failures stop. The exported fields must be set before the first use. Symptoms is
+// safe for concurrent use.
 type Symptoms struct {
-	Problems        *problems.List
-	LeaderSince     func() time.Time
+	Problems *problems.List
+	// LeaderSince returns when the server last learned of a leader, or lost its leader.
+	LeaderSince func() time.Time
+	// ElectionTimeout is the server's election timeout. Failures must last for at least four election timeouts, and at
+	// least ten seconds, to be reported.
 	ElectionTimeout time.Duration
 
 	mutex     sync.Mutex
 	answering streak
 }
 
-// expectedReasons are those of refusals that are intended, or that belong to planned maintenance. Like
-// [protocol.CallersMistakes], the list names only exceptions, so that a reason that nobody has thought of is reported.
+// expectedReasons are the reasons of refusals that are intended, or that belong to planned maintenance. Like
+// [protocol.CallersMistakes], the list names only the exceptions, so that a reason that nobody has thought of is
+// reported.
 var expectedReasons = []string{
 	protocol.NotAllowed, protocol.NotOperator, protocol.NotUpgraded, protocol.Restoring, protocol.NoCluster,
 	protocol.Stopped,
 }
 
-// FailedAnswer takes in a failed answer, as a [Counter] does.
+// FailedAnswer records a failed request, and has the signature of a [Counter]. It ignores the caller's own mistakes,
+// and intended refusals such as those by access rules.
 func (s *Symptoms) FailedAnswer(reason string, took time.Duration) {
 	if slices.Contains(protocol.CallersMistakes, reason) || slices.Contains(expectedReasons, reason) {
 		return
