@@ -10,7 +10,9 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// Absent is the [API] of a server with a custom machine. It refuses each request.
+// Absent is the [API] of a server that runs a custom state machine, and so has no key-value store. It refuses every
+// request with WRONG_MACHINE, unless it first finds that a lock request is invalid, or that a watch has reached a
+// server without a cluster.
 type Absent struct{ Requests *requests.Handler }
 
 var errAbsent = requests.CheckMachine(hosting.Store, hosting.Custom)

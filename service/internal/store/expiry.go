@@ -16,24 +16,51 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// An expiryWatch keeps the facts for package expiry up to date. The store's mutex guards them.
+// Expiry
+//
+// All servers must delete an expired key at the same point in the log, although their clocks differ. So the store has a
+// replicated clock, which advances only when a command called a tick is applied. A tick also starts the TTLs that were
+// set or renewed before it, and deletes keys whose deadlines have passed. Package expiry decides when a tick is due and
+// how far it advances the clock, and this file connects that package to the store:
+//
+//	Machine.Apply --> expiry.Facts --> Store.keepClock --> tick in the log
+//	      ^           (all servers)    (leader only)              |
+//	      +-------------------------------------------------------+
+//
+// Two rules here keep a key from expiring early:
+//
+//   - The time of a tick is read after the facts, so a TTL never starts before its write was applied.
+//   - A tick is proposed only in the term in which its time was measured.
+//
+// Followers keep the facts too, so that a new leader can count the time since the last tick that it applied.
+
+// An expiryWatch keeps the facts that package expiry needs up to date, and lets other goroutines wake
+// [Store.keepClock]. The mutex of the [Machine] guards the facts.
 type expiryWatch struct {
 	clock raft.Clock
 	facts expiry.Facts
-	wake  chan struct{} // the time of a key has to start
-	hurry chan func()   // asks for a tick, after which the function is called
+	// wake signals that the TTL of a key is waiting for a tick to start it.
+	wake chan struct{}
+	// hurry asks for a tick at once. The function that it carries is called when the proposal has ended.
+	hurry chan func()
 }
 
+// applied updates the facts after a command, which is given without its headers. It reads the store's clock only after
+// a tick, or after a command that may have set the first TTL that waits for a tick.
 func (w *expiryWatch) applied(store *kv.Store, index raft.Index, command []byte) {
 	w.facts.Applied = index
 	if len(command) == 0 || command[0] < protocol.TransactCommand {
-		return // A deletion may leave an outdated deadline in the facts, which costs one tick.
+		// The older kinds of command set no TTL. A deletion may leave an outdated deadline in the facts, but that costs
+		// only one needless tick.
+		return
 	}
 	if ticked := command[0] == protocol.TickCommand; ticked || w.facts.Waiting == 0 {
 		w.observe(store, ticked)
 	}
 }
 
+// observe copies the store's clock into the facts, and wakes [Store.keepClock] if a TTL has yet to start. ticked says
+// that the clock has just been set, by a tick or a snapshot.
 func (w *expiryWatch) observe(store *kv.Store, ticked bool) {
 	w.facts.Clock, w.facts.Deadline, w.facts.Waiting = store.Clock()
 	if ticked {
@@ -47,6 +74,7 @@ func (w *expiryWatch) observe(store *kv.Store, ticked bool) {
 	}
 }
 
+// expiryFacts returns the present facts, and an instant that was read after them, as [expiry.Keeper] requires.
 func (m *Machine) expiryFacts() (expiry.Facts, raft.Instant) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -56,9 +84,11 @@ func (m *Machine) expiryFacts() (expiry.Facts, raft.Instant) {
 	return m.expiry.facts, m.expiry.clock.Now()
 }
 
-// keepClock proposes ticks during one term. They pass no admission, since they only make the store smaller.
+// keepClock proposes ticks during one term of this leader, until the context ends. Ticks bypass admission, because they
+// can only make the store smaller.
 func (s *Store) keepClock(ctx context.Context, term raft.Term) {
-	const defaultErrorPPM = 500 // as in package server
+	// Package server has the same default.
+	const defaultErrorPPM = 500
 	m := s.machine
 	facts, now := m.expiryFacts()
 	keeper := expiry.NewKeeper(facts, now, cmp.Or(s.clockErrorPPM, defaultErrorPPM))
@@ -83,7 +113,8 @@ func (s *Store) keepClock(ctx context.Context, term raft.Term) {
 	}
 }
 
-// proposeTicks proposes one round, and returns how many of its ticks were applied.
+// proposeTicks proposes tick.Count copies of a tick at once, because each copy handles only a limited number of keys.
+// It waits for all of them, and returns how many are known to be applied.
 func (s *Store) proposeTicks(ctx context.Context, tick expiry.Tick, term raft.Term) int {
 	command := kv.AppendTick([]byte{hosted.DirectCommand}, tick.Clock, tick.Seen)
 	var round sync.WaitGroup
@@ -99,10 +130,15 @@ func (s *Store) proposeTicks(ctx context.Context, tick expiry.Tick, term raft.Te
 	return int(applied.Load())
 }
 
-// lastTickTimeout is how long a leader delays its end for a tick.
+// lastTickTimeout is the longest that [Store.SaveClock] delays a shutdown or a leadership transfer.
 const lastTickTimeout = 500 * time.Millisecond
 
-// SaveClock has a leader write the passing time before it hands over. The next one may have started since the last tick.
+// SaveClock makes a leader record the elapsed time in the log, by proposing a tick at once. Call it before the server
+// stops or transfers leadership. The next leader may have restarted since the last tick, in which case it can't count
+// all the time since that tick, and keys would expire late.
+//
+// SaveClock waits for the tick for at most half a second, and reports no failure. It does nothing if the server does
+// not lead, or if no key has a deadline.
 func (s *Store) SaveClock(ctx context.Context) {
 	m := s.machine
 	m.mutex.Lock()
@@ -120,7 +156,8 @@ func (s *Store) SaveClock(ctx context.Context) {
 	}
 }
 
-// TimeLeft returns about how long a key of a view has left, which is never 0. The key must be one that expires.
+// TimeLeft estimates how long a key in a view has until it expires. The key must have a TTL. The result is at least a
+// millisecond, even if the key is overdue.
 func (m *Machine) TimeLeft(view kv.View, key string) time.Duration {
 	left := view.TTL(key)
 	if deadline := view.Deadline(key); deadline != 0 {

@@ -16,13 +16,16 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A list of several pages keeps its view of the store, and with it the values that have been overwritten since.
+// These constants limit the lists that have several pages. Such a list holds on to its view of the store until the
+// client has read all pages, and so keeps values in memory that have since been overwritten.
 const (
-	listsMax     = 64
+	// listsMax is how many such lists a server sends at a time.
+	listsMax = 64
+	// listLifetime is how long a client may take to read a list.
 	listLifetime = 10 * time.Minute
 )
 
-// List implements [api.CoordinationServer].
+// List implements [api.CoordinationServer]. It streams all pages of a range, as of one revision.
 func (s *Store) List(r *api.RangeRequest, stream grpc.ServerStreamingServer[api.RangeResponse]) error {
 	view, err := s.requests.ViewFor(stream.Context(), operations.Range{RangeRequest: r})
 	if err == nil {
@@ -31,7 +34,12 @@ func (s *Store) List(r *api.RangeRequest, stream grpc.ServerStreamingServer[api.
 	return err
 }
 
-// SendPages sends all pages of a range. After an error, a send may still be in progress.
+// SendPages passes each page of a range in a view to send, and returns when the last page is sent. It fails with BUSY
+// if the server is sending too many long lists, with TOO_SLOW if the client takes too long, with STOPPED if the server
+// ends, or with the error of send.
+//
+// send is called in another goroutine. After TOO_SLOW or STOPPED, that goroutine goes on until send fails, so the
+// caller must end its stream.
 func (s *Store) SendPages(view kv.View, r *api.RangeRequest, send func(*api.RangeResponse) error) error {
 	next := operations.Range{RangeRequest: proto.CloneOf(r)}
 	page := next.Answer(view, s.cluster()).GetRange()
@@ -43,7 +51,8 @@ func (s *Store) SendPages(view kv.View, r *api.RangeRequest, send func(*api.Rang
 		}
 	}
 	sent := make(chan error, 1)
-	go func() { // It ends with the stream.
+	// If SendPages returns early, this goroutine ends with the stream, which makes send fail.
+	go func() {
 		err := send(page)
 		for err == nil && page.GetMore() {
 			next.After = page.GetItems()[len(page.GetItems())-1].GetKey()

@@ -6,34 +6,61 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// lockQueues decide which waiter may try next to create a lock's key. They are only in the leader's memory. The
-// condition of that write keeps the lock safe, also beside clients that don't queue.
+// lockQueues decide which waiter may try next to acquire each lock. The mutex of the [Machine] guards the queues and
+// their waiters.
 //
-// While a key is missing, the first waiter that is ready has the turn. It keeps its place until it leaves, but must say
-// again that it is ready. So one that has died holds up the others only once. A waiter whose connection is silent is
-// passed over at once, and keeps its place too.
+// A lock is a key that is created on the condition that it is missing. That condition alone keeps the lock safe, even
+// against clients that don't queue. But if all waiters raced for a free lock, each release would cause a write per
+// waiter, and an unlucky waiter might never win. So the leader gives the waiters turns, in the order of their arrival.
+// Because safety does not depend on the queues, they exist only in the leader's memory, and end with its term.
+//
+// A turn is the permission to try once. A waiter is ready if it has asked for a turn and has not yet got it:
+//
+//	          +-------+  the key is missing, and no     +--------+  the key is created,   +------+
+//	join ---> | ready | ------------------------------> | called | ---------------------> | idle |
+//	          +-------+  earlier waiter can take a turn +--------+  or the turn times out +------+
+//	              ^                                          |                                |
+//	              +--------------- askAgain -----------------+--------------------------------+
+//
+// The invariants are:
+//
+//   - At most one waiter of a queue is called. While the key is missing and any waiter can take a turn, a waiter is
+//     called.
+//   - A waiter keeps its place until it leaves, but must ask again after each turn. So a waiter that has died holds up
+//     the others only once.
+//   - A waiter whose connection is silent can't take a turn. It is passed over at once, and also keeps its place.
+//   - A queue exists only while it has waiters.
 type lockQueues struct {
-	termEnded <-chan struct{} // nil unless the server leads
+	// termEnded is closed when the leader's term ends. It is nil while the queues are not open, as on a follower.
+	termEnded <-chan struct{}
 	byKey     map[string]*lockQueue
 }
 
+// A lockQueue holds the waiters for one lock.
 type lockQueue struct {
-	key     string
-	taken   bool
-	waiters list.List   // of *lockWaiter
-	called  *lockWaiter // whose turn it is, or nil
+	key string
+	// taken says whether the lock's key exists.
+	taken bool
+	// waiters lists each *lockWaiter, in the order of arrival.
+	waiters list.List
+	// called is the waiter whose turn it is, or nil.
+	called *lockWaiter
 }
 
+// A lockWaiter is the place of one request in a [lockQueue].
 type lockWaiter struct {
-	queue     *lockQueue
-	place     *list.Element
-	ready     bool
-	isSilent  bool
-	turn      chan struct{} // gets an element with each
+	queue *lockQueue
+	place *list.Element
+	// ready says that the waiter has asked for a turn, and has not got it yet.
+	ready bool
+	// isSilent says that the client's connection has stopped responding.
+	isSilent bool
+	// turn receives an element when the waiter is called.
+	turn      chan struct{}
 	termEnded <-chan struct{}
 }
 
-// join adds a waiter, which is ready.
+// join adds a ready waiter to the end of a lock's queue. taken says whether the lock's key exists.
 func (l *lockQueues) join(key string, taken, isSilent bool) *lockWaiter {
 	if l.byKey[key] == nil {
 		l.byKey[key] = &lockQueue{key: key, taken: taken}
@@ -44,6 +71,7 @@ func (l *lockQueues) join(key string, taken, isSilent bool) *lockWaiter {
 	return w
 }
 
+// leave removes a waiter, and passes its turn on if it has one. The waiter's queue may belong to an earlier term.
 func (l *lockQueues) leave(w *lockWaiter) {
 	q := w.queue
 	q.waiters.Remove(w.place)
@@ -53,7 +81,8 @@ func (l *lockQueues) leave(w *lockWaiter) {
 	}
 }
 
-// changed takes in a change of any key.
+// changed records that a key was written or deleted. If the key has a queue, its creation ends the present turn, and
+// its deletion calls the next waiter.
 func (l *lockQueues) changed(key string, exists bool) {
 	if q := l.byKey[key]; q != nil && q.taken != exists {
 		q.taken = exists
@@ -64,7 +93,8 @@ func (l *lockQueues) changed(key string, exists bool) {
 	}
 }
 
-// loaded takes in a snapshot. A deposed leader can load one before its queues have learned that the term has ended.
+// loaded brings the queues up to date after the store has loaded a snapshot. A deposed leader can load a snapshot
+// before its queues have learned that the term has ended.
 func (l *lockQueues) loaded(view kv.View) {
 	for key := range l.byKey {
 		_, exists := view.Get(key)
@@ -72,14 +102,16 @@ func (l *lockQueues) loaded(view kv.View) {
 	}
 }
 
-// releasing takes in that a key's deletion is about to be proposed. The next waiter's request can follow it into the log
-// without waiting for its commit. If that comes too early, it fails, and the waiter keeps its place.
+// releasing calls the next waiter when the deletion of a lock's key is about to be proposed. That waiter's write can
+// then follow the deletion into the log, without waiting for the deletion to commit. If the write arrives too early,
+// its condition fails, and the waiter keeps its place.
 func (l *lockQueues) releasing(key string) {
 	if q := l.byKey[key]; q != nil {
 		q.callFirstReady()
 	}
 }
 
+// askAgain ends the waiter's turn, if it has one, and makes the waiter ready for another turn.
 func (w *lockWaiter) askAgain() {
 	w.ready = true
 	w.endTurn()
@@ -92,6 +124,7 @@ func (w *lockWaiter) setSilent(isSilent bool) {
 
 func (w *lockWaiter) canTakeTurn() bool { return w.ready && !w.isSilent }
 
+// endTurn ends the waiter's turn, if it has one, and calls the next waiter if the lock is free.
 func (w *lockWaiter) endTurn() {
 	if w.queue.called == w {
 		w.queue.called = nil
@@ -105,6 +138,7 @@ func (q *lockQueue) callNext() {
 	}
 }
 
+// callFirstReady gives the turn to the first waiter that can take it, unless a waiter is already called.
 func (q *lockQueue) callFirstReady() {
 	for place := q.waiters.Front(); place != nil && q.called == nil; place = place.Next() {
 		if w, _ := place.Value.(*lockWaiter); w.canTakeTurn() {

@@ -19,19 +19,20 @@ import (
 )
 
 const (
-	// turnTime is how long the others wait for a client that is told of its turn. It is also the longest silence of a
-	// stream, so that a client can tell when its leader has failed.
+	// turnTime is how long the other waiters wait for a client that has been told of its turn. It is also the longest
+	// pause between two responses of [Store.Wait], so that a client can tell when its leader has failed.
 	turnTime = time.Second
-	// createTimeout limits the writes that take a lock, which outlast their caller.
+	// createTimeout limits the write that acquires a lock, together with the write that may have to release it again.
+	// These writes need their own limit, because they go on after their caller has left.
 	createTimeout = 10 * time.Second
-	// EndlessWait stands for a wait without a limit.
+	// EndlessWait is the duration that stands for waiting for a lock without a time limit.
 	EndlessWait = 100 * 365 * 24 * time.Hour
 )
 
 var errQueueEnded = apierror.New(protocol.LeaderChanged,
 	"this server no longer leads: wait for the lock at the next leader")
 
-// inQueues calls a function that may use the queues and their waiters.
+// inQueues calls do with the mutex held, so that do may use the lock queues and their waiters.
 func (m *Machine) inQueues(do func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -41,19 +42,21 @@ func (m *Machine) inQueues(do func()) {
 	}
 }
 
-// openQueues admits waiters during one term.
+// openQueues lets waiters join the queues during one term of this leader, until closeQueues is called. The waiters fail
+// with LEADER_CHANGED when termEnded is closed.
 func (m *Machine) openQueues(termEnded <-chan struct{}) (closeQueues func()) {
 	m.inQueues(func() { m.queues = lockQueues{termEnded: termEnded, byKey: map[string]*lockQueue{}} })
 	return func() { m.inQueues(func() { m.queues = lockQueues{} }) }
 }
 
-// Queues returns for how many locks there are waiters.
+// Queues returns the number of locks that have waiters at this server.
 func (m *Machine) Queues() (count int) {
 	m.inQueues(func() { count = len(m.queues.byKey) })
 	return count
 }
 
-// joinQueue returns a waiter, which the caller must take out of its queue again.
+// joinQueue admits a request for a lock, and adds a waiter to the end of the lock's queue. It fails unless this server
+// leads and has opened its queues. After a success, the caller must call [Machine.leaveQueue].
 func (s *Store) joinQueue(ctx context.Context, key string) (w *lockWaiter, _ error) {
 	if err := s.requests.AdmitCall(ctx, hosting.Store, operations.CheckWrittenKey(key)); err != nil {
 		return nil, err
@@ -80,15 +83,17 @@ func (s *Store) joinQueue(ctx context.Context, key string) (w *lockWaiter, _ err
 
 func (m *Machine) leaveQueue(w *lockWaiter) { m.inQueues(func() { m.queues.leave(w) }) }
 
-// Admitted implements requests.Keys. It tells the queues of a write that frees a lock.
+// Admitted implements [requests.Keys]. If the write is a transaction that only deletes one key, as the release of a
+// lock does, the next waiter for that key gets its turn without waiting for the deletion to commit.
 func (m *Machine) Admitted(w operations.Write) {
 	if t, is := w.(operations.Transact); is && len(t.GetChanges()) == 1 && t.GetChanges()[0].GetDelete() {
 		m.inQueues(func() { m.queues.releasing(t.GetChanges()[0].GetKey()) })
 	}
 }
 
-// awaitTurn reports whether a waiter has its turn, now or within a time. Meanwhile it tells the queue when the waiter's
-// caller falls silent, and when that caller is back.
+// awaitTurn waits up to the given time for a waiter's turn, and reports whether the turn has come. A turn that the
+// waiter already has counts even if the time is 0. Meanwhile, awaitTurn tells the queue whenever the waiter's client
+// falls silent or responds again. It fails if the term or the context ends.
 func (m *Machine) awaitTurn(ctx context.Context, w *lockWaiter, within time.Duration) (bool, error) {
 	var late <-chan time.Time
 	if len(w.turn) == 0 {
@@ -96,7 +101,8 @@ func (m *Machine) awaitTurn(ctx context.Context, w *lockWaiter, within time.Dura
 	}
 	for {
 		isSilent, changed := port.Silence(ctx)
-		if isSilent != w.isSilent { // Only this goroutine changes the field.
+		// Only this goroutine changes w.isSilent, so it may read the field without the mutex.
+		if isSilent != w.isSilent {
 			m.inQueues(func() { w.setSilent(isSilent) })
 		}
 		select {
@@ -113,7 +119,9 @@ func (m *Machine) awaitTurn(ctx context.Context, w *lockWaiter, within time.Dura
 	}
 }
 
-// Wait implements [api.LocksServer].
+// Wait implements [api.LocksServer]. It holds a place in the queue, for as long as the stream lasts, for a client that
+// creates the lock's key itself. Each request on the stream asks for one turn. Wait responds at once and then at least
+// once a second, and each response says whether the client's turn has come.
 func (s *Store) Wait(stream grpc.BidiStreamingServer[api.WaitRequest, api.WaitResponse]) error {
 	first, err := stream.Recv()
 	if err != nil {
@@ -127,7 +135,8 @@ func (s *Store) Wait(stream grpc.BidiStreamingServer[api.WaitRequest, api.WaitRe
 	defer m.leaveQueue(w)
 	ctx, stop := port.WatchCaller(stream.Context())
 	defer stop()
-	go func() { // It ends with the stream.
+	// This goroutine ends with the stream, which makes Recv fail.
+	go func() {
 		for _, err := stream.Recv(); err == nil; _, err = stream.Recv() {
 			m.inQueues(w.askAgain)
 		}
@@ -138,7 +147,8 @@ func (s *Store) Wait(stream grpc.BidiStreamingServer[api.WaitRequest, api.WaitRe
 			return err
 		}
 		m.inQueues(func() {
-			if !turn && len(w.turn) == 0 { // Any turn is one that the client has let pass.
+			// If the waiter still has a turn, its client has let that turn pass, so the next waiter is called.
+			if !turn && len(w.turn) == 0 {
 				w.endTurn()
 			}
 		})
@@ -148,7 +158,9 @@ func (s *Store) Wait(stream grpc.BidiStreamingServer[api.WaitRequest, api.WaitRe
 	}
 }
 
-// Acquire implements [api.LocksServer].
+// Acquire implements [api.LocksServer]. It waits in the lock's queue, and creates the key on the caller's behalf when
+// its turn comes. If another client takes the lock first, Acquire keeps its place and waits again. The revision in the
+// response is the fencing token, or 0 if the request's wait time has run out, which is not an error.
 func (s *Store) Acquire(ctx context.Context, r *api.AcquireRequest) (*api.AcquireResponse, error) {
 	begun, wait := time.Now(), EndlessWait
 	if r.WaitMs != nil && r.GetWaitMs() < uint64(wait.Milliseconds()) {
@@ -176,7 +188,9 @@ func (s *Store) Acquire(ctx context.Context, r *api.AcquireRequest) (*api.Acquir
 	}
 }
 
-// createLock returns the token, or 0 if another has the lock. If the caller goes away meanwhile, it frees the lock.
+// createLock tries to create a lock's key, and returns the fencing token, or 0 if another client holds the lock. The
+// write goes on even if the caller leaves. If it then succeeds, createLock releases the lock again, which would
+// otherwise stay taken until it expires.
 func (s *Store) createLock(caller context.Context, create *api.TransactRequest) (uint64, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), createTimeout)
 	defer cancel()
@@ -192,7 +206,8 @@ func (s *Store) createLock(caller context.Context, create *api.TransactRequest) 
 	return 0, apierror.Of(&server.Error{Err: caller.Err(), Unknown: err != nil})
 }
 
-// lockTransaction checks a request for a lock, and returns the write that takes the lock.
+// lockTransaction validates a request for a lock, and returns the transaction that creates the lock's key if the key is
+// missing.
 func lockTransaction(r *api.AcquireRequest) (*api.TransactRequest, error) {
 	create := &api.TransactRequest{
 		Conditions: []*api.Condition{{Key: r.GetKey()}},
@@ -201,7 +216,8 @@ func lockTransaction(r *api.AcquireRequest) (*api.TransactRequest, error) {
 	if r.GetTtlMs() <= 0 {
 		return nil, apierror.New(protocol.BadRequest, "a lock needs a time to live")
 	}
-	if _, err := (operations.Transact{TransactRequest: create}).AppendCommand(nil); err != nil { // It would wait in vain.
+	// A transaction that can't be encoded is refused here, so that its caller does not wait for a turn in vain.
+	if _, err := (operations.Transact{TransactRequest: create}).AppendCommand(nil); err != nil {
 		return nil, cmp.Or(operations.CheckWrittenKey(r.GetKey()), apierror.Of(err))
 	}
 	return create, nil

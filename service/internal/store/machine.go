@@ -21,36 +21,54 @@ import (
 )
 
 const (
-	// sessionsMax is how many sessions may be open. When another one is opened, the least recently used ends. The
-	// number must be the same on all servers, including those of earlier releases. A server that loads a snapshot
-	// uses the snapshot's number.
+	// sessionsMax is how many sessions may be open. When one more is opened, the least recently used session ends.
+	// Because that affects the results of commands, the limit must be the same on all servers, including those of
+	// earlier releases. A server that loads a snapshot with a higher limit adopts the snapshot's limit.
 	sessionsMax = 1 << 16
-	// snapshotSessionsMax is the highest number that a snapshot may have: that takes 50 MiB.
+	// snapshotSessionsMax is the highest session limit that a snapshot may have. Such a table takes 50 MiB.
 	snapshotSessionsMax = 1 << 20
 )
 
-// A Machine is the hosted key-value store.
+// A Machine is the state machine of a key-value service: a [kv.Store] inside a session table.
+//
+// The server applies commands to it, while the goroutines of requests read it and wait for its changes. One mutex
+// covers both a command and the notifications that the command causes. Whoever holds the mutex therefore finds the
+// sleeping watchers, the lock queues and the store at the same revision, and can begin to wait without missing a
+// change. Loading a snapshot is the exception: it takes too long to hold the mutex, so readers get the earlier state
+// meanwhile, and the waiters are brought up to date afterwards.
+//
+// Only the server may call the methods that apply commands or load state. The methods of [requests.Keys],
+// [Machine.BackupBytesMax] and [Machine.Queues] are safe for concurrent use.
 type Machine struct {
 	hosted.SessionMachine
 	store *kv.Store
-	size  atomic.Int64 // of a snapshot of the store
-	// overhead is how many bytes more than that its keys take on the heap.
-	overhead     atomic.Int64
-	quota        quota
-	reserve      quotaReserve
-	savedHistory atomic.Pointer[savedWatchHistory] // nil: none
-	// origin is the revision before the first key of a backup, if this process has loaded one.
+	// size is the size of a snapshot of the store, in bytes.
+	size atomic.Int64
+	// overhead is how many bytes the keys take on the heap beyond size.
+	overhead atomic.Int64
+	quota    quota
+	reserve  quotaReserve
+	// savedHistory is the watch history from before the server's restart, or nil if there is none.
+	savedHistory atomic.Pointer[savedWatchHistory]
+	// origin is the revision before the first key of the backup that this process has loaded, or 0 if it has loaded
+	// none.
 	origin atomic.Uint64
 
-	mutex    sync.Mutex // locked while a command changes the store, and for these fields
-	loading  *kv.View   // the state before the snapshot that is being loaded, or nil
+	// mutex guards the fields below, and is held while a command changes the store.
+	mutex sync.Mutex
+	// loading is the earlier state while a snapshot is being loaded, and nil at other times.
+	loading  *kv.View
 	sleepers sleepers
 	expiry   expiryWatch
 	queues   lockQueues
 }
 
-// OpenMachine returns an empty machine that keeps some changes for watchers. It must be called before the server starts,
-// because the changes that a directory has saved are valid only until its other files change.
+// OpenMachine returns an empty state machine, together with the watch history that [Store.SaveEvents] has left in the
+// data directory. The machine keeps up to events changes for watchers. quotaBytes is service.Config.QuotaBytes: 0
+// derives the quota from the available memory, and a negative number means no quota.
+//
+// Call OpenMachine before the server starts, because the saved history is valid only until any other file in the
+// directory changes.
 func OpenMachine(env environment.Environment, directory *datadir.Directory, events int, quotaBytes int64) *Machine {
 	m := newMachine(events, sessionsMax)
 	m.savedHistory.Store(loadEvents(directory))
@@ -73,7 +91,7 @@ func newMachine(events, sessions int) *Machine {
 	return m
 }
 
-// withSessions returns a store with memory for a number of sessions.
+// withSessions wraps a store in an empty session table with room for the given number of sessions.
 func withSessions(store *kv.Store, sessions int) session.Machine {
 	var m session.Machine
 	m.Format(&session.Memory{
@@ -83,7 +101,7 @@ func withSessions(store *kv.Store, sessions int) session.Machine {
 	return m
 }
 
-// Apply implements [statemachine.Machine].
+// Apply implements [statemachine.Machine]. It also wakes the watchers and lock waiters that the command affects.
 func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -97,14 +115,15 @@ func (m *Machine) Apply(index raft.Index, command []byte) []byte {
 	return response
 }
 
-// measure publishes the store's size for the quota.
+// measure publishes the store's size, so that the quota can be checked without the mutex.
 func (m *Machine) measure() {
 	size := int64(m.store.SnapshotBytes())
 	m.size.Store(size)
 	m.overhead.Store(int64(m.store.MemoryBytes()) - size)
 }
 
-// Unwrap implements [hosting.Sessions].
+// Unwrap implements [hosting.Sessions]. It returns the store's command without its headers, and the feature level that
+// the command requires, or 0 if every level has the command.
 func (m *Machine) Unwrap(command []byte) (inner []byte, release uint32) {
 	inner, _ = m.SessionMachine.Unwrap(command)
 	if len(inner) > 0 && inner[0] >= protocol.TransactCommand {
@@ -113,14 +132,16 @@ func (m *Machine) Unwrap(command []byte) (inner []byte, release uint32) {
 	return inner, release
 }
 
-// loadStore is [hosting.Descriptor.LoadStore].
+// loadStore implements [hosting.Descriptor.LoadStore]. If first is not 0, the data is a backup that is being restored,
+// and its keys get new revisions that follow first.
 func (m *Machine) loadStore(from io.Reader, first raft.Index) statemachine.Damage {
 	m.origin.Store(uint64(first))
 	defer m.beginLoad()()
 	return m.store.LoadBackup(from, uint64(first))
 }
 
-// LoadSessions implements [hosting.Sessions]. If the table has memory for more sessions, so has the machine then.
+// LoadSessions implements [hosting.Sessions]. If the stored table has room for more sessions than usual, the machine's
+// table is enlarged to match.
 func (m *Machine) LoadSessions(stored []byte) statemachine.Damage {
 	if _, table := hosted.SplitSessions(stored); len(table) >= 4 {
 		if larger := m.enlargedFor(binary.LittleEndian.Uint32(table)); larger != nil {
@@ -130,8 +151,9 @@ func (m *Machine) LoadSessions(stored []byte) statemachine.Damage {
 	return m.SessionMachine.LoadSessions(stored)
 }
 
-// classify tells package server whether a command in a directory of 0.6.0 is the store's, or another program's. The one
-// that opens a session is too short to tell.
+// classify tells package server whether a command in a data directory of 0.6.0 belongs to the key-value store or to
+// another application's state machine. It reports neither for a command that opens a session, which is too short to
+// tell.
 func classify(command []byte) (isOwn, isForeign bool) {
 	inner, isFramed := bytes.CutPrefix(command, []byte{hosted.DirectCommand})
 	if rest, is := bytes.CutPrefix(command, []byte{hosted.SessionCommand}); is {
@@ -147,7 +169,8 @@ func classify(command []byte) (isOwn, isForeign bool) {
 	return isOwn, !isOwn
 }
 
-// Load implements [statemachine.Machine]. If the snapshot has memory for more sessions, so has the machine then.
+// Load implements [statemachine.Machine]. If the snapshot has room for more sessions than usual, the machine's session
+// table is enlarged to match.
 func (m *Machine) Load(from []byte) statemachine.Damage {
 	defer m.beginLoad()()
 	damage := m.Machine.Load(from)
@@ -160,19 +183,20 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	return damage
 }
 
-// LoadFrom implements [statemachine.StreamLoader].
+// LoadFrom implements [statemachine.StreamLoader]. It enlarges the session table as [Machine.Load] does.
 func (m *Machine) LoadFrom(from io.Reader) statemachine.Damage {
 	defer m.beginLoad()()
 	in := bufio.NewReader(from)
-	head, _ := in.Peek(session.CapacityBytes) // if there is less, LoadStream reports the damage
+	// If the snapshot is too short for Peek, LoadStream reports the damage.
+	head, _ := in.Peek(session.CapacityBytes)
 	if larger := m.enlargedFor(session.CapacityOf(head)); larger != nil {
 		m.Machine = *larger
 	}
 	return m.LoadStream(in)
 }
 
-// enlargedFor returns a machine with the same store and memory for the sessions of a snapshot, or nil if that does not
-// have more sessions than usual.
+// enlargedFor wraps the same store in a new session table with room for the sessions of a snapshot. It returns nil if
+// the usual table is large enough, or if the number exceeds [snapshotSessionsMax].
 func (m *Machine) enlargedFor(sessions uint32) *session.Machine {
 	if sessions <= sessionsMax || sessions > snapshotSessionsMax {
 		return nil
@@ -181,13 +205,16 @@ func (m *Machine) enlargedFor(sessions uint32) *session.Machine {
 	return &larger
 }
 
-// A streamedStore is a store that is loaded from a stream.
+// A streamedStore makes a [kv.Store] a [statemachine.StreamLoader], so that a snapshot need not be read into memory
+// before it is loaded.
 type streamedStore struct{ *kv.Store }
 
 // LoadFrom implements [statemachine.StreamLoader].
 func (s streamedStore) LoadFrom(from io.Reader) statemachine.Damage { return s.LoadStream(from) }
 
-// beginLoad has views show the earlier state until a load has ended, so that a status need not wait for it.
+// beginLoad makes [Machine.View] return the present state until end is called, so that a status request need not wait
+// while a snapshot is loaded. The function end then brings the quota, the expiry facts, the watchers and the lock
+// queues up to date with the loaded state.
 func (m *Machine) beginLoad() (end func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -204,20 +231,22 @@ func (m *Machine) beginLoad() (end func()) {
 	}
 }
 
-// changed takes in a change of the command that is being applied.
+// changed passes a change on to the watchers and lock queues. The store calls it in the middle of a command, while
+// Apply holds the mutex.
 func (m *Machine) changed(key string, revision uint64, deleted bool) {
 	m.sleepers.changed(key, revision)
 	m.queues.changed(key, !deleted)
 }
 
-// withSleepers calls a function that may use the sleeping watchers.
+// withSleepers calls do with the mutex held, so that do may use the sleeping watchers.
 func (m *Machine) withSleepers(do func(*sleepers)) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	do(&m.sleepers)
 }
 
-// View returns the present state of the store. Any goroutine may call it.
+// View returns the present state of the store on this server, which later commands don't affect. While a snapshot is
+// being loaded, it returns the state from before the load.
 func (m *Machine) View() kv.View {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()

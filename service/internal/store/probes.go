@@ -5,9 +5,11 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// This file has the simulator check what the comments of this package claim. No shipped binary contains the checks.
+// The checks in this file let the simulator verify the invariants that the comments of this package state. No released
+// binary contains them.
 
-// probeInvariants checks that the watchers and the waiters agree with the store.
+// probeInvariants checks that the sleeping watchers and the lock queues agree with the store. The caller must hold the
+// mutex.
 func (m *Machine) probeInvariants() {
 	probe.Locked(&m.mutex, "the mutex of a store guards its watchers and waiters")
 	if m.loading != nil {
@@ -23,7 +25,8 @@ func (m *Machine) probeInvariants() {
 	}
 }
 
-// probeView returns the store's view without making the next change copy its nodes.
+// probeView returns the store's present view. Unlike [kv.Store.View], it does not make the next change copy the nodes
+// of the tree, so the checks don't alter how the store behaves.
 func probeView(m *Machine) kv.View {
 	view, _ := probe.ViewOf(m.store).(kv.View)
 	return view

@@ -12,32 +12,41 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// The default quota has two limits, as shares of the memory. Neither follows the measured heap, so that equal stores
-// get equal answers.
+// The quota
+//
+// The store lives in memory, so a store that grew without limit would crash all servers at about the same time. The
+// quota makes the leader refuse writes that add data, while deletions and renewals keep working. Package requests
+// checks it before a write is proposed, and never when a command is applied, so members with different quotas still
+// reach the same state. This file supplies the figures for that check.
+
+// The default quota has two limits, each a percentage of the available memory. Both are compared with sizes that are
+// computed from the keys, and not with the measured heap, so that equal stores admit the same writes.
 const (
-	// quotaPercent limits the size of a backup. A server that receives a snapshot holds the data twice, and the rest is
-	// for the tree around the items and for garbage.
+	// quotaPercent limits the size that a backup of the store would have. A server that receives a snapshot holds the
+	// data twice, and needs the remaining memory for the tree around the items and for garbage.
 	quotaPercent = 40
-	// heapPercent limits what the keys take on the heap. Only small keys that expire reach it first. A lower limit
-	// would refuse stores that work with 0.8.0, which has none.
+	// heapPercent limits how much the keys take on the heap. Only small keys with a TTL reach this limit first. A lower
+	// limit would refuse stores that work with 0.8.0, which has no such limit.
 	heapPercent = 75
 )
 
-// A quota limits the store. A limit of 0 is none.
+// A quota limits the size of the store's backup, and the size of its keys on the heap. 0 means no limit.
 type quota struct{ backupBytes, heapBytes int64 }
 
-// quotaOf returns the quota for service.Config.QuotaBytes.
+// quotaOf returns the quota for a value of service.Config.QuotaBytes. Only the default, 0, has a heap limit.
 func quotaOf(configured int64) quota {
 	if configured != 0 {
 		return quota{backupBytes: max(configured, 0)}
 	}
-	memory := uint64(debug.SetMemoryLimit(-1)) // GOMEMLIMIT, or the largest number
+	// A negative argument only reads the limit, which is GOMEMLIMIT or else math.MaxInt64.
+	memory := uint64(debug.SetMemoryLimit(-1))
 	percent := int64(leastMemory(memory, memlimit.FromCgroup, memlimit.FromSystem) / 100)
 	return quota{backupBytes: percent * quotaPercent, heapBytes: percent * heapPercent}
 }
 
-// bytesFor returns up to which size of its backup a store may grow, if its keys take so much more on the heap, or 0 for
-// any size. With both limits in one figure, warnings and alerts need not know which one is near.
+// bytesFor returns the backup size up to which a store may grow, or 0 if there is no limit. overhead is how many more
+// bytes the keys take on the heap than in a backup. Because the result combines both limits, warnings and alerts need
+// not know which limit is near.
 func (q quota) bytesFor(overhead int64) int64 {
 	if q.heapBytes == 0 {
 		return q.backupBytes
@@ -45,21 +54,24 @@ func (q quota) bytesFor(overhead int64) int64 {
 	return max(1, min(q.backupBytes, q.heapBytes-overhead))
 }
 
-// Usage implements requests.Keys.
+// Usage implements [requests.Keys]. It returns the size that a backup of the store would have, and the present limit of
+// that size, both in bytes. A quota of 0 means no limit.
 func (m *Machine) Usage() (stored, quota int64) {
 	return m.size.Load(), m.quota.bytesFor(m.overhead.Load())
 }
 
-// BackupBytesMax returns the size of the largest backup that the quota admits, or 0 for any.
+// BackupBytesMax returns the size of the largest backup that the quota admits, or 0 if there is no limit. Unlike
+// [Machine.Usage], it ignores the heap limit, which does not apply to a restore.
 func (m *Machine) BackupBytesMax() int64 { return m.quota.backupBytes }
 
-// Grows implements requests.Keys.
+// Grows implements [requests.Keys].
 func (m *Machine) Grows(w operations.Write) bool { return growsStore(w, m.View()) }
 
-// Reserve implements requests.Keys.
+// Reserve implements [requests.Keys].
 func (m *Machine) Reserve(w operations.Write) bool { return m.reserve.take(w, m.View(), time.Now()) }
 
-// leastMemory returns the least of an amount of memory and the limits that the providers know.
+// leastMemory returns the smallest of memory and the limits that the providers report. It ignores providers that fail
+// or know no limit.
 func leastMemory(memory uint64, providers ...memlimit.Provider) uint64 {
 	for _, provider := range providers {
 		if limit, err := provider(); err == nil && limit > 0 {
@@ -75,7 +87,8 @@ type storingOperation interface {
 	GetValue() []byte
 }
 
-// growsStore reports whether a write stores a new value or a longer one. Others are admitted beyond the quota.
+// growsStore reports whether a write creates a key, makes a value longer, or gives a TTL to a key that has none. All
+// other writes are admitted even if the store is full.
 func growsStore(w operations.Write, view kv.View) bool {
 	if t, is := w.(operations.Transact); is {
 		return slices.ContainsFunc(t.GetChanges(), func(c *api.Change) bool {
@@ -86,6 +99,7 @@ func growsStore(w operations.Write, view kv.View) bool {
 	return is && isLonger(storing, view)
 }
 
+// isLonger reports whether a write creates its key, or stores a longer value than the key has.
 func isLonger(storing storingOperation, view kv.View) bool {
 	item, found := view.Get(storing.GetKey())
 	return !found || len(item.Value) < len(storing.GetValue())

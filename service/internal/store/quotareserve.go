@@ -11,24 +11,33 @@ import (
 )
 
 const (
-	// reservedTTLMax keeps out data that only looks like a lock, and would hold its place for long.
+	// reservedTTLMax is the longest TTL of a key in the reserve. It keeps out data that only looks like a lock, and
+	// would hold its slot for a long time.
 	reservedTTLMax = time.Hour
-	// reservationTime is how long a place is kept for a key that the store lacks: its command may still be pending.
+	// reservationTime is how long after its admission a key keeps its slot even if the store lacks the key, because the
+	// command that creates it may still be pending.
 	reservationTime = 10 * time.Second
-	// reserveSweepInterval limits how often refused requests have all keys of a full reserve looked up.
+	// reserveSweepInterval is the shortest time between two searches for free slots in a full reserve. Without it, each
+	// refused request would look up all keys of the reserve.
 	reserveSweepInterval = time.Second
 )
 
-// A quotaReserve has the locks that this server has admitted beyond the quota, so that a full store still elects a
-// primary. It counts those keys, and is no margin above the quota. Any margin may be used up already: by writes that
-// were admitted together, or because the quota was lowered.
+// A quotaReserve records the locks that this server has admitted beyond the quota. It is safe for concurrent use.
+//
+// Applications must be able to acquire locks in a full store, for example to run a leader election. A margin of bytes
+// above the quota would not ensure that, because any margin may already be used up: by writes that were admitted
+// together, or because the quota was lowered. So the reserve counts keys instead, and has [protocol.ReservedLocksMax]
+// slots. A slot is freed only when the reserve is full and the slot's key is found to be gone. The reserve is not
+// replicated, and is empty after a restart.
 type quotaReserve struct {
-	mutex    sync.Mutex
+	mutex sync.Mutex
+	// admitted holds, for each key with a slot, when a write of the key was last admitted.
 	admitted map[string]time.Time
 	sweptAt  time.Time
 }
 
-// reservableKey returns the key of a write that does nothing but create one small key that expires, if it is missing.
+// reservableKey returns the key of a write that counts as acquiring a lock: a transaction that only creates one small
+// key with a short TTL, on the condition that the key is missing.
 func reservableKey(w operations.Write) (key string, is bool) {
 	t, is := w.(operations.Transact)
 	if !is || len(t.GetConditions()) != 1 || len(t.GetChanges()) != 1 {
@@ -41,7 +50,8 @@ func reservableKey(w operations.Write) (key string, is bool) {
 	return change.GetKey(), creates && expires && isSmall
 }
 
-// take reports whether a write acquires a lock that has a place in the reserve, or gets one now.
+// take reports whether a write may exceed the quota, because it acquires a lock that has a slot in the reserve. It
+// gives the lock a slot if necessary and possible.
 func (r *quotaReserve) take(w operations.Write, view kv.View, now time.Time) bool {
 	key, is := reservableKey(w)
 	if !is {
@@ -59,7 +69,8 @@ func (r *quotaReserve) take(w operations.Write, view kv.View, now time.Time) boo
 	return true
 }
 
-// makeRoom reports whether there is a free place, if need be by forgetting locks that are gone.
+// makeRoom reports whether the reserve has a free slot. If the reserve is full, it first frees the slots of locks that
+// no longer exist. The caller must hold the mutex.
 func (r *quotaReserve) makeRoom(view kv.View, now time.Time) bool {
 	if len(r.admitted) == protocol.ReservedLocksMax && now.Sub(r.sweptAt) >= reserveSweepInterval {
 		r.sweptAt = now

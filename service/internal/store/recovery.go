@@ -6,7 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A stoppingMachine ignores the commands after an entry.
+// A stoppingMachine ignores all commands after the entry at index last.
 type stoppingMachine struct {
 	*Machine
 	last raft.Index
@@ -20,7 +20,9 @@ func (m stoppingMachine) Apply(index raft.Index, command []byte) []byte {
 	return m.Machine.Apply(index, command)
 }
 
-// MachineUpTo returns an empty machine for a recovery, which applies no command after an entry, and a view of its keys.
+// MachineUpTo returns an empty state machine for disaster recovery, which ignores all commands after the entry at index
+// last. That lets a recovery leave out the end of a log. The function view returns the keys that the machine has so
+// far, and must not be called while a command is being applied.
 func MachineUpTo(last raft.Index) (_ *hosting.Descriptor, view func() kv.View) {
 	m := stoppingMachine{newMachine(1, sessionsMax), last}
 	described := m.Descriptor

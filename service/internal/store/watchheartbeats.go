@@ -12,31 +12,42 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// A quiet watch looks the same as one whose server is frozen, cut off or out of disk space. So a client may ask for
-// heartbeats. Each follows a read that a majority has confirmed and that this server has caught up with. One such read
-// serves all watchers, so a heartbeat costs little more than its few bytes.
+// Heartbeats
+//
+// To a client, an idle watch looks the same as a watch whose server is frozen, partitioned or out of disk space. So a
+// client may ask for heartbeats, which are responses without events. They follow one rule:
+//
+//	A heartbeat is sent only after a recent read that a quorum has confirmed, and that this server has caught up with.
+//
+// A server that can't keep up with a leader therefore falls silent, and its clients fail over. One read serves all
+// watchers, so a heartbeat costs little more than its few bytes. Each heartbeat also carries a checksum of the members'
+// client addresses, from which a client can tell that its list of members is out of date.
 
 const (
-	// confirmationAge is how old that read may be. Watchers that begin together then share one read.
+	// confirmationAge is how old the read behind a heartbeat may be. It lets watches that begin together share one
+	// read.
 	confirmationAge = protocol.WatchHeartbeat / 2
-	// confirmationPause follows a read that has failed. It is short, since all watchers wait for the next leader.
+	// confirmationPause is the pause after a failed read. It is short, because all watchers are waiting for the next
+	// leader.
 	confirmationPause = 100 * time.Millisecond
-	// heartbeatBatch is how many watchers are woken before other goroutines may run. Thousands at once would keep
-	// the server's main loop waiting for a CPU.
+	// heartbeatBatch is how many watchers are woken before other goroutines get a chance to run. Waking thousands at
+	// once would keep the server's main loop waiting for a CPU.
 	heartbeatBatch = 32
 )
 
-// A heartbeatListener receives the checksum of the members with each heartbeat. It holds one heartbeat, so that a
-// watcher that is busy delays no other.
+// A heartbeatListener delivers heartbeats to one watcher, each as the checksum of the members. It buffers one
+// heartbeat, and further heartbeats are dropped, so that a busy watcher delays no other watcher.
 type heartbeatListener chan uint32
 
-// heartbeats are the watchers that have asked for them.
+// heartbeats is the set of watchers that have asked for heartbeats. It is safe for concurrent use.
 type heartbeats struct {
-	joined chan struct{} // holds an element after a watcher has joined
+	// joined wakes [Store.sendHeartbeats] when a watcher has joined.
+	joined chan struct{}
 
-	mutex     sync.Mutex
-	all       map[heartbeatListener]struct{}
-	newcomers map[heartbeatListener]struct{} // have had no heartbeat yet
+	mutex sync.Mutex
+	all   map[heartbeatListener]struct{}
+	// newcomers are the listeners that have had no heartbeat yet.
+	newcomers map[heartbeatListener]struct{}
 }
 
 func newHeartbeats() *heartbeats {
@@ -46,8 +57,8 @@ func newHeartbeats() *heartbeats {
 	}
 }
 
-// join adds a listener. Its first heartbeat comes as soon as possible, because its client may be waiting for proof that
-// this server is better than another.
+// join adds a listener, until leave is called. The listener's first heartbeat comes as soon as possible, because its
+// client may be waiting for proof that this server is better than another.
 func (h *heartbeats) join() (_ heartbeatListener, leave func()) {
 	listener := make(heartbeatListener, 1)
 	h.mutex.Lock()
@@ -71,7 +82,8 @@ func (h *heartbeats) hasListeners() bool {
 	return len(h.all) > 0
 }
 
-// send gives a heartbeat to all listeners, or only to the newcomers.
+// send gives a heartbeat to all listeners if toAll is set, and otherwise only to the newcomers. It waits for no
+// listener.
 func (h *heartbeats) send(toAll bool, members uint32) {
 	h.mutex.Lock()
 	chosen := h.newcomers
@@ -92,7 +104,8 @@ func (h *heartbeats) send(toAll bool, members uint32) {
 	}
 }
 
-// sendHeartbeats serves the listeners until the context ends.
+// sendHeartbeats sends a heartbeat to all listeners once per [protocol.WatchHeartbeat], and to each newcomer at once,
+// until the context ends. It makes no reads while there are no listeners.
 func (s *Store) sendHeartbeats(ctx context.Context) {
 	for due := time.Now(); ; {
 		var isDue <-chan time.Time
@@ -108,7 +121,8 @@ func (s *Store) sendHeartbeats(ctx context.Context) {
 		members, err := s.confirmServing(ctx)
 		if err != nil {
 			due = time.Now()
-			_ = poll.Pause(ctx, confirmationPause) // The select notices the end.
+			// If the context ends during the pause, the next select notices that.
+			_ = poll.Pause(ctx, confirmationPause)
 			continue
 		}
 		toAll := time.Until(due) <= 0
@@ -119,8 +133,8 @@ func (s *Store) sendHeartbeats(ctx context.Context) {
 	}
 }
 
-// confirmServing waits until this server has applied all that was committed a moment ago. It returns the checksum of
-// the members.
+// confirmServing waits until this server has applied everything that was committed [confirmationAge] ago. It returns
+// the checksum of the members' client addresses.
 func (s *Store) confirmServing(ctx context.Context) (members uint32, _ error) {
 	if err := s.server.ReadWithin(ctx, confirmationAge, nil); err != nil {
 		return 0, err

@@ -2,20 +2,26 @@ package store
 
 import "sync"
 
-// watchedPrefixesMax is how many prefixes are remembered. Beyond it, any one is dropped.
+// watchedPrefixesMax is how many prefixes a [watchProgress] remembers. An arbitrary prefix is dropped to make room for
+// one more.
 const watchedPrefixesMax = 4096
 
-// watchProgress remembers up to which revision watched prefixes had no change. A watcher over HTTP that does not ask
-// for progress resumes after the last change that it was sent, which the store may have forgotten although nothing was
-// missed.
+// A watchProgress remembers, for prefixes that have been watched, a range of revisions in which no key with the prefix
+// changed. It is safe for concurrent use.
+//
+// An HTTP client that does not ask for progress lines can only resume after the last change that it received. If its
+// prefix is quiet, that revision may have left the watch history long ago, although the client has missed nothing. The
+// range outlives the watch, and lets the resumed watch skip to a revision that the history still has.
 type watchProgress struct {
 	mutex     sync.Mutex
 	unchanged map[string]unchangedRange
 }
 
-// An unchangedRange says that no key of a prefix has changed after one revision and up to another.
+// An unchangedRange says that no key with some prefix changed at any revision r with after < r <= until.
 type unchangedRange struct{ after, until uint64 }
 
+// record notes a range in which a prefix did not change. It merges the range with the known range if the two touch, and
+// otherwise keeps the later range.
 func (p *watchProgress) record(prefix string, added unchangedRange) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -36,7 +42,8 @@ func (p *watchProgress) record(prefix string, added unchangedRange) {
 	p.unchanged[prefix] = added
 }
 
-// skip returns the latest revision after which a watch of a prefix has the same changes as after the given one.
+// skip returns the latest revision up to which a prefix is known not to have changed since the revision after. A watch
+// that starts at either revision delivers the same changes.
 func (p *watchProgress) skip(prefix string, after uint64) uint64 {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()

@@ -6,44 +6,76 @@ import (
 	"sort"
 )
 
-// sleepers are the watchers that have seen every change. A change wakes only those whose prefix it has, and costs one
-// lookup for each length of a prefix.
+// sleepers holds the watchers that have seen every change, and are waiting for the next one. The mutex of the [Machine]
+// guards it. It solves three problems.
 //
-// A prefix stays tracked while its watchers are awake. So a watcher needs the store's history only for its own changes,
-// however many others happen while it reads or sends.
+// First, a write must not wake thousands of watchers that have no interest in it. So sleepers are indexed by prefix,
+// and a change wakes only those whose prefix its key has. That costs one map lookup for each distinct prefix length.
+//
+// Second, a burst of changes to other keys must not end a watch by pushing its position out of the history. So a prefix
+// is tracked for as long as it has a watch, even while the watcher is awake. Tracking records the gaps, which are the
+// ranges of revisions in which the prefix did not change. A watcher skips the gaps, and so needs the history only for
+// its own changes, however many others happen while it reads or sends:
+//
+//	revision   10  11  12  13  14  15  16  17  18
+//	key        a/  b/  b/  b/  a/  b/  a/  b/  b/
+//	for "a/"       <---gap-->      gap last
+//
+// Third, a client can resume at another server only from a revision that is still in that server's history. So a
+// watcher that has slept through many changes is woken to send its client the present revision.
+//
+// The invariants are:
+//
+//   - revision is the store's revision, except while a snapshot is being loaded.
+//   - Each sleeper is listed both under its prefix and in byAge, and no key with its prefix has changed during its
+//     sleep.
+//   - A prefix is in byPrefix, and is counted in lengths, exactly while it has users.
 type sleepers struct {
-	revision   uint64 // of the store
-	history    uint64 // how many changes the store keeps
-	progressAt uint64 // the revision before which no watcher is woken just to be on time
+	// revision is the revision of the store's last change.
+	revision uint64
+	// history is how many changes the store retains.
+	history uint64
+	// progressAt is the earliest revision at which another watcher is woken only to report its progress, unless that
+	// watcher is about to fall out of the history. See [changesPerProgress].
+	progressAt uint64
 	byPrefix   map[string]*trackedPrefix
 	lengths    []prefixLength
-	byAge      list.List // of *sleeper
+	// byAge lists each *sleeper, beginning with the one that has slept longest.
+	byAge list.List
 }
 
+// A prefixLength counts the tracked prefixes that have a given length in bytes.
 type prefixLength struct{ bytes, prefixes int }
 
-// A trackedPrefix says at which revisions no key with a prefix has changed.
+// A trackedPrefix holds the sleepers of one prefix, and records at which revisions no key with the prefix has changed.
 type trackedPrefix struct {
-	users    int // watches and sleeps
+	// users counts the watches and the sleeps that need the prefix to be tracked.
+	users    int
 	sleeping map[*sleeper]struct{}
-	last     uint64           // no key has changed after this revision
-	gaps     []unchangedRange // between the changes up to last, in order
+	// last is a revision after which no key with the prefix has changed.
+	last uint64
+	// gaps are the ranges between the prefix's changes up to last, in order.
+	gaps []unchangedRange
 }
 
-// A sleeper is one watcher's sleep.
+// A sleeper represents one sleep of one watcher.
 type sleeper struct {
 	prefix string
-	// revision is the store's when it begins. When it has ended, no key with the prefix has changed up to there.
+	// revision is how far the watcher had read when the sleep began. The end of the sleep advances it to the latest
+	// revision up to which no key with the prefix has changed.
 	revision uint64
-	woken    chan struct{}
-	element  *list.Element // nil: it has ended
+	// woken is closed when the sleep ends.
+	woken chan struct{}
+	// element is the sleeper's place in byAge, or nil once the sleep has ended.
+	element *list.Element
 }
 
-// changesPerProgress limits what idle watchers cost a write: after so many changes, one of them may be woken to tell its
-// client the revision.
+// changesPerProgress limits how much idle watchers slow down writes. Normally, at most one of them is woken per so many
+// changes to send its client the present revision.
 const changesPerProgress = 32
 
-// add begins a sleep, which ends at once if the watcher has not seen every change.
+// add begins a sleep for a watcher that has read all changes up to the revision seen. If the store is already past that
+// revision, the sleep ends at once.
 func (s *sleepers) add(prefix string, seen uint64) *sleeper {
 	one := &sleeper{prefix: prefix, revision: seen, woken: make(chan struct{})}
 	if seen < s.revision {
@@ -54,7 +86,7 @@ func (s *sleepers) add(prefix string, seen uint64) *sleeper {
 	return one
 }
 
-// track has the changes of a prefix noted until a matching call of untrack.
+// track records the changes of a prefix from now until a matching call of untrack.
 func (s *sleepers) track(prefix string) *trackedPrefix {
 	if s.byPrefix == nil {
 		s.byPrefix = map[string]*trackedPrefix{}
@@ -78,13 +110,15 @@ func (s *sleepers) untrack(prefix string) {
 	}
 }
 
-// skip returns the latest revision up to which a prefix is known to have had no change after the given one.
+// skip returns the latest revision up to which a prefix is known not to have changed since the revision after. If
+// nothing is known, it returns after itself.
 func (s *sleepers) skip(prefix string, after uint64) uint64 {
 	tracked := s.byPrefix[prefix]
 	if tracked == nil {
 		return after
 	}
-	s.trim(tracked) // Otherwise a prefix that has become quiet would keep its gaps.
+	// Without this call, a prefix that no longer changes would keep its gaps in memory.
+	s.trim(tracked)
 	if after >= tracked.last {
 		return max(after, s.revision)
 	}
@@ -96,7 +130,8 @@ func (s *sleepers) skip(prefix string, after uint64) uint64 {
 	return after
 }
 
-// trim drops the gaps that lead to a change which the store has forgotten.
+// trim drops each gap that is followed by a change which the store no longer retains. Such a gap is useless, because a
+// watcher that skipped it could not read that change.
 func (s *sleepers) trim(tracked *trackedPrefix) {
 	for len(tracked.gaps) > 0 && tracked.gaps[0].until+s.history < s.revision {
 		tracked.gaps = tracked.gaps[1:]
@@ -106,6 +141,7 @@ func (s *sleepers) trim(tracked *trackedPrefix) {
 	}
 }
 
+// countLength adds change to the number of tracked prefixes that have the given length.
 func (s *sleepers) countLength(bytes, change int) {
 	at := slices.IndexFunc(s.lengths, func(l prefixLength) bool { return l.bytes == bytes })
 	if at < 0 {
@@ -118,7 +154,8 @@ func (s *sleepers) countLength(bytes, change int) {
 	}
 }
 
-// wake ends a sleep, unless it has ended.
+// wake ends a sleep, and advances the sleeper's revision past the changes that it has slept through. It does nothing if
+// the sleep has already ended.
 func (s *sleepers) wake(one *sleeper) {
 	if one.element == nil {
 		return
@@ -130,9 +167,11 @@ func (s *sleepers) wake(one *sleeper) {
 	close(one.woken)
 }
 
-// changed takes in the next change of the store.
+// changed records the store's next change. It wakes the watchers of the key, and watchers that are due to report their
+// progress. It wakes the former before it advances s.revision, so that they don't skip the change.
 func (s *sleepers) changed(key string, revision uint64) {
-	for _, length := range slices.Backward(s.lengths) { // wake may delete the present one
+	// The loop runs backwards, because waking a sleeper may delete the present length from the slice.
+	for _, length := range slices.Backward(s.lengths) {
 		if length.bytes > len(key) {
 			continue
 		}
@@ -144,10 +183,13 @@ func (s *sleepers) changed(key string, revision uint64) {
 	if revision >= s.progressAt && s.wakeOldest(unmatchedMax) {
 		s.progressAt = revision + changesPerProgress
 	}
-	s.wakeOlder(max(unmatchedMax, s.history/4*3)) // or its client could not resume at another server
+	// A watcher that is about to fall out of the history is woken regardless of progressAt, because its client could
+	// otherwise not resume at another server.
+	s.wakeOlder(max(unmatchedMax, s.history/4*3))
 }
 
-// matched takes in the next change of the store for a prefix that its key has.
+// matched records that the store's next change is to a key with a tracked prefix, and wakes the sleepers of that
+// prefix.
 func (s *sleepers) matched(tracked *trackedPrefix, revision uint64) {
 	if tracked.last < s.revision {
 		s.trim(tracked)
@@ -159,7 +201,8 @@ func (s *sleepers) matched(tracked *trackedPrefix, revision uint64) {
 	}
 }
 
-// loaded takes in a snapshot, which may have changed any key.
+// loaded records that the store has loaded a snapshot. Because any key may have changed, it wakes all sleepers and
+// forgets all gaps.
 func (s *sleepers) loaded(revision uint64) {
 	s.wakeAll()
 	s.revision = revision
@@ -168,7 +211,8 @@ func (s *sleepers) loaded(revision uint64) {
 	}
 }
 
-// wakeOldest ends the longest sleep if it has lasted for some changes, and reports whether it has.
+// wakeOldest ends the longest sleep if that sleep has lasted for at least the given number of changes. It reports
+// whether it has ended a sleep.
 func (s *sleepers) wakeOldest(changes uint64) bool {
 	if s.byAge.Len() == 0 {
 		return false
@@ -181,7 +225,7 @@ func (s *sleepers) wakeOldest(changes uint64) bool {
 	return true
 }
 
-// wakeOlder ends all sleeps that have lasted for some changes.
+// wakeOlder ends all sleeps that have lasted for at least the given number of changes.
 func (s *sleepers) wakeOlder(changes uint64) {
 	for s.wakeOldest(changes) {
 	}
