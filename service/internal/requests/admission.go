@@ -17,42 +17,66 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/operations"
 )
 
-// This file is the one place where a request is admitted or refused. A request states its [demand], the handler gathers
-// the [conditions], and [refusalOf] decides. A new reason to refuse is a field and a case here.
+// Admission
+//
+// A request can be refused for many reasons, and can arrive in several ways. If each way made its own checks, the
+// checks would differ, and a client might be told to retry a request that can never succeed. So this file is the one
+// place where a request is admitted or refused. The request states its [demand], the handler gathers the present
+// [conditions], and the pure function [refusalOf] decides. To add a reason for refusal, add a field and a case here.
+//
+// An admitted command is pending until its outcome is known. Each command is added to the pending bytes once, by
+// [Handler.admit], and removed once, by [Handler.removePending]. The quota counts the pending bytes as stored, since
+// the store does not show those writes yet.
 
-// A demand is what a request needs of the handler.
+// A demand describes a request, as far as admission needs to know it.
 type demand struct {
-	machine hosting.Kind // empty: any
-	invalid error        // why the request can't be served in any state
+	// machine is the kind of state machine that the request is for, or empty if any kind will do.
+	machine hosting.Kind
+	// invalid is why the request can't be served in any state, or nil.
+	invalid error
 
-	command     []byte           // that it proposes; nil: none
-	write       operations.Write // that the command encodes; nil: it opens a session, or there is none
-	bytes       int              // by about how much the write can make the store grow, or the length for a custom machine
-	ignoresHold bool             // it comes from the owner of the [Hold]
+	// command is what the request proposes, or nil if it proposes nothing.
+	command []byte
+	// write is the operation that command encodes. It is nil if the request is not a write, or opens a session.
+	write operations.Write
+	// bytes is roughly how much the write can add to the store. For a custom state machine, it is the length of the
+	// command or query.
+	bytes int
+	// ignoresHold says that the request comes from the owner of the [Hold].
+	ignoresHold bool
 }
 
-// conditions are the state of a handler at the moment of a request.
+// conditions are the state of a handler at the moment when it decides on a request.
 type conditions struct {
-	machine      hosting.Kind
-	limits       Limits
-	awaitsVoters bool  // the cluster has begun with one voter, and too few have joined it
-	held         error // why a [Hold] keeps the request out
-	closing      bool  // the last snapshot of a custom machine would lack another command
+	machine hosting.Kind
+	limits  Limits
+	// awaitsVoters says that the server has yet to join its cluster, or that the cluster has begun with one voter and
+	// too few others have joined.
+	awaitsVoters bool
+	// held is why a [Hold] keeps the request out, or nil.
+	held error
+	// closing says that a custom state machine is taking its last snapshot, which would lack any further command.
+	closing bool
 
-	pending       int64 // bytes of other commands whose outcome is not known yet
-	stored, quota int64 // bytes; a quota of 0 is none
+	// pending is the total size of the other pending commands, in bytes.
+	pending int64
+	// stored and quota are the store's size and its limit, in bytes. A quota of 0 means no limit.
+	stored, quota int64
 
-	// These cost a lookup, and are known only if the handler is closing, or [demand.mayExceedQuota].
-	grows     bool  // the write stores a new or a longer value
-	notLeader error // names the leader, unless this server leads
-	reserved  bool  // the write acquires a lock that has a place in the store's reserve
+	// grows is the result of [Keys.Grows]. This field and the next two each cost a lookup, so they are filled in only
+	// if the handler is closing, or if [demand.mayExceedQuota] is true.
+	grows bool
+	// notLeader is the error that sends a client to the leader, or nil if this server leads.
+	notLeader error
+	// reserved says that the write acquires a lock that has a slot in the store's reserve.
+	reserved bool
 }
 
 var errTooMuchPending = apierror.New(protocol.Busy, fmt.Sprintf("commands of more than %d bytes are pending",
 	pendingBytesMax))
 
-// refusalOf returns why a request is refused, or nil. Faults of the request itself come first, so that a client does not
-// wait in vain.
+// refusalOf returns why a request is refused, or nil if it is admitted. Mistakes in the request itself are reported
+// first, so that a client does not retry a request that can never succeed.
 func refusalOf(d *demand, c *conditions) error {
 	if err := CheckMachine(d.machine, c.machine); err != nil {
 		return err
@@ -69,7 +93,8 @@ func refusalOf(d *demand, c *conditions) error {
 	case d.command == nil:
 		return nil
 	case d.mayExceedQuota(c) && c.grows && !c.reserved:
-		// Only the leader's quota counts, and only before it proposes. So members with different ones apply the same log.
+		// Only the leader's quota counts, and only before it proposes, so members with different quotas apply the same
+		// log. A follower therefore sends the client to the leader.
 		return cmp.Or(c.notLeader, quotaRefusal(d, c))
 	case c.closing:
 		return cmp.Or(c.notLeader, apierror.Of(&server.Error{Err: server.ErrClosed}))
@@ -79,6 +104,8 @@ func refusalOf(d *demand, c *conditions) error {
 	return nil
 }
 
+// mayExceedQuota reports whether the store would exceed its quota if this write and all pending commands added their
+// full size to it.
 func (d *demand) mayExceedQuota(c *conditions) bool {
 	return c.quota > 0 && c.stored+c.pending+int64(d.bytes) > c.quota
 }
@@ -91,6 +118,8 @@ func (d *demand) tooLong(limit int) error {
 	return apierror.New(protocol.ValueTooLong, fmt.Sprintf("a %s has at most %d bytes, not %d", what, limit, d.bytes))
 }
 
+// quotaRefusal returns the error for a write that may exceed the quota. If the write would fit without the pending
+// commands, the error is BUSY, because a retry may succeed once their real effect is known.
 func quotaRefusal(d *demand, c *conditions) error {
 	if c.stored+int64(d.bytes) <= c.quota {
 		return apierror.New(protocol.Busy, "with the commands that are pending, the store may exceed its quota")
@@ -100,7 +129,8 @@ func quotaRefusal(d *demand, c *conditions) error {
 		"('driftless kv del --prefix PREFIX' deletes many)", c.stored, c.quota))
 }
 
-// CheckMachine returns an error if a server does not run the kind of machine that is wanted.
+// CheckMachine returns WRONG_MACHINE if a request wants another kind of state machine than the server's own. An empty
+// wanted kind matches any.
 func CheckMachine(wanted, own hosting.Kind) error {
 	switch {
 	case wanted == "" || wanted == own:
@@ -111,16 +141,17 @@ func CheckMachine(wanted, own hosting.Kind) error {
 	return apierror.New(protocol.WrongMachine, "this server runs a program's own state machine, not the key-value store")
 }
 
-// awaitingVoters returns the error of a server with service.Config.Members that is not ready yet. Unlike NO_CLUSTER it
-// passes, so clients try again.
+// awaitingVoters returns the error of a server with service.Config.Members that is not ready yet. The reason is
+// NO_LEADER rather than NO_CLUSTER, because the condition is temporary and clients should retry.
 func awaitingVoters() error {
 	return apierror.New(protocol.NoLeader, "this server is joining its cluster, or waits for other members to join")
 }
 
-// admit returns why a request is refused now, or nil. An admitted command is pending until the caller calls
-// removePending.
+// admit returns why a request is refused now, or nil if it is admitted. An admitted command is pending until the caller
+// calls removePending.
 func (h *Handler) admit(d *demand) error {
-	// The command is counted first, so that Close either sees it or has it refused.
+	// The command is counted before closing is read, so that a service that is closing either sees the command as
+	// pending or has it refused.
 	own := int64(len(d.command))
 	pending := h.pendingBytes.Add(own) - own
 	c := conditions{
@@ -158,29 +189,35 @@ func (h *Handler) removePending(command []byte) {
 	}
 }
 
-// SetAwaitsVoters has writes refused while too few voters have joined a new cluster.
+// SetAwaitsVoters sets whether the server is waiting to join a new cluster, or for enough voters to join it. Meanwhile,
+// writes are refused with NO_LEADER, which clients retry.
 func (h *Handler) SetAwaitsVoters(awaits bool) { h.awaitsVoters.Store(awaits) }
 
-// AwaitsVoters reports what [Handler.SetAwaitsVoters] has set.
+// AwaitsVoters returns the value that was last passed to [Handler.SetAwaitsVoters], or false.
 func (h *Handler) AwaitsVoters() bool { return h.awaitsVoters.Load() }
 
-// RefuseCommands has all further commands refused, so that a last snapshot can hold all others.
+// RefuseCommands permanently refuses all further commands, so that the last snapshot before a shutdown can contain all
+// admitted commands. A leader refuses them with STOPPED, and a follower sends the client to the leader.
 func (h *Handler) RefuseCommands() { h.closing.Store(true) }
 
-// AdmitCall admits a request that proposes no command. An empty kind stands for any machine. If the caller has found the
-// request invalid, it passes the reason, so that all refusals have one order.
+// AdmitCall returns why a request that proposes no command is refused, or nil if it is admitted. machine is the kind of
+// state machine that the request needs, or empty for any. If the caller has found the request invalid, it passes that
+// error as invalid, so that all requests report their refusals in the same order. While a [Hold] refuses clients,
+// AdmitCall waits for a linearizable read before it decides.
 func (h *Handler) AdmitCall(ctx context.Context, machine hosting.Kind, invalid error) error {
 	return h.awaitAdmission(ctx, demand{machine: machine, invalid: invalid})
 }
 
-// awaitAdmission is admit for a caller that can wait, and that passes a refusal on to its client.
+// awaitAdmission is like admit, for a caller that can wait and that passes a refusal on to its client. It records the
+// refusal in the flight recorder.
 func (h *Handler) awaitAdmission(ctx context.Context, d demand) error {
 	err := h.admitWhenCurrent(ctx, d)
 	h.noteAdmission(err)
 	return err
 }
 
-// noteAdmission takes the result of [refusalOf] that a client gets. A request may be checked several times before that.
+// noteAdmission tells the flight recorder the cause of a refusal. Call it only with the result that the client gets,
+// because a request may be checked several times before that.
 func (h *Handler) noteAdmission(err error) {
 	if err == nil {
 		return
@@ -190,7 +227,8 @@ func (h *Handler) noteAdmission(err error) {
 		h.causes.Note(recording.FullQuota)
 	case reason == protocol.Restoring:
 		h.causes.Note(recording.Restoring)
-	case reason == protocol.Stopped: // The leader of a custom machine saves its state before it hands over.
+	case reason == protocol.Stopped:
+		// The leader of a custom state machine refuses commands while it saves its state and hands over leadership.
 		h.causes.Note(recording.Transferring)
 	case errors.Is(err, errTooMuchPending):
 		h.causes.Note(recording.Overload)

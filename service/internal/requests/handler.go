@@ -21,53 +21,71 @@ import (
 )
 
 const (
+	// pendingBytesMax limits the total size of the pending commands, which are those that have been admitted and whose
+	// outcome is not known yet. Further commands are refused with BUSY.
 	pendingBytesMax = 256 << 20
-	// requestsMax is how many unary requests are at the server at a time. It answers whole rounds of them at once:
-	// without a limit, the goroutines that wake up then would keep the server's own goroutine from running, and a
-	// leader from sending its heartbeats.
+	// requestsMax is how many unary requests may be at the server at a time. Further requests wait. The server
+	// completes whole batches of requests at once, and without a limit, the goroutines that then wake up would keep the
+	// server's own goroutine from running, and so a leader from sending its heartbeats.
 	requestsMax = 4096
 )
 
-// A Proposer is a server that takes the commands of its service, which begin with a header.
+// A Proposer is the part of [hosting.Server] that accepts a service's commands. Each command begins with a header of
+// package hosted.
 type Proposer interface {
-	// Propose replicates a command. Unless the term is 0, the server must lead in it.
+	// Propose replicates a command, and returns the state machine's response. If term is not 0, the command is refused
+	// unless the server leads in that term.
 	Propose(ctx context.Context, command []byte, term raft.Term) ([]byte, error)
-	// Calls returns a way to make many requests without a goroutine for each.
+	// Calls returns a way to have many requests in flight without a goroutine for each. The server passes the finished
+	// calls to tell.
 	Calls(tell func([]*server.Call)) *server.Calls
 }
 
-// Keys is what requests need of the key-value store. Any goroutine may call its methods.
+// Keys is what a [Handler] needs from the key-value store. Its methods must be safe for concurrent use.
 type Keys interface {
-	// View returns the present state.
+	// View returns the present state of the store on this server.
 	View() kv.View
-	// TimeLeft returns about how long a key of a view has until it expires.
+	// TimeLeft estimates how long a key in a view has until it expires. The key must have a TTL.
 	TimeLeft(view kv.View, key string) time.Duration
-	// Usage returns the bytes that are stored, and their limit or 0.
+	// Usage returns the size of the store and its quota, both in bytes. A quota of 0 means no limit.
 	Usage() (stored, quota int64)
-	// Grows reports whether a write stores a new value or a longer one.
+	// Grows reports whether a write creates a key, makes a value longer, or gives a TTL to a key that has none. Only
+	// such writes are subject to the quota.
 	Grows(w operations.Write) bool
-	// Reserve reports whether a write acquires a lock that is admitted beyond the quota.
+	// Reserve reports whether a write may exceed the quota because it acquires a lock. If so, the lock has taken one of
+	// a limited number of slots.
 	Reserve(w operations.Write) bool
-	// Admitted takes in a write that is about to be proposed.
+	// Admitted tells the store of a write that is about to be proposed.
 	Admitted(w operations.Write)
 }
 
-// A Config has all that a [Handler] uses.
+// A Config holds the dependencies and settings of a [Handler].
 type Config struct {
-	Server    *server.Server
-	Proposer  Proposer      // the same server
-	ClusterID func() uint64 // of the same server
-	Machine   hosted.Machine
-	Keys      Keys // nil for a custom machine
-	Limits    Limits
-	Query     func(ctx context.Context, question []byte) []byte // service.Config.Query, or nil
-	Problems  *problems.List
-	Traces    *tracing.Tracer // or nil
-	Causes    failures.Causes
-	Failures  failures.Counter
+	Server *server.Server
+	// Proposer proposes commands to Server.
+	Proposer Proposer
+	// ClusterID returns the ID of Server's cluster, or 0 while Server belongs to none.
+	ClusterID func() uint64
+	// Machine is the state machine that Server runs.
+	Machine hosted.Machine
+	// Keys is the key-value store, or nil if Machine is a custom state machine.
+	Keys Keys
+	// Limits restricts the size of a custom state machine's requests and responses.
+	Limits Limits
+	// Query is service.Config.Query. If it is nil, Machine serves the queries itself.
+	Query func(ctx context.Context, question []byte) []byte
+	// Problems is the list in which a panic of Query is reported.
+	Problems *problems.List
+	// Traces creates the spans of pipelined requests. It is nil if tracing is off.
+	Traces *tracing.Tracer
+	// Causes tells the flight recorder why admission has refused a client.
+	Causes failures.Causes
+	// Failures counts the pipelined requests that fail.
+	Failures failures.Counter
 }
 
-// A Handler answers the writes, reads and queries of one server's clients.
+// A Handler serves the writes, reads and queries of one server's clients. It is safe for concurrent use. Unless a
+// method says otherwise, a request fails with an error of package apierror, which can be sent to the client as it is.
 type Handler struct {
 	server    *server.Server
 	proposer  Proposer
@@ -80,17 +98,20 @@ type Handler struct {
 	failures  failures.Counter
 	ended     <-chan struct{}
 
-	inProgress chan struct{} // holds an element for each unary request at the server
+	// inProgress is a semaphore that holds an element for each unary request at the server.
+	inProgress chan struct{}
 	beside     besideQueries
-	caughtUp   atomic.Bool // see [Handler.CheckCaughtUp]
+	// caughtUp is set once [Handler.CheckCaughtUp] need not check any more.
+	caughtUp atomic.Bool
 
-	// These become the [conditions] of admission.
+	// Admission copies these fields into the [conditions] of each request.
 	pendingBytes          atomic.Int64
 	awaitsVoters, closing atomic.Bool
 	hold                  atomic.Pointer[Hold]
 }
 
-// New returns the handler of a running server. The context must end with the server.
+// New returns the handler of a running server. The context serving must end when the server ends, because that ends the
+// handler's streams, its waiting requests and its running queries.
 func New(serving context.Context, c *Config) *Handler {
 	return &Handler{
 		server: c.Server, proposer: c.Proposer, clusterID: c.ClusterID, machine: c.Machine, keys: c.Keys, limits: c.Limits,
@@ -102,26 +123,28 @@ func New(serving context.Context, c *Config) *Handler {
 	}
 }
 
-// Kind returns which machine the server runs.
+// Kind returns whether the server runs the key-value store or a custom state machine.
 func (h *Handler) Kind() hosting.Kind { return h.machine.Described().Kind }
 
-// Limits returns the limits of a custom machine's requests.
+// Limits returns the size limits for a custom state machine's requests and responses.
 func (h *Handler) Limits() Limits { return h.limits }
 
 // Ended returns a channel that is closed when the server has ended.
 func (h *Handler) Ended() <-chan struct{} { return h.ended }
 
-// InUse returns the bytes of the commands whose outcome is not known yet, and the number of unary requests at the server.
+// InUse returns the total size of the admitted commands whose outcome is not known yet, and the number of unary
+// requests at the server.
 func (h *Handler) InUse() (pendingBytes, unary int64) {
 	return h.pendingBytes.Load(), int64(len(h.inProgress))
 }
 
-// Cluster returns the ID of the server's cluster, or the refusal for the clients of a server that belongs to none.
+// Cluster returns the ID of the server's cluster. If the server belongs to none, the error is NO_CLUSTER, or NO_LEADER
+// if the server is about to join a cluster by itself: see [Handler.SetAwaitsVoters].
 func (h *Handler) Cluster(ctx context.Context) (uint64, error) {
 	if cluster := h.clusterID(); cluster != 0 {
 		return cluster, nil
 	}
-	// The status waits for a bootstrap that is in progress, and reports a server that has stopped.
+	// Unlike clusterID, Status waits for a bootstrap that is in progress, and fails if the server has stopped.
 	status, err := h.server.Status(ctx)
 	if err != nil {
 		return 0, apierror.Of(err)
@@ -135,7 +158,8 @@ func (h *Handler) Cluster(ctx context.Context) (uint64, error) {
 	return status.Identity.Cluster, nil
 }
 
-// ClusterFor is [Handler.Cluster] for a request that names the cluster that it is for. 0 stands for any.
+// ClusterFor is like [Handler.Cluster], but also fails with WRONG_CLUSTER if the request is meant for another cluster.
+// A requested ID of 0 matches any cluster.
 func (h *Handler) ClusterFor(ctx context.Context, requested uint64) (uint64, error) {
 	own, err := h.Cluster(ctx)
 	if err == nil && requested != 0 && requested != own {
@@ -146,7 +170,8 @@ func (h *Handler) ClusterFor(ctx context.Context, requested uint64) (uint64, err
 	return own, err
 }
 
-// acquire waits until the server can take another request. The caller then calls release.
+// acquire waits until fewer than [requestsMax] unary requests are at the server. After a success, the caller must call
+// release.
 func (h *Handler) acquire(ctx context.Context) error {
 	select {
 	case h.inProgress <- struct{}{}:

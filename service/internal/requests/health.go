@@ -19,9 +19,12 @@ type healthServer struct {
 }
 
 const (
-	healthStaleMs  = 2000
-	healthTimeout  = 2 * time.Second
-	healthInterval = time.Second // between the checks for a watcher
+	// healthStaleMs is how far a healthy server may lag behind the commits of its cluster, in milliseconds.
+	healthStaleMs = 2000
+	// healthTimeout is how long a check waits for its read.
+	healthTimeout = 2 * time.Second
+	// healthInterval is the time between two checks for a client that watches the server's health.
+	healthInterval = time.Second
 )
 
 func (h *healthServer) status(ctx context.Context) grpc_health_v1.HealthCheckResponse_ServingStatus {
@@ -31,14 +34,14 @@ func (h *healthServer) status(ctx context.Context) grpc_health_v1.HealthCheckRes
 	return grpc_health_v1.HealthCheckResponse_SERVING
 }
 
-// Check implements [grpc_health_v1.HealthServer]. The answer is the same for all services.
+// Check implements [grpc_health_v1.HealthServer]. The status is the same whichever service the request names.
 func (h *healthServer) Check(
 	ctx context.Context, _ *grpc_health_v1.HealthCheckRequest,
 ) (*grpc_health_v1.HealthCheckResponse, error) {
 	return &grpc_health_v1.HealthCheckResponse{Status: h.status(ctx)}, nil
 }
 
-// Watch implements [grpc_health_v1.HealthServer].
+// Watch implements [grpc_health_v1.HealthServer]. It sends the present status, and then each change of the status.
 func (h *healthServer) Watch(
 	_ *grpc_health_v1.HealthCheckRequest, stream grpc.ServerStreamingServer[grpc_health_v1.HealthCheckResponse],
 ) error {
@@ -63,22 +66,25 @@ func (h *healthServer) Watch(
 	}
 }
 
-// LeaderSilenceMax is for how long a server may have heard from no leader until its clients have to continue at another.
+// LeaderSilenceMax is how long a server may be out of touch with a leader before its clients have to continue at
+// another server.
 const LeaderSilenceMax = 5 * time.Second
 
-// HearsLeader reports whether this server has heard from a leader within the last seconds.
+// HearsLeader reports whether this server has been in touch with a leader within [LeaderSilenceMax]. It finds out by a
+// read with that staleness bound, for which it may wait up to two seconds. It returns false if the context ends first.
 func (h *Handler) HearsLeader(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	return h.ReadMachine(limited, api.Freshness_STALE, uint32(LeaderSilenceMax.Milliseconds()), nil) == nil
 }
 
-// IsHealthy reports whether the server has a leader, and has applied everything committed up to two seconds ago.
+// IsHealthy reports whether the server has a leader, and has applied everything that was committed up to two seconds
+// ago. It may wait up to two seconds to find out.
 func (h *Handler) IsHealthy(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	return h.ReadMachine(ctx, api.Freshness_STALE, healthStaleMs, nil) == nil
 }
 
-// Health returns gRPC's service for checks of health.
+// Health returns the standard gRPC health service, which reports the result of [Handler.IsHealthy].
 func (h *Handler) Health() grpc_health_v1.HealthServer { return &healthServer{handler: h} }

@@ -27,55 +27,88 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// pipelinedMax is how many requests of one pipeline are in progress at a time. Further ones wait, in the end at the
-// client.
+// pipelinedMax is how many requests of one pipeline may be in progress at a time. Further requests wait, and gRPC's
+// flow control eventually makes them wait at the client.
 const pipelinedMax = 4096
 
-// pipelinedQueriesMax is how many of them may be queries of a custom machine with an answer, which takes memory until
-// it is sent.
+// pipelinedQueriesMax is how many of a pipeline's requests may be queries that have begun. The limit is lower than
+// [pipelinedMax], because the result of a query takes memory until it is sent.
 const pipelinedQueriesMax = 128
 
-// defaultTimeoutMs is after how long clients up to 0.7.0, which name no timeout, send a request again.
+// defaultTimeoutMs is the timeout of a request that specifies none. Clients up to 0.7.0 never specify a timeout, and
+// resend a request after this time.
 const defaultTimeoutMs = 3000
 
-// A pipeline answers the requests of one stream. Nearly all of them are calls of the server, which need no goroutine
-// each.
+// A pipeline serves the requests of one Pipeline stream.
+//
+// A unary gRPC call costs more than the operation that it carries, so a busy client sends all its requests on one
+// stream. It numbers them, and the responses come back in any order. Nearly all requests are passed to the server in
+// batches, as [server.Call] values, and need no goroutine of their own:
+//
+//	             +--> writes and most Gets: a batch of calls ---+
+//	receive -----+--> queries: a goroutine each ----------------+--> finished --> send
+//	             +--> all others: a goroutine each -------------+
+//
+// One goroutine receives, and only the goroutine of [Handler.Pipeline] sends. The invariants are:
+//
+//   - A request holds a slot in inProgress from before it starts until its response is sent. So a client that stops
+//     reading can make the server keep only a bounded number of requests.
+//   - Finishing a request never waits for the client, because the server reports finished calls in a callback that must
+//     not block.
 type pipeline struct {
-	handler    *Handler
-	stream     grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]
-	calls      *server.Calls
-	inProgress chan struct{} // holds an element for each request whose answer is not sent
-	queries    chan struct{} // the same for queries, once they have begun
+	handler *Handler
+	stream  grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]
+	calls   *server.Calls
+	// inProgress is a semaphore that holds an element for each request whose response has not been sent.
+	inProgress chan struct{}
+	// queries is a semaphore that holds an element for each query that has begun, until its result is sent.
+	queries chan struct{}
 
-	mutex    sync.Mutex
+	// mutex guards finished, cancels and running.
+	mutex sync.Mutex
+	// finished holds the requests whose responses are ready to be sent.
 	finished []*pipelinedRequest
-	cancels  map[uint64]context.CancelFunc // of the queries, by number
-	running  []uint64                      // the queries to report
-	ready    chan struct{}                 // there is something to send
+	// cancels holds the function that cancels each unfinished query, by the number of its request.
+	cancels map[uint64]context.CancelFunc
+	// running holds the numbers of the queries that are to be reported to the client as still running.
+	running []uint64
+	// ready wakes the sender when finished or running has something to send.
+	ready chan struct{}
 }
 
-// A pipelinedRequest is a request on its way to an answer. The result of a read is looked up when its answer is sent,
-// and not when the read was allowed: otherwise the answers of a client that stops reading would keep overwritten
-// values in memory. The later state is as good, because the client has not had an answer yet.
+// A pipelinedRequest is a request of a pipeline, from its arrival until its response is sent.
+//
+// The result of a read is looked up when the response is sent, and not as soon as the store is recent enough. Otherwise
+// the responses for a client that has stopped reading would keep overwritten values in memory. The later state is just
+// as consistent, because the client has not had a response yet.
 type pipelinedRequest struct {
 	number    uint64
 	begun     time.Time
 	operation operations.Operation
 	call      server.Call
-	refusal   error       // of a write
-	answer    *api.Answer // set early if the request fails outside of a call, opens a session or is a query
-	end       func(error) // ends its span; nil: it has none
-	begins    func()      // is called when the program gets a query
-	hasPlace  bool        // among the pipeline's queries
+	// refusal is why admission has refused a write, or nil.
+	refusal error
+	// answer is the response, if it is known before it is sent. That is so if the request fails outside of a call,
+	// opens a session, or is a query.
+	answer *api.Answer
+	// end ends the span of a call. It is nil if the request is not a call, or if tracing is off.
+	end func(error)
+	// begins is called just before the application gets a query.
+	begins func()
+	// hasPlace says that the request holds an element of [pipeline.queries].
+	hasPlace bool
 }
 
-// Pipeline implements [api.KeyValueServer].
+// Pipeline implements [api.KeyValueServer]. It serves the requests of a stream until the stream or the server ends. If
+// the client closes its side of the stream, Pipeline first sends all outstanding responses. The failure of one request
+// is sent as that request's response, and does not end the stream.
 func (h *Handler) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, api.PipelineResponse]) error {
 	p := &pipeline{handler: h, stream: stream, inProgress: make(chan struct{}, pipelinedMax), ready: make(chan struct{}, 1)}
 	p.queries, p.cancels = make(chan struct{}, pipelinedQueriesMax), map[uint64]context.CancelFunc{}
 	p.calls = h.proposer.Calls(p.callsDone)
 	ended := make(chan error, 1)
-	go func() { ended <- p.receive() }() // it ends with the stream, at the latest when this returns
+	// This goroutine ends with the stream, which gRPC ends at the latest when Pipeline returns.
+	go func() { ended <- p.receive() }()
 	for {
 		select {
 		case <-p.ready:
@@ -95,13 +128,15 @@ func (h *Handler) Pipeline(stream grpc.BidiStreamingServer[api.PipelineRequest, 
 	}
 }
 
-// receive starts requests until the stream ends, and then waits until all are answered.
+// receive starts the requests that arrive, until the stream fails or the client closes its side. In the latter case, it
+// waits until all responses are sent.
 func (p *pipeline) receive() error {
 	ctx := p.stream.Context()
 	for {
 		request, err := p.stream.Recv()
 		if errors.Is(err, io.EOF) {
-			return p.reserve(ctx, pipelinedMax) // there is room for so many when none is in progress
+			// All slots can be reserved only when no request is in progress.
+			return p.reserve(ctx, pipelinedMax)
 		}
 		if err != nil {
 			return err
@@ -121,7 +156,7 @@ func (p *pipeline) receive() error {
 	}
 }
 
-// reserve waits until there is room for more requests.
+// reserve takes count slots for requests, and waits until they are free if necessary.
 func (p *pipeline) reserve(ctx context.Context, count int) error {
 	for range count {
 		select {
@@ -133,7 +168,7 @@ func (p *pipeline) reserve(ctx context.Context, count int) error {
 	return nil
 }
 
-// fail answers requests with an error.
+// fail finishes requests with an error, without starting them. Their slots must be reserved.
 func (p *pipeline) fail(questions []*api.Question, err error) {
 	failed := make([]*pipelinedRequest, len(questions))
 	for i, question := range questions {
@@ -142,7 +177,8 @@ func (p *pipeline) fail(questions []*api.Question, err error) {
 	p.finish(failed...)
 }
 
-// start starts requests: as calls of the server or, if that is not possible, in a goroutine each.
+// start starts requests whose slots are reserved. It passes as many as possible to the server in one batch of calls,
+// and serves each of the others in a goroutine.
 func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*api.Question) {
 	calls, now := make([]*server.Call, 0, len(questions)), time.Now()
 	for _, question := range questions {
@@ -161,7 +197,8 @@ func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*a
 			p.startQuery(ctx, r, question)
 			continue
 		}
-		go func() { // it ends with the stream
+		// This goroutine ends with the stream, at the latest.
+		go func() {
 			r.answer = p.serveUnbatched(ctx, r, question.GetTraceparent())
 			p.finish(r)
 		}()
@@ -169,15 +206,18 @@ func (p *pipeline) start(ctx context.Context, codec sessionCodec, questions []*a
 	p.calls.Start(calls)
 }
 
-// prepareCall fills in a request's call. It returns false if the request is invalid or takes more than a call.
+// prepareCall admits a request and fills in its call. It returns false if the request is refused, or can't be served by
+// a single call.
 func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 	r.call.Of = r
 	switch o := r.operation.(type) {
-	case operations.Get: // other reads cost more than their goroutine
+	case operations.Get:
+		// Get is the only read that is batched, because other reads cost more than a goroutine does.
 		r.call.Mode, r.call.Staleness = ModeOf(o.GetFreshness(), o.GetStalenessMaxMs())
-		r.call.Look = func() {} // the store is read when the answer is sent
+		// The call only waits for the read consistency. The store is read when the response is sent.
+		r.call.Look = func() {}
 
-		// Without a lease, the server has to be asked again.
+		// A lease read is not batched, because it needs a second call if the server has no lease.
 		return r.call.Mode != raft.Lease && p.handler.admit(&demand{machine: hosting.Store, invalid: o.Check()}) == nil
 	case operations.Write:
 		d := demandOf(o, codec)
@@ -191,8 +231,8 @@ func (p *pipeline) prepareCall(codec sessionCodec, r *pipelinedRequest) bool {
 	return false
 }
 
-// serveUnbatched handles a request that can't be batched as a [server.Call], in its own goroutine. For a read that is
-// allowed it returns nil: the result is looked up later.
+// serveUnbatched serves a request that can't be batched as a [server.Call], in the request's own goroutine, and returns
+// the response. For a successful read it returns nil, because the result is looked up when the response is sent.
 func (p *pipeline) serveUnbatched(ctx context.Context, r *pipelinedRequest, traceparent string) (answer *api.Answer) {
 	var err error
 	if traces := p.handler.traces; traces != nil {
@@ -223,7 +263,7 @@ func (p *pipeline) serveUnbatched(ctx context.Context, r *pipelinedRequest, trac
 	return answer
 }
 
-// callsDone takes finished calls from the server.
+// callsDone is the callback in which the server reports finished calls.
 func (p *pipeline) callsDone(calls []*server.Call) {
 	finished := make([]*pipelinedRequest, len(calls))
 	for i, call := range calls {
@@ -236,7 +276,7 @@ func (p *pipeline) callsDone(calls []*server.Call) {
 	p.finish(finished...)
 }
 
-// finish queues requests whose answers can be sent.
+// finish queues requests whose responses can be sent, and wakes the sender.
 func (p *pipeline) finish(requests ...*pipelinedRequest) {
 	p.mutex.Lock()
 	p.finished = append(p.finished, requests...)
@@ -254,7 +294,8 @@ func (p *pipeline) wakeSender() {
 	}
 }
 
-// send sends the answers of all finished requests, in messages of limited size.
+// send reports the running queries, and sends the responses of all finished requests in messages of limited size. It
+// frees the slots of a message's requests once that message is sent.
 func (p *pipeline) send() error {
 	p.mutex.Lock()
 	finished, running := p.finished, p.running
@@ -267,7 +308,8 @@ func (p *pipeline) send() error {
 	}
 	for len(finished) > 0 {
 		cluster := p.handler.clusterID()
-		view := sync.OnceValue(func() kv.View { return p.handler.keys.View() }) // Only reads of the store need one.
+		// The view is taken only if the message has a read of the store, and all its reads share that view.
+		view := sync.OnceValue(func() kv.View { return p.handler.keys.View() })
 		response := &api.PipelineResponse{Cluster: cluster}
 		for bytes := 0; len(response.Answers) < len(finished) && bytes < operations.PageBytes(); {
 			r := finished[len(response.Answers)]
@@ -291,7 +333,7 @@ func (p *pipeline) send() error {
 	return nil
 }
 
-// result returns the answer to a finished request. Reads see the store as it is now.
+// result returns the response to a finished request, and ends the span of its call. A read sees the store as it is now.
 func (r *pipelinedRequest) result(h *Handler, cluster uint64, view func() kv.View) *api.Answer {
 	if r.answer != nil {
 		return r.answer
@@ -315,10 +357,11 @@ func (r *pipelinedRequest) result(h *Handler, cluster uint64, view func() kv.Vie
 	return answer
 }
 
-// approximateBytes returns about how long an answer is. Those to writes of the store are short.
+// approximateBytes estimates the encoded size of a response. Responses to writes of the store are always short.
 func approximateBytes(o operations.Operation, answer *api.Answer) int {
 	switch o.(type) {
-	case operations.Get: // faster than proto.Size
+	case operations.Get:
+		// This estimate is faster than proto.Size.
 		item := answer.GetGet().GetItem()
 		return 32 + len(item.GetKey()) + len(item.GetValue())
 	case operations.Read, operations.Query, operations.Apply:
@@ -327,13 +370,15 @@ func approximateBytes(o operations.Operation, answer *api.Answer) int {
 	return 32
 }
 
-// countFailure also counts for a member that forwards the pipeline, since that member does not read the answers.
+// countFailure counts a failed request for the flight recorder, unless the error only redirects the client. It does so
+// even if another member has forwarded the pipeline, because that member does not read the responses.
 func (p *pipeline) countFailure(r *pipelinedRequest, answer *api.Answer) {
 	if answer.GetError() == nil {
 		return
 	}
 	var failure statuspb.Status
-	_ = proto.Unmarshal(answer.GetError(), &failure) // This server has just encoded it.
+	// Decoding can't fail, because this server has just encoded the status.
+	_ = proto.Unmarshal(answer.GetError(), &failure)
 	ctx := p.stream.Context()
 	if err := status.ErrorProto(&failure); !port.IsRedirect(ctx, err) {
 		isLate := !r.call.Deadline.IsZero() && time.Until(r.call.Deadline) <= 0

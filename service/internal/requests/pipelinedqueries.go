@@ -12,10 +12,20 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// firstReportAfter is well before a client takes silence for a failure.
+// Queries in a pipeline
+//
+// A query of a custom state machine may run for a long time, and it shares its stream with other requests. That causes
+// two problems. The client can't cancel the query by ending the stream, so it sends the query's number instead. And the
+// client would take a long silence for a failure and send the query to another server, which would then be occupied
+// too. So, on request, the server keeps reporting that the query is running. The reports begin only when the
+// application has the query, so that a client can still leave a server at which its query is merely waiting.
+
+// firstReportAfter is how long a query runs before it is first reported as running. That is well before a client takes
+// silence for a failure.
 const firstReportAfter = 20 * time.Millisecond
 
-// startQuery answers a query in a goroutine, which ends with the stream or when the program returns.
+// startQuery serves a query in a new goroutine. A query that is still waiting ends when it is cancelled or the stream
+// ends. Once the application has the query, the goroutine ends when the application returns.
 func (p *pipeline) startQuery(ctx context.Context, r *pipelinedRequest, question *api.Question) {
 	ctx, cancel := context.WithCancel(ctx)
 	p.mutex.Lock()
@@ -28,7 +38,8 @@ func (p *pipeline) startQuery(ctx context.Context, r *pipelinedRequest, question
 		}
 	}
 	go func() {
-		defer cancel() // The client may have used the number again.
+		// cancelQueries below may not find this query's cancel function, because the client may have reused the number.
+		defer cancel()
 		select {
 		case p.queries <- struct{}{}:
 			r.hasPlace, r.answer = true, p.serveUnbatched(ctx, r, question.GetTraceparent())
@@ -41,11 +52,13 @@ func (p *pipeline) startQuery(ctx context.Context, r *pipelinedRequest, question
 	}()
 }
 
-// reportRunning tells the client of a query until that ends.
+// reportRunning tells the client once per [protocol.RunningInterval] that a query is still running, until the query's
+// context ends.
 func (p *pipeline) reportRunning(ctx context.Context, number uint64) {
 	for ctx.Err() == nil {
 		p.mutex.Lock()
-		if !slices.Contains(p.running, number) { // The client may have stopped reading.
+		// If the client has stopped reading, the previous report is still queued, and reports must not pile up.
+		if !slices.Contains(p.running, number) {
 			p.running = append(p.running, number)
 		}
 		p.mutex.Unlock()
@@ -54,7 +67,8 @@ func (p *pipeline) reportRunning(ctx context.Context, number uint64) {
 	}
 }
 
-// cancelQueries keeps waiting queries from the program, and ends the contexts of running ones.
+// cancelQueries cancels the contexts of the queries with the given numbers, so that a query that is still waiting does
+// not reach the application. It ignores unknown numbers.
 func (p *pipeline) cancelQueries(numbers []uint64) {
 	for _, number := range numbers {
 		p.mutex.Lock()

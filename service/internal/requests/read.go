@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// read answers a read.
+// read serves a read of the key-value store, from a view that has the read consistency which the request asks for.
 func (h *Handler) read(ctx context.Context, r operations.Read) (*api.Answer, error) {
 	view, err := h.ViewFor(ctx, r)
 	if err != nil {
@@ -27,7 +27,8 @@ func (h *Handler) read(ctx context.Context, r operations.Read) (*api.Answer, err
 	return h.answerRead(r, view, cluster), nil
 }
 
-// answerRead adds what a view can't tell: how much time has passed since its last tick.
+// answerRead looks up the result of a read in a view. For a Get of a key with a TTL, it adds the remaining time, which
+// the view alone can't tell because it does not know how much time has passed since its last tick.
 func (h *Handler) answerRead(r operations.Read, view kv.View, cluster uint64) *api.Answer {
 	answer := r.Answer(view, cluster)
 	if got := answer.GetGet(); got.GetItem().GetTtlMs() > 0 {
@@ -36,7 +37,8 @@ func (h *Handler) answerRead(r operations.Read, view kv.View, cluster uint64) *a
 	return answer
 }
 
-// ViewFor checks a read, and waits for a state of the store that is fresh enough for it.
+// ViewFor validates and admits a read, and then returns a view of the key-value store that has the read consistency
+// which the request asks for.
 func (h *Handler) ViewFor(ctx context.Context, r operations.Read) (kv.View, error) {
 	if err := h.AdmitCall(ctx, hosting.Store, r.Check()); err != nil {
 		return kv.View{}, err
@@ -44,14 +46,18 @@ func (h *Handler) ViewFor(ctx context.Context, r operations.Read) (kv.View, erro
 	return h.View(ctx, r.GetFreshness(), r.GetStalenessMaxMs())
 }
 
-// View returns the store's state, once it has the given freshness.
+// View returns a view of the key-value store, after waiting as [Handler.ReadMachine] does. It bypasses admission, and
+// must not be called if the server runs a custom state machine.
 func (h *Handler) View(ctx context.Context, freshness api.Freshness, staleMs uint32) (kv.View, error) {
 	var view kv.View
 	err := h.ReadMachine(ctx, freshness, staleMs, func() { view = h.keys.View() })
 	return view, err
 }
 
-// ReadMachine calls a function in the server's goroutine, once the machine has the given freshness.
+// ReadMachine waits until the state machine is recent enough for a read consistency, and then calls read, to which the
+// rules of [server.Server.Read] apply. If read is nil, it only waits. staleMs is the staleness bound of a stale read in
+// milliseconds, or 0 for no bound. A lease read falls back to a linearizable read if this server is not the leader or
+// has no lease. ReadMachine bypasses admission.
 func (h *Handler) ReadMachine(ctx context.Context, freshness api.Freshness, staleMs uint32, read func()) error {
 	_, err := h.Cluster(ctx)
 	if err == nil {
@@ -75,7 +81,8 @@ func (h *Handler) ReadMachine(ctx context.Context, freshness api.Freshness, stal
 	return apierror.Of(err)
 }
 
-// ModeOf returns how the server has to read and, for a stale read, how old the state may be.
+// ModeOf converts the read consistency of a request into the server's read mode and a staleness bound. The bound is 0
+// unless the request is a stale read with a bound.
 func ModeOf(freshness api.Freshness, staleMs uint32) (raft.ReadMode, time.Duration) {
 	switch freshness {
 	case api.Freshness_LEASE:

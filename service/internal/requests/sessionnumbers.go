@@ -13,21 +13,24 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// In the replicated table a session's ID is the index of the log entry that opened it. A client may outlive its
-// cluster, and in the next cluster the same index can be another client's session. So clients get an encoded number,
-// which only one cluster decodes into the index. The table itself is as it was in 0.6.0, so that members of both
-// versions can apply one log.
+// Session numbers
 //
-//   - The number is the index XOR the cluster's mask, and lies between 2^52 and 2^53: JavaScript's numbers hold it.
-//     Within a cluster, different indexes have different numbers.
-//   - Another cluster decodes it into an index that is random, up to 2^52. A table holds up to 2^16 sessions, so the
-//     chance that it is one of them is 2^-36 at most.
-//   - In the table, the sequence numbers of such a session have [encodedSequence] set.
+// In the replicated session table, a session's ID is the index of the log entry that opened it. But a client may
+// outlive its cluster, and in the next cluster the same index can be another client's session, so the client could get
+// a response that is not its own. Clients are therefore given an encoded number as their session ID, which only one
+// cluster decodes into the index. The table itself is the same as in 0.6.0, so that members of 0.6.0 and of later
+// releases can apply one log.
 //
-// A number below 2^52 is an unencoded index, as 0.6.0 assigns it. Newer servers do the same below feature level 2,
-// because members may go back to 0.6.0. Such a session keeps working for good. An unencoded number of another cluster can
-// be mistaken only for a session whose number is unencoded, too: the sequence numbers of any other session are higher in
-// the table, and the command is refused.
+//   - The encoded number is the index XOR the cluster's mask. It lies between 2^52 and 2^53, so JavaScript's numbers
+//     can hold it. Within a cluster, different indexes have different numbers.
+//   - Another cluster decodes the number into a random index below 2^52. A table holds up to 2^16 sessions, so the
+//     chance that this index is one of them is at most 2^-36.
+//   - In the table, the sequence numbers of a session with an encoded number have the bit [encodedSequence] set.
+//
+// A number below 2^52 is an unencoded index, as 0.6.0 assigns it. Newer servers also assign such numbers below feature
+// level 2, because members may still be downgraded to 0.6.0. These sessions keep working after the upgrade. An
+// unencoded number from another cluster can be mistaken only for a session whose number is unencoded too. Any other
+// session has higher sequence numbers in the table, so the command is refused.
 const (
 	encodedSession  = 1 << 52
 	encodedSequence = 1 << 63
@@ -36,21 +39,23 @@ const (
 // A sessionCodec converts between the session numbers of a cluster's clients and the indexes in its table.
 type sessionCodec struct{ mask uint64 }
 
-// sessionCodecOf returns the codec of a cluster. Cluster IDs ought to be random, but small numbers are spread as well
-// (the finalizer of SplitMix64).
+// sessionCodecOf returns the codec of a cluster. Cluster IDs ought to be random, but the ID is mixed with the finalizer
+// of SplitMix64, so that even small IDs give unrelated masks.
 func sessionCodecOf(cluster uint64) sessionCodec {
 	cluster = (cluster ^ cluster>>30) * 0xbf58476d1ce4e5b9
 	cluster = (cluster ^ cluster>>27) * 0x94d049bb133111eb
 	return sessionCodec{(cluster^cluster>>31)%encodedSession | encodedSession}
 }
 
-// encode returns the client's number of the session that an entry opened.
+// encode returns the number that a client gets for the session which the entry at index has opened.
 func (c sessionCodec) encode(index uint64) uint64 { return index ^ c.mask }
 
-// IsEncoded reports whether the number of a session names its cluster.
+// IsEncoded reports whether a client's session ID is an encoded number, which is valid in only one cluster, rather than
+// a plain log index.
 func IsEncoded(number uint64) bool { return number/encodedSession == 1 }
 
-// decode converts a client's session and sequence number into those of the table.
+// decode converts a client's session ID and sequence number into those that the table uses. It fails with BAD_REQUEST
+// if the sequence number is out of range.
 func (c sessionCodec) decode(s *api.Session) (index, sequence uint64, err error) {
 	switch {
 	case s.GetSequence() == 0 || s.GetSequence() >= encodedSequence:
@@ -79,15 +84,17 @@ func (h *Handler) OpenSession(ctx context.Context, _ *api.OpenSessionRequest) (*
 	if err != nil {
 		return nil, apierror.Of(err)
 	}
-	if h.ownHold() != nil { // all initial members know encoded numbers
+	// In a cluster with a hold, all initial members support encoded numbers, even before a feature level is set.
+	if h.ownHold() != nil {
 		now.Release = protocol.SessionNumbersFeatureLevel
 	}
 	return &api.OpenSessionResponse{Id: sessionNumber(&now, index)}, nil
 }
 
-// sessionNumber returns the number by which a client refers to the session that an entry opened: encoded, or the index
-// itself as long as a member may go back to 0.6.0. A new cluster opens its first sessions before its first release is
-// in force.
+// sessionNumber returns the ID that a client gets for the session which the entry at index has opened. The ID is an
+// encoded number, or the index itself as long as a member may be downgraded to 0.6.0. A new cluster opens its first
+// sessions before it has set its first feature level, so its first leader encodes them unless a member is known to be
+// too old.
 func sessionNumber(now *server.Status, index uint64) uint64 {
 	older := func(m server.MemberStatus) bool {
 		return m.NewestRelease > 0 && m.NewestRelease < protocol.SessionNumbersFeatureLevel

@@ -11,9 +11,9 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/operations"
 )
 
-// write replicates a write, and returns its answer once it is applied. Each write takes the same four steps: [demandOf]
-// checks and encodes it, [Handler.admit] admits it, the [Proposer] replicates it, and [Handler.answer] converts the
-// response. The pipeline takes these steps for many writes at once.
+// write replicates a write, and returns the response for the client once the write is applied. Each write takes the
+// same four steps: [demandOf] checks and encodes it, [Handler.admit] admits it, the [Proposer] replicates it, and
+// [Handler.answer] converts the state machine's response. A pipeline takes these steps for many writes at once.
 func (h *Handler) write(ctx context.Context, w operations.Write) (*api.Answer, error) {
 	cluster, err := h.Cluster(ctx)
 	if err != nil {
@@ -22,7 +22,8 @@ func (h *Handler) write(ctx context.Context, w operations.Write) (*api.Answer, e
 	d := demandOf(w, sessionCodecOf(cluster))
 	response, err := h.propose(ctx, d, 0)
 	if err == nil {
-		err = h.checkNotDropped(w.GetSession(), d.command[1:]) // The first byte is the server's.
+		// The first byte is reserved for the server's header, and is not part of the command.
+		err = h.checkNotDropped(w.GetSession(), d.command[1:])
 	}
 	if err != nil {
 		return nil, err
@@ -30,7 +31,8 @@ func (h *Handler) write(ctx context.Context, w operations.Write) (*api.Answer, e
 	return h.answer(w, response)
 }
 
-// propose replicates a command if it is admitted. Unless the term is 0, the server must lead in it.
+// propose admits and replicates a command, and returns the state machine's response. If term is not 0, the command is
+// refused unless the server leads in that term.
 func (h *Handler) propose(ctx context.Context, d demand, term raft.Term) ([]byte, error) {
 	if err := h.awaitAdmission(ctx, d); err != nil {
 		return nil, err
@@ -40,12 +42,16 @@ func (h *Handler) propose(ctx context.Context, d demand, term raft.Term) ([]byte
 		return nil, err
 	}
 	defer h.release()
-	response, err := h.proposer.Propose(ctx, d.command[1:], term) // It adds the server's header itself.
+	// Propose adds the server's header itself, so the byte that is reserved for that header is left out.
+	response, err := h.proposer.Propose(ctx, d.command[1:], term)
 	return response, apierror.Of(err)
 }
 
-// ApplyInTerm replicates a command of a leader's own program, which needs no session. Only a refusal by admission is an
-// error for clients. Any other error is the server's.
+// ApplyInTerm replicates a command of a custom state machine for the application in which the leader runs, and returns
+// the state machine's response. The command is refused unless the server leads in the given term. It needs no session,
+// because it is never resent.
+//
+// Only a refusal by admission is an error of package apierror. Any other error comes unchanged from package server.
 func (h *Handler) ApplyInTerm(ctx context.Context, command []byte, term raft.Term) ([]byte, error) {
 	d := demandOf(operations.Apply{ApplyRequest: &api.ApplyRequest{Command: command}}, sessionCodec{})
 	if err := h.awaitAdmission(ctx, d); err != nil {
@@ -55,14 +61,16 @@ func (h *Handler) ApplyInTerm(ctx context.Context, command []byte, term raft.Ter
 	return h.proposer.Propose(ctx, d.command[1:], term)
 }
 
-// checkNotDropped returns an error if the session has not applied a command, because an earlier one had its sequence
-// number. The response is then the earlier command's.
+// checkNotDropped returns an error if the session table has dropped a command because a different command had already
+// used its sequence number. The table returns that earlier command's response, which the client must not take for the
+// outcome of its own command.
 func (h *Handler) checkNotDropped(s *api.Session, command []byte) error {
 	if s == nil || !h.machine.IsDropped(command) {
 		return nil
 	}
 	reason := protocol.SessionOvertaken
-	if !IsEncoded(s.GetId()) { // it may be another cluster's, as in answerOf
+	// An unencoded ID may belong to another cluster's session, as in answerOf.
+	if !IsEncoded(s.GetId()) {
 		reason = protocol.SessionEnded
 	}
 	return apierror.New(reason,
@@ -70,7 +78,7 @@ func (h *Handler) checkNotDropped(s *api.Session, command []byte) error {
 			"and each process its own session", s.GetId(), s.GetSequence()))
 }
 
-// answer is [answerOf] within the limit of responses.
+// answer is like [answerOf], but also enforces the limit on the size of a custom state machine's response.
 func (h *Handler) answer(w operations.Write, response []byte) (*api.Answer, error) {
 	answer, err := answerOf(w, response)
 	if len(answer.GetApply().GetResponse()) > h.limits.Response() {
