@@ -10,7 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/tracing"
 )
 
-// allowedOrigins are the web origins whose pages may use the gateway, by the CORS protocol of the Fetch standard.
+// allowedOrigins lists the web origins whose pages may use the gateway, by the CORS protocol of the Fetch standard. The
+// entry "*" allows all origins.
 type allowedOrigins []string
 
 func (o allowedOrigins) allow(r *http.Request) bool {
@@ -18,8 +19,8 @@ func (o allowedOrigins) allow(r *http.Request) bool {
 	return origin != "" && (slices.Contains(o, origin) || slices.Contains(o, "*"))
 }
 
-// answerPreflight lets the page of an allowed origin read the response. If the request is its preflight, it answers
-// that, and returns true.
+// answerPreflight sets the headers that let a page of an allowed origin read the response. If the request is a CORS
+// preflight from such a page, it also sends the whole response, and returns true.
 func (o allowedOrigins) answerPreflight(w http.ResponseWriter, r *http.Request) bool {
 	if !o.allow(r) {
 		return false
@@ -27,7 +28,8 @@ func (o allowedOrigins) answerPreflight(w http.ResponseWriter, r *http.Request) 
 	w.Header().Add("Vary", "Origin")
 	w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
 	w.Header().Set("Access-Control-Expose-Headers", "ETag, Retry-After, Driftless-Cluster, Driftless-Unapplied")
-	if !slices.Contains(o, "*") { // a client certificate is a credential: it is never lent to all pages
+	// A client certificate is a credential, which a browser must never lend to the pages of all origins.
+	if !slices.Contains(o, "*") {
 		w.Header().Set("Access-Control-Allow-Credentials", "true")
 	}
 	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
@@ -41,7 +43,8 @@ func (o allowedOrigins) answerPreflight(w http.ResponseWriter, r *http.Request) 
 	return true
 }
 
-// checkPost refuses a POST by a page of another origin. Browsers send it without a preflight, unlike PUT and DELETE.
+// checkPost refuses a cross-origin POST from a page whose origin is not allowed. The check is needed because browsers
+// send a POST without a preflight, unlike a PUT or a DELETE.
 func (o allowedOrigins) checkPost(r *http.Request) error {
 	if r.Method != http.MethodPost || o.allow(r) || new(http.CrossOriginProtection).Check(r) == nil {
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/forwarding"
 )
 
+// get serves GET /v1/keys/KEY. With ?raw, it sends the value itself, and returns nil instead of a JSON response.
 func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	request := &api.GetRequest{Key: key}
 	var err error
@@ -48,13 +49,14 @@ func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	}, nil
 }
 
-// A changeResult is the answer to a PUT or DELETE.
+// A changeResult is the response to a PUT or DELETE of a key, or to the renewal of its TTL.
 type changeResult struct {
 	Key      string `json:"key"`
 	Revision uint64 `json:"revision"`
 	Found    *bool  `json:"found,omitempty"`
 }
 
+// put serves PUT /v1/keys/KEY. A request with a condition becomes a compare-and-swap.
 func (g *Gateway) put(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	value, err := bodyOf(w, r, protocol.ValueBytesMax)
 	if err != nil {
@@ -82,13 +84,15 @@ func (g *Gateway) put(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	return changeResult{Key: key, Revision: done.GetRevision()}, err
 }
 
-// parameterInBody matches a form, as curl -d or -F sends it, with a parameter that restricts a change. Other bodies of
-// a DELETE are ignored, as by 0.6.0: some libraries send the item that they have read.
+// parameterInBody matches a form, as curl -d or -F sends it, that has a parameter which restricts a write. A DELETE
+// with such a body is refused, because the restriction would be ignored. Any other body of a DELETE is ignored, as
+// 0.6.0 ignores it, because some libraries send back the item that they have read.
 var parameterInBody = regexp.MustCompile(`(^([^&={/]*(=[^&]*)?&)*|form-data; name=")(cluster|revision|sequence)[="]`)
 
 func (g *Gateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
 	body, err := readBody(w, r, protocol.ValueBytesMax)
-	if reason, _ := errorinfo.Reason(err); err != nil && reason != protocol.ValueTooLong { // an item is longer than its value
+	// A body that exceeds the limit is tolerated, because an item in JSON is longer than its value.
+	if reason, _ := errorinfo.Reason(err); err != nil && reason != protocol.ValueTooLong {
 		return nil, err
 	}
 	switch _, conditional, err := conditionOf(r); {
@@ -113,16 +117,18 @@ func (g *Gateway) delete(ctx context.Context, w http.ResponseWriter, r *http.Req
 	return changeResult{Key: key, Revision: done.GetRevision(), Found: &done.Found}, nil
 }
 
-// A page is a part of a list. If there is more, the next page comes with ?after= and the last key.
+// A page is the response to GET /v1/keys. If More is true, the client gets the next page by passing the last key as
+// ?after=.
 type page struct {
 	Items    []kvjson.Item `json:"items"`
 	Revision uint64        `json:"revision"`
 	More     bool          `json:"more"`
-	// Unapplied is how many log entries are missing because there is no leader: acknowledged changes may be among
-	// them.
+	// Unapplied is how many log entries a stale read does not reflect because there is no leader. Acknowledged writes
+	// may be among them.
 	Unapplied uint64 `json:"unapplied,omitempty"`
 }
 
+// list serves GET /v1/keys, which returns one page of keys.
 func (g *Gateway) list(ctx context.Context, r *http.Request) (any, error) {
 	query := r.URL.Query()
 	request := &api.RangeRequest{Prefix: query.Get("prefix"), After: query.Get("after"), KeysOnly: query.Has("keys")}
@@ -152,8 +158,8 @@ func (g *Gateway) list(ctx context.Context, r *http.Request) (any, error) {
 	return result, nil
 }
 
-// unapplied returns how many entries of this server's log a stale read does not show. Without a leader, the server
-// does not know whether they are committed.
+// unapplied returns how many entries of this server's log a stale read does not reflect because the server has no
+// leader, and so can't know whether they are committed. It returns 0 for other reads, and if there is a leader.
 func (g *Gateway) unapplied(ctx context.Context, freshness api.Freshness) uint64 {
 	if freshness != api.Freshness_STALE {
 		return 0

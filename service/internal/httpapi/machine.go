@@ -11,7 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/forwarding"
 )
 
-// apply passes the body to the custom machine as a command, and answers with its response.
+// apply serves POST /v1/apply. It passes the body to the custom state machine as a command, and sends the state
+// machine's response unchanged.
 func (g *Gateway) apply(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
 	if _, conditional, err := conditionOf(r); conditional || err != nil {
 		return apierror.New(protocol.BadRequest,
@@ -33,7 +34,8 @@ func (g *Gateway) apply(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	return err
 }
 
-// query passes the body to the custom machine as a query, and answers with its answer.
+// query serves POST /v1/query. It passes the body to the custom state machine as a query, and sends the result
+// unchanged.
 func (g *Gateway) query(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
 	query, err := bodyOf(w, r, g.requests.Limits().Command())
 	if err != nil {
@@ -44,8 +46,10 @@ func (g *Gateway) query(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	if err != nil {
 		return err
 	}
-	// The gateway's time limit is for the wait. Once the program has the question, only the caller ends it.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // It would end the request's context.
+	// The gateway's timeout limits only the wait for the state machine. Once the application has the query, the query
+	// may run until the client leaves. The deadline for reading the body is cleared too, because it would end the
+	// request's context.
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 	asking, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	lift := context.AfterFunc(ctx, func() { cancel(ctx.Err()) })

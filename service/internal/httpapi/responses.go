@@ -13,7 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/failures"
 )
 
-// An errorResponse is an error in JSON.
+// An errorResponse is the JSON form of an error. It is the body of a failed request, or the last line of a failed
+// stream.
 type errorResponse struct {
 	Error struct {
 		Code         string            `json:"code"`
@@ -24,7 +25,7 @@ type errorResponse struct {
 	} `json:"error"`
 }
 
-// errorJSON converts an error, and returns the HTTP status that goes with it.
+// errorJSON returns the HTTP status and the JSON form of an error. An error without a known reason becomes INTERNAL.
 func errorJSON(err error) (int, *errorResponse) {
 	reason, metadata := errorinfo.Reason(err)
 	r := apierror.Describe(reason)
@@ -38,24 +39,29 @@ func errorJSON(err error) (int, *errorResponse) {
 func respondError(w http.ResponseWriter, err error) {
 	status, response := errorJSON(err)
 	if response.Error.RetryAfterMs > 0 {
-		w.Header().Set("Retry-After", "1") // in seconds
+		// Retry-After counts whole seconds, and no reason advises a longer pause than one second.
+		w.Header().Set("Retry-After", "1")
 	}
 	respondJSON(w, status, response)
 }
 
 func respondBytes(w http.ResponseWriter, response []byte) {
 	w.Header().Set("Content-Type", "application/octet-stream")
-	// Over HTTP/1.0, which nginx uses for servers behind it, a body that is cut short would otherwise look complete.
+	// Without a length, a truncated body would look complete over HTTP/1.0, which nginx uses for the servers behind it.
 	w.Header().Set("Content-Length", strconv.Itoa(len(response)))
-	_, _ = w.Write(response) // it fails only if the client is gone
+	// The write fails only if the client is gone.
+	_, _ = w.Write(response)
 }
 
 func respondJSON(w http.ResponseWriter, status int, response any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(response) // it fails only if the client is gone
+	// Encoding fails only if the client is gone.
+	_ = json.NewEncoder(w).Encode(response)
 }
 
+// countFailure counts a failed request for the flight recorder. Health checks are not counted. Routes that are meant to
+// wait are counted without their duration, which says nothing about the server's speed.
 func (g *Gateway) countFailure(r *http.Request, err error, begun time.Time) {
 	switch r.URL.Path {
 	case "/health":

@@ -20,8 +20,9 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/port"
 )
 
-// watch answers with a line of JSON for each change, until the client closes the connection. If it needs a leader
-// to find the first revision, it waits for one until the context ends.
+// watch serves GET /v1/watch. It sends a line of JSON for each change, until the client closes the connection or the
+// watch fails. If it needs a leader in order to begin, it waits for one until ctx ends. After that, only the request's
+// own context limits the watch.
 func (g *Gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) error {
 	query := r.URL.Query()
 	request := &api.WatchRequest{Prefix: query.Get("prefix"), Exact: query.Has("exact"), Cluster: cluster}
@@ -51,41 +52,53 @@ func (g *Gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	stream := jsonLinesTo(w, permitted, query.Has("progress"))
 	err = g.store.SendChanges(r.Context(), request, stream.progress, stream.send)
 	err = stream.end(err)
-	if r.Context().Err() != nil && permitted.Outcome(nil) == nil { // The client has left.
+	// If the context has ended although the permit was not revoked, the client has left, which is no failure.
+	if r.Context().Err() != nil && permitted.Outcome(nil) == nil {
 		return nil
 	}
 	return cmp.Or(err, stream.lastLine)
 }
 
-// A progressLine says that all changes up to a revision were sent. Clients of 0.6.0 take every line for a change, so
-// it is sent only on request.
+// A progressLine says that all changes up to a revision have been sent. A watch sends such lines only on request,
+// because clients that were written for 0.6.0 take every line for a change.
 type progressLine struct {
 	Revision uint64 `json:"revision"`
 	Progress bool   `json:"progress"`
 }
 
-// jsonLines writes a response with a line of JSON for each change.
+// A jsonLines writes the streaming response of a watch or a list, with a line of JSON for each item.
+//
+// The store calls send in another goroutine, and may return while a send is still blocked on a slow client. But an
+// [http.ResponseWriter] must not be used after its handler has returned. So the handler must call end, which waits for
+// a send that is in progress, and makes all later sends fail.
 type jsonLines struct {
 	mutex      sync.Mutex
 	encoder    *json.Encoder
 	controller *http.ResponseController
 	permit     *guard.Permit
-	progress   bool // a response without changes is written as a progressLine
-	begun      bool
-	ended      bool
-	lastLine   error // a lastLineError, if the response has ended with an error
+	// progress says that a response without changes is written as a [progressLine], instead of being left out.
+	progress bool
+	// begun says that status 200 has been sent, so that an error can only be reported in the last line.
+	begun bool
+	ended bool
+	// lastLine is a [lastLineError] if the stream has ended with an error line, and otherwise nil.
+	lastLine error
 }
 
-// A lastLineError is an error that the client has been sent already.
+// A lastLineError is an error that the client has already been sent, as the last line of a stream. The gateway counts
+// the failure, but sends no further response.
 type lastLineError struct{ error }
 
 func (e lastLineError) Unwrap() error { return e.error }
 
 func jsonLinesTo(w http.ResponseWriter, p *guard.Permit, progress bool) *jsonLines {
-	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx holds the lines back
+	// Without this header, nginx would buffer the lines instead of passing them on.
+	w.Header().Set("X-Accel-Buffering", "no")
 	return &jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), permit: p, progress: progress}
 }
 
+// send writes and flushes the lines of one response. It fails if the stream has ended, or if the client's permit has
+// been revoked.
 func (l *jsonLines) send(response *api.WatchResponse) error {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -111,10 +124,11 @@ func (l *jsonLines) send(response *api.WatchResponse) error {
 	return l.controller.Flush()
 }
 
-// end waits until nothing is being sent, and writes the error as the last line. If nothing was sent before, it
-// returns the error instead.
+// end waits until nothing is being sent, and ends the stream. If the stream has begun, end writes any error as the last
+// line, and returns nil. Otherwise it returns the error, for the caller to send as an ordinary error response.
 func (l *jsonLines) end(err error) error {
-	_ = l.controller.SetWriteDeadline(time.Now().Add(port.CloseTimeout)) // the client may have stopped reading
+	// The deadline ends a send that is blocked because the client has stopped reading.
+	_ = l.controller.SetWriteDeadline(time.Now().Add(port.CloseTimeout))
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.ended = true
@@ -123,12 +137,14 @@ func (l *jsonLines) end(err error) error {
 		return err
 	}
 	_, last := errorJSON(err)
-	_ = l.encoder.Encode(last) // it fails only if the client is gone
+	// Encoding fails only if the client is gone.
+	_ = l.encoder.Encode(last)
 	l.lastLine = lastLineError{err}
 	return nil
 }
 
-// withReason gives the end of a watch's context its reason. Without one, it would be reported as a fault of the server.
+// withReason converts the error of an ended context into TIMED_OUT or CANCELLED. Without a reason, that error would be
+// reported as INTERNAL, as if the server had failed.
 func withReason(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return apierror.Of(&server.Error{Err: err})
