@@ -20,9 +20,12 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/requests"
 )
 
+// backupPieceBytes is how many bytes of a backup or a recording one message carries at most.
 const backupPieceBytes = 256 << 10
 
-// Backup implements [api.ClusterServer].
+// Backup implements [api.ClusterServer]. It streams the state machine's state at one moment, after a linearizable read
+// unless the request allows a stale backup. If the server knows, at the start or at the end, that its data may have
+// diverged from its peers, it sets the trailer [protocol.DisputedTrailer].
 func (s *Streams) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer[api.BackupResponse]) error {
 	if err := s.requests.AdmitCall(stream.Context(), "", nil); err != nil {
 		return err
@@ -33,20 +36,22 @@ func (s *Streams) Backup(r *api.BackupRequest, stream grpc.ServerStreamingServer
 	}
 	disputed := false
 	err := s.writeBackup(stream.Context(), freshness, func(revision uint64) io.Writer {
-		disputed = s.isDisputed(stream.Context()) // the server may be stopped before the end
+		// This is checked at the start too, because the server may be stopped before the backup ends.
+		disputed = s.isDisputed(stream.Context())
 		return backupWriter{stream, s.disk.ClusterID(), revision}
 	})
 	if err != nil {
 		return err
 	}
 	if disputed || s.isDisputed(stream.Context()) {
-		// A scheduled backup has no trailers.
+		// SetTrailer fails for a scheduled backup, whose stream stays within the process and has no trailers.
 		_ = grpc.SetTrailer(stream.Context(), metadata.Pairs(protocol.DisputedTrailer, "true"))
 	}
 	return nil
 }
 
-// writeBackup writes the machine's state. Its writer is chosen once the revision is known, or else the applied index.
+// writeBackup writes the state machine's state to the writer that the function to returns. That function is called once
+// the position of the state is known, which is the store's revision or a custom state machine's applied index.
 func (s *Streams) writeBackup(ctx context.Context, freshness api.Freshness, to func(revision uint64) io.Writer) error {
 	if s.requests.Kind() == hosting.Custom {
 		mode, _ := requests.ModeOf(freshness, 0)
@@ -67,7 +72,8 @@ func (s *Streams) writeBackup(ctx context.Context, freshness api.Freshness, to f
 	return out.Flush()
 }
 
-// isDisputed reports whether this server knows that its data may be wrong, or has stopped because it is.
+// isDisputed reports whether this server knows that its data may be wrong, or has stopped because its data has
+// diverged.
 func (s *Streams) isDisputed(ctx context.Context) bool {
 	own, err := s.server.Status(ctx)
 	if errors.Is(err, server.ErrClosed) {
@@ -76,7 +82,7 @@ func (s *Streams) isDisputed(ctx context.Context) bool {
 	return apistatus.Disputed(apistatus.Of(&own))
 }
 
-// A backupWriter sends a backup piece by piece.
+// A backupWriter sends the bytes of a backup in pieces, each labelled with the backup's cluster ID and revision.
 type backupWriter struct {
 	to                grpc.ServerStreamingServer[api.BackupResponse]
 	cluster, revision uint64

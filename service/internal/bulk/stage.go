@@ -19,11 +19,14 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// Stage implements [api.RecoveryServer].
+// Stage implements [api.RecoveryServer]. It stores the backup that the stream carries at an empty server, and finally
+// responds with the ID by which a bootstrap request can refer to that backup. Any failure that is not a [server.Error]
+// is reported as BAD_BACKUP.
 func (s *Streams) Stage(stream grpc.BidiStreamingServer[api.StageRequest, api.StageResponse]) error {
 	working, done := context.WithCancel(stream.Context())
 	var signs sync.WaitGroup
-	signs.Go(func() { // A slow disk must not look like a lost connection.
+	// An empty response is sent every second, so that a slow disk does not look like a lost connection.
+	signs.Go(func() {
 		for poll.Pause(working, time.Second) == nil && stream.Send(&api.StageResponse{}) == nil {
 			continue
 		}
@@ -40,7 +43,7 @@ func (s *Streams) Stage(stream grpc.BidiStreamingServer[api.StageRequest, api.St
 	return stream.Send(&api.StageResponse{Id: id})
 }
 
-// A stageReader joins the pieces of a backup.
+// A stageReader presents the pieces of a backup that arrive on a stream as one [io.Reader].
 type stageReader struct {
 	stream grpc.BidiStreamingServer[api.StageRequest, api.StageResponse]
 	piece  []byte
@@ -58,7 +61,8 @@ func (r *stageReader) Read(into []byte) (int, error) {
 	return n, r.err
 }
 
-// StageFile stages the file of a backup for a request that creates a cluster.
+// StageFile checks the backup in the named local file, and stages it as [Streams.Stage] does. It sets the fields Staged
+// and FirstIndex of the request, so that the request bootstraps a cluster from that backup.
 func (s *Streams) StageFile(
 	ctx context.Context, env environment.Environment, name string, request *api.BootstrapRequest,
 ) error {

@@ -11,7 +11,8 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/requests"
 )
 
-// A Disk is a server that gives and takes its stored data. See [hosting.Server].
+// A Disk is the part of a server that reads and stores bulk data. [hosting.Server] implements it, and documents its
+// methods.
 type Disk interface {
 	ClusterID() uint64
 	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error
@@ -19,7 +20,8 @@ type Disk interface {
 	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error
 }
 
-// Streams implements Cluster.Backup, [api.RecoveryServer] and [api.FlightRecorderServer].
+// Streams implements the Backup method of [api.ClusterServer], and all of [api.RecoveryServer] and
+// [api.FlightRecorderServer]. It is safe for concurrent use.
 type Streams struct {
 	api.UnimplementedRecoveryServer
 	api.UnimplementedFlightRecorderServer
@@ -28,7 +30,7 @@ type Streams struct {
 	requests *requests.Handler
 }
 
-// New returns the streams of a server.
+// New returns the streams of the server own. disk and handler must belong to the same server.
 func New(own *server.Server, disk Disk, handler *requests.Handler) *Streams {
 	return &Streams{server: own, disk: disk, requests: handler}
 }
