@@ -25,22 +25,29 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A Description explains a reason for which requests fail: a row of docs/reference/errors.md.
+// A Description says how one error reason is presented to clients. It is a row of docs/reference/errors.md.
 type Description struct {
-	Reason      string        // of package protocol
-	Code        codes.Code    // of gRPC
-	HTTPStatus  int           // of HTTP
-	RetryDelay  time.Duration // the pause before the same request may succeed; 0: it can't
-	explanation string        // and the way out
+	// Reason is one of the reasons in package protocol.
+	Reason string
+	// Code is the gRPC status code of errors with this reason.
+	Code codes.Code
+	// HTTPStatus is the HTTP status of errors with this reason.
+	HTTPStatus int
+	// RetryDelay is the pause after which the same request may succeed. It is 0 if the error advises no retry.
+	RetryDelay time.Duration
+	// explanation says what the reason means, and what to do about it.
+	explanation string
 }
 
-// These are the pauses that errors advise before another attempt.
 const (
+	// ShortRetryDelay is the retry delay for conditions that usually pass quickly, such as an election.
 	ShortRetryDelay = 50 * time.Millisecond
-	longRetryDelay  = time.Second
+	// longRetryDelay is the retry delay for conditions that last longer, such as a full log.
+	longRetryDelay = time.Second
 )
 
-// errorReasons are all reasons, in the order of docs/reference/errors.md.
+// errorReasons describes all reasons, in the order of docs/reference/errors.md. INTERNAL must be last, because
+// [Describe] falls back to the last entry.
 var errorReasons = []Description{
 	{
 		protocol.NotLeader, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,
@@ -195,7 +202,8 @@ var errorReasons = []Description{
 		"report it, with the server's log."},
 }
 
-// Describe returns the description of a reason.
+// Describe returns the description of a reason. For an empty or unknown reason, it returns the description of INTERNAL.
+// The caller must not modify the result.
 func Describe(reason string) *Description {
 	for i := range errorReasons {
 		if errorReasons[i].Reason == reason {
@@ -205,13 +213,14 @@ func Describe(reason string) *Description {
 	return &errorReasons[len(errorReasons)-1]
 }
 
-// Explanation returns the first sentence of the explanation, without its full stop.
+// Explanation returns the first sentence of the reason's explanation in the manual, without its full stop.
 func (d *Description) Explanation() string {
 	first, _, _ := strings.Cut(d.explanation, ". ")
 	return strings.TrimSuffix(first, ".")
 }
 
-// New returns the error for a client. Metadata are pairs of names and values.
+// New returns an error for a client: a gRPC status with the given message, and with the code and retry delay that
+// belong to the reason. metadata holds names and values in alternation, so its length must be even.
 func New(reason, message string, metadata ...string) error {
 	r := Describe(reason)
 	info := &errdetails.ErrorInfo{Reason: reason, Domain: protocol.ErrorDomain}
@@ -232,7 +241,7 @@ func New(reason, message string, metadata ...string) error {
 	return refused.Err()
 }
 
-// reasonByCode has the reasons for the codes with which the core refuses requests.
+// reasonByCode maps the codes with which the Raft core refuses requests to the reasons that clients get.
 var reasonByCode = map[raft.Code]string{
 	raft.NotLeader: protocol.NotLeader, raft.NoLeader: protocol.NoLeader, raft.NoRoom: protocol.LogFull,
 	raft.TooMuchUncommitted: protocol.Busy,
@@ -246,10 +255,13 @@ var reasonByCode = map[raft.Code]string{
 	raft.HasStopped: protocol.Stopped,
 }
 
-// Of converts an error into one for clients, with a reason.
+// Of converts an error of the server or the key-value store into an error for a client, with the matching reason. It
+// returns nil and other gRPC statuses unchanged, and gives any other error the reason INTERNAL. If the error matches
+// [server.ErrNotLeader], so does the result.
 func Of(err error) error {
 	if err == nil {
-		return nil // before the targets of errors.As are allocated
+		// Returning early saves allocating the targets of errors.As for each successful request.
+		return nil
 	}
 	var refused *server.Error
 	var key *kv.KeySizeError
@@ -267,12 +279,15 @@ func Of(err error) error {
 	case errors.As(err, &old):
 		return New(protocol.Forgotten, err.Error(), "oldest", strconv.FormatUint(old.Oldest, 10))
 	}
-	if _, is := status.FromError(err); is { // of another server, for example
+	// The error is already meant for a client, for example because another server has sent it.
+	if _, is := status.FromError(err); is {
 		return err
 	}
 	return New(protocol.Internal, err.Error())
 }
 
+// ofServer converts an error of the server. An unknown outcome takes precedence over all other reasons, because they
+// would tell the client that its write was not applied.
 func ofServer(e *server.Error) error {
 	reason, known := reasonByCode[e.Code]
 	switch {
@@ -292,7 +307,8 @@ func ofServer(e *server.Error) error {
 		reason = protocol.LeaderChanged
 	case e.Code == raft.NotLeader && e.Leader == 0:
 		reason = protocol.NoLeader
-	case errors.Is(e.Err, datadir.ErrMoved): // After an internal error, callers assume that the server may have joined.
+	case errors.Is(e.Err, datadir.ErrMoved):
+		// The reason must not be INTERNAL, after which callers assume that the server may have joined.
 		reason = protocol.BadMembers
 	case !known:
 		reason = protocol.Internal
@@ -307,7 +323,9 @@ func ofServer(e *server.Error) error {
 	return New(reason, e.Error(), "leader", fmt.Sprint(e.Leader), protocol.LeaderAddress, e.LeaderAddress)
 }
 
-// NotLeader tells a client which server leads, if any.
+// NotLeader returns the error for a request that only the leader can serve. It is NOT_LEADER with the leader's ID and
+// client address, or NO_LEADER if no leader is known. Both match [server.ErrNotLeader]. If the server has no cluster,
+// the error is NO_CLUSTER.
 func NotLeader(status *server.Status) error {
 	switch {
 	case status.Identity.Cluster == 0:
@@ -319,16 +337,17 @@ func NotLeader(status *server.Status) error {
 		fmt.Sprint(status.Leader.ID), protocol.LeaderAddress, LeaderAddress(status))}
 }
 
-// A notLeaderError is an error for clients that also matches [server.ErrNotLeader] for a caller in this process. An
-// error that is made anew from its reason does not match, which is right for a change that has begun.
+// A notLeaderError is an error for clients that also matches [server.ErrNotLeader], for a caller in this process. An
+// error that is rebuilt from its reason no longer matches. That is right for a membership change that has begun,
+// because ErrNotLeader promises that the call had no effect.
 type notLeaderError struct{ error }
 
-// GRPCStatus gives clients the status unchanged.
+// GRPCStatus returns the status of the wrapped error, so that gRPC sends that status to the client unchanged.
 func (e notLeaderError) GRPCStatus() *status.Status { return status.Convert(e.error) }
 
 func (e notLeaderError) Unwrap() []error { return []error{e.error, server.ErrNotLeader} }
 
-// LeaderAddress returns the leader's client address, or nothing if it is unknown.
+// LeaderAddress returns the leader's client address according to a status, or an empty string if it is unknown.
 func LeaderAddress(status *server.Status) string {
 	for i := range status.Members {
 		if status.Leader != (raft.Member{}) && status.Members[i].Member == status.Leader {
@@ -338,14 +357,17 @@ func LeaderAddress(status *server.Status) string {
 	return ""
 }
 
-// IsFinal reports whether another server has refused a request in a way that no repetition can change.
+// IsFinal reports whether another server's error has a reason that advises no retry, which is any reason without a
+// [Description.RetryDelay]. That includes OUTCOME_UNKNOWN and TIMED_OUT. An error without a reason, such as a broken
+// connection, is not final.
 func IsFinal(err error) bool {
 	reason, _ := errorinfo.Reason(err)
 	return reason != "" && Describe(reason).RetryDelay == 0
 }
 
-// Answer returns an error as the answer to a pipelined request.
+// Answer encodes an error as the response to a request in a pipeline. The caller sets the response's number.
 func Answer(err error) *api.Answer {
-	encoded, _ := proto.Marshal(status.Convert(err).Proto()) // a status can always be encoded
+	// A status can always be encoded.
+	encoded, _ := proto.Marshal(status.Convert(err).Proto())
 	return &api.Answer{Response: &api.Answer_Error{Error: encoded}}
 }
