@@ -1,4 +1,7 @@
-// Package poll lets a request wait until the cluster has reached some state.
+// Package poll lets a request wait until the cluster has reached some state, by checking that state repeatedly.
+//
+// A request that waits has often begun a change already, and that change may still complete. So if the context ends
+// during a pause, the error has the reason OUTCOME_UNKNOWN.
 package poll
 
 import (
@@ -9,10 +12,11 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// Interval is how often a request checks whether the cluster has reached the state that it waits for.
+// Interval is how long [Until] and [Status] pause between two checks.
 const Interval = 20 * time.Millisecond
 
-// Pause waits, or returns an error for the client if the context ends first.
+// Pause waits for a duration, and returns nil. If the context ends first, it returns an OUTCOME_UNKNOWN error for the
+// client.
 func Pause(ctx context.Context, duration time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -22,7 +26,8 @@ func Pause(ctx context.Context, duration time.Duration) error {
 	}
 }
 
-// Until repeats a step until it is done or fails, or the context ends.
+// Until calls step at once, and again after each [Interval], until step reports that it is done or returns an error.
+// Until returns that error, or the error of [Pause] if the context ends first.
 func Until(ctx context.Context, step func() (done bool, err error)) error {
 	for {
 		if done, err := step(); done || err != nil {
@@ -34,7 +39,8 @@ func Until(ctx context.Context, step func() (done bool, err error)) error {
 	}
 }
 
-// Status is [Until] for a step that depends on the server's status. It returns the last status.
+// Status is like [Until], but passes the server's present status to each call of step. It also fails if the status
+// can't be read. It returns the result of the last attempt to read the status.
 func Status(ctx context.Context, of *server.Server, step func(*server.Status) (bool, error)) (server.Status, error) {
 	var status server.Status
 	err := Until(ctx, func() (done bool, err error) {
@@ -47,8 +53,9 @@ func Status(ctx context.Context, of *server.Server, step func(*server.Status) (b
 	return status, err
 }
 
-// AwaitChange pauses before another attempt, until the leader has changed or a time has passed. It returns false if the
-// context ends first.
+// AwaitChange pauses before a retry, until the channel changed is closed or the duration longest has passed. Callers
+// pass the channel that announces a new leader, so that they retry at once after an election. AwaitChange returns false
+// if the context has ended.
 func AwaitChange(ctx context.Context, changed <-chan struct{}, longest time.Duration) bool {
 	select {
 	case <-ctx.Done():
