@@ -1,4 +1,9 @@
-// Package tracing creates the spans of requests, and passes traces on to other servers.
+// Package tracing creates OpenTelemetry spans for the requests of clients and for the server's own work, and passes the
+// trace context on when a request is forwarded to another server.
+//
+// Tracing must cost almost nothing for a request that is not sampled. So this package makes the sampling decision
+// itself, before it calls the provider. It follows the caller's decision if there is one, and samples other requests at
+// a limited rate.
 package tracing
 
 import (
@@ -17,20 +22,24 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
-// Tracer creates spans for the requests of clients and, as the [server.Tracer], for what the server does. It is nil if
-// no spans are wanted.
+// A Tracer creates spans for the requests of clients and, as the [server.Tracer], for what the server does. It is safe
+// for concurrent use. A nil *Tracer means that tracing is off: [Tracer.Unary] accepts nil, but callers of
+// [Tracer.Start] must check for nil first.
 type Tracer struct {
 	tracer  trace.Tracer
 	sampler *sampling.Sampler
 }
 
-// The W3C's trace context, in HTTP headers and gRPC metadata alike.
+// These are the names of the W3C Trace Context headers, in HTTP and in gRPC metadata alike.
 const (
-	Header      = "traceparent" // names the caller's span
-	StateHeader = "tracestate"  // belongs to tracing systems, and is passed on
+	// Header identifies the caller's span, and says whether the caller's trace is sampled.
+	Header = "traceparent"
+	// StateHeader carries data that belongs to tracing systems, and is passed on.
+	StateHeader = "tracestate"
 )
 
-// New returns nil without a provider. The rate limits the sampled requests a second that belong to no trace.
+// New returns a tracer that uses a provider, or nil if the provider is nil. rate is how many requests per second are
+// sampled at most among those that belong to no trace. 0 samples none of them.
 func New(provider trace.TracerProvider, rate float64) *Tracer {
 	if provider == nil {
 		return nil
@@ -38,8 +47,11 @@ func New(provider trace.TracerProvider, rate float64) *Tracer {
 	return &Tracer{provider.Tracer("github.com/driftless-raft/driftless/service"), sampling.New(rate)}
 }
 
-// Start starts a span for a sampled request, as a child of the caller's span if there is one, and returns the function
-// that ends it. The sampling is decided here, because asking the provider would cost more than the request.
+// Start starts a span for a request if the request is sampled. caller and state are the values of the request's
+// [Header] and [StateHeader], if it has them, and the span becomes a child of the caller's span. Start returns the
+// context for serving the request, and a function that must be called with the request's outcome to end the span.
+//
+// The sampling is decided here, because asking the provider would cost more than serving the request.
 func (t *Tracer) Start(ctx context.Context, name, caller string, state ...string) (context.Context, func(error)) {
 	var parent trace.SpanContext
 	if caller != "" {
@@ -61,7 +73,7 @@ func (t *Tracer) Start(ctx context.Context, name, caller string, state ...string
 
 func noSpan(error) {}
 
-// Unary is a [grpc.UnaryServerInterceptor] that creates a span for each call.
+// Unary is a [grpc.UnaryServerInterceptor] that creates a span for each sampled call.
 func (t *Tracer) Unary(
 	ctx context.Context, request any, call *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (any, error) {
@@ -78,7 +90,8 @@ func (t *Tracer) Unary(
 	return answer, err
 }
 
-// Outgoing adds the context's span to the metadata of a request to another server.
+// Outgoing returns the context for a gRPC request to another server. If the context has a sampled span, Outgoing adds
+// that span to the outgoing metadata, so that the other server continues the trace.
 func Outgoing(ctx context.Context) context.Context {
 	if !trace.SpanContextFromContext(ctx).IsSampled() {
 		return ctx
@@ -91,7 +104,7 @@ func Outgoing(ctx context.Context) context.Context {
 	return ctx
 }
 
-// Sampled implements [server.Tracer].
+// Sampled implements [server.Tracer]. It returns the zero Trace unless the context has a sampled span.
 func (*Tracer) Sampled(ctx context.Context) server.Trace {
 	span := trace.SpanContextFromContext(ctx)
 	if !span.IsSampled() {
@@ -111,6 +124,7 @@ func (t *Tracer) Ended(s *server.Span) {
 	t.record(ctx, s)
 }
 
+// record creates a span that has already ended, with its parts as child spans.
 func (t *Tracer) record(ctx context.Context, s *server.Span) {
 	ctx, span := t.tracer.Start(ctx, s.Name, trace.WithTimestamp(s.Begin), trace.WithAttributes(
 		attribute.Int64("driftless.server", int64(s.Server)), attribute.Int64("driftless.term", int64(s.Term)),
