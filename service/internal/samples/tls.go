@@ -13,8 +13,10 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/expect"
 )
 
-// SelfSignedTLS returns TLS settings for server 1, valid in virtual time, with which it can dial itself. It sends
-// no session tickets, which would block on a pipe that the client does not read.
+// SelfSignedTLS returns TLS settings with a self-signed certificate for the host of test server 1. The settings also
+// trust that certificate, so they work for both ends of a connection. The certificate expires an hour after time.Now,
+// which is virtual time in a synctest bubble. Session tickets are disabled, because sending them would block on a pipe
+// that the client does not read.
 func SelfSignedTLS(t *testing.T) *tls.Config {
 	public, private, _ := ed25519.GenerateKey(nil)
 	template := &x509.Certificate{IPAddresses: []net.IP{net.ParseIP(memhosts.Host(1))}, NotAfter: time.Now().Add(time.Hour)}
