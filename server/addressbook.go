@@ -9,11 +9,13 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// An addressBook knows where members are. The first of these that has an address counts:
+// An addressBook knows the addresses of the members. Members can move, and a server may have to reach them before it
+// has applied the entries that say so. The book therefore combines five sources, and uses the first source that knows a
+// member:
 //
-//  1. latest: what the member's last handshake, or a later entry of the log, has said since this server started
-//  2. Config.Peers, for the address for peers
-//  3. logged: entries that were not known to be committed when this server started
+//  1. latest: what the member's last handshake, or a later log entry, has said since this server started
+//  2. [Config.Peers], which has only the address for peers and not the address for clients
+//  3. logged: the entries that were not known to be committed when this server started
 //  4. the replicated state
 //  5. the file of initial members
 type addressBook struct {
@@ -23,12 +25,12 @@ type addressBook struct {
 
 	latest     map[raft.ID]peers.Addresses
 	logged     map[raft.ID]loggedAddresses
-	handshakes map[raft.ID]*peers.Handshake // the latest of each peer, and this server's own
-	received   uint64                       // handshakes so far
-	restarts   map[raft.ID]restarts         // that they have shown
+	handshakes map[raft.ID]*peers.Handshake // This has each peer's latest handshake, and this server's own.
+	received   uint64                       // This counts the handshakes that have arrived.
+	restarts   map[raft.ID]restarts         // These are the restarts that the handshakes have revealed.
 }
 
-// loggedAddresses are the addresses that an entry gives a member.
+// loggedAddresses are the addresses that a log entry gives a member, with the index of that entry.
 type loggedAddresses struct {
 	peers.Addresses
 	index raft.Index
@@ -42,7 +44,7 @@ func newAddressBook(c *Config, state *applier.Metadata, f *initialMembers) addre
 	}
 }
 
-// of returns the addresses of a member, empty if they are not known.
+// of returns the addresses of a member, which are empty if they are not known.
 func (b *addressBook) of(id raft.ID) peers.Addresses {
 	if latest, known := b.latest[id]; known {
 		return latest
@@ -54,7 +56,7 @@ func (b *addressBook) of(id raft.ID) peers.Addresses {
 	return known
 }
 
-// stored returns the addresses that are on this server's disk.
+// stored returns a member's addresses according to this server's disk alone, which is sources 3 to 5.
 func (b *addressBook) stored(id raft.ID) peers.Addresses {
 	if logged := b.logged[id]; logged.index > b.state.Applied {
 		return logged.Addresses
@@ -65,13 +67,14 @@ func (b *addressBook) stored(id raft.ID) peers.Addresses {
 	return b.initialMembers.addressesOf(id)
 }
 
-// number gives a new handshake its number.
+// number gives a new handshake its sequence number, so that an older connection can be told from a newer connection.
 func (b *addressBook) number(h *peers.Handshake) {
 	b.received++
 	h.Sequence = b.received
 }
 
-// handshakeOf returns the latest handshake of a member, or nil.
+// handshakeOf returns the latest handshake of a member. It returns nil if there is no handshake, or if the latest
+// handshake under that ID came from another incarnation.
 func (b *addressBook) handshakeOf(m raft.Member) *peers.Handshake {
 	if h := b.handshakes[m.ID]; h != nil && h.Identity.Self == m {
 		return h
@@ -79,15 +82,16 @@ func (b *addressBook) handshakeOf(m raft.Member) *peers.Handshake {
 	return nil
 }
 
-// isReplaced reports whether another incarnation of a peer is the member. The leader is always believed: a server that
-// is catching up may still know its predecessor, and must answer it to learn more.
+// isReplaced reports whether the configuration lists another incarnation in place of a peer. The leader never counts as
+// replaced: a server that is catching up may still list the leader's predecessor, and must respond to the leader to
+// learn the newer configuration.
 func isReplaced(n *raft.Node, peer raft.Member) bool {
 	members, _ := n.Configuration()
 	return peer != n.Leader() && members.Find(peer) == 0 &&
 		slices.ContainsFunc(members.Members[:], func(other raft.Member) bool { return other.ID == peer.ID })
 }
 
-// addHandshake takes in what a peer has said about itself, unless another incarnation has replaced it.
+// addHandshake records what a peer has said about itself, unless another incarnation has replaced that peer.
 func (t *transport) addHandshake(h *peers.Handshake) {
 	self := h.Identity.Self
 	if isReplaced(t.driver.Node(), self) {
@@ -102,8 +106,9 @@ func (t *transport) addHandshake(h *peers.Handshake) {
 	}
 }
 
-// refreshAddresses applies the handshake of a connected peer again if it was ignored earlier, or if an entry of the log
-// has overwritten its addresses since. Late messages of older connections change nothing.
+// refreshAddresses is called with the handshake of the connection on which a message has arrived. It applies the
+// handshake again if the handshake was ignored earlier, or if a log entry has overwritten its addresses since. Late
+// messages from older connections change nothing.
 func (t *transport) refreshAddresses(h *peers.Handshake) {
 	id := h.Identity.Self.ID
 	last := t.addresses.handshakes[id]
@@ -112,7 +117,7 @@ func (t *transport) refreshAddresses(h *peers.Handshake) {
 	}
 }
 
-// setAddresses notes a member's latest addresses, and has the link to it use them.
+// setAddresses records a member's latest addresses, and redirects the link to that member.
 func (t *transport) setAddresses(id raft.ID, to peers.Addresses) {
 	t.addresses.latest[id] = to
 	t.connected = false

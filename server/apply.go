@@ -6,7 +6,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// apply has the committed entries applied, and notes how long that has taken.
+// apply applies the committed entries, and measures how long that takes, for the metrics and for the throttle.
 func (m *mainLoop) apply() {
 	if !m.first.allowsApplying() {
 		return
@@ -18,7 +18,8 @@ func (m *mainLoop) apply() {
 	}
 }
 
-// applied tells the parts of an entry. A server that finds its data wrong answers nothing from it.
+// applied is called by the applier after each entry. It records the entry's digest before it responds to the command,
+// because a server that finds its data wrong must not return a response from that data.
 func (m *mainLoop) applied(e *raft.Entry, response []byte, begun time.Time) {
 	m.comparison.recordDigest()
 	if m.comparison.check.Err() == nil {
@@ -26,10 +27,12 @@ func (m *mainLoop) applied(e *raft.Entry, response []byte, begun time.Time) {
 	}
 }
 
-// loaded tells the parts of a snapshot.
+// loaded is called by the applier after it has loaded a snapshot. A snapshot from the leader ends any doubt about this
+// server's data, because it replaces that data.
 func (m *mainLoop) loaded(s *raft.Snapshot, begun time.Time) {
 	replacesDoubted := !m.snapshot.arrivingSince.IsZero() && m.comparison.check.Unverified.Index != 0
-	if replacesDoubted && m.applier.FlushLog() == nil { // Until then, a crash brings the wrong data back.
+	// The snapshot must be durable first, because otherwise a crash would bring the wrong data back.
+	if replacesDoubted && m.applier.FlushLog() == nil {
 		m.comparison.clearMismatch()
 	}
 	m.comparison.recordDigest()

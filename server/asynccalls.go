@@ -9,44 +9,65 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/applier"
 )
 
-// A Call is one of many requests that a client has in flight at a time. Once it is answered, it may be started again.
+// A Call is an asynchronous request, which is either a command or a read. Fill in the request's fields, pass the call
+// to [Calls.Start], and read Response and Err once the callback of [Server.Calls] has received the call.
+//
+// From Start until the callback receives it, the call is in flight and belongs to the server, so don't modify it or
+// read its results. Afterwards you can reuse the call for another request.
 type Call struct {
-	// Command is to be replicated, as by [Server.Propose]. If it is nil Look is called, as
-	// by [Server.Read], or by [Server.ReadWithin] if there is a Staleness. So an empty command must not be nil.
+	// Command is the command to replicate, as with [Server.Propose]. If Command is nil, the call is a read, so an empty
+	// command must be a slice that is not nil. Start copies the command, unless FirstByteReserved is set.
 	Command []byte
-	// FirstByteReserved says that the first byte of Command is not part of it, but free for the server, which need not
-	// copy the command then. Such a Command must not change until the call is answered; any other is copied by Start.
+	// FirstByteReserved saves the server from copying the command. It declares that the command is Command[1:], and
+	// that the server may overwrite Command[0]. The bytes of Command must then stay unchanged until the call has
+	// completed.
 	FirstByteReserved bool
-	Mode              raft.ReadMode
-	Staleness         time.Duration
-	Look              func() // reads the state machine
-	// Trace is the trace that a command belongs to. It is ignored without a [Tracer].
+	// Mode is the consistency of a read, as with [Server.Read]. It is ignored unless Staleness is 0.
+	Mode raft.ReadMode
+	// Staleness, if it is positive, makes a read accept a state that is out of date by at most this duration, as with
+	// [Server.ReadWithin]. A negative Staleness makes the read linearizable.
+	Staleness time.Duration
+	// Look is the function that reads the state machine once a read may proceed. It runs in the server's goroutine, and
+	// must follow the rules that [Server.Read] gives for its function. Look may be nil.
+	Look func()
+	// Trace is the trace that a command belongs to, or zero if the command is not traced. It is ignored if
+	// [Config.Tracer] is nil.
 	Trace Trace
-	// Deadline, unless it is zero, is when the client gives up. Under overload, a command that would miss it is refused
-	// with [ErrBusy].
+	// Deadline is the time at which the client gives up, or zero for no deadline. An overloaded server refuses a
+	// command with [ErrBusy] if the command would miss its deadline. The deadline is not a timeout: a call can stay in
+	// flight beyond it.
 	Deadline time.Time
-	// Of is user data: the server does not touch it.
+	// Of is for your own data, such as the client that the call belongs to. The server never uses it.
 	Of any
 
-	// Response and Err are what those methods return, once the call is answered.
+	// Response is the state machine's response to a command, once the call has completed successfully. It is a copy,
+	// which you may keep. Response is nil for a read.
 	Response []byte
-	Err      error
+	// Err is the error that [Server.Propose] or [Server.Read] would have returned, once the call has completed.
+	Err error
 
 	request    request
-	inFlightAt atomic.Pointer[Server] // nil once it is answered
+	inFlightAt atomic.Pointer[Server] // It is nil while the call is not in flight.
 }
 
-// Calls are the requests of a client that has many in flight at a time. They need no goroutine each.
+// Calls submits asynchronous requests to a server, and reports their completion to one callback. It lets a client have
+// many requests in flight without a goroutine for each request. Create it with [Server.Calls]. It is safe for
+// concurrent use, and does not need to be closed.
 type Calls struct {
 	server *Server
 	notify func([]*Call)
-	ended  []*Call // answered since the last notification
-	owned  bool    // they are those of the server's service
+	ended  []*Call // These calls have completed since the last notification.
+	owned  bool    // The calls come from the service that owns the server.
 }
 
-// Calls returns an empty set of calls. The function receives answered calls, many at a time. It is
-// called by the server's own goroutine, or by Start. It must not keep the slice or call the server.
-// Calls that are in flight when the server ends are never answered, and may take effect all the same.
+// Calls returns a new [Calls], whose callback tell receives the calls that have completed, often many at a time.
+//
+// The callback runs in the server's own goroutine, where it delays commands and reads, so it should return quickly.
+// [Calls.Start] also runs the callback for the calls that it refuses at once, so the callback may run in several
+// goroutines at the same time. It must not keep the slice, or make requests to the server.
+//
+// Calls that are in flight when the server stops never complete, although their commands may still take effect. Use
+// [Server.Wait] to learn that the server has stopped.
 func (s *Server) Calls(tell func([]*Call)) *Calls { return &Calls{server: s, notify: tell} }
 
 // Calls implements [hosting.Server].
@@ -54,19 +75,26 @@ func (s ownedServer) Calls(tell func([]*Call)) *Calls {
 	return &Calls{server: s.Server, notify: tell, owned: true}
 }
 
-// Start begins calls, in their order. Each has its own outcome: a command may take effect though an earlier one has failed,
-// and a read may miss a command that was not answered yet. Don't start a call again before its answer, at any server:
-// it could get the answer to another command. Start panics if the call is in flight at this server.
+// Start submits calls to the server in the given order, and returns without waiting for them to complete. It does not
+// keep the slice. If it refuses a call at once, for example with [ErrTooLarge], [ErrBusy] or [ErrClosed], it passes
+// that call to the callback before it returns.
+//
+// Each call has its own outcome. A command may take effect even though an earlier command has failed, and a read may
+// miss an earlier command that has not completed yet.
+//
+// Don't start a call again while it is in flight, at this server or any other, because it could get the response to
+// another command. Start panics if a call is still in flight at this server.
 func (c *Calls) Start(calls []*Call) {
 	now := time.Now()
 	requests, refused := make([]*request, 0, len(calls)), []*Call(nil)
 	for _, call := range calls {
 		r := &call.request
-		if call.inFlightAt.Load() == c.server && r.call == call && !c.server.events.isClosed() { // a copy is another call
+		// A copy of a Call that is in flight counts as another call, and its request still points to the original.
+		if call.inFlightAt.Load() == c.server && r.call == call && !c.server.events.isClosed() {
 			panic("server: this Call is still in flight, and would get the answer to another command: wait for its answer, or make a new one")
 		}
 		call.inFlightAt.Store(nil)
-		*r = request{call: call, calls: c, since: now, deadline: call.Deadline} // the call may have been used before
+		*r = request{call: call, calls: c, since: now, deadline: call.Deadline} // This erases any earlier use.
 		call.Response, call.Err = nil, nil
 		if c.server.config.Tracer != nil {
 			r.trace = call.Trace
@@ -75,7 +103,7 @@ func (c *Calls) Start(calls []*Call) {
 			r.mode, r.staleness, r.read = call.Mode, call.Staleness, call.Look
 			if r.staleness > 0 {
 				r.mode = raft.Stale
-			} else if r.staleness < 0 { // as in ReadWithin
+			} else if r.staleness < 0 { // ReadWithin does the same.
 				r.mode = raft.Linearizable
 			}
 		} else {
@@ -108,7 +136,7 @@ func (c *Calls) setCommand(call *Call) error {
 	return c.server.setCommand(&call.request, encoded)
 }
 
-// encode returns a call's command as the log holds it.
+// encode returns a call's command as the log stores it, with a header byte in front.
 func (c *Calls) encode(call *Call) ([]byte, error) {
 	switch s := c.server; {
 	case !c.owned && len(call.Command) > 0 && s.loop.applier.Kind() != hosting.Direct:
@@ -122,7 +150,7 @@ func (c *Calls) encode(call *Call) ([]byte, error) {
 	return call.Command, nil
 }
 
-// answered takes the answer of a call. Its caller learns of it with the next notification.
+// answered stores the outcome of a call. The main loop passes the call to the callback later, in [mainLoop.callBack].
 func (c *Calls) answered(r *request) {
 	r.call.Response = r.response
 	if r.err != nil {

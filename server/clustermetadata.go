@@ -8,30 +8,32 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// clusterMetadata keeps the members' addresses and the feature level in the replicated state.
+// clusterMetadata keeps the members' addresses, the feature level and the state machine's version in the replicated
+// state. The leader proposes them as internal commands, which never reach the application's state machine.
 type clusterMetadata struct {
 	*replica
 	addresses *addressBook
 
 	proposed             proposedMetadata
 	loggedClusterVersion loggedClusterVersion
-	ignoredVersions      sync.Once // warns
+	ignoredVersions      sync.Once // It limits the notice about ignored versions to one.
 }
 
-// proposedMetadata is what this server has proposed for the replicated state while it leads in a term.
+// proposedMetadata is what this server has proposed for the replicated state during one term as the leader. It keeps
+// the leader from proposing the same command again before the command is applied.
 type proposedMetadata struct {
 	term          raft.Term
 	addresses     map[raft.ID]peers.Addresses
-	isFirstLeader bool // no earlier leader has replicated anything about the members
+	isFirstLeader bool // No earlier leader has replicated anything about the members.
 	first         firstChoice
 }
 
-// propose has a leader replicate addresses of members that the replicated state lacks, and in a new cluster the
-// first feature level.
+// propose makes a leader replicate the members' addresses where the replicated state lacks them or is out of date. In a
+// new cluster, the leader first chooses the initial feature level and state machine version.
 func (c *clusterMetadata) propose() {
 	n, p := c.driver.Node(), &c.proposed
 	if n.Role() != raft.Leader || c.state.Applied < n.Commit() || !hasAppliedEarlierTerms(n, c.state.Applied) {
-		return // the proposals of earlier leaders may not be applied yet
+		return // The proposals of earlier leaders may not be applied yet.
 	}
 	if p.term != n.Term() {
 		first, isNew := c.inheritChoice()
@@ -55,8 +57,8 @@ func (c *clusterMetadata) propose() {
 	}
 }
 
-// isFirstLeader reports whether this leader has found the cluster new. Callers can get their first responses before
-// propose has had its first turn, for example during the first snapshot.
+// isFirstLeader reports whether this leader has found the cluster to be new. It does not rely on propose having run in
+// this term, because callers can get their first responses before that, for example during the first snapshot.
 func (c *clusterMetadata) isFirstLeader() bool {
 	n := c.driver.Node()
 	if c.proposed.term == n.Term() {
@@ -69,16 +71,16 @@ func (c *clusterMetadata) isFirstLeader() bool {
 	return isNew
 }
 
-// proposeInternal proposes a command of the server's own, and reports whether the core has accepted it.
+// proposeInternal proposes an internal command, and reports whether the core has accepted it.
 func (c *clusterMetadata) proposeInternal(command []byte) bool {
 	c.entries[0] = raft.Entry{Data: command}
 	_, _, refusal := c.driver.Propose(c.entries[:1])
 	return refusal.Code == raft.OK
 }
 
-// readLogged reads addresses and feature levels from entries that may be uncommitted. After a start only entries from
-// before the last election are known to be committed, and servers that have all restarted must find each other to
-// commit more.
+// readLogged reads addresses and feature levels from the entries that may be uncommitted. After a restart, only the
+// entries from before the last election are known to be committed. If all servers have restarted, they may need the
+// addresses in later entries to find each other, without which they can't commit those entries.
 func (c *clusterMetadata) readLogged() {
 	for index := c.driver.Node().Commit() + 1; index <= c.stored.Last; {
 		count := c.log.Entries(index, c.stored.Last, chunkBytes, c.entries[:])
@@ -90,9 +92,9 @@ func (c *clusterMetadata) readLogged() {
 				c.loggedClusterVersion = loggedClusterVersion{version, c.entries[i].Index}
 			}
 		}
-		index += raft.Index(max(count, 1)) // 0: the data of this entry is lost
+		index += raft.Index(max(count, 1)) // A count of 0 means that this entry's data is lost, so it is skipped.
 	}
 }
 
-// forgetProposed has a member's addresses proposed again if the replicated state lacks them.
+// forgetProposed lets the leader propose a member's addresses again, if the replicated state lacks them.
 func (c *clusterMetadata) forgetProposed(id raft.ID) { delete(c.proposed.addresses, id) }

@@ -18,78 +18,115 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// A Config holds the settings of a server. All but Directory are optional.
+// A Config holds the settings of a server. Only Directory is required, and any other field that is zero selects its
+// default. [New] makes a shallow copy of the Config, so don't modify what Peers and TLS refer to afterwards.
 type Config struct {
-	// Directory holds the log and the snapshots. It is created if necessary, and belongs to one
-	// server at a time. The log does not name its machine: that of another program may misread the commands,
-	// and drop them with its first snapshot.
+	// Directory is the path of the data directory, which holds the log and the snapshots. The server creates the
+	// directory if necessary, and locks it, because only one server may use it at a time.
+	//
+	// Never open the data directory of a different application. The log does not record which application wrote it, so
+	// your state machine could misread the commands, and the next snapshot would discard them permanently.
 	Directory string
 
-	// Address is the host and port to listen on for peers. By default any free port of the
-	// loopback interface.
+	// Address is the host and port on which the server listens for its peers, the other members of the cluster. The
+	// default is a free port on 127.0.0.1, which [Server.Address] returns.
 	Address string
-	// Listener, if given, is used instead of Address. It belongs to the server.
+	// Listener, if it is not nil, accepts the connections of peers, and Address is ignored. The server owns the
+	// listener, and closes it when the server stops or [New] fails.
 	Listener net.Listener
-	// Advertise is the address that peers use to reach this server, if it is not Address. It is required
-	// if Address listens on all interfaces, as :7300 does.
+	// Advertise is the address that peers dial to reach this server. The default is the address on which the server
+	// listens. Advertise is required if the server listens on all interfaces, as it does with the Address ":7300".
 	Advertise string
-	// ClientAddress is this server's address for clients. All members are told it. This package does not
-	// use it.
+	// ClientAddress is the address at which your application serves its own clients. This package does not listen on
+	// it. It only passes the address to all members, which report it in [Error.LeaderAddress] and
+	// [MemberStatus.ClientAddress].
 	ClientAddress string
-	// Peers are addresses of members from which this server has not heard yet. Initial members need them
-	// unless [Server.Locate] is called, and so do servers that have all moved.
+	// Peers maps member IDs to the addresses at which those members listen for peers. The server uses such an address
+	// until it learns a newer address, for example because the member connects. The initial members of a cluster need
+	// Peers to find each other, unless you call [Server.Locate]. You also need Peers if the addresses of all members
+	// have changed at once.
 	Peers map[raft.ID]string
-	// TLS secures the links between members, in both directions. It must require and verify
-	// certificates of both sides. Nil: links are neither encrypted nor authenticated.
+	// TLS secures the connections between members with mutual TLS. If TLS is nil, the connections are neither encrypted
+	// nor authenticated.
+	//
+	// The server uses the same configuration to accept connections and to dial, so it must present and verify
+	// certificates in both roles. Set its ClientAuth to [tls.RequireAndVerifyClientCert], unless you verify client
+	// certificates in its callbacks. If its ServerName is empty, a peer's certificate must be valid for the host in
+	// that peer's address.
 	TLS *tls.Config
-	// Dial connects to another member, in place of TCP. With Listener, it lets a program share a port or use a tunnel.
-	// A service also dials members' client addresses with it. TLS is added on top. For a quick failover, its error for a
-	// closed port must wrap [syscall.ECONNREFUSED].
+	// Dial opens a connection to another member's address. The default dials TCP. Together with Listener, Dial lets an
+	// application share a port or use a tunnel. The server adds TLS on top of the connection, and calls Dial from
+	// several goroutines at once. Package service also uses Dial to reach the members' client addresses.
+	//
+	// If nothing listens at the address, the error should wrap [syscall.ECONNREFUSED]. Followers need that error to
+	// detect that their leader has crashed, so failover is slower without it.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
-	// ElectionTimeout is the shortest time without a leader after which a server campaigns, by default
-	// 500 ms. It is at least three times Heartbeat, which is a fifth of it by default. Both should be the
-	// same on all servers: a leader refuses [raft.Lease] reads if voters have a shorter timeout.
+	// ElectionTimeout is how long a follower waits, at a minimum, for a silent leader before it starts an election. The
+	// default is 500 ms. It must be at least three times Heartbeat, and at most an hour.
+	//
+	// Use the same ElectionTimeout and Heartbeat on all servers. A leader refuses [raft.Lease] reads if a voter has a
+	// shorter election timeout or a longer heartbeat interval than the leader has.
 	ElectionTimeout time.Duration
-	Heartbeat       time.Duration
-	// CommandBytes is the longest allowed command, by default 1 MiB, at most 8 MiB. The leader's counts.
-	// Servers before 0.9.0 need the same on all.
+	// Heartbeat is the interval at which a leader tells its followers that it is alive. The default is a fifth of
+	// ElectionTimeout.
+	Heartbeat time.Duration
+	// CommandBytes is the maximum length of a command, in bytes. A longer command is refused with [ErrTooLarge]. The
+	// default is 1 MiB, and the maximum is 8 MiB. Followers accept whatever their leader has accepted, so the limit may
+	// differ between servers, unless the cluster has a server of a release before 0.9.0. Package service ignores this
+	// field, and has its own CommandBytes setting.
 	CommandBytes int
-	// StableResponses: all versions of the program give the same response to a command. Then a server whose
-	// responses differ from those of a majority stops with [ErrDiverged]. Otherwise the difference is only
-	// reported, since it may be due to an upgrade. A server that has applied other commands than a majority
-	// always stops.
+	// StableResponses declares that all versions of your application give the same response to a command. Servers
+	// compare digests (hashes) of their responses, and with StableResponses, a server whose responses differ from those
+	// of a majority stops with [ErrDiverged]. By default such a difference is only reported, because an upgrade may
+	// have caused it. A server always stops if it differs from a majority in the commands that it has applied, or in
+	// the digest of a [statemachine.Digester].
 	StableResponses bool
-	// LeaseReads allows [raft.Lease] reads, which the leader answers without asking other servers. They are
-	// linearizable only if clocks drift by at most MaxClockErrorPPM parts per million, by default 500. The server
-	// adds what a time service can slew.
-	LeaseReads       bool
+	// LeaseReads enables [raft.Lease] reads, which the leader serves without contacting the other servers. Such reads
+	// are linearizable only if no server's clock stops, or drifts by more than MaxClockErrorPPM. LeaseReads requires
+	// Linux.
+	//
+	// If LeaseReads is false, or the leader has no valid lease at the moment, the leader refuses a lease read with the
+	// code [raft.NoLease]. Repeat the read as a [raft.Linearizable] read. See docs/program/reads.md.
+	LeaseReads bool
+	// MaxClockErrorPPM is the maximum drift of any server's clock that read leases tolerate, in parts per million. The
+	// default is 500, and the value must be below 1,000,000. The server adds a margin for the rate at which a time
+	// service, such as NTP, can slew the clock. Package service also uses the value to keep keys with a TTL from
+	// expiring early.
 	MaxClockErrorPPM uint32
-	// TrustVMClock says that this machine's clock never stops while it is paused or migrated. Without it, a machine
-	// that may be virtual serves [raft.Lease] reads as linearizable ones.
+	// TrustVMClock declares that this computer's clock keeps counting while the computer is paused or migrated. It
+	// matters only with LeaseReads. By default, a server that may be running in a virtual machine serves [raft.Lease]
+	// reads as [raft.Linearizable] reads, because a leader whose clock has stopped could use an expired lease.
 	TrustVMClock bool
-	// SnapshotRate is the highest rate at which a snapshot is sent to a peer, in bytes a second. By default
-	// 64 MiB.
+	// SnapshotRate is the maximum rate at which the server sends a snapshot to one peer, in bytes per second. The
+	// default is 64 MiB, and the minimum is 256 KiB.
 	SnapshotRate int
-	// SnapshotEvery is the number of entries after which a snapshot is taken and the log is cut. By default that
-	// happens only when the log is half full.
+	// SnapshotEvery makes the server take a snapshot and compact its log whenever it has applied this many entries
+	// since the last snapshot. Regardless of SnapshotEvery, the server takes a snapshot when its log is half full or is
+	// about to fill the disk. The default, 0, adds no further snapshots.
 	SnapshotEvery uint32
-	// Storage are options of the log, the same on all servers.
+	// Storage holds the options of the log, such as its maximum size. Use the same options on all servers. The server
+	// sets the fields Salt and SnapshotLater itself.
 	Storage wal.Options
 
-	// JournalBytes is how much the flight recorder keeps in Directory, by default 64 MiB. It records all
-	// inputs of the core, and summaries, for `driftless explain`. Negative: it is off.
+	// JournalBytes is the approximate limit on the total size of the flight recorder's files in Directory, in bytes.
+	// The default is 64 MiB, and a negative value turns the recorder off. The flight recorder writes all inputs of the
+	// Raft core, and summaries of what the server observes, so that `driftless explain` can diagnose an incident later.
+	// See [Journals] and docs/recover/explain.md.
 	JournalBytes int64
-	// Version is the program's version. Peers are told it, and journals name it.
+	// Version is the version of your application, in any format. It is informational: peers report it in
+	// [MemberStatus.Version], and the flight recorder writes it into its files.
 	Version string
-	// Logger receives log messages. By default they are discarded. If it blocks, they are queued, and then dropped.
+	// Logger receives the server's log events, which docs/reference/logs.md describes. If Logger is nil, the events are
+	// discarded, except for a few important warnings, which go to [slog.Default]. A handler that blocks delays the
+	// server only briefly: further events are queued for it, and dropped once the queue is full.
 	Logger *slog.Logger
-	// Tracer receives sampled commands, elections and snapshots. It is optional.
+	// Tracer, if it is not nil, receives tracing spans for sampled commands, elections and snapshots.
 	Tracer Tracer
 
 	environmentSlot //nolint:unused // package environment reaches it through its promoted method
 	host            host
-	problems        *problems.List // of the server that has copied this
+	problems        *problems.List // It is set only in a server's own copy of the Config.
 }
 
 const (
@@ -100,23 +137,28 @@ const (
 	defaultSnapshotRate    = 64 << 20
 	defaultJournalBytes    = 64 << 20
 	chunkBytes             = 256 << 10
-	chunksInFlight         = 16 // they fill 100 Mbit/s at a round trip of 300 ms
-	reservedEntries        = 64 // entries that only no-ops and removals of members may use
+	// chunksInFlight is enough snapshot chunks to fill a link of 100 Mbit/s with a round trip of 300 ms.
+	chunksInFlight = 16
+	// reservedEntries is how many entries at the end of a full log only no-ops and removals of members may use.
+	reservedEntries = 64
 )
 
-// A ConfigError names a field of [Config] with an invalid value.
+// A ConfigError is the error that [New] returns if a field of [Config] has an invalid value.
 type ConfigError struct {
+	// Field is the name of the field, such as "ElectionTimeout" or "TLS.ClientAuth".
 	Field string
+	// Value is the invalid value, for use in messages.
 	Value any
-	Want  string
+	// Want describes the valid values in words.
+	Want string
 }
 
-// Error names the field, its value and what is allowed.
+// Error returns a message that names the field, its value and the valid values.
 func (e *ConfigError) Error() string {
 	return fmt.Sprintf("server: %s is %v, and must be %s", e.Field, e.Value, e.Want)
 }
 
-// setDefaultsAndCheck fills in the defaults, and checks the values.
+// setDefaultsAndCheck fills in the defaults, and returns a [*ConfigError] if a value is invalid.
 func (c *Config) setDefaultsAndCheck() error {
 	if c.Address == "" {
 		c.Address = "127.0.0.1:0"
@@ -161,16 +203,17 @@ func (c *Config) setDefaultsAndCheck() error {
 	return nil
 }
 
-// requiresClientCertificate reports whether clients must authenticate, as far as that can be seen.
+// requiresClientCertificate reports whether a TLS configuration makes the dialling side authenticate. It trusts the
+// configuration's callbacks, because it can't see what they check.
 func requiresClientCertificate(c *tls.Config) bool {
 	own := c.ClientAuth == tls.RequireAnyClientCert && (c.VerifyConnection != nil || c.VerifyPeerCertificate != nil)
 	return own || c.ClientAuth == tls.RequireAndVerifyClientCert || c.GetConfigForClient != nil
 }
 
-// messageBytes returns how much data one message may have.
+// messageBytes returns how much entry data one message may carry. The longest command always fits.
 func (c *Config) messageBytes() int { return max(c.CommandBytes+applier.CommandHeaderBytes, 1<<20) }
 
-// settings returns those of the core.
+// settings returns the settings of the Raft core.
 func (c *Config) settings() raft.Settings {
 	message := uint32(c.messageBytes())
 	return raft.Settings{
@@ -188,10 +231,10 @@ func (c *Config) settings() raft.Settings {
 	}
 }
 
-// stallTimeout is how long a member may take to store an entry until it counts as stalled rather than slow.
+// stallTimeout returns how long a member may take to store an entry before it counts as stalled rather than slow.
 func (c *Config) stallTimeout() time.Duration { return 20 * c.ElectionTimeout }
 
-// frameBytes returns the length of the longest frame: that of the longest message, and what package wire adds to it.
+// frameBytes returns the length of the longest frame, which is the longest message plus the overhead of package wire.
 func (c *Config) frameBytes() uint32 {
 	frame := c.settings().MaxMessageBytes
 	for message := uint32(0); message < c.settings().MaxMessageBytes; frame += 4096 {
@@ -202,7 +245,8 @@ func (c *Config) frameBytes() uint32 {
 
 // forPeers returns the settings of the connections with peers.
 func (c *Config) forPeers() *peers.Config {
-	longest := Config{CommandBytes: maxCommandBytes + c.host.headerBytes} // The leader's limit may be higher.
+	// A follower accepts the longest frame that any leader can send, because the leader's CommandBytes may be higher.
+	longest := Config{CommandBytes: maxCommandBytes + c.host.headerBytes}
 	return &peers.Config{
 		ElectionTimeout: c.ElectionTimeout, Heartbeat: c.Heartbeat, SnapshotRate: c.SnapshotRate,
 		MaxFrameBytes:  longest.frameBytes(),

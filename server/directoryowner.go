@@ -11,14 +11,17 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// storedKind returns the content of [datadir.Owner], if there is such a file.
+// storedKind returns the kind of state machine that the file [datadir.Owner] names, or "" if there is no such file. The
+// log does not say whom its commands are for, and the wrong kind of state machine would ignore or misread them, and
+// discard them with its first snapshot.
 func storedKind(directory *datadir.Directory) hosting.Kind {
 	content, _ := directory.Read(datadir.Owner)
 	return hosting.KindIn(content)
 }
 
-// checkKind returns an error if a directory with a log is known to be of another kind of machine. Those of 0.6.0 don't
-// say, but that release had no custom machines.
+// checkKind returns an error if a directory with a log is known to belong to another kind of state machine than own.
+// Directories of release 0.6.0 don't name their kind, but a service of that release could not run a custom state
+// machine.
 func checkKind(own hosting.Kind, directory *datadir.Directory) error {
 	owner := storedKind(directory)
 	switch found := owner.InWords(); {
@@ -34,8 +37,11 @@ func checkKind(own hosting.Kind, directory *datadir.Directory) error {
 	return nil
 }
 
-// checkUnmarkedLog keeps the store from a directory of 0.6.0 that has commands, but none of the store. A snapshot needs no
-// such check, since it names its format. isProven: the commands are the store's, and the file is missing.
+// checkUnmarkedLog keeps the key-value store from opening a directory of release 0.6.0 that belongs to another
+// application. Such a directory does not name its kind, so the function returns an error if the log has commands, but
+// none for the store. A directory with a snapshot needs no such check, because the snapshot names its format.
+//
+// The result isProven reports that the file [datadir.Owner] is missing, and that the commands are the store's.
 func checkUnmarkedLog(
 	hosted *hosting.Descriptor, directory *datadir.Directory, log *wal.Log, stored *raft.Stored,
 ) (isProven bool, err error) {
@@ -57,9 +63,11 @@ func checkUnmarkedLog(
 				foreign++
 			}
 		}
-		index += raft.Index(max(count, 1)) // 0: the data of this entry is lost
+		index += raft.Index(max(count, 1)) // A count of 0 means that this entry's data is lost, so it is skipped.
 	}
-	if own == 0 && foreign > 0 { // the store of 0.6.0 may have both: it ignored what was proposed through Service.Server
+	// A store of 0.6.0 may have foreign commands beside its own, since it ignored those proposed through
+	// Service.Server.
+	if own == 0 && foreign > 0 {
 		return false, fmt.Errorf("server: %s holds %s, and none is for %s: open it with the application that wrote "+
 			"it, or write %q into its file %q to drop them",
 			directory, wording.Plural(foreign, "command"), hosting.Store.InWords(), hosting.Store, datadir.Owner)
@@ -67,14 +75,15 @@ func checkUnmarkedLog(
 	return own > 0 && foreign == 0, nil
 }
 
-// checkDirectory returns an error if the log is that of another kind of machine.
+// checkDirectory returns an error if the log belongs to another kind of state machine. If the commands prove that a
+// directory of release 0.6.0 belongs to the key-value store, it records that for later starts.
 func (r *replica) checkDirectory(hosted *hosting.Descriptor) error {
 	if err := checkKind(hosted.Kind, r.directory); err != nil {
 		return err
 	}
 	isProven, err := checkUnmarkedLog(hosted, r.directory, r.log, &r.stored)
 	if isProven {
-		_ = r.directory.Write(datadir.Owner, []byte(hosting.Store)) // a full disk must not prevent the start
+		_ = r.directory.Write(datadir.Owner, []byte(hosting.Store)) // A full disk must not prevent the start.
 	}
 	return err
 }

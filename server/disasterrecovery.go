@@ -22,42 +22,62 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// RecoveredData describes what a stopped server has left in its directory.
+// RecoveredData describes what [ReadForRecovery] or [Recover] has found in the data directory of a stopped server.
+// Check Damage and Warning before you trust the data, because neither of them makes those functions return an error.
 type RecoveredData struct {
-	Identity raft.Identity // of the server
-	Term     raft.Term
-	// Snapshot is the last entry that the snapshot contains, and Last the last one of the log.
+	// Identity is the cluster and the member that the directory belongs to.
+	Identity raft.Identity
+	// Term is the latest term that the server had stored.
+	Term raft.Term
+	// Snapshot is the index of the last entry that the directory's snapshot contains, or 0 if there is no snapshot.
+	// Last is the index of the last entry in the log.
 	Snapshot, Last raft.Index
-	LastTerm       raft.Term // of the entry at Last. The most complete log is the one with the highest LastTerm, and then Last
-	// Committed is the last entry that is certainly committed. Later ones may be committed and
-	// acknowledged or not: only a majority of the servers could tell.
+	// LastTerm is the term of the entry at Last. Among several directories of one cluster, the most complete log is the
+	// log with the highest LastTerm, and among those the log with the highest Last.
+	LastTerm raft.Term
+	// Committed is the index of the last entry that is certainly committed. Later entries may or may not have been
+	// committed and acknowledged to clients, which only a majority of the servers could tell.
 	Committed raft.Index
-	// Applied is the last entry that the machine has applied: Last, unless the next one is damaged.
-	Applied     raft.Index
-	AppliedTerm raft.Term // of that entry
-	// Damage is why a part of the log can't be read, or nil. The machine then has what was written before the
-	// damage. If the newest snapshot may have more, the machine has that, and all of the above is zero.
+	// Applied is the index of the last entry that the recovered data includes. It equals Last, unless the next entry is
+	// damaged or you have asked [Recover] to leave entries out.
+	Applied raft.Index
+	// AppliedTerm is the term of the entry at Applied.
+	AppliedTerm raft.Term
+	// Damage says why a part of the log can't be read, or is nil. The recovered data then consists of what was written
+	// before the damage. If the newest intact snapshot may hold more than that, the recovered data is that snapshot
+	// alone, and all the fields above are zero.
 	Damage error
-	// TornBytes is how much follows the last entry and can't be read: a write that a crash has interrupted, or damage.
+	// TornBytes is the number of unreadable bytes after the last entry. They come from a write that a crash has
+	// interrupted, or from damage.
 	TornBytes uint64
-	// Warning is why the directory is known to be outdated, incomplete or wrong, or nil.
+	// Warning says why the directory is known to be outdated, incomplete or wrong, or is nil. For example, its server
+	// may have fallen behind, or may have been removed from the cluster.
 	Warning error
 }
 
-// ErrNoStore says that a directory has no log of a cluster's member.
+// ErrNoStore means that a directory holds no log of a cluster member, for example because its server never bootstrapped
+// or joined a cluster. The errors of [ReadForRecovery] and [Recover] wrap it.
 var ErrNoStore = errors.New("the directory has no log of a cluster member")
 
-// ReadForRecovery applies to a machine, which must be in its first state, everything that the directory of a stopped server
-// holds, whether it was committed or not. It does not change the directory. It is the last resort when a majority of the
-// servers is lost for good. The function, unless nil, is called when the machine has applied what is certainly committed, and nothing
-// else yet.
+// ReadForRecovery loads the data directory of a stopped server into a state machine, which must be in its initial
+// state. It restores the directory's snapshot, and applies all later entries of the log, whether they were committed or
+// not. It does not change the directory.
 //
-// It refuses a directory of package service, which wraps the commands of its machine: see [Recover].
+// This is the last resort when a majority of the servers is permanently lost. The result lacks any write that had not
+// reached this server, and may include writes that were never acknowledged. See docs/recover/majority.md.
+//
+// If committed is not nil, ReadForRecovery calls it at the point where the state machine has applied the entries that
+// are certainly committed, and no others yet. The state machine and committed are called in the caller's goroutine.
+//
+// ReadForRecovery returns an error if a server is still using the directory, and an error that wraps [ErrNoStore] if
+// the directory holds no member's log. It salvages what it can from a damaged log, and reports the damage in
+// [RecoveredData.Damage]. It rejects a directory that was written through package service, because a service wraps the
+// commands of its state machine. For such a directory, see [Recover].
 func ReadForRecovery(directory string, machine statemachine.Machine, committed func()) (*RecoveredData, error) {
 	return (&Config{Directory: directory}).ReadForRecovery(machine, committed)
 }
 
-// ReadForRecovery is the function [ReadForRecovery] for this configuration's directory.
+// ReadForRecovery is like the function [ReadForRecovery], and reads the directory [Config.Directory].
 func (c *Config) ReadForRecovery(machine statemachine.Machine, committed func()) (*RecoveredData, error) {
 	hosted := hosting.Describe(machine)
 	if err := hosted.CheckForRecovery(); err != nil {
@@ -66,14 +86,34 @@ func (c *Config) ReadForRecovery(machine statemachine.Machine, committed func())
 	return recovery{env: environment.Of(c)}.read(c.Directory, hosted, committed)
 }
 
-// A recovery reads directories in an environment.
+// A recovery reads the data directory of a stopped server after its cluster has permanently lost its quorum.
+//
+// A running server can rely on its peers, so it applies only committed entries, and refuses to start with damage that
+// it can't repair. A recovery has no peers, and the directory may hold the last copy of the data. So a recovery follows
+// other rules:
+//
+//   - It never writes to the directory. Damage is only hidden from the log's reader, so a recovery can be repeated.
+//   - It applies uncommitted entries too, because the lost servers may have committed and acknowledged them.
+//   - It never skips an entry, so the result is always the state after some prefix of the log.
+//   - It reports what it can't vouch for in [RecoveredData], instead of failing.
+//
+// The indexes in [RecoveredData] divide the log as follows:
+//
+//	           Snapshot               Committed              Applied            Last
+//	--------------+-----------------------+---------------------+-----------------+
+//	  is loaded   |  certainly committed  |  perhaps committed  |  not applied    |
+//	              |  and applied          |  and applied        |  (usually none) |
+//
+// If the log is damaged, the recovery uses the part before the damage, or else the newest intact snapshot alone if that
+// may hold more.
 type recovery struct {
 	env      environment.Environment
-	before   raft.Index // the first entry to leave out, or 0
-	backup   io.Writer  // or nil
+	before   raft.Index // This entry and all later entries are left out, unless it is 0.
+	backup   io.Writer  // If it is not nil, it receives a backup of the recovered data.
 	contents backupfile.Contents
 }
 
+// read loads the directory at a path into a state machine, and writes the backup if the recovery has a writer.
 func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()) (*RecoveredData, error) {
 	directory := datadir.At(r.env, path)
 	files, err := datadir.ReadLog(r.env, path)
@@ -84,7 +124,7 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 	if committed == nil {
 		committed = func() {}
 	}
-	recorded := history.Read(directory) // without it there is less to warn of
+	recorded := history.Read(directory) // Without a history file, there are merely fewer warnings.
 	s, to := &RecoveredData{Warning: recordedWarning(directory, recorded)}, applier.NewState(hosted)
 	if err := checkKind(hosted.Kind, directory); err != nil {
 		return nil, err
@@ -103,7 +143,7 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 			return nil, fmt.Errorf("server: entry %d can't be left out, because only a snapshot can be read: %w", r.before, s.Damage)
 		}
 		committed()
-		size, _ := files.Size(newest) // It has just been read.
+		size, _ := files.Size(newest) // The file has just been read successfully.
 		snapshot := io.NewSectionReader(snapshotFile{files, newest}, 0, int64(size))
 		if err := r.writeBackup(s, to.MachineVersion, snapshot, size, nil); err != nil {
 			return nil, err
@@ -144,7 +184,8 @@ func (r recovery) read(path string, hosted *hosting.Descriptor, committed func()
 	return s, nil
 }
 
-// recordedWarning returns what other servers have found against a directory.
+// recordedWarning returns a warning if the directory records that peers have found it to be an old copy, or to have
+// different data. Otherwise it returns nil.
 func recordedWarning(directory *datadir.Directory, recorded *history.Contents) error {
 	if recorded.Refused {
 		return fmt.Errorf("it is an old copy: %s", recorded.Refusal)
@@ -158,8 +199,8 @@ func recordedWarning(directory *datadir.Directory, recorded *history.Contents) e
 	return nil
 }
 
-// open opens the log, without the parts that are damaged and later. It returns a *wal.DamageError if nothing is left, or
-// a newer snapshot may have more.
+// open opens the log, and hides its first damaged part and everything after that part. It returns a [*wal.DamageError]
+// if nothing usable is left, or if a newer snapshot may hold more than the remaining log.
 func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 	tried := map[wal.DamageError]bool{}
 	for {
@@ -172,7 +213,8 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 			tried[*damage] = true
 			files.Cut(damage.File, damage.Offset)
 			if damage.Offset == 0 && damage.File.Number > 1 {
-				// Left as an empty file after a missing one, it would hide all earlier segments.
+				// The segment is hidden completely. If it stayed as an empty file after a missing segment, it would
+				// hide all earlier segments.
 				files.Cut(wal.File{Kind: wal.SegmentFile, Number: damage.File.Number - 1}, math.MaxUint64)
 			}
 			continue
@@ -192,7 +234,7 @@ func (s *RecoveredData) open(files *osfile.Reader) (*wal.Log, error) {
 
 // newestSnapshot returns the file of the snapshot that was begun last, or the zero File.
 func newestSnapshot(files *osfile.Reader) (newest wal.File) {
-	found, _ := files.List() // listing has succeeded before
+	found, _ := files.List() // The directory has been listed successfully before.
 	for _, file := range found {
 		if file.Kind == wal.SnapshotFile && file.Number >= newest.Number {
 			newest = file
@@ -201,9 +243,10 @@ func newestSnapshot(files *osfile.Reader) (newest wal.File) {
 	return newest
 }
 
-// loadNewest loads the newest undamaged snapshot, and returns its file or the zero File. All finished snapshots are of committed entries.
+// loadNewest loads the newest undamaged snapshot, and returns its file, or the zero File if there is no such snapshot.
+// Any finished snapshot is safe to use, because snapshots contain only committed entries.
 func loadNewest(files *osfile.Reader, to *applier.State) (wal.File, error) {
-	found, _ := files.List() // listing has succeeded before
+	found, _ := files.List() // The directory has been listed successfully before.
 	slices.SortFunc(found, func(a, b wal.File) int { return cmp.Compare(b.Number, a.Number) })
 	for _, file := range found {
 		size, err := files.Size(file)
@@ -220,7 +263,7 @@ func loadNewest(files *osfile.Reader, to *applier.State) (wal.File, error) {
 	return wal.File{}, nil
 }
 
-// A snapshotFile is a file as an [io.ReaderAt].
+// A snapshotFile makes a snapshot's file readable as an [io.ReaderAt].
 type snapshotFile struct {
 	files *osfile.Reader
 	file  wal.File
@@ -231,7 +274,9 @@ func (f snapshotFile) ReadAt(into []byte, offset int64) (int, error) {
 	return f.files.ReadAt(f.file, into, uint64(offset))
 }
 
-// readLog applies the log up to its end, or to the first damaged entry, or to the given one unless that is 0.
+// readLog loads the log's snapshot, applies the later entries, and fills in the indexes. It stops at the end of the
+// log, at the first damaged entry, or before the entry at the index before, unless that index is 0. It calls committed
+// between the entries that are certainly committed and the rest.
 func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Index, committed func()) error {
 	var stored raft.Stored
 	log.Stored(&stored)
@@ -241,7 +286,7 @@ func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Ind
 	s.Identity, s.Term = stored.Identity, stored.HardState.Term
 	committedUpTo, newest := certainlyCommitted(log, &stored)
 	s.Snapshot, s.Last, s.Committed = stored.Snapshot.Index, stored.Last, max(s.Committed, committedUpTo)
-	last := min(s.Last, before-1) // 0 becomes the highest index.
+	last := min(s.Last, before-1) // If before is 0, the subtraction wraps around to the highest index.
 	to.Applied = s.Snapshot
 	if last < s.Snapshot {
 		return fmt.Errorf("entry %d can't be left out, because the snapshot has all up to %d", before, s.Snapshot)
@@ -273,7 +318,8 @@ func (s *RecoveredData) readLog(log *wal.Log, to *applier.State, before raft.Ind
 	return s.applyUpTo(last, log, to)
 }
 
-// applyUpTo applies entries until one is damaged, and commits them.
+// applyUpTo applies the entries up to last, and stops early at a damaged entry. If the state machine has a database, it
+// then commits the database's transaction.
 func (s *RecoveredData) applyUpTo(last raft.Index, log *wal.Log, to *applier.State) error {
 	var entries [raft.MaxBatch]raft.Entry
 	for s.Applied < last {
@@ -291,9 +337,10 @@ func (s *RecoveredData) applyUpTo(last raft.Index, log *wal.Log, to *applier.Sta
 	return to.CommitRecovered()
 }
 
-// certainlyCommitted returns the last entry that is certainly committed. That is as far as the server has noted it, and
-// at least the configuration before the newest, since a configuration is proposed only when the previous one is
-// committed. A server that is the only voter has committed all that it has. It also returns the newest configuration.
+// certainlyCommitted returns the index of the last entry that is certainly committed, and the newest configuration. The
+// index is at least the commit index that the server has stored. It is also at least the index of the second newest
+// configuration, because a configuration is proposed only once the previous configuration is committed. A server that
+// has been the only voter since its snapshot has committed its whole log.
 func certainlyCommitted(log *wal.Log, stored *raft.Stored) (raft.Index, raft.Configuration) {
 	newest, index := stored.Snapshot.Configuration, stored.Snapshot.ConfigurationIndex
 	previous, onlyVoter := index, isOnlyVoter(&newest, stored.Identity.Self)
@@ -310,7 +357,7 @@ func certainlyCommitted(log *wal.Log, stored *raft.Stored) (raft.Index, raft.Con
 	return min(stored.Last, max(stored.Snapshot.Index, stored.Base, stored.HardState.Commit, previous)), newest
 }
 
-// isOnlyVoter reports whether a server is the only voter.
+// isOnlyVoter reports whether a server is the only voter of a configuration that is not joint.
 func isOnlyVoter(c *raft.Configuration, self raft.Member) bool {
 	return c.Outgoing == 0 && c.Voters != 0 && c.Voters == c.Find(self)
 }

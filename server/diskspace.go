@@ -10,7 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// updateDiskSpace takes in how many bytes of the disk are free.
+// updateDiskSpace handles a measurement of the disk's free space. It works out how much space the next snapshot needs,
+// and has the log leave that much free, because a log that fills the disk could never be compacted.
 func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	log, disk := s.facts(), compaction.Disk{FreeBytes: done.Free, Full: done.Err != nil}
 	disk.Segments, disk.SegmentBytes = s.log.Segments()
@@ -23,18 +24,18 @@ func (s *snapshotTask) updateDiskSpace(done *osfile.Completion) {
 	if s.space.NoneForSnapshot {
 		s.setNoSpace(fmt.Errorf("%d bytes are free, and it needs %d", done.Free, s.space.NeededBytes))
 	} else if lackedSpace {
-		s.reportSpace(nil) // No snapshot may be due that would show it.
+		s.reportSpace(nil) // The problem ends here, because no snapshot may be due whose success would end it.
 	}
 }
 
-// spaceFor returns how much space must be free for a snapshot of a size.
+// spaceFor returns how many bytes must be free for a snapshot of the given size, including a safety margin.
 func (s *snapshotTask) spaceFor(bytes uint64) uint64 {
 	budget := compaction.Budget{Bytes: bytes, OfDatabase: s.applier.HasDatabase()}
 	return max(budget.NeededBytes(), bytes+compaction.MarginBytes)
 }
 
-// recheckSpace ends the problem of a snapshot that did not fit, once it would. No further try may come to show that, as
-// when an operator had asked for it.
+// recheckSpace clears the problem of a snapshot that did not fit, once the snapshot would fit. It can't leave that to
+// the next attempt, because there may be none, for example if an operator had requested the snapshot.
 func (s *snapshotTask) recheckSpace() {
 	if !s.isSpaceProblem || s.space.NoneForSnapshot || time.Now().Before(s.recheckAt) {
 		return
@@ -45,14 +46,15 @@ func (s *snapshotTask) recheckSpace() {
 	}
 }
 
-// hasSpaceFor reports whether there is space for a message. A snapshot that does not fit would use up the space of the
-// log, or end the server.
+// hasSpaceFor reports whether this server can store a message, which is in doubt only for a chunk of the leader's
+// snapshot. A snapshot that does not fit would use up the space of the log, or stop the server.
 func (s *snapshotTask) hasSpaceFor(in *peers.Inbound) bool {
 	snapshot := in.Frame.Payload.Snapshot
 	if in.Frame.Message.Kind != raft.SnapshotChunk || snapshot == nil {
 		return true
 	}
-	if loading := s.applier.Loading(); loading != 0 && snapshot.Index > loading { // it would replace the file that is being read
+	// A newer snapshot must wait, because it would replace the file that the state machine is reading.
+	if loading := s.applier.Loading(); loading != 0 && snapshot.Index > loading {
 		return false
 	}
 	free, known := s.disk.Free()

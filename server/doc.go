@@ -16,14 +16,23 @@
 // member of a new cluster. [Server.Join] makes it a new member of an existing cluster, in which it takes part once
 // that cluster has added it.
 //
-// Use [Server.Lead] to run work on the leader only, and [Server.Applied] to wait for changes.
+// Use [Server.Lead] to run work on the leader only, and [Server.Applied] to wait for changes. See
+// docs/reference/library.md for other common tasks.
+//
+// # Errors
+//
+// A server neither forwards commands to the leader nor retries them. When a command fails, the [Error] says whether the
+// command may have taken effect anyway, and [ErrNotLeader] identifies a request that you can safely repeat at the
+// leader. If the server can't continue, for example because its disk has failed, it stops and [Server.Wait] returns the
+// reason.
 //
 // # Concurrency
 //
-// A single goroutine, the main loop in mainloop.go, owns the driver, the log and the state machine, so the state
-// machine needs no locks. The main loop never blocks on a peer, the disk or a caller: their messages, results and
-// requests reach it as events. If a call to the state machine takes a long time, a second goroutine keeps the server
-// participating in its cluster until the call returns.
+// A single goroutine, the main loop, owns the driver, the log and the state machine, so the state machine needs no
+// locks. The exceptions are the Needs method of a [statemachine.Versioned] and the function that writes out a captured
+// snapshot, which run concurrently with the main loop. The main loop never blocks on a peer, the disk or a caller:
+// their messages, results and requests reach it as events. If a call to the state machine takes a long time, a second
+// goroutine keeps the server participating in its cluster until the call returns.
 //
 // # Compatibility
 //

@@ -9,18 +9,18 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// An event is something for the main loop: exactly one of its fields is set.
+// An event is an input for the main loop. Exactly one of its fields is set.
 type event struct {
-	message   *peers.Inbound         // from a peer
-	handshake *peers.Handshake       // a peer has connected
-	traced    *tracedCommand         // a leader has named a sampled command
-	digest    *divergence.PeerDigest // a peer has sent a digest of its data
+	message   *peers.Inbound         // A peer has sent a Raft message.
+	handshake *peers.Handshake       // A peer has connected.
+	traced    *tracedCommand         // The leader has announced a sampled command.
+	digest    *divergence.PeerDigest // A peer has sent a digest of its data.
 	request   *request
 	requests  []*request
 	action    *loopCall
 }
 
-// requestCount returns how many requests the event adds to those that wait for their answer.
+// requestCount returns how many requests the event adds to those that wait for a response.
 func (e *event) requestCount() int {
 	if e.request != nil {
 		return 1
@@ -28,15 +28,16 @@ func (e *event) requestCount() int {
 	return len(e.requests)
 }
 
-// An eventQueue passes events to the main loop. If it is full, messages are dropped, and
-// requests are refused.
+// An eventQueue passes events from any goroutine to the main loop, without ever blocking the sender. To bound its
+// memory, it drops the messages of peers and refuses requests when too many of either kind are waiting. It always
+// accepts handshakes, digests and actions.
 type eventQueue struct {
 	mutex    sync.Mutex
 	events   []event
-	messages int    // of events
-	requests int    // of events, and those that had no answer yet at the last drain
-	dropped  uint64 // messages
-	refused  uint64 // requests
+	messages int    // This counts the peers' messages among the events.
+	requests int    // This counts the requests among the events, plus those still waiting at the last drain.
+	dropped  uint64 // This counts all messages that were dropped.
+	refused  uint64 // This counts all requests that were refused.
 	closed   bool
 	wake     chan struct{}
 }
@@ -48,7 +49,7 @@ const (
 
 func newEventQueue() *eventQueue { return &eventQueue{wake: make(chan struct{}, 1)} }
 
-// push queues an event. It returns ErrBusy if the queue is full, and ErrClosed once the server has ended.
+// push queues an event. It returns [ErrBusy] if the queue is full, and [ErrClosed] once the server has stopped.
 func (q *eventQueue) push(e event) error {
 	requests, fromPeer := e.requestCount(), e.message != nil || e.traced != nil
 	q.mutex.Lock()
@@ -74,7 +75,7 @@ func (q *eventQueue) push(e event) error {
 	return nil
 }
 
-// signal wakes up the reader, even if there is no event.
+// signal wakes the main loop, even if there is no event.
 func (q *eventQueue) signal() {
 	select {
 	case q.wake <- struct{}{}:
@@ -82,15 +83,15 @@ func (q *eventQueue) signal() {
 	}
 }
 
-// overflow returns how many messages were dropped and how many requests refused.
+// overflow returns how many messages the queue has dropped, and how many requests it has refused, because it was full.
 func (q *eventQueue) overflow() (dropped, refused uint64) {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	return q.dropped, q.refused
 }
 
-// drain returns all events, and reuses the memory of earlier ones. waiting is the number of earlier requests that
-// still have no answer.
+// drain removes and returns all events. The queue reuses the memory of earlier, which is the result of the previous
+// call. waiting is the number of earlier requests that still have no response, which count towards the limit.
 func (q *eventQueue) drain(earlier []event, waiting int) []event {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
@@ -99,7 +100,7 @@ func (q *eventQueue) drain(earlier []event, waiting int) []event {
 	return events
 }
 
-// close drops all events, and refuses later ones.
+// close drops all queued events, and makes the queue refuse later events.
 func (q *eventQueue) close() {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
@@ -112,7 +113,7 @@ func (q *eventQueue) isClosed() bool {
 	return q.closed
 }
 
-// pushArrival queues what a peer has sent. If a message is dropped, Raft sends it again.
+// pushArrival queues what has arrived on a peer's connection. Dropping a message is safe, because Raft sends it again.
 func (q *eventQueue) pushArrival(a peers.Arrival) {
 	e := event{handshake: a.Handshake, message: a.Message, digest: a.Digest}
 	if ended := a.Ended; ended != nil {

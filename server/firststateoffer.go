@@ -11,7 +11,8 @@ import (
 
 // This file holds the leader's part in choosing the initial state, which [sourceChoice] explains.
 
-// holdsCommands reports whether this server leads, and must let new commands wait because it can't apply the log yet.
+// holdsCommands reports whether this server is the leader, and must make new commands wait because it can't apply the
+// log yet.
 func (f *firstState) holdsCommands() bool {
 	return (f.choice.isOpen || f.waitsForSpace()) && f.driver.Node().Role() == raft.Leader
 }
@@ -27,30 +28,32 @@ func (f *firstState) ownChoice() loggedChoice {
 	return loggedChoice{source, n.Last() + 1, n.Term()}
 }
 
-// proposeSource has a leader whose log has no command name itself as the source.
+// proposeSource makes a leader whose log has no command yet propose itself as the source.
 func (f *firstState) proposeSource() {
 	if c := f.ownChoice(); c.index != 0 && f.holds(c) {
 		f.entries[0] = raft.Entry{Data: applier.EncodeSource(c.Source)}
-		f.driver.Propose(f.entries[:1]) // After a refusal the next turn tries again.
+		f.driver.Propose(f.entries[:1]) // If the core refuses, the next turn tries again.
 	}
 }
 
-// fetchFirstState returns the message with which a server asks the sender of another message for the chosen state. The
-// state counts as the data of the first entry, so a leader that has cut that entry replies with its snapshot.
+// fetchFirstState returns the message with which a server asks the sender of a received message for the chosen state.
+// The state counts as the data of the first entry, so a leader that has compacted that entry replies with its snapshot.
 func fetchFirstState(received *raft.Message) *raft.Message {
 	return &raft.Message{
 		Kind: raft.FetchEntry, Cluster: received.Cluster, From: received.To, To: received.From, Term: received.Term, Index: 1,
 	}
 }
 
-// noteFetch takes in a peer's request for an entry, which may be the request of fetchFirstState.
+// noteFetch handles a peer's request for an entry before the core sees it, in case it comes from [fetchFirstState].
 func (f *firstState) noteFetch(m *raft.Message) {
 	if m.Index != 1 {
 		return
 	}
 	f.awaited = true
 	if f.holdsCommands() && f.hasOffer() {
-		m.Index = 0 // A crash may have kept the first entry from being cut, and the core would send that entry.
+		// A crash may have kept the first entry from being compacted, and the core would then send that entry instead
+		// of the offer.
+		m.Index = 0
 	}
 }
 
@@ -69,8 +72,8 @@ func (f *firstState) dueOffer() raft.Index {
 	return 0
 }
 
-// mustYield reports whether a leader must make way for another, because it has not got the chosen state or can't give
-// that state to its followers.
+// mustYield reports whether this leader must make way for another leader, because it does not have the chosen state or
+// can't give that state to its followers.
 func (f *firstState) mustYield(cannotSave bool) bool {
 	if !f.holdsCommands() {
 		return false
@@ -79,9 +82,9 @@ func (f *firstState) mustYield(cannotSave bool) bool {
 	return f.waitsForSpace() || c.index != 0 && !f.holds(c) || cannotSave && f.dueOffer() != 0
 }
 
-// yields reports whether a message is held back so that another server gets to lead. A leader that must yield can't
-// transfer its leadership, because a follower without the state never catches up with its log. So it sends no heartbeats,
-// and then does not campaign until every other member has had a turn.
+// yields reports whether an outgoing message must be dropped so that another server becomes the leader. A leader that
+// must yield can't transfer its leadership, because a follower without the state never catches up with its log. So it
+// sends no heartbeats, and then does not campaign until every other member has had a turn.
 func (f *firstState) yields(m *raft.Message, cannotSave bool) bool {
 	if m.Kind == raft.Heartbeat && f.mustYield(cannotSave) {
 		members, _ := f.driver.Node().Configuration()

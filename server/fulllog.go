@@ -7,25 +7,37 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A fullLog keeps a cluster going while logs are full, here or at peers.
+// A fullLog keeps a cluster going while logs are full, on this server or on its peers. A log is full when it has
+// reached its limit of entries or bytes, or when its disk has no space.
+//
+// Raft alone does not handle that. A leader with a full log refuses all commands, but its heartbeats keep the other
+// servers from replacing it. And a new leader must commit an entry before any log can be compacted. So a fullLog does
+// three things:
+//
+//   - A leader whose log stays full transfers leadership to a voter with space: see [fullLog.transferIfFull].
+//   - A log keeps a reserve, which is opened only while the cluster needs entries to establish a leader: see
+//     [fullLog.allowReserve].
+//   - A leader fails commands at once while too many peers are full to commit them: see [fullLog.blockedByFullPeers].
 type fullLog struct {
 	*replica
 	leaders *leaders
 
 	peers fullPeers
-	// netTimeFull is for how much longer the log was full than not, of late. A log may have space for a few entries after each
-	// snapshot, and be full again at once.
+	// netTimeFull rises while the log is full, and falls at the same rate while it is not, down to 0. A simple timer
+	// would not do, because a log may have space for a few entries after each snapshot, and be full again at once.
 	netTimeFull time.Duration
-	wasFull     bool // when last updated
+	wasFull     bool // The log was full at updatedAt.
 	updatedAt   time.Time
 
-	refusedCount, refusedBytes int // of the last commands that the disk had no space for, until it has
+	// refusedCount and refusedBytes describe the last batch of commands for which the disk had no space. They return to
+	// 0 once such a batch would fit.
+	refusedCount, refusedBytes int
 
-	logged     bool
-	transferAt time.Time // no transfer before
+	logged     bool      // The full log is on the list of problems.
+	transferAt time.Time // No leadership transfer starts before this time.
 }
 
-// update takes in whether the log is full now.
+// update brings netTimeFull up to date, and records whether the log is full from now on.
 func (f *fullLog) update(full bool, now time.Time) {
 	if passed := now.Sub(f.updatedAt); f.wasFull {
 		f.netTimeFull += passed
@@ -35,7 +47,7 @@ func (f *fullLog) update(full bool, now time.Time) {
 	f.wasFull, f.updatedAt = full, now
 }
 
-// noteRefused has the log count as full until such commands fit.
+// noteRefused makes the log count as full until a batch as large as the refused entries would fit.
 func (f *fullLog) noteRefused(entries []raft.Entry) {
 	f.refusedCount, f.refusedBytes = len(entries), 0
 	for i := range entries {
@@ -43,9 +55,10 @@ func (f *fullLog) noteRefused(entries []raft.Entry) {
 	}
 }
 
-// transferIfFull logs that the log stays full, as when the disk hangs or has no space, and has another server lead. The
-// core does not notice, since nothing is written, or only a few entries after each snapshot. The next leader may soon
-// be full as well, and do the same, so transfers are rare.
+// transferIfFull reports a problem if the log stays full, as it does when the disk hangs or has no space. A leader then
+// transfers its leadership. The core does not notice such a disk itself, because nothing is written to it, or only a
+// few entries after each snapshot. The next leader may soon be full as well and do the same, so transfers are at least
+// ten election timeouts apart.
 func (f *fullLog) transferIfFull() {
 	now := time.Now()
 	if f.logTakes(f.refusedCount, f.refusedBytes) {
@@ -71,9 +84,10 @@ func (f *fullLog) transferIfFull() {
 	}
 }
 
-// allowReserve lets the core use the last entries of a full log when the cluster needs them to have a leader: one must
-// be elected, and commit an entry of its own, before reads are served and the log can be cut. Commands are still
-// refused. Servers with space get the first chance.
+// allowReserve lets the core use the reserve of a full log while the cluster needs it to establish a leader. A leader
+// must be elected, and commit an entry of its own term, before reads are served and the log can be compacted. Commands
+// are still refused. A server without a leader waits three election timeouts, so that servers with space get the first
+// chance to be elected.
 func (f *fullLog) allowReserve() {
 	n := f.driver.Node()
 	switch {

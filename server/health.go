@@ -12,20 +12,35 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// An Impairment is something that slows a server down, or keeps it from acknowledging writes.
+// An Impairment is a condition that slows a running server down, or keeps it from acknowledging writes.
+// [Status.Impairments] lists a server's current impairments, and docs/reference/problems.md gives their remedies.
 type Impairment struct {
-	// Kind is hung-disk, full-disk, slow-disk, slow-link, narrow-link, slow-machine or overload. Later releases may
-	// have more.
+	// Kind is "hung-disk", "full-disk", "slow-disk", "slow-link", "narrow-link", "slow-machine" or "overload". A narrow
+	// link is saturated, and "machine" means the state machine. Later releases may add more kinds.
 	Kind string
-	// Peer is the other end of a link.
+	// Peer is the member at the other end of a slow or narrow link. It is 0 for the other kinds.
 	Peer raft.ID
-	// Takes is the time of a sync, a round trip, or a turn of the state machine. It is 0 for other kinds.
+	// Takes is how long the slow operation takes: a disk operation for "hung-disk" and "slow-disk", a round trip for
+	// "slow-link", and an uninterrupted stretch of the state machine's work for "slow-machine". It is 0 for the other
+	// kinds.
 	Takes time.Duration
 }
 
 const impairmentMemory = problems.ImpairmentMemory
 
 // health decides what is slow or stuck at this server, and which members can acknowledge a write.
+//
+// Raft detects a server only when it falls silent. But the main loop never blocks, so a server whose disk or state
+// machine hangs goes on sending and answering heartbeats, and looks healthy to its peers. health therefore judges the
+// measurements of the disk, the links, the state machine and the throttle:
+//
+//   - The list of problems is the only record of the impairments. The status reads them from that list, so it agrees
+//     with the log events and the metrics.
+//   - An operation counts while it is still running, because an operation that hangs never reports its duration.
+//   - A leader whose state machine hangs transfers its leadership, and a follower whose state machine hangs declines to
+//     take over.
+//
+// A member is "stalled" if it is known to acknowledge no writes, even though it may answer heartbeats.
 type health struct {
 	*replica
 	transport *transport
@@ -34,14 +49,15 @@ type health struct {
 	fullLog   *fullLog
 	throttle  *throttle
 
-	checkedAt  time.Time
-	transferAt time.Time     // no transfer before
-	asked      []raft.Member // to lead, since the machine hangs
+	checkedAt  time.Time     // The list of problems was last updated by reportIfDue at this time.
+	transferAt time.Time     // No leadership transfer starts before this time.
+	asked      []raft.Member // These voters were asked to take over in the current round of transfers.
 
-	matches    [raft.MaxMembers]raft.Index
-	progressAt [raft.MaxMembers]time.Time // is when each peer last was not stalled.
+	matches    [raft.MaxMembers]raft.Index // These are the peers' match indexes at the last check, by slot.
+	progressAt [raft.MaxMembers]time.Time  // These are the last times at which the peers were not stalled.
 }
 
+// diskHangs reports whether the disk's current operation has lasted so long that the disk counts as hung.
 func (h *health) diskHangs() bool {
 	return h.diskWatch.Waited(h.now) >= max(h.config.stallTimeout()/2, 5*time.Second)
 }
@@ -51,7 +67,8 @@ func (h *health) machineHangs() bool {
 	return h.applier.CallTime(h.now) >= max(h.config.stallTimeout(), 10*time.Second)
 }
 
-// transferIfMachineHangs has another server lead. One whose machine hangs, too, declines, so each is asked in turn.
+// transferIfMachineHangs makes a leader whose state machine hangs transfer its leadership. A voter whose own state
+// machine hangs too declines, so the leader asks each voter in turn.
 func (h *health) transferIfMachineHangs() {
 	if !h.machineHangs() || h.driver.Node().Role() != raft.Leader {
 		h.asked = nil
@@ -69,17 +86,19 @@ func (h *health) transferIfMachineHangs() {
 	h.driver.Transfer(target)
 }
 
-// declines reports whether a message would help this server to lead while its machine hangs.
+// declines reports whether an incoming message must be dropped, because it would help this server to become the leader
+// while its state machine hangs.
 func (h *health) declines(m *raft.Message) bool {
 	return (m.Kind == raft.TimeoutNow || m.Kind == raft.PreVoteReply && !m.Reject) && h.machineHangs()
 }
 
-// diskIsFull reports whether the disk keeps the log from taking the longest command, and no snapshot is about to help.
+// diskIsFull reports whether a lack of disk space keeps the log from accepting the longest command, and no snapshot is
+// about to free space.
 func (h *health) diskIsFull() bool {
 	return h.snapshot.lacksSpace() && !h.logTakes(1, h.config.CommandBytes) && !h.snapshot.willFreeSpace()
 }
 
-// impairments returns this server's own, from its list of problems.
+// impairments updates the list of problems, and returns the impairments on that list, the worst kind first.
 func (h *health) impairments() (found []Impairment) {
 	h.report()
 	present := h.config.problems.Present()
@@ -95,7 +114,7 @@ func (h *health) impairments() (found []Impairment) {
 	return found
 }
 
-// reportIfDue is report, once in an election timeout.
+// reportIfDue updates the impairments and the stalled peers on the list of problems, at most once per election timeout.
 func (h *health) reportIfDue() {
 	if h.now.Sub(h.checkedAt) >= h.config.ElectionTimeout {
 		h.checkedAt = h.now
@@ -104,15 +123,16 @@ func (h *health) reportIfDue() {
 	}
 }
 
-// reportReplication lists the voters that answer this leader, and still store nothing. A server that is down has its
-// own signs, and a learner may be receiving a large snapshot.
+// reportReplication reports a problem for each voter that responds to this leader, but stores no entries. It leaves out
+// servers that are down, which show up in other ways, and learners, which may be receiving a large snapshot.
 func (h *health) reportReplication() {
 	var stalled []problems.Problem
 	n := h.driver.Node()
 	members, _ := n.Configuration()
 	for slot, peer := range members.Members {
 		answers := members.Voters>>slot&1 == 1 && peer != n.Self() && h.leaders.hears(peer.ID)
-		hasEntries := n.Match(slot) >= h.stored.Base // Otherwise it needs a snapshot, which the status tells.
+		// A peer without these entries needs a snapshot, which the status already shows.
+		hasEntries := n.Match(slot) >= h.stored.Base
 		if match := n.Match(slot); !answers || !hasEntries || match != h.matches[slot] || !h.isStalled(slot, peer) {
 			h.matches[slot], h.progressAt[slot] = match, h.now
 		} else if h.now.Sub(h.progressAt[slot]) >= h.config.stallTimeout()/2 {
@@ -152,8 +172,8 @@ func (h *health) report() {
 // Problems implements [hosting.Server].
 func (s ownedServer) Problems() *problems.List { return s.config.problems }
 
-// isStalled reports whether the member in a slot is known to acknowledge no writes, even if it answers. Only a leader
-// knows that of others.
+// isStalled reports whether the member in a slot of the configuration is known to acknowledge no writes, even if it
+// responds. Every server knows that about itself, but only a leader knows it about other members.
 func (h *health) isStalled(slot int, member raft.Member) bool {
 	n := h.driver.Node()
 	if member == n.Self() {
@@ -163,11 +183,11 @@ func (h *health) isStalled(slot int, member raft.Member) bool {
 	return behind || n.Role() == raft.Leader && h.fullLog.peers.fullFor(member, h.now, h.config.ElectionTimeout)
 }
 
-// A diskWatch measures the operations of a disk, also those that never end.
+// A diskWatch sits between the log and the disk, and times the disk's operations, including those that never end.
 type diskWatch struct {
 	pace.Meter
 	disk      wal.Executor
-	submitted uint64 // the number of the last one
+	submitted uint64 // This is the number of the last operation that was submitted.
 }
 
 func newDiskWatch(d wal.Executor) diskWatch {
@@ -181,6 +201,7 @@ func (w *diskWatch) Submit(o wal.Operation) {
 	w.disk.Submit(o)
 }
 
+// completed records how long an operation's sync has taken, and starts timing the next operation if one is waiting.
 func (w *diskWatch) completed(done *osfile.Completion) {
 	now := time.Now()
 	if done.Synced > 0 {

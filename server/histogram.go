@@ -5,15 +5,19 @@ import (
 	"time"
 )
 
-// Durations is a histogram. The first bucket holds durations below 2⁻²⁰ seconds, about a microsecond.
-// The bound of each further one is higher by a fourth of an octave, so that quantiles are known to within
-// a tenth. The last one, up to 64 seconds, also holds everything longer.
+// Durations is a histogram of durations, with exponential buckets. The zero value is an empty histogram.
+//
+// The first bucket holds the durations up to 2⁻²⁰ seconds, which is about a microsecond. The upper bound of each
+// further bucket is about 19% higher, so that the bound doubles every [BucketsPerOctave] buckets, and a quantile can be
+// estimated to within 10%. The last bucket has the bound 64 seconds, but also holds all longer durations.
 type Durations struct {
+	// Counts holds the number of durations in each bucket. The counts are not cumulative.
 	Counts [durationBuckets]uint64
-	Sum    time.Duration
+	// Sum is the total of all counted durations.
+	Sum time.Duration
 }
 
-// BucketsPerOctave is how many buckets of [Durations] there are between a duration and twice that.
+// BucketsPerOctave is the number of buckets of [Durations] between any duration and twice that duration.
 const BucketsPerOctave = 4
 
 const (
@@ -22,26 +26,28 @@ const (
 	durationBuckets = 1 + (lastOctave-firstOctave)*BucketsPerOctave
 )
 
-// Bound returns the longest duration of a bucket, in seconds.
+// Bound returns the inclusive upper bound of the bucket Counts[bucket], in seconds. All histograms have the same
+// bounds.
 func (*Durations) Bound(bucket int) float64 {
 	return math.Exp2(firstOctave + float64(bucket)/BucketsPerOctave)
 }
 
-// add counts a duration. It belongs to one goroutine.
+// add counts a duration. It is not safe for concurrent use.
 func (d *Durations) add(took time.Duration) {
 	d.Counts[bucketOf(took)]++
 	d.Sum += max(took, 0)
 }
 
+// bucketOf returns the index of the bucket for a duration. Its constants are 2^(-4/4), 2^(-3/4), 2^(-2/4) and 2^(-1/4).
 func bucketOf(took time.Duration) int {
-	fraction, octave := math.Frexp(took.Seconds()) // from 1/2 up to 1, times 2 to that power
+	fraction, octave := math.Frexp(took.Seconds()) // The duration is fraction × 2^octave, with 1/2 ≤ fraction < 1.
 	within := 0
 	switch {
 	case took <= 0:
 		return 0
 	case fraction <= 0.5:
 		within = -4
-	case fraction <= 0.5946035575013605: // 2^(-3/4)
+	case fraction <= 0.5946035575013605:
 		within = -3
 	case fraction <= 0.7071067811865476:
 		within = -2

@@ -16,21 +16,23 @@ import (
 // environmentSlot lets [Config] carry an environment without exporting a name.
 type environmentSlot = environment.Slot //nolint:unused // package environment reaches it through its promoted method
 
-// A host is what a server has chosen from its environment and found out about it. Tests of this package preset parts.
+// A host holds what a server uses from its environment, such as the clock and the disk, and what the server has found
+// out about that environment. Tests of this package preset some of the fields.
 type host struct {
 	clock raft.Clock
 	dial  func(ctx context.Context, address string) (net.Conn, error)
 	disk  func(*osfile.Directory) disk
-	// machine and sharedFileSystem are the answers of package platform.
-	machine          func() platform.Machine
+	// machine reports whether the computer is physical or may be virtual.
+	machine func() platform.Machine
+	// sharedFileSystem returns the kind of network file system that a directory may be on, or "".
 	sharedFileSystem func(directory string) string
-	// clockLag grows while the machine is suspended.
+	// clockLag returns a duration that grows while the computer is suspended: see [clockStop].
 	clockLag func() time.Duration
-	// clockMayStop: it may be that of a virtual machine.
+	// clockMayStop says that the clock may belong to a virtual machine, which can be paused without a trace.
 	clockMayStop bool
-	// newestClusterVersion is the newest that this program supports.
+	// newestClusterVersion is the newest feature level that this binary supports.
 	newestClusterVersion uint32
-	// headerBytes is what a service adds to a program's command.
+	// headerBytes is the most that a service adds to an application's command.
 	headerBytes int
 }
 
@@ -42,7 +44,8 @@ type disk interface {
 	Stop()
 }
 
-// setDefaults fills in the parts that are not preset.
+// setDefaults fills in the fields that are not preset. Read leases need a clock that keeps counting during a suspend,
+// which the parameter leases selects.
 func (h *host) setDefaults(env environment.Environment, leases bool) {
 	if h.machine == nil {
 		h.machine = platform.ThisMachine

@@ -10,23 +10,26 @@ import (
 var errClockMayStop = errors.New("it may be a virtual machine, whose clock can stop while it is paused or migrated. " +
 	"Lease reads are served as linearizable ones; if that never happens to this machine, set trust-vm-clock")
 
-// distrustsClock reports whether lease reads must be served as linearizable ones. A leader whose clock has stopped would
-// use its lease after another leader was elected. A voter whose clock has stopped only protects its leader for longer.
+// distrustsClock reports whether lease reads must be served as linearizable reads, because this server's clock may
+// stop. A leader whose clock has stopped would use its lease after another leader was elected. The clocks of the other
+// voters don't matter here, because a voter whose clock has stopped only protects its leader for longer.
 func (c *Config) distrustsClock() bool {
 	return c.LeaseReads && c.host.clockMayStop && !c.TrustVMClock
 }
 
-// clockErrorPPM returns the bound for the core: the configured drift, and what a time service may add to it. Only the
-// leader's bound counts, so it also covers voters of earlier releases.
+// clockErrorPPM returns the bound on clock errors for the core, which is the configured drift plus the rate at which a
+// time service may slew a clock. Only the leader's bound determines a lease, so the margin also covers voters that run
+// earlier releases.
 func (c *Config) clockErrorPPM() uint32 {
 	const largest = 999_999
 	if c.MaxClockErrorPPM > largest {
-		return c.MaxClockErrorPPM // the core refuses it
+		return c.MaxClockErrorPPM // The core rejects this value.
 	}
 	return min(c.MaxClockErrorPPM+platform.MaxSlewPPM, largest)
 }
 
-// warnOfPlatform logs what the server can't rely on here.
+// warnOfPlatform reports a problem if the server can't rely on this computer's clock, or on the locks of its file
+// system.
 func (c *Config) warnOfPlatform() {
 	if c.distrustsClock() {
 		c.problems.Set(problems.NoLease, "clock", "this machine", errClockMayStop)

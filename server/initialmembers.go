@@ -13,7 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// initialMembers are the contents of [datadir.Founders].
+// initialMembers holds the addresses that [Server.Locate] was given, and stores them in the file [datadir.Founders].
+// The initial members need that file to find each other if they all restart before a leader has replicated their
+// addresses.
 type initialMembers struct {
 	directory *datadir.Directory
 	mutex     sync.Mutex
@@ -25,7 +27,8 @@ type initialMemberAddresses struct {
 	Clients string `json:"clients,omitempty"`
 }
 
-// open reads the file, if there is one. The server also starts without it.
+// open reads the file, if it exists. A file that can't be read causes only a warning, because the log or the
+// configuration may have the addresses too.
 func (f *initialMembers) open(directory *datadir.Directory, c *Config) {
 	f.directory = directory
 	text, err := directory.Read(datadir.Founders)
@@ -40,11 +43,12 @@ func (f *initialMembers) open(directory *datadir.Directory, c *Config) {
 	}
 }
 
-// add stores addresses. They are durable when it returns.
+// add stores a member's addresses. They are durable when add returns nil.
 func (f *initialMembers) add(id raft.ID, a peers.Addresses) error {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	all := map[raft.ID]initialMemberAddresses{} // a copy: an address that is not stored must not be used
+	// The change is made in a copy, because an address must not be used unless it was stored.
+	all := map[raft.ID]initialMemberAddresses{}
 	maps.Copy(all, f.addresses)
 	all[id] = initialMemberAddresses{a.Peer, a.Client}
 	text, err := json.Marshal(all)
@@ -58,7 +62,7 @@ func (f *initialMembers) add(id raft.ID, a peers.Addresses) error {
 	return nil
 }
 
-// addressesOf returns the addresses of an initial member, empty if the file has none.
+// addressesOf returns the addresses of an initial member, which are empty if the file does not list the member.
 func (f *initialMembers) addressesOf(id raft.ID) peers.Addresses {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()

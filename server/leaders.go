@@ -8,40 +8,43 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// leaders follows who leads, since when, and which peers are heard.
+// leaders tracks which server is the leader and since when, and when each peer was last heard. It logs, counts and
+// traces the changes of leader.
 type leaders struct {
 	*replica
 	counters *Tally
 
 	lastRole     role
-	lastRoleAt   time.Time
+	lastRoleAt   time.Time // lastRole was last changed at this time.
 	lastContact  map[raft.ID]time.Time
 	election     election
 	leaderships  []Leadership
-	campaignTerm raft.Term // of this server's last campaign
-	transferTerm raft.Term // the newest term that a leader has started by a transfer
+	campaignTerm raft.Term // This is the term of this server's last campaign.
+	transferTerm raft.Term // This is the newest term that is known to have begun with a leadership transfer.
 	clockDrift   clockDrift
 	lostLeaders  repetitions
 }
 
-// observe takes in a peer's message.
+// observe records a peer's message as contact with that peer. It also notes leadership transfers, and passes heartbeats
+// to the measurement of clock drift.
 func (l *leaders) observe(message *raft.Message) {
 	switch {
 	case message.Kind == raft.ReadIndexReply && message.Reject:
-		// A peer refuses a read because it does not lead this server. If that counted as contact, a removed server would
-		// name its last leader for as long as clients read there.
+		// A peer rejects a read because it is not this server's leader. If that counted as contact, a removed server
+		// would name its last leader for as long as clients read there.
 		return
 	case message.Kind == raft.Vote && message.Force:
 		l.transferTerm = message.Term
 	case message.Kind == raft.Heartbeat:
 		l.clockDrift.addHeartbeat(message, l.now, l.config.host.clock.Now())
 	}
-	if !isReplaced(l.driver.Node(), message.From) { // Otherwise its successor would count as alive.
+	// Contact is recorded by ID, so a replaced member would make its successor look alive.
+	if !isReplaced(l.driver.Node(), message.From) {
 		l.lastContact[message.From.ID] = l.now
 	}
 }
 
-// countCampaign counts a campaign once, by the requests for votes that leave.
+// countCampaign is called for each outgoing request for a vote, and counts one campaign per term.
 func (l *leaders) countCampaign(request *raft.Message) {
 	switch {
 	case request.Term == l.campaignTerm:
@@ -54,7 +57,8 @@ func (l *leaders) countCampaign(request *raft.Message) {
 	l.campaignTerm = request.Term
 }
 
-// silence returns for how long a peer was not heard, but not since before the leader last changed.
+// silence returns for how long a peer has not been heard. It counts from the last change of leader, term or role at the
+// earliest, because before that change the peer may have had no reason to send anything to this server.
 func (l *leaders) silence(id raft.ID) time.Duration {
 	contact := l.lastContact[id]
 	if contact.Before(l.lastRoleAt) {
@@ -63,11 +67,11 @@ func (l *leaders) silence(id raft.ID) time.Duration {
 	return time.Since(contact)
 }
 
-// hears reports whether a peer has sent something within two election timeouts.
+// hears reports whether a peer's silence is shorter than two election timeouts.
 func (l *leaders) hears(id raft.ID) bool { return l.silence(id) < 2*l.config.ElectionTimeout }
 
 // lostLeaderContact reports whether this server has heard no leader for two election timeouts. The core notices that
-// itself only where it may campaign: a learner or a removed member keeps the last leader that it knew.
+// itself only if it may campaign, so a learner or a removed member would keep the last leader that it knew.
 func (l *leaders) lostLeaderContact() bool {
 	n := l.driver.Node()
 	return n.Role() != raft.Leader && !l.hears(n.Leader().ID)
@@ -80,12 +84,12 @@ type role struct {
 	leader raft.ID
 }
 
-// An election is the present one, if this server is a candidate.
+// An election holds the timeline of the current period without a leader, in which this server may be a candidate.
 type election struct {
-	lost     time.Time     // when the last leader was lost
-	unheard  time.Duration // for how long it had been silent by then
-	prevoted time.Time     // when the pre-vote began
-	voted    time.Time     // when the vote began
+	lost     time.Time     // The last leader was lost at this time.
+	unheard  time.Duration // That leader had already been silent for this long.
+	prevoted time.Time     // This server's pre-vote began at this time.
+	voted    time.Time     // This server began to request real votes at this time.
 }
 
 // updateRole logs and counts a change of the leader or of this server's role.
@@ -118,7 +122,8 @@ func (l *leaders) updateRole() {
 	l.config.Logger.Debug("there is no leader", "term", uint64(now.term), "role", now.role.String())
 }
 
-// trackElection notes the phases of an election in which this server is a candidate.
+// trackElection records the phases of an election in which this server is a candidate. Once any server has won, it
+// records the new leadership.
 func (l *leaders) trackElection(before, now role) {
 	e := &l.election
 	if before.leader != 0 || e.lost.IsZero() {
@@ -141,25 +146,29 @@ func (l *leaders) trackElection(before, now role) {
 	}
 }
 
-// A Leadership is a leader's term, as one server has seen it begin.
+// A Leadership describes the beginning of a leader's term, as one server has observed it. [Metrics.Leaderships] lists
+// the most recent leaderships.
 type Leadership struct {
+	// Leader is the ID of the member that became the leader.
 	Leader raft.ID
-	Term   raft.Term
-	Since  time.Time
-	// Leaderless is for how long this server had heard no leader before.
+	// Term is the term in which the member was elected.
+	Term raft.Term
+	// Since is the time at which this server learned of the leader.
+	Since time.Time
+	// Leaderless is for how long this server had heard no leader before it learned of this leader.
 	Leaderless time.Duration
-	// Asked: the previous leader has transferred leadership. Otherwise it had lost contact with a
-	// majority.
+	// Asked reports that this server saw the previous leader transfer its leadership. Otherwise the election usually
+	// began because the previous leader had lost contact with a majority.
 	Asked bool
 }
 
-// maxLeaderships is how many are remembered.
+// maxLeaderships is how many leaderships a server remembers for its metrics.
 const maxLeaderships = 16
 
-// addLeadership remembers a new leader.
+// addLeadership remembers a new leader, and reports a problem if the leader has been lost repeatedly in a short time.
 func (l *leaders) addLeadership(now role, leaderless time.Duration) {
 	if count := len(l.leaderships); count > 0 && l.leaderships[count-1].Term == now.term {
-		return // only this server's role has changed
+		return // The leader is the same, and only this server's role has changed.
 	}
 	if len(l.leaderships) > 0 && leaderless >= l.config.ElectionTimeout {
 		if count := l.lostLeaders.add(l.now, l.config.ElectionTimeout); count >= lostLeadersMin {
@@ -174,7 +183,7 @@ func (l *leaders) addLeadership(now role, leaderless time.Duration) {
 	})
 }
 
-// span returns the trace of an election that this server has won.
+// span returns the tracing span of an election that this server has won.
 func (e *election) span(won role, last raft.Index, now time.Time) *Span {
 	s := &Span{Name: "election", Begin: e.lost, End: now, Server: won.leader, Term: won.term, Index: last}
 	part := func(name string, begin, end time.Time) {
@@ -182,7 +191,7 @@ func (e *election) span(won role, last raft.Index, now time.Time) *Span {
 	}
 	voted := e.voted
 	if voted.IsZero() {
-		voted = now // the loop was too slow to see it
+		voted = now // The vote began and ended between two checks of the role.
 	}
 	if !e.prevoted.IsZero() {
 		part("prevote", e.prevoted, voted)

@@ -8,11 +8,26 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// canUseLease reports whether all voters that may have granted this leader's lease protect it for long enough. A voter
+// Read leases
+//
+// A voter that has acknowledged a heartbeat protects its leader for a while, by refusing to vote for any other server.
+// Once a quorum has done so, the leader has a lease, during which it serves reads without contacting anyone. The core
+// computes the lease from the leader's own settings and clock (§6.4.1), which is safe under one invariant:
+//
+//	The leader's lease ends before any voter that granted it stops protecting the leader.
+//
+// The core can't see three things that would break the invariant, so the server checks them:
+//
+//   - A voter may have other timeouts than the leader: see [reads.canUseLease].
+//   - The leader's clock may stop: see [clockStop] and [Config.distrustsClock].
+//   - A voter may restart with a shorter election timeout than the lease relies on: see [earlierLease].
+
+// canUseLease reports whether the leader can rely on the lease that the core has computed. Its clock must not have
+// stopped recently, and every voter that may have granted the lease must protect the leader for long enough. A voter
 // that was never reached has granted nothing.
 func (q *reads) canUseLease() bool {
 	if stop := q.lastClockStop(); stop != 0 && q.config.host.clock.Now()-stop < raft.Instant(q.config.ElectionTimeout) {
-		return false // the lease may be from before
+		return false // The lease may date from before the clock stopped.
 	}
 	configuration, _ := q.driver.Node().Configuration()
 	for slot, voter := range configuration.Members {
@@ -33,17 +48,20 @@ func (q *reads) canUseLease() bool {
 	return true
 }
 
-// An earlierLease is one that may count on the longer election timeout of this server's previous start. The core decides
-// what that means for elections. This part only tells the core of the lease, and explains an outage that it causes.
+// An earlierLease is a leader's lease that may still rely on the longer election timeout with which this server ran
+// before its restart. Until that lease has ended, the server must not take part in elections, which the core enforces.
+// An earlierLease only tells the core about the lease, and reports a problem if the wait causes an outage.
 type earlierLease struct {
 	*replica
 	leaders *leaders
 
-	term     raft.Term // in which the server had stopped
-	until    time.Time // zero: there is no such lease
-	isListed bool
+	term     raft.Term // The server had stopped in this term.
+	until    time.Time // The wait ends at this time, which is zero if there is no such lease.
+	isListed bool      // The wait is on the list of problems.
 }
 
+// honor tells the core, right after its start, that an earlier lease may last for the duration rest. A server that is
+// still in term 0 has never granted a lease.
 func (e *earlierLease) honor(rest time.Duration) {
 	e.term = e.driver.Node().Term()
 	if rest > 0 && e.term > 0 {
@@ -52,7 +70,8 @@ func (e *earlierLease) honor(rest time.Duration) {
 	}
 }
 
-// deadline returns when to report again. The core has no deadline of its own during the wait.
+// deadline returns when report must be called again, or zero. The core has no deadline of its own during the wait, so
+// nothing else might wake the main loop.
 func (e *earlierLease) deadline() time.Time {
 	if e.until.IsZero() {
 		return time.Time{}
@@ -60,7 +79,7 @@ func (e *earlierLease) deadline() time.Time {
 	return e.now.Add(e.config.ElectionTimeout)
 }
 
-// report lists the wait while the server has no leader because of it.
+// report keeps the wait on the list of problems for as long as the server has no leader because of it.
 func (e *earlierLease) report() {
 	if e.until.IsZero() {
 		return

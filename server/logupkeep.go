@@ -6,20 +6,23 @@ import (
 	"github.com/driftless-raft/driftless/internal/problems"
 )
 
-// A logUpkeep marks the end of an idle log, and reads damaged entries again.
+// A logUpkeep does the log's timed maintenance. It writes an end marker when the log is idle, and it reads damaged
+// entries again.
 type logUpkeep struct {
 	*replica
 
-	markAt   time.Time // zero: the log needs no end marker
-	rereadAt time.Time // zero: no entry is damaged
+	markAt   time.Time // The end marker is due at this time, which is zero if the log needs no marker.
+	rereadAt time.Time // The next read is due at this time, which is zero if no entry is damaged.
 }
 
 func (u *logUpkeep) deadline() time.Time { return earliest(u.markAt, u.rereadAt) }
 
-// endMarkerAfter is how long the log must be idle before it gets an end marker. Damage before that marker is not
-// mistaken for a torn write.
+// endMarkerAfter is how long the log must be idle before it gets an end marker. The marker proves that the writes
+// before it were complete, so that later damage to them is not mistaken for a torn write.
 const endMarkerAfter = 100 * time.Millisecond
 
+// markLogEnd writes the end marker when it is due. It also does so repeatedly while the log is full, because the log
+// then checks whether the disk has space again.
 func (u *logUpkeep) markLogEnd() {
 	switch needed := u.log.NeedsEndMarker() || u.running && u.log.Room().Entries == 0; {
 	case !needed:
@@ -32,8 +35,9 @@ func (u *logUpkeep) markLogEnd() {
 	}
 }
 
-// handleDamage logs once that an entry can't be read, until all are repaired, and reads it again after each election
-// timeout. If no peer has the entry, the server waits for it, and nothing else would say why or end the wait.
+// handleDamage reports a problem from the first entry that can't be read until all entries are repaired, and reads the
+// damaged entry again after each election timeout. If no peer has the entry, the server has to wait for it, and nothing
+// else would explain that wait or end it.
 func (u *logUpkeep) handleDamage() {
 	switch index := u.log.Room().Damaged; {
 	case index == 0:

@@ -16,10 +16,19 @@ import (
 // lostFilesInterval is the shortest time between two listings of the directory.
 const lostFilesInterval = time.Second
 
-// lostFiles notices that a file was removed without which the server can't start again. The server continues in the
-// open file: to stop would lose its contents for good, perhaps on all servers. It never wakes the loop for a listing.
+// lostFiles notices that someone has removed a file without which the server can't start again. The server itself does
+// not feel the loss, because it still has the file open, so the operator would otherwise find out only at the next
+// restart. lostFiles also notices that the path of the data directory no longer leads to the open directory, for
+// example because a volume was mounted over it, so that the next start would find other files.
 //
-// It also notices that the path no longer leads to the open directory, so that the next start would find other files.
+// It lists the directory from time to time, and compares the number of files of each kind with what the log needs.
+//
+//   - A loss is only reported, and the server continues with the open file. Stopping would lose the file's contents
+//     permanently, perhaps on all servers at once.
+//   - A listing never blocks the main loop, because the disk may hang. It runs in another goroutine, one listing at a
+//     time, and the loop is never woken just to begin a listing.
+//   - The log adds and removes files during a listing. So a file counts as lost only if it was needed both before and
+//     after the listing, and only if two listings in a row lack it.
 type lostFiles struct {
 	*replica
 	background *backgroundTasks
@@ -27,23 +36,24 @@ type lostFiles struct {
 
 	listedAt  time.Time
 	isListing bool
-	listed    atomic.Pointer[listing]
-	needed    fileCounts // when the listing began
-	suspected string     // by the listing before
-	hadMoved  bool       // according to the listing before
+	listed    atomic.Pointer[listing] // The goroutine leaves its result here.
+	needed    fileCounts              // These files were needed when the listing began.
+	suspected string                  // The previous listing lacked a file with this pattern, unless it is "".
+	hadMoved  bool                    // The previous lookup found that the directory had moved.
 }
 
+// A listing is the result of one look at the data directory.
 type listing struct {
 	entries   []fs.DirEntry
 	err       error
 	hasMoved  bool
-	lookupErr error // Unless it is nil, hasMoved is unknown.
+	lookupErr error // If this error is not nil, hasMoved is unknown.
 }
 
-// fileCounts are those of the kinds of files that a start needs.
+// fileCounts counts the files of each kind that a server needs in order to start.
 type fileCounts struct{ segments, snapshots, owners int }
 
-// check takes in a listing, or begins the next.
+// check evaluates a listing that has finished, and begins the next listing if it is due.
 func (l *lostFiles) check() {
 	if result := l.listed.Swap(nil); result != nil {
 		l.isListing = false
@@ -98,7 +108,8 @@ func countFiles(entries []fs.DirEntry) (found fileCounts) {
 	return found
 }
 
-// lacking returns the pattern of a file that was needed before and after a listing which lacks it, or "".
+// lacking returns the name pattern of a file that a listing has not found, although the file was needed both before and
+// after the listing. It returns "" if no file is missing.
 func lacking(found, before, after fileCounts) string {
 	switch {
 	case found.segments < min(before.segments, after.segments):
@@ -111,7 +122,8 @@ func lacking(found, before, after fileCounts) string {
 	return ""
 }
 
-// report believes two listings in a row, since one may miss a file that is being renamed.
+// report updates the problem of a lost file. It believes only two listings in a row, because a single listing may miss
+// a file that is being renamed.
 func (l *lostFiles) report(lost string) {
 	switch {
 	case lost == "":
@@ -122,7 +134,8 @@ func (l *lostFiles) report(lost string) {
 	l.suspected = lost
 }
 
-// reportMove believes two lookups in a row, since one may fall into the moment in which a link is being replaced.
+// reportMove updates the problem of a moved directory. It believes only two lookups in a row, because a single lookup
+// may fall into the moment in which a symbolic link is being replaced.
 func (l *lostFiles) reportMove(hasMoved bool) {
 	switch {
 	case !hasMoved:
@@ -133,8 +146,8 @@ func (l *lostFiles) reportMove(hasMoved bool) {
 	l.hadMoved = hasMoved
 }
 
-// checkNotMoved keeps an empty server from becoming a member in a directory that its next start would not find. It
-// looks for itself, because the volume may have been mounted since the last listing.
+// checkNotMoved keeps an empty server from becoming a member in a directory that its next start would not find. It does
+// its own lookups, because a volume may have been mounted since the last listing.
 func (l *lostFiles) checkNotMoved() error {
 	for range 2 {
 		if hasMoved, _ := l.directory.HasMoved(); !hasMoved { // A lookup that fails proves nothing.

@@ -5,9 +5,11 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// checkLeaderLives gives the core a hint if a connection of the leader has ended, and its port turns out to be closed.
+// checkLeaderLives speeds up failover after a leader's process has crashed. It is called when a peer's connection has
+// ended. If that peer is the leader, and its port turns out to be closed, the core gets a hint to start an election
+// without waiting for the election timeout. A wrong hint costs at most an election.
 func (t *transport) checkLeaderLives(ended *peers.Handshake) {
-	// A leader of 0.6.0 may hold a lease without saying so.
+	// A leader of release 0.6.0 may hold a lease without saying so, so an early election would not be safe.
 	if !t.isLeadersLast(ended) || ended.CommonProtocol() < peers.InfoProtocol {
 		return
 	}
@@ -20,11 +22,12 @@ func (t *transport) checkLeaderLives(ended *peers.Handshake) {
 				m.summaries.note(recording.PortClosed, leader.ID, lookInterval)
 				t.driver.PeerLost(leader)
 			}
-		}}}) // It fails only when the server ends.
+		}}}) // The push fails only when the server is stopping.
 	})
 }
 
-// isLeadersLast reports whether a handshake is of the leader, which has not connected again since.
+// isLeadersLast reports whether a handshake is the current leader's latest, so the leader has not connected again
+// since.
 func (t *transport) isLeadersLast(h *peers.Handshake) bool {
 	return t.running && t.addresses.handshakeOf(t.driver.Node().Leader()) == h
 }
