@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// addressToAdvertise returns the address at which other members reach this service. It is the listener's IP address
-// wherever that can work, because other machines may resolve the host name differently, or not at all.
+// addressToAdvertise returns the address at which other members reach this service. It prefers the listener's IP
+// address, because other computers may resolve the host name in Address differently, or not at all. It returns the host
+// name only if TLS verification would fail for the IP address.
 func (c *Config) addressToAdvertise() string {
 	listening := c.Listener.Addr().String()
 	name, _, _ := net.SplitHostPort(c.Address) // With a Listener, Address may be empty.
@@ -25,10 +26,11 @@ func (c *Config) addressToAdvertise() string {
 	return listening
 }
 
-// isVerifiedOnlyAs reports whether members would accept this service's certificate at a name, and refuse it at an IP
-// address.
+// isVerifiedOnlyAs reports whether other members would accept this service's certificate if they dialled the host name,
+// but reject the certificate if they dialled the IP address.
 func (c *Config) isVerifiedOnlyAs(name, ip string) bool {
-	// The application's callbacks may rely on a real connection. Then the answer is unknown, and nothing changes.
+	// The application's TLS callbacks may panic without a real connection. The result is then false, so that the IP
+	// address is advertised.
 	defer func() { _ = recover() }()
 	own := presentedCertificates(c.TLS)
 	hasHost := func(host string) bool {

@@ -22,87 +22,144 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A Config describes a service. Only Server.Directory is required.
+// A Config holds the settings of a [Service]. Only Server.Directory is required. Most applications also set Address and
+// Members, and set Machine unless they want the built-in key-value store.
+//
+// [New] makes a shallow copy of the Config. Don't modify the slices, maps or TLS settings that it refers to afterwards.
 type Config struct {
-	// Server is the configuration of the cluster member that the service runs. The service sets its
-	// CommandBytes, and its ClientAddress if that is empty: to the address that it listens on, or to the host name in
-	// Address if the certificate in TLS is valid for that name and not for the IP address.
+	// Server configures the cluster member that the service runs: its data directory, its connections to peers, its
+	// timeouts and its logger. The service manages these fields of it:
+	//
+	//   - CommandBytes is ignored. Set [Config.CommandBytes] instead.
+	//   - ClientAddress is the address that this server advertises to clients and to the other members. It defaults to
+	//     the address that the service listens on. If the certificate in TLS is valid for the host name in Address but
+	//     not for the IP address, that host name is advertised instead. With Members, it defaults to Address as
+	//     written.
+	//   - Address and Advertise get the defaults that [Config.Members] describes.
+	//   - Tracer is replaced if [Config.Tracing] is set, and StableResponses is always true for the key-value store.
 	Server server.Config
 
-	// Machine is a custom state machine, in its first state, which the service runs instead of the
-	// key-value store. It belongs to the service. Nil: the store.
+	// Machine is a custom state machine, which the service runs instead of the key-value store. If Machine is nil, the
+	// service runs the key-value store. Package [github.com/driftless-raft/driftless/typed] makes a state machine from
+	// an ordinary Go type.
+	//
+	// Pass a new instance, in its initial state, to every call of [New], because the server rebuilds the state from its
+	// snapshot and log. Only a [statemachine.Durable] state machine keeps its data between starts. The service owns the
+	// state machine until [Service.Close] has returned.
 	Machine statemachine.Machine
-	// Query answers clients' questions in place of the Machine's method, so that a long one delays no command. It is
-	// called once the machine has applied and committed all that the answer must show. It runs beside the machine's
-	// methods, also Restore, and beside other calls of itself. Its context ends when the caller gives up or the server
-	// ends, and Close waits for it. It is optional.
+	// Query, if set, serves the queries of clients in place of Machine's Query method, so that a slow query does not
+	// block commands. It is typically a read through a separate connection to a database. Query requires Machine.
+	//
+	// Query is called once the state machine has applied and committed every command that the query's read consistency
+	// demands. It runs concurrently with the state machine's methods, including Restore, and with other calls of Query.
+	// If it panics, the client gets an error.
+	//
+	// Query must return when ctx is done, which happens when the client gives up or the server stops. [Service.Close]
+	// waits for all running calls.
 	Query func(ctx context.Context, question []byte) []byte
-	// CommandBytes limits the commands and questions for a Machine, by default to 1 MiB. It is at most 8 MiB.
+	// CommandBytes is the maximum size of a command or query for Machine. Longer requests are rejected with the reason
+	// VALUE_TOO_LONG. The default is 1 MiB. CommandBytes requires Machine, and may be at most 8 MiB and at most three
+	// quarters of Server.Storage.SegmentBytes.
 	CommandBytes int
-	// ResponseBytes limits its responses and answers, by default to 8 KiB and to 1 MiB. It is at most 64 MiB. Sessions
-	// keep only 8 KiB: if a longer response is lost, the client learns only that its command was applied.
+	// ResponseBytes is the maximum size of both a command's response and a query's result. By default, a response may
+	// have 8 KiB and a result 1 MiB. If either is too long, the client gets the reason RESPONSE_TOO_LONG, but a command
+	// stays applied. ResponseBytes requires Machine, and may be at most 64 MiB.
+	//
+	// The limit for retries stays 8 KiB, because a session stores no more than that. If a longer response is lost on
+	// its way, the client learns only that its command was applied.
 	ResponseBytes int
-	// Members are the client addresses of all servers of the cluster, this one's included, in any order. With
-	// them a server needs no operator. It creates the cluster once all members answer and none has data. If
-	// the cluster exists and the server's directory is empty, it joins, in its old place if it had one. So does
-	// a removed server that is started again. A new cluster refuses writes until three members, or all, have joined.
-	// Unless Server says otherwise, the server listens for peers on the port that is 100 below its port for
-	// clients. Empty: an operator creates and changes the cluster.
+	// Members lists the client addresses (host:port) of all servers of the cluster, in any order. The list may have up
+	// to 16 addresses, and must include this server's own: Server.ClientAddress, or else Address. If Members is empty,
+	// the server waits for an operator to bootstrap a cluster or to add the server to one.
+	//
+	// With Members, the servers form the cluster by themselves:
+	//
+	//   - They bootstrap a new cluster once all of them respond and none has data. The new cluster rejects writes until
+	//     three members have joined, or all of them if there are fewer.
+	//   - If the cluster already exists, a server with an empty data directory joins it. A server that has lost its
+	//     disk takes its old place. A server that was removed also rejoins when it is started again.
+	//
+	// Unless Server.Address or Server.Listener is set, the server listens for peers on the port whose number is 100
+	// below its client port, such as 7300 for 7400.
 	Members []string
-	// Restore is the file of a backup with which Members create their cluster. It is not read if the cluster exists. The
-	// member whose address sorts first needs it, and the others get the state from that one.
+	// Restore is the path of a backup file from which Members bootstrap their cluster. It requires Members. Only the
+	// member whose address sorts first needs the file, and the other members receive the state from that member. The
+	// file is not read if the cluster already exists, so Restore never overwrites a cluster's data.
 	Restore string
 
-	// Address is the host and port to listen on for clients. By default any free port of the
-	// loopback interface.
+	// Address is the host and port on which the service listens for gRPC and HTTP clients. The default is a free port
+	// on the loopback interface, which [Service.Address] returns. With Members, the default is Server.ClientAddress.
 	Address string
-	// Listener replaces the one at Address. The service closes it.
+	// Listener, if set, accepts the connections of clients instead of a new listener at Address. The service owns it:
+	// [Service.Close] closes it, and so does [New] if it fails.
 	Listener net.Listener
-	// TLS secures the connections of clients. Nil: plaintext.
+	// TLS secures the connections of clients. If TLS is nil, they are neither encrypted nor authenticated. To admit
+	// only clients with a certificate (mutual TLS), set its ClientCAs, and set its ClientAuth to
+	// [tls.RequireAndVerifyClientCert]. The connections between peers have their own setting, Server.TLS.
 	TLS *tls.Config
-	// ForwardTLS returns the TLS settings for connections to other members' services. It is called
-	// for each connection, so that certificates can be renewed. Nil: TLS is used for these as well. Then
-	// TLS needs RootCAs and, if clients must have a certificate, one that is valid for both sides.
+	// ForwardTLS returns the TLS settings with which this server connects to the client ports of other members, for
+	// example to forward a request to the leader. It is called for each connection, so that certificates can be
+	// rotated.
+	//
+	// If ForwardTLS is nil, these connections use TLS as well. TLS then needs RootCAs and, for mutual TLS, a
+	// certificate that is valid for both server and client authentication.
 	ForwardTLS func() *tls.Config
-	// Operators are common names or DNS names of certificates. Only clients with one of them may
-	// change members, transfer leadership, or back up and restore the store. The names of the servers'
-	// own certificates must be among them. Empty: every client may do all that.
+	// Operators lists the common names or DNS names of the client certificates that may administer the cluster: change
+	// its members, transfer leadership, finalize upgrades, take snapshots, back up and restore. Other clients get the
+	// reason NOT_OPERATOR for such requests. If Operators is empty, every client may administer the cluster.
+	//
+	// Include the names of the servers' own certificates, because servers present those when they forward requests or
+	// join. Operators requires TLS settings that verify client certificates.
 	Operators []string
-	// Access is a file of rules, as in docs/operate/access.md. They say what each client but the Operators may do, and a
-	// connection then ends when its certificate expires. The file is read again when it changes. It needs Operators.
-	// Their names then match no wildcard, and a new member must have the same rules.
-	// Empty: every client may use all keys, or the Machine.
+	// Access is the path of a file of access rules (ACLs), which say what each client may do unless it is one of the
+	// Operators. See docs/operate/access.md for the format. The service reloads the file when it changes. If Access is
+	// empty, every client may read and write all keys, or send any command or query to Machine.
+	//
+	// Access requires Operators, and makes the service stricter in three ways: a wildcard certificate does not count as
+	// an operator's, a connection is closed when its certificate expires, and a new member must have the same rules.
 	Access string
-	// Origins are the web origins, such as "https://example.com", whose pages may use the HTTP routes (CORS).
-	// "*" allows all.
+	// Origins lists the web origins, such as "https://example.com", whose pages may call the HTTP API from a browser
+	// (CORS). The entry "*" allows all origins. By default, no other origin is allowed.
 	Origins []string
-	// Hosts are the names that HTTP requests may have in their Host header if the service listens on the loopback
-	// interface without TLS, for reverse proxies. Its own names, IP addresses and names that no web site can have are
-	// always allowed. "*" allows all.
+	// Hosts lists additional host names, without a port, that HTTP requests may have in their Host header, for example
+	// because a reverse proxy passes the names on. The entry "*" allows all names.
+	//
+	// Hosts matters only if the service listens on the loopback interface without TLS. There it rejects unknown names
+	// with the reason WRONG_HOST, to keep web pages from reaching it by DNS rebinding. It always accepts its own names,
+	// IP addresses, and names that no public web site can have, such as localhost.
 	Hosts []string
-	// Warnings returns sentences for operators, which are part of each status. Nil: none.
+	// Warnings, if set, returns the application's own warnings for operators, each as a sentence. They appear among the
+	// problems in the server's status, and in its log. Warnings is called each time the status is collected, so it
+	// should return quickly.
 	Warnings func() []string
 
-	notices []string // for the list of problems, once there is one
+	// notices are warnings about these settings. They wait here until the server has a list of problems.
+	notices []string
 
-	// QuotaBytes limits the store, by the size of its backup: while this server leads, it refuses writes that would
-	// add to more. By default 40% of the memory of the machine, of its control group or of GOMEMLIMIT,
-	// whichever is least. Negative: no limit. It does not apply to a Machine.
+	// QuotaBytes limits the size of the key-value store, measured as the size of its backup. While this server is the
+	// leader, it rejects writes that would grow the store beyond the limit, with the reason QUOTA_EXCEEDED. Writes that
+	// add no data, such as deletions, are still accepted. QuotaBytes does not apply to Machine.
+	//
+	// The default is about 40% of the available memory, which is the least of the computer's memory, the limit of the
+	// process's control group, and GOMEMLIMIT. A negative value means no limit.
 	QuotaBytes int64
-	// Events is how many changes the service keeps for watchers, by default 10,000.
+	// Events is the number of recent changes to the key-value store that the server keeps, so that watches can resume
+	// or catch up. A watch that needs an older change fails with the reason FORGOTTEN or TOO_SLOW. The default is
+	// 10,000. However high Events is, the changes take at most 64 MiB.
 	Events int
 
-	// Tracing creates spans for requests and their steps in the servers, for elections and for
-	// snapshots. Nil: no spans.
+	// Tracing, if set, creates OpenTelemetry spans for requests and their steps in the servers, for elections and for
+	// snapshots. [github.com/driftless-raft/driftless/admin.Traces] returns a suitable provider.
 	Tracing trace.TracerProvider
-	// TraceRate is the most requests a second that are sampled if they belong to no trace. For the
-	// others, the sampling decision of the caller's trace applies.
+	// TraceRate is the maximum number of requests per second that are traced among those that arrive without a trace
+	// context. The default, 0, traces none of them. A request with a trace context follows its caller's sampling
+	// decision.
 	TraceRate float64
 }
 
 const defaultEvents = 10_000
 
-// prepare checks the settings, and derives the addresses of a member.
+// prepare validates the settings, and derives this server's addresses from Members.
 func (c *Config) prepare() error {
 	if len(c.Operators) > 0 && !verifiesClients(c.TLS) {
 		return errUnverified
@@ -116,7 +173,7 @@ func (c *Config) prepare() error {
 	return cmp.Or(hostcheck.ValidateOrigins(c.Origins), hostcheck.Validate(c.Hosts), c.checkLimits(), c.completeMembers())
 }
 
-// setDefaults completes the settings of a service that has its listener.
+// setDefaults fills in the settings that the application has left empty. c.Listener must be set already.
 func (c *Config) setDefaults() {
 	if c.Server.Logger == nil {
 		c.Server.Logger = slog.New(slog.DiscardHandler)
@@ -156,8 +213,8 @@ func (c *Config) checkLimits() error {
 	return nil
 }
 
-// setCommandBytes sets the server's limit. Releases before 0.9.0 ignore what a program puts there, and could not follow
-// a leader that did not.
+// setCommandBytes sets the server's limit on commands, and overrides any value that the application has put there.
+// Releases before 0.9.0 ignore that value, so they could not follow a leader that honoured it.
 func (c *Config) setCommandBytes() {
 	if c.Server.CommandBytes != 0 {
 		c.notices = append(c.notices, "a service ignores Config.Server.CommandBytes: set Config.CommandBytes")
@@ -170,7 +227,8 @@ var errRulesWithoutOperators = errors.New("service: Config.Access needs Config.O
 var errUnverified = errors.New("service: Config.Operators needs client certificates, " +
 	"but Config.TLS does not require and verify them")
 
-// verifiesClients reports whether TLS settings verify client certificates, as far as that can be seen.
+// verifiesClients reports whether TLS settings verify client certificates. It can't see what a callback does, so it
+// assumes that any callback verifies them.
 func verifiesClients(c *tls.Config) bool {
 	return c != nil && (c.ClientAuth >= tls.VerifyClientCertIfGiven || c.VerifyConnection != nil ||
 		c.VerifyPeerCertificate != nil || c.GetConfigForClient != nil)

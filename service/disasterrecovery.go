@@ -11,27 +11,36 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// RecoveredData is the store as a stopped server has left it.
+// RecoveredData is the key-value store as a stopped server has left it in its data directory. The embedded
+// [server.RecoveredData] describes the server's log. Check its Damage and Warning fields before you trust the data.
 type RecoveredData struct {
 	server.RecoveredData
-	// CommittedView is the store with the entries that are certainly committed, LatestView with all entries of the log.
+	// CommittedView and LatestView are two versions of the store. CommittedView includes only the log entries that this
+	// server knew to be committed, so it may lack acknowledged writes. LatestView includes all entries that were read
+	// from the log, so it may also contain writes that were never acknowledged.
 	CommittedView, LatestView kv.View
 }
 
-// ReadForRecovery reads the store from the directory of a stopped server, without changing anything there. See
-// [server.ReadForRecovery], and package backup for [Config.Machine].
+// ReadForRecovery reads the key-value store from the data directory of a stopped server, and changes nothing in the
+// directory. It is the last resort for disaster recovery, when a cluster has permanently lost its quorum. A damaged log
+// does not always cause an error: the result may hold the readable part, and report the rest in its Damage field.
+//
+// ReadForRecovery can't read the data of a [Config.Machine]. For that, and to choose the best of several directories,
+// use [github.com/driftless-raft/driftless/backup.Recover]. See also [server.ReadForRecovery].
 func ReadForRecovery(directory string) (*RecoveredData, error) {
 	return ReadForRecoveryBefore(directory, 0)
 }
 
-// ReadForRecoveryBefore is [ReadForRecovery] without the given entry and all later ones, unless that is 0.
+// ReadForRecoveryBefore is like [ReadForRecovery], but leaves out the log entry with the given index and all later
+// entries. If entry is 0, it leaves out nothing. It returns an error if the server's snapshot already includes the
+// entry, or if the log is so damaged that only a snapshot can be read.
 func ReadForRecoveryBefore(directory string, entry raft.Index) (*RecoveredData, error) {
 	return (&Config{Server: server.Config{Directory: directory}}).ReadForRecovery(entry)
 }
 
-// ReadForRecovery is [ReadForRecoveryBefore] for this configuration's directory.
+// ReadForRecovery is like [ReadForRecoveryBefore], and reads the data directory c.Server.Directory.
 func (c *Config) ReadForRecovery(before raft.Index) (*RecoveredData, error) {
-	s, last := &RecoveredData{}, before-1 // 0 becomes the highest index.
+	s, last := &RecoveredData{}, before-1 // If before is 0, last wraps around to the highest index.
 	machine, view := store.MachineUpTo(last)
 	found, err := c.Server.ReadForRecovery(machine, func() { s.CommittedView = view() })
 	if err != nil {

@@ -16,10 +16,11 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/store"
 )
 
-// The services of gRPC are older than the parts, so several parts answer each. These types embed the interfaces named
-// Unsafe, so that a method which no part implements fails to compile.
+// The gRPC services are not divided along the same lines as the parts of a Service, so several parts implement each
+// gRPC service. The types below embed the generated Unsafe interfaces instead of the Unimplemented structs, so that a
+// method that no part implements is a compile error.
 
-// A dataServer answers the calls of applications.
+// A dataServer implements the gRPC services with which applications read and write data.
 type dataServer struct {
 	api.UnsafeKeyValueServer
 	api.UnsafeMachineServer
@@ -29,7 +30,7 @@ type dataServer struct {
 	store.API
 }
 
-// A clusterServer answers the calls of operators.
+// A clusterServer implements the gRPC service with which operators inspect and administer the cluster.
 type clusterServer struct {
 	api.UnsafeClusterServer
 	*statusReporter
@@ -39,8 +40,9 @@ type clusterServer struct {
 	testHooks
 }
 
-// newGRPCServer returns a server whose calls pass the interceptors in the order below. A forwarded call carries this
-// server's certificate, which is an operator's. So the guard comes before the forwarder.
+// newGRPCServer returns the gRPC server. Calls pass through its interceptors in the order in which they are listed. The
+// guard must come before the forwarder, because a forwarded call carries this server's certificate, which is an
+// operator's. The leader would therefore allow any forwarded call.
 func (s *Service) newGRPCServer(a *assembly) *grpc.Server {
 	counted, check := grpcFailures{s.failures}, forwarding.ClusterCheck{Requests: s.requests}
 	served := grpc.NewServer(append(port.GRPCOptions(a.owned.PathTo),

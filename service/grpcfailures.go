@@ -13,7 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/port"
 )
 
-// grpcFailures counts the calls of clients that fail.
+// grpcFailures provides the interceptors that count the failed gRPC calls of clients.
 type grpcFailures struct{ failures.Counter }
 
 // unary is a [grpc.UnaryServerInterceptor].
@@ -39,8 +39,9 @@ func (c grpcFailures) stream(
 	return err
 }
 
-// countCall leaves a forwarded call to the member that has forwarded it, which may try again. A pipeline that ends
-// because the access rules have changed is no failure.
+// countCall counts a call for data if it has failed. It skips a forwarded call, because the member that has forwarded
+// the call may retry it, and counts the final result itself. A redirect is not a failure, and neither is the end of a
+// pipeline after a change of the access rules.
 func (c grpcFailures) countCall(ctx context.Context, method string, err error, took time.Duration) {
 	hasFailed := err != nil && !errors.Is(err, guard.ErrRightsNarrowed)
 	if hasFailed && guard.IsForData(method) && !port.IsFromMember(ctx) && !port.IsRedirect(ctx, err) {

@@ -24,13 +24,20 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// These methods serve the program that runs the service, without a client of itself.
+// The methods in this file let the application that runs the service use its state machine directly, without a client
+// that connects to its own process.
 
-// Apply has [Config.Machine] apply a command exactly once, and returns its response. Any server takes it: a follower
-// forwards it, and it is repeated through elections until the context ends. Call [Service.Barrier] to see it here.
+// Apply replicates a command, waits until [Config.Machine] has applied it on the leader, and returns the state
+// machine's response. It works on any server, because a follower forwards the command to the leader. Apply retries
+// through elections until ctx is done, and a session ensures that the command is applied only once. The caller may
+// reuse command after Apply has returned.
 //
-// A [*server.Error] says whether the command may have been applied all the same. The only other error is
-// client.ErrResponseTooLong, after which it was.
+// This server's own state machine may not have applied the command yet when Apply returns. Call [Service.Barrier]
+// before you read the local state.
+//
+// An error is a [*server.Error], whose Unknown field says whether the command may have been applied anyway. The only
+// other error is [github.com/driftless-raft/driftless/client.ErrResponseTooLong], which means that the command was
+// applied.
 func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 	begun := time.Now()
 	own, err := s.sessions.take(ctx)
@@ -39,7 +46,8 @@ func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 		return nil, err
 	}
 	defer s.sessions.put(own)
-	own.Sequence += 1 + rand.Uint64N(1<<20) // The step is random for the same reason as in package client.
+	// The step is random, so that the copies of a cloned virtual machine don't give different commands the same number.
+	own.Sequence += 1 + rand.Uint64N(1<<20)
 	for unknown := false; ; {
 		_, changed := s.forwarder.Leader()
 		response, wasSent, err := s.applyIn(ctx, own, command)
@@ -63,7 +71,8 @@ func (s *Service) Apply(ctx context.Context, command []byte) ([]byte, error) {
 	}
 }
 
-// applyIn sends a command to the leader. It first opens the session if that has no number.
+// applyIn makes one attempt to apply a command at the leader, in the given session. It first opens the session if the
+// session has no ID yet. wasSent is false if the attempt failed before the command itself was sent.
 func (s *Service) applyIn(ctx context.Context, own *api.Session, command []byte) (_ []byte, wasSent bool, _ error) {
 	if own.GetId() == 0 {
 		opened, err := forwarding.Serve(ctx, s.forwarder, &api.OpenSessionRequest{}, s.requests.OpenSession,
@@ -78,9 +87,14 @@ func (s *Service) applyIn(ctx context.Context, own *api.Session, command []byte)
 	return applied.GetResponse(), true, err
 }
 
-// Barrier returns when this server has applied all commands that were acknowledged before the call, and has committed
-// them if its machine is [statemachine.Durable]. A read of the program's own database is linearizable then. It waits
-// through elections until the context ends. Its error is a [*server.Error].
+// Barrier blocks until this server has applied every command that was acknowledged before the call, on any server. If
+// the state machine is [statemachine.Durable], Barrier also waits until those commands are committed to its database. A
+// read of the local state that follows Barrier is therefore linearizable.
+//
+// The server keeps applying commands after Barrier has returned. To avoid a data race on in-memory state, protect the
+// state with a mutex, or read it in a callback of [server.Server.Read].
+//
+// Barrier works on any server, and retries through elections until ctx is done. An error is a [*server.Error].
 func (s *Service) Barrier(ctx context.Context) error {
 	begun := time.Now()
 	for {
@@ -96,19 +110,21 @@ func (s *Service) Barrier(ctx context.Context) error {
 	}
 }
 
-// awaitNextAttempt reports whether another attempt at this server may succeed, after a pause.
+// awaitNextAttempt reports whether a request that has failed for the given reason is worth retrying at this server. If
+// so, it first pauses briefly, or until changed signals a change of leader.
 func awaitNextAttempt(ctx context.Context, changed <-chan struct{}, reason string) bool {
 	passes := reason == protocol.OutcomeUnknown || apierror.Describe(reason).RetryDelay == apierror.ShortRetryDelay
 	return passes && reason != protocol.Stopped && poll.AwaitChange(ctx, changed, apierror.ShortRetryDelay)
 }
 
-// causeByReason has the errors of package server that a program can look for.
+// causeByReason maps error reasons to the errors that an application can test for with [errors.Is].
 var causeByReason = map[string]error{
 	protocol.Stopped: server.ErrClosed, protocol.Busy: server.ErrBusy, protocol.NotUpgraded: server.ErrNotUpgraded,
 	protocol.ValueTooLong: server.ErrTooLarge, protocol.TimedOut: context.DeadlineExceeded,
 }
 
-// programError converts an error for clients into one for the server's own program.
+// programError converts a gRPC error, which is meant for clients, into the [*server.Error] that the application's
+// direct calls return. unknown says whether the request may have taken effect.
 func programError(ctx context.Context, err error, unknown bool) error {
 	reason, _ := errorinfo.Reason(err)
 	text := strings.TrimPrefix(strings.TrimPrefix(status.Convert(err).Message(), "refused: "),
@@ -120,7 +136,7 @@ func programError(ctx context.Context, err error, unknown bool) error {
 	return &server.Error{Unknown: unknown, Err: &causedError{text, errors.Join(outcome.Cause(ctx), cause)}}
 }
 
-// A causedError has a cause that its text covers already.
+// A causedError wraps a cause without printing it, because its text describes the cause already.
 type causedError struct {
 	text  string
 	cause error
@@ -130,18 +146,20 @@ func (e *causedError) Error() string { return e.text }
 
 func (e *causedError) Unwrap() error { return e.cause }
 
-// ownSessionsMax is how many calls of Apply are in progress at a time. Further ones wait, so that the servers of the
-// largest cluster leave half of the sessions to clients.
+// ownSessionsMax limits the concurrent calls of [Service.Apply], and further calls wait. Each call needs a session, and
+// with this limit the servers of the largest cluster still leave half of all sessions to clients.
 const ownSessionsMax = hosted.CustomSessionsMax / raft.MaxMembers / 2
 
-// ownSessions holds the sessions that Apply uses. There are as many as there were concurrent calls.
+// ownSessions is the pool of sessions for [Service.Apply]. A session carries one command at a time, so the pool grows
+// to the highest number of concurrent calls.
 type ownSessions struct {
-	inUse chan struct{} // holds an element for each call
+	inUse chan struct{} // It holds one element for each call in progress.
 	mutex sync.Mutex
 	idle  []*api.Session
 }
 
-// take returns a session, which may not be open yet.
+// take returns a session for the caller's exclusive use, and waits if all are taken. A new session is not open yet, and
+// has the ID 0.
 func (o *ownSessions) take(ctx context.Context) (*api.Session, error) {
 	select {
 	case o.inUse <- struct{}{}:
@@ -168,7 +186,17 @@ func (o *ownSessions) put(idle *api.Session) {
 	<-o.inUse
 }
 
-// Lead is [server.Server.Lead] for [Config.Machine]. Its proposals need no session, since they are never repeated.
+// Lead runs work on the leader only. It calls work once for each term in which this server is the leader, as soon as
+// the server is ready (see [Service.Ready]) and has applied the commands of all earlier terms. The context of work is
+// cancelled when the server learns that it is no longer the leader. The calls of work never overlap.
+//
+// A leader that is paused or cut off learns late that it has been replaced, so work may briefly run on two servers.
+// Before an action that must happen only once, propose a command that claims the action with
+// [server.LeaderTerm.Propose], and go ahead only if that succeeds. Propose sends a command to [Config.Machine], and is
+// rejected once the term is over. It never retries a command, and therefore needs no session.
+//
+// Lead blocks until ctx is done or the server has stopped, and until work has returned. Its error says which of the two
+// has ended it.
 func (s *Service) Lead(ctx context.Context, work func(context.Context, server.LeaderTerm)) error {
 	return s.server.Lead(ctx, func(ctx context.Context, l server.LeaderTerm) {
 		if s.Ready(ctx) != nil {

@@ -12,16 +12,27 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
+// A service with an in-memory custom state machine takes a last snapshot when it is closed, so that its next start need
+// not replay commands from the log, which another version of the state machine might apply differently. The snapshot
+// has to catch up with a log that may still grow, so Close goes through these steps, each with a time limit:
+//
+//   - It rejects new commands, and waits for the pending commands.
+//   - It transfers leadership, so that clients can continue at another server.
+//   - It applies what the leader has committed, and takes a snapshot. It repeats this step if more commands have
+//     arrived.
+//
+// If a step fails, nothing is lost: a command that the snapshot lacks is still in the log.
 const (
-	// lastSnapshotTimeout leaves time for the transfer of leadership before Docker kills the process, after 10 seconds.
+	// lastSnapshotTimeout limits these steps if the context of Close has no deadline. It leaves time for the transfer
+	// of leadership before Docker kills the process, which it does after 10 seconds.
 	lastSnapshotTimeout = 5 * time.Second
-	// lastSnapshotsMax is how many snapshots Close takes while commands arrive from the leader. Those end if the leader is
-	// being closed, too, and otherwise never.
+	// lastSnapshotsMax limits how many snapshots Close takes while commands keep arriving from the leader. The commands
+	// stop if the leader is being closed too, but otherwise they may never stop.
 	lastSnapshotsMax = 3
 )
 
-// saveCustomMachine refuses further commands for a custom machine, and takes a snapshot of all others. If that fails, the
-// log still has them.
+// saveCustomMachine takes the last snapshot if the service runs a custom state machine without a database. It logs a
+// warning if the snapshot may lack commands.
 func (s *Service) saveCustomMachine(ctx context.Context) {
 	custom, is := s.machine.(*hosted.Custom)
 	if is && custom.Described().Program.Database == nil && (ctx.Err() != nil || !s.takeLastSnapshot(ctx, custom)) {
@@ -29,7 +40,8 @@ func (s *Service) saveCustomMachine(ctx context.Context) {
 	}
 }
 
-// takeLastSnapshot reports whether the snapshot is known to have all commands of the log.
+// takeLastSnapshot goes through the steps above, and reports whether the snapshot is known to include all commands in
+// the log.
 func (s *Service) takeLastSnapshot(ctx context.Context, custom *hosted.Custom) bool {
 	s.requests.RefuseCommands()
 	timeout := lastSnapshotTimeout
@@ -42,10 +54,13 @@ func (s *Service) takeLastSnapshot(ctx context.Context, custom *hosted.Custom) b
 
 	waiting, end := context.WithTimeout(limited, min(timeout, lastSnapshotTimeout)/4)
 	defer end()
-	_, _ = s.members.Transfer(waiting, &api.TransferRequest{}) // a leader that refuses commands would stop all clients
+	// A leader that rejects commands would block all clients.
+	_, _ = s.members.Transfer(waiting, &api.TransferRequest{})
 	for range lastSnapshotsMax {
-		_ = s.server.Read(waiting, raft.Linearizable, func() {}) // without a leader, the snapshot has what was applied
-		_, _ = s.members.SnapshotApplied(limited)                // the server logs a faulty machine and a full disk
+		// If the read fails for lack of a leader, the snapshot includes what has been applied so far.
+		_ = s.server.Read(waiting, raft.Linearizable, func() {})
+		// The error can be ignored, because the server logs a failure of the state machine and a full disk.
+		_, _ = s.members.SnapshotApplied(limited)
 		status, err := s.server.Status(ctx)
 		if err != nil || status.Applied >= status.Last && status.Snapshot >= custom.LastCommand() {
 			return err == nil
@@ -54,8 +69,8 @@ func (s *Service) takeLastSnapshot(ctx context.Context, custom *hosted.Custom) b
 	return false
 }
 
-// finishCommands waits until no command is pending. A leader also waits until the members that answer have its log,
-// because they may be about to take their last snapshots.
+// finishCommands waits until no command is pending. A leader also waits until all responsive members have its whole
+// log, because those members may be about to take their own last snapshots.
 func (s *Service) finishCommands(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

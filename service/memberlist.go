@@ -10,10 +10,10 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// peerPortOffset is how far a member's port for peers lies below its port for clients, as 7300 does below 7400.
+// peerPortOffset is how far a member's default peer port lies below its client port, as 7300 lies below 7400.
 const peerPortOffset = 100
 
-// completeMembers checks and sorts Members, and derives this server's addresses that are not set.
+// completeMembers validates and sorts Members, and derives any of this server's own addresses that are not set.
 func (c *Config) completeMembers() error {
 	if len(c.Members) == 0 {
 		return nil

@@ -27,24 +27,25 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/tracing"
 )
 
-// An assembly has what the parts of a service are made from. It is dropped once they are connected.
+// An assembly holds the values from which the parts of a service are built. It is dropped once the parts are connected.
 type assembly struct {
-	// These are ready before the server starts, so that no error leaves a server running.
-	traces         *tracing.Tracer // or nil
-	rulesFile      *access.File    // or nil
+	// These fields are set before the server starts, so that an error in preparing them leaves no server running.
+	traces         *tracing.Tracer // It is nil without [Config.Tracing].
+	rulesFile      *access.File    // It is nil without [Config.Access].
 	rules          *access.Rules
 	machine        hosted.Machine
-	machineVersion uint32             // the newest that it supports
-	keys           requests.Keys      // the same machine, or nil for a custom one
-	restore        *keyrestore.Record // or nil
+	machineVersion uint32             // It is the newest version that the state machine supports.
+	keys           requests.Keys      // It is machine as the key-value store, or nil with a custom state machine.
+	restore        *keyrestore.Record // It is nil unless the directory records a restore of keys.
 
-	owned hosting.Server[server.Call, server.Calls] // the server, with the methods that only its service may call
+	// owned is the server, with the methods that only its service may call.
+	owned hosting.Server[server.Call, server.Calls]
 	store store.API
 
 	symptoms *failures.Symptoms
 }
 
-// start starts the server, and connects the parts around it from the inside out.
+// start starts the server and then builds the parts around it, each after the parts that it calls.
 func (s *Service) start() error {
 	a, err := newAssembly(s.config)
 	if err != nil {
@@ -64,7 +65,7 @@ func (s *Service) start() error {
 	s.connectMembers(serving, a)
 	s.connectClients(a)
 	s.tasks.Go(func() {
-		_ = s.server.Wait() // Wait and Close return why.
+		_ = s.server.Wait() // [Service.Wait] and [Service.Close] report the error.
 		end()
 		s.requests.DrainQueries()
 	})
@@ -87,14 +88,14 @@ func newAssembly(c *Config) (_ *assembly, err error) {
 		a.machine = hosted.NewCustom(c.Machine)
 		return a, nil
 	}
-	c.Server.StableResponses = true // They change only with a release.
+	c.Server.StableResponses = true // The store's responses change only with the feature level.
 	machine := store.OpenMachine(env, c.directory(), c.Events, c.QuotaBytes)
 	a.machine, a.keys = machine, machine
 	a.restore, err = keyrestore.Read(c.directory())
 	return a, err
 }
 
-// connectData makes the parts that read and change the machine.
+// connectData builds the parts that read and change the state machine, and the guard that decides who may do so.
 func (s *Service) connectData(serving context.Context, a *assembly) {
 	c := s.config
 	a.symptoms = &failures.Symptoms{
@@ -134,7 +135,7 @@ func (s *Service) connectData(serving context.Context, a *assembly) {
 	})
 }
 
-// connectMembers makes the parts that talk to other servers.
+// connectMembers builds the parts that talk to other servers, to manage the membership and to forward requests.
 func (s *Service) connectMembers(serving context.Context, a *assembly) {
 	c, env := s.config, environment.Of(&s.config.Server)
 	if c.Server.Dial != nil {
@@ -165,7 +166,7 @@ func (s *Service) connectMembers(serving context.Context, a *assembly) {
 	}
 }
 
-// connectClients makes the port, and the two protocols that share it.
+// connectClients builds the client port, and the gRPC and HTTP servers that share it.
 func (s *Service) connectClients(a *assembly) {
 	c := s.config
 	s.mux = port.New(&port.Config{
@@ -188,7 +189,8 @@ func (s *Service) connectClients(a *assembly) {
 	s.http = port.NewHTTPServer(c.withHostCheck(s.gateway, s.mux.Address()), s.logger)
 }
 
-// withHostCheck refuses requests for foreign hosts, unless certificates name the host.
+// withHostCheck wraps a handler so that it rejects requests whose Host header names a foreign site. With TLS the check
+// is unnecessary, because the client verifies the host name against the server's certificate.
 func (c *Config) withHostCheck(next http.Handler, listener net.Addr) http.Handler {
 	if c.TLS != nil {
 		return next
@@ -196,7 +198,7 @@ func (c *Config) withHostCheck(next http.Handler, listener net.Addr) http.Handle
 	return httpapi.WithHostCheck(next, listener, append([]string{c.Address, c.Server.ClientAddress}, c.Hosts...))
 }
 
-// startTasks starts the goroutines that Close ends.
+// startTasks starts the service's background goroutines, which run until [Service.Close].
 func (s *Service) startTasks() {
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancel(context.Background())

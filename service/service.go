@@ -29,16 +29,17 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/store"
 )
 
-// A Service is a server that serves clients. Its methods may be called by any goroutine.
+// A Service is one member of a cluster, together with the gRPC and HTTP API through which clients use that member.
+// Create it with [New], and stop it with [Service.Close]. A Service is safe for concurrent use.
 type Service struct {
 	config  *Config
 	logger  *slog.Logger
 	server  *server.Server
 	machine hosted.Machine
 
-	// parts.go connects these.
+	// These are the parts of the service, which parts.go creates and connects.
 	requests    *requests.Handler
-	store       *store.Store // nil for a custom machine
+	store       *store.Store // It is nil with a custom state machine.
 	restorer    *keyrestore.Restorer
 	bulk        *bulk.Streams
 	guard       *guard.Guard
@@ -54,13 +55,17 @@ type Service struct {
 	http    *http.Server
 
 	sessions ownSessions
-	cancel   context.CancelFunc // ends the tasks
+	cancel   context.CancelFunc // It stops the tasks.
 	tasks    sync.WaitGroup
 	closing  sync.Once
 	closeErr error
 }
 
-// New starts a server and serves its clients.
+// New opens the data directory, starts the server, and serves clients in the background until [Service.Close] is
+// called. It does not wait for a cluster or a leader: use [Service.Ready] for that.
+//
+// New returns an error if a setting is invalid, if it can't listen on an address, or if it can't open the data
+// directory, for example because another server is using it.
 func New(config *Config) (*Service, error) {
 	c := *config
 	if err := c.prepare(); err != nil {
@@ -86,51 +91,74 @@ func New(config *Config) (*Service, error) {
 	return s, nil
 }
 
-// Ready waits until the server is a member and knows a leader; with [Config.Members], until it is a voter and takes
-// writes. In a new cluster with a custom state machine, it also waits until a quorum holds the same initial state.
-// If the context ends first, the error says what the server was waiting for.
+// Ready blocks until the server is a member of a cluster and knows a leader. With [Config.Members], it blocks until the
+// server is a voter and accepts writes. In a new cluster with a custom state machine, it also waits until a quorum
+// holds the same initial state.
+//
+// If ctx is done first, the error wraps the context's cause and says what the server was waiting for. Ready also fails
+// if the server stops while it waits, or if the server can never become ready, for example because [Config.Restore]
+// names an unreadable file.
 func (s *Service) Ready(ctx context.Context) error {
 	return s.members.Ready(ctx)
 }
 
-// Handler returns the HTTP routes of the service, for a program that offers them on an HTTP server of its own, too.
-// The handler neither authenticates clients nor checks their Host header. It refuses a body that is not as long as
-// ContentLength says, as after FormValue. An [http.ServeMux] in front redirects to another key if a key has "//" that
-// is not percent-encoded.
+// Handler returns the service's HTTP API, so that an application can also offer it on an HTTP server of its own. The
+// service keeps serving the API on its own port.
 //
-// With [Config.Access] it applies the rules to the client's certificate, which the program's server must have verified.
+// The handler neither authenticates clients nor checks their Host header. With [Config.Access], it applies the access
+// rules to the client's certificate, which the application's HTTP server must have verified.
+//
+// Pass requests on unchanged. The handler rejects a body whose length differs from ContentLength, as it does once
+// [http.Request.FormValue] has consumed the body. If a key contains "//" that is not percent-encoded, an
+// [http.ServeMux] in front of the handler redirects the request to a different key.
 func (s *Service) Handler() http.Handler { return s.gateway }
 
-// Server returns the cluster member that the service runs, for its status, metrics and reads. It refuses commands, which
-// would bypass the service's checks. A program writes through [Service.Apply], package client or [Service.Handler].
+// Server returns the cluster member that the service runs. Use it for the member's status and metrics, and to read the
+// state machine.
+//
+// The returned server rejects commands, because they would bypass the service's checks. To write, use [Service.Apply],
+// [Service.Handler] or package [github.com/driftless-raft/driftless/client].
 func (s *Service) Server() *server.Server { return s.server }
 
-// Cluster returns the service for operators, for use within the program. Its calls are not forwarded: a call that
-// was refused without effect because this server does not lead returns an error that matches [server.ErrNotLeader].
+// Cluster returns the API with which operators administer the cluster, for direct calls from within this process.
+// [Config.Operators] does not restrict these calls.
+//
+// The calls are not forwarded to the leader. If a call is rejected without effect because this server is not the
+// leader, its error matches [server.ErrNotLeader].
 func (s *Service) Cluster() api.ClusterServer { return s.cluster }
 
-// Address returns the address at which the service listens for clients.
+// Address returns the host and port on which the service listens for clients.
 func (s *Service) Address() string { return s.mux.Address().String() }
 
-// Wait waits until the server has ended, and returns the cause unless it was closed. Until the
-// service is closed, too, it answers clients with reason STOPPED.
+// Wait blocks until the server has stopped. It returns nil after a clean [Service.Close], and otherwise the error that
+// stopped the server, such as a disk failure.
+//
+// Call Close even if the server has stopped by itself. Until then, the service keeps its port open and rejects requests
+// with the reason STOPPED.
 func (s *Service) Wait() error { return s.server.Wait() }
 
-// Close transfers leadership if the server leads, stops the server, answers open requests with reason STOPPED or
-// OUTCOME_UNKNOWN, and closes the connections. If the context of any call to Close ends first, the rest is stopped at
-// once. Calls of [Config.Query] are cancelled, and always waited for.
+// Close shuts the service down gracefully, and blocks until it has stopped. It transfers leadership if this server is
+// the leader, stops the server, fails pending requests with the reason STOPPED or OUTCOME_UNKNOWN, and closes all
+// connections. It returns the same error as [Service.Wait], and may be called more than once.
 //
-// With a [Config.Machine] that is not [statemachine.Durable], it first refuses new commands, lets pending ones finish and
-// takes a snapshot. That may take half of the context's time, or 5 seconds without a deadline. It warns if the snapshot
-// may lack commands, which the next start then applies again.
+// If the context of any call of Close is done first, the service skips the remaining graceful steps and stops at once.
+// Even then, Close waits for a running call of the state machine, and cancels and waits for all calls of
+// [Config.Query]. It is therefore safe to close the application's database next.
 //
-// A callback of this service, such as the state machine's Apply or Config.Query, can't wait for itself. There Close
-// starts the shutdown and returns an error at once. Call Close again from another goroutine to wait for the end.
+// With a [Config.Machine] that is not [statemachine.Durable], Close first rejects new commands, lets pending commands
+// finish, and takes a snapshot. That may take half of the time until the context's deadline, or 5 seconds if there is
+// no deadline. Close logs a warning if the snapshot may lack commands, which the next start then replays from the log.
+//
+// A callback of this service, such as the state machine's Apply method or Config.Query, can't wait for itself. If such
+// a callback calls Close, Close starts the shutdown and returns an error at once. To wait until the service has
+// stopped, call Close again from another goroutine.
 func (s *Service) Close(ctx context.Context) error {
 	if hosting.ServerOf(s.server).Callbacks().HasCaller() || s.requests.IsInQuery() {
 		return hosting.CloseInBackground(ctx, s.Close)
 	}
-	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })() // the first call returns the error
+	// The context of a second call must cut short a shutdown that the first call has begun. The first call gets the
+	// error.
+	defer context.AfterFunc(ctx, func() { _ = s.server.Close(ctx) })()
 	s.closing.Do(func() {
 		s.saveCustomMachine(ctx)
 		if s.store != nil {

@@ -13,35 +13,46 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// Each status takes two turns of the server's main loop, and clients before 0.11.0 ask for one more than once a second.
-// So callers share a status, as writes share a sync. A caller only gets a status that was begun after its request had
-// arrived, so sharing makes no status older. A flood of requests makes them wait for a few milliseconds instead.
+// Collecting a status takes two turns of the server's main loop, and clients before 0.11.0 request a status more than
+// once a second. To keep many such clients from slowing the server down, concurrent callers share one status, as
+// concurrent writes share one sync. One invariant ensures that sharing never makes a status older:
+//
+//	A caller only gets a status whose collection began after the caller's request had arrived.
+//
+//	collections   |---- 1 ----|   |---- 2 ----|
+//	caller A      arrives ... gets 1
+//	callers B, C       arrive ............... both get 2
+//
+// During a flood of requests, the collections are also spaced out, so that callers wait for a few milliseconds.
 
 const (
-	// statusInterval is the least time between two statuses during a flood, on average.
+	// statusInterval is the minimum average time between two collections during a flood.
 	statusInterval = 20 * time.Millisecond
-	// statusBurst is how many statuses may follow each other without that pause.
+	// statusBurst is how many collections may follow each other before statusInterval applies.
 	statusBurst = 50
 	// statusCrowd is how many concurrent callers make a flood. Fewer callers have little to share, so a pause would only
 	// slow those callers down.
 	statusCrowd = 8
 )
 
-// A sharedStatus lets one caller at a time collect a status, for itself and for those that wait.
+// A sharedStatus lets one caller at a time collect a status, both for itself and for the callers that are waiting.
 type sharedStatus struct {
-	begun   atomic.Uint64 // how many statuses were begun
-	callers atomic.Int64  // how many calls are in progress
+	begun   atomic.Uint64 // It counts the collections that have begun.
+	callers atomic.Int64  // It counts the calls of get that are in progress.
 
-	turn       chan struct{} // holds an element while a caller has its turn, and guards the other fields
+	// turn is a lock that a caller can stop waiting for. It holds an element while it is locked, and guards the fields
+	// below.
+	turn       chan struct{}
 	last       *api.StatusResponse
 	lastNumber uint64
-	notBefore  time.Time // for the next status
-	isCrowded  bool      // when the last status was complete
+	notBefore  time.Time // During a flood, the next collection waits until then.
+	isCrowded  bool      // There was a flood when the last collection ended.
 }
 
 func newSharedStatus() *sharedStatus { return &sharedStatus{turn: make(chan struct{}, 1)} }
 
-// get returns a status that was begun during the call. Errors are not shared, since they may be the caller's own.
+// get returns a status whose collection began during the call. Errors are not shared, because an error may be due to
+// the collecting caller's own context.
 func (s *sharedStatus) get(
 	ctx context.Context, collect func(context.Context) (*api.StatusResponse, error),
 ) (*api.StatusResponse, error) {

@@ -30,7 +30,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A statusReporter collects what the parts of a service know.
+// A statusReporter builds the server's status from what the parts of the service know.
 type statusReporter struct {
 	server   *server.Server
 	config   *Config
@@ -38,11 +38,12 @@ type statusReporter struct {
 	members  *members.Manager
 	guard    *guard.Guard
 	restorer *keyrestore.Restorer
-	keys     requests.Keys // nil for a custom machine
+	keys     requests.Keys // It is nil with a custom state machine.
 	started  time.Time
 	shared   *sharedStatus
 
-	describeBackups atomic.Pointer[func(*api.StatusResponse)] // or nil
+	// describeBackups adds the backup schedule to a status. It is nil until a schedule has run.
+	describeBackups atomic.Pointer[func(*api.StatusResponse)]
 }
 
 // Status implements [api.ClusterServer].
@@ -55,7 +56,8 @@ func (s *statusReporter) Status(ctx context.Context, r *api.StatusRequest) (*api
 	return s.shared.get(ctx, s.collect)
 }
 
-// moduleVersion returns the version of the binary's main module. The runtime parses all its build information for that.
+// moduleVersion returns the version of the binary's main module. The result is cached, because the runtime parses all
+// of its build information for each call.
 var moduleVersion = sync.OnceValue(func() string {
 	if build, known := debug.ReadBuildInfo(); known {
 		return build.Main.Version
@@ -63,7 +65,7 @@ var moduleVersion = sync.OnceValue(func() string {
 	return ""
 })
 
-// collect asks all parts.
+// collect builds a new status. Only one call runs at a time, because [sharedStatus] makes the calls.
 func (s *statusReporter) collect(ctx context.Context) (*api.StatusResponse, error) {
 	status, err := s.server.Status(ctx)
 	if err != nil {
@@ -100,8 +102,9 @@ func (s *statusReporter) collect(ctx context.Context) (*api.StatusResponse, erro
 	return response, nil
 }
 
-// awaitCommitted gives the machine a moment to apply what is committed. It is no error if the machine is too slow for
-// that, or if the server ends the wait because it has lost its leader: the status is needed most at such times.
+// awaitCommitted gives the state machine a moment to apply the committed entries. It returns no error if the state
+// machine is too slow for that, or if the server ends the wait because it has lost its leader: the status is needed
+// most at such times.
 func (s *statusReporter) awaitCommitted(ctx context.Context) error {
 	brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer cancel()
@@ -113,8 +116,8 @@ func (s *statusReporter) awaitCommitted(ctx context.Context) error {
 	return apierror.Of(err)
 }
 
-// askProgram puts the sentences of [Config.Warnings] on the list of problems. A sentence stays the same problem
-// while only its figures change, or it would be logged with each status.
+// askProgram puts the sentences of [Config.Warnings] on the list of problems. Sentences that differ only in their
+// digits count as the same problem. Otherwise a warning with a changing number would be logged again with each status.
 func (s *statusReporter) askProgram() {
 	if s.config.Warnings == nil {
 		return
@@ -129,8 +132,8 @@ func (s *statusReporter) askProgram() {
 	s.problems.Replace(problems.Reported, reported...)
 }
 
-// sharedSettings returns the settings by which the cluster would behave differently under another leader. Every client may
-// read them, so the operators are only summed up.
+// sharedSettings returns the settings that should be equal on all servers, because the cluster would otherwise behave
+// differently under another leader. Every client may read them, so the list of operators appears only as a checksum.
 func (s *statusReporter) sharedSettings() map[string]string {
 	settings := map[string]string{
 		"election-timeout": s.members.ElectionTimeout().String(),
@@ -152,19 +155,24 @@ func (s *statusReporter) sharedSettings() map[string]string {
 	return settings
 }
 
-// ReportBackups has each status describe this server's schedule. Package backups calls it.
+// ReportBackups registers the function that adds this server's backup schedule to each status. Package backups calls
+// it.
 func (s *statusReporter) ReportBackups(describe func(*api.StatusResponse)) {
 	s.describeBackups.Store(&describe)
 }
 
-// Problems returns the server's list. Package backups calls it.
+// Problems returns the server's list of problems, to which package backups adds the schedule's failures.
 func (s *statusReporter) Problems() *problems.List { return s.problems }
 
-// DataDirectory returns where a scheduled backup may keep a temporary file. Package backups calls it.
+// DataDirectory returns the directory in which a scheduled backup may keep a temporary file. Package backups calls it.
 func (s *statusReporter) DataDirectory() string { return s.config.Server.Directory }
 
-// StatusAt returns the status of the server at a client address, over the connections and with the certificate that
-// this service forwards requests with. The empty address stands for this server. It needs no leader.
+// StatusAt returns the status of the server with the given client address, or of this server if address is empty. It
+// works even if the cluster has no leader. To reach another server, it uses the connections and the certificate with
+// which this service forwards requests.
+//
+// Assign this method to [github.com/driftless-raft/driftless/admin.Config.StatusAt], so that the web console shows the
+// whole cluster.
 func (s *Service) StatusAt(ctx context.Context, address string) (*api.StatusResponse, error) {
 	if address == "" {
 		return s.cluster.Status(ctx, &api.StatusRequest{})
@@ -172,7 +180,12 @@ func (s *Service) StatusAt(ctx context.Context, address string) (*api.StatusResp
 	return s.connections.StatusAt(ctx, address)
 }
 
-// RecorderAt returns the flight recorder of the server at a client address, over the connections of [Service.StatusAt].
+// RecorderAt returns a gRPC client for the flight recorder of the server with the given client address. It uses the
+// same connections as [Service.StatusAt], which the service owns and closes. RecorderAt does not wait for a connection,
+// so an unreachable server shows only in the errors of the client's calls.
+//
+// Assign this method to [github.com/driftless-raft/driftless/admin.Config.RecorderAt], so that the web console explains
+// incidents from the recordings of all members.
 func (s *Service) RecorderAt(address string) (api.FlightRecorderClient, error) {
 	connection, err := s.connections.At(address)
 	return api.NewFlightRecorderClient(connection), err

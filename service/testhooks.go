@@ -11,16 +11,16 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// testHooks are for the fixtures of tests, which reach them through [Service.Cluster].
+// testHooks give test fixtures access to the internals of a service. The fixtures reach them through [Service.Cluster].
 type testHooks struct{ service *Service }
 
-// Parts returns the parts of the service, for the tests in their packages.
+// Parts returns the parts of the service, so that the tests of each part's package can inspect their part.
 func (h testHooks) Parts() []any {
 	s := h.service
 	return []any{s.config, s.machine, s.requests, s.store, s.restorer, s.bulk, s.members, s.forwarder, s.gateway, s.grpc}
 }
 
-// InUse returns by name the counters that limit requests. They are zero while there is no request.
+// InUse returns the counters that limit requests, by name. All are zero while no request is in progress.
 func (h testHooks) InUse() map[string]int64 {
 	pendingBytes, unary := h.service.requests.InUse()
 	counts := map[string]int64{"pending bytes": pendingBytes, "unary requests": unary}
@@ -30,11 +30,11 @@ func (h testHooks) InUse() map[string]int64 {
 	return counts
 }
 
-// OpenConnections returns how many connections of clients count towards their limit.
+// OpenConnections returns the number of client connections that count towards the connection limit.
 func (h testHooks) OpenConnections() int64 { return h.service.mux.OpenConnections() }
 
-// StateHash returns a hash of a snapshot of the state machine and its sessions. Equal databases may be saved as
-// different bytes, so a database counts with its digest.
+// StateHash returns a hash of a snapshot of the state machine and its sessions. For a database, it hashes the digest
+// instead of a snapshot, because equal databases may be saved as different bytes.
 func (h testHooks) StateHash(ctx context.Context) (string, error) {
 	var state statemachine.State
 	hash, hosted := sha256.New(), h.service.machine.Described()
