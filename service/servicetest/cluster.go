@@ -43,30 +43,44 @@ import (
 )
 
 const (
-	// Timeout is how long tests wait for anything, so that they pass on a busy machine.
+	// Timeout is how long [Cluster.Until], [Cluster.Leader] and [Cluster.Follower] wait before they fail the test. It
+	// is generous, so that tests pass on a busy computer.
 	Timeout = time.Minute
-	// ElectionTimeout is long enough to keep a leader on such a machine.
+	// ElectionTimeout is the election timeout of the servers that [StartCluster] and [Open] start. It is long enough
+	// for a leader to stay in office on a busy computer. The servers of [New] use the default election timeout instead.
 	ElectionTimeout = 2 * time.Second
 )
 
-// A Cluster is some services, usually three, that run until their test ends.
+// A Cluster is a group of services, usually three, that run on the loopback interface until their test ends. The
+// servers write their logs to the test's output.
+//
+// The methods of a Cluster fail the test instead of returning errors, so call them from the test's goroutine. A Cluster
+// is not safe for concurrent use.
 type Cluster struct {
+	// TB is the test that owns the cluster.
 	testing.TB
 
+	// Services holds the services by member ID. A service that was killed stays in the map until [Cluster.Start] or
+	// [Cluster.Restart] replaces it.
 	Services map[raft.ID]*service.Service
-	Peers    map[raft.ID]string // the peer addresses of the servers
+	// Peers holds, by member ID, the addresses on which the servers listen for their peers.
+	Peers map[raft.ID]string
 
 	tls          *tls.Config
 	configs      map[raft.ID]service.Config
-	configure    func(*service.Config) // of [New], or nil
+	configure    func(*service.Config) // It is the argument of [New], and otherwise nil.
 	closeMachine map[*service.Service]func() error
 
-	unchecked bool // the invariants are yet to be checked
+	unchecked bool // The end of the test has yet to check the invariants.
 }
 
-// New starts three servers and a client, which run until the test ends. The function is called before each start of a
-// server, and sets at least a new Machine, or nothing for the store. A database belongs into Server.Directory. A machine
-// that is an [io.Closer] is closed after its server.
+// New starts a cluster of three servers with the member IDs 1 to 3, waits for a leader, and returns the cluster and a
+// client for it. The servers and the client are closed when the test ends.
+//
+// New calls configure before each start of a server, including restarts. To test a custom state machine, configure must
+// set Machine to a new instance each time. A state machine with a database should keep it inside Server.Directory. A
+// state machine that implements [io.Closer] is closed after its server has stopped. If configure is nil or sets no
+// Machine, the servers run the key-value store.
 func New(t testing.TB, configure func(*service.Config)) (*Cluster, *client.Client) {
 	t.Helper()
 	c := newCluster(t, nil)
@@ -88,9 +102,12 @@ func New(t testing.TB, configure func(*service.Config)) (*Cluster, *client.Clien
 	return c, caller
 }
 
-// StartCluster creates a cluster of three services that use TLS or differ from each other. Otherwise use [New], which
-// also gives a restarted server a new machine. The TLS settings are for both sides; nil: plaintext. The function adapt
-// may change the configuration of each service before its first start; nil: no changes.
+// StartCluster starts three servers with the member IDs 1 to 3, and bootstraps a cluster from them. It does not wait
+// for a leader. Use it if the servers need TLS or must differ from each other. Otherwise prefer [New], which also gives
+// a restarted server a new state machine.
+//
+// The TLS settings are used both by the servers' client ports and by [Cluster.Dial], and nil means plaintext. If adapt
+// is not nil, it may change the configuration of each server before that server's first start.
 func StartCluster(t testing.TB, settings *tls.Config, adapt func(raft.ID, *service.Config)) *Cluster {
 	t.Helper()
 	folder, directories := t.TempDir(), map[raft.ID]string{}
@@ -102,7 +119,8 @@ func StartCluster(t testing.TB, settings *tls.Config, adapt func(raft.ID, *servi
 	return c
 }
 
-// bootstrap creates a cluster of the services, whose directories are empty.
+// bootstrap makes the services the initial members of a cluster with the given ID. Their data directories must be
+// empty.
 func (c *Cluster) bootstrap(cluster uint64) {
 	c.Helper()
 	var founders []*api.Member
@@ -116,7 +134,8 @@ func (c *Cluster) bootstrap(cluster uint64) {
 	}
 }
 
-// Replace stops the cluster, empties its directories, and creates another one at the same addresses.
+// Replace kills all servers, deletes their data directories, and bootstraps an empty cluster with the given cluster ID
+// at the same addresses. Use it to test how clients behave when their cluster has been replaced.
 func (c *Cluster) Replace(cluster uint64) {
 	c.Helper()
 	for id := range c.Services {
@@ -132,8 +151,9 @@ func (c *Cluster) Replace(cluster uint64) {
 	c.bootstrap(cluster)
 }
 
-// Open starts services on directories, at new addresses, and creates no cluster: for that, use [New]. The directories
-// may hold the data of an earlier cluster.
+// Open starts one service for each of the given data directories, with new addresses. It does not bootstrap a cluster:
+// for that, use [New] or [StartCluster]. The directories may be empty, or hold the data of an earlier cluster. The
+// arguments settings and adapt are as for StartCluster.
 func Open(t testing.TB, directories map[raft.ID]string, settings *tls.Config, adapt func(raft.ID, *service.Config)) *Cluster {
 	t.Helper()
 	c := newCluster(t, settings)
@@ -176,7 +196,9 @@ func (c *Cluster) open(directories map[raft.ID]string, adapt func(raft.ID, *serv
 	}
 }
 
-// Start starts a service, which replaces the one with its ID.
+// Start starts a service with the given configuration, and stores it in [Cluster.Services] under id. It does not stop
+// the service that had this ID before, so call [Cluster.Kill] first. In a cluster from [New], Start first passes the
+// configuration to the function that was given to New.
 func (c *Cluster) Start(id raft.ID, config service.Config) {
 	c.Helper()
 	if c.configure != nil {
@@ -193,7 +215,8 @@ func (c *Cluster) Start(id raft.ID, config service.Config) {
 	c.Cleanup(func() { c.stopAtEnd(s) })
 }
 
-// Kill stops a service without transferring leadership.
+// Kill stops a service abruptly, without transferring leadership, and waits until the service has stopped. The server's
+// data directory is kept.
 func (c *Cluster) Kill(id raft.ID) {
 	c.Helper()
 	c.kill(c.Services[id])
@@ -212,7 +235,9 @@ func (c *Cluster) kill(s *service.Service) {
 	}
 }
 
-// Restart kills a service and starts it again at its addresses.
+// Restart kills a service unless it has already stopped, and starts it again with the same addresses and data
+// directory. It does not wait for the server to catch up. Only in a cluster from [New] does the server get a new state
+// machine.
 func (c *Cluster) Restart(id raft.ID) {
 	c.Helper()
 	c.Kill(id)
@@ -221,7 +246,7 @@ func (c *Cluster) Restart(id raft.ID) {
 	c.Start(id, config)
 }
 
-// Dial connects to a service until the test ends.
+// Dial returns a gRPC connection to the client port of a service. The connection is closed when the test ends.
 func (c *Cluster) Dial(id raft.ID) *grpc.ClientConn {
 	c.Helper()
 	security := insecure.NewCredentials()
@@ -236,7 +261,8 @@ func (c *Cluster) Dial(id raft.ID) *grpc.ClientConn {
 	return connection
 }
 
-// Until waits for a condition, and fails the test after [Timeout].
+// Until calls holds repeatedly until it returns true. If that takes longer than [Timeout], Until fails the test with a
+// message that includes what, a description of the condition.
 func (c *Cluster) Until(what string, holds func() bool) {
 	c.Helper()
 	for end := time.Now().Add(Timeout); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
@@ -247,19 +273,21 @@ func (c *Cluster) Until(what string, holds func() bool) {
 	c.Fatalf("timed out after %v waiting for: %s", Timeout, what)
 }
 
-// Leader waits until a service leads, and returns its ID.
+// Leader waits until a running server considers itself the leader, and returns that server's ID. It fails the test
+// after [Timeout].
 func (c *Cluster) Leader() raft.ID {
 	c.Helper()
 	return c.awaitStatus("a leader", func(s *server.Status) bool { return s.Role == raft.Leader })
 }
 
-// Follower waits until a service follows a leader, and returns its ID.
+// Follower waits until a running server is a follower that knows a leader, and returns that server's ID. It fails the
+// test after [Timeout].
 func (c *Cluster) Follower() raft.ID {
 	c.Helper()
 	return c.awaitStatus("a follower of a leader", func(s *server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 })
 }
 
-// awaitStatus waits until the status of a service meets a condition.
+// awaitStatus waits until the status of any service meets a condition, and returns the ID of that service.
 func (c *Cluster) awaitStatus(what string, is func(*server.Status) bool) (found raft.ID) {
 	c.Helper()
 	c.Until(what, func() bool {

@@ -8,14 +8,15 @@ import (
 	"github.com/driftless-raft/driftless/service"
 )
 
-// checksInvariants reports whether the running test is one of this module. Those of other modules were not written to
-// meet the invariants.
+// checksInvariants reports whether the running test belongs to the Driftless module. The tests of other modules are not
+// checked, because they were not written to meet the invariants.
 func checksInvariants() bool {
 	build, known := debug.ReadBuildInfo()
 	return known && build.Main.Path == "github.com/driftless-raft/driftless"
 }
 
-// expectInvariants has the end of the test check the cluster.
+// expectInvariants arranges for the end of the test to check that nothing has leaked, and that the servers are idle and
+// have equal states.
 func (c *Cluster) expectInvariants() {
 	if !checksInvariants() {
 		return
@@ -24,7 +25,8 @@ func (c *Cluster) expectInvariants() {
 	c.unchecked = true
 }
 
-// stopAtEnd stops a service at the end of the test. The first call checks the cluster while all of it still runs.
+// stopAtEnd stops a service at the end of the test. Its first call checks the cluster's invariants, before any service
+// has been stopped by the cleanup.
 func (c *Cluster) stopAtEnd(s *service.Service) {
 	if c.unchecked {
 		c.unchecked = false

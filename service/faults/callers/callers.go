@@ -18,49 +18,60 @@ import (
 	"github.com/driftless-raft/driftless/linearizability"
 )
 
-// callersOfKey is how many callers share a key. With more of them, histories would be expensive to check.
+// callersOfKey is how many callers share a key. With more callers, a key's history would be expensive to check.
 const callersOfKey = 4
 
-// historyMax is the length of a history after which all callers change to other keys. A history with operations of
-// unknown outcome can only be checked as a whole.
+// historyMax is the length of a key's history at which all callers move on to new keys. The limit is needed because a
+// history that contains operations of unknown outcome can only be checked as a whole.
 const historyMax = 1000
 
-// unknownMax is after how many changes of unknown outcome on one key all callers change to other keys. Each of them
-// may double the search for an order, and an outage causes many in a row.
+// unknownMax is the number of writes of unknown outcome to one key at which all callers move on to new keys. Each such
+// write may double the checker's search for an order, and an outage causes many of them in a row.
 const unknownMax = 4
 
-// timeout is how long an operation may take on a busy machine.
+// timeout is how long an operation may take before it counts as hung. It allows for a busy computer.
 const timeout = time.Minute
 
-// A Store is a [client.Client], or a replacement for one.
+// A Store is the key-value store under test, usually a [client.Client]. Its methods must behave like the client's
+// methods of the same names, and must be safe for concurrent use. A failed write counts as possibly applied, unless its
+// error is a [*client.Error] whose Unknown field is false.
 type Store interface {
+	// Put stores a value, as [client.Client.Put] does.
 	Put(ctx context.Context, key string, value []byte) (revision uint64, err error)
+	// Delete removes a key, as [client.Client.Delete] does.
 	Delete(ctx context.Context, key string) (found bool, revision uint64, err error)
+	// CompareAndSwap stores a value if the key has the expected revision, as [client.Client.CompareAndSwap] does.
 	CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (swapped bool, revision uint64, err error)
+	// Get reads a key, as [client.Client.Get] does.
 	Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error)
+	// Range reads a page of keys, as [client.Client.Range] does.
 	Range(ctx context.Context, r client.Range) (client.Page, error)
 }
 
-// A Group is a number of callers that share a few keys, and the history of their operations.
+// A Group is a set of callers, which are goroutines that read and write a few shared keys, together with the history of
+// their operations. Start a group with [Work], stop it with [Group.End], and then check its history with [Group.Judge].
+// Except for Judge and JudgeWithUnknown, its methods are safe for concurrent use.
 type Group struct {
 	store Store
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
-	clock atomic.Int64 // rises with each call and each answer
-	round atomic.Int64 // of the present keys
+	clock atomic.Int64 // This logical clock advances whenever an operation begins or returns.
+	round atomic.Int64 // It is part of the current keys' names, and Turn increases it.
 
 	mutex        sync.Mutex
 	histories    map[string][]linearizability.KeyOperation
 	answered     int
 	unknown      int
 	unknownOfKey map[string]int
-	hung         int            // operations without an answer until the timeout
-	changes      map[uint64]int // how often each revision was acknowledged
-	told         time.Time      // when a change was acknowledged last
-	silence      time.Duration  // the longest time between two acknowledged changes
+	hung         int            // It counts the operations that ran into the timeout.
+	changes      map[uint64]int // It counts how often each revision was acknowledged.
+	told         time.Time      // It is when the latest write was acknowledged.
+	silence      time.Duration  // It is the longest time between two acknowledged writes.
 }
 
-// Work starts a number of callers.
+// Work starts the given number of callers, and returns at once. Each caller sends random reads, puts, deletions and
+// compare-and-swaps to the store, one at a time, until [Group.End] is called. Work uses random only to seed the
+// callers.
 func Work(store Store, callers int, random *rand.Rand) *Group {
 	g := &Group{
 		store: store, histories: map[string][]linearizability.KeyOperation{},
@@ -85,7 +96,8 @@ func Work(store Store, callers int, random *rand.Rand) *Group {
 	return g
 }
 
-// Turn makes all callers change to other keys, so that no history grows too long.
+// Turn makes all callers move on to new keys, so that no key's history grows too long to check. The group also does
+// this by itself when a history gets long.
 func (g *Group) Turn() { g.round.Add(1) }
 
 // operate carries out a random operation on a key, and records it.
@@ -129,7 +141,8 @@ func carryOut(ctx context.Context, c Store, key string, in *linearizability.KeyI
 	return out, err
 }
 
-// recordResult records the result of an operation.
+// recordResult adds a finished operation to its key's history. A failed operation is recorded only if it may have
+// changed the store.
 func (g *Group) recordResult(key string, o *linearizability.KeyOperation, err error) {
 	g.mutex.Lock()
 	defer g.mutex.Unlock()
@@ -142,7 +155,7 @@ func (g *Group) recordResult(key string, o *linearizability.KeyOperation, err er
 			g.recordChange(o.Output.Revision)
 		}
 	case errors.As(err, &failure) && !failure.Unknown || !changes:
-		return // it has no effect, now or later
+		return // The operation has no effect, now or later.
 	default:
 		g.unknown++
 		o.Unknown, o.Returned = true, linearizability.Open
@@ -156,14 +169,15 @@ func (g *Group) recordResult(key string, o *linearizability.KeyOperation, err er
 	}
 }
 
-// recordChange records an acknowledged change.
+// recordChange records an acknowledged write. The caller holds the mutex.
 func (g *Group) recordChange(revision uint64) {
 	g.changes[revision]++
 	now := time.Now()
 	g.silence, g.told = max(g.silence, now.Sub(g.told)), now
 }
 
-// Silence returns the longest time without an acknowledged change since the last call.
+// Silence returns the longest period in which no write was acknowledged, among the periods that have ended since the
+// previous call of Silence and the period that is still going on.
 func (g *Group) Silence() time.Duration {
 	g.mutex.Lock()
 	defer g.mutex.Unlock()
@@ -172,7 +186,8 @@ func (g *Group) Silence() time.Duration {
 	return longest
 }
 
-// Write puts a value into a key that the callers don't use, and records the change.
+// Write stores a value and returns its revision, as Put does. The group records the write, so don't include it in the
+// count that you pass to [Group.Judge]. The key must not be one of the callers' keys, which look like "0/1".
 func (g *Group) Write(ctx context.Context, key string, value []byte) (uint64, error) {
 	revision, err := g.store.Put(ctx, key, value)
 	g.mutex.Lock()
@@ -187,44 +202,49 @@ func (g *Group) Write(ctx context.Context, key string, value []byte) (uint64, er
 	return revision, err
 }
 
-// Progress returns how many operations were answered.
+// Progress returns how many of the callers' operations have completed without an error.
 func (g *Group) Progress() int {
 	g.mutex.Lock()
 	defer g.mutex.Unlock()
 	return g.answered
 }
 
-// Unknown returns how many changes have an unknown outcome.
+// Unknown returns how many writes have failed with an unknown outcome, so that they may have been applied.
 func (g *Group) Unknown() int {
 	g.mutex.Lock()
 	defer g.mutex.Unlock()
 	return g.unknown
 }
 
-// Hung returns how many operations had no answer within a minute.
+// Hung returns how many operations got no response within a minute.
 func (g *Group) Hung() int {
 	g.mutex.Lock()
 	defer g.mutex.Unlock()
 	return g.hung
 }
 
-// End stops the callers after their present operations.
+// End stops the callers, and waits until their current operations have returned, which can take a minute.
 func (g *Group) End() {
 	g.stop()
 	g.tasks.Wait()
 }
 
-// Judge checks the results of all callers, once they have stopped. Others must have made exactly the given number of
-// changes to the store.
+// Judge checks that the history of each key is linearizable, and that no write was lost or applied twice. Call it after
+// [Group.End], while the store is available, because it reads the final state.
+//
+// The argument others is the exact number of changes that were made to the store outside the group, including any
+// changes before the group started. Judge returns an error if it finds a violation, if it can't read the store within a
+// minute, or if a history has too many possible orders to check.
 func (g *Group) Judge(ctx context.Context, others uint64) error {
 	return g.JudgeWithUnknown(ctx, others, 0)
 }
 
-// JudgeWithUnknown is Judge where others may have made some more changes, whose outcome is unknown.
+// JudgeWithUnknown is like [Group.Judge], but allows for up to unsure further changes from outside the group, whose
+// outcome is unknown.
 func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var undecided error // no finding, so the other checks still count
+	var undecided error // An undecided history is no violation, so the other checks still run.
 	for key, history := range g.histories {
 		// A read at the end reveals a change that was lost after the last read of the callers.
 		last := linearizability.KeyOperation{Invoked: g.clock.Add(1), Input: linearizability.KeyInput{Kind: linearizability.Get}}
@@ -247,7 +267,7 @@ func (g *Group) JudgeWithUnknown(ctx context.Context, others, unsure uint64) err
 			return verdict.FindingError(fmt.Sprintf("invented: revision %d was acknowledged %d times", revision, count))
 		}
 	}
-	// Each change raises the revision by one, so that a lost or repeated change shows here.
+	// Each change raises the revision by one, so the store's revision reveals a lost or repeated change.
 	page, err := g.store.Range(ctx, client.Range{Limit: 1})
 	if err != nil {
 		return verdict.FindingError(fmt.Sprintf("silent: the store can't be read at the end: %v", err))
