@@ -24,51 +24,68 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
-// A Config describes an admin port. Only Server is required.
+// A Config holds the settings of an admin port, for [New], or of the metrics alone, for [Collector]. Only Server is
+// required.
 type Config struct {
+	// Server is the cluster member to monitor. For a service, pass the result of
+	// [github.com/driftless-raft/driftless/service.Service.Server]. Closing the admin port does not close the server.
 	Server *server.Server
 
-	// Address is the host and port to listen on. By default any free port of the loopback interface.
+	// Address is the host and port to listen on. The default is a free port on the loopback interface, which
+	// [Admin.Address] returns.
 	Address string
-	// Listener replaces the one at Address. The Admin closes it.
+	// Listener, if set, accepts the connections instead of a new listener at Address. The Admin owns it: [Admin.Close]
+	// closes it, and so does [New] if it fails.
 	Listener net.Listener
-	// Hosts are further names that requests may have in their Host header if the port is on the loopback interface,
-	// where names that a web site could have are refused by default. "*" allows all.
+	// Hosts lists additional host names, without a port, that requests may have in their Host header, for example
+	// because a reverse proxy passes the names on. The entry "*" allows all names.
+	//
+	// Hosts matters only if the port is on the loopback interface. There the Admin rejects any other name that a public
+	// web site could have, to keep web pages from reaching the port by DNS rebinding.
 	Hosts []string
 
-	// Directory is the server's data directory. Empty: no disk metrics and no flight recorder are served.
+	// Directory is the server's data directory. If it is empty, the metrics on free disk space and the flight
+	// recorder's files are not served.
 	Directory string
-	// Version is the program's version.
+	// Version is the application's version, which the console and the metrics show.
 	Version string
-	// Level lets operators change the log level. Nil: it is fixed.
+	// Level, if set, lets operators read and change the log level at /log/level. Pass the variable that the handler of
+	// the server's logger uses. If Level is nil, the log level is fixed.
 	Level *slog.LevelVar
-	// Certificates are the TLS settings whose expiry is reported, by their use, such as "clients" and "peers". A
-	// certificate that expires soon, or is not valid, also becomes a problem in the server's status and log.
+	// Certificates holds the TLS settings whose certificates are monitored for expiry. Each key names a use, such as
+	// "clients" or "peers", and becomes a label of the metric. A certificate that expires soon, or is not valid, is
+	// also reported as a problem in the server's status and log.
 	Certificates map[string]*tls.Config
-	// MaxClockErrorPPM repeats the server's setting, by default 500.
+	// MaxClockErrorPPM is the clock drift that read leases tolerate, in parts per million. It is only exported as a
+	// metric, so set it to the same value as [server.Config.MaxClockErrorPPM]. The default is 500.
 	MaxClockErrorPPM uint32
-	// StatusAt asks the server at a client address for its status, or this server if the address is empty: pass
-	// the method StatusAt of its service. Nil: the console shows only what Server knows, and no quota is reported.
+	// StatusAt returns the status of the server with the given client address, or of this server if address is empty.
+	// Set it to the method [github.com/driftless-raft/driftless/service.Service.StatusAt]. If StatusAt is nil, the
+	// console shows only what Server itself knows, and the quota is not reported.
 	StatusAt func(ctx context.Context, address string) (*api.StatusResponse, error)
-	// RecorderAt is the method of that name. Nil: the console explains incidents from Directory alone.
+	// RecorderAt returns a client for the flight recorder of the server with the given client address. Set it to the
+	// method [github.com/driftless-raft/driftless/service.Service.RecorderAt]. If RecorderAt is nil, the console
+	// explains incidents from the recordings in Directory alone.
 	RecorderAt func(address string) (api.FlightRecorderClient, error)
-	// Collectors are further metrics to serve.
+	// Collectors are additional metrics to serve at /metrics, such as the application's own or those of a backup
+	// schedule. The metrics of the server, the Go runtime and the process are always served.
 	Collectors []prometheus.Collector
-	// Logger receives the log; by default nothing is logged.
+	// Logger receives the admin port's own log messages. By default, they are discarded.
 	Logger *slog.Logger
 }
 
-// An Admin serves a server's admin port until it is closed.
+// An Admin serves the admin port of one server. Create it with [New], and stop it with [Admin.Close]. An Admin is safe
+// for concurrent use.
 type Admin struct {
 	config   Config
 	listener net.Listener
 	http     http.Server
 	observer *clusterObserver
-	cancel   context.CancelFunc // ends the observer
+	cancel   context.CancelFunc // It stops the observer.
 	tasks    sync.WaitGroup
 
 	recent    recentIncidents
-	replaying sync.Mutex // held while the flight recorder is replayed
+	replaying sync.Mutex // It is held while the flight recorder is replayed.
 }
 
 const (
@@ -76,7 +93,9 @@ const (
 	headerTimeout        = 10 * time.Second
 )
 
-// New starts to serve the admin port.
+// New opens the admin port, and serves it in the background until [Admin.Close] is called. It returns an error if it
+// can't listen, if [Config.Hosts] has an invalid name, or if one of [Config.Collectors] can't be registered, for
+// example because it duplicates a metric.
 func New(config *Config) (*Admin, error) {
 	a := &Admin{config: *config, listener: config.Listener}
 	a.observer = &clusterObserver{config: &a.config, began: make(chan struct{})}
@@ -118,10 +137,11 @@ func New(config *Config) (*Admin, error) {
 	return a, nil
 }
 
-// Address returns the address that the Admin listens on.
+// Address returns the host and port on which the Admin listens.
 func (a *Admin) Address() string { return a.listener.Addr().String() }
 
-// Close stops serving. It waits for open requests until the context ends.
+// Close closes the admin port, and waits for the requests in progress. If ctx is done first, Close closes their
+// connections and returns an error that wraps the context's error. The server keeps running.
 func (a *Admin) Close(ctx context.Context) error {
 	err := a.http.Shutdown(ctx)
 	if err != nil {
@@ -142,7 +162,12 @@ const index = `/console/                the server and its cluster as a page, fo
 /debug/pprof/            profiles
 `
 
-// Collector returns the server's metrics for a program's own registry, in place of an admin port.
+// Collector returns the server's metrics as a Prometheus collector, for an application that has its own registry and
+// needs no admin port. The metrics are listed in docs/reference/metrics.md. Those of the Go runtime and the process are
+// not included.
+//
+// Collector opens no port and needs no closing. It ignores the fields Address, Listener, Hosts, Level, RecorderAt and
+// Collectors of the Config.
 func Collector(config *Config) prometheus.Collector {
 	own := *config
 	own.MaxClockErrorPPM, own.Logger = cmp.Or(own.MaxClockErrorPPM, defaultClockErrorPPM), cmp.Or(own.Logger, slog.New(slog.DiscardHandler))
@@ -165,7 +190,7 @@ func (a *Admin) routes(registry *prometheus.Registry) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{EnableOpenMetrics: true}))
 	mux.HandleFunc("GET /livez", a.alive)
-	mux.HandleFunc("GET /startupz", a.alive) // a server that answers has read its log
+	mux.HandleFunc("GET /startupz", a.alive) // A server that responds has read its log.
 	mux.HandleFunc("GET /readyz", a.ready)
 	mux.HandleFunc("GET /log/level", a.level)
 	mux.HandleFunc("PUT /log/level", a.setLevel)
@@ -186,7 +211,8 @@ func (a *Admin) routes(registry *prometheus.Registry) http.Handler {
 	return listPathsIfUnknown(mux)
 }
 
-// listPathsIfUnknown answers a request for an unknown path with the index. A route for "/" would hide the answers 405.
+// listPathsIfUnknown responds to a request for an unknown path with the list of paths. A catch-all route for "/" can't
+// do that, because it would also catch the requests with a wrong method, which should get status 405.
 func listPathsIfUnknown(mux *http.ServeMux) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, pattern := mux.Handler(&http.Request{Method: http.MethodGet, Host: r.Host, URL: r.URL}); pattern == "" {
@@ -211,5 +237,5 @@ func (a *Admin) checkHost(next http.Handler) http.Handler {
 func respond(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write([]byte(text)) // it fails only if the client is gone
+	_, _ = w.Write([]byte(text)) // The write fails only if the client is gone.
 }

@@ -7,7 +7,9 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// WithTraces returns a handler that adds trace_id and span_id to log records of sampled requests.
+// WithTraces wraps a log handler so that log records can be matched with OpenTelemetry traces. If the context of a
+// record carries a sampled span, the returned handler adds the attributes trace_id and span_id before it passes the
+// record to h.
 func WithTraces(h slog.Handler) slog.Handler { return tracedHandler{h} }
 
 type tracedHandler struct{ slog.Handler }
