@@ -10,12 +10,16 @@ import (
 	"github.com/driftless-raft/driftless/internal/contexts"
 )
 
-// LoadContext returns the addresses and certificates of a context of the command line, as `driftless up` and
-// `driftless context add` write it. An empty name stands for the context that commands use: that of the environment
-// variable DRIFTLESS_CONTEXT, or else the current one. If commands have used the context, the result names their cluster.
-// A context of `driftless up` names none: its certificates fit no other cluster.
+// LoadContext returns a [Config] with the server addresses and certificates of a context of the command line, as
+// `driftless up` and `driftless context add` create it. An empty name selects the context that the command line uses:
+// the one that the environment variable DRIFTLESS_CONTEXT names, or else the current context. LoadContext returns an
+// error if there is no such context, or if its certificates can't be loaded.
 //
-// If the file of the certificate is renewed, the client uses the new one for its next connections.
+// If the command line has already used the context, [Config.Cluster] is set to the cluster that it found. A context of
+// `driftless up` sets no cluster ID, because its certificates fit no other cluster.
+//
+// If the certificate's file is rotated, the client presents the new certificate on its next connections, unless you
+// have put a certificate of your own into [Config.TLS].
 func LoadContext(name string) (*Config, error) {
 	known, err := contexts.Load(cmp.Or(name, os.Getenv("DRIFTLESS_CONTEXT")))
 	if err != nil {
@@ -29,12 +33,13 @@ func LoadContext(name string) (*Config, error) {
 	if security != nil {
 		config.TLS = security.Clone()
 		config.TLS.Certificates = slices.Clone(security.Certificates)
-		config.TLS.GetClientCertificate = nil // It would override a certificate that the program puts there.
+		config.TLS.GetClientCertificate = nil // It would override a certificate that the application sets.
 	}
 	return config, nil
 }
 
-// security returns the TLS settings. They renew a context's certificate, unless the program has chosen another.
+// security returns the TLS settings for the client's connections. They reload a context's certificate when it is
+// rotated, unless the application has chosen another certificate.
 func (c *Config) security() *tls.Config {
 	isSame := func(a, b tls.Certificate) bool { return a.Leaf == b.Leaf }
 	if c.renewing == nil || c.TLS.GetClientCertificate != nil ||

@@ -19,33 +19,47 @@ import (
 	"github.com/driftless-raft/driftless/internal/sampling"
 )
 
-// A Config says how to reach a cluster.
+// A Config tells a [Client] how to reach its cluster. Only Servers is required. [LoadContext] returns a Config with the
+// addresses and certificates that the command line uses.
 type Config struct {
-	// Servers are client addresses of members, or of a load balancer before them, each a host and a port.
-	// One reachable server is enough: the client learns the other members from it, and follows their changes.
+	// Servers lists the client addresses (host:port) of some or all members, or the address of a load balancer in front
+	// of them. One reachable server is enough, because the client discovers the other members and keeps its list up to
+	// date.
 	Servers []string
-	// Cluster is the number of the cluster to use, such as [Page.Cluster]: other clusters are
-	// refused with reason WRONG_CLUSTER. 0 accepts the cluster of most servers that answer within
-	// half a second of the first, even of a single one; a tie is refused. A client that begins
-	// with [Client.WatchAfter] takes the page's cluster if that answers. The client follows another
-	// cluster that has most of these addresses once no member of its own that it knows answers,
-	// even if they are only unreachable: it can't tell a restored cluster from an unrelated one.
-	// A server of 0.6.0 is checked only if a proxy in front of it passes on requests for its status.
+	// Cluster is the ID of the cluster to use, as found in [Page.Cluster]. If it is set, the client never uses another
+	// cluster, and a request that reaches only other clusters fails with the reason WRONG_CLUSTER.
+	//
+	// If Cluster is 0, the client chooses the cluster to which most of the responding Servers belong. It counts the
+	// servers that respond within half a second of the first, even if that is only one, and a tie fails with
+	// WRONG_CLUSTER. A client whose first call is [Client.WatchAfter] chooses the page's cluster instead, if that
+	// cluster responds.
+	//
+	// With 0, the client also follows a restore. It switches to another cluster once that cluster has most of the
+	// addresses in Servers, and no known member of the client's own cluster responds. It does so even if those members
+	// are only unreachable, and it can't tell a restored cluster from an unrelated one.
+	//
+	// The client can check the cluster ID of a server of release 0.6.0 only if any proxy in front of that server passes
+	// on status requests.
 	Cluster uint64
-	// TLS secures the connections. Nil: plaintext.
+	// TLS secures the connections to the servers. For mutual TLS, set its RootCAs and its Certificates. If TLS is nil,
+	// the connections are neither encrypted nor authenticated.
 	TLS *tls.Config
-	// Proxy is the URL of an HTTP proxy for all connections, or "none". Empty: the proxy of HTTPS_PROXY and
-	// NO_PROXY, and a direct connection if that fails.
+	// Proxy is the URL of an HTTP proxy through which all connections are tunnelled, such as
+	// "http://proxy.example.com:3128", or "none" to always connect directly. If Proxy is empty, the client uses the
+	// proxy that the environment variables HTTPS_PROXY and NO_PROXY select, and connects directly if that proxy fails.
 	Proxy string
-	// Dial connects to a server or the proxy, in place of TCP.
+	// Dial, if set, opens the connections to the servers or to the proxy, in place of TCP. The client adds TLS on top.
+	// Dial may be called concurrently.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
-	// Tracing creates a span for each request that belongs to a caller's trace. Untraced requests
-	// are sampled at up to TraceRate per second. Nil: no spans, but servers still receive the
-	// span context of the caller.
-	Tracing   trace.TracerProvider
+	// Tracing, if set, creates an OpenTelemetry span for each request whose context belongs to a sampled trace. The
+	// span covers all retries of the request. Even without Tracing, the servers receive the caller's span context.
+	Tracing trace.TracerProvider
+	// TraceRate is the maximum number of requests per second that are traced among those whose context belongs to no
+	// trace. The default, 0, traces none of them. TraceRate has no effect without Tracing.
 	TraceRate float64
 
-	renewing *tls.Config // of the context that this was loaded from, or nil
+	// renewing holds the TLS settings that reload a rotated certificate. It is nil unless [LoadContext] has set it.
+	renewing *tls.Config
 
 	environmentSlot //nolint:unused // package environment reaches it through its promoted method
 }
@@ -53,24 +67,34 @@ type Config struct {
 // environmentSlot lets [Config] carry an environment without exporting a name.
 type environmentSlot = environment.Slot //nolint:unused // package environment reaches it through its promoted method
 
-// A Client talks to one cluster. Its methods may be called by any goroutine.
+// A Client sends requests to one cluster. Create it with [New], and release its connections with [Client.Close]. A
+// Client is safe for concurrent use, and is most efficient if all goroutines share it.
+//
+// A request blocks, and is retried through failures, until it succeeds, is rejected permanently, or its context is
+// done. So give every request a deadline. Unless a method says otherwise, its error is an [*Error], which also says
+// whether a failed write may have been applied.
+//
+// The caller may reuse the byte slices that it passes to a method once the method has returned, and owns the slices
+// that a method returns.
 type Client struct {
 	servers         servers
 	sessions        sessionPool
 	acquisitions    acquisitions
-	queued, watched atomic.Int32 // locks; see lockStreamsMax
-	tracer          trace.Tracer // or nil
+	queued, watched atomic.Int32 // They count lock waiters and holders, for lockStreamsMax.
+	tracer          trace.Tracer // It is nil without [Config.Tracing].
 	sampler         *sampling.Sampler
 	cancel          context.CancelFunc
 	tasks           sync.WaitGroup
 }
 
-// ErrClosed is returned by the methods of a closed client.
+// ErrClosed means that a request has failed because [Client.Close] was called. It is usually wrapped in an [*Error], so
+// test for it with [errors.Is].
 var ErrClosed = errors.New("the client is closed")
 
 var errNoServers = errors.New("driftless: Config.Servers is empty: name at least one server")
 
-// New returns a client. It connects with the first request.
+// New returns a client for the cluster that config describes. It does not connect until the first request, so it
+// succeeds even if no server is running. It returns an error if [Config.Servers] is empty or a setting is invalid.
 func New(config *Config) (*Client, error) {
 	if len(config.Servers) == 0 {
 		return nil, errNoServers
@@ -98,8 +122,13 @@ func New(config *Config) (*Client, error) {
 	return c, nil
 }
 
-// Close ends all requests and connections. If a caller has given up a lock that it may have got, Close first tries for
-// ten seconds to free that. It returns an [*Error] of unknown outcome if it can't.
+// Close ends all requests and watches, and closes the client's connections. It does not release the locks that the
+// caller holds: their contexts are cancelled, and their keys expire. Call [Lock.Unlock] first to release a lock at
+// once.
+//
+// A failed call of [Client.Lock] or [Client.TryLock] may have acquired its lock anyway. Close first tries for up to ten
+// seconds to release any such lock. If it can't, it returns an [*Error] whose Unknown field is true, and the lock may
+// stay taken until it expires.
 func (c *Client) Close() error {
 	defer time.AfterFunc(closingTime, c.cancel).Stop()
 	undone := c.acquisitions.end()
@@ -112,8 +141,9 @@ func (c *Client) Close() error {
 	return err
 }
 
-// At returns the connection to one server, for requests to that server alone, such as its status.
-// The client closes it. [Config.Cluster] does not apply to them.
+// At returns a gRPC connection to the server with the given client address. Use it with the clients of package [api]
+// for requests that concern this one server, such as its status. The client does not retry these requests, and does not
+// check [Config.Cluster] for them. The client owns the connection, and closes it in [Client.Close].
 func (c *Client) At(address string) (grpc.ClientConnInterface, error) {
 	s, err := c.servers.lend(address)
 	if err != nil {
@@ -122,8 +152,9 @@ func (c *Client) At(address string) (grpc.ClientConnInterface, error) {
 	return presentLink{s}, nil
 }
 
-// Member is At for the address of a member of the cluster: if the client can't reach it, another
-// member forwards the requests. A member of another cluster refuses them, unless it runs 0.6.0.
+// Member is like [Client.At] for the address of a member of the client's cluster. If the client can't reach that member
+// directly, another member forwards the requests. If the address belongs to a member of another cluster, that server
+// rejects the requests, unless it runs release 0.6.0.
 func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 	s, err := c.servers.lend(address)
 	if err != nil {
@@ -133,11 +164,13 @@ func (c *Client) Member(address string) (grpc.ClientConnInterface, error) {
 	return s, nil
 }
 
-// Cluster calls a function with the leader's service for operators. It repeats the call, at the
-// next leader if need be, until the function succeeds or can't succeed, or the context ends.
+// Cluster calls do with the leader's API for administering the cluster, for example to change its members. The function
+// do should return the error of its request unchanged. Cluster calls it again, at the new leader if necessary, until it
+// succeeds, it fails with an error that a retry can't fix, or ctx is done.
 //
-// These requests have no session: one whose answer was lost may take effect after its repetition has succeeded. Make
-// one change per function, since an [Error] describes only the request that failed.
+// These requests have no session, so they are not deduplicated: a request whose response was lost may still take effect
+// after its retry has succeeded. Make only one change in do, because the returned [Error] describes only the request
+// that failed.
 func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) error {
 	_, err := c.retryAtLeader(ctx, func(s *server) (*api.Answer, error) {
 		observed, err := s.checkCluster(ctx)
@@ -148,7 +181,7 @@ func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) 
 			return nil, nil
 		}
 		failure := errorOf(err)
-		// A request that was sent may take effect although its answer is lost.
+		// A request that was sent may take effect although its response is lost.
 		failure.Unknown = failure.Unknown || observed.sent.Load() && failure.withoutReason() && !failure.permanent()
 		return nil, failure
 	})
@@ -158,8 +191,9 @@ func (c *Client) Cluster(ctx context.Context, do func(api.ClusterClient) error) 
 	return nil
 }
 
-// checkCluster learns the cluster, since a redirect may lead to a server of another one, and refuses for a server of 0.6.0.
-// It returns the connection that it has checked.
+// checkCluster asks a server for its cluster ID before an administrative request, because a redirect may have led to a
+// server of another cluster. A server of 0.6.0 does not check the ID in a request, so checkCluster returns the refusal
+// on that server's behalf. It returns the connection that it has checked.
 func (s *server) checkCluster(ctx context.Context) (*observedConnection, error) {
 	ctx, end := context.WithTimeout(ctx, requestTimeout)
 	defer end()
@@ -168,9 +202,9 @@ func (s *server) checkCluster(ctx context.Context) (*observedConnection, error) 
 	answer, err := statusOf(ctx, chosen, &api.StatusRequest{})
 	if err != nil {
 		failure := errorOf(err)
-		failure.Unknown = false // the request itself was not sent
+		failure.Unknown = false // The caller's request has not been sent.
 		if failure.Reason == protocol.TimedOut {
-			failure.retryDelay = retryPause // the deadline may be this function's, and not the caller's
+			failure.retryDelay = retryPause // The deadline may be this function's own, and not the caller's.
 		}
 		return nil, failure
 	}

@@ -9,13 +9,18 @@ import (
 	"github.com/driftless-raft/driftless/api"
 )
 
-// An Item is a key with its value, and the revision of the change that stored it. Each change
-// raises the store's revision by one.
+// An Item is a key in the key-value store, with its value and revision.
 type Item struct {
-	Key      string
-	Value    []byte
+	// Key is the item's key.
+	Key string
+	// Value is the item's value. It is empty if the item was read with [Range.KeysOnly].
+	Value []byte
+	// Revision is the revision of the change that stored the value. Each change to the store raises the store's
+	// revision by one. Pass Revision to [Client.CompareAndSwap], or use it in a [Condition], to write only if the key
+	// has not changed since it was read.
 	Revision uint64
-	// TTL is the whole time to live of a key that expires, and otherwise 0. Events don't have it.
+	// TTL is the full time to live of a key that expires, and 0 for any other key. For the time that remains, call
+	// [Client.TimeLeft]. TTL is always 0 in an [Event] and in a [Copy].
 	TTL time.Duration `json:",omitzero"`
 }
 
@@ -24,8 +29,11 @@ func itemOf(from *api.Item) Item {
 	return Item{Key: from.GetKey(), Value: from.GetValue(), Revision: from.GetRevision(), TTL: ttl}
 }
 
-// Put stores a value, in place of any earlier one, and returns the change's revision. Keys have
-// 1 to 1,024 bytes of UTF-8, values up to 1 MiB. A key that expires keeps its deadline.
+// Put stores a value under a key, replaces any earlier value, and returns the revision of this change. A key consists
+// of 1 to 1,024 bytes of UTF-8, and a value of up to 1 MiB. Otherwise Put fails with the reason BAD_KEY or
+// VALUE_TOO_LONG.
+//
+// If the key has a TTL, it keeps its expiry time. To set or remove a TTL, use [Client.Transact].
 func (c *Client) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	if err := checkItem(key, value); err != nil {
 		return 0, err
@@ -36,7 +44,8 @@ func (c *Client) Put(ctx context.Context, key string, value []byte) (uint64, err
 	return answer.GetPut().GetRevision(), err
 }
 
-// Delete removes a key. It returns whether it was there and, if so, the change's revision.
+// Delete removes a key. It reports whether the key existed and, if so, returns the revision of the deletion. Deleting a
+// key that does not exist is not an error.
 func (c *Client) Delete(ctx context.Context, key string) (found bool, revision uint64, err error) {
 	if err := checkItem(key, nil); err != nil {
 		return false, 0, err
@@ -47,9 +56,11 @@ func (c *Client) Delete(ctx context.Context, key string) (found bool, revision u
 	return answer.GetDelete().GetFound(), answer.GetDelete().GetRevision(), err
 }
 
-// CompareAndSwap stores a value if the key's item has the expected revision; 0 expects that there
-// is no item. It returns whether the value was stored, and the revision of the key's item after
-// that.
+// CompareAndSwap stores a value only if the key's current revision equals expected. To create a key only if it does not
+// exist, pass 0. A mismatch is not an error, so check swapped as well as err.
+//
+// If the value was stored, revision is the key's new revision. Otherwise it is the key's current revision, or 0 if the
+// key does not exist.
 func (c *Client) CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (swapped bool, revision uint64, err error) {
 	if err := checkItem(key, value); err != nil {
 		return false, 0, err
@@ -62,25 +73,32 @@ func (c *Client) CompareAndSwap(ctx context.Context, key string, expected uint64
 	return answer.GetCompareAndSwap().GetSwapped(), answer.GetCompareAndSwap().GetRevision(), err
 }
 
-// A Freshness says how recent the result of a read must be. Its zero value is Linearizable.
-// docs/program/reads.md compares the kinds.
+// A Freshness is the consistency mode of a read, which says how recent the result must be. It is [Linearizable],
+// [Lease], or a result of [Stale]. The zero value is Linearizable. See docs/program/reads.md for a comparison of the
+// modes.
 type Freshness struct {
 	mode    api.Freshness
 	boundMs uint32
 }
 
-// The kinds of reads.
+// These are the consistency modes in which a read sees all acknowledged writes. For cheaper reads, see [Stale].
 var (
-	// Linearizable reads see every change that was acknowledged before they began.
+	// Linearizable reads see every write that was acknowledged before the read began. The leader confirms each read
+	// with a quorum. This mode is the default.
 	Linearizable = Freshness{}
-	// Lease reads do too, but the leader answers from its lease, without asking the other
-	// servers. That relies on clocks. Without a lease they are like Linearizable.
+	// Lease reads see the same writes as linearizable reads, provided that the servers' clocks are reliable. The leader
+	// serves them from its read lease, without contacting the other servers. If the leader has no lease, for example
+	// because the servers have not enabled read leases, the read is linearizable.
 	Lease = Freshness{mode: api.Freshness_LEASE}
 )
 
-// Stale reads are spread over all servers, and return data that is at most as old as the bound, or
-// of any age if the bound is 0. The bound counts in whole milliseconds. If it is shorter than
-// that, or negative, such as the remainder of an expired timeout, the read is linearizable.
+// Stale returns the consistency mode for reads that may return old data. Any server can serve such reads, so the client
+// spreads them over all servers. A stale read may return older data than the previous read did.
+//
+// With a positive bound, a read sees every write that is older than the bound, which is rounded down to whole
+// milliseconds. With a bound of 0, the data may have any age, and reads keep working when the cluster has lost its
+// quorum. If the bound is negative or otherwise shorter than a millisecond, as the remainder of an expired timeout may
+// be, Stale returns [Linearizable].
 func Stale(bound time.Duration) Freshness {
 	if bound != 0 && bound < time.Millisecond {
 		return Linearizable
@@ -88,7 +106,8 @@ func Stale(bound time.Duration) Freshness {
 	return Freshness{api.Freshness_STALE, uint32(min(bound.Milliseconds(), 1<<31))}
 }
 
-// read sends a read to a server that may answer it: for stale reads any, else the leader.
+// read traces a read, and sends it to a server that may serve it: any server for a stale read, and otherwise the
+// leader.
 func (c *Client) read(ctx context.Context, name string, freshness Freshness, question func() *api.Question) (_ *api.Answer, outcome error) {
 	traceparent, end := c.trace(ctx, name)
 	defer func() { end(outcome) }()
@@ -97,7 +116,7 @@ func (c *Client) read(ctx context.Context, name string, freshness Freshness, que
 	})
 }
 
-// retryRead makes attempts at the servers that may answer a read.
+// retryRead calls ask with the servers that may serve a read, until an attempt succeeds or no further attempt can.
 func (c *Client) retryRead(
 	ctx context.Context, freshness Freshness, ask func(*server) (*api.Answer, error),
 ) (*api.Answer, error) {
@@ -119,14 +138,17 @@ func (c *Client) retryRead(
 	return answer, nil
 }
 
-// Get reads a key's item, and reports whether there is one.
+// Get reads a key in the given consistency mode. It returns the key's item, and reports whether the key exists. A
+// missing key is not an error.
 func (c *Client) Get(ctx context.Context, key string, freshness Freshness) (Item, bool, error) {
 	got, err := c.get(ctx, key, freshness)
 	return itemOf(got.GetItem()), got.GetFound(), err
 }
 
-// TimeLeft returns about how long a key has until it expires. That is not known if the key is missing or does not
-// expire, or if the server is older than 0.9.0. A lock's holder must go by [Lock.Context] instead.
+// TimeLeft returns the approximate time until a key expires. The result known is false if the key does not exist, if
+// the key has no TTL, or if the server is older than release 0.9.0.
+//
+// The holder of a lock must not rely on this estimate, and must use [Lock.Context] instead.
 func (c *Client) TimeLeft(ctx context.Context, key string, freshness Freshness) (left time.Duration, known bool, err error) {
 	got, err := c.get(ctx, key, freshness)
 	return time.Duration(got.GetRemainingMs()) * time.Millisecond, got.GetRemainingMs() > 0, err
@@ -143,30 +165,43 @@ func (c *Client) get(ctx context.Context, key string, freshness Freshness) (*api
 	return answer.GetGet(), err
 }
 
-// A Range selects items, in the order of their keys. Its zero value is the first page of all
-// items.
+// A Range selects items for [Client.Range] and [Client.List], in the order of their keys. The zero value selects all
+// items, in pages of the default size, with a linearizable read.
 type Range struct {
-	Prefix    string // of the keys
-	After     string // the last key of the previous page
-	Limit     int    // the most items of a page; 0: 1,000
-	KeysOnly  bool
+	// Prefix selects the keys that begin with it. An empty prefix selects all keys.
+	Prefix string
+	// After, if set, selects only the keys that sort after it. To read the next page, set it to the last key of the
+	// previous page.
+	After string
+	// Limit is the maximum number of items in a page. The default is 1,000. A page also ends at about 1 MiB, so use
+	// [Page.More] to find out whether it is the last.
+	Limit int
+	// KeysOnly leaves the values out of the items.
+	KeysOnly bool
+	// Freshness is the consistency mode of the read. The default is [Linearizable].
 	Freshness Freshness
 }
 
-// A Page is a part of a range.
+// A Page is a consecutive part of the items that a [Range] selects.
 type Page struct {
+	// Items are the page's items, in the order of their keys.
 	Items []Item
-	// Revision is the store's revision at the time of the read. Each page has its own: to miss no change, watch after
-	// the lowest, which is the first page's unless the reads are stale.
+	// Revision is the store's revision at the time of the read. All pages of [Client.List] have the same revision, but
+	// each page of [Client.Range] has its own. To miss no change, start a watch after the lowest revision of all pages,
+	// which is the first page's unless the reads are stale.
 	Revision uint64
-	// Cluster is the number of the cluster that the revision belongs to. If it differs from the previous page's, the
-	// cluster was replaced in between: begin again.
+	// Cluster is the ID of the cluster that Revision belongs to. If it differs from the previous page's, the cluster
+	// was replaced between the two reads, and you must start again from the first page.
 	Cluster uint64
-	More    bool   // there is another page after the last key
-	After   string // the [Range.After] with which it was read
+	// More reports whether more items follow the last item of this page.
+	More bool
+	// After is the [Range.After] with which the page was requested. [Client.WatchAfter] uses it to reject a page that
+	// is not the first.
+	After string
 }
 
-// Range reads a page of items. [Client.List] reads all pages at one revision.
+// Range reads one page of items. If [Page.More] is true, set [Range.After] to the page's last key and call Range again.
+// The store may change between two calls, so use [Client.List] to read all pages at the same revision.
 func (c *Client) Range(ctx context.Context, r Range) (Page, error) {
 	if err := cmp.Or(checkItem(r.Prefix, nil), checkItem(r.After, nil)); err != nil {
 		return Page{}, err

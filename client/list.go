@@ -10,16 +10,21 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// List yields all pages of a range, which are of one revision. [Client.WatchAfter] continues after any of them without
-// a gap. Only one server has that revision: if it fails after the first page, or the caller takes more than ten
-// minutes, List ends with an error. A server before 0.8.0 can only list what fits into one page.
+// List returns an iterator over all pages of a range. All pages are read at the same revision, so they form a
+// consistent view of the store. To follow the later changes without a gap, pass any of the pages to
+// [Client.WatchAfter]. An empty range has one page without items, and an error ends the iteration.
+//
+// Only one server holds that view. List therefore ends with an error if that server fails after the first page, or if
+// the iteration takes more than ten minutes. Start the list again in that case. A server older than release 0.8.0 can
+// list only a range that fits into one page.
 func (c *Client) List(ctx context.Context, r Range) iter.Seq2[Page, error] {
 	return c.list(ctx, r, false)
 }
 
 func (c *Client) list(ctx context.Context, r Range, mayBeginAgain bool) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
-		if page, err := c.Range(ctx, r); err != nil || !page.More { // It also finds the cluster.
+		// A range that fits into one page needs no stream. This read also determines the client's cluster.
+		if page, err := c.Range(ctx, r); err != nil || !page.More {
 			yield(page, err)
 			return
 		}
@@ -42,10 +47,10 @@ func (c *Client) list(ctx context.Context, r Range, mayBeginAgain bool) iter.Seq
 	}
 }
 
-// pageTimeout is after how long a list that can't begin again counts a page as overdue.
+// pageTimeout is how long a list that can't begin again waits for a page before the page counts as overdue.
 const pageTimeout = 15 * time.Second
 
-// A pageStream is a list at one server.
+// A pageStream receives the pages of a list from one server.
 type pageStream struct {
 	stream api.Coordination_ListClient
 	end    context.CancelFunc
@@ -55,7 +60,7 @@ type pageStream struct {
 	leavesSilence bool
 }
 
-// open receives the first page.
+// open starts the list at a server, and receives the first page.
 func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) {
 	ctx, p.end = context.WithCancel(ctx)
 	p.over = s.route(ctx)
@@ -70,7 +75,7 @@ func (p *pageStream) open(ctx context.Context, s *server, r *Range) (err error) 
 	return err
 }
 
-// next receives a later page.
+// next receives the next page into p.page.
 func (p *pageStream) next(ctx context.Context) error {
 	due := pageTimeout
 	if p.leavesSilence {
@@ -88,15 +93,24 @@ func (p *pageStream) receive() (err error) {
 	return nil
 }
 
-// A Copy holds the items with a prefix as they were at one revision.
+// A Copy holds all items under a prefix as they were at one revision. [Client.Mirror] yields it.
 type Copy struct {
-	Items    map[string]Item // without their time to live
+	// Items holds the items by key. Their TTL fields are 0, even for keys that expire.
+	Items map[string]Item
+	// Revision is the store's revision at which the prefix had exactly these items.
 	Revision uint64
 }
 
-// Mirror yields the items with a prefix, at once and after each transaction that changes them. It continues through
-// failures and restores, after which it may skip some states. It ends with an error only if the context ends or the
-// request is refused for good. The map is changed when the loop continues: clone it for other goroutines.
+// Mirror returns an iterator that keeps a local copy of all items under a prefix up to date. It yields the current
+// items first, and again after each write or transaction that changes them. A copy never shows a partly applied
+// transaction.
+//
+// Mirror recovers by itself from server failures and from a restore of the cluster, although it may then skip
+// intermediate states. It ends with an error only if ctx is done, the client is closed, or the request is rejected
+// permanently.
+//
+// Mirror modifies the map [Copy.Items] when the loop continues. Don't modify the map yourself, and clone it if you keep
+// it or pass it to another goroutine.
 func (c *Client) Mirror(ctx context.Context, prefix string) iter.Seq2[Copy, error] {
 	return func(yield func(Copy, error) bool) {
 		for {
@@ -112,7 +126,8 @@ func (c *Client) Mirror(ctx context.Context, prefix string) iter.Seq2[Copy, erro
 	}
 }
 
-// isWorthReadingAgain reports whether a new list and watch may succeed after an error of the last ones.
+// isWorthReadingAgain reports whether reading the keys again and starting a new watch may succeed, after a list or
+// watch has failed with err.
 func isWorthReadingAgain(err error) bool {
 	failure := errorOf(err)
 	passing := []string{protocol.Forgotten, protocol.TooSlow, protocol.NoCluster}

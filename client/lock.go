@@ -10,11 +10,17 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// ErrLockLost is the cause of a lock's context if that has ended before Unlock.
+// ErrLockLost means that the holder of a lock can no longer rely on it, because renewals have failed for too long, or
+// because the lock's key was deleted or overwritten. It is the [context.Cause] of [Lock.Context] in these cases.
 var ErrLockLost = errors.New("driftless: the lock is lost")
 
-// A Lock is a key that expires, and that its holder renews. A holder may be paused at any moment, and continue when
-// another has the lock. So make each write depend on [Lock.Held], or give [Lock.Token] to what you write to.
+// A Lock is a distributed lock that this client has acquired with [Client.Lock] or [Client.TryLock]. It is a key with a
+// time to live (TTL), which the client renews in the background until [Lock.Unlock]. Stop the protected work when
+// [Lock.Context] is done. A Lock is safe for concurrent use.
+//
+// Timing alone can't protect your data, because a holder may be paused at any moment and continue when another client
+// holds the lock. So make each write to the cluster conditional on [Lock.Held], and send [Lock.Token] with each write
+// to another system. See docs/program/locks.md.
 type Lock struct {
 	client  *Client
 	name    string
@@ -24,17 +30,17 @@ type Lock struct {
 
 	context context.Context
 	end     context.CancelCauseFunc
-	renewed atomic.Pointer[moment] // when the last successful request was sent
+	renewed atomic.Pointer[moment] // It is when the last successful acquisition or renewal was sent.
 }
 
-// The holder trusts its lock for three fifths of the time to live, counted from when it sent its last successful
-// request. The rest is for clocks that drift, and for stopping its work. It renews after each fifth.
+// The holder trusts its lock for three fifths of the TTL, counted from when it sent its last successful request. The
+// rest of the TTL is a margin for clock drift and for stopping the work. The holder renews the lock after each fifth.
 const (
 	trustedShares = 3
 	ttlShares     = 5
 )
 
-// start keeps a lock that was just acquired.
+// start begins to renew and monitor a lock that was just acquired. sent is when the successful request was sent.
 func (l *Lock) start(sent moment) error {
 	l.context, l.end = context.WithCancelCause(l.client.servers.context)
 	l.renewed.Store(&sent)
@@ -46,13 +52,17 @@ func (l *Lock) start(sent moment) error {
 	return nil
 }
 
-// TimeLeft returns after how long [Lock.Context] ends at the latest, unless a renewal succeeds. It is for work that
-// needs a deadline in advance, such as that of another process.
+// TimeLeft returns the time until [Lock.Context] is cancelled unless a renewal succeeds first. Use it for work that
+// needs a deadline in advance, such as work in another process.
+//
+// The result is zero or negative once that time has passed. It does not show that the lock was released or its key was
+// deleted, so check the context as well.
 func (l *Lock) TimeLeft() time.Duration {
 	return l.ttl/ttlShares*trustedShares - l.renewed.Load().age()
 }
 
-// awaitEnd ends the context once the lock is no longer trusted, and within a second after the system resumes.
+// awaitEnd cancels the lock's context once the lock is no longer trusted. It checks at least once a second, so that it
+// soon notices when the computer has resumed from a suspend.
 func (l *Lock) awaitEnd() {
 	for l.Context().Err() == nil {
 		_ = pause(l.context, min(l.TimeLeft(), time.Second))
@@ -64,7 +74,8 @@ func (l *Lock) keep() {
 	for pause(l.context, max(retryPause, l.ttl/ttlShares-l.renewed.Load().age())) == nil {
 		sent := thisMoment()
 		switch held, err := l.renew(l.context); {
-		case err != nil && errorOf(err).Reason == protocol.NotAllowed: // The rules may be corrected in time.
+		case err != nil && errorOf(err).Reason == protocol.NotAllowed:
+			// An operator may correct the access rules before the lock is lost.
 			_ = pause(l.context, min(time.Second, l.ttl/ttlShares))
 		case err != nil:
 		case !held:
@@ -75,7 +86,8 @@ func (l *Lock) keep() {
 	}
 }
 
-// send returns neither an answer nor an error if the lock's cluster was replaced. There its token may be another's.
+// send sends a write that depends on the lock's token. If the lock's cluster was replaced, send returns neither a
+// response nor an error, because in the new cluster the same token may belong to another holder.
 func (l *Lock) send(ctx context.Context, name string, question func(*api.Session) *api.Question) (*api.Answer, error) {
 	answer, err := l.client.send(ctx, &write{name: name, question: question, revision: l.token, cluster: l.cluster})
 	if isOfOtherCluster(err) {
@@ -104,7 +116,7 @@ func (l *Lock) release(ctx context.Context) error {
 // watchDelay spares a lock that is held only for a moment the cost of a watch.
 const watchDelay = 20 * time.Millisecond
 
-// watchKey ends the context as soon as the key is deleted, overwritten or restored.
+// watchKey cancels the lock's context as soon as the key is deleted, overwritten or restored.
 func (l *Lock) watchKey() {
 	c := l.client
 	defer c.watched.Add(-1)
@@ -127,17 +139,27 @@ func (l *Lock) watchKey() {
 	l.end(ErrLockLost)
 }
 
-// Token is higher than that of every earlier holder, also after a restore onto empty servers. It is the key's revision.
+// Token returns the lock's fencing token, which is the revision of its key. The token is higher than that of every
+// earlier holder, even after the cluster was restored onto empty servers. Send it with each write to another system,
+// which must reject writes with a lower token than the highest that it has seen.
 func (l *Lock) Token() uint64 { return l.token }
 
-// Held is the condition that this is still the holder. Don't overwrite the lock's key: that loses the lock.
+// Held returns a condition for [Client.Transact] that holds only as long as the lock's key still belongs to this
+// holder. Don't write to the lock's own key, because that changes its revision and so loses the lock.
 func (l *Lock) Held() Condition { return Condition{Key: l.name, Revision: l.token} }
 
-// Context ends with Unlock, with the client, or with [ErrLockLost]: before the key can expire, and as soon as the
-// client learns that another has deleted or overwritten it.
+// Context returns a context that is cancelled when the holder must stop its work:
+//
+//   - Renewals have failed for too long: three fifths of the TTL have passed since the last successful request was
+//     sent, so the key has not expired yet. The context's cause is [ErrLockLost].
+//   - The client has learned that the key was deleted or overwritten. The cause is ErrLockLost too.
+//   - [Lock.Unlock] or [Client.Close] was called.
+//
+// The context is independent of the one with which the lock was acquired.
 func (l *Lock) Context() context.Context { return lockContext{l.context, l} }
 
-// A lockContext reads the clock itself, because after a pause the holder may run before the timer does.
+// A lockContext checks the clock in each call of Err, because after the process was paused, the holder's goroutine may
+// run before the timer that cancels the context.
 type lockContext struct {
 	context.Context
 	lock *Lock
@@ -151,8 +173,11 @@ func (c lockContext) Err() error {
 	return c.Context.Err()
 }
 
-// Unlock ends the lock's context, and frees the lock unless another has it by now. After an error, it expires.
-// If ctx has ended already, as it often has by the time of a deferred call, Unlock still tries for a second.
+// Unlock cancels the lock's context, stops the renewals, and releases the lock by deleting its key. If the lock has
+// already expired or belongs to another holder, Unlock changes nothing and returns nil. If Unlock fails, the lock stays
+// taken at most until it expires.
+//
+// If ctx is already done, as it often is by the time of a deferred call, Unlock still tries for one second.
 func (l *Lock) Unlock(ctx context.Context) error {
 	l.end(nil)
 	if ctx.Err() != nil {

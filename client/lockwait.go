@@ -12,17 +12,24 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// lockStreamsMax is how many waiters of a client queue, and how many of its holders watch their keys. Each takes a
-// stream, and a connection must have some left for requests. Further waiters poll, and further holders rely on renewals.
+// lockStreamsMax limits how many of a client's waiters join a queue, and also how many of its holders watch their keys.
+// Each of them takes a stream, and a connection must have streams left for requests. Further waiters poll, and further
+// holders notice a lost key only when they renew it.
 const lockStreamsMax = 1024
 
-// Lock waits until it has created the key with the given name, and renews that until [Lock.Unlock]. If the holder dies,
-// the lock is free after its time to live. Waiters are served in the order of their arrival, while the leader stays.
+// Lock acquires the distributed lock with the given name, and blocks while another client holds it. It creates a key
+// with that name and value, and renews the key in the background until [Lock.Unlock]. If the holder dies, the lock
+// becomes free when its time to live has passed. The ttl must be between a second and a year.
 //
-// The context limits only the wait. After an error the caller owns nothing, and Lock may take a second more to ensure
-// that. If the outcome is still unknown then, the client frees the lock once the cluster answers.
+// Waiting clients acquire the lock in the order of their arrival, as long as the leader does not change. See
+// docs/program/locks.md for the exceptions, and for how to choose a TTL.
 //
-// For an election, give the candidate's address as the value. Others find it with [Client.Get] or [Client.Mirror].
+// The context limits only the wait, not how long the lock is held. After an error, the caller does not hold the lock.
+// Lock may take one more second to release a lock that was granted just as ctx ended. If the outcome is still unknown
+// then, the client releases the lock in the background once the cluster responds.
+//
+// For leader election, pass the candidate's address as the value. Other clients find the current holder with
+// [Client.Get] or [Client.Mirror].
 func (c *Client) Lock(ctx context.Context, name string, value []byte, ttl time.Duration) (*Lock, error) {
 	if _, err := lockRequest(name, value, ttl); err != nil {
 		return nil, err
@@ -54,17 +61,19 @@ func (c *Client) Lock(ctx context.Context, name string, value []byte, ttl time.D
 	}
 }
 
-// A lockWaiter has a place in the leader's queue for a lock, if it can get one.
+// A lockWaiter is the state of one waiting call of [Client.Lock]. If possible, it holds a place in the leader's queue
+// for the lock, and the leader tells it when its turn has come. Without a place, it watches or polls the key, and races
+// with the other waiters.
 type lockWaiter struct {
 	client      *Client
 	name        string
 	mayQueue    bool
-	failedJoins int // in a row
-	races       int // that it has entered without a place
+	failedJoins int // It counts consecutive failures to get a place.
+	races       int // It counts the races that the waiter has entered without a place.
 
 	leader  *server
 	over    route
-	stream  api.Locks_WaitClient // nil: it has no place
+	stream  api.Locks_WaitClient // It is nil while the waiter has no place.
 	end     context.CancelFunc
 	hasTurn bool
 }
@@ -87,10 +96,12 @@ func (w *lockWaiter) awaitTurn(ctx context.Context) error {
 	return nil
 }
 
-// joinsMax is after how many attempts a waiter does without a place. Proxies refuse an unknown path with any code.
+// joinsMax is the number of failed attempts after which a waiter does without a place. The error code alone does not
+// show that queues are unavailable, because proxies reject an unknown path with all kinds of codes.
 const joinsMax = 3
 
-// join takes a place, unless a server before 0.9.0 or a proxy does not know the queues.
+// join takes a place in the leader's queue. It returns nil without a place if the client has too many waiters, or if
+// the server (before 0.9.0) or a proxy does not support queues.
 func (w *lockWaiter) join(ctx context.Context) (err error) {
 	if !w.mayQueue {
 		return nil
@@ -119,10 +130,12 @@ func (w *lockWaiter) join(ctx context.Context) (err error) {
 	return nil
 }
 
-// findLeader leaves the search to ordinary writes, which soon give up a silent server. Other requests wait for a
-// search, among them the renewals of other locks.
+// findLeader returns the leader. If that is unknown, it sends a write that changes nothing, because ordinary writes
+// soon give up on a silent server. A search must not get stuck, since other requests wait for it, including the
+// renewals of other locks.
 func (w *lockWaiter) findLeader(ctx context.Context) (*server, error) {
-	idle, err := w.client.session(ctx, "") // The turn would be too short for opening one.
+	// Open a session in advance, because the waiter's turn would be too short for that.
+	idle, err := w.client.session(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -133,13 +146,13 @@ func (w *lockWaiter) findLeader(ctx context.Context) (*server, error) {
 		const noRevision = math.MaxUint64
 		if _, err := w.client.change(ctx, "renew", renewQuestion(w.name, noRevision)); err != nil {
 			failure := errorOf(err)
-			failure.Unknown = false // It changes nothing.
+			failure.Unknown = false // The write changes nothing.
 			return nil, failure
 		}
 	}
 }
 
-// lose gives up a place whose stream has failed.
+// lose gives up a place whose stream has failed, and returns the error for [Client.Lock] to judge.
 func (w *lockWaiter) lose(ctx context.Context, failure *Error) error {
 	w.leave()
 	if ctx.Err() != nil {
@@ -149,26 +162,28 @@ func (w *lockWaiter) lose(ctx context.Context, failure *Error) error {
 		return gaveUp(outcome.Cause(ctx), failure, false)
 	}
 	switch {
-	case failure.Reason == protocol.TimedOut || failure.Reason == protocol.Cancelled: // That is not the caller's limit.
+	case failure.Reason == protocol.TimedOut || failure.Reason == protocol.Cancelled:
+		// The caller's context is not done, so another deadline has passed, and a retry may succeed.
 		failure.retryDelay = retryPause
 	case failure.overloaded():
-		_ = pause(ctx, failure.retryDelay) // The next step reports the end.
+		_ = pause(ctx, failure.retryDelay) // The caller notices if the context has ended.
 	default:
 		w.client.servers.attemptFailed(ctx, w.leader, false, failure)
 	}
-	failure.Unknown = false // A place has no effect.
+	failure.Unknown = false // Waiting in a queue changes no data.
 	return failure
 }
 
 func (w *lockWaiter) ask() {
 	w.hasTurn = false
-	_ = w.stream.Send(&api.WaitRequest{Key: w.name}) // The next receive gets the error.
+	_ = w.stream.Send(&api.WaitRequest{Key: w.name}) // The next receive returns any error.
 }
 
-// waitHeartbeat is how often the leader answers a waiter.
+// waitHeartbeat is how often the leader sends a response to a waiter, even if it is not the waiter's turn.
 const waitHeartbeat = time.Second
 
-// receive gives up the place at a leader that has fallen silent, once something has proved better.
+// receive waits for the leader's next response. If the leader has fallen silent, receive gives up the place once
+// another leader or connection has proved better.
 func (w *lockWaiter) receive(ctx context.Context) error {
 	silence := stall{over: w.over, needsLeader: true}
 	if named := w.leader.link().socket.Load().identity.Load(); named != nil && !w.leader.isBalanced.Load() {
@@ -187,11 +202,12 @@ func (w *lockWaiter) leave() {
 	w.stream = nil
 }
 
-// awaitRelease is the wait without a queue. It returns when the key was missing, or has changed. A waiter that has lost
-// races first pauses, so that a release does not wake a crowd.
+// awaitRelease waits for a lock without a place in the queue. It returns when the key is missing or has changed. A
+// waiter that has lost races first pauses for a random time, so that a release does not wake all waiters at once.
 func (w *lockWaiter) awaitRelease(ctx context.Context) error {
 	for {
-		_ = pause(ctx, rand.N(1+min(time.Second, time.Duration(w.races)*10*retryPause))) // The read reports the end.
+		// If the context ends during the pause, the read reports it.
+		_ = pause(ctx, rand.N(1+min(time.Second, time.Duration(w.races)*10*retryPause)))
 		w.races++
 		switch revision, seen, err := w.client.revisionOf(ctx, w.name); {
 		case revision == 0:
@@ -202,7 +218,7 @@ func (w *lockWaiter) awaitRelease(ctx context.Context) error {
 	}
 }
 
-// revisionOf returns that of a key or 0, and a page after which to watch it.
+// revisionOf returns a key's revision, or 0 if the key is missing, and a page after which the key can be watched.
 func (c *Client) revisionOf(ctx context.Context, key string) (uint64, Page, error) {
 	page, err := c.Range(ctx, Range{Prefix: key, Limit: 1, KeysOnly: true})
 	if len(page.Items) == 0 || page.Items[0].Key != key {

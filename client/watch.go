@@ -12,37 +12,47 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// An Event is a change: a value was stored or, if Deleted, a key was removed.
+// An Event is one change to a key, as a watch delivers it: a value was stored, or the key was deleted.
 type Event struct {
+	// Item holds the key, its new value, and the revision of this change. Its TTL is always 0.
 	Item
+	// Deleted is true if the key was deleted or has expired. The item then has no value.
 	Deleted bool
-	// More says that the next event belongs to the same transaction.
+	// More is true if the next event belongs to the same transaction. To handle a transaction as a whole, collect
+	// events until More is false.
 	More bool `json:",omitzero"`
 }
 
-// Now stands for the store's revision in [Client.Watch]. The iteration begins by reading it, which takes a leader. To
-// know which changes a watch covers, read a page and use [Client.WatchAfter].
+// Now can be passed as the revision to [Client.Watch] and [Client.WatchKey], to watch only future changes. The watch
+// then reads the store's current revision when the iteration begins, which requires a leader. If you need to know
+// exactly which changes a watch covers, read a page and use [Client.WatchAfter] instead.
 const Now = ^uint64(0)
 
-// Watch yields all changes of keys with a prefix after a revision, in order and without a gap, even if servers fail
-// meanwhile. It ends with an error: that of the context, or one with reason FORGOTTEN or TOO_SLOW if the servers no
-// longer remember the next change. Then read the keys again, and watch after the first page with [Client.WatchAfter].
+// Watch returns an iterator over the changes to all keys that begin with prefix. It yields every change whose revision
+// is higher than after, in order and without a gap, even if servers fail meanwhile. Pass [Now] to receive only future
+// changes. The watch starts when the iteration does, and after refers to the client's cluster at that time.
 //
-// The revision belongs to the client's cluster at the start of the iteration.
+// The iteration blocks while there is no change. Unless you leave the loop, it ends with an error: because ctx is done,
+// the client is closed, or the watch is rejected permanently. The reasons FORGOTTEN and TOO_SLOW mean that the servers
+// no longer have the next change. In that case, read the keys again, and pass the first page to [Client.WatchAfter]. If
+// you need only the current state, [Client.Mirror] does this for you.
 func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Seq2[Event, error] {
 	return c.WatchAfter(ctx, prefix, Page{Revision: after})
 }
 
-// WatchAfter is Watch after the revision of a page. It ends with FORGOTTEN if the page is of a cluster that was replaced
-// since, for example by a restore. To continue after an event, put its revision into the page.
+// WatchAfter is like [Client.Watch], but starts after the revision of a page from [Client.List] or [Client.Range]. It
+// also checks the page's cluster ID, and ends with the reason FORGOTTEN if that cluster has since been replaced, for
+// example by a restore. To resume after an event, set the page's Revision to the event's.
 //
-// A page with [Page.After] is refused with BAD_REQUEST: the watch would miss changes of the earlier pages'
-// keys. After stale reads, put the lowest revision of all pages into the first.
+// If you have read several pages with Range, pass the first. A page in which [Page.After] is set is rejected with the
+// reason BAD_REQUEST, because the watch would miss changes to the keys of earlier pages. After stale reads, set the
+// first page's Revision to the lowest revision of all pages.
 func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.Seq2[Event, error] {
 	return c.watchAfter(ctx, watchedKeys{prefix: prefix}, page, false)
 }
 
-// WatchKey is [Client.Watch] for one key: it leaves out longer keys that begin with the key.
+// WatchKey is like [Client.Watch] for a single key. It leaves out the changes to longer keys that begin with key. An
+// empty key is rejected with the reason BAD_KEY.
 func (c *Client) WatchKey(ctx context.Context, key string, after uint64) iter.Seq2[Event, error] {
 	return c.watchAfter(ctx, watchedKeys{prefix: key, isExact: true}, Page{Revision: after}, false)
 }
@@ -64,7 +74,8 @@ func (c *Client) watchAfter(ctx context.Context, keys watchedKeys, page Page, ma
 	return func(yield func(Event, error) bool) {
 		first, err := page, cmp.Or(keys.check(), c.checkWatchedPage(page))
 		if err == nil && page.Revision == Now {
-			// The server that is watched may hang, or belong to another cluster. A read notices both.
+			// A server could choose the revision itself, but it may hang or belong to another cluster. A read notices
+			// both cases.
 			first, err = c.Range(ctx, Range{Prefix: keys.prefix, Limit: 1, KeysOnly: true})
 		}
 		if err != nil {
@@ -80,7 +91,8 @@ func (c *Client) watchAfter(ctx context.Context, keys watchedKeys, page Page, ma
 	}
 }
 
-// awaitChange waits for the first change of one key after a page. After an error, the caller reads the key again.
+// awaitChange waits for the first change to a key after the revision of a page. After an error, the caller must read
+// the key again.
 func (c *Client) awaitChange(ctx context.Context, key string, after Page) error {
 	request := &api.WatchRequest{Prefix: key, Exact: true, After: &after.Revision, Cluster: after.Cluster}
 	w := watch{client: c, request: request, mayReadAgain: true, yield: func(Event, error) bool { return false }}
@@ -94,7 +106,7 @@ func requestedEvents(request *api.WatchRequest, response *api.WatchResponse) []*
 		return response.GetEvents()
 	}
 	var events []*api.Event
-	var open *api.Event // the last change of the key, while its transaction continues
+	var open *api.Event // It is the key's latest change while that change's transaction continues.
 	for _, sent := range response.GetEvents() {
 		if sent.GetItem().GetKey() == request.GetPrefix() {
 			if open != nil {
@@ -110,7 +122,8 @@ func requestedEvents(request *api.WatchRequest, response *api.WatchResponse) []*
 	return events
 }
 
-// checkWatchedPage returns an error if a watch after a page could miss changes, or follow a cluster that is not the client's.
+// checkWatchedPage returns an error if a watch that starts after the page could miss changes, or would follow a cluster
+// other than the client's.
 func (c *Client) checkWatchedPage(page Page) error {
 	switch own := c.servers.cluster.Load(); {
 	case page.After != "":
