@@ -5,18 +5,31 @@ import (
 	"reflect"
 )
 
-// A copier copies a state, which costs far less than to decode and compare it. That is then done with the copy, while the
-// server continues.
+// A copier makes a deep copy of a state, to shorten the pause for a snapshot.
+//
+// Each snapshot is verified by decoding its JSON and comparing the result with the state. The state must not change
+// meanwhile, and the server would have to stop applying commands for all that time. Copying costs far less than
+// decoding and comparing, so the server pauses only to encode and copy the state, and the copy is verified later:
+//
+//	server paused:     encode, copy
+//	server running:                  decode the JSON, compare it with the copy, write the snapshot
+//
+// The copy no longer shows which parts of the original shared memory, so the copier records the original's regions for
+// [comparison.checkSharing]. If a part of the state can't be copied, the whole comparison happens during the pause.
 type copier struct {
 	layouts map[reflect.Type]*layout
-	regions regions // of the original
+	regions regions // These are the regions of the original, not of the copy.
 }
 
 // A layout says how the values of a type are copied.
 type layout struct {
-	flat   bool  // by assignment: they refer to nothing that can change
-	opaque bool  // not at all: the type encodes itself, and only its author knows what its references mean
-	fields []int // of a struct, without those that JSON leaves out
+	// flat says that an assignment copies a value, because the value refers to nothing that can change.
+	flat bool
+	// opaque says that a value can't be copied: its type encodes itself, and only the type's author knows what its
+	// references mean.
+	opaque bool
+	// fields are the indexes of a struct's fields, except for those that JSON leaves out.
+	fields []int
 }
 
 func (c *copier) layoutOf(t reflect.Type) *layout {
@@ -44,8 +57,8 @@ func (c *copier) layoutOf(t reflect.Type) *layout {
 	return l
 }
 
-// copy sets a zero value to a copy of one that JSON has encoded, and that therefore has no cycle. Both are addressable.
-// It returns false if a part can't be copied.
+// copy makes to, which must be a zero value, a deep copy of from. Both must be addressable. Package json must have
+// encoded from already, which proves that it has no cycle. copy returns false if a part of from can't be copied.
 func (c *copier) copy(to, from reflect.Value) bool {
 	l := c.layoutOf(from.Type())
 	switch kind := from.Kind(); {
@@ -59,7 +72,7 @@ func (c *copier) copy(to, from reflect.Value) bool {
 			}
 		}
 		return true
-	case kind == reflect.Array && !l.opaque: // IsZero would take -0 for 0
+	case kind == reflect.Array && !l.opaque: // This comes before IsZero, which would mistake -0 for 0.
 		return c.copyElements(to, from)
 	case from.IsZero():
 		return true
@@ -93,7 +106,8 @@ func (c *copier) copyElements(to, from reflect.Value) bool {
 	return true
 }
 
-// copyMap assigns the keys, since a map compares them as they are.
+// copyMap copies a map's values deeply, but only assigns its keys, because a deep copy of a key could be a different
+// key.
 func (c *copier) copyMap(to, from reflect.Value) bool {
 	t := from.Type()
 	c.regions.add(from, 1)

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// fieldsOf yields the fields of a struct as JSON sees them, by their names there.
+// fieldsOf yields the fields of a struct as package json sees them, each with its JSON name. The fields of embedded
+// structs are included, and fields tagged "-" are not.
 func fieldsOf(t reflect.Type) iter.Seq2[string, reflect.StructField] {
 	return func(yield func(string, reflect.StructField) bool) { yieldFields(t, yield) }
 }
@@ -31,7 +32,8 @@ func yieldFields(t reflect.Type, yield func(string, reflect.StructField) bool) b
 	return true
 }
 
-// fieldOf returns the field that a name in a text stands for, and its exact name.
+// fieldOf returns the struct field that a name in a JSON object selects, and the field's exact JSON name. Like package
+// json, it prefers an exact match and otherwise ignores case.
 func fieldOf(t reflect.Type, written string) (exact string, field reflect.StructField, found bool) {
 	for name, candidate := range fieldsOf(t) {
 		if name == written {
@@ -44,7 +46,7 @@ func fieldOf(t reflect.Type, written string) (exact string, field reflect.Struct
 	return exact, field, found
 }
 
-// pointedTo returns a type without its pointers.
+// pointedTo returns the type that remains after following all pointers, such as T for **T.
 func pointedTo(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -52,6 +54,8 @@ func pointedTo(t reflect.Type) reflect.Type {
 	return t
 }
 
+// decodesItself reports whether the structure of a type says nothing about its JSON, because the type has its own
+// unmarshalling method or is an interface.
 func decodesItself(t reflect.Type) bool {
 	return implements[json.Unmarshaler](t) || implements[encoding.TextUnmarshaler](t) || t.Kind() == reflect.Interface
 }

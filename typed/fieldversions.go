@@ -13,17 +13,27 @@ import (
 	"time"
 )
 
-// fieldVersions finds the version that the text of a command needs. An older program refuses a field that it does not
-// know, whatever its value. The tag since names a field's version. Programs for 0.8.0 lack it, and their Needs can't
-// tell a blank field from a missing one. So that is asked about the command with each blank field set in turn.
+// A fieldVersions finds the version that the JSON of a command needs.
 //
-// To leave such fields out would change the command, and sessions would take its repetition at an older leader for
-// another one.
+// The state's Needs method is not enough for that. An older binary rejects a command that contains an unknown field,
+// whatever the field's value. But Needs sees only the decoded command, in which a blank field (one that is null, zero
+// or empty) looks the same as a missing field:
+//
+//	{"Op":"add"}                Needs returns 1, and version 1 applies the command.
+//	{"Op":"add","Priority":0}   Needs returns 1, but version 1 rejects the command.
+//
+// If the second command reached the log during an upgrade, the servers would diverge. So a command needs at least the
+// version of every field that its JSON names. A field's since tag gives that version. Applications that were written
+// for release 0.8.0 have no such tags. For them, each blank field is set to sample values in turn, and Needs is asked
+// about the resulting commands.
+//
+// Removing the blank fields instead would change the command's bytes. If a client then retried the command at an older
+// leader, its session would mistake the retry for a different command.
 type fieldVersions struct {
 	command reflect.Type
 	newest  uint32
-	stated  func(command []byte) uint32 // by the state's Needs
-	known   sync.Map                    // has, by fieldName, a version that surely knows the field
+	stated  func(command []byte) uint32 // It returns what the state's Needs method says.
+	known   sync.Map                    // It maps a fieldName to a version that is certain to know the field.
 }
 
 type fieldName struct {
@@ -31,15 +41,16 @@ type fieldName struct {
 	name string
 }
 
-// A namedField is one that a command names.
+// A namedField is a struct field that appears in the JSON of a command.
 type namedField struct {
 	fieldName
 
-	object  map[string]any // within the command's tree
-	written string         // its name there, which may differ in case
+	object  map[string]any // It is the JSON object in the command's tree that contains the field.
+	written string         // It is the field's name in that object, which may differ in case.
 	field   reflect.StructField
 }
 
+// needs returns the lowest version that can apply a command and knows all the fields that the command names.
 func (v *fieldVersions) needs(command []byte) uint32 {
 	needed := max(1, v.stated(command))
 	if needed >= v.newest {
@@ -62,7 +73,8 @@ func (v *fieldVersions) needs(command []byte) uint32 {
 	return needed
 }
 
-// versionIn returns that of a tag. A mistyped one counts as the newest, which loses nothing.
+// versionIn returns the version that a since tag names. A malformed tag counts as the newest version, which may delay a
+// command until the upgrade is finalized, but can't lose it.
 func (v *fieldVersions) versionIn(tag string) uint32 {
 	if since, err := strconv.ParseUint(tag, 10, 32); err == nil {
 		return uint32(since)
@@ -70,12 +82,15 @@ func (v *fieldVersions) versionIn(tag string) uint32 {
 	return v.newest
 }
 
-// versionOf returns the lowest version that a command needs with a field set, or any that suffices for it anyway.
+// versionOf guesses the version that introduced a blank field. It returns the lowest version that the command needs
+// when the field is set to a sample value. It stops at the first version that is at most enough, which the command
+// needs anyway.
 func (v *fieldVersions) versionOf(f *namedField, tree any, enough uint32) uint32 {
 	blank := f.object[f.written]
 	defer func() { f.object[f.written] = blank }()
-	// The Go client writes a field without such a tag in every command, so there a doubt must not refuse them all. And
-	// Needs may take any word that it does not know for a new one.
+	// The Go client writes a field without an omit option into every command, so an inconclusive guess for such a field
+	// must not reject all commands. Its sample string is empty, because Needs may mistake any unknown word for a new
+	// kind of command.
 	lowest, word, inDoubt := v.newest+1, "", enough
 	if strings.Contains(f.field.Tag.Get("json"), ",omit") {
 		word, inDoubt = "1", v.newest
@@ -94,18 +109,19 @@ func (v *fieldVersions) versionOf(f *namedField, tree any, enough uint32) uint32
 	return lowest
 }
 
-// ask returns what the state says about a command that no client has sent, and that it may panic at.
+// ask returns the version that the state's Needs method gives for a sample command. No client has sent that command, so
+// Needs may panic. The result is then higher than any version.
 func (v *fieldVersions) ask(tree any) (version uint32) {
 	defer func() {
 		if recover() != nil {
 			version = math.MaxUint32
 		}
 	}()
-	text, _ := json.Marshal(tree) // It was decoded from JSON.
+	text, _ := json.Marshal(tree) // It can't fail, because the tree consists of JSON values.
 	return v.stated(text)
 }
 
-// treeOf returns the maps, slices and plain values of a valid text.
+// treeOf decodes valid JSON into a tree of maps, slices and plain values.
 func treeOf(text []byte) (tree any) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -113,7 +129,7 @@ func treeOf(text []byte) (tree any) {
 	return tree
 }
 
-// eachField visits those in the tree of a value.
+// eachField visits every struct field that appears, at any depth, in the tree of a value of type t.
 func eachField(tree any, t reflect.Type, visit func(*namedField)) {
 	t = pointedTo(t)
 	if decodesItself(t) {
@@ -134,7 +150,7 @@ func eachField(tree any, t reflect.Type, visit func(*namedField)) {
 	}
 }
 
-// isBlank reports whether a tree stands for a zero value, an empty list or map, or a pointer to one of those.
+// isBlank reports whether a tree decodes to a zero value, to an empty slice or map, or to a pointer to any of these.
 func isBlank(tree any, t reflect.Type) bool {
 	t = pointedTo(t)
 	if !decodesItself(t) {
@@ -148,9 +164,9 @@ func isBlank(tree any, t reflect.Type) bool {
 	if tree == nil || tree == "" {
 		return true
 	}
-	text, _ := json.Marshal(tree) // It was decoded from JSON.
+	text, _ := json.Marshal(tree) // It can't fail, because the tree was decoded from JSON.
 	value := reflect.New(t)
-	if json.Unmarshal(text, value.Interface()) != nil { // Its field has the option string.
+	if json.Unmarshal(text, value.Interface()) != nil { // The value is quoted, by the tag option "string".
 		return tree == "0" || tree == "false" || tree == `""` || tree == "null"
 	}
 	own, tells := reflect.TypeAssert[interface{ IsZero() bool }](value)
@@ -166,10 +182,11 @@ func areBlank(fields map[string]any, t reflect.Type) bool {
 	return true
 }
 
-// sampleDepth ends the samples of a type that contains itself.
+// sampleDepth limits how deeply samples nest, because a type may contain itself.
 const sampleDepth = 4
 
-// samplesOf returns trees in which one part of a type is set. Some may not fit the type.
+// samplesOf returns sample trees for a type, in each of which one part of the type is set. Strings are set to word.
+// Some samples may not be valid for the type.
 func samplesOf(t reflect.Type, word string, depth int) (samples []any) {
 	t = pointedTo(t)
 	switch {
@@ -196,10 +213,12 @@ func samplesOf(t reflect.Type, word string, depth int) (samples []any) {
 			samples = append(samples, map[string]any{"1": sample})
 		}
 	case t.Kind() == reflect.Bool:
-		return []any{true, "true"} // The second is for a field with the option string.
-	case word == "" && t.PkgPath() != "" && t != reflect.TypeFor[time.Duration](): // All its later constants may be new.
+		return []any{true, "true"} // The second sample is for a field with the tag option "string".
+	case word == "" && t.PkgPath() != "" && t != reflect.TypeFor[time.Duration]():
+		// The type may be an enumeration in which all positive constants are new.
 		return []any{1, "1", math.MaxInt8, -1}
-	case word == "": // The field is probably old, and a number may stand for a kind of command that is new.
+	case word == "":
+		// The field is probably old, but any one number may stand for a new kind of command.
 		return []any{1, "1", math.MaxInt8}
 	default:
 		return []any{1, "1"}

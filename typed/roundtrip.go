@@ -10,7 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// encode returns the JSON of what a pointer points to, unless that would be decoded as another value.
+// encode returns the JSON of the value that pointer points to. It returns an error if that JSON would be decoded as a
+// different value.
 func encode(pointer any) ([]byte, error) {
 	encoded, err := marshal(pointer)
 	if err != nil || pointer == nil {
@@ -20,35 +21,53 @@ func encode(pointer any) ([]byte, error) {
 	return encoded, err
 }
 
-// marshal is [json.Marshal] without its panics.
+// marshal is like [json.Marshal], but returns an error if a marshalling method panics.
 func marshal(pointer any) (_ []byte, err error) {
 	defer recoverAs(&err)
 	return json.Marshal(pointer)
 }
 
-// recoverAs turns a panic into an error. The checks call a type's methods with values that the program itself may never
-// use, such as the zero value of a field that a command omits. A panic would stop every server, at every start.
+// recoverAs, when deferred, turns a panic into an error. The checks call a type's methods with values that the
+// application itself may never use, such as the zero value of a field that a command omits. A panic would crash every
+// server, and do so again at every restart.
 func recoverAs(err *error) {
 	if cause := recover(); cause != nil {
 		*err = fmt.Errorf("a method that encodes, decodes or compares a value has panicked: %v", cause)
 	}
 }
 
-// A comparison compares a value with what its JSON is decoded as. It knows no rule of JSON, and so misses none.
+// A comparison checks that a value survives a JSON round trip.
+//
+// A server that loads a snapshot must get exactly the state of the server that saved it, or the two diverge. JSON loses
+// information in many ways, and a list of those ways would never be complete. So a comparison does not predict what
+// JSON does. It decodes the JSON again, and compares the result with the original, part by part:
+//
+//	original --encode--> JSON --decode--> decoded
+//	    |                                    |
+//	    +--------------- compare ------------+
+//
+// Equal values are not enough for a state. Two pointers to one value are decoded as two separate values, and a later
+// command would then change only one of them. So the comparison also collects the regions of memory that the state
+// refers to, and checks that they don't overlap.
+//
+// A type "encodes itself" if it has a MarshalJSON or MarshalText method. Its inside is "private": only its author knows
+// what matters there, so the comparison uses the type's Equal or Cmp method if there is one, and is otherwise more
+// lenient.
 type comparison struct {
-	private bool               // within a type that encodes itself, where only its author knows what matters
-	entered map[reference]bool // by private pointers and maps, which may form cycles
-	isState bool
-	regions regions // of a state
+	private bool               // The comparison is inside a type that encodes itself.
+	entered map[reference]bool // It has the private pointers and maps that were visited, which may form cycles.
+	isState bool               // The value is a state, so the comparison collects its regions.
+	regions regions            // It is empty unless the value is a state.
 }
 
-// A reference is a pointer or map of the original, and its counterpart.
+// A reference pairs a pointer or map in the original with its counterpart in the decoded value.
 type reference struct {
 	original, decoded uintptr
 	of                reflect.Type
 }
 
-// A region is the memory that a pointer, map or slice refers to. That of a slice includes its capacity, where append writes.
+// A region is the memory that a pointer, map or slice refers to. A slice's region includes its spare capacity, because
+// append writes there.
 type region struct {
 	start, bytes uintptr
 	of           reflect.Type
@@ -68,7 +87,8 @@ type changeError struct{ path, why string }
 // Error implements error.
 func (e *changeError) Error() string { return e.path + " " + e.why }
 
-// within puts a step in front of the path. Paths are built only on failure, since a state has many parts.
+// within prepends a step, such as a field name, to the error's path. It accepts a nil error. Paths are built only after
+// a failure, because a state has many parts.
 func (e *changeError) within(step string) *changeError {
 	if e != nil {
 		e.path = step + e.path
@@ -76,7 +96,8 @@ func (e *changeError) within(step string) *changeError {
 	return e
 }
 
-// changedIf does not show the values: they may be secret, and the error goes into logs.
+// changedIf returns an error if differs is true. The error does not show the values, because they may be secret and the
+// error is logged.
 func changedIf(differs bool) *changeError {
 	if differs {
 		return &changeError{why: "would be decoded as another value: check its tag, and its methods for JSON"}
@@ -84,7 +105,8 @@ func changedIf(differs bool) *changeError {
 	return nil
 }
 
-// roundTrip decodes the JSON of an addressable value, and returns a pointer to the result if it is equal.
+// roundTrip decodes the JSON of an addressable value. It returns a pointer to the decoded value if that equals the
+// original, and otherwise an error.
 func (c *comparison) roundTrip(original reflect.Value, encoded []byte) (_ any, err error) {
 	defer recoverAs(&err)
 	decoded := reflect.New(original.Type())
@@ -98,12 +120,13 @@ func (c *comparison) roundTrip(original reflect.Value, encoded []byte) (_ any, e
 	return decoded.Interface(), c.checkSharing()
 }
 
-// compare takes addressable values of one type.
+// compare returns the first difference between the original a and the decoded b, or nil. Both values must be
+// addressable and have the same type.
 func (c *comparison) compare(a, b reflect.Value) *changeError {
 	t := a.Type()
 	switch {
 	case t == reflect.TypeFor[json.RawMessage]():
-		return nil // JSON changes its spacing only
+		return nil // JSON changes only the spelling of a raw message, not its meaning.
 	case isTime(t):
 		return compareTimes(a, b)
 	case t.PkgPath() == "" || !encodesItself(reflect.PointerTo(t)):
@@ -146,7 +169,7 @@ func (c *comparison) compareParts(a, b reflect.Value) *changeError {
 		}
 		return changedIf(a.String() != b.String())
 	case reflect.Float32, reflect.Float64:
-		return changedIf(cmp.Compare(a.Float(), b.Float()) != 0) // a type's own encoding may keep NaN
+		return changedIf(cmp.Compare(a.Float(), b.Float()) != 0) // A type's own encoding may preserve NaN.
 	default:
 		return changedIf(!a.Equal(b))
 	}
@@ -181,7 +204,8 @@ func (c *comparison) compareElements(a, b reflect.Value) *changeError {
 	return nil
 }
 
-// compareMaps reports the same change whatever the order of the map, since all servers must respond alike.
+// compareMaps reports the same difference whatever the map's iteration order, because the error may become a response,
+// and all servers must give the same response.
 func (c *comparison) compareMaps(a, b reflect.Value) (first *changeError) {
 	if !c.private && a.IsNil() != b.IsNil() || a.Len() < b.Len() {
 		return changedIf(true)
@@ -204,8 +228,8 @@ func (c *comparison) compareMaps(a, b reflect.Value) (first *changeError) {
 	return first
 }
 
-// hasTimeOutsideUTC reports whether a key is or holds such a time. Whether it is decoded as the same key depends on the
-// server's zone, so one server would apply a command that another rejects.
+// hasTimeOutsideUTC reports whether a map key is or contains a time that is not in UTC. Whether such a key is decoded
+// as the same key depends on the server's time zone, so one server would apply a command that another server rejects.
 func hasTimeOutsideUTC(key reflect.Value) bool {
 	if key.Kind() != reflect.Struct {
 		return false
@@ -226,7 +250,9 @@ func (c *comparison) compareInterfaces(a, b reflect.Value) *changeError {
 	switch {
 	case a.IsNil():
 		return changedIf(!b.IsNil())
-	case !c.private: // only a client sends one, as in a map[string]any, and the server has a type for it
+	case !c.private:
+		// Only a client encodes an interface, as in a map[string]any, and the server decodes it into a concrete type.
+		// So the value inside is checked as its own type.
 		encoded, err := json.Marshal(a.Interface())
 		if err == nil {
 			_, err = c.roundTrip(addressable(a.Elem()), encoded)
@@ -246,7 +272,8 @@ func isTime(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t.ConvertibleTo(reflect.TypeFor[time.Time]())
 }
 
-// compareTimes accepts the local zone, as that of [time.Now]: JSON itself decodes times into it.
+// compareTimes rejects a time in a named zone, because JSON keeps only the offset. It accepts the local zone, which
+// [time.Now] returns, because package json itself decodes times into that zone.
 func compareTimes(a, b reflect.Value) *changeError {
 	original, _ := reflect.TypeAssert[time.Time](a.Convert(reflect.TypeFor[time.Time]()))
 	decoded, _ := reflect.TypeAssert[time.Time](b.Convert(reflect.TypeFor[time.Time]()))
@@ -258,7 +285,8 @@ func compareTimes(a, b reflect.Value) *changeError {
 	return changedIf(!original.Equal(decoded))
 }
 
-// askIfEqual calls a type's method Equal or Cmp. Such a type, as big.Int, may have several forms of one value.
+// askIfEqual compares two values with their type's Equal or Cmp method, and tells is false if there is no such method.
+// A type with such a method, like big.Int, may have several representations of the same value.
 func askIfEqual(a, b reflect.Value) (equal, tells bool) {
 	for _, method := range []reflect.Value{a.Addr().MethodByName("Equal"), a.Addr().MethodByName("Cmp")} {
 		if !method.IsValid() || method.Type().NumIn() != 1 || method.Type().NumOut() != 1 {
@@ -274,9 +302,10 @@ func askIfEqual(a, b reflect.Value) (equal, tells bool) {
 	return false, false
 }
 
+// wasEntered reports whether the comparison has visited this pair of pointers or maps before, and records the visit.
 func (c *comparison) wasEntered(a, b reflect.Value) bool {
 	if !c.private {
-		return false // JSON has refused cycles
+		return false // Package json has already rejected any cycle.
 	}
 	if c.entered == nil {
 		c.entered = map[reference]bool{}
@@ -294,11 +323,11 @@ func (c *comparison) note(v reflect.Value, bytes uintptr) {
 	}
 }
 
-// checkSharing returns an error if a pointer or map refers to memory that the state reaches in another way too. Slices
-// may overlap: each copy of a struct shares them, mostly without harm.
+// checkSharing returns an error if a pointer or map refers to memory that the state also reaches in another way. Slices
+// may overlap each other, because every copy of a struct shares its slices, and that is usually harmless.
 func (c *comparison) checkSharing() error {
 	slices.SortFunc(c.regions, func(a, b region) int { return cmp.Compare(a.start, b.start) })
-	var last region // the one that ends last
+	var last region // Of the regions so far, this one ends last.
 	for _, r := range c.regions {
 		if r.start < last.start+last.bytes && (r.of.Kind() != reflect.Slice || last.of.Kind() != reflect.Slice) {
 			return fmt.Errorf("a %s and a %s refer to one value, which would be loaded as two: store an ID or a copy", last.of, r.of)
@@ -310,7 +339,7 @@ func (c *comparison) checkSharing() error {
 	return nil
 }
 
-// readable returns an addressable field as if it were exported.
+// readable returns an addressable struct field in a form that can be read and set even if the field is unexported.
 func readable(field reflect.Value) reflect.Value {
 	if field.CanInterface() {
 		return field
@@ -318,7 +347,7 @@ func readable(field reflect.Value) reflect.Value {
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 }
 
-// addressable returns a copy of a value.
+// addressable returns an addressable copy of a value.
 func addressable(v reflect.Value) reflect.Value {
 	copied := reflect.New(v.Type()).Elem()
 	copied.Set(v)

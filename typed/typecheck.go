@@ -12,16 +12,19 @@ import (
 	"time"
 )
 
-// A part is a type within another one. JSON calls methods of its pointer only if it is addressable, which a map's value is not.
+// A part is a type as it occurs within another type. Package json calls methods with a pointer receiver only on
+// addressable values, and the values of a map are not addressable.
 type part struct {
 	reflect.Type
 	addressable bool
 }
 
-// A typeCheck holds the parts that were checked.
+// A typeCheck finds the types that can't survive a JSON round trip, so that [New] can reject them before any data is
+// lost. Mistakes that depend on a value are left to [comparison]. The map holds the parts that have been visited, which
+// ends the recursion for a type that contains itself.
 type typeCheck map[part]bool
 
-// check returns an error that names a part of a type which JSON would not restore.
+// check returns an error if JSON would not restore some part of a type. The error names that part, starting from path.
 func (c typeCheck) check(t part, path string) error {
 	if c[t] {
 		return nil
@@ -60,8 +63,9 @@ func (c typeCheck) check(t part, path string) error {
 	}
 }
 
-// checkFields checks the fields of a struct. JSON puts those of embedded structs into the same object, and drops fields
-// whose names collide. paths holds the object's fields by name, outer the structs that embed this one.
+// checkFields checks the fields of a struct. Package json puts the fields of embedded structs into the same JSON
+// object, and drops fields whose names collide. To detect that, paths maps each JSON name in the object to the path of
+// its field. outer lists the structs that embed t.
 func (c typeCheck) checkFields(t part, path string, paths map[string]string, outer []reflect.Type) error {
 	if slices.Contains(outer, t.Type) {
 		return fmt.Errorf("%s embeds itself, so JSON would lose it: give that field a name", path)
@@ -93,7 +97,8 @@ func (c typeCheck) checkFields(t part, path string, paths map[string]string, out
 	return nil
 }
 
-// checkOmission returns an error if a field's tag has JSON leave out values other than the zero value.
+// checkOmission returns an error if a field's tag makes JSON omit values other than the zero value, which would then be
+// restored as the zero value.
 func checkOmission(t reflect.Type, tag, path string) error {
 	type zeroer interface{ IsZero() bool }
 	switch {
@@ -105,7 +110,8 @@ func checkOmission(t reflect.Type, tag, path string) error {
 	return nil
 }
 
-// appliesToACopy reports whether a state's Apply has a value receiver. That of a map changes the original.
+// appliesToACopy reports whether a state's Apply method has a value receiver, so that its changes would be lost. A map
+// as the receiver is fine, because a copy of a map refers to the same entries.
 func appliesToACopy(t reflect.Type) bool {
 	if _, has := t.MethodByName("Apply"); !has || t.Kind() == reflect.Map || t.Kind() == reflect.Pointer || t.Size() == 0 {
 		return false
@@ -124,12 +130,14 @@ func encodesItself(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
-// checkOwnEncoding checks a type with methods that encode it.
+// checkOwnEncoding checks a type that has its own marshalling method. The type must also have an unmarshalling method,
+// and must not inherit an encoding that leaves out its other fields.
 func checkOwnEncoding(t reflect.Type, path string, outer ...reflect.Type) error {
 	if !implements[json.Unmarshaler](t) && !implements[encoding.TextUnmarshaler](t) {
 		return fmt.Errorf("%s is of type %s, which has a method to encode it, and none to decode it", path, t)
 	}
-	if t == reflect.TypeFor[big.Float]() { // its Cmp ignores the precision, by which later results are rounded
+	// A comparison would miss this loss, because Cmp ignores the precision to which later results are rounded.
+	if t == reflect.TypeFor[big.Float]() {
 		return fmt.Errorf("%s is a big.Float, whose precision JSON would lose: use big.Rat or big.Int", path)
 	}
 	if t.Kind() != reflect.Struct {

@@ -10,23 +10,40 @@ import (
 	"github.com/driftless-raft/driftless/internal/hosting"
 )
 
-// A Versioned state is [statemachine.Versioned] with decoded commands. A command with a field that this program does not
-// know is refused before it reaches the log. A command that names a new field needs that field's version, even if the
-// value is null or zero. So tag new fields of the state and of commands with omitzero: then the older program can read
-// both until they are used.
+// Versioned is the optional interface of a [State] that supports rolling upgrades. It is [statemachine.Versioned] with
+// decoded commands. A state without these methods has version 1. See docs/embed/ship.md for the steps of an upgrade.
 //
-// Tag such a field of a command with its version too, as in `json:",omitzero" since:"2"`. Without that, the version is
-// guessed: Needs is called with copies of the command in which the field is set.
+// A command with a field that this binary does not know is rejected before it reaches the log. A command whose JSON
+// contains a new field needs the version that introduced the field, even if the field's value is null or zero. So tag
+// each new field of the state or of a command with omitzero. The older version can then read both snapshots and
+// commands until the field is used.
+//
+// Also tag each new field of a command with the version that introduced it:
+//
+//	Priority int `json:",omitzero" since:"2"`
+//
+// Without the since tag, the package has to guess the field's version, by calling Needs with copies of the command in
+// which the field is set.
 type Versioned[Command any] interface {
+	// Version returns the newest version whose commands this binary can apply. Versions begin at 1.
 	Version() uint32
+	// Needs returns the lowest version that can apply command. For a command that this binary does not know, it must
+	// return a number greater than Version. Needs must not use the state, because any goroutine may call it at any
+	// time, even while Apply is running.
 	Needs(command Command) uint32
 }
 
+// ignoredForm lets [Machine] tell the server, without an exported name, that the state's Needs method has a form that
+// release 0.8.0 ignored.
 type ignoredForm = hosting.IgnoredForm
 
-// warned holds the near misses that were logged. A test makes thousands of machines.
+// warned holds the warnings about mistyped Version and Needs methods that have been logged. Each warning is logged only
+// once, because a test creates thousands of Machines.
 var warned sync.Map
 
+// versionsOf returns a state's version, and a function that returns the version that an encoded command needs. A state
+// without usable Version and Needs methods has version 1. If the state has such methods with the wrong signatures,
+// versionsOf logs a warning, or panics if ignoring them could lose commands.
 func versionsOf[Command any](state any) (version uint32, needs func(command []byte) uint32) {
 	numbered, hasVersion := state.(interface{ Version() uint32 })
 	ofDecoded := needsOf[Command](state)
@@ -52,7 +69,8 @@ func versionsOf[Command any](state any) (version uint32, needs func(command []by
 	return fields.newest, fields.needs
 }
 
-// needsOf returns a state's method Needs in any form whose meaning is clear, or nil.
+// needsOf returns a function that calls the state's Needs method, which may take a command, a pointer to a command, or
+// a command's JSON. It returns nil if the state has no such method.
 func needsOf[Command any](state any) func(decoded *Command, encoded []byte) uint32 {
 	switch s := state.(type) {
 	case interface{ Needs(command Command) uint32 }:
@@ -65,8 +83,10 @@ func needsOf[Command any](state any) func(decoded *Command, encoded []byte) uint
 	return nil
 }
 
-// Version implements [statemachine.Versioned].
+// Version implements [statemachine.Versioned]. It returns the state's version, or 1 if the state is not [Versioned].
 func (m *Machine) Version() uint32 { return m.version }
 
-// Needs implements [statemachine.Versioned].
+// Needs implements [statemachine.Versioned]. It returns the lowest version that can apply a JSON-encoded command,
+// taking into account both the state's Needs method and the fields that the command contains. It returns 1 if the state
+// is not [Versioned]. Any goroutine may call Needs at any time.
 func (m *Machine) Needs(command []byte) uint32 { return m.needs(command) }
