@@ -22,51 +22,70 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// An Inbound is a message from a peer, and the memory that it refers to.
+// An Inbound is a Raft message from a peer, together with the memory that the message refers to.
 type Inbound struct {
-	Frame  wire.Frame
-	Bytes  []byte
+	// Frame is the decoded message. Its payload points into Bytes.
+	Frame wire.Frame
+	// Bytes is the frame as it was received.
+	Bytes []byte
+	// Sender is the handshake of the connection on which the message arrived.
 	Sender *Handshake
 }
 
 var inboundMessages = sync.Pool{New: func() any { return new(Inbound) }}
 
-// Release lets another message reuse the memory.
+// Release lets a later message reuse the memory. The caller must not use the Inbound or its payload afterwards.
 func (in *Inbound) Release() { inboundMessages.Put(in) }
 
-// An Arrival is something that a peer has sent: exactly one of its fields is set.
+// An Arrival is an event on a connection from a peer. Exactly one of its fields is set.
 type Arrival struct {
-	Handshake  *Handshake
-	Message    *Inbound // the receiver releases it
-	Traced     *TracedEntry
-	Digest     *divergence.PeerDigest
-	Ended      *Handshake // of a connection, after all that has arrived on it
-	DiskFailed raft.ID    // a peer that is stopping for that reason
+	// Handshake is the first arrival of each accepted connection.
+	Handshake *Handshake
+	// Message is a Raft message. The receiver calls [Inbound.Release] when it has finished with the message.
+	Message *Inbound
+	// Traced marks an entry of the leader's as traced.
+	Traced *TracedEntry
+	// Digest is a digest of the peer's state.
+	Digest *divergence.PeerDigest
+	// Ended is the last arrival of a connection, and points to that connection's handshake.
+	Ended *Handshake
+	// DiskFailed is the ID of a peer that is stopping because its disk has failed.
+	DiskFailed raft.ID
 }
 
-// An Acceptor receives from peers, with a goroutine for each connection. The caller sets the first fields.
+// An Acceptor receives from all peers, with a goroutine for each connection. The caller sets the fields before it calls
+// [Acceptor.Accept], except that it may store Identity later.
 type Acceptor struct {
-	Config   *Config
-	History  *history.Keeper
+	Config *Config
+	// History remembers the peers' data directories, and decides which boot of each peer is the latest.
+	History *history.Keeper
+	// Warnings limits how often failed connections are logged.
 	Warnings *ratelog.Logger
-	Tasks    *sync.WaitGroup // of its goroutines
-	Deliver  func(Arrival)   // it must not block
-	// Dialled, unless it is nil, is called when a peer dials to which this server has a link. It must not block.
+	// Tasks counts the goroutines that the acceptor starts, so that the server can wait for them.
+	Tasks *sync.WaitGroup
+	// Deliver receives each arrival, in the goroutine of its connection, so calls may be concurrent. It must not block.
+	Deliver func(Arrival)
+	// Dialled, unless it is nil, is called when a peer dials while this server's own link to that peer is connected.
+	// The peer may have restarted, and left that link dead. Dialled must not block.
 	Dialled func(raft.ID)
 
-	Identity      atomic.Pointer[raft.Identity] // nil: the server belongs to no cluster
+	// Identity is this server's identity. While it is nil, the server belongs to no cluster and refuses all handshakes.
+	Identity atomic.Pointer[raft.Identity]
+	// CloneDetector supplies the process numbers in handshake replies.
 	CloneDetector CloneDetector
-	Refused       Refused
+	// Refused lists the peers that have dialled while Identity was nil.
+	Refused Refused
 }
 
-// Accept accepts connections of peers until the listener is closed.
+// Accept accepts connections from peers until the listener is closed, and receives from each connection in a new
+// goroutine. The connections are closed when ctx ends.
 func (a *Acceptor) Accept(ctx context.Context, listener net.Listener) {
 	for {
 		connection, err := listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // such as too many open files: it may pass
+		if err != nil { // An error such as too many open files may be temporary.
 			a.Config.Problems.Set(problems.NoPeerAccepted, "", "", err)
 			select {
 			case <-ctx.Done():
@@ -100,7 +119,8 @@ func (a *Acceptor) ReceiveFromPeer(connection net.Conn) error {
 		plainhttp.Reject(err, "this port is for Raft traffic between servers, and requires TLS: use the client port")
 		return err
 	}
-	defer a.History.Save() // what the peer has acknowledged meanwhile
+	// Store what the peer has acknowledged while it was connected.
+	defer a.History.Save()
 	if err := connection.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
@@ -117,13 +137,15 @@ func (a *Acceptor) ReceiveFromPeer(connection net.Conn) error {
 	}
 }
 
-// readWholeFrame reads up to the end of the next frame. On the way it puts pieces together, and sends receipts.
+// readWholeFrame reads until it has a complete frame. On the way it assembles pieces, and answers requests for
+// receipts.
 func (a *Acceptor) readWholeFrame(frame *Inbound, long *assembly, in *bufio.Reader, out io.Writer) (err error) {
 	for whole := false; !whole && err == nil; {
 		switch err = frame.Read(in, a.Config.MaxFrameBytes); {
 		case err != nil:
 		case frame.Bytes[0] == receiptMagic:
-			_, _ = out.Write(frame.Bytes[:1]) // a peer that has closed its end may still have sent frames
+			// The error is ignored, because a peer that has closed its end may have sent further frames before.
+			_, _ = out.Write(frame.Bytes[:1])
 		case frame.Bytes[0] == pieceMagic:
 			whole, err = long.add(frame, a.Config.MaxFrameBytes)
 		default:
@@ -133,7 +155,8 @@ func (a *Acceptor) readWholeFrame(frame *Inbound, long *assembly, in *bufio.Read
 	return err
 }
 
-// acceptHandshake answers a peer's handshake, and checks its data directory against what this server remembers of it.
+// acceptHandshake replies to a peer's handshake and reads the peer's first Info. It checks the peer's data directory
+// against what this server remembers of that directory.
 func (a *Acceptor) acceptHandshake(in *bufio.Reader, out io.Writer) (*Handshake, error) {
 	h, err := ReadHandshake(in)
 	if err != nil {
@@ -160,12 +183,14 @@ func (a *Acceptor) acceptHandshake(in *bufio.Reader, out io.Writer) (*Handshake,
 		return nil, fmt.Errorf("server %d: %w", h.Identity.Self.ID, ErrRestartedSince)
 	}
 	if do.Save {
-		a.History.Save() // before anything relies on the peer; a full disk is no reason to ignore it
+		// The peer's new generation is stored before anything relies on the peer. If that fails, the peer is still
+		// accepted: a full disk is no reason to ignore it.
+		a.History.Save()
 	}
 	return h, nil
 }
 
-// handleFrame passes on what a frame holds, and returns an error if the connection must end.
+// handleFrame decodes a frame and delivers its contents. It returns an error if the connection must end.
 func (a *Acceptor) handleFrame(from *Handshake, in *Inbound) error {
 	id := from.Identity.Self.ID
 	if command := DecodeTracedEntry(in.Bytes); command != nil {
@@ -197,8 +222,9 @@ func (a *Acceptor) handleFrame(from *Handshake, in *Inbound) error {
 	return nil
 }
 
-// updatePeerInfo takes in what a peer reports about its data directory after the handshake. A later generation is
-// stored in the background: an earlier one is on disk, and a disk that hangs must not keep this server from receiving.
+// updatePeerInfo handles an Info that a peer sends later in a connection. A new generation of the peer's data directory
+// is stored in the background: an earlier generation is on disk already, and a disk that hangs must not keep this
+// server from receiving.
 func (a *Acceptor) updatePeerInfo(from *Handshake, frame []byte) error {
 	now, err := DecodeInfo(frame)
 	if err != nil {
@@ -217,14 +243,15 @@ func (a *Acceptor) updatePeerInfo(from *Handshake, frame []byte) error {
 	return nil
 }
 
-// frameHeadBytes is the length of the part of each frame that holds the frame's length.
+// frameHeadBytes is the length of the head of every frame: two bytes for its kind, and three for the frame's length.
 const frameHeadBytes = 5
 
 func lengthOf(head []byte) uint32 {
 	return uint32(head[2]) | uint32(binary.LittleEndian.Uint16(head[3:]))<<8
 }
 
-// Read reads the next frame.
+// Read reads the next frame into in.Bytes, without decoding it. It returns an error if the frame claims to be longer
+// than maxBytes, or shorter than its own head.
 func (in *Inbound) Read(from *bufio.Reader, maxBytes uint32) error {
 	head, err := from.Peek(frameHeadBytes)
 	if err != nil {
@@ -242,8 +269,8 @@ func (in *Inbound) Read(from *bufio.Reader, maxBytes uint32) error {
 	return err
 }
 
-// replyToHandshake answers a handshake, and returns the protocol to speak. A member of another cluster gets the reason,
-// rather than being ignored.
+// replyToHandshake replies to a handshake, and returns the protocol version to use. A peer that is refused, such as a
+// member of another cluster, is told the reason rather than being ignored.
 func (a *Acceptor) replyToHandshake(to io.Writer, h *Handshake) (uint16, error) {
 	version := h.CommonProtocol()
 	var rest string
@@ -271,12 +298,13 @@ func (a *Acceptor) replyToHandshake(to io.Writer, h *Handshake) (uint16, error) 
 	}
 	switch {
 	case own.Cluster == 0:
-		return 0, io.EOF // no fault: this server may be about to join
+		return 0, io.EOF // EOF is not logged. Nothing is wrong, since this server may be about to join.
 	case version == 0:
 		return 0, fmt.Errorf("server %d was refused: %s", h.Identity.Self.ID, rest)
 	}
 	return version, nil
 }
 
-// ErrRestartedSince ends a connection: only the latest boot of a server counts, be it a restart or a copy.
+// ErrRestartedSince ends a connection from a peer's process when a later boot of the same peer has connected. Only the
+// latest boot counts, whether it is a restart or was started from a copy of the data directory.
 var ErrRestartedSince = errors.New("this server has been started again since, from the same data directory or a copy of it")

@@ -9,7 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Since [ReceiptProtocol] there are two more kinds of frames. Like all others they have their length in bytes 2 to 4.
+// [ReceiptProtocol] adds two kinds of frames. Pieces let a heartbeat pass in the middle of a long frame, and receipts
+// drive the [window]. Like all frames, both kinds have their length in bytes 2 to 4.
 //
 //	'P', 1 or 2, length, bytes   the first or a further piece of a long frame. Other frames may come between pieces
 //	'R', 1, length               a request for a receipt, which the receiver answers with the single byte 'R'
@@ -21,17 +22,20 @@ const (
 	furtherPiece = 2
 )
 
-// A bulkQueue holds entries and chunks that wait for the window, or for the rate of snapshots. They keep their order,
-// and all other frames overtake them.
+// A bulkQueue holds the frames with entries or snapshot chunks that wait for room in the window, or for the snapshot
+// rate. These frames keep their order, and all other frames overtake them.
 type bulkQueue struct {
 	frames []bulkFrame
-	sent   int // bytes of the first
+	sent   int // sent counts the bytes of the first frame that have left as pieces.
 
+	// term and attempt are those of the latest Append or SnapshotChunk. The core begins a new attempt each time it
+	// starts over with the peer.
 	term    raft.Term
 	attempt uint64
-	// overtakenBy is the latest round of heartbeats that has passed some of them.
+	// overtakenBy is the latest round of heartbeats that has overtaken frames in this queue.
 	overtakenBy uint64
-	// replyBy is until when the next chunk waits for the reply to the last one, if the peer sends no receipts.
+	// replyBy paces a snapshot if the peer sends no receipts: the next chunk waits for the reply to the previous chunk,
+	// but no longer than until this time.
 	replyBy time.Time
 }
 
@@ -40,7 +44,8 @@ type bulkFrame struct {
 	isChunk bool
 }
 
-// enqueue queues the frame of a message. The caller holds the mutex.
+// enqueue queues the frame of a message. Bulk data that can't leave at once and in one piece goes to the bulk queue, as
+// do all snapshot chunks. The caller holds the mutex.
 func (l *Link) enqueue(m *raft.Message, frame []byte) {
 	waiting, isChunk := len(l.bulk.frames) > 0, m.Kind == raft.SnapshotChunk
 	switch {
@@ -56,7 +61,8 @@ func (l *Link) enqueue(m *raft.Message, frame []byte) {
 	l.frames = append(l.frames, frame)
 }
 
-// dropOutdated drops the bulk data of an earlier term or attempt, which would only delay its own repetition.
+// dropOutdated drops the queued bulk data if m begins a new term or attempt. The core sends that data again, and the
+// old frames would only delay the new ones.
 func (l *Link) dropOutdated(m *raft.Message) {
 	if q := &l.bulk; (m.Kind == raft.Append || m.Kind == raft.SnapshotChunk) && (m.Term != q.term || m.Round != q.attempt) {
 		q.term, q.attempt = m.Term, m.Round
@@ -71,6 +77,8 @@ func (l *Link) dropBulk() {
 	l.bulk.frames, l.bulk.sent = nil, 0
 }
 
+// pieceBytes returns the most bulk data that the link sends in one frame. Older protocols have no pieces, so their
+// frames are sent whole.
 func (l *Link) pieceBytes() int {
 	if l.protocol < ReceiptProtocol {
 		return maxWindowBytes
@@ -119,15 +127,15 @@ func (l *Link) takeBulk(into net.Buffers, rate int, now time.Time) (net.Buffers,
 	return into, 0
 }
 
-// wrap returns a frame with a body, and counts it as queued.
+// wrap returns a new frame with the given first two bytes and body, and counts the frame as queued.
 func (l *Link) wrap(magic, kind byte, body []byte) []byte {
 	length := frameHeadBytes + len(body)
 	l.queuedBytes += length
 	return append(append(l.newFrame(length)[:0], magic, kind, byte(length), byte(length>>8), byte(length>>16)), body...)
 }
 
-// askIfDue appends a request for a receipt: after each piece's worth of bulk data, now and then after other frames, and
-// when the connection is in doubt. An idle link stays quiet.
+// askIfDue appends a request for a receipt after each piece's worth of bulk data. If no receipt is outstanding, it also
+// asks when the link is doubted, and once per election timeout while other frames are sent. An idle link stays quiet.
 func (l *Link) askIfDue(into net.Buffers, now time.Time) net.Buffers {
 	w := &l.window
 	unchecked := l.doubted || len(into) > 0 && now.Sub(w.askedAt) >= l.config.ElectionTimeout
@@ -142,7 +150,8 @@ func (l *Link) askIfDue(into net.Buffers, now time.Time) net.Buffers {
 	return append(into, l.wrap(receiptMagic, 1, nil))
 }
 
-// takeReceipts takes in what a peer has sent back.
+// takeReceipts passes the receipts that the peer has sent to the window, and wakes whoever waits for room. It returns
+// an error for any byte that is not an expected receipt.
 func (l *Link) takeReceipts(receipts []byte) error {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -163,7 +172,9 @@ func (l *Link) takeReceipts(receipts []byte) error {
 	return nil
 }
 
-// Doubt has the link find out whether its connection still leads anywhere.
+// Doubt makes the link check that its connection still reaches the peer, by asking for a receipt. If no receipt comes
+// in time, the link ends the connection. Doubt does nothing unless the link is connected with [ReceiptProtocol] or
+// later.
 func (l *Link) Doubt() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -173,8 +184,9 @@ func (l *Link) Doubt() {
 	}
 }
 
-// Observe takes in a message from the link's peer. It marks the reply to a heartbeat that may have overtaken entries or
-// chunks, or the core would take those for lost.
+// Observe shows the link a message from its peer, before the core receives that message. Observe sets Probe in the
+// reply to a heartbeat that may have overtaken entries or chunks, because the core would otherwise conclude that they
+// were lost. If the peer sends no receipts, the reply to a snapshot chunk lets the next chunk leave.
 func (l *Link) Observe(m *raft.Message) {
 	if m.Kind != raft.HeartbeatReply && m.Kind != raft.SnapshotReply {
 		return
@@ -189,7 +201,7 @@ func (l *Link) Observe(m *raft.Message) {
 	}
 }
 
-// Path returns what the link has measured.
+// Path returns what the link has measured about the network path to its peer.
 func (l *Link) Path(now time.Time) Path {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -203,12 +215,13 @@ func (l *Link) Path(now time.Time) Path {
 
 var errBadPiece = errors.New("a piece does not fit the frame that it continues")
 
-// An assembly is the part of a long frame that has arrived.
+// An assembly holds the pieces of a long frame that have arrived so far.
 type assembly []byte
 
-// add takes in a piece. With the last one it replaces the piece by the whole frame, and returns true.
+// add appends a piece to the assembly. After the last piece, it replaces the bytes of piece with the whole frame, and
+// returns true.
 func (a *assembly) add(piece *Inbound, maxBytes uint32) (whole bool, err error) {
-	if piece.Bytes[1] == firstPiece { // the sender may have dropped the rest of an earlier frame
+	if piece.Bytes[1] == firstPiece { // The sender may have dropped the rest of an earlier frame.
 		*a = (*a)[:0]
 	} else if piece.Bytes[1] != furtherPiece || len(*a) == 0 {
 		return false, errBadPiece

@@ -9,12 +9,14 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 )
 
-// goneAttempts is how many connections must end before a peer counts as gone, unless one is refused. A process that is
-// being killed may still get one, and a proxy accepts all and then closes them.
+// goneAttempts is how many connections must be closed or reset before a peer counts as gone. One is not enough, because
+// a process that is being killed may still get a connection. Waiting for a refusal is not enough either, because a
+// proxy accepts every connection and then closes it.
 const goneAttempts = 4
 
-// IsGone reports whether no process seems to listen at an address any more. Silence proves nothing, and neither does
-// the end of one connection.
+// IsGone probes a peer's address, and reports whether no process seems to listen there any more: either a connection is
+// refused, or the other end closes several connections in a row. Silence proves nothing, and neither does the end of a
+// single connection. IsGone blocks for up to an election timeout.
 func (c *Config) IsGone(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.ElectionTimeout)
 	defer cancel()
@@ -23,12 +25,12 @@ func (c *Config) IsGone(ctx context.Context, address string) bool {
 			return false
 		}
 		connection, err := c.Dial(ctx, address)
-		if err != nil && !isReset(err) { // Other errors may be this host's own.
+		if err != nil && !isReset(err) { // Only a refusal counts: other errors may be caused by this host.
 			return isRefused(err)
 		}
 		if err == nil {
 			stop := context.AfterFunc(ctx, func() { _ = connection.Close() })
-			_, _ = connection.Read(make([]byte, 1)) // A peer that lives waits for a handshake.
+			_, _ = connection.Read(make([]byte, 1)) // A running peer waits for a handshake, so this read blocks.
 			stop()
 			_ = connection.Close()
 		}
@@ -36,7 +38,7 @@ func (c *Config) IsGone(ctx context.Context, address string) bool {
 	return ctx.Err() == nil
 }
 
-// On Windows, sockets have numbers of their own, which package syscall does not translate.
+// On Windows, socket errors have numbers of their own, which package syscall does not translate.
 const (
 	errWindowsReset   syscall.Errno = 10054
 	errWindowsRefused syscall.Errno = 10061

@@ -10,14 +10,14 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// The server that dials sends a handshake, and the other one a reply. After that only the dialling server
-// sends frames: its Info, then frames of package wire, and between them frames that name sampled commands
-// ([TracedEntry]) and, since [InfoProtocol], digests (package divergence). Numbers are little endian.
+// The server that dials sends a handshake, and the accepting server sends a reply. After that only the dialling server
+// sends frames: its Info, then frames of package wire, and between them frames that mark traced entries ([TracedEntry])
+// and, since [InfoProtocol], digests (package divergence). Numbers are little endian.
 //
 //	handshake                               reply
 //	4   "DRFT"                              4  "DRFT"
 //	2+2 oldest and newest protocol          2  the protocol that both use; 0: refused
-//	8   cluster                             2  length of what follows the ID
+//	8   cluster ID                          2  length of what follows the ID
 //	4+4 ID and incarnation of the sender    4  ID of the sender
 //	4   its newest feature level            …  why it refuses, as text; or else
 //	2+2 lengths of the addresses            8  its election timeout, in nanoseconds
@@ -27,37 +27,46 @@ import (
 //	                                        16 the number of its process, and of the process to which it has a
 //	                                           link under the other server's ID; zero: none
 //
-// New fields of the dialling server go to the end of its [Info], new fields of the other one to the end of
-// the reply, which may have 1,024 bytes after the ID. A program ignores bytes after the fields that it knows,
-// and reads missing fields as zero.
+// New fields of the dialling server go to the end of its [Info]. New fields of the accepting server go to the end of
+// the reply, which may have 1,024 bytes after the ID. A server ignores any bytes after the fields that it knows, and
+// reads missing fields as zero.
 const (
 	linkMagic           = "DRFT"
-	HandshakeBytes      = 32
+	HandshakeBytes      = 32 // HandshakeBytes is the length of a handshake without its addresses.
 	handshakeReplyBytes = 12
 	maxReplyBytes       = 1 << 10
 
-	// OldestProtocol stays 1: each program supports all protocols since the first, so that servers
-	// can be upgraded one by one from any release.
+	// OldestProtocol is the oldest protocol version that this binary supports. It stays 1, so that servers can be
+	// upgraded one by one from any release.
 	OldestProtocol = 1
-	// InfoProtocol is the first with Info.
+	// InfoProtocol is the first protocol version with [Info] frames and digests.
 	InfoProtocol = 2
-	// ReceiptProtocol is the first with pieces and receipts: see bulk.go.
+	// ReceiptProtocol is the first protocol version with receipts, and with long frames split into pieces.
 	ReceiptProtocol = 3
-	NewestProtocol  = ReceiptProtocol
+	// NewestProtocol is the newest protocol version that this binary supports.
+	NewestProtocol = ReceiptProtocol
 )
 
 // A Handshake is what a server says about itself when it opens a link.
 type Handshake struct {
-	Oldest, Newest       uint16 // protocols
-	Identity             raft.Identity
-	NewestClusterVersion uint32 // that its program supports
-	Addresses            Addresses
-	Info                 Info
-	reportedRecord       oldcopy.PeerRecord // what the sender was told about its data directory
-	Sequence             uint64             // counts the handshakes that this server has received
+	// Oldest and Newest are the range of protocol versions that the sender supports.
+	Oldest, Newest uint16
+	// Identity names the sender and its cluster.
+	Identity raft.Identity
+	// NewestClusterVersion is the newest feature level that the sender's binary supports.
+	NewestClusterVersion uint32
+	// Addresses are the addresses that the sender advertises.
+	Addresses Addresses
+	// Info travels in a frame of its own. The acceptor sets it from the first frame of the connection, and leaves it
+	// zero for protocols before [InfoProtocol].
+	Info Info
+	// reportedRecord is what the handshake reply told the sender about the sender's data directory.
+	reportedRecord oldcopy.PeerRecord
+	// Sequence is not sent. The receiving server numbers the handshakes, so that it can tell which is the later of two.
+	Sequence uint64
 }
 
-// Encode appends the handshake.
+// Encode appends the encoded handshake to into, and returns the result.
 func (h *Handshake) Encode(into []byte) []byte {
 	into = append(into, linkMagic...)
 	into = binary.LittleEndian.AppendUint16(into, h.Oldest)
@@ -71,13 +80,14 @@ func (h *Handshake) Encode(into []byte) []byte {
 	return append(append(into, h.Addresses.Peer...), h.Addresses.Client...)
 }
 
-// Errors about a program that is no server.
+// These errors mean that the other end of a connection is not a Driftless server, or does not behave like one.
 var (
 	ErrNoHandshake = errors.New("the connection does not begin with the handshake of a driftless server")
 	errNotAPeer    = errors.New("the peer did not complete the handshake: is this the peer port of a driftless server?")
 )
 
-// ReadHandshake reads what a connection begins with.
+// ReadHandshake reads the handshake with which a connection begins. It returns [ErrNoHandshake] if the bytes are not a
+// valid handshake, or the reader's error.
 func ReadHandshake(from io.Reader) (*Handshake, error) {
 	var head [HandshakeBytes]byte
 	if _, err := io.ReadFull(from, head[:]); err != nil {
@@ -106,7 +116,8 @@ func ReadHandshake(from io.Reader) (*Handshake, error) {
 	return h, nil
 }
 
-// CommonProtocol returns the newest protocol that both sides support, or 0.
+// CommonProtocol returns the newest protocol version that both the handshake's sender and this binary support, or 0 if
+// there is none.
 func (h *Handshake) CommonProtocol() uint16 {
 	if common := min(h.Newest, NewestProtocol); common >= max(h.Oldest, OldestProtocol) {
 		return common
@@ -114,18 +125,25 @@ func (h *Handshake) CommonProtocol() uint16 {
 	return 0
 }
 
-// A HandshakeReply is the answer to a handshake.
+// A HandshakeReply is the reply of a server that has accepted a handshake. Fields that an older release does not send
+// are zero.
 type HandshakeReply struct {
-	Protocol      uint16
-	Timeouts      LeaseTimeouts
-	Remembered    oldcopy.PeerRecord // of the dialling server's data directory
-	Process       uint64             // number of the answering process
-	LinkedProcess uint64             // to which the answering server has a link under the dialling server's ID; 0: none
+	// Protocol is the protocol version that both servers use on the connection.
+	Protocol uint16
+	// Timeouts are those of the accepting server.
+	Timeouts LeaseTimeouts
+	// Remembered is what the accepting server remembers of the dialling server's data directory.
+	Remembered oldcopy.PeerRecord
+	// Process is the number of the accepting server's process. See [CloneDetector].
+	Process uint64
+	// LinkedProcess is the number of the process to which the accepting server has a link under the dialling server's
+	// ID, or 0 if it has no such link.
+	LinkedProcess uint64
 }
 
 const peerRecordBytes = 32
 
-// EncodePeerRecord encodes what follows the timeouts in a reply. Programs up to 0.6.0 ignore it.
+// EncodePeerRecord encodes the part of a handshake reply that follows the timeouts. Releases up to 0.6.0 ignore it.
 func EncodePeerRecord(m *oldcopy.PeerRecord) string {
 	into := binary.LittleEndian.AppendUint64(nil, m.Generation.BootID)
 	into = binary.LittleEndian.AppendUint64(into, m.Generation.Count)
@@ -141,7 +159,9 @@ func decodePeerRecord(from []byte) (m oldcopy.PeerRecord) {
 	return m
 }
 
-// WriteHandshakeReply writes the protocol and the fields of a reply, or 0 and the reason for a refusal.
+// WriteHandshakeReply writes the handshake reply of the server with the ID own. To accept, pass the protocol version
+// and the encoded fields as rest. To refuse, pass protocol 0 and the reason as rest. At most 1,024 bytes of rest are
+// sent.
 func WriteHandshakeReply(to io.Writer, own raft.ID, protocol uint16, rest string) error {
 	rest = rest[:min(len(rest), maxReplyBytes)]
 	into := binary.LittleEndian.AppendUint16([]byte(linkMagic), protocol)
@@ -151,7 +171,8 @@ func WriteHandshakeReply(to io.Writer, own raft.ID, protocol uint16, rest string
 	return err
 }
 
-// ReadHandshakeReply returns an error if the handshake was refused, or another server has answered.
+// ReadHandshakeReply reads the reply to a handshake that was meant for the server with the ID to. It returns an error
+// if the reply can't be read, if the handshake was refused, or if a different server has replied.
 func ReadHandshakeReply(from io.Reader, to raft.ID) (w HandshakeReply, err error) {
 	var head [handshakeReplyBytes]byte
 	if _, err := io.ReadFull(from, head[:]); err != nil {
@@ -178,8 +199,8 @@ func ReadHandshakeReply(from io.Reader, to raft.ID) (w HandshakeReply, err error
 	return w, nil
 }
 
-// Addresses are where peers and clients find a member.
+// Addresses are the network addresses at which a member is reached: Peer by the other members, and Client by clients.
 type Addresses struct{ Peer, Client string }
 
-// MaxAddressBytes is the length of the longest address.
+// MaxAddressBytes is the greatest length that an address may have.
 const MaxAddressBytes = 1 << 10

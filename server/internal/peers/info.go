@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// An Info is what a server tells a peer about itself besides its handshake. It is the first frame on a
-// link since [InfoProtocol]:
+// An Info is what a server tells a peer about itself in addition to its handshake. Since [InfoProtocol] it is the first
+// frame on each connection:
 //
 //	0  'D', 1, and the length in three bytes, as frames of package wire have it
 //	5  length of the version (1 byte), the version
@@ -19,17 +19,25 @@ import (
 //	…  the last committed entry that is durable there (8)
 //	…  the newest version of its state machine (4), since 0.8.0
 //	…  1 if it is stopping because its disk has failed (1), and otherwise 0 or nothing
-//	…  1 if it finds the versions of a machine in all their forms (1), since 0.9.0
-//	…  the fingerprint of a founder's first state (47), or that a server can't save its own, or nothing; 0.10.0 sends 46
-//	…  fields of newer programs
+//	…  1 if it recognizes all forms in which a state machine declares versions (1), since 0.9.0
+//	…  the fingerprint of an initial member's initial state (47), or a sign that the server can't save its state,
+//	   or nothing; 0.10.0 sends 46 bytes
+//	…  fields of newer releases
 //
-// It is sent again when its generation or index has changed.
+// A server sends its Info again when the generation or the index has changed, and when its disk has failed.
 type Info struct {
-	Version        string // of the program, as text
+	// Version is the version of the server's binary, as text. At most 255 bytes of it are sent.
+	Version string
+	// MachineVersion is the newest version that the server's state machine supports, or 0 before 0.8.0.
 	MachineVersion uint32
-	DiskFailed     bool
-	FindsVersions  bool
-	FirstState     firststate.Fingerprint // only with FindsVersions
+	// DiskFailed is set if the server is stopping because its disk has failed.
+	DiskFailed bool
+	// FindsVersions is set if the server recognizes all forms in which a state machine can declare its versions.
+	// Otherwise MachineVersion may be too low.
+	FindsVersions bool
+	// FirstState is the fingerprint of the server's initial state. It is sent only if FindsVersions is set.
+	FirstState firststate.Fingerprint
+	// Report holds the generation of the server's data directory, and the last committed entry that is durable there.
 	oldcopy.Report
 }
 
@@ -38,7 +46,7 @@ const (
 	maxVersionBytes = 1<<8 - 1
 )
 
-// Encode returns the frame.
+// Encode returns the Info as a new frame.
 func (d *Info) Encode() []byte {
 	version := d.Version[:min(len(d.Version), maxVersionBytes)]
 	into := append([]byte{peerInfoMagic, 1, 0, 0, 0, byte(len(version))}, version...)
@@ -58,7 +66,8 @@ func (d *Info) Encode() []byte {
 	return into
 }
 
-// DecodeInfo returns an error if the frame is of another kind, or ends too early.
+// DecodeInfo decodes a frame that has at least a complete head. Fields that the frame lacks stay zero. DecodeInfo
+// returns an error if the frame is of another kind, or ends within the version.
 func DecodeInfo(frame []byte) (d Info, err error) {
 	if frame[0] != peerInfoMagic {
 		return d, fmt.Errorf("the first frame begins with %#x, and peer info with %#x", frame[0], peerInfoMagic)
@@ -71,7 +80,7 @@ func DecodeInfo(frame []byte) (d Info, err error) {
 	if len(fields) <= length {
 		return d, fmt.Errorf("peer info ends within a version of %d bytes", length)
 	}
-	d.Version = strings.ToValidUTF8(string(fields[1:1+length]), "") // clients get it as text
+	d.Version = strings.ToValidUTF8(string(fields[1:1+length]), "") // Clients receive the version as text.
 	if rest := fields[1+length:]; len(rest) >= 24 {
 		d.Generation = oldcopy.Generation{BootID: binary.LittleEndian.Uint64(rest), Count: binary.LittleEndian.Uint64(rest[8:])}
 		d.Index = raft.Index(binary.LittleEndian.Uint64(rest[16:]))

@@ -17,53 +17,81 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Link sends frames to one peer, in a goroutine of its own. Frames that the peer does not take are dropped: Raft
-// sends again.
+// A Link sends frames to one peer. Callers only queue frames, and [Link.Run] sends them in a goroutine of its own, so
+// that a slow or dead peer never blocks a caller. Frames that can't be sent are dropped, because Raft sends its
+// messages again.
+//
+//	+------+  a frame is queued, or    +------------------+    +------+
+//	| idle | ------------------------> | dial, handshake  | -> | send |
+//	+------+  a member must be dialled +------------------+    +------+
+//	   ^                                        | error           | error, or no receipt
+//	   +------- drop the queue, back off <------+-----------------+
+//
+// The caller sets the exported fields before it calls Run. After that, any goroutine may call the methods, unless their
+// comments say otherwise.
 type Link struct {
 	peer      raft.ID
 	config    *Config
 	handshake *Handshake
 
-	timeouts atomic.Pointer[LeaseTimeouts] // the peer's, of the latest handshake; nil: there was none
-	// CheckPeerRecord is called with the reply to a handshake, before anything else is sent. It returns the
-	// Info to send next, or an error if nothing may be sent.
+	// timeouts holds the peer's timeouts from the latest handshake, or nil before the first handshake.
+	timeouts atomic.Pointer[LeaseTimeouts]
+	// CheckPeerRecord is called in the link's goroutine with each handshake reply, before any frame is sent, so that
+	// the server can compare its data directory with what the peer remembers. It returns the Info to send first, or an
+	// error that ends the connection.
 	CheckPeerRecord func(context.Context, raft.ID, *HandshakeReply) (Info, error)
-	// ReportProcess is called with the process at the other end of a connection, and with 0 when the connection
-	// has ended.
+	// ReportProcess is called with the number of the peer's process after each handshake, and with 0 when a connection
+	// has ended or failed. See [CloneDetector].
 	ReportProcess func(raft.ID, uint64)
-	// Drained, unless it is nil, is called when no more bulk data waits for a full path. It must not call the link.
+	// Drained, unless it is nil, is called when the last bulk data has left the queue while the path is full, so that
+	// the server can propose more commands. It must not call the link, whose mutex is held.
 	Drained func()
 
 	mutex   sync.Mutex
 	address string
-	// FallbackAddress is tried if address fails: one is from the settings, the other from the log, and either may
-	// be outdated. Empty: the peer has told its address itself.
+	// FallbackAddress is dialled if the current address fails, and the two change places if that succeeds. One address
+	// is from the server's configuration and the other from the log, and either may be outdated. FallbackAddress is
+	// empty once the peer has reported its address itself.
 	FallbackAddress string
-	member          bool               // the peer is one: the link stays connected even if there is nothing to send
-	protocol        uint16             // of the connection; 0: not connected
-	disconnect      context.CancelFunc // ends the connection
-	frames          [][]byte
-	bulk            bulkQueue
-	window          window
-	windowChanged   chan struct{} // is closed when it has; nil: nobody waits for that
-	failure         error         // of the last connection, until there is another
-	failingSince    time.Time
-	doubted         bool        // a receipt is to be requested
-	silence         *time.Timer // ends the connection if a receipt is overdue
-	digest          queuedDigest
-	queuedBytes     int      // of frames, bulk and digest
-	freeFrames      [][]byte // memory of sent frames, to be reused
-	freeBytes       int      // their capacity
-	smallFrames     uint64   // in a row
+	// member is set if the peer is a member. The link then stays connected even if there is nothing to send.
+	member bool
+	// protocol is the protocol version of the connection, or 0 while there is no connection.
+	protocol uint16
+	// disconnect ends the present connection, or the attempt to connect.
+	disconnect context.CancelFunc
+	// frames are sent next, ahead of the frames that wait in bulk.
+	frames [][]byte
+	bulk   bulkQueue
+	window window
+	// windowChanged is closed when the window changes. It is nil while no other connection waits for room.
+	windowChanged chan struct{}
+	// failure is the error that ended the last connection or attempt. It is nil once the link has connected again.
+	failure      error
+	failingSince time.Time
+	// doubted makes the link ask for a receipt as soon as none is outstanding, even if it has sent little or nothing.
+	doubted bool
+	// silence ends the connection if a receipt is overdue.
+	silence *time.Timer
+	digest  queuedDigest
+	// queuedBytes is the total length of the frames that are queued or being written.
+	queuedBytes int
+	// freeFrames holds the memory of sent frames for reuse, and freeBytes is its total capacity.
+	freeFrames [][]byte
+	freeBytes  int
+	// smallFrames counts the small frames since the last large frame.
+	smallFrames uint64
 
-	wake        chan struct{}
-	pauseEnded  chan struct{}
-	nextChunkAt time.Time // no other chunk before
-	wasLinked   bool      // that was the last state in the log
-	dropped     uint64
+	wake       chan struct{}
+	pauseEnded chan struct{}
+	// nextChunkAt is the earliest time at which the snapshot rate allows the next chunk.
+	nextChunkAt time.Time
+	// wasLinked is set if the link has last reported that it is connected.
+	wasLinked bool
+	dropped   uint64
 }
 
-// NewLink returns a link that does not run yet.
+// NewLink returns a link to the peer with the given ID and address. The link introduces this server with the handshake
+// own. It does not connect until [Link.Run] is called.
 func NewLink(to raft.ID, c *Config, own *Handshake, address string) *Link {
 	return &Link{
 		peer: to, config: c, handshake: own, address: address, disconnect: func() {}, window: newWindow(c),
@@ -71,7 +99,7 @@ func NewLink(to raft.ID, c *Config, own *Handshake, address string) *Link {
 	}
 }
 
-// Signal wakes up the link's goroutine.
+// Signal wakes the link's goroutine, which connects if necessary and sends what is queued. Signal never blocks.
 func (l *Link) Signal() {
 	select {
 	case l.wake <- struct{}{}:
@@ -79,11 +107,12 @@ func (l *Link) Signal() {
 	}
 }
 
-// MaxReconnectDelay is the longest time until a broken link to a member is reconnected although there is nothing to
-// send.
+// MaxReconnectDelay limits how long a broken link to a member waits after its backoff before it dials again, if there
+// is nothing to send.
 const MaxReconnectDelay = 5 * time.Second
 
-// SetMember says whether the peer is a member.
+// SetMember says whether the peer is a member of the cluster. A link to a member connects at once and stays connected.
+// A link to any other peer dials only when it is woken, as by a frame to send.
 func (l *Link) SetMember(member bool) {
 	l.mutex.Lock()
 	joined := member && !l.member
@@ -97,15 +126,15 @@ func (l *Link) SetMember(member bool) {
 	}
 }
 
-// IsMember returns what setMember has said.
+// IsMember reports whether the peer is a member, as last set by [Link.SetMember].
 func (l *Link) IsMember() bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.member
 }
 
-// reconnectTimer fires when the link is reconnected although there is nothing to send. For a peer that is no member it
-// never does.
+// reconnectTimer returns a channel that fires when the link should dial again although there is nothing to send. If the
+// peer is not a member, the channel never fires.
 func (l *Link) reconnectTimer(backoff time.Duration) <-chan time.Time {
 	if !l.IsMember() {
 		return nil
@@ -113,7 +142,8 @@ func (l *Link) reconnectTimer(backoff time.Duration) <-chan time.Time {
 	return time.After(min(10*backoff, MaxReconnectDelay))
 }
 
-// Run connects the link whenever there is something to send, and to a member at once, until the context ends.
+// Run is the link's goroutine, and returns when ctx ends. It connects whenever there is something to send, or at once
+// if the peer is a member, and sends the queued frames. After a failure it drops the queue and backs off exponentially.
 func (l *Link) Run(ctx context.Context) {
 	defer l.endProtocol()
 	dial := environment.NewRedialer(ctx, l.config.Dial).Dial
@@ -140,8 +170,10 @@ func (l *Link) Run(ctx context.Context) {
 			l.reportLinked()
 			begun := time.Now()
 			err = l.sendFrames(attempt, connection)
+			// A shorter connection means that the peer rejects what it is sent and would do so again, so the backoff
+			// keeps growing.
 			if time.Since(begun) >= l.config.ElectionTimeout/10 {
-				backoff = 0 // a shorter connection means that the peer refuses what it is sent, and would again
+				backoff = 0
 			}
 		}
 		disconnect()
@@ -151,7 +183,8 @@ func (l *Link) Run(ctx context.Context) {
 		l.setFailure(err)
 		l.dropQueue()
 		backoff = min(max(2*backoff, 10*time.Millisecond), l.config.ElectionTimeout, maxDialPause)
-		if l.wasLinked || backoff >= min(l.config.ElectionTimeout/4, maxDialPause) { // before that the peer may be about to start
+		// The first failures to connect are not reported, because the peer may be about to start.
+		if l.wasLinked || backoff >= min(l.config.ElectionTimeout/4, maxDialPause) {
 			l.reportNoLink(err)
 		}
 		select {
@@ -172,7 +205,8 @@ func (l *Link) setFailure(err error) {
 	l.failure = err
 }
 
-// Trouble returns since when the link has waited for a connection or a receipt, or zero; and the last error, if any.
+// Trouble returns since when the link has been waiting for a connection or for a receipt, or the zero time if it waits
+// for neither. The error is that of the last connection or attempt, and is nil once the link has connected again.
 func (l *Link) Trouble() (since time.Time, _ error) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -191,7 +225,8 @@ func (l *Link) CurrentAddress() string {
 	return l.address
 }
 
-// switchAddress has the link use the fallback address, if there is one.
+// switchAddress exchanges the current address and the fallback address. It returns false if there is no different
+// address to try.
 func (l *Link) switchAddress() bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -202,7 +237,8 @@ func (l *Link) switchAddress() bool {
 	return true
 }
 
-// SetAddress has the link connect to another address at once, even if the old one still answers.
+// SetAddress sets the peer's address, and forgets the fallback address. If the address has changed, the link ends its
+// connection and its backoff at once, even if the old address still works.
 func (l *Link) SetAddress(address string) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -214,7 +250,8 @@ func (l *Link) SetAddress(address string) {
 	}
 }
 
-// PeerIsBack has the link connect at once if it has found the peer's port closed. An election would wait for it.
+// PeerIsBack tells the link that its peer is running. If the last dial found the peer's port closed, the link dials
+// again at once, because an election might otherwise have to wait for the end of the backoff.
 func (l *Link) PeerIsBack() {
 	if _, err := l.Trouble(); isRefused(err) {
 		l.endPause()
@@ -229,8 +266,8 @@ func (l *Link) endPause() {
 	}
 }
 
-// connect opens a connection. The handshake has a timeout of its own, since a process that is stopped accepts
-// connections and never answers.
+// connect opens a connection and performs the handshake. The handshake has a timeout of its own, because a suspended
+// process accepts connections and never responds.
 func (l *Link) connect(parent context.Context, dial environment.Dialer) (net.Conn, error) {
 	dialling, end := context.WithTimeout(parent, l.config.ioTimeout())
 	plain, err := dial(dialling, l.CurrentAddress())
@@ -261,14 +298,17 @@ func (l *Link) connect(parent context.Context, dial environment.Dialer) (net.Con
 	return connection, nil
 }
 
-// StartProtocol notes which protocol a new connection uses. From now on a changed Info is sent on it.
+// StartProtocol notes the protocol version of a new connection. From then on [Link.SendPeerInfo] queues its frames, and
+// the latest digest is due to be sent again. The link calls StartProtocol itself, and tests call it in place of
+// connecting.
 func (l *Link) StartProtocol(protocol uint16) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.protocol, l.digest.queued = protocol, l.digest.Index > 0
 }
 
-// endProtocol forgets what was under way on the connection, so that no other one waits for its receipts.
+// endProtocol notes that the connection has ended. It resets the window, so that no other connection waits for receipts
+// that will never come.
 func (l *Link) endProtocol() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -346,10 +386,12 @@ func (l *Link) sendFrames(ctx context.Context, connection net.Conn) error {
 	}
 }
 
-// errSilent: a proxy may keep a connection open although the server behind it is gone.
+// errSilent ends a connection on which a receipt is overdue. A proxy may keep a connection open although the server
+// behind the proxy is gone.
 var errSilent = errors.New("the connection is open, but the peer does not answer on it")
 
-// receiveReceipts returns when the connection has ended. A peer sends nothing else after its reply.
+// receiveReceipts reads receipts until the connection ends, and returns the reason. A peer sends nothing else after its
+// handshake reply.
 func (l *Link) receiveReceipts(connection net.Conn) error {
 	if err := connection.SetReadDeadline(time.Time{}); err != nil {
 		return err
@@ -374,7 +416,7 @@ func (l *Link) write(connection net.Conn, frames net.Buffers) error {
 		_, err := connection.Write(concatenate(frames))
 		return err
 	}
-	rest := append(net.Buffers(nil), frames...) // WriteTo consumes it
+	rest := append(net.Buffers(nil), frames...) // WriteTo consumes the slice, so it gets a copy.
 	_, err := rest.WriteTo(connection)
 	return err
 }
@@ -392,8 +434,10 @@ func concatenate(frames net.Buffers) []byte {
 	return whole
 }
 
-// AskRecord connects only to learn what the peer remembers of this server's directory, on a link that does not run. The
-// peer does not count that as a handshake, so it does not dial back in turn.
+// AskRecord connects once, only to learn what the peer remembers of this server's data directory. It blocks until the
+// peer has replied or the attempt has failed, and answered reports which. The link must not be running, and is of no
+// further use. AskRecord sends no [Info], so the peer does not count the handshake as complete, and does not dial back
+// in turn.
 func (l *Link) AskRecord(ctx context.Context) (remembered oldcopy.PeerRecord, answered bool) {
 	l.CheckPeerRecord = func(_ context.Context, _ raft.ID, reply *HandshakeReply) (Info, error) {
 		remembered, answered = reply.Remembered, true
@@ -403,7 +447,7 @@ func (l *Link) AskRecord(ctx context.Context) (remembered oldcopy.PeerRecord, an
 	return remembered, answered
 }
 
-// PeerTimeouts returns those of the latest handshake, or nil if there was none.
+// PeerTimeouts returns the timeouts from the peer's latest handshake reply, or nil if the peer has never replied.
 func (l *Link) PeerTimeouts() *LeaseTimeouts { return l.timeouts.Load() }
 
 func (l *Link) reportLinked() {

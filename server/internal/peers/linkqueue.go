@@ -12,7 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/wire"
 )
 
-// Send queues a message, or drops it if the queue is full.
+// Send queues a message, or drops it if the queue is full. It encodes the message and its payload at once, so the
+// caller may reuse both.
 func (l *Link) Send(m *raft.Message, payload *raft.Payload) {
 	size := 1024 + int(m.Bytes) + 64*len(payload.Entries) + 16*raft.MaxMembers
 	l.mutex.Lock()
@@ -31,7 +32,8 @@ func (l *Link) Send(m *raft.Message, payload *raft.Payload) {
 	l.Signal()
 }
 
-// SendTraced queues the frame that names a sampled command, if there is space.
+// SendTraced queues the frame that marks an entry as traced, or drops the frame if the queue is full. It does not wake
+// the link: the frame leaves with the message that carries the entry.
 func (l *Link) SendTraced(one *TracedEntry) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -44,8 +46,9 @@ func (l *Link) SendTraced(one *TracedEntry) {
 	l.frames = append(l.frames, frame)
 }
 
-// SendPeerInfo queues a new Info, if the peer's program supports it. It needs so little space that it is never
-// dropped.
+// SendPeerInfo queues an updated Info. The frame is so small that it is queued even if the queue is full. SendPeerInfo
+// does nothing if the peer's protocol has no Info, or if the link is not connected, since each connection begins with a
+// current Info.
 func (l *Link) SendPeerInfo(d *Info) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -58,14 +61,15 @@ func (l *Link) SendPeerInfo(d *Info) {
 	l.Signal()
 }
 
-// A queuedDigest is the latest digest for a peer. It is sent again on each new connection, so that servers also compare
-// their data if nothing was written since they were apart.
+// A queuedDigest is the latest digest for a peer. It is sent again on each new connection, so that two servers compare
+// their data after a separation even if nothing has been written since.
 type queuedDigest struct {
 	divergence.IndexDigest
-	queued bool // it must still be sent
+	queued bool // The digest has yet to be sent on this connection.
 }
 
-// SendDigest queues a digest in place of the previous one.
+// SendDigest queues a digest of this server's state, in place of any digest that has not been sent yet. The link sends
+// the latest digest again on each new connection.
 func (l *Link) SendDigest(c divergence.IndexDigest) {
 	l.mutex.Lock()
 	l.digest.IndexDigest, l.digest.queued = c, true
@@ -83,14 +87,15 @@ func (l *Link) takeDigest(into net.Buffers) net.Buffers {
 	return append(into, l.digest.Encode(l.newFrame(divergence.FrameBytes)))
 }
 
-// QueueMetrics returns how many bytes are queued, and how many messages were dropped.
+// QueueMetrics returns how many bytes are queued now, and how many messages the link has dropped because its queue was
+// full or its connection failed.
 func (l *Link) QueueMetrics() (waiting int, lost uint64) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return l.queuedBytes, l.dropped
 }
 
-// newFrame returns memory for a frame, reused if possible.
+// newFrame returns at least size bytes of memory for a frame, reused if possible. The caller holds the mutex.
 func (l *Link) newFrame(size int) []byte {
 	l.smallFrames++
 	if size > smallFrameBytes {
@@ -106,15 +111,19 @@ func (l *Link) newFrame(size int) []byte {
 			return frame[:cap(frame)]
 		}
 	}
-	return make([]byte, max(1<<bits.Len(uint(size-1)), smallFrameBytes)) // a power of two, so that slightly longer frames can reuse it
+	// The size is rounded up to a power of two, so that slightly longer frames can reuse the memory.
+	return make([]byte, max(1<<bits.Len(uint(size-1)), smallFrameBytes))
 }
 
-// Dequeue returns the frames that may be sent now, and for how long the next chunk has to wait.
+// Dequeue removes the frames that may be sent now from the queue, and appends them to into. rate limits snapshots, in
+// bytes per second. The duration is how long the next chunk of a snapshot has to wait, or 0. Only the link's goroutine
+// calls Dequeue, or a test in its place.
 func (l *Link) Dequeue(into net.Buffers, rate int) (net.Buffers, time.Duration) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	into = l.takeDigest(append(into, l.frames...))
-	l.frames = slices.Delete(l.frames, 0, len(l.frames)) // slicing would keep the frames of the longest queue alive
+	// Reslicing would keep the frames of the longest queue from being garbage collected.
+	l.frames = slices.Delete(l.frames, 0, len(l.frames))
 	now := time.Now()
 	return l.takeBulk(l.askIfDue(into, now), rate, now)
 }
@@ -127,7 +136,7 @@ const (
 	smallFramesAfterBurst = 256
 )
 
-// recycle takes back the memory of frames.
+// recycle releases frames that have been written or dropped. Unlike release, it locks the mutex.
 func (l *Link) recycle(frames net.Buffers) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -136,7 +145,8 @@ func (l *Link) recycle(frames net.Buffers) {
 	}
 }
 
-// release takes back the memory of a queued frame. The caller holds the mutex.
+// release stops counting a frame as queued, and keeps its memory for reuse if there is room. The caller holds the
+// mutex.
 func (l *Link) release(frame []byte) {
 	l.queuedBytes -= len(frame)
 	if l.freeBytes+cap(frame) <= maxFreeBytes {
@@ -144,7 +154,8 @@ func (l *Link) release(frame []byte) {
 	}
 }
 
-// dropQueue drops everything that is queued.
+// dropQueue cleans up after a failed connection or attempt: it drops the queued frames, and reports that the link leads
+// to no process.
 func (l *Link) dropQueue() {
 	l.endProtocol()
 	l.mutex.Lock()
@@ -157,8 +168,9 @@ func (l *Link) dropQueue() {
 	l.ReportProcess(l.peer, 0)
 }
 
-// CheckCounters compares what a link counts with what it holds. Its goroutine must have ended. A count that is too high
-// would in the end have the link drop every message.
+// CheckCounters returns an error if the link's counts of queued and free bytes differ from the memory that it holds.
+// Tests call it after the link's goroutine has ended. A count that drifted upwards would eventually make the link drop
+// every message.
 func (l *Link) CheckCounters() error {
 	queued, free := 0, 0
 	for _, frame := range l.bulk.frames {

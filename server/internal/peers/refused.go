@@ -10,14 +10,19 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Refused are the servers whose handshakes this one has refused because it belongs to no cluster. They
-// probably take it for a member whose disk is lost.
+// Refused lists the servers whose handshakes this server has refused because it belongs to no cluster. Those servers
+// probably regard it as a member, which has lost its disk, so it should not bootstrap a second cluster. An empty list
+// means something only after the server has listened for a while, so Refused measures that time, too.
+//
+// Any goroutine may call Add and Recent. Only the main loop may call the other methods.
 type Refused struct {
+	// ListeningSince is when the server began to listen. The caller sets it, and [Refused.SkipStall] moves it forward.
 	ListeningSince time.Time
-	awakeAt        time.Time // of the main loop, which owns both; zero: not yet
+	// awakeAt is when the main loop last called SkipStall, or zero. The main loop owns this field and ListeningSince.
+	awakeAt time.Time
 
 	mutex  sync.Mutex
-	latest []refusedPeer // oldest first
+	latest []refusedPeer // The oldest dial comes first.
 }
 
 type refusedPeer struct {
@@ -25,7 +30,7 @@ type refusedPeer struct {
 	at            time.Time
 }
 
-// Add notes that a peer has dialled just now.
+// Add notes that the peer with the given client address has just dialled. The latest [raft.MaxMembers] peers are kept.
 func (r *Refused) Add(clientAddress string) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -33,8 +38,9 @@ func (r *Refused) Add(clientAddress string) {
 	r.latest = append(r.latest[max(0, len(r.latest)+1-raft.MaxMembers):], refusedPeer{clientAddress, time.Now()})
 }
 
-// SkipStall is called at least once in each interval. Any further time does not count as listening: a process that
-// was stopped would otherwise wake up believing that no cluster dials it, and could create a second one.
+// SkipStall must be called at least once per interval. If a call comes later, the process has stalled, and the extra
+// time does not count as listening. A process that was suspended would otherwise wake up believing that no cluster
+// dials it, and could bootstrap a second cluster.
 func (r *Refused) SkipStall(interval time.Duration) {
 	now, before := time.Now(), cmp.Or(r.awakeAt, r.ListeningSince)
 	stall := max(0, now.Sub(before)-interval)
@@ -42,13 +48,14 @@ func (r *Refused) SkipStall(interval time.Duration) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	for i := range r.latest {
-		if one := &r.latest[i]; now.Sub(one.at) > stall { // the others have dialled since
+		if one := &r.latest[i]; now.Sub(one.at) > stall { // The other peers have dialled since the stall began.
 			one.at = one.at.Add(stall)
 		}
 	}
 }
 
-// Recent returns the client addresses of those that may still be dialling.
+// Recent returns the client addresses of the peers that have dialled within [protocol.DialledByWindow] before now, and
+// so may still be dialling.
 func (r *Refused) Recent(now time.Time) (addresses []string) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -61,7 +68,7 @@ func (r *Refused) Recent(now time.Time) (addresses []string) {
 }
 
 // DialledBy returns the client addresses of the peers that may still be dialling, and for how long the server has
-// listened. Both are as of the last skipStall, since a later stall is not subtracted yet.
+// listened. Both are as of the last [Refused.SkipStall], because a later stall has not been subtracted yet.
 func (r *Refused) DialledBy() (addresses []string, listened time.Duration) {
 	return r.Recent(r.awakeAt), r.awakeAt.Sub(r.ListeningSince)
 }

@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// LeaseTimeouts are settings that decide for how long a voter protects a leader that it has heard from. A leader that
-// serves reads by its lease relies on its own settings (dissertation, §6.4.1), so servers tell theirs in the reply to a
-// handshake. Zero stands for programs that do not.
+// LeaseTimeouts are the settings that decide for how long a voter refuses to help replace a leader that it has heard
+// from. A leader that serves reads under its lease assumes that the voters have the leader's own settings
+// (dissertation, §6.4.1), so each server reports its settings in its handshake replies. The zero value stands for a
+// release that does not report them.
 type LeaseTimeouts struct{ ElectionTimeout, Heartbeat time.Duration }
 
-// TimeoutsBytes is their length in a reply.
+// TimeoutsBytes is the length of encoded [LeaseTimeouts].
 const TimeoutsBytes = 16
 
-// Encode returns their part of a reply.
+// Encode returns the timeouts as they appear in a handshake reply.
 func (p LeaseTimeouts) Encode() string {
 	into := binary.LittleEndian.AppendUint64(nil, uint64(p.ElectionTimeout))
 	return string(binary.LittleEndian.AppendUint64(into, uint64(p.Heartbeat)))
@@ -31,7 +32,9 @@ func decodeTimeouts(from []byte) (p LeaseTimeouts) {
 
 var errUnknownTimeouts = errors.New("its binary does not report its election timeout")
 
-// CheckLease returns why a leader with other settings can't rely on a voter with these, or nil.
+// CheckLease returns nil if a leader with the given timeouts can rely for its lease on a voter with the timeouts p. It
+// returns an error if the voter's timeouts are unknown, its election timeout is shorter than the leader's, or its
+// heartbeat interval is longer.
 func (p LeaseTimeouts) CheckLease(leader LeaseTimeouts) error {
 	switch {
 	case p == LeaseTimeouts{}:

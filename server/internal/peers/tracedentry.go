@@ -6,25 +6,28 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A TracedEntry is the frame by which a leader names a sampled command. Its numbers are little endian.
+// A TracedEntry tells a follower that the command in an entry was sampled for distributed tracing, so that the follower
+// can add its own spans to the trace. The leader sends it as a frame, whose numbers are little endian:
 //
 //	0  'T', 1, and the length in three bytes, as frames of package wire have it
 //	5  index, term
 //	21 trace, parent
 type TracedEntry struct {
-	Index  raft.Index
-	Term   raft.Term
+	// Index and Term identify the entry.
+	Index raft.Index
+	Term  raft.Term
+	// Trace is the ID of the trace, and Parent is the ID of the parent span.
 	Trace  [16]byte
 	Parent [8]byte
 }
 
-// The first byte and the length of the frame.
+// A TracedEntry's frame begins with tracedMagic, and is TracedFrameBytes long.
 const (
 	tracedMagic      = 'T'
 	TracedFrameBytes = 45
 )
 
-// Encode fills a frame.
+// Encode writes the frame to into, which must be at least [TracedFrameBytes] long.
 func (e *TracedEntry) Encode(into []byte) {
 	into[0], into[1] = tracedMagic, 1
 	into[2], into[3], into[4] = TracedFrameBytes, 0, 0
@@ -34,7 +37,7 @@ func (e *TracedEntry) Encode(into []byte) {
 	copy(into[37:], e.Parent[:])
 }
 
-// DecodeTracedEntry returns nil if the frame is of another kind.
+// DecodeTracedEntry decodes the frame of a TracedEntry. It returns nil if the frame is of another kind.
 func DecodeTracedEntry(frame []byte) *TracedEntry {
 	if len(frame) != TracedFrameBytes || frame[0] != tracedMagic {
 		return nil
