@@ -10,25 +10,29 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Contents are what the file says.
+// Contents are the decoded contents of a directory's history file.
 type Contents struct {
+	// State is the guard's state: the directory's boots and generation, and the records of its peers.
 	oldcopy.State
+	// Identity is that of the server that wrote the file. A server with another identity ignores the file.
 	Identity raft.Identity
-	Refusal  string // why a peer has refused the directory
-	// Disputed is an index at which the data differed from a peer's, until a majority confirms it. It has nothing to do
-	// with old copies, but this file can be written on a full disk.
+	// Refusal says why a peer has refused the directory as an old copy, or is empty.
+	Refusal string
+	// Disputed is an index at which the server's data differed from a peer's, or 0 once a quorum has confirmed the
+	// server's data. It has nothing to do with old copies, but this file can be written even on a full disk.
 	Disputed raft.Index
-	// LeaseTimeout is for how long after its end a leader's lease may count on the server, or 0.
+	// LeaseTimeout is for how long a leader's lease may still count on the server after the server has stopped, or 0.
 	LeaseTimeout time.Duration
 }
 
-// Read returns as much of a directory's history as can be read. [Keeper.Start] warns if that is not all.
+// Read returns as much of a directory's history as can be read, and empty contents if there is no history. It reports
+// no error, because [Keeper.Start] logs a warning about an unreadable file.
 func Read(directory *datadir.Directory) *Contents {
 	contents, _ := (&slotFile{directory: directory}).load()
 	return &contents
 }
 
-// CommittedAtPeers returns the last entry that a peer has reported as committed.
+// CommittedAtPeers returns the highest index that is known to be committed and stored on a peer, or 0.
 func (c *Contents) CommittedAtPeers() (last raft.Index) {
 	for _, peer := range c.Peers {
 		last = max(last, peer.Index)
@@ -36,19 +40,19 @@ func (c *Contents) CommittedAtPeers() (last raft.Index) {
 	return last
 }
 
-// storedHistory is the format of a history in the file.
+// storedHistory is the JSON format of [Contents] in the file.
 type storedHistory struct {
 	Cluster     uint64       `json:"cluster"`
 	ID          raft.ID      `json:"id"`
 	Incarnation uint32       `json:"incarnation"`
 	Count       uint64       `json:"count"`
-	Boots       []storedBoot `json:"runs"` // the file calls a boot a run
+	Boots       []storedBoot `json:"runs"` // The file calls a boot a run.
 	Committed   raft.Index   `json:"committed,omitempty"`
 	Disputed    raft.Index   `json:"disputed,omitempty"`
 	Refused     string       `json:"refused,omitempty"`
 	Peers       []storedPeer `json:"peers,omitempty"`
 
-	LeaseTimeout time.Duration `json:"lease_ns,omitempty"` // since 0.10.0
+	LeaseTimeout time.Duration `json:"lease_ns,omitempty"` // Releases before 0.10.0 ignore this field.
 }
 
 type storedBoot struct {
@@ -57,8 +61,8 @@ type storedBoot struct {
 	Found  storedEnd `json:"found,omitzero"`
 }
 
-// A storedEnd is the term, and the index after the last entry, that a boot has found in the log. Zero: that is not
-// known.
+// A storedEnd is the term, and the index after the last entry, that a boot found in the log. The zero value means that
+// they are not known.
 type storedEnd struct {
 	Term raft.Term  `json:"term"`
 	Next raft.Index `json:"next"`

@@ -11,13 +11,14 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// The reasons for which a directory can't be used. Package server exports and explains them.
+// These errors are the reasons for which a data directory can't be used. Package server exports them, and explains them
+// to users.
 var (
 	ErrOldCopy          = errors.New("the data directory of this server is an older copy")
 	ErrDirectoryRemoved = errors.New("the data directory of this server was removed")
 )
 
-// Refused returns an error if the directory is known to be an old copy.
+// Refused returns an error that wraps [ErrOldCopy] if the directory is known to be an old copy, and otherwise nil.
 func (k *Keeper) Refused() error {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
@@ -27,14 +28,16 @@ func (k *Keeper) Refused() error {
 	return oldCopyError(k.refusal, k.identity.Self.ID)
 }
 
-// Removed returns an error if the directory was removed while the server ran.
+// Removed returns an error that wraps [ErrDirectoryRemoved] if [Keeper.Advance] has found that the directory was
+// removed or emptied while the server ran, and otherwise nil.
 func (k *Keeper) Removed() error {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	return k.removed
 }
 
-// CheckIdentity returns the error with which Start would refuse an identity, before that is stored in an empty log.
+// CheckIdentity returns the error with which [Keeper.Start] would refuse an identity, or nil. The server calls it
+// before it stores that identity in an empty log.
 func (k *Keeper) CheckIdentity(identity raft.Identity) error {
 	if found := Read(k.directory); found.Refused && found.Identity == identity {
 		return oldCopyError(found.Refusal, identity.Self.ID)
@@ -42,13 +45,14 @@ func (k *Keeper) CheckIdentity(identity raft.Identity) error {
 	return nil
 }
 
-// CheckLog returns an error if the log lacks entries that were committed here. It comes before anything is added to the
-// log, so that missing files can be put back.
+// CheckLog returns an error that wraps [ErrOldCopy] if the log lacks entries that the history records as committed in
+// this directory. The server calls it before it adds anything to the log, so that an operator can still put missing
+// files back.
 func (k *Keeper) CheckLog(log *raft.Stored) error {
 	found := Read(k.directory)
 	_, err := k.directory.Stat(wal.File{Kind: wal.IdentityFile}.String())
-	// A log of zeros opens as an empty one, like a creation that a crash has interrupted. A removed log leaves no
-	// identity file.
+	// A log that was overwritten with zeros opens as an empty log, like a log whose creation a crash has interrupted. A
+	// log that was removed differs from both, because it leaves no identity file.
 	wiped := log.Identity == raft.Identity{} && err == nil
 	if why := found.CheckEnd(log.Last); why != nil && (wiped || found.Identity == log.Identity) {
 		return oldCopyError(why.Error(), found.Identity.Self.ID)
@@ -56,7 +60,8 @@ func (k *Keeper) CheckLog(log *raft.Stored) error {
 	return nil
 }
 
-// CheckEnd returns an error if a log ends before the committed entry that the history names.
+// CheckEnd returns an error if last, the index of a log's last entry, is before the committed entry that the history
+// records.
 func (c *Contents) CheckEnd(last raft.Index) error {
 	if !c.LostEnd(last) {
 		return nil
@@ -65,7 +70,7 @@ func (c *Contents) CheckEnd(last raft.Index) error {
 		datadir.History, c.Committed, last)
 }
 
-// explain puts a finding into words.
+// explain describes, for an error message, how a peer's answer has revealed an old copy.
 func explain(a oldcopy.Answer, f oldcopy.Finding) string {
 	switch f.Reason {
 	case oldcopy.LacksEntry:
@@ -82,15 +87,15 @@ func explain(a oldcopy.Answer, f oldcopy.Finding) string {
 	}
 }
 
-// oldCopyError returns the error with which the server ends.
+// oldCopyError returns the error with which a server on an old copy ends. The message tells the operator what to do.
 func oldCopyError(why string, self raft.ID) error {
 	return fmt.Errorf("server: %w: %s. It lacks votes or entries that the cluster relies on, so it takes part in nothing. "+
 		"Unless it runs elsewhere, move the directory away, start this server with an empty one, and run driftless cluster replace %d=HOST:PORT. "+
 		"If most servers report this, create a new cluster with driftless cluster recover or driftless cluster restore", ErrOldCopy, why, self)
 }
 
-// checkNotEmptied returns an error if a directory is there without its log. A path that leads nowhere proves nothing:
-// the directory may have been renamed, or the program may have changed its working directory.
+// checkNotEmptied returns an error if the directory exists but its log is gone. A path that leads nowhere proves
+// nothing: the directory may have been renamed, or the application may have changed its working directory.
 func checkNotEmptied(directory *datadir.Directory) error {
 	_, err := directory.Stat(wal.File{Kind: wal.IdentityFile}.String())
 	if _, unreachable := directory.Stat(""); unreachable == nil && errors.Is(err, fs.ErrNotExist) {

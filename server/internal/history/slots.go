@@ -9,22 +9,32 @@ import (
 	"github.com/driftless-raft/driftless/internal/datadir"
 )
 
-// historySlotBytes holds maxBoots boots and some dozen peers. Slots grow if that is not enough.
+// historySlotBytes is the initial size of a slot, which is enough for maxBoots boots and a few dozen peers. Slots grow
+// if the history does not fit.
 const historySlotBytes = 32 << 10
 
-// A slotFile stores the state so that a change needs no new space, which a full disk would refuse. The file has two
-// halves, each one line of JSON that is padded with spaces. They are overwritten in turns, so a crash damages at most
-// the older one.
+// A slotFile stores the history so that an update needs no new space, which a full disk would refuse. Writing a new
+// file and renaming it would need such space, and overwriting the only copy would risk losing it in a crash.
+//
+// So the file has two halves, called slots. Each slot is one line of JSON, padded with spaces, with a sequence number
+// and a checksum. A write overwrites the older slot, and a read takes the newer intact slot. A crash during a write
+// therefore damages only the slot that held the older history:
+//
+//	slot 0: {"sequence":8,"checksum":…,"history":{…}}      the current history
+//	slot 1: {"sequence":7,"checksum":…,"history":{…}}      the next write goes here, as sequence 9
 type slotFile struct {
 	directory *datadir.Directory
-	slotBytes int    // 0: the next write replaces the file
-	sequence  uint64 // of the newer slot, whose position is sequence%2
+	// slotBytes is the size of each slot. If it is 0, the next write replaces the whole file.
+	slotBytes int
+	// sequence is the sequence number of the newer slot, whose position in the file is sequence%2.
+	sequence uint64
 }
 
-// A historySlot is the format of a half of the file.
+// A historySlot is the JSON format of one half of the file. Checksum is the CRC-32 of the history's text, with the
+// sequence number as its initial value.
 type historySlot struct {
 	Sequence uint64          `json:"sequence"`
-	Checksum uint32          `json:"checksum"` // CRC-32 of the history's text, with the sequence as its initial value
+	Checksum uint32          `json:"checksum"`
 	History  json.RawMessage `json:"history"`
 }
 
@@ -32,8 +42,9 @@ func (s *historySlot) checksum() uint32 {
 	return crc32.Update(uint32(s.Sequence), crc32.IEEETable, s.History)
 }
 
-// loadForWriting is load for the process that will write the file. The older slot may only be overwritten once the newer
-// one is durable, because a power failure could otherwise damage both.
+// loadForWriting is load for the process that will write the file. The older slot may be overwritten only once the
+// newer slot is durable, because a power failure could otherwise damage both. If that can't be ensured, the next write
+// replaces the file.
 func (f *slotFile) loadForWriting() (Contents, error) {
 	isDurable := f.directory.Settle(datadir.History) == nil
 	contents, err := f.load()
@@ -67,8 +78,8 @@ func (f *slotFile) read() ([]byte, error) {
 	return f.readBlocks(file, info.Size())
 }
 
-// readBlocks is read for an open file. A block that can't be read is taken for padding, so that it costs one slot at
-// most.
+// readBlocks returns the newest history in an open file. A block that can't be read is treated as padding, so that it
+// costs at most one slot.
 func (f *slotFile) readBlocks(file io.ReaderAt, size int64) ([]byte, error) {
 	const blockBytes = 4096
 	var unreadable error
@@ -87,8 +98,8 @@ func (f *slotFile) readBlocks(file io.ReaderAt, size int64) ([]byte, error) {
 	return nil, unreadable
 }
 
-// newest returns the history in the newer intact slot. A file without one is taken to be a history and nothing else,
-// which is the earlier format.
+// newest returns the history in the newer intact slot, and notes that slot's size and sequence number. If no slot is
+// intact, it returns the whole file, because the earlier format was a bare history without slots.
 func (f *slotFile) newest(file []byte) []byte {
 	history, half := file, len(file)/2
 	for position := range 2 {
@@ -101,7 +112,7 @@ func (f *slotFile) newest(file []byte) []byte {
 	return history
 }
 
-// write makes a history durable: in place if it can, else in a new file.
+// write makes a history durable. It overwrites the older slot if it can, and otherwise replaces the file.
 func (f *slotFile) write(history []byte) error {
 	slot := historySlot{Sequence: f.sequence + 1, History: history}
 	slot.Checksum = slot.checksum()
@@ -118,7 +129,7 @@ func (f *slotFile) write(history []byte) error {
 	for size <= len(text) {
 		size *= 2
 	}
-	f.slotBytes = 0 // After an error it is unknown which of the two files has the name.
+	f.slotBytes = 0 // After an error it is unknown whether the old or the new file has the name.
 	if err := f.directory.Write(datadir.History, bytes.Repeat(paddedLine(text, size), 2)); err != nil {
 		return err
 	}
