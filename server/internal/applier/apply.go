@@ -8,13 +8,14 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// An entryBatch holds committed entries while they are applied. The log reuses its memory when the stand-in reads it.
+// An entryBatch holds committed entries while they are applied. It needs a copy of their data, because the log reuses
+// its own buffer when the stand-in reads from the log.
 type entryBatch struct {
 	entries [raft.MaxBatch]raft.Entry
 	data    []byte
 }
 
-// keep copies the data of the first entries.
+// keep copies the data of the first count entries into the batch's own buffer.
 func (b *entryBatch) keep(count int) {
 	b.data = b.data[:0]
 	for i := range b.entries[:count] {
@@ -24,8 +25,9 @@ func (b *entryBatch) keep(count int) {
 	}
 }
 
-// Apply applies the committed entries if the machine is free, and returns how many and since when. A slow machine takes
-// turns with the reads.
+// Apply applies the committed entries, after loading a snapshot if necessary. It returns how many entries it has
+// applied, and when it began to apply them. It does nothing unless the state machine is free. With a slow state machine
+// it returns early, so that reads get their share: see [Applier.HasHadItsTurn]. [Applier.Err] reports any failure.
 func (a *Applier) Apply() (applied int, begun time.Time) {
 	expected, hasOffered := 0, false
 	mayContinue := func() bool {
@@ -61,7 +63,7 @@ func (a *Applier) Apply() (applied int, begun time.Time) {
 				expected = a.expectBatch(a.batch.entries[i:count])
 			}
 			expected, applied = expected-1, applied+1
-			if e := &a.batch.entries[i]; IsForProgram(e) { // Err returns the failure of a commit.
+			if e := &a.batch.entries[i]; IsForProgram(e) { // Applier.Err reports a failed commit.
 				_ = a.transaction.Apply(e.Data, expected > 0, func() { a.applyEntry(e, begun) })
 			} else {
 				a.applyEntry(e, begun)
@@ -71,9 +73,9 @@ func (a *Applier) Apply() (applied int, begun time.Time) {
 	return applied, begun
 }
 
-// next returns the number of entries in the next batch, or the snapshot that must be loaded first. A machine that has
-// applied nothing begins with the snapshot even if the log is not cut yet, because replaying the log could give another
-// state than the snapshot has.
+// next reads the next batch and returns the number of its entries, or returns the snapshot that must be loaded first. A
+// state machine that has applied nothing begins with the snapshot even if the log has not been cut yet, because
+// replaying the log could produce a state that differs from the snapshot's.
 func (a *Applier) next() (int, *raft.Snapshot) {
 	if a.state.Applied == 0 {
 		a.log.Stored(&a.stored)
@@ -96,8 +98,8 @@ func (a *Applier) applyEntry(e *raft.Entry, begun time.Time) {
 	a.driver.Applied(e.Index)
 }
 
-// expectBatch tells a [hosting.Batcher] the commands of the first entries. It returns how many entries must then be
-// applied without a pause, at least one.
+// expectBatch announces the commands of the leading entries to a state machine that is a [hosting.Batcher]. It returns
+// how many entries must then be applied without a pause, which is at least one.
 func (a *Applier) expectBatch(entries []raft.Entry) int {
 	if a.state.hosted.Program.Batcher == nil {
 		return 1
@@ -119,10 +121,11 @@ func (a *Applier) expectBatch(entries []raft.Entry) int {
 	return count
 }
 
-// ErrPostponed is returned by [Settings.BeforeLoad] if the snapshot must be loaded later.
+// ErrPostponed is returned by [Settings.BeforeLoad] if the snapshot can't be loaded yet. The next [Applier.Apply] tries
+// again.
 var ErrPostponed = errors.New("the snapshot can't be loaded yet")
 
-// load replaces the state by that of the present snapshot.
+// load replaces the state with that of the log's present snapshot.
 func (a *Applier) load(s *raft.Snapshot) error {
 	begun := time.Now()
 	a.loading = s.Index
@@ -148,8 +151,8 @@ func (a *Applier) load(s *raft.Snapshot) error {
 	return nil
 }
 
-// prepareDatabase ends the machine's transaction, and makes the snapshot durable that is about to replace its database.
-// After a crash, only that snapshot tells what the database holds.
+// prepareDatabase ends the database's transaction, and makes sure that the snapshot which is about to replace the
+// database is durable. After a crash during the load, only that snapshot tells what the database should hold.
 func (a *Applier) prepareDatabase() error {
 	if err := a.Commit(); a.database.machine == nil || err != nil {
 		return err

@@ -13,7 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// readBackup is [State.read] for the first snapshot of a restored cluster.
+// readBackup is [State.read] for the first snapshot of a restored cluster, which is a backup file. ofStore says that
+// the file is a backup of the key-value store. The restored cluster begins without addresses and without sessions.
 func (s *State) readBackup(from io.Reader, ofStore bool, metadata *loadedMetadata) (damage statemachine.Damage) {
 	metadata.Addresses, metadata.MachineVersion = map[raft.ID]peers.Addresses{}, 1
 	metadata.ClusterVersion, metadata.HasDigest = protocol.StreamsFeatureLevel, true
@@ -38,12 +39,13 @@ func (s *State) readBackup(from io.Reader, ofStore bool, metadata *loadedMetadat
 	})
 }
 
-// replayBackup loads the snapshot of a recovered directory, and applies its commands. Without a snapshot it begins with
-// the machine's first state, because no entry precedes the backup. The error is the machine's own.
+// replayBackup reads a backup that was recovered from a data directory: it loads the snapshot in the backup, and
+// applies the commands that follow. If the backup has no snapshot, the commands are applied to the state machine's
+// initial state, because no entry precedes the backup. The error says why the state machine could not load or commit.
 func (s *State) replayBackup(from io.Reader) (statemachine.Damage, error) {
 	var length int64
 	if binary.Read(from, binary.LittleEndian, &length) != nil {
-		return statemachine.Truncated, nil //nolint:nilerr // It is damage, and no error of the machine.
+		return statemachine.Truncated, nil //nolint:nilerr // This is damage, not a state machine error.
 	}
 	if length != 0 {
 		var inner loadedMetadata
@@ -61,7 +63,7 @@ func (s *State) replayBackup(from io.Reader) (statemachine.Damage, error) {
 		}
 		command, unread := readCounted(from)
 		if err != nil || unread != nil {
-			return statemachine.Truncated, nil //nolint:nilerr // It is damage, and no error of the machine.
+			return statemachine.Truncated, nil //nolint:nilerr // This is damage, not a state machine error.
 		}
 		if err := s.recovered.Apply(command, false, func() { s.execute(index, command) }); err != nil {
 			return statemachine.Contradictory, uncommitted(index, err)

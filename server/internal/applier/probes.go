@@ -5,7 +5,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// These methods show the state to the simulator. In any other program they are empty.
+// These methods show the applier's state to the simulator. In any other binary they compile to nothing.
 
 func (a *Applier) probeApplying(e *raft.Entry) {
 	if probe.Enabled {

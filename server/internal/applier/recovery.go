@@ -11,19 +11,23 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A recovery commits under keys that no server continues from, since record 0 is missing or of another chain. Its records
-// begin with an empty recordHead.
+// A recovery, or the load of a backup with commands, applies commands outside a server's log. A database still has to
+// commit them, and each commit stores a record under a key. A server must never resume from such a database as if it
+// had applied its own log. So a recovery uses the keys below, whose records a server does not reach, because record 0
+// is missing or belongs to another chain (see [database]). The records of a recovery begin with an empty recordHead.
 const (
-	firstStateKey = 1 // the machine's snapshot before any command follows
-	recoveryKey   = 2
+	firstStateKey = 1 // After its head, this record holds the initial state, so that the recovery can be undone.
+	recoveryKey   = 2 // This record accompanies each commit of recovered commands.
 )
 
-// A first state above firstStateBytesMax might not fit into a transaction. Its record is then unsavedFirstState.
+// firstStateBytesMax limits the initial state in a record, since a larger state might not fit into a transaction. The
+// record of a larger state is only the marker unsavedFirstState.
 const firstStateBytesMax = 1 << 20
 
 var unsavedFirstState = recordHead{Applied: 1}
 
-// Recover is [State.Apply] for a recovery, which has no server to commit for it.
+// Recover is [State.Apply] for a recovery, which has no server to commit its database. Recover commits whenever the
+// transaction is full, and returns an error if that fails.
 func (s *State) Recover(e *raft.Entry) error {
 	if !IsForProgram(e) {
 		s.Apply(e)
@@ -32,14 +36,15 @@ func (s *State) Recover(e *raft.Entry) error {
 	return uncommitted(e.Index, s.recovered.Apply(e.Data, false, func() { s.Apply(e) }))
 }
 
-// CommitRecovered lets queries and snapshots see all that a recovery has applied.
+// CommitRecovered commits the database, if there is one, so that queries and snapshots see all that a recovery has
+// applied.
 func (s *State) CommitRecovered() error { return uncommitted(s.Applied, s.recovered.End()) }
 
 func (s *State) commitRecovered() error {
 	return s.hosted.Program.Database.Commit(strconv.Itoa(recoveryKey), emptyHead())
 }
 
-// uncommitted explains the error of a commit, unless it is nil.
+// uncommitted adds the index of the entry to the error of a commit. It returns nil if err is nil.
 func uncommitted(index raft.Index, err error) error {
 	if err != nil {
 		return fmt.Errorf("entry %d can't be committed: %w", index, err)
@@ -47,9 +52,12 @@ func uncommitted(index raft.Index, err error) error {
 	return nil
 }
 
-// PrepareRecovery deals with a database that a server or a recovery has used. If a snapshot replaces its data, no server
-// must continue from its records. Otherwise it is refused, since it would get its commands twice.
-// Call it again after the load, since a snapshot of the whole database brings a server's records along.
+// PrepareRecovery prepares the state machine's database for a recovery, and does nothing unless a server or a recovery
+// has used that database before. If hasSnapshot is set, a snapshot will replace the data, so PrepareRecovery
+// invalidates the records from which a server would resume. Otherwise it returns an error, because the database would
+// get its commands twice.
+//
+// Call it again after loading the snapshot, because a snapshot of a whole database brings a server's records along.
 func (s *State) PrepareRecovery(hasSnapshot bool) error {
 	database := s.hosted.Program.Database
 	if database == nil {
@@ -79,7 +87,8 @@ func hasRecords(database statemachine.Durable) (bool, error) {
 
 func emptyHead() []byte { return make([]byte, binary.Size(recordHead{})) }
 
-// returnToFirstState undoes the commits of a recovery that was interrupted, and prepares for that to happen again.
+// returnToFirstState undoes the commits of an interrupted recovery, by loading the initial state that the recovery has
+// saved in the database. It then saves the initial state, in case this recovery is interrupted too.
 func (s *State) returnToFirstState() error {
 	p := s.hosted.Program
 	if p.Database == nil {
@@ -98,7 +107,9 @@ func (s *State) returnToFirstState() error {
 		}
 	}
 	record := bytes.NewBuffer(emptyHead())
-	if s.first.Bytes > firstStateBytesMax && !p.CommitsEach { // Released programs with that option have always saved it.
+	// With CommitsEach, earlier releases have saved an initial state of any size, so such applications keep that
+	// behaviour.
+	if s.first.Bytes > firstStateBytesMax && !p.CommitsEach {
 		marker, _ := binary.Append(nil, binary.LittleEndian, unsavedFirstState) // Its size is fixed.
 		return p.Database.Commit(strconv.Itoa(firstStateKey), marker)
 	}

@@ -17,27 +17,31 @@ const readBytes = 256 << 10
 
 // A snapshotReader reads the present snapshot of a log.
 type snapshotReader struct {
-	log       *wal.Log
-	standIn   *standIn // with which the log is shared, or nil
+	log *wal.Log
+	// standIn shares the log with this reader during a load. It is nil if no server uses the log.
+	standIn   *standIn
 	buffer    []byte
 	offset    uint64
 	bytesLeft uint64
-	chunk     []byte // that was read from the log, and not from this reader
-	failed    bool   // the log could not read it
+	// chunk has been read from the log, but not yet passed on.
+	chunk []byte
+	// failed is set if the log could not read a chunk.
+	failed bool
 }
 
-// ReadSnapshot returns the present snapshot of a log that no server uses.
+// ReadSnapshot returns a reader of the bytes of s, which is the present snapshot of a log that no server uses.
 func ReadSnapshot(log *wal.Log, s *raft.Snapshot) io.Reader {
 	return &snapshotReader{log: log, bytesLeft: s.Size}
 }
 
-// LoadSnapshot replaces the state by the present snapshot of a log. After an error the state must not be used any more.
+// LoadSnapshot replaces the state with the present snapshot of a log. After an error the state must not be used any
+// more.
 func (s *State) LoadSnapshot(log *wal.Log, snapshot *raft.Snapshot) error {
 	return s.loadSnapshot(log, snapshot, false)
 }
 
-// loadAroundFirstState loads only the metadata and the sessions, if the program's machine is in its first state and the
-// snapshot holds just that. It reports whether it has.
+// loadAroundFirstState loads only the metadata and the sessions of a snapshot, if the state machine is still in its
+// initial state and the snapshot holds exactly that state. It reports whether it has done so.
 func (s *State) loadAroundFirstState(log *wal.Log, snapshot *raft.Snapshot) bool {
 	const headBytesMax = 64 << 10
 	fits := s.first.Version != 0 && snapshot.Size > s.first.Bytes && snapshot.Size-s.first.Bytes < headBytesMax
@@ -74,7 +78,8 @@ func (s *State) checkAbandoned() error {
 	return nil
 }
 
-// An abandonableReader ends a stream early. It stands after the buffers, which a slow machine would take long to empty.
+// An abandonableReader fails once [Applier.Abandon] has been called. It is placed between the buffers and the state
+// machine, because a slow state machine would take a long time to empty the buffers.
 type abandonableReader struct {
 	from  io.Reader
 	state *State
@@ -101,7 +106,7 @@ func (s *snapshotReader) load(load func(io.Reader) statemachine.Damage) statemac
 	return damage
 }
 
-// next reads the next chunk from the log, once the last one is used up.
+// next reads the next chunk from the log, unless some of the previous chunk is left.
 func (s *snapshotReader) next() error {
 	switch {
 	case len(s.chunk) > 0:

@@ -8,47 +8,52 @@ import (
 )
 
 // A standIn keeps the server going while the main goroutine is in a call of the state machine. A goroutine just for the
-// machine would cost every command two handovers. This way only slow calls pay: after a short delay a second goroutine
-// runs the main loop, without the parts that need the machine, until the main one has finished its turn.
+// state machine would cost every command two handovers. With a stand-in only slow calls pay: after a short delay a
+// second goroutine runs the main loop, and skips whatever needs the state machine, until the main goroutine has
+// finished its turn.
 //
-// The loop's parts have one owner at a time. The main goroutine owns them, except while it is in a call. One slow turn:
+// The loop's parts have one owner at a time. The main goroutine owns them, except while it is in a call. This is one
+// slow turn:
 //
 //	main goroutine           stand-in
 //	call: release the parts  .
 //	|  Apply, 3 s            . after the delay, the timer wakes it
 //	|                        takeTurn: acquire, send heartbeats, release
-//	|                        takeTurn: acquire, take in replies, release
+//	|                        takeTurn: acquire, receive replies, release
 //	acquire the parts        . waits for the next event
-//	answer the command       .
+//	respond to the command   .
 //	dismiss ---------------> ends its turns, and waits for the timer again
 //
-// In a quick turn the timer finds that no turn uses the machine any more, and the stand-in sleeps on.
+// After a quick turn, the stand-in wakes to find that no turn is using the state machine any more, and goes back to
+// sleep.
 type standIn struct {
 	delay     time.Duration
-	timer     *time.Timer // wakes the stand-in
+	timer     *time.Timer // The timer wakes the stand-in after the delay.
 	parts     partsLock
 	dismissed chan struct{}
 
-	// The owner of the parts may use these.
-	allowed    bool       // The main goroutine is in a part of its turn that may be interrupted.
+	// Only the present owner of the parts may use the fields in this group.
+	allowed    bool       // The main goroutine is within Interruptibly.
 	working    bool       // The stand-in is taking a turn.
-	steps      uint64     // The machine's calls and the chunks that it has read show its progress.
-	callSeenAt time.Time  // when the stand-in first found the present call running, or zero
-	turns      pace.Meter // of the main goroutine, if they have needed the stand-in
+	steps      uint64     // This count of calls and snapshot chunks shows the state machine's progress.
+	callSeenAt time.Time  // The stand-in first found the present call running at this time. It is zero otherwise.
+	turns      pace.Meter // The meter measures the main goroutine's turns that have needed the stand-in.
 
 	phase atomic.Int32
-	armed atomic.Bool // The timer runs. It is not reset for each call, which could wake a thread.
+	// armed is set while the timer runs. The timer is not reset for each call, because a reset could wake a thread.
+	armed atomic.Bool
 }
 
-// The phases of the main goroutine's turn.
+// These are the phases of the main goroutine's turn. The main goroutine enters the first two, and the stand-in the
+// third.
 const (
-	machineUnused = iota // It has not called the machine yet.
-	machineUsed          // It has, and the timer may wake the stand-in.
+	machineUnused = iota // The turn has not called the state machine yet.
+	machineUsed          // The turn has called the state machine, so the stand-in begins if its timer fires.
 	standingIn           // The stand-in has begun, and must be dismissed.
 )
 
-// A partsLock is the ownership of the loop's parts. The main goroutine has it from the start. It is a channel, because
-// virtual time would stop for a goroutine that waits for a mutex.
+// A partsLock is the ownership of the loop's parts. The main goroutine holds it from the start. It is a channel,
+// because the virtual time of tests would stand still while a goroutine waits for a mutex.
 type partsLock chan struct{}
 
 func (l partsLock) acquire() { <-l }
@@ -60,7 +65,8 @@ func newStandIn(delay time.Duration) *standIn {
 	return s
 }
 
-// call makes a call of the machine, during which the stand-in may work. A recovery has a nil standIn, and just calls.
+// call runs a function that calls the state machine, and releases the parts meanwhile so that the stand-in can work. It
+// simply runs the function outside [Applier.Interruptibly], and in a recovery, whose standIn is nil.
 func (s *standIn) call(machine func()) {
 	if s == nil || !s.allowed {
 		machine()
@@ -80,14 +86,15 @@ func (s *standIn) call(machine func()) {
 	s.callSeenAt = time.Time{}
 }
 
-// arm starts the timer, unless it runs.
+// arm starts the timer, unless the timer is running already.
 func (s *standIn) arm() {
 	if !s.armed.Swap(true) {
 		s.timer.Reset(s.delay)
 	}
 }
 
-// withParts lets a third goroutine use the parts during a call: the one that reads a snapshot for the machine.
+// withParts lets a third goroutine use the parts during a call. That goroutine reads a snapshot from the log while the
+// state machine loads it.
 func (s *standIn) withParts(use func()) {
 	if s == nil || !s.allowed {
 		use()
@@ -102,7 +109,7 @@ func (s *standIn) withParts(use func()) {
 // hasWorked reports whether the stand-in has begun in this turn.
 func (s *standIn) hasWorked() bool { return s.phase.Load() == standingIn }
 
-// dismiss returns when the main goroutine is alone again, and reports whether the stand-in had begun.
+// dismiss waits until the stand-in has ended its turns, and reports whether the stand-in had begun any.
 func (s *standIn) dismiss() bool {
 	if s.phase.Swap(machineUnused) != standingIn {
 		return false
@@ -128,7 +135,7 @@ func (s *standIn) takeTurn(turn func()) {
 	s.parts.release()
 }
 
-// run is the stand-in's goroutine. It takes turns whenever it is needed, until a channel is closed.
+// run is the stand-in's goroutine. It takes turns whenever the main goroutine is slow, until ended is closed.
 func (s *standIn) run(ended <-chan struct{}, takeTurns Turns) {
 	defer s.timer.Stop()
 	for {
@@ -144,7 +151,7 @@ func (s *standIn) run(ended <-chan struct{}, takeTurns Turns) {
 		}
 		wasDismissed := takeTurns(s.dismissed, s.takeTurn)
 		if !wasDismissed {
-			<-s.dismissed // The loop has ended. Nobody takes a turn until the machine returns.
+			<-s.dismissed // The loop has ended. Nobody takes a turn until the state machine returns.
 		}
 	}
 }

@@ -8,14 +8,17 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// lastDigests holds, by directory, the digest with which the last server of this process has left a machine that it has
-// changed. It is not stored, since another version of the program may have another first state.
+// lastDigests catches an application that restarts a server with the state machine of the previous server, to which the
+// log would be applied a second time. For each directory, it holds the digest that the state machine had when the last
+// server of this process ended, if that server had changed it. The digests are not stored on disk, since another
+// version of the application may have another initial state.
 var lastDigests sync.Map
 
-// RememberLastState notes the machine's digest for [Applier.CheckFirstState].
+// RememberLastState notes the state machine's digest when its server ends, for the [Applier.CheckFirstState] of the
+// next server that this process starts in the same directory.
 func (a *Applier) RememberLastState(directory *datadir.Directory) {
 	lastDigests.Delete(directory.Resolved())
-	if a.unreadable != nil { // the machine must not be used any more
+	if a.unreadable != nil { // After a failed load the state machine must not be used any more.
 		return
 	}
 	if last := a.state.hosted.Program.Digest(); last != a.firstDigest {
@@ -23,7 +26,8 @@ func (a *Applier) RememberLastState(directory *datadir.Directory) {
 	}
 }
 
-// CheckFirstState returns an error if the log would be applied to a machine that has applied it before.
+// CheckFirstState returns an error if the log would be applied from its start to a state machine that has applied it
+// before. It recognizes such a state machine by the digest that [Applier.RememberLastState] has noted.
 func (a *Applier) CheckFirstState(directory *datadir.Directory, stored *raft.Stored) error {
 	replays := stored.Last > 0 && stored.Snapshot.Index == 0 && a.database.machine == nil
 	if last, known := lastDigests.Load(directory.Resolved()); replays && known && last == a.firstDigest {
