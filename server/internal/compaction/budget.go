@@ -1,10 +1,15 @@
 package compaction
 
-// A Budget holds the facts about a snapshot that is being written.
+// A Budget decides whether a snapshot that is being written still fits on the disk. The size of a streamed snapshot is
+// not known in advance, so the decision is repeated for each write.
 type Budget struct {
-	Bytes       uint64 // so far, or in all
+	// Bytes is the size of the snapshot so far, or its whole size if that is known.
+	Bytes uint64
+	// FreeAtStart is how many bytes of the disk were free when the snapshot began.
 	FreeAtStart uint64
-	OfDatabase  bool // The state machine probably writes to the same disk, and the server ends if that fails.
+	// OfDatabase is set if the state machine has a database. The database probably writes to the same disk, and the
+	// server ends if such a write fails.
+	OfDatabase bool
 }
 
 // ReserveBytes returns how much of the disk the snapshot must leave free. A larger database takes longer to save, and
@@ -19,8 +24,9 @@ func (b Budget) ReserveBytes() uint64 {
 // NeededBytes returns how much space must be free before the snapshot begins.
 func (b Budget) NeededBytes() uint64 { return b.Bytes + b.ReserveBytes() }
 
-// Allows reports whether the last bytes of the snapshot so far may be written. The disk's present free space shows what
-// others have written meanwhile, but not those parts of the snapshot that are still on their way.
+// Allows reports whether the next write of the snapshot may go to the disk. lastBytes is the length of that write,
+// which Bytes already includes, and free is the disk's present free space. Both free and FreeAtStart are checked: free
+// shows what others have written meanwhile, but not the parts of the snapshot that are still on their way to the disk.
 func (b Budget) Allows(lastBytes, free uint64) bool {
 	return b.NeededBytes() <= b.FreeAtStart && lastBytes+b.ReserveBytes() <= free
 }

@@ -2,33 +2,46 @@ package compaction
 
 import "github.com/driftless-raft/driftless/raft"
 
-// MarginBytes is for the parts of a snapshot besides the program's state, and for the file system.
+// MarginBytes is the disk space that a snapshot is assumed to need beyond the application's state: for its other parts,
+// and for the file system's overhead.
 const MarginBytes = 64 << 10
 
-// A Disk is a measurement, taken when the log starts a segment, and now and then while it can't.
+// A Disk is a measurement of the disk that holds the log. It is taken whenever the log starts a segment file, and
+// periodically while there is no room for a segment.
 type Disk struct {
-	FreeBytes    uint64
-	Full         bool // the next segment does not fit
+	// FreeBytes is the free space on the disk.
+	FreeBytes uint64
+	// Full is set if the log's next segment does not fit.
+	Full bool
+	// Segments is the number of the log's segments, and SegmentBytes is their total size.
 	Segments     uint32
-	SegmentBytes uint64 // of all of them
+	SegmentBytes uint64
 }
 
-// IsTight reports whether the log can grow by fewer than two more segments.
+// IsTight reports whether the disk has room for fewer than two more segments, besides the next snapshot.
 func (d Disk) IsTight(s Space) bool {
 	return d.Full || d.FreeBytes < s.NeededBytes+2*d.SegmentBytes/uint64(max(d.Segments, 1))
 }
 
-// A Space is what follows from a measurement.
+// A Space is what [Log.SpaceOn] concludes from a measurement of the disk.
 type Space struct {
-	Last            raft.Index // the end of the log at that time
-	NeededBytes     uint64     // for the next snapshot
-	LogUsesHalf     bool       // of the space that there is for it
+	// Last is the log's last entry at the time of the measurement.
+	Last raft.Index
+	// NeededBytes is the estimated space that the next snapshot needs.
+	NeededBytes uint64
+	// LogUsesHalf is set if the log has a segment that a cut could free, and takes more than half of the space that the
+	// next snapshot leaves for it.
+	LogUsesHalf bool
+	// NoneForSnapshot is set if neither the log's next segment nor the next snapshot fits.
 	NoneForSnapshot bool
-	Stuck           bool // the disk is full, and no compaction will change that
+	// Stuck is set if the disk is full, and no compaction will change that.
+	Stuck bool
 }
 
-// SpaceOn compares a disk with what the log and its next snapshot need. A machine may have to encode its state to tell
-// its size, so it is asked only when space is short. Until then, cutting the log would free too little to matter.
+// SpaceOn compares a disk with what the log and its next snapshot need. stateBytes returns the size of the state. A
+// state machine may have to encode its whole state to find that size, so stateBytes is called only when space is short.
+// Until then the size of the last snapshot plus that of the log serves as an estimate, since cutting the log would free
+// too little to matter.
 func (l *Log) SpaceOn(d Disk, stateBytes func() int) Space {
 	state := l.SnapshotBytes + d.SegmentBytes
 	if d.Full || d.FreeBytes/4 <= state+MarginBytes {
@@ -42,7 +55,8 @@ func (l *Log) SpaceOn(d Disk, stateBytes func() int) Space {
 	return s
 }
 
-// unappliedBytes estimates how much data the unapplied entries have. After a start that may be all of the log.
+// unappliedBytes estimates the size of the unapplied entries' data, by which the state may still grow. After a restart,
+// the whole log may be unapplied.
 func (l *Log) unappliedBytes() uint64 {
 	if l.Last == l.Base {
 		return 0
