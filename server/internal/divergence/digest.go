@@ -7,55 +7,61 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Digest sums up the commands that a state machine has applied, and its responses, since the entry that put cluster
-// version 2 in force. Servers that have applied the same entries have the same digest. It is stored in snapshots and
-// sent to peers, so the way to compute it never changes.
+// A Digest is a hash of the commands that a state machine has applied, and of its responses, since the entry that
+// raised the feature level to 2. Servers that have applied the same entries should have the same digest. Digests are
+// stored in snapshots and sent to peers, so the way to compute them must never change.
 type Digest struct {
-	Commands  uint64 // with their indexes
-	Responses uint64 // they differ if the program's state does
-	State     uint64 // of a statemachine.Digester, or 0
+	// Commands is a running hash of the commands and their indexes.
+	Commands uint64
+	// Responses is a running hash of the responses, which reveal differences in the state that the commands have read.
+	Responses uint64
+	// State is the state machine's own hash of its state if it is a statemachine.Digester, and otherwise 0.
+	State uint64
 }
 
-// digestBytes is the length of a digest in frames, and StoredBytes in snapshots, which don't need the digest of the
-// state.
+// digestBytes is the length of a digest in a frame, and StoredBytes is its length in a snapshot. A snapshot omits
+// [Digest.State], which the state machine computes again after loading.
 const (
 	digestBytes = StoredBytes + 8
 	StoredBytes = 16
 )
 
-// Add takes in a command and its response.
+// Add mixes an applied command and its response into the digest. It leaves State to the caller.
 func (d *Digest) Add(index raft.Index, command, response []byte) {
 	d.Commands = hash.Mix(hash.Mix(d.Commands, uint64(index)), hash.Of(command))
 	d.Responses = hash.Mix(d.Responses, hash.Of(response))
 }
 
-// EncodeStored appends the part that snapshots hold.
+// EncodeStored appends the [StoredBytes] bytes of the digest that a snapshot holds.
 func (d *Digest) EncodeStored(into []byte) []byte {
 	into = binary.LittleEndian.AppendUint64(into, d.Commands)
 	return binary.LittleEndian.AppendUint64(into, d.Responses)
 }
 
-// DecodeStored reads the part that snapshots hold.
+// DecodeStored decodes what [Digest.EncodeStored] has written. from must be at least [StoredBytes] long.
 func DecodeStored(from []byte) Digest {
 	return Digest{Commands: binary.LittleEndian.Uint64(from), Responses: binary.LittleEndian.Uint64(from[8:])}
 }
 
 const (
-	// recentDigests is the number of latest indexes whose digests are kept. Of earlier ones, sparseDigests multiples of
-	// recentDigests are kept.
+	// recentDigests is how many of the latest indexes have their digests kept. Among earlier indexes, only the latest
+	// sparseDigests multiples of recentDigests are kept.
 	recentDigests = 1 << 10
 	sparseDigests = 1 << 10
 )
 
-// A digestHistory holds the digests of indexes that peers may ask about: of all recent ones, because on a quiet cluster
-// peers compare the last entry, and of some earlier ones for peers that lag under load.
+// A digestHistory holds this server's digests at the indexes for which peers may send theirs. It has all recent
+// indexes, because on a quiet cluster peers compare the last entry. It also has some earlier indexes, for peers that
+// lag under load.
 type digestHistory struct {
-	first, last raft.Index // last is 0 if there is none
+	// first and last are the range of indexes that were added without a gap. last is 0 while the history is empty.
+	first, last raft.Index
 	recent      [recentDigests]Digest
 	sparse      [sparseDigests]Digest
 }
 
-// add notes the digest after an entry. It is the next one, or the first one after a snapshot.
+// add records the digest at an index. If the index does not follow the previous one, as after a snapshot, the earlier
+// digests are forgotten.
 func (h *digestHistory) add(index raft.Index, d Digest) {
 	if h.last == 0 || index != h.last+1 {
 		h.first = index
@@ -80,8 +86,8 @@ func (h *digestHistory) at(index raft.Index) (Digest, bool) {
 	return Digest{}, false
 }
 
-// nextToSend returns an index whose digest peers can compare soon: usually the last one, but under load a multiple of
-// recentDigests, which peers far behind or ahead know too.
+// nextToSend returns an index whose digest peers can compare soon. That is usually the last index. Under load it is a
+// multiple of recentDigests, which peers keep even when they are far ahead, and which lagging peers will reach.
 func (h *digestHistory) nextToSend(lastSent raft.Index) raft.Index {
 	if even := h.last - h.last%recentDigests; h.last >= lastSent+recentDigests && even >= h.first {
 		return even

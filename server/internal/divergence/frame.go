@@ -19,20 +19,19 @@ type PeerDigest struct {
 	IndexDigest
 }
 
-// Digests are sent in frames of this package's own, to peers that speak protocol 2. Numbers are little
-// endian:
+// Digests are sent in frames of FrameBytes bytes, to peers that speak protocol 2 or later. Numbers are little endian:
 //
 //	0  'C', 1, and the length in three bytes, as frames of package wire have it
 //	5  index
 //	13 digests: of the commands, the responses and the state
-//	37 CRC-32C of all before
+//	37 CRC-32C of all preceding bytes
 const (
 	frameHeadBytes = 5
 	digestMagic    = 'C'
 	FrameBytes     = frameHeadBytes + 8 + digestBytes + 4
 )
 
-// Encode returns the frame, in the given memory.
+// Encode returns the digest as a frame. It overwrites into from the start, and allocates if into is too small.
 func (c *IndexDigest) Encode(into []byte) []byte {
 	into = append(into[:0], digestMagic, 1, FrameBytes, 0, 0)
 	into = binary.LittleEndian.AppendUint64(into, uint64(c.Index))
@@ -40,7 +39,7 @@ func (c *IndexDigest) Encode(into []byte) []byte {
 	return binary.LittleEndian.AppendUint32(into, statemachine.Checksum(0, into))
 }
 
-// DecodeFrame returns nil if the frame is of another kind or damaged.
+// DecodeFrame decodes the frame of a digest. It returns nil if the frame is of another kind, or damaged.
 func DecodeFrame(frame []byte) *IndexDigest {
 	const end = FrameBytes - 4
 	if len(frame) != FrameBytes || frame[0] != digestMagic ||
