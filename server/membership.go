@@ -12,23 +12,28 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// Bootstrap makes an empty server an initial member of a new cluster. It is called once for each member of the
-// configuration, with the same random cluster number and random incarnations. It is refused with [raft.NotEmpty] where a
-// server belongs to a cluster already.
+// Bootstrap makes an empty server an initial member of a new cluster. Call it once on each member of the initial
+// configuration, with the same configuration and the same random, nonzero cluster ID. Give each member a random
+// incarnation. Bootstrap returns when the identity is durable, and does not wait for a leader. The members find each
+// other through [Config.Peers] or [Server.Locate].
 //
-// Never call it at every start. A server that has lost its disk is empty too, and bootstrapped again it can make the
-// cluster lose acknowledged commands. It must call [Server.Join].
+// Bootstrap is refused with [raft.NotEmpty] if the server already belongs to a cluster, and with
+// [raft.BadConfiguration] if the configuration is invalid or does not list identity.Self.
+//
+// Never call Bootstrap at every start. A server that has lost its disk is empty too, and bootstrapping it again can
+// make the cluster lose acknowledged commands. Such a server must call [Server.Join].
 func (s *Server) Bootstrap(ctx context.Context, identity *raft.Identity, initial *raft.Configuration) error {
 	return s.setIdentity(ctx, identity, func(m *mainLoop) *Error {
 		return errorOfRefusal(m.driver.Bootstrap(m.log, identity, initial))
 	})
 }
 
-// Locate tells this server alone the addresses of a member. It is for initial members, which have no other way to find
-// each other if Config.Peers does not say. The address is durable when Locate returns.
+// Locate tells this server the addresses at which a member listens for peers and for clients. They are durable when
+// Locate returns, but other servers are not told. Use it on initial members, which have no other way to find each other
+// if [Config.Peers] does not list them. The clientAddress may be empty.
 func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress string) error {
 	var failure error
-	err := s.inLoop(ctx, func(m *mainLoop) { // a call that is refused must not write the file
+	err := s.inLoop(ctx, func(m *mainLoop) { // The loop writes the file, so that a refused call writes nothing.
 		at := peers.Addresses{Peer: address, Client: clientAddress}
 		failure = m.transport.addresses.initialMembers.add(id, at)
 		if failure == nil {
@@ -41,8 +46,13 @@ func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress 
 	return err
 }
 
-// Join makes an empty server a new member, which takes part once the cluster has added it, by [Server.AddVoter] at the
-// leader. A server that has lost its disk joins again, with another incarnation.
+// Join prepares an empty server to become a member of an existing cluster. The identity holds that cluster's ID, which
+// [Status.Identity] shows on any member, and the new member's ID with a random incarnation. A server that has lost its
+// disk joins again with a new incarnation.
+//
+// Join returns when the identity is durable. It does not contact the cluster: the server takes part once you have
+// called [Server.AddVoter] on the leader. Join is refused with [raft.NotEmpty] if the server already belongs to a
+// cluster, and with [raft.BadConfiguration] if the member ID is 0.
 func (s *Server) Join(ctx context.Context, identity *raft.Identity) error {
 	return s.setIdentity(ctx, identity, func(m *mainLoop) *Error { return errorOfRefusal(m.driver.Join(m.log, identity)) })
 }
@@ -54,10 +64,12 @@ func errorOfRefusal(r raft.Refusal) *Error {
 	return &Error{Code: r.Code}
 }
 
+// setIdentity turns an empty server into a member. It has begin write the identity to the log, waits until that write
+// is durable, and starts the core.
 func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin func(*mainLoop) *Error) error {
 	var refusal error
 	err := s.inLoop(ctx, func(m *mainLoop) {
-		if m.running { // a driver that runs must not be asked
+		if m.running { // The driver must not be given an identity while it runs.
 			refusal = &Error{Code: raft.NotEmpty}
 			return
 		}
@@ -74,9 +86,9 @@ func (s *Server) setIdentity(ctx context.Context, identity *raft.Identity, begin
 			return
 		}
 		m.dropStaged()
-		m.flushAll(nil) // the identity must be durable before the caller relies on it
+		m.flushAll(nil) // The identity must be durable before the caller relies on it.
 		if err := m.start(true); err != nil {
-			failure := &Error{Unknown: true, Err: err} // the next start may find the identity
+			failure := &Error{Unknown: true, Err: err} // The next start may find the identity on the disk.
 			if refused, is := errors.AsType[*Error](err); is {
 				failure.Code, failure.Err = refused.Code, m.log.Cause()
 			}
@@ -97,10 +109,13 @@ func (s ownedServer) ClusterID() uint64 {
 	return 0
 }
 
-// Change asks the leader to change the members: see [raft.Driver.Change]. It returns when the change has begun;
-// [Server.Status] shows its progress. A vote for a learner whose program is too old is refused with [ErrNotUpgraded].
+// Change starts a membership change to the voters and learners of c. It is the low-level form of [Server.AddVoter] and
+// [Server.Remove], and only the leader accepts it. Change returns when the change has begun, and [Status.Settled] shows
+// when it is complete. [raft.Driver.Change] lists the codes with which it can be refused. In addition, it refuses with
+// [ErrNotUpgraded] to promote a learner whose binary is too old for the cluster.
 //
-// The configuration replaces the present one, and so undoes any change since the caller has read that: make one at a time.
+// Start from [Status.Configuration], and make only one change at a time. Because c replaces the whole configuration, it
+// undoes any change that was made after you read the status.
 func (s *Server) Change(ctx context.Context, c *raft.Configuration) error {
 	return ownedServer{s}.Change(ctx, c, math.MaxUint64)
 }
@@ -125,12 +140,18 @@ func (s ownedServer) Change(ctx context.Context, c *raft.Configuration, seen raf
 	return tooOld
 }
 
-// Transfer transfers leadership to a voter. The zero Member cancels a transfer. It returns when the transfer has begun.
+// Transfer starts to transfer leadership to another voter, such as [Status.TransferTarget]. The zero Member cancels a
+// transfer. Transfer returns when the transfer has begun, so check [Status.Leader] to see whether it has succeeded. The
+// leader refuses commands meanwhile, and abandons a transfer that takes too long.
+//
+// Transfer is refused with [raft.NotLeader] on other servers than the leader, with [raft.NotVoter] if the target is not
+// another voter, and with [raft.Transferring] during a transfer to a different voter.
 func (s *Server) Transfer(ctx context.Context, to raft.Member) error {
 	return s.askCore(ctx, func(m *mainLoop) raft.Code { return m.driver.Transfer(to).Code })
 }
 
-// askCore calls a function of the core, and returns its refusal as an error.
+// askCore calls do in the main loop, and turns the code that it returns into an error that names the leader. An empty
+// server refuses without calling do.
 func (s *Server) askCore(ctx context.Context, do func(*mainLoop) raft.Code) error {
 	var refused *Error
 	err := s.inLoop(ctx, func(m *mainLoop) {
@@ -148,11 +169,15 @@ func (s *Server) askCore(ctx context.Context, do func(*mainLoop) raft.Code) erro
 	return refused
 }
 
-// Compact takes a snapshot of everything that is applied and cuts the log there. A leader with room keeps the entries
-// that an answering peer still needs. It returns when the snapshot has begun: only [Status.Snapshot] shows that it has
-// succeeded. Acknowledged commands may not be applied here before a [raft.Linearizable] read.
-// It is refused with [raft.SnapshotPending] while an earlier one is being taken, with [raft.NoRoom] if there was no space
-// for a snapshot lately, and with the machine's reason if that has just failed to save one.
+// Compact takes a snapshot of everything that this server has applied, and discards the log up to there. A leader whose
+// log has room keeps the entries that a responding peer still needs. Servers also compact their logs automatically.
+//
+// Compact returns when the snapshot has begun, and only [Status.Snapshot] shows that it has succeeded. This server may
+// not have applied every acknowledged command yet. To include them all, make a [raft.Linearizable] read first.
+//
+// Compact is refused with [ErrNothingToCompact] if nothing was applied since the last snapshot, with
+// [raft.SnapshotPending] while an earlier snapshot is being taken, and with [raft.NoRoom] if the disk recently had no
+// space for a snapshot. If the state machine has just failed to save a snapshot, Compact returns the reason for that.
 func (s *Server) Compact(ctx context.Context) error {
 	var refusal error
 	action := &loopCall{waitingCaller: newCaller(), usesMachine: true, run: func(m *mainLoop) {
@@ -168,8 +193,12 @@ func (s *Server) Compact(ctx context.Context) error {
 	return refusal
 }
 
-// Introduce tells the cluster the addresses of a member before it is added, since members must reach it before it can
-// tell them itself. Only the leader can.
+// Introduce replicates the addresses at which a server listens for peers and for clients. Call it before you add that
+// server with [Server.Change], because the members must reach a new server before it can tell them its addresses.
+// [Server.AddVoter] does this for you.
+//
+// Only the leader accepts Introduce, which waits and fails like [Server.Propose]. The clientAddress may be empty. An
+// address of more than 1,024 bytes is refused with [raft.TooLarge].
 func (s *Server) Introduce(ctx context.Context, id raft.ID, address, clientAddress string) error {
 	if max(len(address), len(clientAddress)) > peers.MaxAddressBytes {
 		return &Error{Code: raft.TooLarge, Err: errAddressTooLong}

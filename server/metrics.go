@@ -9,76 +9,99 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// Metrics are a server's state, and what it has counted since it started.
+// Metrics holds a server's status, its current measurements, and what it has counted since it started.
 type Metrics struct {
 	Status
 	Tally
 
-	// WaitingCommands and WaitingReads have no answer yet.
+	// WaitingCommands and WaitingReads are the numbers of commands and reads that the server has accepted and not yet
+	// responded to.
 	WaitingCommands, WaitingReads int
-	// DroppedMessages of peers, and RefusedRequests of clients, have found the server's queue full.
+	// DroppedMessages counts the peers' messages that were dropped because the server's queue was full. RefusedRequests
+	// counts the commands and reads that were refused with [ErrBusy] for the same reason.
 	DroppedMessages, RefusedRequests uint64
-	// Segments of the log, with SegmentBytes, are on disk. LogBytes of data are in the log's
-	// entries, and LogBytesMost is the limit.
-	Segments                             uint32
+	// Segments is the number of the log's segment files on disk.
+	Segments uint32
+	// SegmentBytes is the total size of the segment files. LogBytes is the size of the data in the log's entries, and
+	// LogBytesMost is the limit on LogBytes.
 	SegmentBytes, LogBytes, LogBytesMost uint64
-	// Recording: the flight recorder is writing.
+	// Recording reports whether the flight recorder is writing: see [Config.JournalBytes].
 	Recording bool
-	// ClockDrift is how much faster this server's clock runs than its leader's, as a ratio. It is
-	// known after two minutes.
-	ClockDrift      float64
+	// ClockDrift is how much faster a follower's clock runs than its leader's, as a ratio: 0.0001 is 100 ppm. It is
+	// valid only if ClockDriftKnown is true.
+	ClockDrift float64
+	// ClockDriftKnown reports whether ClockDrift has been measured against the current leader. That takes two minutes
+	// within one term.
 	ClockDriftKnown bool
-	// Leaderships are the latest ones since this server started, the newest last.
+	// Leaderships lists the most recent leaders that this server has seen since it started, with the newest last.
 	Leaderships []Leadership
-	// Peers are the other members, as a leader sees them.
+	// Peers describes the other members. It is empty unless this server is the leader.
 	Peers []PeerMetrics
-	// SpareVoters is how many of the voters that can acknowledge a leader's writes could fail without the
-	// loss of the majority. It is negative if there is no majority.
+	// SpareVoters is how many more voters could fail before the cluster loses its quorum. A voter that is silent or
+	// [MemberStatus.Stalled] counts as failed already, so the number is negative if no quorum is left. It is 0 unless
+	// this server is the leader.
 	SpareVoters int
 }
 
-// PeerMetrics are what a leader knows about another member.
+// PeerMetrics holds what a leader knows about another member.
 type PeerMetrics struct {
+	// ID is the peer's member ID.
 	ID raft.ID
-	// Lag is the number of the leader's entries that the peer is not known to have.
+	// Lag is the number of the leader's entries that the peer is not known to have stored.
 	Lag raft.Index
-	// Silence is the time since the last message from the peer.
+	// Silence is the time since the peer's last message, or since the election if the peer has sent nothing after it.
 	Silence time.Duration
-	// Waiting is the number of queued bytes, and Lost the number of messages that were dropped.
+	// Waiting is the number of bytes that are queued to be sent to the peer.
 	Waiting int
-	Lost    uint64
+	// Lost counts the messages to the peer that were dropped, because the queue was full or the peer was not connected.
+	Lost uint64
 }
 
-// A Tally holds the counters and histograms of a server.
+// A Tally holds the counters and histograms of a server. They all begin at zero when the server starts.
 type Tally struct {
-	// Campaigns of this server, after an election timeout or by a leadership transfer.
+	// CampaignsByTimeout counts the elections that this server has started because it had no leader, and
+	// CampaignsByTransfer those that it has started for a leadership transfer. Pre-votes are not counted.
 	CampaignsByTimeout, CampaignsByTransfer uint64
 	// Won is the number of elections that this server has won.
 	Won uint64
-	// Leaderless is the total time without a known leader.
+	// Leaderless is the total time for which this server, as a member, has known no leader.
 	Leaderless time.Duration
-	// Commands by outcome. Abandoned: cancelled by the caller before they were proposed. Superseded:
-	// another leader's entries were committed in their place.
+	// Committed, Refused, Unknown, Abandoned and Superseded count the commands that were submitted to this server, by
+	// outcome:
+	//
+	//   - Committed: the command was committed and applied.
+	//   - Refused: the server did not propose the command. [Metrics.RefusedRequests] are not included, and neither are
+	//     commands that were too long.
+	//   - Unknown: the server could not tell whether the command would take effect.
+	//   - Abandoned: the caller gave up before the command was proposed.
+	//   - Superseded: another leader's entry was committed in the command's place.
 	Committed, Refused, Unknown, Abandoned, Superseded uint64
-	// Snapshots that this server has taken, sent to a peer completely, and received and loaded.
+	// SnapshotsTaken counts the snapshots that this server has taken, apart from that of the initial state.
+	// SnapshotsSent counts those that it has sent completely to a peer, and SnapshotsInstalled those that it has
+	// received from a leader and loaded.
 	SnapshotsTaken, SnapshotsSent, SnapshotsInstalled uint64
-	// CommitTimes are from the call of Propose until the command is committed, FsyncTimes those of the
-	// disk, ApplyTimes those of the state machine for each group of committed entries, and ReadTimes,
-	// by mode, from the call of Read until it is served.
+	// CommitTimes measures each command from the call of [Server.Propose] until it is committed. FsyncTimes measures
+	// each sync of the disk. ApplyTimes measures how long the state machine takes for each batch of committed entries.
 	CommitTimes, FsyncTimes, ApplyTimes Durations
-	ReadTimes                           [raft.Stale + 1]Durations
-	// Followed is the latest of CommitTimes that belongs to a trace.
+	// ReadTimes measures each read from the call of [Server.Read] until it is served. Its index is the [raft.ReadMode]
+	// in which the read was served.
+	ReadTimes [raft.Stale + 1]Durations
+	// Followed is the latest measurement in CommitTimes whose command belongs to a trace.
 	Followed Exemplar
 }
 
-// An Exemplar is a duration, and the trace that shows how it came about.
+// An Exemplar links one measurement in a histogram to the trace that shows how it came about.
 type Exemplar struct {
-	Trace Trace // zero: there is none yet
-	Took  time.Duration
-	At    time.Time
+	// Trace is the trace of the measured command. It is zero if no traced command has been measured yet.
+	Trace Trace
+	// Took is the measured duration.
+	Took time.Duration
+	// At is the time at which the measurement ended.
+	At time.Time
 }
 
-// Metrics returns the server's present metrics.
+// Metrics returns the server's current metrics, as a copy that the caller owns. Like [Server.Status], it contacts no
+// other server, and fails only if ctx ends or the server has stopped.
 func (s *Server) Metrics(ctx context.Context) (*Metrics, error) {
 	var f *Metrics
 	err := s.inLoop(ctx, func(m *mainLoop) { f = m.metrics() })
@@ -141,7 +164,8 @@ func (m *mainLoop) addPeerMetrics(f *Metrics) {
 	}
 }
 
-// spareVoters returns by how many the voters that are heard from exceed a majority.
+// spareVoters returns by how many the voters in heard exceed a majority of all voters. It is negative if they fall
+// short.
 func spareVoters(heard, voters raft.MemberSet) int {
 	return bits.OnesCount64(uint64(heard&voters)) - (bits.OnesCount64(uint64(voters))/2 + 1)
 }

@@ -7,17 +7,19 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// fullPeers are the peers that have no space for more entries, as their replies to the leader say. If the others are no
-// quorum, nothing can be committed until a disk has space again.
+// fullPeers holds the peers that have no space for more entries, according to their replies to the leader. If the other
+// members are not a quorum, nothing can be committed until some disk has space again.
 type fullPeers map[raft.Member]fullPeer
 
-// A fullPeer is a peer without space, and which of its replies say so.
+// A fullPeer records which kinds of reply say that a peer has no space, and since when the peer has been full.
 type fullPeer struct {
-	entries, log bool // entries: the last ones that it was sent did not fit; log: no entry does
+	// entries says that the last entries that were sent to the peer did not fit. log says that no entry fits, according
+	// to the peer's last reply to a heartbeat.
+	entries, log bool
 	since        time.Time
 }
 
-// update takes in what a reply says about the peer's space.
+// update records what a reply says about its sender's space. It ignores other messages.
 func (f *fullPeers) update(m *raft.Message, now time.Time) {
 	peer, known := (*f)[m.From]
 	switch {
@@ -41,24 +43,24 @@ func (f *fullPeers) update(m *raft.Message, now time.Time) {
 	(*f)[m.From] = peer
 }
 
-// fullFor reports whether a peer has had no space for at least the given time. A log that is about to be cut has none
-// for a moment.
+// fullFor reports whether a peer has had no space for at least the given duration. A shorter time means little, because
+// a log that is about to be compacted can be full for a moment.
 func (f fullPeers) fullFor(peer raft.Member, now time.Time, duration time.Duration) bool {
 	full, known := f[peer]
 	return known && now.Sub(full.since) >= duration
 }
 
-// blockedByFullPeers reports whether this server leads, hears from a quorum, and still can't commit anything because of
-// full peers. A peer that needs a snapshot first counts as full as well: it may have no space for that, and does not say
-// so.
+// blockedByFullPeers reports whether this server leads and hears from a quorum, but can't commit anything because peers
+// are full. A peer that needs a snapshot counts as full too, because it may have no space for the snapshot, and its
+// replies would not say so.
 func (f *fullLog) blockedByFullPeers() bool {
 	n := f.driver.Node()
 	if len(f.peers) == 0 || n.Role() != raft.Leader {
-		clear(f.peers) // the next leader learns it again
+		clear(f.peers) // The next leader learns from the replies again which peers are full.
 		return false
 	}
 	f.log.Stored(&f.stored)
-	settled := f.now.Sub(f.leaders.lastRoleAt) >= f.config.ElectionTimeout // peers have reported their logs
+	settled := f.now.Sub(f.leaders.lastRoleAt) >= f.config.ElectionTimeout // The peers have reported their logs.
 	configuration, _ := n.Configuration()
 	heard, withSpace := raft.MemberSet(0), raft.MemberSet(0)
 	for slot, peer := range configuration.Members {
@@ -75,7 +77,8 @@ func (f *fullLog) blockedByFullPeers() bool {
 	return configuration.Quorum(heard) && !configuration.Quorum(withSpace)
 }
 
-// transferTargetWithSpace returns the best server to lead next among those with space, or the zero Member.
+// transferTargetWithSpace returns the best voter to lead next, leaving out full peers and the given members. It returns
+// the zero Member if there is no such voter.
 func (f *fullLog) transferTargetWithSpace(except ...raft.Member) raft.Member {
 	n := f.driver.Node()
 	members, _ := n.Configuration()

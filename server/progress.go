@@ -10,21 +10,29 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A LeaderTerm is one term of this server as the leader.
+// A LeaderTerm is one term in which this server is the leader. [Server.Lead] passes it to your function.
 type LeaderTerm struct {
-	// Term rises from leader to leader. A restored cluster counts terms anew.
+	// Term is the number of the term, which rises from each leader to the next. A cluster that is restored from a
+	// backup counts its terms from the beginning again.
 	Term raft.Term
-	// Propose is [Server.Propose] within the term. Afterwards it is refused, even if this server leads again.
-	// It returns before a [statemachine.Durable] machine has committed the command. Before you read the database, call
-	// Barrier of package service, or read within [Server.Read].
+	// Propose is like [Server.Propose], but accepts commands only during this term. Afterwards it refuses them, even if
+	// this server has become the leader again.
+	//
+	// Propose can return before a [statemachine.Durable] state machine has committed the command to its database. So
+	// call Barrier of package service before you read the database, or read it inside [Server.Read].
 	Propose func(ctx context.Context, command []byte) ([]byte, error)
 }
 
-// Lead calls a function once for each term in which this server leads, as soon as it has applied the commands of all
-// earlier terms. The function's context ends when the server learns that it no longer leads. Calls never overlap.
+// Lead runs work on the leader only. It calls work once for each term in which this server leads, as soon as the server
+// has applied the commands of all earlier terms. The context of work ends when the server learns that it no longer
+// leads in that term. The calls run in the caller's goroutine, so they never overlap, and a term that ends before the
+// previous call has returned is skipped.
 //
-// A server that is cut off or paused learns that late, so another may already work as the leader. Propose what must
-// happen only once. Lead returns when its context or the server has ended, and the function has returned.
+// A server that is cut off or paused learns late that it has been replaced, so another server may already be working as
+// the leader. Before an action that must happen only once, claim the action with [LeaderTerm.Propose].
+//
+// Lead blocks until ctx has ended or the server has stopped, and work has returned. It then returns an [*Error] that
+// wraps the context's error or [ErrClosed].
 func (s *Server) Lead(ctx context.Context, work func(context.Context, LeaderTerm)) error {
 	leading := &s.loop.progress.term
 	for term := raft.Term(0); ; {
@@ -47,8 +55,12 @@ func (s *Server) Lead(ctx context.Context, work func(context.Context, LeaderTerm
 	}
 }
 
-// Applied waits until this server has applied an entry after the given one, and returns the last. To follow the
-// changes of a machine, call it in a loop with its last result, and read the machine after each call.
+// Applied waits until this server has applied an entry with a higher index than after, and returns the index of the
+// last applied entry. With a [statemachine.Durable] state machine, an entry counts only once it is committed to the
+// database. Applied works on any member, and fails only if ctx ends or the server has stopped.
+//
+// To watch a state machine for changes, call Applied in a loop with its previous result, and read the state after each
+// call. The state may be unchanged, because the log also has entries of the server's own.
 func (s *Server) Applied(ctx context.Context, after raft.Index) (raft.Index, error) {
 	return s.loop.progress.applied.await(ctx, s.ended, func(now raft.Index) bool { return now > after })
 }
@@ -56,10 +68,10 @@ func (s *Server) Applied(ctx context.Context, after raft.Index) (raft.Index, err
 // Leader implements [hosting.Server].
 func (s ownedServer) Leader() (hosting.Leader, <-chan struct{}) { return s.loop.progress.leader.get() }
 
-// progress is what other goroutines may wait for.
+// progress holds the values that the main loop publishes, so that other goroutines can wait for them to change.
 type progress struct {
 	applied awaitable[raft.Index]
-	term    awaitable[raft.Term] // in which this server leads and has applied an entry, or 0
+	term    awaitable[raft.Term] // This is the term in which this server leads and has applied an entry, or 0.
 	leader  awaitable[hosting.Leader]
 }
 
@@ -69,7 +81,7 @@ func (m *mainLoop) publishProgress() {
 	}
 	applied := m.state.Applied
 	if !m.applier.IsCommitted() {
-		applied = m.progress.applied.value // A program may read the database directly.
+		applied = m.progress.applied.value // The application may read the database directly.
 	}
 	m.progress.applied.set(applied)
 	m.publishLeader()
@@ -84,7 +96,8 @@ func (m *mainLoop) publishProgress() {
 	}
 }
 
-// publishLeader also precedes each refusal of reads, so that a refused caller finds no older leader than the refusal.
+// publishLeader publishes the term and the leader's client address. It is also called before reads can be refused, so
+// that a refused caller never finds an older leader than the one that its refusal names.
 func (m *mainLoop) publishLeader() {
 	if !m.running {
 		return
@@ -106,11 +119,12 @@ func hasAppliedEarlierTerms(n *raft.Node, applied raft.Index) bool {
 	return n.Fate(applied, n.Term()) == raft.Committed
 }
 
-// An awaitable is a value that the main loop sets, and reads without the lock.
+// An awaitable is a value whose changes any goroutine can wait for. Only the main loop sets the value, so the loop may
+// read it without the lock.
 type awaitable[T comparable] struct {
 	mutex   sync.Mutex
 	value   T
-	changed chan struct{} // nil while none waits
+	changed chan struct{} // It is nil while no goroutine is waiting.
 }
 
 func (a *awaitable[T]) set(value T) {
@@ -135,6 +149,7 @@ func (a *awaitable[T]) get() (T, <-chan struct{}) {
 	return a.value, a.changed
 }
 
+// await blocks until suffices accepts the value, and returns that value. It fails when ctx ends or ended is closed.
 func (a *awaitable[T]) await(ctx context.Context, ended <-chan struct{}, suffices func(T) bool) (T, error) {
 	for {
 		value, changed := a.get()

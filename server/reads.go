@@ -7,7 +7,22 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// reads are the reads that wait for their turn.
+// reads holds the reads that have not been served yet.
+//
+// A server's state machine may lag behind the cluster, and even a leader may have been replaced without knowing it. So
+// the core gives each read a read point: the confirmation that the read's mode requires, and the index that must be
+// applied before the read may look at the state machine (§6.4). Reads add nothing to the log. A read moves through
+// three lists:
+//
+//	arrived -- start: gets a read point --> waiting -- resolve: the point is reached --> ready -- answer --> served
+//
+// These invariants hold:
+//
+//   - A read's point is requested after the read has arrived. Reads that arrive together can therefore share a point,
+//     and with it one round of heartbeats.
+//   - A read's function runs only while the state machine is free, and its database is committed.
+//   - No read is served from data that was found to differ from the majority's.
+//   - A read whose point this server can't reach is refused, so that its caller can try another server.
 type reads struct {
 	*replica
 	transport  *transport
@@ -15,20 +30,20 @@ type reads struct {
 	comparison *comparison
 	first      *firstState
 	counters   *Tally
-	lacksLease bool // that is on the list of problems
+	lacksLease bool // The problem that reads can't use a lease is currently listed.
 
-	arrived []*request // since the core was last asked for a read point
-	waiting []*request // for their read points, oldest first
-	ready   []*request // for the state machine
+	arrived []*request // These reads have no read point yet.
+	waiting []*request // These reads wait until their points are reached. The oldest is first.
+	ready   []*request // These reads wait only for the state machine to be free.
 
 	clockStop clockStop
-	slowest   time.Duration // of those that were served since the summaries have last looked
+	slowest   time.Duration // This is the longest wait of a served read since the summaries last looked.
 }
 
-// count returns how many reads have no answer yet.
+// count returns how many reads have a read point and have not been served yet.
 func (q *reads) count() int { return len(q.waiting) + len(q.ready) }
 
-// takeLongestWait returns that of the reads that wait, or were served since the last call.
+// takeLongestWait returns the longest wait among the reads that are still waiting or were served since the last call.
 func (q *reads) takeLongestWait(now time.Time) (longest time.Duration) {
 	longest, q.slowest = q.slowest, 0
 	for _, list := range [...][]*request{q.waiting, q.ready} {
@@ -39,7 +54,8 @@ func (q *reads) takeLongestWait(now time.Time) (longest time.Duration) {
 	return longest
 }
 
-// deadline returns when waiting reads must be looked at again. The core of a server without a vote has no deadline.
+// deadline returns when the waiting reads must be checked again, or zero. The loop can't rely on the core to wake it,
+// because the core of a server without a vote has no deadline.
 func (q *reads) deadline() time.Time {
 	if len(q.waiting) == 0 {
 		return time.Time{}
@@ -47,8 +63,9 @@ func (q *reads) deadline() time.Time {
 	return q.now.Add(q.config.ElectionTimeout)
 }
 
-// start asks the core for the read points of the reads that have arrived. Consecutive reads of one mode share one:
-// all of them arrived before the core is asked.
+// start asks the core for the read points of the reads that have arrived. Consecutive reads of one mode share a point,
+// which is safe because all of them arrived before the core is asked. A read becomes linearizable if this server's
+// state is too old for its bound, or if it asks for a lease and the clock can't be trusted.
 func (q *reads) start() {
 	var point raft.ReadPoint
 	var refused *Error
@@ -74,15 +91,16 @@ func (q *reads) start() {
 	q.arrived = q.arrived[:0]
 }
 
-// isEmptyJoiner reports whether this server has joined a cluster, and has nothing of its state yet. The machine's initial
-// state may be one that the cluster has never had.
+// isEmptyJoiner reports whether this server has joined a cluster, and has received none of the cluster's state yet. Its
+// state machine may then hold an initial state that the cluster has never had.
 func (q *reads) isEmptyJoiner() bool {
 	members, _ := q.driver.Node().Configuration()
 	return q.state.Applied == 0 && members.Find(q.driver.Node().Self()) == 0
 }
 
-// initialStateTimeouts is for how many election timeouts a stale read waits for the cluster's initial state. Equal data
-// often has unequal snapshots, so a program that reads right after it has created its cluster must not get an error.
+// initialStateTimeouts is for how many election timeouts a stale read waits for the cluster's initial state. The read
+// waits instead of failing because equal data often has unequal snapshots, and an application that reads right after it
+// has created its cluster must not get an error for that.
 const initialStateTimeouts = 4
 
 // awaitsInitialState reports whether a read would see a state that the cluster may replace with another member's.
@@ -90,9 +108,9 @@ func (q *reads) awaitsInitialState(r *request) bool {
 	return r.mode == raft.Stale && r.read != nil && q.first.mayBeReplaced()
 }
 
-// readPoint returns what a read that starts now must wait for.
+// readPoint returns the point that a read starting now must wait for, or the reason why the read is refused.
 func (q *reads) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
-	if mode > raft.Stale { // the core would serve it like a stale read
+	if mode > raft.Stale { // The core would treat an unknown mode like a stale read.
 		return raft.ReadPoint{}, &Error{Err: errReadMode}
 	}
 	if !q.running {
@@ -111,14 +129,15 @@ func (q *reads) readPoint(mode raft.ReadMode) (raft.ReadPoint, *Error) {
 	return point, nil
 }
 
-// isFresh reports whether everything that was committed until the given time ago is applied.
+// isFresh reports whether this server is known to have applied everything that had been committed staleness ago.
 func (q *reads) isFresh(staleness time.Duration) bool {
 	since, index := q.driver.Node().Fresh()
 	isRecent := since != 0 && q.config.host.clock.Now()-since <= raft.Instant(staleness)
 	return since >= q.lastClockStop() && isRecent && q.state.Applied >= index
 }
 
-// answer serves the reads whose points are reached. Slow ones take turns with the commands.
+// answer serves the reads whose points are reached. If the reads are slow, it leaves some for the next turn, so that
+// commands are applied in between.
 func (q *reads) answer() {
 	q.resolve()
 	if !q.applier.IsFree() || len(q.ready) == 0 || q.applier.Commit() != nil {
@@ -131,6 +150,7 @@ func (q *reads) answer() {
 	q.ready = removeFirst(q.ready, served)
 }
 
+// serve calls a read's function, unless its caller has given up, and ends the read.
 func (q *reads) serve(r *request, now time.Time) {
 	waited := now.Sub(r.since)
 	q.counters.ReadTimes[r.mode].add(waited)
@@ -142,8 +162,9 @@ func (q *reads) serve(r *request, now time.Time) {
 	r.answer(nil, q.reportPanic(panicked))
 }
 
-// resolve finds the reads whose points are reached, and refuses those that can't be served here. Reads that share a
-// point share the outcome, so it is determined once for each group.
+// resolve moves the reads whose points are reached to the ready list, and refuses the reads that can't be served here.
+// A read without a function is served at once if it needs no commit of the database. Reads that share a point share the
+// outcome, so the core is asked once for each group.
 func (q *reads) resolve() {
 	if len(q.waiting) == 0 {
 		return
@@ -186,7 +207,7 @@ func (q *reads) resolve() {
 }
 
 // missesEntries reports whether a read needs entries that this server has no space for, or has not received within an
-// election timeout. Other servers have them.
+// election timeout. Such a read is better sent to a server that has those entries.
 func (q *reads) missesEntries(point *raft.ReadPoint, waited time.Duration) bool {
 	if !q.isLogFull() && waited < q.config.ElectionTimeout {
 		return false

@@ -12,25 +12,29 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// logHasMore reports whether a log is known to have commands after those of the newest undamaged snapshot. A log continues
-// while a snapshot is written, and only a later batch names the snapshot's index. Without that batch, the digest tells.
+// logHasMore reports whether a log is known to have commands that the newest undamaged snapshot lacks. The argument
+// unused lists the files that the log has not adopted.
+//
+// The log keeps growing while a snapshot is written, and only a later batch records the snapshot's index. If that batch
+// is lost, logHasMore finds the snapshot's place by replaying the log until the digests of the commands are equal.
 func logHasMore(log *wal.Log, files *osfile.Reader, unused []wal.File) (more bool) {
 	machine := &ignoringMachine{}
 	hosted := machine.describe(hosting.Custom)
 	newest, replayed := applier.NewState(hosted), applier.NewState(hosted)
 	file, _ := loadNewest(files, newest) // Only a database can fail.
-	if !slices.Contains(unused, file) {  // there is none, or the log continues it
+	if !slices.Contains(unused, file) {  // There is no snapshot, or the log continues from it.
 		return true
 	}
 	machine.applying = func() { more = more || newest.HasDigest && replayed.Digest.Commands == newest.Digest.Commands }
 	return new(RecoveredData).readLog(log, replayed, 0, func() {}) == nil && more
 }
 
-// An ignoringMachine accepts any command and any snapshot. It is never queried or saved.
+// An ignoringMachine is a state machine that accepts and discards any command and any snapshot. It lets a recovery read
+// a log without the application's code. It is never queried or saved.
 type ignoringMachine struct {
 	statemachine.Machine
 	hosting.NoSessions
-	applying func() // is called before a command enters the digest
+	applying func() // Unless it is nil, it is called before each command enters the digest.
 }
 
 func (m *ignoringMachine) describe(kind hosting.Kind) *hosting.Descriptor {

@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal/osfile"
 )
 
-// A replica is the core with its log and the owner of its state machine. The main loop and its parts work on it, in
-// one goroutine at a time. It knows none of them.
+// A replica holds what all parts of the main loop work on: the core, its log, and the applier, which owns the state
+// machine. One goroutine at a time uses it. It has no reference to the loop or to the parts that embed it.
 type replica struct {
 	config    *Config
 	directory *datadir.Directory
@@ -19,17 +19,17 @@ type replica struct {
 	log       *wal.Log
 	driver    raft.Driver
 	applier   *applier.Applier
-	state     *applier.Metadata // the applier's
+	state     *applier.Metadata // The applier keeps it up to date.
 	diskWatch diskWatch
-	spans     []*Span // for the tracer
+	spans     []*Span // These spans wait to be passed to the tracer.
 
-	running bool                      // it belongs to a cluster and takes part
-	now     time.Time                 // when the loop last woke up
-	stored  raft.Stored               // as of the last call of log.Stored
-	entries [raft.MaxBatch]raft.Entry // memory for reading and proposing
+	running bool                      // The server belongs to a cluster, and its core has started.
+	now     time.Time                 // This is when the loop last woke up.
+	stored  raft.Stored               // This is only as recent as the last call of log.Stored.
+	entries [raft.MaxBatch]raft.Entry // This is scratch memory for reading and proposing entries.
 }
 
-// complete gives the log the result of an operation.
+// complete passes the result of a disk operation to the log, and to the diskWatch that times it.
 func (r *replica) complete(done *osfile.Completion) {
 	r.diskWatch.completed(done)
 	r.log.Complete(done.Number, done.Err)
@@ -41,13 +41,15 @@ func (r *replica) isLogFull() bool {
 	return room.Entries == 0 || room.Bytes == 0
 }
 
-// logTakes reports whether the core would append some commands. It keeps the last entries in reserve.
+// logTakes reports whether the log has room for a number of commands with the given total size. The last
+// reservedEntries entries don't count, because the core does not use them for commands.
 func (r *replica) logTakes(commands, bytes int) bool {
 	room := r.log.Room()
 	return int(room.Entries) >= reservedEntries+commands && int(room.Bytes) >= bytes
 }
 
-// flushAll returns when the whole log is durable, the disk has failed, or the timeout has expired. nil: no timeout.
+// flushAll blocks until the whole log is durable, the disk has failed, or the timeout has fired. A nil timeout never
+// fires.
 func (r *replica) flushAll(timeout <-chan time.Time) {
 	for r.log.Flush(); r.log.Cause() == nil; r.log.Flush() {
 		r.log.Stored(&r.stored)
@@ -63,8 +65,9 @@ func (r *replica) flushAll(timeout <-chan time.Time) {
 	}
 }
 
-// submitEndMarker gives the disk the end marker, without which damage during the downtime would pass for a torn write.
-// The disk carries it out before it stops. Right after a start, the marker must wait for the log's repairs.
+// submitEndMarker queues the log's end marker, which the disk writes before it stops. Without the marker, damage that
+// occurs while the server is down could be mistaken for a torn write. Right after a start, the marker has to wait for
+// the log's repairs, so the function may block until the timeout fires.
 func (r *replica) submitEndMarker(timeout <-chan time.Time) {
 	for r.log.WriteEndMarker(); r.log.NeedsEndMarker() && r.log.Room().Entries > 0; {
 		select {
@@ -76,9 +79,9 @@ func (r *replica) submitEndMarker(timeout <-chan time.Time) {
 	}
 }
 
-// confirmLastBatch makes sure that no later start cuts off the log's last batch, before the core acknowledges its
-// entries: see [wal.Open]. It writes the hard state again, because the log does not report when an end marker is
-// durable.
+// confirmLastBatch makes sure that no later start cuts off the log's last batch. That must be certain before the core
+// acknowledges the batch's entries: see [wal.Open]. It writes the hard state again instead of an end marker, because
+// the log does not report when an end marker is durable.
 func (r *replica) confirmLastBatch() error {
 	if !r.log.NeedsEndMarker() {
 		return nil
@@ -88,7 +91,7 @@ func (r *replica) confirmLastBatch() error {
 	return r.log.Cause()
 }
 
-// timeUntil returns the time until an instant of the core's clock, and at most an hour.
+// timeUntil returns the time until an instant on the core's clock. The result is never negative, and at most an hour.
 func (r *replica) timeUntil(deadline raft.Instant) time.Duration {
 	now := r.config.host.clock.Now()
 	return time.Duration(min(max(deadline, now)-now, raft.Instant(time.Hour)))

@@ -6,14 +6,15 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// restartMemory is for how long a restart counts.
+// restartMemory is how long a peer's restart is remembered.
 const restartMemory = 10 * time.Minute
 
-// restarts are the times at which a peer has come back from a restart, the oldest first. Its peers count them, because
-// a server in a crash loop is mostly down, and can't be asked.
+// restarts holds the times at which a peer has come back from a restart, with the oldest first. A server's restarts are
+// counted by its peers, because a server in a crash loop is mostly down and can't be asked.
 type restarts []time.Time
 
-// after takes in a member's handshake. The previous one is nil if the member is new.
+// after returns the restarts once a member's next handshake has arrived. A new boot ID shows a restart. The previous
+// handshake is nil if the member is new, and the count then starts again.
 func (r restarts) after(previous, next *peers.Handshake, now time.Time) restarts {
 	switch {
 	case previous == nil:

@@ -16,12 +16,28 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A restored cluster has the backup as its first snapshot. Each server first stages it, which a restart undoes. Then one
-// write gives the server its identity, its members and that snapshot. So no member ever lacks a part of the backup.
+// A restored cluster has the backup as its first snapshot. Storing a backup takes long and can be interrupted, but no
+// member may ever run with only a part of it. So a restore has two steps:
+//
+//  1. Stage stores the backup as a snapshot that the log does not use yet. The server is still empty, and a restart
+//     discards the staged backup.
+//  2. BootstrapStaged gives the server its identity, its members and that snapshot in one atomic write.
 
-// Restore is [Server.Bootstrap] for a cluster that begins with a backup, and has a new number. All initial members get
-// the same backup and the same first index. Use the time in microseconds: then indexes never go back, whatever the lost
-// cluster has applied after the backup. A server whose machine can't load the backup ends with the reason.
+// Restore is like [Server.Bootstrap], but the new cluster begins with the state in a backup, such as [Server.Backup]
+// writes. Call it on an empty server for each initial member, with the same backup, the same first index and the same
+// configuration. The cluster must have a new cluster ID.
+//
+// The restored state gets the log index first, which must be above the backup's own index and below 2^52. Use the
+// current Unix time in microseconds. Then indexes never go back, however many entries the lost cluster applied after
+// the backup.
+//
+// Restore reads the backup to its end, and returns when the backup and the identity are durable. It fails if the backup
+// is damaged, or is known not to fit this state machine. It is refused with [raft.NotEmpty] if the server already
+// belongs to a cluster, with [raft.NoRoom] if the disk is too full, and with [raft.BadConfiguration] if first, identity
+// or initial is invalid.
+//
+// Restore does not wait for the state machine to load the backup. If that fails, the server stops, and [Server.Wait]
+// returns the reason.
 func (s *Server) Restore(
 	ctx context.Context, backup io.Reader, first raft.Index, identity *raft.Identity, initial *raft.Configuration,
 ) error {
@@ -32,12 +48,13 @@ func (s *Server) Restore(
 	return ownedServer{s}.BootstrapStaged(ctx, id, first, identity, initial)
 }
 
-// A stagedBackup is one that the log of an empty server has put aside.
+// A stagedBackup is a backup that an empty server is storing, or has stored, as a snapshot that its log does not use
+// yet.
 type stagedBackup struct {
 	server   *Server
 	context  context.Context
 	snapshot raft.Snapshot
-	summary  *backupfile.Summary // nil until all of it is durable
+	summary  *backupfile.Summary // It is nil until the whole backup is durable.
 }
 
 var errNotStaged = errors.New("this server no longer has the backup: it has restarted, or was sent another")
@@ -55,7 +72,8 @@ func (s ownedServer) Stage(ctx context.Context, backup io.Reader) (id string, er
 		id, err = b.store(backup)
 	}
 	if err != nil {
-		_ = s.inLoop(context.WithoutCancel(ctx), func(m *mainLoop) { // The next start removes it otherwise.
+		// If this call fails, the next start removes the staged backup.
+		_ = s.inLoop(context.WithoutCancel(ctx), func(m *mainLoop) {
 			if m.staged == b {
 				m.dropStaged()
 			}
@@ -64,6 +82,7 @@ func (s ownedServer) Stage(ctx context.Context, backup io.Reader) (id string, er
 	return id, err
 }
 
+// store checks a backup while it copies the backup to the log, and returns the backup's ID once the copy is durable.
 func (b *stagedBackup) store(backup io.Reader) (string, error) {
 	summary, err := backupfile.Check(io.TeeReader(backup, b), nil)
 	if errors.As(err, new(*backupfile.DamageError)) {
@@ -96,7 +115,8 @@ func (b *stagedBackup) Write(piece []byte) (int, error) {
 	return len(piece) - len(rest), err
 }
 
-// repeat has the main loop take a step until that is done, with pauses for the disk.
+// repeat has the main loop call step until step reports that it is done. It pauses between the calls, so that the disk
+// can catch up.
 func (b *stagedBackup) repeat(step func(*wal.Log) (done bool)) error {
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		done, refusal := false, error(nil)
@@ -107,7 +127,7 @@ func (b *stagedBackup) repeat(step func(*wal.Log) (done bool)) error {
 			case m.staged != b:
 				refusal = errNotStaged
 			case noSpace != nil || m.isLogFull():
-				m.log.WriteEndMarker() // It looks for space again, for the next attempt.
+				m.log.WriteEndMarker() // This makes the log look for space again, for the next attempt.
 				refusal = &Error{Code: raft.NoRoom, Err: noSpace}
 			default:
 				done = step(m.log)
@@ -122,7 +142,8 @@ func (b *stagedBackup) repeat(step func(*wal.Log) (done bool)) error {
 	}
 }
 
-// dropStaged removes a staged backup, which a recovery could take for the newest snapshot.
+// dropStaged removes the staged backup, if there is one, because disaster recovery could mistake it for the newest
+// snapshot.
 func (m *mainLoop) dropStaged() {
 	if m.staged != nil {
 		m.staged = nil
@@ -130,7 +151,8 @@ func (m *mainLoop) dropStaged() {
 	}
 }
 
-// checkBackup returns an error if a backup is known not to fit the machine. Any goroutine may call it.
+// checkBackup returns an error if a backup is of another kind of state machine, or needs a newer version than this
+// binary has. Any goroutine may call it.
 func (r *replica) checkBackup(s *backupfile.Summary) error {
 	own, wanted := r.applier.Kind(), hosting.Custom
 	switch {
@@ -153,7 +175,7 @@ func (r *replica) checkBackup(s *backupfile.Summary) error {
 func (s ownedServer) BootstrapStaged(
 	ctx context.Context, id string, first raft.Index, identity *raft.Identity, initial *raft.Configuration,
 ) error {
-	const firstMax = 1 << 52 // Sessions and clients in JavaScript need smaller numbers.
+	const firstMax = 1 << 52 // Sessions and JavaScript clients need indexes below this.
 	if refusal := new(raft.Driver).Bootstrap(discardingStorage{}, identity, initial); refusal.Code != raft.OK {
 		return &Error{Code: refusal.Code}
 	}
@@ -173,7 +195,8 @@ func (s ownedServer) BootstrapStaged(
 	})
 }
 
-// A discardingStorage lets the core check the members of a new cluster.
+// A discardingStorage is an empty storage that ignores writes. It lets the core validate the members of a new cluster
+// without bootstrapping anything.
 type discardingStorage struct{ raft.Storage }
 
 // Stored implements [raft.Storage].

@@ -22,8 +22,15 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A Server is one member of a cluster, or about to become one. Its methods may be called
-// by any goroutine.
+// A Server is one member of a Raft cluster, or an empty server that is waiting to become a member. Create it with
+// [New], and stop it with [Server.Close].
+//
+// Its methods are safe for concurrent use. Most of them wait for the server's main goroutine, so don't call them from
+// the state machine or from another callback of the same server. [Server.Close] is an exception.
+//
+// A request that is refused or interrupted returns an [*Error], which says whether the request may have taken effect.
+// The error wraps the context's error if the context ended first, and [ErrClosed] if the server has stopped. A server
+// that belongs to no cluster yet refuses commands, reads and membership changes with the code [raft.EmptyStore].
 type Server struct {
 	serviceHandle
 
@@ -32,22 +39,33 @@ type Server struct {
 	events   *eventQueue
 	loop     *mainLoop
 	warnings ratelog.Logger
-	slowAt   atomic.Int64 // the second in which a slow command was last logged
+	slowAt   atomic.Int64 // This is the Unix second in which a slow command was last logged.
 
 	cancel  context.CancelFunc
 	closing sync.Once
-	tasks   sync.WaitGroup // all goroutines but the main loop
-	ended   chan struct{}  // closed when all of them have ended
-	cause   error          // why the server has ended; set before ended is closed
+	tasks   sync.WaitGroup // It counts the goroutines other than the main loop.
+	ended   chan struct{}  // It is closed when the server has stopped completely.
+	cause   error          // This is why the server has stopped. It is set before ended is closed.
 }
 
-// New starts a server with the data in its directory. The machine belongs to the server from then on. Unless it is
-// [statemachine.Durable], it must be in its first state, because the log may be applied to it again. That need not be
-// empty: it is replicated, and one state among those who call [Server.Bootstrap] becomes the cluster's. A
-// [statemachine.Digester] that is still as the directory's last server in this process has left it is refused, unless a
-// snapshot replaces its state.
+// New opens the data directory, listens for peers, and starts a server that replicates the given state machine. If the
+// directory holds a member's data, the server resumes as that member. New may then load the snapshot and replay the log
+// before it returns, but it does not wait for a leader. With an empty directory, the server waits for
+// [Server.Bootstrap], [Server.Join] or [Server.Restore].
 //
-// Every later version of the program must apply the log's commands in the same way: see [statemachine.Versioned].
+// New makes a shallow copy of config. It returns a [*ConfigError] for an invalid field, and other errors if, for
+// example, the directory is in use or damaged, or the address is taken. If New fails, it closes [Config.Listener].
+//
+// The state machine belongs to the server until the server has stopped, so look at it through [Server.Read]. Unless it
+// is [statemachine.Durable], pass a new instance in its initial state at every start, because the server may apply the
+// log to it again. To catch that mistake, New refuses a [statemachine.Digester] that is still as this process's
+// previous server on the directory left it, unless a snapshot will replace its state.
+//
+// The initial state need not be empty, because it is replicated. The cluster adopts the initial state of one of the
+// servers on which [Server.Bootstrap] is called.
+//
+// Every later version of your application must apply the commands in the log in the same way: see
+// [statemachine.Versioned].
 func New(config *Config, machine statemachine.Machine) (*Server, error) {
 	s := &Server{config: *config, listener: config.Listener, events: newEventQueue(), ended: make(chan struct{})}
 	s.serviceHandle = hosting.HandleOf(ownedServer{s})
@@ -63,7 +81,7 @@ func New(config *Config, machine statemachine.Machine) (*Server, error) {
 	return s, nil
 }
 
-// open opens the directory, and starts the server.
+// open checks the configuration and the state machine, opens the data directory, and starts the server.
 func (s *Server) open(hosted *hosting.Descriptor) error {
 	s.config.host.headerBytes = hosted.HeaderBytes
 	if err := s.config.setDefaultsAndCheck(); err != nil {
@@ -124,7 +142,7 @@ func (s *Server) start(hosted *hosting.Descriptor) error {
 	return nil
 }
 
-// listen opens the listener, if Config has none, and determines the address that peers are told.
+// listen opens a listener unless Config supplies one, and determines the address that is advertised to peers.
 func (s *Server) listen() error {
 	if s.listener == nil {
 		listener, err := environment.Of(&s.config).Listen(s.config.Address)
@@ -142,21 +160,23 @@ func (s *Server) listen() error {
 	return nil
 }
 
-// Address returns the address at which the server listens for peers.
+// Address returns the address on which the server listens for peers, including the port that the system has chosen if
+// [Config.Address] left that open. It may differ from [Config.Advertise].
 func (s *Server) Address() string { return s.listener.Addr().String() }
 
-// run runs the main loop, and ends all other goroutines after it.
+// run is the main goroutine. It runs the main loop, then stops all other goroutines and closes the data directory.
 func (s *Server) run(ctx context.Context) {
 	defer s.loop.background.callbacks.Enter()()
 	cause := s.loop.run(ctx)
 	s.events.close()
 	s.loop.progress.term.set(0)
-	if s.loop.running && s.loop.log.Cause() != nil { // Its own recorder may be unable to write down why it ends.
+	// The peers are told of a failed disk, because this server's own recorder may be unable to write down why it stops.
+	if s.loop.running && s.loop.log.Cause() != nil {
 		s.loop.transport.sendPeerInfo()
 		time.Sleep(min(s.config.Heartbeat, 100*time.Millisecond))
 	}
 	if errors.Is(cause, ErrDiverged) || s.loop.first.err != nil {
-		time.Sleep(s.config.Heartbeat) // the links still have to tell the peers of this server's data
+		time.Sleep(s.config.Heartbeat) // The links need time to tell the peers about this server's data.
 	}
 	s.cancel()
 	err := s.listener.Close()
@@ -171,20 +191,27 @@ func (s *Server) run(ctx context.Context) {
 	close(s.ended)
 }
 
-// Wait waits until the server has ended. It returns nil after [Server.Close], or else the reason,
-// such as a disk that failed, or peers that contradict what is stored here.
+// Wait blocks until the server has stopped and has released its data directory. It returns nil after a clean
+// [Server.Close]. Otherwise it returns the reason why the server has stopped, such as a failed disk, [ErrDiverged] or
+// [ErrOldCopy], or an error that occurred during the shutdown.
 func (s *Server) Wait() error {
 	<-s.ended
 	return s.cause
 }
 
-// Close transfers leadership, if the server leads, and ends the server. When the context ends
-// before the transfer has succeeded, or the context of another call of Close does, the server ends without it. If the
-// state machine is restoring a snapshot then, its stream ends with an error, and the next start restores it again.
+// Close stops the server, waits until it has stopped, and returns the same error as [Server.Wait]. It may be called
+// more than once.
 //
-// Close waits for the state machine even after the context has ended, so that the caller may close its database next.
-// A callback of this server, such as Apply, can't wait for itself. There Close starts the shutdown and returns an
-// error at once, and the server may apply further commands until [Server.Wait] returns.
+// A leader first transfers its leadership, if it hears from another voter. It keeps trying until it no longer leads, so
+// give ctx a deadline. When ctx ends, or the context of another call of Close does, the server stops without the
+// transfer. If the state machine is restoring a snapshot at that moment, the stream that it reads returns an error, and
+// the next start restores the snapshot again.
+//
+// Close waits for the state machine even after ctx has ended, so that you can safely close its database next.
+//
+// A callback of this server, such as the state machine's Apply, can't wait for itself. When a callback calls Close,
+// Close starts the shutdown and returns an error at once. The server may then apply further commands until
+// [Server.Wait] returns.
 func (s *Server) Close(ctx context.Context) error {
 	if s.loop.background.callbacks.HasCaller() {
 		return hosting.CloseInBackground(ctx, s.Close)
@@ -200,8 +227,8 @@ func (s *Server) Close(ctx context.Context) error {
 	return s.Wait()
 }
 
-// transferAway returns when another server leads. The core gives a transfer up after an election timeout; only then is
-// the next one started.
+// transferAway transfers leadership until this server no longer leads, no other voter is heard, or ctx ends. The core
+// abandons a transfer after an election timeout, so the next attempt waits for that long.
 func (s *Server) transferAway(ctx context.Context) {
 	for next := time.Now(); ctx.Err() == nil; {
 		status, err := s.Status(ctx)
@@ -213,7 +240,7 @@ func (s *Server) transferAway(ctx context.Context) {
 			return
 		}
 		if now := time.Now(); !now.Before(next) {
-			_ = s.Transfer(ctx, target) // it may be refused now, and not later
+			_ = s.Transfer(ctx, target) // If this transfer is refused, a later attempt may still succeed.
 			next = now.Add(s.config.ElectionTimeout + s.config.Heartbeat)
 		}
 		select {

@@ -13,26 +13,36 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A snapshotStream is a snapshot on its way to the log. A goroutine encodes it and hands it over chunk by chunk, so that
-// there is never a whole copy of it in memory.
+// A snapshotStream carries a snapshot from the state machine to the log.
+//
+// Encoding a state is slow, so it needs a goroutine of its own, but only the main loop may use the log. The goroutine
+// therefore hands the state over one chunk at a time, so that the stream never holds a whole copy in memory:
+//
+//	encoding goroutine                       main loop
+//	sends a chunk, and wakes the loop   ->   gives the chunk to the log, as fast as the disk allows
+//	sleeps for the pause                <-   replies with a pause
+//	closes the channel of chunks        ->   ends the snapshot
+//
+// A chunk's memory belongs to the loop until the loop replies. The goroutine writes only the atomic fields.
 type snapshotStream struct {
-	length    uint64
-	budget    *snapshotBudget       // nil if the length is known, and so was checked before
-	movedAt   time.Time             // is when the log has last taken a chunk.
-	isDropped bool                  // The log no longer has the snapshot, whose bytes are only counted.
-	bytesLeft uint64                // that the log has not taken
-	chunk     []byte                // the present chunk, or the part of it that the log has not taken
-	chunks    <-chan []byte         // closed after the last one
-	taken     chan<- time.Duration  // how long the goroutine pauses before the next chunk
-	stop      context.CancelFunc    // ends the goroutine
-	written   atomic.Bool           // the log has taken all that the machine has written without an error
-	failure   atomic.Pointer[error] // why the state could not be written, if that is known
+	length    uint64                // It may be [statemachine.UnknownLength].
+	budget    *snapshotBudget       // It is nil if the length is known, since then the space was checked.
+	movedAt   time.Time             // This is when the log last took a chunk.
+	isDropped bool                  // The log has discarded the snapshot, whose bytes are only counted.
+	bytesLeft uint64                // The log has yet to take this many bytes of the length.
+	chunk     []byte                // This is the part of the current chunk that the log has not taken.
+	chunks    <-chan []byte         // The goroutine closes it after the last chunk.
+	taken     chan<- time.Duration  // It carries the pause that the goroutine makes before the next chunk.
+	stop      context.CancelFunc    // It ends the goroutine.
+	written   atomic.Bool           // The state machine has finished without an error, and the log has it all.
+	failure   atomic.Pointer[error] // This is why the state could not be written, if that is known.
 }
 
-// streamChunkBytes is the longest chunk. Requests wait while the log hashes it, for about a quarter of a millisecond.
+// streamChunkBytes is the size of the largest chunk. Requests wait while the log hashes a chunk, which takes about a
+// quarter of a millisecond at this size.
 const streamChunkBytes = 256 << 10
 
-// streamState starts to encode a state, and releases it in the end.
+// streamState starts a goroutine that encodes a frozen state, and releases the state afterwards.
 func (b *backgroundTasks) streamState(state hosting.Frozen, budget *snapshotBudget) *snapshotStream {
 	chunks, taken := make(chan []byte, 1), make(chan time.Duration, 1)
 	ctx, stop := context.WithCancel(b.context)
@@ -60,7 +70,8 @@ func (b *backgroundTasks) streamState(state hosting.Frozen, budget *snapshotBudg
 
 func (s *snapshotStream) isOverBudget() bool { return s.budget != nil && s.budget.isSpent.Load() }
 
-// idleFor returns for how long the snapshot has made no progress. One that is only counted has its own problem.
+// idleFor returns how long the snapshot has made no progress. It returns 0 for a snapshot whose bytes are only counted,
+// because the lack of space is reported as a problem already.
 func (s *snapshotStream) idleFor(now time.Time) time.Duration {
 	if s.isDropped {
 		return 0
@@ -68,11 +79,12 @@ func (s *snapshotStream) idleFor(now time.Time) time.Duration {
 	return now.Sub(s.movedAt)
 }
 
-// progress is the share of the state that the log has taken, from 0 to 1.
+// progress returns the share of the state that the log has taken, from 0 to 1.
 func (s *snapshotStream) progress() float64 { return 1 - float64(s.bytesLeft)/float64(s.length) }
 
-// writeTo gives a log the chunks that are ready, and has the goroutine pause after each. ended: there are no more.
-// complete: their length is the expected one.
+// writeTo gives the log the chunks that are ready, without waiting, and has the goroutine pause after each chunk. The
+// result ended says that no more chunks follow, and complete that the log has the whole state, with the expected
+// length.
 func (s *snapshotStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time.Duration) (ended, complete bool) {
 	for s.bytesLeft > 0 {
 		if s.chunk == nil {
@@ -93,7 +105,7 @@ func (s *snapshotStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time
 		s.bytesLeft -= uint64(len(s.chunk) - len(rest))
 		if len(rest) > 0 {
 			s.chunk = rest
-			return false, false // the disk has enough to do
+			return false, false // The disk is busy, so the rest waits for a later turn.
 		}
 		s.chunk, s.movedAt = nil, time.Now()
 		s.taken <- pause
@@ -101,8 +113,8 @@ func (s *snapshotStream) writeTo(log *wal.Log, result *raft.Snapshot, pause time
 	return true, true
 }
 
-// A snapshotStreamWriter is the writer's end of a snapshotStream. Write returns when the log has taken all of its bytes, since the
-// memory is reused.
+// A snapshotStreamWriter is the encoding goroutine's end of a snapshotStream. Write returns only when the log has taken
+// all the bytes, because the caller reuses their memory.
 type snapshotStreamWriter struct {
 	context context.Context
 	events  *eventQueue
@@ -115,7 +127,7 @@ func (w snapshotStreamWriter) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
 		chunk := rest[:min(len(rest), streamChunkBytes)]
 		rest = rest[len(chunk):]
-		w.chunks <- chunk // the previous one was taken
+		w.chunks <- chunk // This does not block, because the previous chunk has been taken.
 		w.events.signal()
 		select {
 		case pause := <-w.taken:

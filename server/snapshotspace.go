@@ -15,19 +15,29 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/compaction"
 )
 
-// A snapshotBudget lets a snapshot of unknown size reach the disk only while a margin stays free, because a database on
-// the same disk could not commit otherwise. Once the budget is spent it only counts the bytes, so that the next try can
-// wait until the whole snapshot fits.
+// A snapshotBudget keeps a snapshot of unknown size from filling the disk.
+//
+// A streaming state machine does not say in advance how large its snapshot is. If the snapshot used up the disk, a
+// database on the same disk could not commit, and the server would stop. So a snapshot's bytes reach the disk only
+// while a margin stays free. Once a write would cut into the margin, the budget is spent:
+//
+//	bytes are written -- the margin is reached --> bytes are only counted -- the state ends --> the size is known
+//
+// The state machine notices nothing, and the loop removes the unfinished file. Thanks to the count, the next attempt
+// can wait until the whole snapshot fits.
+//
+// While the snapshot is being written, only its goroutine uses the budget, apart from isSpent.
 type snapshotBudget struct {
 	compaction.Budget
 
-	context context.Context // ends with the snapshot
+	context context.Context // The context ends with the snapshot.
 	disk    disk
 	events  *eventQueue
 	isSpent atomic.Bool
 }
 
-// newBudget returns the budget for a snapshot that begins now. A snapshot that is not expected to fit is only counted.
+// newBudget returns the budget for a snapshot that begins now. If the snapshot is not expected to fit, the budget is
+// spent from the start, so that the snapshot is only measured.
 func (s *snapshotTask) newBudget() *snapshotBudget {
 	b := &snapshotBudget{disk: s.disk, events: s.background.events}
 	b.OfDatabase = s.applier.HasDatabase()
@@ -36,7 +46,8 @@ func (s *snapshotTask) newBudget() *snapshotBudget {
 	return b
 }
 
-// limit returns a writer that spends the budget. Only one goroutine may use such writers.
+// limit returns a writer that counts all bytes, and passes them on until the budget is spent. Only one goroutine may
+// use the writers of a budget.
 func (b *snapshotBudget) limit(to io.Writer) io.Writer {
 	return writerFunc(func(data []byte) (int, error) {
 		b.Bytes += uint64(len(data))
@@ -51,10 +62,13 @@ func (b *snapshotBudget) limit(to io.Writer) io.Writer {
 	})
 }
 
-// spoolInMemoryBytesMax limits a spool that moves into memory, since to run out of memory is worse than to wait for space.
+// spoolInMemoryBytesMax is the size of the largest spool that is moved into memory, because running out of memory is
+// worse than waiting for disk space.
 const spoolInMemoryBytesMax = 256 << 20
 
-// spool returns a spool that uses a file in the data directory. If space is short, the file makes way for the snapshot.
+// spool returns a spool, which is a temporary file in the data directory. A database passes through the spool if the
+// feature level needs a snapshot's length before its contents. If the disk can't hold both the spool and the snapshot,
+// a small spool is moved into memory.
 func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
 	return func(write func(io.Writer) error, read func(io.Reader, uint64) error) (err error) {
 		file, err := directory.Create(datadir.Spool)
@@ -69,11 +83,11 @@ func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
 		fitsInMemory := b.Bytes <= spoolInMemoryBytesMax
 		if b.isSpent.Load() {
 			if !fitsInMemory {
-				b.Bytes *= 2 // The snapshot itself would have followed.
+				b.Bytes *= 2 // The snapshot would have needed as much space again as the spool.
 			}
 			return nil
 		}
-		// The snapshot is longer than the spool by its sessions, so a close fit counts as none.
+		// The snapshot is longer than the spool, because it also holds the sessions. So a close fit counts as no fit.
 		if free, known := b.disk.Free(); fitsInMemory && known && free < b.NeededBytes()+b.Bytes {
 			return b.readFromMemory(directory, read)
 		}
@@ -85,7 +99,8 @@ func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
 	}
 }
 
-// readFromMemory removes the spool's file before its contents are read, and returns its space to the budget.
+// readFromMemory loads the spool into memory and removes its file, which returns the file's space to the budget. Then
+// it passes the contents to read.
 func (b *snapshotBudget) readFromMemory(directory *datadir.Directory, read func(io.Reader, uint64) error) error {
 	spooled, err := directory.Read(datadir.Spool)
 	if err := errors.Join(err, directory.Remove(datadir.Spool)); err != nil {
@@ -96,7 +111,8 @@ func (b *snapshotBudget) readFromMemory(directory *datadir.Directory, read func(
 	return read(bytes.NewReader(spooled), length)
 }
 
-// expectsToFit reports whether the disk has as much space as the last snapshot that did not fit has needed.
+// expectsToFit reports whether the next snapshot is likely to fit. After a snapshot that did not fit, the disk must
+// have as much free space as that snapshot needed.
 func (s *snapshotTask) expectsToFit() bool {
 	if s.noSpace == nil {
 		return true
@@ -105,8 +121,8 @@ func (s *snapshotTask) expectsToFit() bool {
 	return !known || free >= s.neededBytes
 }
 
-// mayTry reports whether a snapshot may begin by itself. A snapshot that did not fit waits for space. Now and then it
-// is measured again, since the state may have shrunk.
+// mayTry reports whether an automatic snapshot may begin now. After a snapshot that did not fit, the next attempt waits
+// for space. Now and then it is allowed all the same, to measure the state again, because the state may have shrunk.
 func (s *snapshotTask) mayTry() bool {
 	now := time.Now()
 	switch {
@@ -119,7 +135,8 @@ func (s *snapshotTask) mayTry() bool {
 	return false
 }
 
-// postponeForSpace gives up a snapshot that has so many bytes, and needs more space than there is.
+// postponeForSpace gives up a snapshot that needs more space than the disk has. It remembers how much space b says is
+// needed, and reports the problem.
 func (s *snapshotTask) postponeForSpace(b compaction.Budget) {
 	s.neededBytes = b.NeededBytes()
 	s.retryAt = time.Now().Add(s.config.ElectionTimeout)

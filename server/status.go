@@ -7,74 +7,95 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Status is a server's view of itself and its cluster.
+// A Status is a server's view of itself and its cluster at one moment. The view is local, so it can be out of date: a
+// leader that is cut off may not know yet that it has been replaced.
+//
+// While a server belongs to no cluster, only Release, NewestRelease, DialledBy and JustStarted have a meaning.
 type Status struct {
-	// Identity is zero where the server belongs to no cluster.
+	// Identity holds the cluster ID, and this server's member ID and incarnation. It is zero if the server belongs to
+	// no cluster.
 	Identity raft.Identity
-	Role     raft.Role
-	Term     raft.Term
-	Leader   raft.Member // of the term; zero if it is not known, or was silent for two election timeouts
-	// The log holds the entries from First to Last. It is durable up to Durable, and known to be
-	// committed up to Commit. The state machine has applied it up to Applied.
+	// Role is this server's role in the current term.
+	Role raft.Role
+	// Term is the latest term that this server knows.
+	Term raft.Term
+	// Leader is the leader of Term. It is zero if no leader is known, or if the leader has been silent for two election
+	// timeouts.
+	Leader raft.Member
+	// First and Last are the indexes of the first and the last entry in the log. First is Last+1 if the log holds no
+	// entries. The log is synced to disk up to Durable, and known to be committed up to Commit. The state machine has
+	// applied it up to Applied.
 	First, Last, Durable, Commit, Applied raft.Index
-	// Snapshot is the last entry that the newest durable snapshot contains. Like First, it rises only once a crash
-	// can't undo that.
+	// Snapshot is the index of the last entry that the newest durable snapshot covers, or 0. Like First, it rises only
+	// once a crash can't undo the compaction. Both normally ignore the automatic snapshot of the initial state.
 	Snapshot raft.Index
-	// Release is the feature level that is in force: see [Server.FinalizeUpgrade].
-	// NewestRelease is the newest feature level that this program supports.
+	// Release is the feature level that is in force in the cluster: see [Server.FinalizeUpgrade]. NewestRelease is the
+	// highest feature level that this server's binary supports.
 	Release, NewestRelease uint32
-	// MachineVersion is the one in force: see [statemachine.Versioned].
+	// MachineVersion is the version of the state machine that is in force in the cluster: see [statemachine.Versioned].
 	MachineVersion uint32
-	// FirstLeader: this server is the first leader of a new cluster. It is about to set the first
-	// feature level.
+	// FirstLeader reports whether this server is the first leader of a new cluster. That leader sets the cluster's
+	// first feature level, so Release may be about to rise.
 	FirstLeader bool
-	// Replaying: it leads, but has not applied all that earlier leaders have committed. Its data, Release and
-	// MachineVersion may be old.
+	// Replaying reports whether this server leads, but has not yet applied everything that earlier leaders have
+	// committed. Its data, Release and MachineVersion may then be out of date.
 	Replaying bool
-	// Members are those of the newest configuration in the log. Settled: that configuration is
-	// committed, and not joint.
+	// Members lists the members of the newest configuration in this server's log, which may not be committed yet.
 	Members []MemberStatus
+	// Settled reports whether that configuration is committed and not joint, which means that no membership change is
+	// under way.
 	Settled bool
-	// DialledBy are the client addresses of the servers that have dialled this one in the last 8 seconds, if it
-	// belongs to no cluster. They take it for a member of theirs.
+	// DialledBy lists the client addresses of the servers that have dialled this server in the last 8 seconds. It is
+	// set only while this server belongs to no cluster. Those servers take it for a member of their cluster, so it has
+	// probably lost its disk, and must not be bootstrapped.
 	DialledBy []string
-	// JustStarted: it belongs to no cluster, and has listened too briefly for a leader to have dialled it.
+	// JustStarted reports whether this server belongs to no cluster, and has listened too briefly to be sure that an
+	// existing cluster's leader would have dialled it. An empty DialledBy means nothing yet.
 	JustStarted bool
-	// Impairments are what is slow or stuck at this server.
+	// Impairments lists what is currently slow or stuck at this server.
 	Impairments []Impairment
 }
 
-// A MemberStatus is what a server knows about a member, itself included.
+// A MemberStatus is what a server knows about one member of its cluster, which may be the server itself.
 type MemberStatus struct {
 	raft.Member
-	// Voter: it votes in the new half of the configuration. Outgoing: it votes in the old half of a joint
-	// configuration. Learner: it does not vote.
+	// Voter, Outgoing and Learner give the member's part in the configuration. A Voter votes, and a Learner only
+	// receives the log. In a joint configuration, Voter marks the new voters and Outgoing the old voters, so both can
+	// be true.
 	Voter, Outgoing, Learner bool
-	// Match is the last entry that the leader knows to be durable there.
+	// Match is the index of the last entry that the leader knows to be durable on the member. It is 0 if that is not
+	// known, and in the status of any server but the leader.
 	Match raft.Index
-	// Heard: it has sent something within two election timeouts. A leader hears from all that run.
+	// Heard reports whether this server has received a message from the member within two election timeouts. A leader
+	// hears from all members that it can reach, but a follower normally hears only from its leader. Heard is always
+	// true for this server itself, and it is true for all members during the first two election timeouts after this
+	// server's role, term or leader has changed.
 	Heard bool
-	// Address is its address for peers, and ClientAddress the one for clients; empty if they are
+	// Address is the member's address for peers, and ClientAddress is its address for clients. Each is empty if it is
 	// not known.
 	Address, ClientAddress string
-	// NewestRelease is the newest feature level that its program supports, and Version the program's own
-	// [Config.Version]; 0 and empty if they are not known. Programs up to 0.6.0 don't tell their version.
+	// NewestRelease is the highest feature level that the member's binary supports, or 0 if that is not known.
 	NewestRelease uint32
-	Version       string
-	// NewestMachineVersion is the newest that its state machine supports; 0 if that is not known.
+	// Version is the member's [Config.Version], or empty if that is not known. Releases up to 0.6.0 don't report it.
+	Version string
+	// NewestMachineVersion is the highest version that the member's state machine supports, or 0 if that is not known.
 	NewestMachineVersion uint32
-	// Equal is the newest index at which its data is known to be the same as this server's. Differs is the
-	// index at which its data was found to be different, or 0. Data is compared since feature level 2.
-	// For this server itself, it is a difference from any peer, also before a restart, until a majority confirms its data.
+	// Equal is the highest index at which the member's data is known to be the same as this server's. Differs is the
+	// index at which its data was found to be different, or 0. Servers compare their data from feature level 2 on.
+	//
+	// For this server itself, Differs shows a difference from any peer. It stays set, even across restarts, until a
+	// majority confirms this server's data.
 	Equal, Differs raft.Index
-	// Stalled: it is heard, but acknowledges no writes, because its disk or machine hangs, its disk is full, or it is far
-	// behind. A server knows that of itself, and a leader of all.
+	// Stalled reports whether the member is heard but acknowledges no writes, because its disk or its state machine
+	// hangs, its disk is full, or it is far behind. Every server knows this about itself, and only the leader knows it
+	// about other members.
 	Stalled bool
-	// Restarts is how often this server has seen it restart in the last ten minutes.
+	// Restarts is how often this server has seen the member restart in the last ten minutes.
 	Restarts int
 }
 
-// Status returns the server's view of itself and its cluster.
+// Status returns the server's current view of itself and its cluster, as a copy that the caller owns. It contacts no
+// other server, so it also works without a quorum. It fails only if ctx ends or the server has stopped.
 func (s *Server) Status(ctx context.Context) (Status, error) {
 	var status Status
 	err := s.inLoop(ctx, func(m *mainLoop) { status = m.status() })
@@ -124,7 +145,8 @@ func (m *mainLoop) status() Status {
 		one.Stalled = one.Heard && m.health.isStalled(slot, member)
 		result := m.comparison.check.ResultOf(member)
 		one.Equal, one.Differs = result.Equal, result.Differs
-		if member == status.Identity.Self && configuration.AllMembers() != bit { // no peer could ever confirm the only member's data
+		// The only member of a cluster shows no difference, because no peer could ever confirm its data.
+		if member == status.Identity.Self && configuration.AllMembers() != bit {
 			one.Differs = m.comparison.check.Disputed
 		}
 		status.Members = append(status.Members, one)
@@ -132,7 +154,9 @@ func (m *mainLoop) status() Status {
 	return status
 }
 
-// Configuration returns the members as [Server.Change] takes them. Those that are leaving become learners.
+// Configuration returns the members as a new configuration, which you can edit and pass to [Server.Change]. The member
+// in slot i is Members[i]. Every member that is not a [MemberStatus.Voter] becomes a learner, including the voters that
+// are leaving in a joint configuration.
 func (s *Status) Configuration() *raft.Configuration {
 	var c raft.Configuration
 	for i, m := range s.Members {
@@ -146,9 +170,9 @@ func (s *Status) Configuration() *raft.Configuration {
 	return &c
 }
 
-// TransferTarget returns the best target of a leadership transfer, as a leader sees it: of the other voters that it
-// hears from, the one with the longest log. It is zero if there is none. After an election nothing is known of their
-// logs yet; then any voter that was heard from will do.
+// TransferTarget returns the best target for [Server.Transfer], given the status of a leader. Among the other voters
+// that the leader hears from, that is the voter with the longest log. Right after an election the leader knows nothing
+// about their logs, and any of them will do. The result is zero if there is no such voter.
 func (s *Status) TransferTarget() raft.Member {
 	target, match := raft.Member{}, raft.Index(0)
 	for i := range s.Members {

@@ -21,7 +21,23 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// summaries write down what the other parts see, for `driftless explain`. They never wake the loop.
+// summaries record what the other parts of the loop see, so that `driftless explain` can find the cause of an incident
+// long afterwards.
+//
+// The flight recorder's journals hold every input of the core, but reach back only for minutes or hours. A summary is
+// small enough to be kept for weeks. It covers one period, and lists the period's signs, which are unusual observations
+// such as a slow disk or a silent peer. The loop samples its parts in a look, which is one pass of update:
+//
+//	looks     | | | | | | | | | | | | | | | | | | | |     about every 20 ms, if the loop is awake
+//	signs           [slow disk]       [silent peer ]      like observations in a row are merged
+//	periods   [-------------------][-----------][----     each is put to the writer about every 200 ms
+//
+// These invariants hold:
+//
+//   - Summaries never wake the loop, and a look never waits for the disk.
+//   - The term and the leader are the same throughout a period. A period also ends after ten seconds, when writes begin
+//     to suffer, and when the time of day jumps.
+//   - The times in a summary are milliseconds on the core's clock, and so are the int64 times in this struct.
 type summaries struct {
 	*replica
 	transport  *transport
@@ -30,43 +46,46 @@ type summaries struct {
 	reads      *reads
 	health     *health
 	background *backgroundTasks
-	recorder   *flightRecorder // nil: nothing is recorded
+	recorder   *flightRecorder // It is nil while nothing is recorded.
 
 	writer     atomic.Pointer[recording.Writer]
 	writing    sync.WaitGroup
 	turnedAway turnedAway
 
-	period    recording.Summary
-	lookedAt  time.Time // the same moment as period.To
-	putAt     int64
-	sleep     time.Duration // that the loop has planned
-	troubleAt int64
+	period    recording.Summary // This is the summary of the current period.
+	lookedAt  time.Time         // This is the time of the last look, the same moment as period.To.
+	putAt     int64             // This is when the period was last put to the writer.
+	sleep     time.Duration     // The loop has planned to sleep this long. A longer gap is a pause.
+	troubleAt int64             // This is when writes were last slow or refused, or 0.
 	pauses    repetitions
 
-	committed, overflowed uint64
-	servedAt              time.Time // when a write was last acknowledged, or none was waiting
-	callsBefore           uint64    // of the machine, when it became busy
+	committed, overflowed uint64    // These were the counts of commits and overflows at the last look.
+	servedAt              time.Time // This is when a write was last acknowledged, or none was waiting.
+	callsBefore           uint64    // This counts the state machine's calls before it became busy.
 	slowReplies           map[raft.ID]slowReplies
-	members               []raft.Member // all that this run has known
-	// admittedAt is when this run first saw each present member. A member can't be silent before it is one.
+	members               []raft.Member // These are all members that the server has known since it started.
+	// admittedAt holds when this server first saw each current member, which can't count as silent before that time.
 	admittedAt map[raft.Member]time.Time
 }
 
-// slowReplies are a peer's late replies to heartbeats, with no timely one in between.
+// slowReplies marks the start of a series of a peer's late replies to heartbeats, with no timely reply in between.
 type slowReplies struct{ firstSent, firstArrived time.Time }
 
 const (
-	starting     = -1 // in place of a planned sleep
-	lookInterval = 20 * time.Millisecond
-	putInterval  = 200 // milliseconds, as are the next
-	periodLength = 10_000
-	clockStepMin = 100
+	starting     = -1                    // This replaces the planned sleep until the loop has planned one.
+	lookInterval = 20 * time.Millisecond // This is the shortest time between two routine looks.
+	putInterval  = 200                   // The period is put to the writer after so many milliseconds.
+	periodLength = 10_000                // A period ends after so many milliseconds.
+	clockStepMin = 100                   // A jump of the time of day by so many milliseconds ends a period.
 
-	// noticeable is from when a write counts as slow, and a process as paused.
-	noticeable   = recording.Noticeable
-	stalledFrom  = 3 * time.Second
+	// noticeable is the delay from which a request counts as slow, and a process as paused.
+	noticeable = recording.Noticeable
+	// stalledFrom is how long writes must wait, with none acknowledged, to count as stalled.
+	stalledFrom = 3 * time.Second
+	// slowCallFrom is the average time of a call from which a busy state machine counts as slow.
 	slowCallFrom = 10 * time.Millisecond
-	crowdFrom    = 128 // waiting writes
+	// crowdFrom is the number of waiting writes from which slow writes count as overload.
+	crowdFrom = 128
 )
 
 func (s *summaries) start(recorder *flightRecorder) {
@@ -83,6 +102,7 @@ func (s *summaries) start(recorder *flightRecorder) {
 	recorder.keepForIncident()
 }
 
+// readClocks returns the time on the core's clock, and the Unix time at which that clock was 0, both in milliseconds.
 func (s *summaries) readClocks() (now, zero int64) {
 	now = time.Duration(s.config.host.clock.Now()).Milliseconds()
 	return now, environment.Of(s.config).TimeOfDay().UnixMilli() - now
@@ -110,7 +130,7 @@ func (s *summaries) put(hasEnded bool) {
 	s.writer.Load().Put(&s.period, hasEnded)
 }
 
-// end writes why the server ends.
+// end records why the server stops, and waits until the last summary is written.
 func (s *summaries) end(cause error) {
 	if s.recorder == nil {
 		return
@@ -132,7 +152,8 @@ func (s *summaries) end(cause error) {
 	s.recorder = nil
 }
 
-// update is called before the loop takes in events, which would end a silence, and after the leader may have changed.
+// update takes a look if one is due, or if the term or the leader has changed. The loop calls it before it handles
+// events, because a message would end a silence before it was seen, and again after the leader may have changed.
 func (s *summaries) update() {
 	if s.recorder == nil {
 		return
@@ -146,7 +167,8 @@ func (s *summaries) update() {
 	now, zero := s.readClocks()
 	late := time.Duration(now-p.To)*time.Millisecond - s.sleep
 	p.To, p.Journals[1] = now, s.recorder.number
-	if step := zero - p.Zero; max(step, -step) >= clockStepMin { // The machine may have been suspended.
+	// The time of day has jumped, perhaps because the host was suspended.
+	if step := zero - p.Zero; max(step, -step) >= clockStepMin {
 		s.endPeriod(zero)
 	}
 	if s.sleep == starting {
@@ -184,17 +206,18 @@ func (s *summaries) endPeriod(zero int64) {
 	s.beginPeriod(zero)
 }
 
-// note takes in a sign that has lasted until now.
+// note adds a sign that has lasted for the given time, up to the last look.
 func (s *summaries) note(kind recording.Kind, peer raft.ID, lasted time.Duration) {
 	s.add(kind, peer, s.lookedAt.Add(-lasted), s.lookedAt, lasted.Milliseconds())
 }
 
+// add adds a sign to the period, or extends a like sign that has ended shortly before.
 func (s *summaries) add(kind recording.Kind, peer raft.ID, from, to time.Time, worst int64) {
 	if s.recorder == nil {
 		return
 	}
 	at := func(t time.Time) int64 { return s.period.To + t.Sub(s.lookedAt).Milliseconds() }
-	gap := int64(1000) // What comes and goes would otherwise fill the files.
+	gap := int64(1000) // Signs this close are merged, or a fault that comes and goes would fill the files.
 	switch kind {
 	case recording.Silent, recording.NoMajority, recording.Paused:
 		gap = lookInterval.Milliseconds()
@@ -234,13 +257,15 @@ func (s *summaries) lookAtWrites() {
 	}
 }
 
-// lookAtReads leaves out followers, whose probes of readiness wait whenever they catch up.
+// lookAtReads notes slow reads on a leader. It leaves out followers, because their readiness probes are reads that wait
+// whenever the follower is catching up.
 func (s *summaries) lookAtReads() {
 	if waited := s.reads.takeLongestWait(s.lookedAt); waited >= noticeable && s.period.Leader == s.period.Server {
 		s.note(recording.SlowReads, 0, waited)
 	}
 }
 
+// lookAtRefusals notes the requests that the service has refused or failed since the last look.
 func (s *summaries) lookAtRefusals() {
 	for _, sign := range s.turnedAway.take() {
 		if sign.Kind == recording.Overload {
@@ -248,7 +273,8 @@ func (s *summaries) lookAtRefusals() {
 			s.add(recording.Overload, 0, s.lookedAt.Add(-lookInterval), s.lookedAt, int64(s.proposals.count()))
 			continue
 		}
-		// A period has one sign of each kind, so that a client that is refused all week does not push out the history.
+		// A period gets only one sign of each kind and reason, so that a client that is refused all week does not push
+		// the older summaries out.
 		sign.From, sign.To = s.period.To-max(sign.Worst, lookInterval.Milliseconds()), s.period.To
 		s.period.Add(sign, periodLength)
 	}
@@ -262,7 +288,8 @@ func (s *summaries) lookAtProblems() {
 	}
 }
 
-// lookAtMembers notes replacements. Only the leader knows their time, since a follower may be reading an old log.
+// lookAtMembers notes when a member is replaced by a new incarnation. Only the leader notes that, because a follower
+// may be catching up on old entries, and would get the time wrong.
 func (s *summaries) lookAtMembers() {
 	members, _ := s.driver.Node().Configuration()
 	earlier := s.members
@@ -297,7 +324,8 @@ func (s *summaries) lookAtDisk() {
 	}
 }
 
-// lookAtMachine tells slow calls from many fast ones, which are a matter of load.
+// lookAtMachine notes a slow state machine. It goes by the average time of a call, because a long turn with many fast
+// calls is only a matter of load.
 func (s *summaries) lookAtMachine() {
 	from, to := s.applier.SlowTurns().TakeSlow(s.lookedAt)
 	if each := to.Sub(from).Nanoseconds() / int64(s.applier.Steps()-s.callsBefore+1); time.Duration(each) >= slowCallFrom {
@@ -308,23 +336,27 @@ func (s *summaries) lookAtMachine() {
 	}
 }
 
-// silentFrom is more than the time between heartbeats, and less than it takes to lose a leader.
+// silentFrom returns the time without a message from which a peer counts as silent. It is longer than the time between
+// heartbeats, and shorter than an election timeout.
 func (s *summaries) silentFrom() time.Duration {
 	return (s.config.Heartbeat + s.config.ElectionTimeout) / 2
 }
 
-// pausedFrom is the shortest pause that can look like a silent link, since it may begin just before a heartbeat.
+// pausedFrom returns the delay from which this process counts as paused. Every pause that can look like a silent link
+// must count, and such a pause may begin just before a heartbeat is due.
 func (s *summaries) pausedFrom() time.Duration {
 	return min(noticeable, s.silentFrom()-s.config.Heartbeat)
 }
 
-// silenceOf returns a peer's silence at the time of the last look. The process may have been paused since.
+// silenceOf returns how long a peer had been silent at the last look. The time since then does not count, because this
+// process may have been paused.
 func (s *summaries) silenceOf(peer raft.ID) time.Duration {
 	return s.leaders.silence(peer) - time.Since(s.lookedAt)
 }
 
-// lookAtLeader does not depend on the configuration, which a joining server may not have yet. Such a server never
-// campaigns, so it goes on naming a dead leader, and its summaries would testify that the leader still works.
+// lookAtLeader notes a silent leader. It does not depend on the configuration, which a joining server may not have yet.
+// Such a server never campaigns, so it goes on naming a dead leader, and without this sign its summaries would suggest
+// that the leader still works.
 func (s *summaries) lookAtLeader() {
 	if leader := s.period.Leader; leader != 0 && leader != s.period.Server {
 		if silence := s.silenceOf(raft.ID(leader)); silence >= s.silentFrom() {
@@ -333,6 +365,7 @@ func (s *summaries) lookAtLeader() {
 	}
 }
 
+// lookAtPeers notes trouble on the link to each member. A leader also notes silent peers, and the loss of its quorum.
 func (s *summaries) lookAtPeers() {
 	members, _ := s.driver.Node().Configuration()
 	leads, heard, shortest := s.period.Leader == s.period.Server, members.AllMembers(), time.Duration(math.MaxInt64)
@@ -356,7 +389,7 @@ func (s *summaries) lookAtPeers() {
 func (s *summaries) lookAtLink(peer raft.ID, link *peers.Link) {
 	if path := link.Path(s.lookedAt); path.Narrow {
 		s.note(recording.NarrowLink, peer, peers.PathMemory)
-	} else if path.Slow && s.period.Leader == 0 { // There are no heartbeats to tell.
+	} else if path.Slow && s.period.Leader == 0 { // Without a leader, no heartbeats can show a slow link.
 		s.note(recording.SlowLink, peer, path.RoundTrip)
 	}
 	since, err := link.Trouble()
@@ -364,11 +397,13 @@ func (s *summaries) lookAtLink(peer raft.ID, link *peers.Link) {
 	case since.IsZero() || lasted < s.silentFrom():
 	case errors.Is(err, syscall.ECONNREFUSED):
 		s.note(recording.PortClosed, peer, lasted)
-	case err != nil && strings.Contains(err.Error(), "certificate"): // A peer's alert has no type.
+	// The text is searched because a peer's TLS alert has no error type to test for.
+	case err != nil && strings.Contains(err.Error(), "certificate"):
 		s.note(recording.BadCertificate, peer, lasted)
 	default:
 		s.note(recording.NoAnswer, peer, lasted)
-		// A server that hears no leader speaks only when it campaigns.
+		// The link works one way only if the peer is still heard. A peer without a leader speaks only when it
+		// campaigns, so it may be quiet for that long.
 		heard, campaignPause := s.leaders.lastContact[peer], 2*s.config.ElectionTimeout
 		if err != nil && heard.After(since) && s.lookedAt.Sub(heard) < campaignPause {
 			s.note(recording.OneWay, peer, s.lookedAt.Sub(heard))
@@ -376,7 +411,8 @@ func (s *summaries) lookAtLink(peer raft.ID, link *peers.Link) {
 	}
 }
 
-// observe takes in a peer's message.
+// observe learns from the timestamps of heartbeats and their replies. A heartbeat shows how far this server's clock is
+// ahead of the leader's, and a lasting series of late replies shows a slow link.
 func (s *summaries) observe(m *raft.Message) {
 	if s.recorder == nil || m.Kind != raft.Heartbeat && m.Kind != raft.HeartbeatReply || uint64(m.Term) != s.period.Term || m.Stamp == 0 {
 		return
@@ -391,7 +427,8 @@ func (s *summaries) observe(m *raft.Message) {
 		delete(s.slowReplies, m.From.ID)
 	case !known || series.firstArrived.Before(s.leaders.lastRoleAt) || s.leaders.silence(m.From.ID) >= s.silentFrom():
 		s.slowReplies[m.From.ID] = slowReplies{s.now.Add(-age), s.now}
-	case s.now.Sub(series.firstArrived) >= s.silentFrom(): // After a cut or a pause, late replies arrive all at once.
+	// The series must last for a while, because late replies also arrive, all at once, after a partition or a pause.
+	case s.now.Sub(series.firstArrived) >= s.silentFrom():
 		s.add(recording.SlowLink, m.From.ID, series.firstSent, s.now, age.Milliseconds())
 	}
 }

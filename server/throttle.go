@@ -7,34 +7,44 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/pace"
 )
 
-// A throttle keeps commands out of the log while the state machine or the links have enough to do. In the log a command
-// must be carried out even if its caller has given up, so under overload nothing else would be. In the queue it can
-// still be refused.
+// A throttle keeps commands out of the log while the state machine or the links to the peers can't keep up.
+//
+// Once a command is in the log, it must be replicated and applied even if its caller has given up. An overloaded leader
+// that proposed everything would soon work only for callers that have left. A command that is still in the queue can be
+// refused at no cost. So the throttle makes the backlog form in the queue:
+//
+//		callers --> sheds? --> queue --> limit --> log --> links --> state machine
+//
+//	  - limit holds commands back, so that the log has only about as many unapplied entries as the state machine can
+//	    apply in two heartbeats and two commits. It also holds them back if every quorum needs a link that is full.
+//	  - sheds refuses a command that would miss its deadline in the queue. That happens only during a hold, which is a
+//	    time in which commands are held back, and never to a command without a deadline.
 type throttle struct {
 	*replica
 	transport *transport
 	leaders   *leaders
 
-	machine pace.Rate // of applying
-	queue   pace.Rate // of proposing, while commands are held back
+	machine pace.Rate // This is how fast the state machine applies entries.
+	queue   pace.Rate // This is how fast commands leave the queue during a hold.
 
-	movedAt time.Time // when commands were last proposed while others were held back; zero: none is
-	endedAt time.Time // of the last hold
-	shedAt  time.Time
+	movedAt time.Time // This is when the hold began or commands last left the queue. It is zero outside a hold.
+	endedAt time.Time // This is when the last hold ended.
+	shedAt  time.Time // This is when a command was last refused.
 }
 
-// minBacklog is how many entries may always be unapplied.
+// minBacklog is how many unapplied entries are allowed, however slow the state machine is.
 const minBacklog = 8
 
 var errShed = &Error{Err: ErrBusy}
 
-// A batchLimit is what the next batch may have. Its first command may have any length.
+// A batchLimit is the most entries and bytes that the next batch may have. The batch's first command is exempt from the
+// limit on bytes.
 type batchLimit struct {
 	entries, bytes int
-	narrow         bool // the links set the pace, so waiting for a larger batch gains nothing
+	narrow         bool // The links set the pace, so waiting for a larger batch gains nothing.
 }
 
-// limit returns what may be proposed now.
+// limit returns the limit for the next batch. If its number of entries is not positive, nothing may be proposed now.
 func (t *throttle) limit() batchLimit {
 	limit := batchLimit{entries: raft.MaxBatch, bytes: t.config.messageBytes()}
 	n := t.driver.Node()
@@ -43,7 +53,7 @@ func (t *throttle) limit() batchLimit {
 	}
 	backlog, allowed := int(n.Last()-t.state.Applied), 2*t.config.Heartbeat
 	if t.machine.TimeFor(backlog+limit.entries) > allowed {
-		allowed += 2 * t.commitTime() // or the machine would idle while the next entries are replicated
+		allowed += 2 * t.commitTime() // Otherwise the state machine would idle while the next entries are replicated.
 		limit.entries = max(minBacklog, t.machine.ItemsIn(allowed, backlog+limit.entries)) - backlog
 	}
 	t.fitToLinks(&limit)
@@ -69,8 +79,8 @@ func (t *throttle) commitTime() time.Duration {
 	return max(time.Duration(fastest), t.diskWatch.Slowness(t.now))
 }
 
-// fitToLinks lowers a limit if every quorum needs a link that is full. A long batch would only make all its commands
-// wait for the last one.
+// fitToLinks lowers a limit if every quorum needs a link that is full, because a long batch would only make all its
+// commands wait for the last one. It allows no entries at all if every quorum needs a link in which data is queued.
 func (t *throttle) fitToLinks(limit *batchLimit) {
 	members, _ := t.driver.Node().Configuration()
 	var full, waiting, heard raft.MemberSet
@@ -104,9 +114,11 @@ func (t *throttle) fitToLinks(limit *batchLimit) {
 	}
 }
 
+// holding reports whether commands are being held back.
 func (t *throttle) holding() bool { return !t.movedAt.IsZero() }
 
-// update takes in how many commands were just proposed, whether others were held back, and how many are left.
+// update begins or ends a hold, and measures how fast the queue moves. It is told how many commands were just proposed,
+// whether others were held back, and how many are left in the queue.
 func (t *throttle) update(proposed int, held bool, left int) {
 	if !held && !t.holding() {
 		return
@@ -114,7 +126,7 @@ func (t *throttle) update(proposed int, held bool, left int) {
 	now := time.Now()
 	switch {
 	case !t.holding():
-		if now.Sub(t.endedAt) > time.Second { // this hold may have another cause
+		if now.Sub(t.endedAt) > time.Second { // This hold may have another cause, so the old rate is forgotten.
 			t.queue = pace.Rate{}
 		}
 		t.movedAt = now
@@ -127,8 +139,9 @@ func (t *throttle) update(proposed int, held bool, left int) {
 	}
 }
 
-// sheds reports whether to refuse a command with some others ahead of it. Half of its time is left for the estimate to
-// be wrong, and for its way through the log.
+// sheds reports whether to refuse a command that has the given number of commands ahead of it in the queue. The
+// expected wait may use half of the time until the command's deadline. The other half allows for a wrong estimate, and
+// for replicating and applying the command.
 func (t *throttle) sheds(r *request, ahead int) bool {
 	if !t.holding() || r.deadline.IsZero() || 2*t.queue.TimeFor(ahead) <= r.deadline.Sub(t.now) {
 		return false

@@ -9,40 +9,55 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// A Tracer receives sampled commands, elections and snapshots.
+// A Tracer connects a server to a distributed tracing system, such as OpenTelemetry. It receives the spans of sampled
+// commands, of elections and of installed snapshots: see [Span]. Its methods must be safe for concurrent use.
 type Tracer interface {
-	// Sampled returns the trace that a caller's context belongs to, or the zero Trace if it is not
-	// sampled.
+	// Sampled returns the trace that the context of a call of [Server.Propose] belongs to, or the zero Trace if the
+	// command is not to be traced.
 	Sampled(context.Context) Trace
-	// Ended is called when a span has ended. It may keep the span. Commands and reads wait while it runs.
+	// Ended receives a span that has ended, and may keep it. It should return quickly and must not wait for the server,
+	// because commands and reads may be blocked while it runs. A server that is under load may drop spans.
 	Ended(*Span)
 }
 
-// A Trace identifies a trace and the parent of new spans in it, as the W3C's trace context does.
+// A Trace identifies a trace, and the parent of new spans in that trace, as the W3C Trace Context does. The zero Trace
+// stands for no trace.
 type Trace struct {
-	ID     [16]byte
+	// ID is the trace ID.
+	ID [16]byte
+	// Parent is the ID of the parent span.
 	Parent [8]byte
 }
 
-// A Span is a step that has ended. A sampled command has these at the leader:
+// A Span is a timed step of a server's work. A sampled command has these spans on the leader:
 //
-//	append  from the call of Propose until it is in the log and on its way to the peers
-//	fsync   from the end of append until it is durable on this server
-//	quorum  from the end of append until it is committed
-//	apply   from the end of quorum until the state machine has applied it
+//	append  from the call of Propose until the command is in the log and on its way to the peers
+//	fsync   from the end of append until the command is durable on this server
+//	quorum  from the end of append until the command is committed
+//	apply   from the end of quorum until the state machine has applied the command
 //	reply   from the end of apply until the caller continues
 //
-// and at each follower append (from its arrival), fsync and apply. Two other spans have a trace of their
-// own: "election" at a new leader, from the loss of the previous one, with the parts "prevote" and "vote";
-// and "install snapshot" at a server that receives one, with the parts "receive" and "load".
+// On each follower, the command has the spans append (from its arrival), fsync and apply.
+//
+// Two other spans each form a trace of their own. A new leader reports "election", which begins with the loss of the
+// previous leader, and has the parts "prevote" and "vote". A server that receives a snapshot reports "install
+// snapshot", which has the parts "receive" and "load".
 type Span struct {
-	Trace      Trace // zero: a trace of its own
-	Name       string
+	// Trace is the trace that the span belongs to. It is zero if the span forms a trace of its own.
+	Trace Trace
+	// Name is one of the names above.
+	Name string
+	// Begin and End are the times at which the step began and ended, by this server's clock.
 	Begin, End time.Time
-	Server     raft.ID
-	Term       raft.Term
-	Index      raft.Index // of the entry, or the snapshot
-	Parts      []Span
+	// Server is the member ID of the server that took the step.
+	Server raft.ID
+	// Term is the term of the command's entry, of the snapshot's last entry, or of the election.
+	Term raft.Term
+	// Index is the index of the command's entry, or of the snapshot's last entry. For an election, it is the last index
+	// in the new leader's log.
+	Index raft.Index
+	// Parts are the child spans. They are not passed to [Tracer.Ended] separately.
+	Parts []Span
 }
 
 // A tracedCommand is the progress of a sampled command at this server.
@@ -50,31 +65,35 @@ type tracedCommand struct {
 	trace    Trace
 	index    raft.Index
 	term     raft.Term
-	proposed bool      // by this server; otherwise the leader has named it
-	since    time.Time // when it was proposed, or the leader has named it
+	proposed bool      // This server has proposed the command. Otherwise the leader has announced it.
+	since    time.Time // This is when Propose was called, or when the leader's announcement arrived.
 
-	appended, committed time.Time // zero: not yet
+	appended, committed time.Time // Each is zero until that step has ended.
 	durable, applied    bool
 }
 
-// tracedCommands are the sampled commands in flight. The leader names them to its peers: in front of each
-// message with such an entry it sends a [peers.TracedEntry], so that entries and messages stay the
-// same.
+// tracedCommands follows the sampled commands that are in flight at this server.
+//
+// Followers must learn which entries are sampled, but tracing must change neither the entries nor the core's messages.
+// So the leader announces a sampled entry separately, by sending a [peers.TracedEntry] ahead of each message that
+// contains the entry.
 type tracedCommands struct {
-	ended      func(*Span) // nil without a tracer
-	current    []tracedCommand
-	recent     [maxRecentCommands]tracedCommand // proposed here, and perhaps not yet sent to a slow peer
-	nextRecent int                              // in recent
-	newest     raft.Index                       // sampled command that was proposed here
+	ended   func(*Span) // It is nil if there is no tracer.
+	current []tracedCommand
+	// recent is a ring of finished commands that were proposed here, which a slow peer may still have to be sent.
+	recent     [maxRecentCommands]tracedCommand
+	nextRecent int        // This position in recent is overwritten next.
+	newest     raft.Index // This is the index of the last sampled command that was proposed here.
 }
 
 const (
-	maxTracedCommands = 1024        // further samples are not traced
-	maxRecentCommands = 64          // for peers that lag
-	traceExpiry       = time.Minute // its entry was probably superseded
+	maxTracedCommands = 1024        // While this many commands are in flight, further samples are not traced.
+	maxRecentCommands = 64          // A peer that lags by more sampled commands misses their announcements.
+	traceExpiry       = time.Minute // After this time, a command's entry has probably been superseded.
 )
 
-// addBatch adds the sampled commands of a batch that is about to be proposed. It returns how many were there before.
+// addBatch adds the sampled commands of a batch that is about to be proposed. It returns the previous number of
+// commands, so that the caller can remove the new commands if the core refuses the batch.
 func (p *tracedCommands) addBatch(batch []*request, first raft.Index, term raft.Term) int {
 	before := len(p.current)
 	if p.ended == nil {
@@ -89,23 +108,23 @@ func (p *tracedCommands) addBatch(batch []*request, first raft.Index, term raft.
 	return before
 }
 
-// addFromLeader adds a command that the leader has named.
+// addFromLeader adds a command that the leader has announced.
 func (p *tracedCommands) addFromLeader(named *tracedCommand) {
 	if p.ended == nil || len(p.current) == maxTracedCommands {
 		return
 	}
 	for i := range p.current {
 		if p.current[i].index == named.index && p.current[i].term == named.term {
-			return // it was sent again
+			return // The leader has sent the entry again.
 		}
 	}
 	p.current = append(p.current, *named)
 }
 
-// announce names the sampled entries of a message to its receiver, before the message is sent.
+// announce tells the receiver of a message which of its entries are sampled. It is called before the message is sent.
 func (p *tracedCommands) announce(m *raft.Message, to *peers.Link) {
 	if m.Index >= p.newest {
-		return // most messages, if few commands are sampled
+		return // This is true of most messages if few commands are sampled.
 	}
 	for _, some := range [][]tracedCommand{p.recent[:], p.current} {
 		for i := range some {
@@ -116,7 +135,8 @@ func (p *tracedCommands) announce(m *raft.Message, to *peers.Link) {
 	}
 }
 
-// update reports the steps that have ended since the last call.
+// update reports the spans that have ended since the last call, and drops the commands that are finished or have
+// expired.
 func (p *tracedCommands) update(n *raft.Node, log *wal.Log, applied raft.Index) {
 	if len(p.current) == 0 {
 		return

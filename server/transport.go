@@ -16,28 +16,45 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// A transport holds the links to peers, on which this server sends.
+// A transport holds the links on which this server sends to its peers.
+//
+// The core names a peer only by its ID, and must never wait for the network. But members move, restart and are
+// replaced, and a server must also reply to servers that its own log does not list yet. So the transport keeps one link
+// for each ID, which dials and sends in a goroutine of its own. Its [addressBook] says where each link leads. A link
+// only sends, so two servers have two connections:
+//
+//	this server                  peer
+//	link       ------------->    acceptor
+//	acceptor   <-------------    link
+//
+// These invariants hold:
+//
+//   - Sending never blocks. A message that can't be sent is dropped, and Raft sends it again.
+//   - A link is created when it is first needed and its peer's address is known. It lasts until the server stops.
+//   - A link to a member stays connected even when it is idle. Any other link dials only when there is a reason.
+//   - No link is created for this server's own ID.
 type transport struct {
 	*replica
 	settings    *peers.Config
 	background  *backgroundTasks
 	history     *history.Keeper
-	onHandshake func(raft.ID) // a peer has named its addresses
+	onHandshake func(raft.ID) // It is called when a peer has told its addresses.
 
 	addresses addressBook
-	handshake *peers.Handshake // of this server
+	handshake *peers.Handshake // This is the handshake that this server sends.
 	byPeer    map[raft.ID]*peers.Link
-	members   raft.Configuration // whose members have links
-	connected bool               // all of them, as far as their addresses are known
+	members   raft.Configuration // connectMembers has last opened links for this configuration.
+	connected bool               // All those members have links, as far as their addresses are known.
 
-	comparePeerRecord func(context.Context, raft.ID, oldcopy.PeerRecord) error // for dialBack
+	// comparePeerRecord is [Server.comparePeerRecord], which dialBack needs.
+	comparePeerRecord func(context.Context, raft.ID, oldcopy.PeerRecord) error
 
-	// See the fields of link.
+	// checkPeerRecord and reportProcess are given to each link: see the fields of [peers.Link] with the same names.
 	checkPeerRecord func(context.Context, raft.ID, *peers.HandshakeReply) (peers.Info, error)
 	reportProcess   func(raft.ID, uint64)
 }
 
-// present has the server present itself to peers from now on.
+// present builds the handshake with which this server introduces itself to its peers from now on.
 func (t *transport) present(identity *raft.Identity, first firststate.Fingerprint) {
 	own := *identity
 	at := peers.Addresses{Peer: t.config.Advertise, Client: t.config.ClientAddress}
@@ -51,8 +68,9 @@ func (t *transport) present(identity *raft.Identity, first firststate.Fingerprin
 	t.addresses.handshakes[own.Self.ID], t.addresses.latest[own.Self.ID] = t.handshake, at
 }
 
-// linkTo returns the link to a peer, or nil if its address is not known. It also returns nil for this server's own ID,
-// which a configuration may list for the member that this server has replaced: that link would lead back here.
+// linkTo returns the link to a peer, and starts the link if necessary. It returns nil if the peer's address is not
+// known. It also returns nil for this server's own ID, which a configuration may list for the member that this server
+// has replaced, because that link would lead back to this server.
 func (t *transport) linkTo(id raft.ID) *peers.Link {
 	if t.handshake != nil && id == t.handshake.Identity.Self.ID {
 		return nil
@@ -86,8 +104,9 @@ func (s ownedServer) PathTo(ctx context.Context, address string) hosting.Path {
 	return path
 }
 
-// connectMembers opens links to all members, even if there is nothing to send. Once the leader is lost, names may be
-// slow to resolve, or not resolve at all. And a learner that has moved is found only by its own handshake.
+// connectMembers opens links to all members, even if there is nothing to send. Dialling only once the leader is lost
+// could be too late, because host names may then resolve slowly or not at all. Also, a learner that has moved is found
+// only through its own handshake.
 func (t *transport) connectMembers() {
 	n := t.driver.Node()
 	members, _ := n.Configuration()
@@ -105,15 +124,17 @@ func (t *transport) connectMembers() {
 	for id, peer := range t.byPeer {
 		peer.SetMember(wanted[id])
 	}
-	for _, p := range t.config.problems.Present() { // A member whose address was never known has no link to end it.
+	// A link clears its own problem, but a removed member whose address was never known has no link to do that.
+	for _, p := range t.config.problems.Present() {
 		if id, _ := p.Fact("peer").(raft.ID); p.Kind == problems.NoLink && !wanted[id] {
 			t.config.problems.Clear(p.Kind, p.Subject)
 		}
 	}
 }
 
-// warnOfUnknownAddresses logs the voters that a restarted server can't dial. If no member knows another's address, none
-// is elected. That is so if servers of 0.6.0 were stopped before their first leader had stored the addresses.
+// warnOfUnknownAddresses lists a problem for each voter that a restarted server can't dial. If no member knows another
+// member's address, no leader can be elected. That happens if servers of 0.6.0 were stopped before their first leader
+// had stored the addresses.
 func (t *transport) warnOfUnknownAddresses() {
 	members, _ := t.driver.Node().Configuration()
 	for slot, member := range members.Members {
@@ -132,7 +153,7 @@ func (t *transport) ownPeerInfo() peers.Info {
 	return d
 }
 
-// sendPeerInfo tells all peers what has changed about this server.
+// sendPeerInfo sends this server's current [peers.Info] on all links.
 func (t *transport) sendPeerInfo() {
 	info := t.ownPeerInfo()
 	for _, peer := range t.byPeer {
@@ -140,8 +161,9 @@ func (t *transport) sendPeerInfo() {
 	}
 }
 
-// dialBack connects to a peer that has dialled this server and is no member in its log. It may have joined after this
-// directory was copied, and may send nothing that this server would answer.
+// dialBack connects to a peer that has dialled this server, but is not a member according to this server's log. If this
+// server runs on an old copy of its directory, the peer may have joined after the copy was made, and its record would
+// reveal the copy. Such a peer may never send anything that this server would reply to.
 func (t *transport) dialBack(h *peers.Handshake) {
 	peer := h.Identity.Self
 	switch members, _ := t.driver.Node().Configuration(); {
@@ -150,17 +172,18 @@ func (t *transport) dialBack(h *peers.Handshake) {
 			link.Signal()
 		}
 	case members.Find(peer) == 0:
-		// The link of that ID belongs to the incarnation in the log, so this one gets a connection of its own.
+		// The link for that ID belongs to the incarnation in the log, so the other incarnation gets a separate
+		// connection.
 		link, ctx := peers.NewLink(peer.ID, t.settings, t.handshake, h.Addresses.Peer), t.background.context
 		t.background.tasks.Go(func() {
 			if remembered, answered := link.AskRecord(ctx); answered {
-				_ = t.comparePeerRecord(ctx, peer.ID, remembered) // it fails only when the server ends
+				_ = t.comparePeerRecord(ctx, peer.ID, remembered) // This fails only when the server is stopping.
 			}
 		})
 	}
 }
 
-// hasFailed reports whether the last connection to a peer has ended, and there is no new one.
+// hasFailed reports whether the last connection to a peer has failed, and no new connection has replaced it.
 func (t *transport) hasFailed(id raft.ID) bool {
 	link := t.byPeer[id]
 	if link == nil {
@@ -170,7 +193,8 @@ func (t *transport) hasFailed(id raft.ID) bool {
 	return err != nil
 }
 
-// slotsOf returns the slots of a server. It has two while it is replaced.
+// slotsOf returns the slots of a configuration that have the given ID. An ID has two slots while its server is being
+// replaced.
 func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.MemberSet) {
 	for slot, one := range members.Members {
 		if one.ID == id {
@@ -180,7 +204,7 @@ func slotsOf(members *raft.Configuration, id raft.ID) (slots raft.MemberSet) {
 	return slots
 }
 
-// refusal returns the error for a code of the core's, with the leader if it is another server.
+// refusal returns the error for one of the core's codes. The error names the leader if that is another server.
 func (t *transport) refusal(code raft.Code) *Error {
 	err := &Error{Code: code}
 	if t.running {
@@ -193,8 +217,8 @@ func (t *transport) refusal(code raft.Code) *Error {
 	return err
 }
 
-// sendDigest sends the other members a digest. The link to a removed member gets none: it would dial a machine that may
-// belong to another cluster by now.
+// sendDigest sends a digest to the other members. It skips the links to removed members, because such a link would dial
+// a host that may belong to another cluster by now.
 func (t *transport) sendDigest(own divergence.IndexDigest) {
 	members, _ := t.driver.Node().Configuration()
 	for slot, member := range members.Members {

@@ -9,12 +9,13 @@ import (
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
-// turnedAway counts the requests that a service has refused or failed. Any goroutine may use it.
+// turnedAway counts the requests that a service has refused or failed, until the summaries collect them. It is safe for
+// concurrent use.
 type turnedAway struct {
 	mutex sync.Mutex
-	signs []recording.Sign // one of each kind and reason, without From and To
+	signs []recording.Sign // There is one sign for each kind and reason, whose From and To are not set.
 
-	certificates atomic.Uint64 // all that were refused since the start
+	certificates atomic.Uint64 // This counts all client certificates that were refused since the start.
 }
 
 func (t *turnedAway) add(sign recording.Sign) {
@@ -29,7 +30,7 @@ func (t *turnedAway) add(sign recording.Sign) {
 	}
 }
 
-// take returns those since the last call.
+// take returns the signs that were added since the last call, and forgets them.
 func (t *turnedAway) take() (signs []recording.Sign) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
