@@ -122,7 +122,7 @@ const (
 	// firstMemberSparePause is long, because at a member's own address the next connection reaches the same server.
 	firstMemberSparePause = 3 * time.Second
 	// spareBurst and spareInterval are the budget of an address. They leave room for the present link's redials within
-	// the limit that docs/program/connect.md promises.
+	// the limit that docs/program/failover.md promises.
 	spareBurst, spareInterval = 7, 5 * time.Second
 
 	// holdBackTime is the longest wait that still leaves a lock of ten seconds time for a new connection. Each client adds

@@ -1,6 +1,6 @@
 package service_test
 
-// This table holds what docs/program/connect.md promises about failover. It uses only the client's exported API, and its
+// This table holds what docs/program/failover.md promises about failover. It uses only the client's exported API, and its
 // bounds are the manual's, so that the client's mechanisms may change freely.
 
 import (

@@ -78,10 +78,10 @@ func declared(t *testing.T, ofType string) []string {
 	return matches(ofType+` = "(.*)"`, textOf(t, "internal/result/result.go"))
 }
 
-// firstCells returns those of the table in a section of the manual, without its head.
+// firstCells returns those of the table in a section of a page, without its head.
 func firstCells(t *testing.T, page, heading string) []string {
 	t.Helper()
-	_, section, _ := strings.Cut(textOf(t, "../../docs/"+page), "## "+heading+"\n")
+	_, section, _ := strings.Cut(textOf(t, page), "## "+heading+"\n")
 	_, rows, _ := strings.Cut(section, "---|\n")
 	rows, _, _ = strings.Cut(rows, "\n\n")
 	return matches("(?m)^\\| `?(.*?)[.`]? \\|", rows)
@@ -119,8 +119,8 @@ func TestEveryRuleIsCounted(t *testing.T) {
 
 func TestTheManualStatesEachRuleAndExemption(t *testing.T) {
 	for ofType, got := range map[string][]string{
-		"Rule":      firstCells(t, "internals/stacksim.md", "Invariants"),
-		"Exemption": firstCells(t, "reference/limits.md", "What may be lost"),
+		"Rule":      firstCells(t, "README.md", "Invariants"),
+		"Exemption": firstCells(t, "../../docs/reference/limits.md", "What may be lost"),
 	} {
 		if want := declared(t, ofType); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", ofType, got, want)

@@ -87,12 +87,6 @@ func TestAllLinksLeadSomewhere(t *testing.T) {
 
 func TestTheIndexLeadsToEveryPage(t *testing.T) {
 	listed := targetsOf("docs/README.md", readFile(t, "docs/README.md"))
-	const upgradeGuide = "docs/operate/upgrade.md" // The guide is the index of the upgrade notes.
-	for _, target := range targetsOf(upgradeGuide, readFile(t, upgradeGuide)) {
-		if strings.HasPrefix(target, "docs/operate/upgrade-") {
-			listed = append(listed, target)
-		}
-	}
 	walkFiles(t, func(name string, _ bool) {
 		if isPage, _ := path.Match("docs/*/*.md", name); isPage && !slices.Contains(listed, name) {
 			t.Errorf("docs/README.md has no link to %s", name)

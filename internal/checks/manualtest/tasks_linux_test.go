@@ -70,7 +70,8 @@ func follow(t *testing.T, programs, work string, steps []step) {
 		t.Fatal(err)
 	}
 	network := fmt.Sprintf("127.%d.%d", networks.Add(1)%250+1, os.Getpid()%24+1) // The page's third number follows.
-	local := strings.NewReplacer("10.0.", network, "/mnt/", work+"/mnt/")
+	// A server's default address is avoided because it may belong to the developer's own server.
+	local := strings.NewReplacer("10.0.", network, "127.0.0.1:7400", network+"0.1:7400", "/mnt/", work+"/mnt/")
 	var script strings.Builder
 	script.WriteString(readFile(t, "internal/checks/manualtest/testdata/machines.sh"))
 	for i := range steps {

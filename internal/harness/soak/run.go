@@ -1,5 +1,5 @@
 // Package soak runs a cluster of real servers through upgrades, failures and restores, and checks what its clients see and
-// what its servers use. docs/internals/soak.md describes it.
+// what its servers use. docs/internals/real-faults.md describes it.
 package soak
 
 import (

@@ -92,7 +92,7 @@ func (f *fault) awaitRefusal(m *world.Machine, want error) {
 }
 
 // rollBackDisk starts a server from an older copy of its disk, which it must refuse, then and at every start.
-// docs/internals/old-copies.md lists when a copy can go unnoticed, and this fault stays clear of that:
+// docs/internals/wal.md lists when a copy can go unnoticed, and this fault stays clear of that:
 // the peers have heard of a later generation of the directory, and answer.
 func (f *fault) rollBackDisk() {
 	m := f.servers[0]

@@ -50,7 +50,7 @@ func (f *fault) forgetConnections() {
 	sockets, begun := f.clients.Sockets(), time.Now()
 	sockets.UnansweredMax = 0
 	err := f.clients.Write(context.Background(), plan.GoClient, 0, time.Minute)
-	// Other callers may have sent large values on the same connection, for which docs/program/connect.md allows time.
+	// Other callers may have sent large values on the same connection, for which docs/program/failover.md allows time.
 	if took, within := time.Since(begun), failoverTime+clientconn.SendingTime(sockets.UnansweredMax); took > within {
 		f.Fail(result.Prompt, "one dead connection has held a write up for %v instead of %v: %v", took, within, err)
 	}

@@ -11,7 +11,7 @@ type budget struct {
 	interval time.Duration
 }
 
-// These are the budgets of docs/program/connect.md, for one client at one address. The client has at most three
+// These are the budgets of docs/program/failover.md, for one client at one address. The client has at most three
 // connections there: the one that it uses, and two spare ones.
 var (
 	// handshakeBudget is for the connections that a server accepts. Frozen servers behind a balancer cost the most: six
