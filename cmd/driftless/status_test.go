@@ -72,7 +72,7 @@ func TestTheStatusNamesTheWayOutOfFailures(t *testing.T) {
 	u.mustRun("cluster bootstrap " + strings.Join(places, " "))
 	u.awaitVoters(3)
 	ends[1]()
-	u.awaitStatusText(address(places[1])+"  connection refused\n", "driftless cluster replace 2=HOST:PORT")
+	u.awaitStatusText(address(places[1])+"  -  ", "  connection refused\n", "driftless cluster replace 2=HOST:PORT")
 	u.mustRun("cluster status") // a silent minority is no failure
 	ends[2]()
 	u.awaitStatusText("no leader", "driftless cluster recover --help")

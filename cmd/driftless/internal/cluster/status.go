@@ -99,7 +99,8 @@ func (c statusResult) WriteText(out io.Writer) {
 			if s.State == clusterview.Refusing || s.State == clusterview.CutOff {
 				role = "refuses"
 			}
-			fmt.Fprintf(table, "  %d\t%s\t%s\t%s\n", s.ID, role, s.ClientAddress, briefProblem(s.Problem))
+			// The row needs every cell, because tabwriter aligns a column only across adjacent rows that have it.
+			fmt.Fprintf(table, "  %d\t%s\t%s\t-\t-\t%s\n", s.ID, role, s.ClientAddress, briefProblem(s.Problem))
 			continue
 		}
 		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, feature level %d\t%s\n",

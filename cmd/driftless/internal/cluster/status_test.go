@@ -53,3 +53,21 @@ func TestTheStatusMarksALearner(t *testing.T) {
 		t.Errorf("got %q, want it to contain %q", got, want)
 	}
 }
+
+func TestTheStatusTableStaysAlignedWhenAServerIsDown(t *testing.T) {
+	var out strings.Builder
+	statusResult{&clusterview.Status{Cluster: "00000000000000a1", Leader: 1, Servers: []clusterview.Server{
+		{ID: 1, Role: "leader", Part: "voter", ClientAddress: "a:7400", Applied: 1000, Last: 1000, Version: "v0.11.0", NewestRelease: 3, UptimeMs: 8000},
+		{ID: 2, Part: "voter", ClientAddress: "b:7400", Problem: "dial tcp b:7400: connect: connection refused"},
+		{ID: 3, Role: "follower", Part: "voter", ClientAddress: "c:7400", Applied: 9, Last: 9, Version: "v0.9.0", NewestRelease: 3, UptimeMs: 8000},
+	}}}.WriteText(&out)
+	const want = `
+  id  role       clients  applied       version                   up
+  1   leader     a:7400   1000 of 1000  v0.11.0, feature level 3  8s
+  2   no answer  b:7400   -             -                         connection refused
+  3   follower   c:7400   9 of 9        v0.9.0, feature level 3   8s
+`
+	if got := out.String(); !strings.Contains(got, want) {
+		t.Errorf("got:\n%s\nwant it to contain:%s", got, want)
+	}
+}
