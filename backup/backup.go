@@ -79,7 +79,7 @@ func NewSchedule(s *service.Service, c *Config) (*Schedule, error) {
 func (s *Schedule) Run(ctx context.Context) { s.schedule.Run(ctx) }
 
 // ErrInDoubt says that [Recover] has written a backup whose data may be incomplete, outdated or wrong.
-var ErrInDoubt = errors.New("backup: the backup was written, but is in doubt")
+var ErrInDoubt = errors.New("backup: the backup was written, but its data may be incomplete, outdated or wrong")
 
 // Recover writes a backup of the most complete among the directories of stopped servers, and returns a report for people.
 // It is `driftless cluster recover --backup`. Unless before is 0, that entry and all later ones are left out.

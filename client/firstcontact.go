@@ -52,7 +52,7 @@ func (s *server) chooseCluster(named uint64) *Error {
 		return undecided()
 	case rival != 0:
 		return &Error{Reason: protocol.WrongCluster, code: codes.FailedPrecondition, final: true, Message: fmt.Sprintf(
-			"as many of the servers belong to cluster %016x as to cluster %016x: name only the servers of one", min(chosen, rival), max(chosen, rival))}
+			"the servers are evenly split between cluster %016x and cluster %016x: list only the servers of one cluster", min(chosen, rival), max(chosen, rival))}
 	}
 	s.servers.confirmCluster(cmp.Or(chosen, named))
 	return nil

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrLocked says that another has the lock.
-var ErrLocked = errors.New("driftless: another has the lock")
+var ErrLocked = errors.New("driftless: the lock is already held")
 
 const (
 	lateAnswersMax = 3

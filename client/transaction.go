@@ -85,7 +85,7 @@ func transactRequest(conditions []Condition, changes []Change) (request *api.Tra
 		if c.TTL == Forever {
 			change.TtlMs = -1
 		} else if c.TTL != 0 && (c.TTL < protocol.MinTTL || c.TTL > protocol.MaxTTL) {
-			return nil, invalid(protocol.BadRequest, "a time to live is a second to a year, not %v", c.TTL)
+			return nil, invalid(protocol.BadRequest, "a TTL must be from a second to a year, not %v", c.TTL)
 		}
 		request.Changes = append(request.Changes, change)
 	}

@@ -83,7 +83,9 @@ type watchedWriter struct {
 
 // Write implements [io.Writer].
 func (w watchedWriter) Write(b []byte) (int, error) {
-	stalled := func() { w.fail(fmt.Errorf("server: nothing of the backup was taken for %v", backupStallMax)) }
+	stalled := func() {
+		w.fail(fmt.Errorf("server: the receiver of the backup has accepted no data for %v", backupStallMax))
+	}
 	defer time.AfterFunc(backupStallMax, stalled).Stop()
 	return w.to.Write(b)
 }

@@ -104,7 +104,7 @@ func (c *comparison) clearMismatch() {
 	c.warnOfMismatchFile(c.directory.Remove(datadir.Mismatch))
 }
 
-var errUnverified = errors.New("the data of this server differed from that of a majority, and it has not repeated its log yet")
+var errUnverified = errors.New("the data of this server differed from that of a majority, and it has not replayed its log yet")
 
 // transferIfUnverified has a peer lead that has the entry in doubt. A leader that withholds entries from too many
 // voters commits nothing, so it would never verify itself, and its heartbeats would prevent an election.

@@ -57,7 +57,7 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 func (s *Server) checkListens(ctx context.Context, address string) error {
 	connection, err := s.config.host.dial(ctx, address)
 	if err != nil {
-		return &Error{Code: raft.BadConfiguration, Err: fmt.Errorf("another member has that ID, and the new one is down: %w", err)}
+		return &Error{Code: raft.BadConfiguration, Err: fmt.Errorf("another member has that ID, and the new server is down: %w", err)}
 	}
 	_ = connection.Close() // Nothing was written.
 	return nil

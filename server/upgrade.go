@@ -75,7 +75,7 @@ func (s *Status) finalMachineVersion() (uint32, error) {
 	return newest, nil
 }
 
-const ignoredVersions = "the state machine's versions do not count yet, so an upgrade may lose commands: " +
+const ignoredVersions = "state machine versions are not enforced yet, so an upgrade may lose commands: " +
 	"run 'driftless cluster finalize-upgrade' when all servers are upgraded"
 
 // checkVersions refuses a command that a member might not be able to apply.
@@ -143,10 +143,12 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 	for i := range s.Members {
 		switch m := &s.Members[i]; {
 		case !m.Heard || m.NewestRelease == 0:
-			return 0, fmt.Errorf("%w: server %d does not answer, and release %d needs the support of all members: start it, or remove it from the cluster",
+			return 0, fmt.Errorf("%w: server %d does not answer, and release %d needs the support of all members "+
+				"(that number is a feature level): start the server, or remove it from the cluster",
 				ErrNotUpgraded, m.ID, newest)
 		case m.NewestRelease < newest:
-			return 0, fmt.Errorf("%w: the program of server %d supports releases up to %d, and others support %d: upgrade server %d first",
+			return 0, fmt.Errorf("%w: the program of server %d supports releases up to %d, and others support %d "+
+				"(these numbers are feature levels): upgrade server %d first",
 				ErrNotUpgraded, m.ID, m.NewestRelease, newest, m.ID)
 		}
 	}

@@ -63,7 +63,7 @@ func Decode[Result any](reply []byte) (none Result, err error) {
 		Done   bool            `json:"done"`
 	}
 	if json.Unmarshal(reply, &decoded) != nil || decoded.Result == nil && decoded.Error == nil {
-		return none, fmt.Errorf("typed: the request was carried out, but its result is no %T: the servers run no typed.Machine", none)
+		return none, fmt.Errorf("typed: the request was carried out, but its result is no %T: the servers do not run a typed.Machine", none)
 	}
 	if decoded.Error != nil && decoded.Done {
 		return none, errors.New("typed: " + string(*decoded.Error))

@@ -118,7 +118,7 @@ func handler[In, Out any](method func(In) (Out, error)) func([]byte) []byte {
 		}
 		encoded, err := encode(&out)
 		if err != nil {
-			return fmt.Appendf(nil, `{"error":%s,"done":true}`, quote(fmt.Errorf("it was carried out, but its result can't be encoded: %w", err)))
+			return fmt.Appendf(nil, `{"error":%s,"done":true}`, quote(fmt.Errorf("the request was carried out, but its result can't be encoded: %w", err)))
 		}
 		return fmt.Appendf(nil, `{"result":%s}`, encoded)
 	}

@@ -58,7 +58,7 @@ func shortcut(root *kong.Node, word string) *kong.Node {
 // flagLike matches what may be a flag, even a mistyped one. Other words that begin with a dash, such as -5, are values.
 var flagLike = regexp.MustCompile(`^--?[A-Za-z]`)
 
-const dashAdvice = "a key or a value that looks like a flag goes after --, as in 'driftless kv put -- KEY -x'"
+const dashAdvice = "if you meant it as a key or a value, put it after --, as in 'driftless kv put -- KEY -x'"
 
 // separateValues moves the arguments of a kv command behind "--", where kong takes none of them for a flag.
 func separateValues(command *kong.Node, words []string) ([]string, error) {
@@ -82,7 +82,8 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 	// Help exits with 0, which a script would take for success.
 	help := func(flag string) bool { return strings.HasPrefix(flag, "-h") || strings.HasPrefix(flag, "--help") }
 	if len(values) > 0 && slices.ContainsFunc(flags, help) {
-		return nil, fmt.Errorf("nothing was done: %s; 'driftless help %s' prints help", dashAdvice, cli.CommandPath(command))
+		return nil, fmt.Errorf("nothing was done, because an argument is the help flag: %s; 'driftless help %s' prints help",
+			dashAdvice, cli.CommandPath(command))
 	}
 	if len(values) == 0 {
 		return flags, nil
@@ -104,7 +105,7 @@ func refuseEmptyFlags(parsed *kong.Context, s cli.Streams) error {
 	command := cli.CommandPath(parsed.Selected())
 	if cli.GivenFlag(parsed, "context") == "" && !slices.Contains(readOnlyCommands, command) {
 		if names, _ := connect.ContextList(); len(names) > 1 {
-			fmt.Fprintf(s.Err, "driftless: --context is empty, so the current one of %s is used\n", strings.Join(names, ", "))
+			fmt.Fprintf(s.Err, "driftless: --context is empty, so the current context is used (the contexts are %s)\n", strings.Join(names, ", "))
 		}
 	}
 	switch {

@@ -105,3 +105,14 @@ func FuzzNormalizingACommandLineLosesNoValue(f *testing.F) {
 		}
 	})
 }
+
+func TestABadNumberIsExplainedWithoutGoTypes(t *testing.T) {
+	for line, want := range map[string]string{
+		"kv cas a x b":                    `"x" must be a whole number, 0 or greater`,
+		"kv cas a -1 b":                   `"-1" must be a whole number, 0 or greater`,
+		"kv cas a 99999999999999999999 b": "99999999999999999999 is too large",
+		"up --nodes three":                `"three" must be a whole number`,
+	} {
+		checkUsageError(t, line, want)
+	}
+}

@@ -87,7 +87,7 @@ func TestAnAuthorityIsNeverReplaced(t *testing.T) {
 		}
 	}
 	for flags, why := range map[string]string{
-		"": "name what to issue", "--renew": "no certificates to renew", "--server a:7400": "without a port", "--server a,": "without a port",
+		"": "specify which certificates to issue", "--renew": "no certificates to renew", "--server a:7400": "without a port", "--server a,": "without a port",
 		"--server ../a": "DNS name", "--client ../a": "letters", "--client driftless-server": "and not", "--client a --valid-for 0s": "at least",
 	} {
 		checkUsageError(t, "certificates --dir "+t.TempDir()+" "+flags, why)

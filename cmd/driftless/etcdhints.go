@@ -40,6 +40,27 @@ var hints = []struct{ pattern, text string }{
 		"'driftless kv list PREFIX --keys' prints keys without their values.",
 	},
 	{
+		`^driftless kv (get|list): unknown flag --count-only(,|$)`,
+		"'driftless kv list PREFIX --keys | wc -l' counts the keys that have a prefix.",
+	},
+	{
+		`^driftless kv (get|list): unknown flag --limit(,|$)`,
+		"'driftless kv list PREFIX | head -n 10' prints the first ten keys that have a prefix.",
+	},
+	{
+		`^driftless kv (put|del): unknown flag --prev-kv(,|$)`,
+		"Writes don't return the previous value. Read it first with 'driftless kv get KEY --json', " +
+			"and pass its revision to 'kv cas' or 'kv del --revision'.",
+	},
+	{
+		`^driftless kv watch: unknown flag --prev-kv(,|$)`,
+		"Watches deliver only new values. 'driftless kv list PREFIX --watch' prints the current values before the changes.",
+	},
+	{
+		`^driftless kv (get|list): unknown flag --(order|sort-by)(,|$)`,
+		"'driftless kv list PREFIX' always sorts by key, in ascending order.",
+	},
+	{
 		`^driftless kv get: unknown flag --print-value-only(,|$)`,
 		"'driftless kv get KEY' already prints only the value.",
 	},

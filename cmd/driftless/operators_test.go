@@ -151,7 +151,7 @@ func TestTheLastServerThatIsLeftGivesWhatItKnowsToANewCluster(t *testing.T) {
 	if code, _, said := u.run("cluster backup --context left --timeout 1s -"); code != cli.ExitRefused {
 		t.Errorf("there is a backup without a leader, although no stale one was requested: exit code %d, %s", code, said)
 	}
-	if said := u.watchWarning("left"); !strings.Contains(said, "no server sends changes") {
+	if said := u.watchWarning("left"); !strings.Contains(said, "the watch is waiting for the cluster") {
 		t.Errorf("a watch without a leader says %q", said)
 	}
 	newcomers, _ := u.servers(4, 1)

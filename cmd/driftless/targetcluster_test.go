@@ -45,8 +45,8 @@ func TestACommandThatWasDoneInPartSaysSo(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
 	places, ends := u.servers(1, 3)
-	checkUsageError(t, "cluster bootstrap 1=a:1 1=b:1", "can't both be 1")
-	checkUsageError(t, "cluster restore backup 1=a:1 1=b:1", "can't both be 1")
+	checkUsageError(t, "cluster bootstrap 1=a:1 1=b:1", "can't both have ID 1")
+	checkUsageError(t, "cluster restore backup 1=a:1 1=b:1", "can't both have ID 1")
 	u.mustRun("context add two " + address(places[0]) + " " + address(places[2]))
 	if code, out, _ := u.run("cluster status"); code != cli.ExitFailed || !strings.Contains(out, "no cluster yet") {
 		t.Errorf("before there is a cluster: exit code %d, %s", code, out)

@@ -93,7 +93,7 @@ func TestAKilledNodeStaysDownForTheTimeThatWasAsked(t *testing.T) {
 	kill(t, c.Nodes[0].Process)
 	u.until("up announces the pause, and shows the degraded cluster", func() bool {
 		said := clitest.ReadText(t, c.said.Name())
-		return strings.Contains(said, "started again in 24h") && strings.Contains(said, "2 of 3 answer")
+		return strings.Contains(said, "restarting it in 24h") && strings.Contains(said, "2 of 3 answer")
 	})
 	u.mustRun("kv put a 1")
 	if got := u.status().Servers[0].Role; got != "" {
@@ -187,7 +187,7 @@ func TestAFourthServerJoinsAndIsReplacedWhenItsDiskIsLost(t *testing.T) {
 	}
 	u.serve(append(fourth, "--replace")...)
 	u.awaitVoters(4)
-	if got := u.mustRun("cluster remove 4"); !strings.HasPrefix(got, "server 4 is no member any longer") {
+	if got := u.mustRun("cluster remove 4"); !strings.HasPrefix(got, "server 4 is no longer a member") {
 		t.Errorf("removing it: %q", got)
 	}
 	u.awaitVoters(3)

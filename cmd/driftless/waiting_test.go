@@ -23,7 +23,8 @@ func TestACommandThatTimesOutNamesTheCause(t *testing.T) {
 	ends[1]()
 	u.until("the last line names the cause", func() bool {
 		code, _, said := u.run("kv get a --timeout 1s")
-		return code == cli.ExitRefused && strings.HasSuffix(said, "no majority, with no answer from server 2\n")
+		return code == cli.ExitRefused && strings.HasSuffix(said, "no quorum: no response from server 2\n") &&
+			!strings.Contains(said, "not the leader")
 	})
 }
 

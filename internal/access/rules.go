@@ -107,7 +107,7 @@ func Compare(ofCluster, ofServer string) error {
 	case ofServer == "":
 		return errors.New("it has no access rules")
 	}
-	return fmt.Errorf("it has other access rules, with the checksum %s instead of %s", ofServer, ofCluster)
+	return fmt.Errorf("it has different access rules, with the checksum %s instead of %s", ofServer, ofCluster)
 }
 
 // Doubts describes the rules that do not do what they seem to.

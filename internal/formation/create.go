@@ -53,7 +53,7 @@ func checkFit(seen Observations) error {
 	for i, one := range answering {
 		for _, other := range answering[:i] {
 			if one.Status.GetProgram() != other.Status.GetProgram() {
-				return fmt.Errorf("of %d and %d, one runs the key-value store and the other a custom state machine",
+				return fmt.Errorf("servers %d and %d run different state machines: one runs the key-value store and the other a custom state machine",
 					other.ID, one.ID)
 			}
 			if address := one.Status.GetAddress(); address != "" && address == other.Status.GetAddress() {
@@ -97,7 +97,8 @@ func obstacleToCreating(seen Observations) Step {
 	}
 	// The servers may be a minority of a larger cluster, and a boot script comes sooner than their peers.
 	if early := seen.first(Observed.hasJustStarted); early != nil && !seen.hasListenedLongEnough() {
-		return wait("the server at %s has just started, and waits whether a cluster takes it for a member", early.Address)
+		return wait("the server at %s has just started, and briefly waits whether or not it is new, "+
+			"in case an existing cluster contacts it as a member", early.Address)
 	}
 	if seen.Rounds == 0 {
 		return confirm()

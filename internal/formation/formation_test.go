@@ -129,7 +129,7 @@ func TestAClusterIsCreatedOnlyOnServersThatNoOtherUses(t *testing.T) {
 	claim := func(o *Observations) { o.Servers[0].Claim = &Claim{Cluster: 9, ID: 4} }
 	expectSteps(t, Create{Plan: begun}, []situation{
 		{name: "all are empty", servers: "empty, empty, empty", want: "1 founds 7, 2 founds 7, 3 founds 7"},
-		{name: "after one round", servers: "empty, empty", change: after(0, 0), want: "wait: .*twice yet"},
+		{name: "after one round", servers: "empty, empty", change: after(0, 0), want: "wait: .*a second check.*"},
 		{name: "one is silent", servers: "empty, silent", want: "refuse: .*server 2 does not answer.*"},
 		{name: "one has a cluster", servers: "silent, member", want: "refuse: .*c2 belongs to cluster.*"},
 		{name: "one is named twice", servers: "empty, empty at=p1", want: "refuse: .*the same server.*"},
@@ -244,7 +244,7 @@ func TestAServerWithAnIdentityGivesUpOnlyOnCurrentInformation(t *testing.T) {
 		{name: "a member", servers: "member leads", want: "done with 7"},
 		{name: "removed", servers: "member leads removed2", want: "2 joins 7 through c1"},
 		{name: "no leader", servers: "member removed2", want: "wait: no leader.*"},
-		{name: "another cluster", servers: "member leads foreign", want: "wait: .*only cluster.*"},
+		{name: "another cluster", servers: "member leads foreign", want: "wait: .*contacted belong to cluster.*"},
 		{name: "the leader lists another", servers: "member leads replaced2", want: replaced},
 		{name: "a follower does", change: asked("member follows replaced2 longer"), want: replaced},
 		{name: "a follower that lags does", change: asked("member follows replaced2"), want: "wait: .*shorter log.*"},

@@ -12,8 +12,7 @@ import (
 
 var (
 	// ErrReplaced is the reason if another server has taken a member's place.
-	ErrReplaced = errors.New("this server was replaced by another one: " +
-		"to join again, move its directory away, and start it with an empty one")
+	ErrReplaced = errors.New("this server was replaced by another one: to join again, move its data directory away, and start it with an empty directory")
 	// ErrNoLeader is part of the reason if there is no leader that could add a server.
 	ErrNoLeader = errors.New("no leader is known")
 )
@@ -71,7 +70,7 @@ func (r Rejoin) next(seen Observations) Step {
 	isListed := holder != nil && holder.GetIncarnation() == own.GetIncarnation()
 	switch {
 	case cluster.GetCluster() != own.GetCluster():
-		return wait("this server belongs to cluster %s, and there is only cluster %s",
+		return wait("this server belongs to cluster %s, but the servers that it contacted belong to cluster %s",
 			wording.ClusterName(own.GetCluster()), wording.ClusterName(cluster.GetCluster()))
 	case cluster.GetLeader() == 0:
 		return Step{Verdict: Wait, Reason: ErrNoLeader}

@@ -106,7 +106,7 @@ func (s Observed) silence() error {
 }
 
 // confirm waits for the second round that the package comment explains.
-func confirm() Step { return wait("the servers have not given the same answers twice yet") }
+func confirm() Step { return wait("waiting for a second check to confirm the state of the servers") }
 
 // CommonVersions returns the newest release, and version of the machine, that all servers are known to have.
 func (o Observations) CommonVersions() (release, machine uint32) {

@@ -33,8 +33,8 @@ func (c CreateOnce) next(seen Observations) Step {
 	}
 	cluster := begun.Status.GetCluster()
 	if other := seen.first(func(s Observed) bool { return s.hasCluster() && s.Status.GetCluster() != cluster }); other != nil {
-		return refuse("no cluster was created: server %d %w %s, and another to %s: "+
-			"clients may have written to both, so back up each before you empty one",
+		return refuse("no cluster was created: server %d %w %s, and another server to %s: "+
+			"clients may have written to both clusters, so back up both before you empty either",
 			other.ID, ErrHasCluster, wording.ClusterName(other.Status.GetCluster()), wording.ClusterName(cluster))
 	}
 	plan, isOld := NamedPlan(c.Name, seen.ids(), cluster), namedPlan060(c.Name, seen.ids()).Cluster == cluster
@@ -43,8 +43,7 @@ func (c CreateOnce) next(seen Observations) Step {
 	}
 	step := plan.complete(seen)
 	if isOld {
-		step.Warnings = append(step.Warnings, fmt.Sprintf("all clusters that 0.6.0 created with --once %s and these IDs "+
-			"have the number %s, and can't be told apart: they must share neither clients nor backup-to",
+		step.Warnings = append(step.Warnings, fmt.Sprintf("all clusters that 0.6.0 created with --once %s and these IDs have the cluster ID %s, and can't be told apart: they must share neither clients nor backup-to",
 			c.Name, wording.ClusterName(cluster)))
 	}
 	return step

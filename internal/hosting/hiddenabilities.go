@@ -54,7 +54,7 @@ var abilities = []ability{
 		isHidden: func(seen, inner *Program) bool { return seen.Streaming == nil && inner.Streaming != nil },
 	},
 	{
-		phrase:   "has sessions, which belong into the database",
+		phrase:   "has sessions, which belong in the database",
 		isHidden: func(seen, inner *Program) bool { return seen.Database != nil && inner.table != nil },
 		losesWrites: func(seen, _ *Program) bool {
 			_, commitsItself := seen.own.(statemachine.Durable) // The wrapper may then store the sessions itself.

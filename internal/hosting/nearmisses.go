@@ -90,7 +90,7 @@ func mistypedDatabase(own any) []NearMiss {
 	}
 	isSure := hasBoth && (commits || records && v.MethodByName("Commit").Type().NumIn() >= 2 || keepsRecords(v))
 	return []NearMiss{{LosesWrites: isSure, Text: fmt.Sprintf(
-		"a server never commits %T, which is no statemachine.Durable: it needs Commit(string, []byte) error and "+
+		"a server never commits %T, which does not implement statemachine.Durable: it needs Commit(string, []byte) error and "+
 			"Record(string) ([]byte, error), and must be a pointer if their receiver is one", own)}}
 }
 

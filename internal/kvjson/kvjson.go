@@ -45,7 +45,7 @@ func ReadTransaction(from io.Reader) (*api.TransactRequest, error) {
 		return nil, err
 	}
 	if len(text) > transactionBytesMax {
-		return nil, fmt.Errorf("it has more than %d MiB, and must be the wrong file", transactionBytesMax>>20)
+		return nil, fmt.Errorf("the input has more than %d MiB: check that it is the right file", transactionBytesMax>>20)
 	}
 	var t Transaction
 	if err := Decode(text, &t); err != nil {

@@ -18,7 +18,7 @@ func TestADoubtfulExportGetsAWarningAndALossyOneAnError(t *testing.T) {
 		{`{"kvs":[{"key":"YQ==","version":1},{"key":"Yg==","value":"MQ=="}],"count":2}`, none},
 		{`{"kvs":[{"key":"YQ==","ttl":1}]}`, `unknown field "ttl"] <nil>`},
 		{prod + `{"key":"b","flags":0,"value":"","namespace":"prod"}]`, none},
-		{prod + `{"key":"b","flags":0,"value":"","namespace":"test"}]`, "become one here] <nil>"},
+		{prod + `{"key":"b","flags":0,"value":"","namespace":"test"}]`, "the import merges] <nil>"},
 		{prod + `{"key":"a","flags":0,"value":"","namespace":"test"}]`, `] line 1: "a" has different values`},
 		{prod + `{"key":"a","flags":0,"value":"","namespace":"prod","partition":"eu"}]`, `and "eu/prod"`},
 		{inUTF16(`{"key":"a","value":"├╝"}`), "PowerShell"},

@@ -97,7 +97,7 @@ func (k *Reloader) current() content {
 		k.seen = nil
 		if k.lastError != err.Error() {
 			k.lastError = err.Error()
-			k.failed(fmt.Errorf("the certificates from before stay in use: %w", err))
+			k.failed(fmt.Errorf("the previous certificates stay in use: %w", err))
 		}
 		return k.loaded
 	}

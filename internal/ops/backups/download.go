@@ -48,7 +48,7 @@ type watchdog struct {
 func newWatchdog(ctx context.Context, limit time.Duration) *watchdog {
 	ctx, end := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(limit, func() {
-		end(fmt.Errorf("nothing has arrived for %v, and a larger --timeout waits longer", limit))
+		end(fmt.Errorf("nothing has arrived for %v: raise --timeout to wait longer", limit))
 	})
 	return &watchdog{ctx, end, timer, limit}
 }

@@ -71,7 +71,7 @@ func (s *Schedule) isResponsible(ctx context.Context) bool {
 
 func describeLast(lastSuccess int64) string {
 	if lastSuccess <= 0 {
-		return "it knows of no good backup there"
+		return "no good backup is known at that destination"
 	}
 	return "the last good backup is from " + time.Unix(lastSuccess, 0).UTC().Format(time.RFC3339)
 }

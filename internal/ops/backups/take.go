@@ -24,7 +24,7 @@ const cleanupTimeout = 3 * time.Second
 var errSuperseded = errors.New("another server has taken this backup")
 
 // errUnreadable: the destination does not deliver a file, which may be intact.
-var errUnreadable = errors.New("it can't be read back")
+var errUnreadable = errors.New("the backup can't be read back")
 
 // An attempt is one backup on its way to the destination.
 type attempt struct {
@@ -46,7 +46,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 		}
 	}()
 	if err := a.store(ctx); err != nil {
-		return fmt.Errorf("it can't be stored: %w", err)
+		return fmt.Errorf("the backup can't be stored: %w", err)
 	}
 	if err := a.readBack(ctx, a.verify); err != nil {
 		return err
@@ -67,7 +67,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 		final.suffix = disputedSuffix
 	}
 	if err := a.To.rename(ctx, a.name(), final.name()); err != nil {
-		return fmt.Errorf("it can't be renamed: %w", err)
+		return fmt.Errorf("the backup can't be renamed: %w", err)
 	}
 	a.file = final
 	// In S3 the new name is a copy.

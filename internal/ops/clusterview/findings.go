@@ -101,7 +101,7 @@ var stateFindings = []struct {
 		},
 	},
 	{
-		state: Refusing, level: Degraded, one: "refuses to tell its status", many: "refuse to tell their status",
+		state: Refusing, level: Degraded, one: "refuses to report its status", many: "refuse to report their status",
 		steps: []string{"A server that refuses is still running. Connect with a certificate that it accepts."},
 	},
 	{

@@ -408,7 +408,7 @@ func TestAdviceFollowsFromTheProblem(t *testing.T) {
 		change func(answers)
 		want   string
 	}{
-		"a refusal": {func(answers) {}, "Server 3 refuses to tell its status. A server that refuses is still running."},
+		"a refusal": {func(answers) {}, "Server 3 refuses to report its status. A server that refuses is still running."},
 		"a refusal by a server that the leader misses": {func(all answers) {
 			all[1].Members[2].Heard = new(false)
 		}, "no contact with the leader"},

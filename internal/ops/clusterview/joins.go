@@ -74,7 +74,7 @@ func checkDirectories(c *Status) (found []Finding) {
 		case emptyServer:
 			f.Text = fmt.Sprintf("Server %d runs without its data.", s.ID)
 		case formerMember:
-			f.Text = fmt.Sprintf("Server %d runs with the directory of one that was removed or replaced.", s.ID)
+			f.Text = fmt.Sprintf("Server %d runs with the directory of a server that was removed or replaced.", s.ID)
 			remedy = "restart it with an empty directory, and run:"
 		default:
 			continue

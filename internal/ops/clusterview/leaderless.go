@@ -33,7 +33,7 @@ func checkLeader(c *Status) []Finding {
 		return nil
 	case len(c.idsOf(func(s *Server) bool { return s.State == Refusing })) > 0 && quorum.Spare() >= 0:
 		return []Finding{{
-			Level: Failing, Text: "No server that tells its status knows a leader.",
+			Level: Failing, Text: "No server that reports its status knows a leader.",
 			Advice: "Start each silent server. Check the certificates of each server that refuses.",
 		}}
 	case c.from.Alone:

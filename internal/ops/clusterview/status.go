@@ -174,10 +174,10 @@ func (c *Status) member(m *api.Member) Server {
 	case there.Answer == nil:
 		one.Problem, isRefusing = there.Problem, there.IsRefusal
 	case there.Answer.GetCluster() == 0:
-		one.instead, one.Problem = there.Answer, "another server is there, perhaps this one without its disk"
+		one.instead, one.Problem = there.Answer, "an empty server has this address, perhaps this member without its disk"
 	default:
 		one.instead = there.Answer
-		one.Problem = fmt.Sprintf("another server is there: server %d of cluster %s",
+		one.Problem = fmt.Sprintf("this address belongs to server %d of cluster %s",
 			there.Answer.GetId(), wording.ClusterName(there.Answer.GetCluster()))
 	}
 	one.State = c.stateOf(m, one.Answer)

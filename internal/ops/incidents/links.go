@@ -174,7 +174,7 @@ func (l *link) describe(cause Cause, window span) string {
 	case worst(recording.BadCertificate) > 0:
 		return fmt.Sprintf("A certificate was refused when server %d dialled server %d", from, to)
 	case cause == SlowLink && worst(recording.NarrowLink) > 0:
-		return fmt.Sprintf("The link from server %d to server %d carried all that it could", from, to)
+		return fmt.Sprintf("The link from server %d to server %d was saturated", from, to)
 	case cause == SlowLink && worst(recording.SlowLink) > 0:
 		return fmt.Sprintf("A round trip from server %d to server %d took up to %s", from, to, lengthOf(worst(recording.SlowLink)))
 	default:

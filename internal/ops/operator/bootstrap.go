@@ -18,7 +18,7 @@ func CheckDistinctIDs(initial []Server) error {
 	known := map[uint32]string{}
 	for _, one := range initial {
 		if other, taken := known[one.ID]; taken {
-			return fmt.Errorf("the servers at %s and %s can't both be %d: each needs an ID of its own", other, one.Address, one.ID)
+			return fmt.Errorf("the servers at %s and %s can't both have ID %d: each needs an ID of its own", other, one.Address, one.ID)
 		}
 		known[one.ID] = one.Address
 	}

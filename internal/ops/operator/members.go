@@ -136,7 +136,7 @@ func (s *Session) Promote(ctx context.Context, id uint32) (*MembershipResult, er
 	if err != nil {
 		return nil, err
 	}
-	return &MembershipResult{Server: id, message: fmt.Sprintf("server %d has a vote", id)}, nil
+	return &MembershipResult{Server: id, message: fmt.Sprintf("server %d is a voter", id)}, nil
 }
 
 // Remove removes a member.
@@ -197,7 +197,7 @@ func (s *Session) remove(ctx context.Context, now *clusterview.Status, leaving c
 	now.Servers = slices.DeleteFunc(now.Servers, func(one clusterview.Server) bool {
 		return one.ID == id && one.Incarnation == leaving.Incarnation
 	})
-	done := "is no member any longer: it can be stopped, and its directory deleted"
+	done := "is no longer a member: it can be stopped, and its directory deleted"
 	if slices.ContainsFunc(now.Servers, func(one clusterview.Server) bool { return one.ID == id }) {
 		done = "was removed, but a member has that ID again: keep its directory"
 	}

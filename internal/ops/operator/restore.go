@@ -53,7 +53,7 @@ type RestoreResult struct {
 // WriteText writes the result for people.
 func (r *RestoreResult) WriteText(out io.Writer) {
 	if r.program {
-		fmt.Fprintf(out, "cluster %s has begun with the backup\n", r.Cluster)
+		fmt.Fprintf(out, "cluster %s was created from the backup\n", r.Cluster)
 		return
 	}
 	fmt.Fprintf(out, "put %s into cluster %s", wording.Plural(r.Restored, "key"), r.Cluster)
@@ -129,8 +129,7 @@ func checkRoom(backup *backupfile.Summary, servers []formation.Observed) error {
 		case one.Status == nil:
 			return fmt.Errorf("server %d does not answer at %s: %s", one.ID, one.Address, one.Problem)
 		case one.Status.GetProgram() == backup.OfStore:
-			return fmt.Errorf("of the backup and server %d, one has the key-value store and the other a "+
-				"custom state machine", one.ID)
+			return fmt.Errorf("the backup does not match server %d: one has the key-value store and the other a custom state machine", one.ID)
 		case free != 0 && free < backup.Bytes:
 			return fmt.Errorf("the backup has %d bytes, and the disk of server %d has room for %d; "+
 				"a restart frees what an interrupted restore has left there", backup.Bytes, one.ID, free)

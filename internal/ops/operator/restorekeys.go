@@ -97,7 +97,7 @@ func (r *keyRestore) explainFailure(ctx context.Context, err error, done *Restor
 }
 
 var (
-	errClusterReplaced = errors.New("another cluster has replaced the one that was being restored, and has got no key: find out why, and begin again")
+	errClusterReplaced = errors.New("another cluster has replaced the cluster that was being restored, and no key was written to it: find out why, and begin again")
 	errUnanswered      = errors.New("an upload got no answer, and brings back deleted keys if a proxy still delivers it: " +
 		"before clients return, restart any proxy or tunnel in front of the servers or between them")
 )

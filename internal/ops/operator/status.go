@@ -27,7 +27,7 @@ func (s *Session) Status(ctx context.Context) (*clusterview.Status, error) {
 func (t Target) DoubtAbout(replies clusterview.Replies) string {
 	described, belong := replies.Best().GetCluster(), map[uint64]int{}
 	if t.Cluster != 0 && described != t.Cluster {
-		return fmt.Sprintf("%s is for cluster %s, and not all of its addresses answer as that", t.Name, wording.ClusterName(t.Cluster))
+		return fmt.Sprintf("%s is for cluster %s, and not all of its addresses belong to that cluster", t.Name, wording.ClusterName(t.Cluster))
 	}
 	for _, r := range replies {
 		if cluster := r.Answer.GetCluster(); r.Given && cluster != 0 {

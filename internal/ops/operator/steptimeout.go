@@ -67,7 +67,7 @@ func (t *StepTimeout) explain(ctx context.Context, err error) string {
 	if !t.hasEnded(ctx) {
 		return message
 	}
-	late := fmt.Sprintf("nothing has happened for %v, and a larger --timeout waits longer", t.limit)
+	late := fmt.Sprintf("nothing has happened for %v: raise --timeout to wait longer", t.limit)
 	if message == context.Canceled.Error() { // the timeout has cancelled it
 		return late
 	}

@@ -113,7 +113,7 @@ func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 	case stored.Snapshot.Index > 0 && (!isOwn || distrusted):
 		return nil
 	case first == recordHead{}:
-		return errors.New("server: a recovery has used the state machine's database: give the server an empty one")
+		return errors.New("server: a recovery has used the state machine's database: give the server an empty database")
 	case !isOwn:
 		return fmt.Errorf("server: the state machine's database belongs to server %d of cluster %016x, and the data "+
 			"directory does not: give it that server's directory, or empty both if you no longer need their data",

@@ -157,7 +157,7 @@ func (g *Guard) refuseNonOperator(caller *x509.Certificate, call string) error {
 	g.noteRefusal(access.NamesOf(caller), "only operators may call "+call)
 	return apierror.New(protocol.NotOperator,
 		fmt.Sprintf("only operators may call %s, and the client's certificate belongs to %s: "+
-			"use an operator's, or add a name of this one to the setting operators of all servers", call, owner),
+			"use an operator's certificate, or add one of this certificate's names to the setting operators of all servers", call, owner),
 		"certificate", owner)
 }
 

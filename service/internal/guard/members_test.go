@@ -37,7 +37,7 @@ func (g *guardedCluster) expectProblem(id raft.ID, kind *problems.Kind, want boo
 }
 
 func TestAServerWithoutTheClustersRulesStaysEmpty(t *testing.T) {
-	for rules, want := range map[string]string{"": "no access rules", "thief write bank/": "other access rules"} {
+	for rules, want := range map[string]string{"": "no access rules", "thief write bank/": "different access rules"} {
 		withRules(t, twoApplications, func(g *guardedCluster) {
 			_, err := g.startFourth(rules).Join(g.Ctx, &api.JoinRequest{Id: 4, Through: memhosts.Address(1)})
 			expect.Outcome(g, err, protocol.BadMembers, want)

@@ -79,7 +79,7 @@ func (g *Gateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	request := &api.RenewRequest{Key: body.Key, Revision: uint64(body.Revision), Session: session}
 	done, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Renew, forwarding.Member.Renew)
 	if err == nil && !done.GetRenewed() {
-		err = apierror.New(protocol.Mismatch, fmt.Sprintf("%q is missing, has another revision, or does not expire", body.Key),
+		err = apierror.New(protocol.Mismatch, fmt.Sprintf("%q was not renewed: the key does not exist, has no TTL, or has a different revision", body.Key),
 			"revision", fmt.Sprint(done.GetRevision()))
 	}
 	return changeResult{Key: body.Key, Revision: done.GetRevision()}, err

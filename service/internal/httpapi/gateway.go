@@ -244,7 +244,7 @@ func (g *Gateway) openSession(ctx context.Context) (any, error) {
 			return nil, apierror.Of(stopped)
 		}
 		err = apierror.New(protocol.NotUpgraded,
-			"sessions over HTTP need a final upgrade, or a new cluster whose members have all answered: "+
+			"sessions over HTTP need a finalized upgrade, or a new cluster whose members have all answered: "+
 				"see 'driftless cluster finalize-upgrade'")
 	}
 	return openedSession{opened.GetId()}, err

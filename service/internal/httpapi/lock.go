@@ -37,7 +37,7 @@ func lockRequestOf(w http.ResponseWriter, r *http.Request) (*api.AcquireRequest,
 		return nil, 0, err
 	}
 	if session != nil {
-		return nil, 0, apierror.New(protocol.BadRequest, "the wait for a lock takes no session: /v1/transact does")
+		return nil, 0, apierror.New(protocol.BadRequest, "/v1/lock does not support sessions: omit the session, or use /v1/transact")
 	}
 	ttlMs, err := kvjson.ParseTTL(body.TTL)
 	if err != nil || ttlMs < 0 {

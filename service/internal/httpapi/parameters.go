@@ -59,7 +59,7 @@ func checkParameters(r *http.Request) error {
 	}
 	if strings.HasPrefix(r.URL.Path, "/v1/keys/") && (query.Get("lease") != "" || query.Has("prefix")) { // as with etcd
 		return apierror.New(protocol.BadRequest,
-			"nothing was changed: a change concerns one key, and only /v1/transact lets keys expire")
+			"nothing was changed: prefix and lease are not supported: a write concerns one key, and only /v1/transact lets keys expire")
 	}
 	for name := range query {
 		if !slices.Contains(parameters, name) && resemblesSafeguard(name) {
@@ -151,7 +151,7 @@ func watchStart(r *http.Request) (*uint64, error) {
 	if query.Get("after") == "" { // it is empty in the first pass of a loop with after=$last, which works with 0.6.0
 		if r.ContentLength > 0 && r.Header.Get("Content-Type") == "application/x-www-form-urlencoded" {
 			return nil, apierror.New(protocol.BadRequest,
-				"a watch reads no form, and starts by ?after=REVISION: give curl -G, not -X GET")
+				"a watch takes its parameters from the URL, as in ?after=REVISION, and not from the body: give curl -G, not -X GET")
 		}
 		for _, name := range slices.Sorted(maps.Keys(query)) {
 			if name != "after" && startParameter.MatchString(name) {

@@ -65,7 +65,7 @@ func refuseForRules(difference error) error {
 	if difference == nil {
 		return nil
 	}
-	return apierror.New(protocol.BadMembers, "the new server could open the cluster's data, because "+difference.Error()+
+	return apierror.New(protocol.BadMembers, "the new server could expose the cluster's data, because "+difference.Error()+
 		": give it the members' file in its setting access, or try again once a change has reached all servers")
 }
 

@@ -32,7 +32,7 @@ func demandOf(w operations.Write, codec sessionCodec) demand {
 }
 
 func noSuchSession(s *api.Session) error {
-	return apierror.New(protocol.SessionEnded, fmt.Sprintf("this cluster has no session %d, or no longer", s.GetId()))
+	return apierror.New(protocol.SessionEnded, fmt.Sprintf("this cluster has no session %d: the session has ended, or never existed", s.GetId()))
 }
 
 // commandHeader returns what precedes a command of the machine: a byte that is free for the server, the command's kind,

@@ -102,7 +102,7 @@ func (h *Handler) CheckCaughtUp(ctx context.Context, freshness api.Freshness) er
 	}
 	isSelf := func(m server.MemberStatus) bool { return m.Member == now.Identity.Self }
 	if now.Leader.ID != 0 && !slices.ContainsFunc(now.Members, isSelf) {
-		return apierror.New(protocol.NoLeader, "this server has joined, and has not received the log up to there yet")
+		return apierror.New(protocol.NoLeader, "this server has joined, and has not caught up with the log yet")
 	}
 	h.caughtUp.Store(now.Applied > 0)
 	return nil

@@ -219,7 +219,7 @@ func (s *Store) tendWatchers(ctx context.Context) {
 }
 
 var errLeaderSilent = apierror.New(protocol.NoLeader,
-	"this server has not heard from a leader for a while: continue at another one")
+	"this server has not heard from a leader for a while: resume the watch at another server")
 
 // checkLeader returns an error if this server may miss changes for good: it was cut off from the others, or removed.
 func (s *Store) checkLeader(ctx context.Context) error {
@@ -251,7 +251,7 @@ func (w *watcher) deliver(
 			if _, err := w.pull(ctx, 0); err != nil {
 				if reason, _ := errorinfo.Reason(err); reason == protocol.Forgotten {
 					return apierror.New(protocol.TooSlow,
-						"the watcher was too slow, and the next change is forgotten: read again, and watch from there")
+						"the watcher was too slow, and the next change has been compacted: read again, and watch from there")
 				}
 				return err
 			}

@@ -53,7 +53,7 @@ func (c *Command) Validate() error {
 	case c.Dir == "":
 		return errors.New("--dir is empty")
 	case len(c.Server)+len(c.Client) == 0 && !c.Renew:
-		return errors.New("name what to issue, as in --server 10.0.0.1 --server 10.0.0.2 --server 10.0.0.3 --client admin, or give --renew")
+		return errors.New("specify which certificates to issue, as in --server 10.0.0.1 --server 10.0.0.2 --server 10.0.0.3 --client admin, or give --renew")
 	case c.ValidFor < time.Second:
 		return fmt.Errorf("--valid-for is %v, and must be at least a second", c.ValidFor)
 	}

@@ -36,7 +36,7 @@ func (r *renewal) failure() error {
 		return nil
 	}
 	if _, err := certificate.Open(r.files, func(error) {}); err != nil {
-		return fmt.Errorf("the certificates from before stay in use: %w", err)
+		return fmt.Errorf("the previous certificates stay in use: %w", err)
 	}
 	return nil
 }

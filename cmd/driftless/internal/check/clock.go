@@ -35,7 +35,7 @@ func (c *clockCommand) Run(s cli.Streams) error {
 func (r *clockReport) WriteText(out io.Writer) {
 	if !r.CountsSuspendedTime {
 		fmt.Fprint(out, "No: no clock here is known to keep running while the system is suspended.\n"+
-			"Leave lease-reads off. Reads by lease are then answered after asking a majority.\n")
+			"Leave lease-reads off. Lease reads are then served as linearizable reads.\n")
 		return
 	}
 	if r.Leases {

@@ -36,7 +36,7 @@ func (s Streams) ReportRequestError(err error) error {
 		return s.Fail(ExitUnknown, fmt.Errorf("it may or may not have happened: %s", refused.Message))
 	}
 	if errors.Is(refused, context.DeadlineExceeded) {
-		return s.Fail(ExitRefused, fmt.Errorf("it could not be done in time: %s", refused.Message))
+		return s.Fail(ExitRefused, fmt.Errorf("the request timed out: %s", refused.Message))
 	}
 	return s.Fail(ExitRefused, errors.New(refused.Message))
 }

@@ -21,7 +21,10 @@ func decodeDuration(c *kong.DecodeContext, target reflect.Value) error {
 	return err
 }
 
-var leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
+var (
+	leadingZeros = regexp.MustCompile(`^([-+]?)0+([0-9])`)
+	digits       = regexp.MustCompile(`^[0-9]+$`)
+)
 
 // numbers decodes all types of the same kind as T. It reads 010 as ten, and not as an octal number, and drops spaces,
 // which the IDs in a list of peers may have around them. A flag with the placeholder BYTES or GIB also takes a unit.
@@ -36,11 +39,27 @@ func numbers[T any]() kong.Option {
 			c.Scan.PushTyped(text, token.Type)
 		}
 		err := usual.Decode(c, target)
-		if unit := c.Value.Tag.PlaceHolder; err != nil && token.IsValue() && (unit == "BYTES" || unit == "GIB") {
+		if err == nil || !token.IsValue() {
+			return err
+		}
+		if unit := c.Value.Tag.PlaceHolder; unit == "BYTES" || unit == "GIB" {
 			return setSize(target, text, unit)
 		}
-		return err
+		return badNumber(target, text)
 	}))
+}
+
+// badNumber replaces kong's error for a number that it can't parse, because that error names a Go type.
+func badNumber(target reflect.Value, text string) error {
+	switch {
+	case target.CanFloat():
+		return fmt.Errorf("%q must be a number, such as 2 or 0.5", text)
+	case digits.MatchString(text):
+		return fmt.Errorf("%s is too large", text)
+	case target.CanUint():
+		return fmt.Errorf("%q must be a whole number, 0 or greater", text)
+	}
+	return fmt.Errorf("%q must be a whole number", text)
 }
 
 // setSize stores a size that is written with a unit, in the unit of its flag.

@@ -23,7 +23,7 @@ func catchUpOf(cluster *clusterview.Status, id uint32) meter.Step {
 		return meter.Step{Text: fmt.Sprintf("waiting for the leader to add server %d", id)}
 	}
 	if cluster.Servers[at].Lag != "" {
-		text := fmt.Sprintf("server %d receives a snapshot", id)
+		text := fmt.Sprintf("server %d is receiving a snapshot", id)
 		if size := cluster.StoredBytes >> 20; size > 0 {
 			text += fmt.Sprintf(" of about %d MiB", size)
 		}

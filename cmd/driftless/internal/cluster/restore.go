@@ -37,7 +37,7 @@ func (r *restoreCommand) Run(s cli.Streams) error {
 	return r.WithBackup(s, r.File, func(backup *operator.Backup) error {
 		if backup.Name != r.File && len(r.Servers) == 0 {
 			backup.Describe().WriteText(s.Err)
-			return s.Fail(cli.ExitUsage, errors.New("nothing was restored: to create a cluster from it, add 1=HOST:PORT 2=HOST:PORT 3=HOST:PORT"))
+			return s.Fail(cli.ExitUsage, errors.New("nothing was restored: to create a cluster from the backup, add 1=HOST:PORT 2=HOST:PORT 3=HOST:PORT"))
 		}
 		if len(r.Servers) == 0 && backup.OfStore {
 			r.warnOfLiveCluster(s)

@@ -84,7 +84,7 @@ func (t *Flags) chooseBackup(s cli.Streams, location string, read *meter.Counter
 		if !errors.As(err, new(*backupfile.DamageError)) || i == len(names)-1 {
 			break
 		}
-		fmt.Fprintf(s.Err, "driftless: %v; trying an older one\n", err)
+		fmt.Fprintf(s.Err, "driftless: %v; trying an older backup\n", err)
 	}
 	if err == nil {
 		fmt.Fprintf(s.Err, "driftless: using %s\n", backup.Name)

@@ -79,7 +79,7 @@ func causeOfDelay(now *clusterview.Status, err error, newVoter uint32) string {
 	case now.Leader == 0 && len(now.Removed) > 0:
 		return "the server at " + strings.Join(now.Removed, ", ") + " was removed from the cluster"
 	case quorum.Spare() < 0:
-		return "the cluster has no majority, with no answer from " + wording.Servers(quorum.Missing)
+		return "the cluster has no quorum: no response from " + wording.Servers(quorum.Missing)
 	case now.Leader == 0:
 		return "the cluster has no leader; see 'driftless cluster status'"
 	}

@@ -155,6 +155,10 @@ func (t *Flags) runRequests(interrupted context.Context, s cli.Streams, known *C
 		cause = "if the servers use TLS, repeat 'driftless context add' with --ca and --certificate"
 	}
 	cause = cmp.Or(operator.HandshakeProblem(err), cause)
+	if timeout := leaderlessTimeout(err); timeout != nil && !reported {
+		timeout.Message = cmp.Or(cause, "no leader accepted it; see 'driftless cluster status'")
+		err, cause = timeout, ""
+	}
 	err = s.ReportRequestError(err)
 	if reported || !errors.Is(err, cli.ExitError(cli.ExitRefused)) && !errors.Is(err, cli.ExitError(cli.ExitUnknown)) {
 		return err
@@ -165,6 +169,18 @@ func (t *Flags) runRequests(interrupted context.Context, s cli.Streams, known *C
 		}
 	}
 	return err
+}
+
+// leaderlessTimeout returns a copy of the error if a request timed out without effect, and the last server said only that
+// it is not the leader. That response is a symptom, so the command prints the cause instead. Other errors give nil.
+func leaderlessTimeout(err error) *client.Error {
+	refused, is := errors.AsType[*client.Error](err)
+	if !is || operator.MayHaveHappened(err) || !errors.Is(refused, context.DeadlineExceeded) ||
+		!strings.HasPrefix(refused.Message, "refused: not the leader") {
+		return nil
+	}
+	timeout := *refused
+	return &timeout
 }
 
 // WithSession is withClient for a procedure of package operator.

@@ -133,7 +133,7 @@ func (p *prefixDeletion) forEachBatch(ctx context.Context, do func([]client.Item
 	isLater := func(i client.Item) bool { return i.Revision > begun }
 	for ; err == nil; page, err = p.store.Range(ctx, question) {
 		if page.Cluster != cluster {
-			return errors.New("another cluster has replaced the one that the command began with")
+			return errors.New("the cluster was replaced by a different cluster while the command ran")
 		}
 		if page.More {
 			question.After = page.Items[len(page.Items)-1].Key

@@ -145,7 +145,7 @@ func (i *importCommand) Run(s cli.Streams) error {
 			return err
 		}
 		if written := all.done.Load(); written < survey.Keys {
-			fmt.Fprintf(s.Err, "driftless: left out %s with a time to live that the cluster has already\n",
+			fmt.Fprintf(s.Err, "driftless: left out %s with a TTL, because the import does not overwrite existing keys that might be locks\n",
 				wording.Plural(survey.Keys-written, "key"))
 		}
 		return s.Print(i.JSON, &countResult{all.done.Load()})
@@ -166,7 +166,7 @@ func (i *importCommand) refuseErasing(ctx context.Context, s cli.Streams, c *cli
 	return i.format().Read(in.Reader(), func(change *api.Change) error {
 		now, _, err := c.Get(ctx, change.GetKey(), client.Linearizable)
 		if len(now.Value) > 0 {
-			return i.refuse(s, fmt.Errorf("it would erase the value of %q: allow that with --empty-values", now.Key))
+			return i.refuse(s, fmt.Errorf("the import would erase the value of %q: allow that with --empty-values", now.Key))
 		}
 		return i.Working(func() error { return err }) // Each read is a step.
 	})

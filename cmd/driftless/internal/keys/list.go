@@ -85,10 +85,10 @@ func pagesOf(ctx context.Context, s cli.Streams, c *client.Client, r client.Rang
 			}
 		}
 		if lenient && ctx.Err() == nil && (r.After != "" || status.Code(err) == codes.Unimplemented) {
-			fmt.Fprintf(s.Err, "driftless: the keys are read at different moments: %s\n", operator.MessageOf(err))
+			fmt.Fprintf(s.Err, "driftless: the keys are not all read at the same revision: %s\n", operator.MessageOf(err))
 			for page, err = c.Range(ctx, r); err == nil; page, err = c.Range(ctx, r) {
 				if cluster != 0 && page.Cluster != cluster {
-					err = errors.New("another cluster has replaced the one that it began with")
+					err = errors.New("the cluster was replaced by a different cluster while the command ran")
 					break
 				}
 				if !advance() {

@@ -168,7 +168,7 @@ Each transaction reverts up to 128 keys and 1 MiB. Keys with a TTL, such as lock
 // Run shows the differences, and undoes them on request.
 func (r *revertCommand) Run(s cli.Streams) error {
 	if *cmp.Or(r.Prefix, &r.Key) == "" && !r.All {
-		return s.Fail(cli.ExitUsage, errors.New("say what to put back: --key, --prefix or --all"))
+		return s.Fail(cli.ExitUsage, errors.New("specify which keys to revert: --key, --prefix or --all"))
 	}
 	var chosen []*difference
 	wants := func(d *difference) bool {

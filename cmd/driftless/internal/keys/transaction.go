@@ -69,7 +69,7 @@ func (r *transactResult) WriteText(out io.Writer) {
 	if r.Done {
 		fmt.Fprintf(out, "done at revision %d\n", r.Revision)
 	} else {
-		fmt.Fprintf(out, "nothing was changed: %q has another revision\n", r.Failed)
+		fmt.Fprintf(out, "nothing was changed: %q does not have the expected revision\n", r.Failed)
 	}
 }
 
@@ -145,7 +145,7 @@ func (t *transactCommand) readFile(s cli.Streams) (*api.TransactRequest, error) 
 func (d *deleteCommand) deleteIf(s cli.Streams, revision uint64) error {
 	d.HasRevision = true
 	if revision == 0 {
-		return s.Fail(cli.ExitUsage, errors.New("--revision is 0, which no key has"))
+		return s.Fail(cli.ExitUsage, errors.New("--revision is 0, but an existing key has a revision of at least 1"))
 	}
 	return d.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		done, err := c.Transact(ctx, []client.Condition{{Key: d.Key, Revision: revision}}, client.Change{Key: d.Key, Delete: true})
@@ -178,10 +178,19 @@ func (r *renewCommand) Run(s cli.Streams) error {
 		}
 		message := "renewed"
 		if !renewed {
-			message = fmt.Sprintf("not renewed: %q is missing, has another revision, or does not expire", r.Key)
+			message = r.whyNotRenewed()
 		}
 		return printWrite(s, r.JSON, &writeResult{Key: r.Key, Done: renewed, Revision: r.Revision, message: message})
 	})
+}
+
+// whyNotRenewed lists the possible causes, because the server does not say which of them applies.
+func (r *renewCommand) whyNotRenewed() string {
+	if r.Revision == 0 {
+		return fmt.Sprintf("not renewed: %q has no TTL, or does not exist: 'driftless kv put KEY VALUE --ttl 10s' sets a TTL", r.Key)
+	}
+	return fmt.Sprintf("not renewed: %q is not at revision %d, has no TTL, or does not exist: "+
+		"'driftless kv get KEY --json' shows its revision and TTL", r.Key, r.Revision)
 }
 
 // A batch makes many changes in few transactions.

@@ -32,7 +32,7 @@ func readValue(s cli.Streams, given *string) (value []byte, unintended bool, err
 	}
 	if len(value) > protocol.ValueBytesMax {
 		return nil, false, s.Fail(cli.ExitRefused, fmt.Errorf(
-			"values have at most %d bytes, and standard input has more: split it over several keys", protocol.ValueBytesMax))
+			"values have at most %d bytes, and standard input has more: split the value over several keys", protocol.ValueBytesMax))
 	}
 	return value, len(value) == 0 && !isEmptyFile(s.In), nil
 }

@@ -44,7 +44,7 @@ func (w *watchCommand) follow(interrupted context.Context, s cli.Streams) error 
 		var err error
 		which.OnlyCluster, err = strconv.ParseUint(w.Cluster, 16, 64)
 		if err != nil || which.OnlyCluster == 0 {
-			return s.Fail(cli.ExitUsage, fmt.Errorf("--cluster is %q, and must be a number in hexadecimal, as 'driftless cluster status' prints it", w.Cluster))
+			return s.Fail(cli.ExitUsage, fmt.Errorf("--cluster is %q, and must be a cluster ID in hexadecimal, as 'driftless cluster status' prints it", w.Cluster))
 		}
 	}
 	return which.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
@@ -103,7 +103,7 @@ func reportSilence(ctx context.Context, to io.Writer, c *client.Client, known *c
 		case ctx.Err() != nil:
 			return
 		case err != nil && !silent:
-			fmt.Fprintf(to, "driftless: no server sends changes at the moment: %s\n", operator.MessageOf(err))
+			fmt.Fprintf(to, "driftless: the watch is waiting for the cluster to respond: %s\n", operator.MessageOf(err))
 			for _, warning := range known.CertificateWarnings() {
 				fmt.Fprintln(to, "driftless: "+warning)
 			}

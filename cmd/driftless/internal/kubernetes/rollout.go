@@ -186,7 +186,7 @@ func nextReplacement(set *statefulSet, pods []serverPod, ask func() (*clustervie
 		return rolloutAction{replace: next}, err
 	}
 	if slices.ContainsFunc(pods[next.id:], func(p serverPod) bool { return p.outdated }) {
-		return rolloutAction{}, fmt.Errorf("server %d is missing, and with a partition Kubernetes would replace another first", next.id)
+		return rolloutAction{}, fmt.Errorf("server %d is missing, and with a partition Kubernetes would replace a different pod first", next.id)
 	}
 	kept, err := set.kept()
 	if err != nil {

@@ -48,7 +48,7 @@ func (p *serverProcess) run(ctx context.Context, notify func(string)) {
 		if ran > restartPauseMax {
 			pause, reported = restartPause, ""
 		}
-		wait, why := pause, fmt.Sprintf("%s has ended: %s; it is started again", p.name, p.exitReason(err))
+		wait, why := pause, fmt.Sprintf("%s has exited: %s; restarting it", p.name, p.exitReason(err))
 		if p.downtime > pause && !hasFailedToStart(err, ran) {
 			wait, reported = p.downtime, ""
 			why += fmt.Sprintf(" in %v. Until then, try '%s cluster status'", wait, cli.Invocation())

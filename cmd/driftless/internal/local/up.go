@@ -167,7 +167,7 @@ func (u *UpCommand) supervise(interrupted context.Context, s cli.Streams, c *Clu
 	if err != nil {
 		return err
 	}
-	line.print("Ended. The data stays: '" + u.restartCommand() + "' continues with it.")
+	line.print("Stopped. The data is kept: '" + u.restartCommand() + "' starts the cluster again.")
 	return nil
 }
 

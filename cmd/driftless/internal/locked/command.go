@@ -107,7 +107,7 @@ func (l *Command) lockAndRun(ctx context.Context, s cli.Streams, c *client.Clien
 		end := l.giveUp(s, c, received, err)
 		return end, end.err
 	case errors.Is(err, client.ErrLocked):
-		return ending{}, s.Fail(cli.ExitFailed, fmt.Errorf("another has the lock %q", l.Name))
+		return ending{}, s.Fail(cli.ExitFailed, fmt.Errorf("the lock %q is held by another client: omit --no-wait to wait for it", l.Name))
 	case err != nil:
 		return ending{}, err
 	}

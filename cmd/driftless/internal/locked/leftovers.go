@@ -21,7 +21,7 @@ func (r *leftoverReport) note(s step, p *policy, running processes) {
 	case s.signal == 0 || s.isPassedOn || r.isStuck:
 	case p.isStuck:
 		r.isStuck = true
-		r.print("can't stop %s, perhaps because of its user. Waiting for its end: Ctrl-C or SIGTERM gives up the lock",
+		r.print("can't stop %s, perhaps because it runs as another user. Waiting for it to exit: Ctrl-C or SIGTERM gives up the lock",
 			running.names())
 	case p.hasEndedNormally():
 		r.print("stopping %s, which the command has left running: --keep-daemons would spare it", r.unnamed(running))

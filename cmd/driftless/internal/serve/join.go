@@ -29,7 +29,7 @@ func (c *Command) join(ctx context.Context, running *service.Service, configurat
 	}
 	if c.Replace && !c.JoinOnce {
 		problemsOf(running).Set(problems.Setting, "replace",
-			"after a lost disk it would replace itself unnoticed: set join-once, or remove the setting replace")
+			"if this server loses its disk, it will replace itself unnoticed: set join-once, or remove the setting replace")
 	}
 	joiner.Through, joiner.Wait = c.Join, c.Wait
 	err := joiner.Run(ctx)

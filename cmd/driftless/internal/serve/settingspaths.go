@@ -69,7 +69,7 @@ func resolvePaths(file string, fields map[string]string, command *kong.Node) (wa
 			release = "0.9.0"
 		}
 		warnings = append(warnings, fmt.Sprintf("%s: %s is taken from the working directory, as in %s, "+
-			"instead of that of %s: write %s", name, fields[name], release, file, whole))
+			"instead of the directory of %s: write %s", name, fields[name], release, file, whole))
 	}
 	return warnings
 }
@@ -110,8 +110,7 @@ func (s *Settings) settingWarnings() []string {
 	for _, path := range []string{s.Directory, s.BackupTo} {
 		if slices.Contains(strings.Split(filepath.ToSlash(path), "/"), "~") || strings.EqualFold(filepath.Base(path), "null") {
 			warnings = append(warnings, fmt.Sprintf(
-				"%s is used as it is written, with ~ or null as the name of a directory: move that, and "+
-					"write the whole path", path))
+				"%s is used as it is written, with ~ or null as the name of a directory: move that directory, and write the whole path", path))
 		}
 	}
 	return warnings

@@ -56,7 +56,7 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 			return at, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q is no time such as 12h, 3d, 03:10 or '2026-12-28 03:10'", text)
+	return time.Time{}, fmt.Errorf("%q must be a time such as 12h, 3d, 03:10 or '2026-12-28 03:10'", text)
 }
 
 // explainDirectories explains the recordings of servers.

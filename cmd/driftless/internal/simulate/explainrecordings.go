@@ -59,7 +59,7 @@ func (e *explanation) explainTape(in io.Reader) error {
 		return err
 	}
 	if t.Core != raft.Fingerprint {
-		e.report.Missing = append(e.report.Missing, "what came of the tape with core "+t.Core+", which has recorded it; the report is of core "+raft.Fingerprint)
+		e.report.Missing = append(e.report.Missing, "the tape's original result with core "+t.Core+", which recorded it; this report uses core "+raft.Fingerprint)
 	}
 	return e.report.Tape(context.Background(), t)
 }

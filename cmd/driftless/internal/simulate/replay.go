@@ -127,7 +127,7 @@ func (c *ReplayCommand) Run(s cli.Streams) error {
 	case format != trace.TapeFormat && c.Journal != "":
 		return c.refuse(s, errOnlyTapes)
 	case format == trace.TraceFormat && c.Trace != "":
-		return c.refuse(s, errors.New("it is a trace already, and --trace would write the same"))
+		return c.refuse(s, errors.New("the file is already a trace: omit --trace"))
 	case format == trace.JournalFormat && (c.Trace != "" || c.time > 0):
 		return c.merge(s, given) // only a merge has the times of events
 	}
