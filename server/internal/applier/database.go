@@ -13,38 +13,63 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A database is a [statemachine.Durable] machine, or nothing. It stores the rest of the replicated state with the
-// machine's data, so that both are of the same entry after any crash.
+// A database commits a state machine that keeps its data on disk (a [statemachine.Durable]), and resumes from that data
+// after a restart. For any other state machine it does nothing.
 //
-// A table of sessions is too large to write with each commit. So record 0 has all of it, and each later record only
-// its changes. A record has a recordHead, the metadata as in a snapshot, and then the sessions or their changes.
+// Such a state machine does not replay the log from a snapshot, so the server must know which entry the data reflects,
+// and needs the metadata and the sessions as of that same entry. Each commit therefore stores a record in the same
+// transaction as the data, and the two agree after any crash.
+//
+// The table of sessions is too large to write with each commit. So record 0 has the whole table, and each later record
+// has only the changes. Record 0 and its successors form a chain, which has a random number:
+//
+//	key        0             1         2         3
+//	chain      b             b         b         a
+//	sessions   whole table   changes   changes   ignored: left over from an earlier chain
+//
+// A record consists of a recordHead, the metadata as in a snapshot, and then the sessions or their changes. A new chain
+// begins after a restart, after a snapshot was loaded, after recordsMax records, and when the changes have outgrown the
+// table.
 type database struct {
-	machine statemachine.Durable // or nil
+	// machine is nil if the state machine has no database.
+	machine statemachine.Durable
 	state   *State
 	failure error
 
-	head      recordHead
-	next      int           // the key of the next record
-	spare     int           // bytes of changes after which the whole table is written again
-	changes   []byte        // of sessions, since the last commit
-	took      time.Duration // by the last commit. Commands get as long, or a slow database would leave them no time
-	changedAt time.Time     // zero: all is committed
+	head recordHead
+	// next is the key of the next record.
+	next int
+	// spare is how many more bytes of changes may be written before the whole table is written again.
+	spare int
+	// changes are the changes to the sessions since the last commit.
+	changes []byte
+	// took is how long the last commit took. Commands get at least as long before the next commit is due, because a
+	// slow database would otherwise leave them no time.
+	took time.Duration
+	// changedAt is the time of the first uncommitted change, or zero if everything is committed.
+	changedAt time.Time
 }
 
+// A recordHead begins each record.
 type recordHead struct {
-	Version  uint32 // of the metadata
+	// Version is the version of the snapshot format in which the metadata are encoded.
+	Version uint32
+	// Identity is that of the member that wrote the record.
 	Identity raft.Identity
-	Chain    uint64 // random, and new with each record 0, so that leftovers under later keys are ignored
-	Applied  raft.Index
+	// Chain is a random number that changes with each record 0, so that leftovers under later keys are ignored.
+	Chain uint64
+	// Applied is the last entry that the committed data reflects.
+	Applied raft.Index
 }
 
 const (
+	// recordsMax is the most records that a chain may have.
 	recordsMax = 1024
-	// A transaction that does not fill up ends after commitDelay.
+	// commitDelay is how long a transaction that does not fill up stays open, unless the last commit took longer.
 	commitDelay = 10 * time.Millisecond
 )
 
-// note takes in an entry that was applied.
+// note adds an applied entry, and its change to the sessions, to what the next commit must store.
 func (d *database) note(e *raft.Entry, response []byte) {
 	if d.machine == nil {
 		return
@@ -57,7 +82,7 @@ func (d *database) note(e *raft.Entry, response []byte) {
 	}
 }
 
-// noteLoaded takes in that a snapshot has replaced the state, and with it the records.
+// noteLoaded notes that a snapshot has replaced the state, and with it the records. The next commit begins a new chain.
 func (d *database) noteLoaded() {
 	if d.machine != nil {
 		d.next, d.changedAt = 0, time.Now()
@@ -75,7 +100,8 @@ func (d *database) deadline() time.Time {
 
 func (d *database) isDue() bool { return !d.isCommitted() && !time.Now().Before(d.deadline()) }
 
-// commit stores all that is applied. After a failure the server must end.
+// commit ends the transaction, with a record of the last applied entry. If that fails, it sets failure, and the server
+// must end.
 func (d *database) commit() {
 	if d.isCommitted() || d.failure != nil {
 		return
@@ -100,7 +126,9 @@ func (d *database) commit() {
 	d.next, d.changes, d.changedAt = d.next+1, d.changes[:0], time.Time{}
 }
 
-// resume continues from the records if they are this member's. Otherwise the snapshot must replace the database.
+// resume restores the applied index, the metadata and the sessions from the records, if this member has written them.
+// If the records are another member's or distrusted, and the log has a snapshot, resume leaves the state alone so that
+// the snapshot replaces the database. Without a snapshot, it returns an error for records that are not this member's.
 func (d *database) resume(stored *raft.Stored, distrusted bool) error {
 	d.head.Identity = stored.Identity
 	if d.machine == nil {
@@ -145,7 +173,8 @@ func (d *database) isForeign(stored *raft.Stored) bool {
 	return err == nil && stored.Snapshot.Index > 0 && first.Identity != stored.Identity
 }
 
-// readRecord returns a record, whose rest is nil if there is none.
+// readRecord returns the head of the record under a key, and the bytes after the head. rest is nil if there is no such
+// record.
 func readRecord(from statemachine.Durable, key int) (head recordHead, rest *bytes.Buffer, err error) {
 	record, err := from.Record(strconv.Itoa(key))
 	if err == nil && len(record) > 0 {
