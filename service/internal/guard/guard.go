@@ -23,43 +23,56 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// A Guard stands where requests come in, and has each decided before it is served or forwarded. So no request
-// carries a name: a forwarded one has the certificate of its server, which is an operator's. The zero value admits all.
+// A Guard authorizes each request where it enters the server, before the request is served or forwarded. So a forwarded
+// request need not carry its client's name: it has the certificate of the forwarding server, which is an operator's.
+//
+// The zero Guard admits every caller. A Guard is safe for concurrent use.
 type Guard struct {
-	operators []string     // empty: every client is one
-	file      *access.File // nil: there are no rules
-	logger    *slog.Logger
-	problems  *problems.List
-	cluster   func() uint64 // by which a client tells that a refusal comes from another cluster
+	// operators is empty if every client is an operator.
+	operators []string
+	// file is nil if the server has no access rules.
+	file     *access.File
+	logger   *slog.Logger
+	problems *problems.List
+	// cluster supplies the cluster ID for refusals, so that a client can tell that it has reached another cluster.
+	cluster func() uint64
 
 	causes                 failures.Causes
 	refusals               atomic.Uint64
 	refusalLog, requestLog ratelog.Logger
 
-	mutex   sync.Mutex
-	rules   *access.Rules
+	mutex sync.Mutex
+	rules *access.Rules
+	// permits holds the permits of the calls in progress, which are reviewed when the access rules change.
 	permits map[*Permit]struct{}
 }
 
 const (
-	// RulesInterval is how often the file is read. A change takes effect within two.
+	// RulesInterval is how often the file of access rules is read. A change takes effect within two intervals, because
+	// the file must have the same content in two consecutive reads.
 	RulesInterval = time.Second
-	// operatorLogInterval is for how long the repetitions of an operator's request are not logged.
+	// operatorLogInterval is how long repetitions of an operator's request are left out of the log.
 	operatorLogInterval = 10 * time.Second
 )
 
-// A Config has all that a [Guard] uses.
+// A Config holds the dependencies and settings of a [Guard].
 type Config struct {
+	// Operators holds the certificate names of the operators. If it is empty, every client is an operator, and no
+	// access rule limits any client.
 	Operators []string
-	File      *access.File  // nil: there are no rules
-	Rules     *access.Rules // that the file had when it was opened
-	Cluster   func() uint64
-	Logger    *slog.Logger
-	Problems  *problems.List
-	Causes    failures.Causes
+	// File is the file of access rules, or nil if the server has none.
+	File *access.File
+	// Rules holds the access rules that File had when it was opened.
+	Rules *access.Rules
+	// Cluster returns this server's cluster ID.
+	Cluster  func() uint64
+	Logger   *slog.Logger
+	Problems *problems.List
+	Causes   failures.Causes
 }
 
-// New puts the first rules in force. The caller calls [Guard.FollowFile].
+// New returns a guard that enforces [Config.Rules]. The caller must run [Guard.FollowFile] for later changes of the
+// file to take effect.
 func New(c *Config) *Guard {
 	g := &Guard{
 		operators: c.Operators, file: c.File, cluster: c.Cluster, logger: c.Logger, problems: c.Problems, causes: c.Causes,
@@ -71,10 +84,12 @@ func New(c *Config) *Guard {
 	return g
 }
 
-// HasRules reports whether the server has a file of rules.
+// HasRules reports whether the server has a file of access rules, even if that file is empty.
 func (g *Guard) HasRules() bool { return g.file != nil }
 
-// FollowFile puts changed rules in force, until the context ends.
+// FollowFile polls the file of access rules and enforces each change, until the context ends. If the file becomes
+// invalid or unreadable, the last valid access rules stay in force, and a problem is reported. FollowFile returns at
+// once if the server has no such file.
 func (g *Guard) FollowFile(ctx context.Context) {
 	if g.file == nil {
 		return
@@ -89,7 +104,8 @@ func (g *Guard) FollowFile(ctx context.Context) {
 	}
 }
 
-// reportEmptiness lists a file without rules. That is valid, but it is also what a failed write leaves.
+// reportEmptiness reports a problem while no access rule is in force. An empty file is valid, but it is also what a
+// failed write leaves behind.
 func (g *Guard) reportEmptiness() {
 	if g.inForce().Count() == 0 {
 		g.problems.Set(problems.EmptyRules, "")
@@ -98,14 +114,14 @@ func (g *Guard) reportEmptiness() {
 	}
 }
 
-// inForce returns the rules, or nil.
+// inForce returns the current access rules, or nil if the server has no file of access rules.
 func (g *Guard) inForce() *access.Rules {
 	g.mutex.Lock()
 	defer g.mutex.Unlock()
 	return g.rules
 }
 
-// Checksum returns the checksum of the rules in force, or empty.
+// Checksum returns the checksum of the current access rules, or "" if the server has no file of access rules.
 func (g *Guard) Checksum() string {
 	if rules := g.inForce(); rules != nil {
 		return rules.Checksum()
@@ -113,6 +129,8 @@ func (g *Guard) Checksum() string {
 	return ""
 }
 
+// enforce replaces the access rules, and reviews the calls in progress. No call escapes the change, because Admit looks
+// up a caller's rights and registers its permit under the same mutex.
 func (g *Guard) enforce(rules *access.Rules) {
 	g.mutex.Lock()
 	g.rules = rules
@@ -124,8 +142,12 @@ func (g *Guard) enforce(rules *access.Rules) {
 	g.logger.Info("access rules are in force", "rules", rules.Count(), "checksum", rules.Checksum())
 }
 
-// Admit decides who may begin a call. If rules limit the caller, the returned context has a [Permit], which must be
-// closed.
+// Admit decides whether a caller may begin a call that is open to the given audience. The certificate is nil if the
+// caller has none, and call is the name that errors and the log use. A refusal has the reason [protocol.NotOperator] or
+// [protocol.NotAllowed].
+//
+// If access rules limit the caller, the returned context has a [Permit], and ends when that permit is revoked. The
+// permit must be closed after the call. For the audience [ByRequest], the request must also pass [Permit.Allow].
 func (g *Guard) Admit(
 	ctx context.Context, caller *x509.Certificate, call string, allowed Audience,
 ) (context.Context, error) {
@@ -161,7 +183,7 @@ func (g *Guard) refuseNonOperator(caller *x509.Certificate, call string) error {
 		"certificate", owner)
 }
 
-// noteRefusal counts and logs a refusal. The cause must name no key, since logs have none.
+// noteRefusal counts and logs a refusal. The cause must not name a key, because keys never appear in the log.
 func (g *Guard) noteRefusal(names []string, cause string) {
 	g.refusals.Add(1)
 	g.causes.Note(recording.NotAllowed)
@@ -189,7 +211,8 @@ func firstName(names []string) string {
 	return names[0]
 }
 
-// Describe adds to a status.
+// Describe adds the number of refusals to a status and, if the server has access rules, their number and checksum. The
+// status must have a map of settings already.
 func (g *Guard) Describe(status *api.StatusResponse) {
 	status.AccessRefusals = g.refusals.Load()
 	if rules := g.inForce(); rules != nil {

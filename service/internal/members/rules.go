@@ -17,17 +17,19 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/poll"
 )
 
-// Each server applies its own rules, and forwards as an operator. So one with other rules, or none, opens the whole
-// cluster. This file keeps such a server from becoming a member, and reports a member that has become such a server.
+// Each server enforces its own access rules, and forwards requests with an operator's certificate. So a single member
+// with different access rules, or with none, can expose the data of the whole cluster. This file keeps such a server
+// from becoming a member, and reports a member whose access rules have come to differ. Servers compare the checksums
+// that their statuses report.
 
 const (
-	// rulesPatience is how long two servers may differ after both have got the same file.
+	// rulesPatience is how long two servers may report different access rules after both were given the same file.
 	rulesPatience           = 3 * guard.RulesInterval
 	rulesComparisonInterval = 30 * time.Second
 )
 
-// checkOwnRules refuses to join the cluster of a member, whose status is known, with other rules. The server then stays
-// empty.
+// checkOwnRules is the joining server's check. It returns an error if the member at an address has access rules that
+// differ from this server's, and this server then stays empty. The argument known is a recent status of that member.
 func (c *Manager) checkOwnRules(ctx context.Context, address string, known *api.StatusResponse) error {
 	if checksumIn(known) == "" {
 		return nil
@@ -40,7 +42,8 @@ func (c *Manager) checkOwnRules(ctx context.Context, address string, known *api.
 	}))
 }
 
-// checkRulesOfNew is the leader's check, since a server before 0.10.0 makes none itself.
+// checkRulesOfNew is the leader's check. It returns an error if the leader has access rules, and a server that is not
+// yet a member lacks them. The leader has to check too, because a joining server before 0.10.0 makes no check itself.
 func (c *Manager) checkRulesOfNew(ctx context.Context, newMember raft.Member, address string) error {
 	if !c.config.Guard.HasRules() {
 		return nil
@@ -49,13 +52,15 @@ func (c *Manager) checkRulesOfNew(ctx context.Context, newMember raft.Member, ad
 	if err != nil || slices.ContainsFunc(status.Members, func(m server.MemberStatus) bool { return m.Member == newMember }) {
 		return apierror.Of(err)
 	}
-	if deadline, has := ctx.Deadline(); has { // The change itself needs time too.
+	// The comparison gets only half of the time, because the change itself needs time too.
+	if deadline, has := ctx.Deadline(); has {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
 	difference := c.compareRules(ctx, newMember, address)
-	if errors.Is(difference, errRulesUnknown) { // A server may be added before it runs. It is compared again later.
+	// A server may be added before it runs. Its access rules are then compared later, by reportOtherRules.
+	if errors.Is(difference, errRulesUnknown) {
 		return nil
 	}
 	return refuseForRules(difference)
@@ -69,7 +74,9 @@ func refuseForRules(difference error) error {
 		": give it the members' file in its setting access, or try again once a change has reached all servers")
 }
 
-// reportOtherRules keeps the members whose rules differ on the list of problems, until the context ends.
+// reportOtherRules periodically reports a problem for each member whose access rules differ from this server's, until
+// the context ends. A member that does not respond keeps its last result. A server without access rules reports
+// nothing.
 func (c *Manager) reportOtherRules(ctx context.Context) {
 	var differences map[raft.Member]error
 	for c.config.Guard.HasRules() && poll.Pause(ctx, rulesComparisonInterval) == nil {
@@ -100,7 +107,8 @@ func (c *Manager) reportOtherRules(ctx context.Context) {
 
 var errRulesUnknown = errors.New("the server does not report its access rules")
 
-// compareRules returns how another server's rules differ from this one's, or errRulesUnknown if it stays silent.
+// compareRules returns an error that says how another server's access rules differ from this server's, or nil if they
+// are the same. It returns [errRulesUnknown] if that server never responds at the address.
 func (c *Manager) compareRules(ctx context.Context, other raft.Member, address string) error {
 	difference := errRulesUnknown
 	return lastingDifference(ctx, func() error {
@@ -112,7 +120,8 @@ func (c *Manager) compareRules(ctx context.Context, other raft.Member, address s
 	})
 }
 
-// lastingDifference repeats a comparison for as long as a change of the rules may explain its error.
+// lastingDifference repeats a comparison until it succeeds, or for as long as a recent change of the access rules could
+// explain the difference. It returns the last result.
 func lastingDifference(ctx context.Context, compare func() error) error {
 	for started := time.Now(); ; {
 		if err := compare(); err == nil || time.Since(started) >= rulesPatience ||
@@ -122,7 +131,8 @@ func lastingDifference(ctx context.Context, compare func() error) error {
 	}
 }
 
-// briefStatusAt returns nil if no server answers soon.
+// briefStatusAt returns the status of the server at a client address, or nil if no status arrives within
+// [statusTimeout].
 func (c *Manager) briefStatusAt(ctx context.Context, address string) *api.StatusResponse {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
