@@ -7,7 +7,7 @@
 //
 // The first byte of a command chooses its route:
 //
-//	DirectCommand   --------------------------->  inner state machine
+//	DirectCommand   ---------------------------->  inner state machine
 //	SessionCommand  --->  table of sessions  --->  inner state machine, unless the command is a repetition
 //
 // [SessionMachine] implements this routing. [Custom] builds on it to host an application's state machine, and package
