@@ -13,10 +13,40 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// AddVoter asks the leader to add a server that has called [Server.Join], and listens for peers at an address. That is
-// a learner until it has caught up. It replaces a member with the same ID that no longer answers, such as the same
-// server before it lost its disk. After an error, call it again at the leader to continue. That call may correct
-// the address of a learner that does not answer.
+// Membership changes
+//
+// The core makes one change of the configuration at a time, but adding or replacing a voter takes several changes, and
+// the leader or the caller can fail between any two. So AddVoter and Remove keep no plan. They read the status, derive
+// the next step from it, and repeat that until the goal is reached. A later call, on any leader, continues from
+// whatever it finds. AddVoter takes these steps:
+//
+//	the ID belongs to another incarnation --> remove that member, if it is silent and the new server listens
+//	the ID is free                        --> replicate the server's address, and add it as a learner
+//	the server is a learner               --> promote it, which the core accepts once it has caught up
+//	the server is a voter                 --> done, once the configuration is settled
+//
+// These invariants hold:
+//
+//   - A leader takes a step only from a settled configuration, which is committed and not joint.
+//   - A step is refused if the configuration has changed since the status was read, so it never undoes a concurrent
+//     change.
+//   - Once the core has accepted a step, every later error of the call has an unknown outcome.
+
+// AddVoter adds a server to the cluster as a voter. Call it on the leader, after the new server has called
+// [Server.Join]. The member is the new server's ID and incarnation, and the address is where it listens for peers.
+//
+// The server is a learner until it has caught up with the log. AddVoter blocks until the server is a voter and that
+// change is committed, or until ctx ends. If the server is a voter already, AddVoter does nothing.
+//
+// If another incarnation has the same ID, such as the same server before it lost its disk, AddVoter replaces that
+// member. It first waits for three election timeouts, to be sure that the old member is silent.
+//
+// AddVoter is refused with [raft.BadConfiguration] if the cluster already has [raft.MaxMembers] members. A replacement
+// is refused with the same code if the old member still responds, or if nothing listens at the address. A server whose
+// binary is too old for the cluster is refused with [ErrNotUpgraded], and stays a learner.
+//
+// An error can leave the change half done. To continue, call AddVoter again on the current leader. That call can also
+// correct the address of a learner that does not respond.
 func (s *Server) AddVoter(ctx context.Context, member raft.Member, address string) error {
 	var reached time.Time
 	mayCorrect := address != ""
@@ -27,8 +57,8 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 		case at >= 0 && now.Members[at].Member == member:
 			learner := &now.Members[at]
 			learner.Voter = true
-			// A member that answers has told its own address. Its next handshake does so again, and a second
-			// correction would only fill the log.
+			// The address is corrected only once, and only for a silent learner. A member that responds has told its
+			// own address, and its next handshake does so again, so a second correction would only fill the log.
 			if mayCorrect && !learner.Heard && learner.Address != address {
 				err := s.Introduce(ctx, member.ID, address, learner.ClientAddress)
 				mayCorrect = err != nil
@@ -40,10 +70,12 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 		case now.Role != raft.Leader: // The core refuses, and names the leader.
 		case at < 0:
 			return false, &Error{Code: raft.BadConfiguration, Err: errClusterFull}
-		case reached.IsZero(): // The silent member may only be restarting, so it goes only for one that runs.
+		// The old member may only be restarting, so it is removed only in favour of a server that is running.
+		case reached.IsZero():
 			reached = time.Now()
 			return false, cmp.Or[error](s.checkListens(ctx, address), errNotYet)
-		case time.Since(reached) <= 3*s.config.ElectionTimeout: // Silence shows after two, and a new member needs time.
+		// Silence shows after two election timeouts, and a member that was just added needs some time to be heard.
+		case time.Since(reached) <= 3*s.config.ElectionTimeout:
 			return false, errNotYet
 		case now.Members[at].Heard:
 			return false, &Error{Code: raft.BadConfiguration, Err: errIDInUse}
@@ -54,6 +86,7 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 	})
 }
 
+// checkListens returns an error unless something accepts connections at the address of a replacement server.
 func (s *Server) checkListens(ctx context.Context, address string) error {
 	connection, err := s.config.host.dial(ctx, address)
 	if err != nil {
@@ -63,9 +96,14 @@ func (s *Server) checkListens(ctx context.Context, address string) error {
 	return nil
 }
 
-// Remove asks the leader to remove a member, which may be itself, and returns when that is committed or there is no such
-// member. It is refused with [raft.NoQuorum] if too few of the remaining voters answer. After an error, call it again at
-// the leader to continue.
+// Remove removes a member from the cluster. Call it on the leader, which may remove itself. Remove blocks until the
+// removal is committed, or until ctx ends. It also succeeds if the cluster has no such member. It does not stop the
+// removed server.
+//
+// Before it removes a voter, Remove waits for an election timeout, so that the leader notices any voter that has just
+// failed. It is refused with [raft.NoQuorum] if too few of the remaining voters respond.
+//
+// An error can leave the change half done. To continue, call Remove again on the current leader.
 func (s *Server) Remove(ctx context.Context, id raft.ID) error {
 	begun, wasMember := time.Now(), false
 	return s.changeMembers(ctx, func(now *Status) (bool, error) {
@@ -73,10 +111,11 @@ func (s *Server) Remove(ctx context.Context, id raft.ID) error {
 		case at < 0 && wasMember && now.Settled:
 			return true, nil
 		case now.Role != raft.Leader: // The core refuses, and names the leader.
-		case at < 0: // A leader that is cut off may not know the member.
+		// A leader that is cut off may not know of a newly added member, so it must confirm that it still leads.
+		case at < 0:
 			return true, s.confirmTerm(ctx, now.Term)
 		case now.Members[at].Voter && time.Since(begun) < s.config.ElectionTimeout:
-			return false, errNotYet // The core may not have noticed yet that a voter which must remain is gone.
+			return false, errNotYet // The core may not have noticed yet that one of the remaining voters is down.
 		default:
 			now.Members, wasMember = slices.Delete(now.Members, at, at+1), true
 		}
@@ -90,7 +129,9 @@ var (
 	errNotYet      = &Error{Code: raft.ChangePending}
 )
 
-// changeMembers takes one step after the other. A step changes the members in a status, unless it finds nothing to do.
+// changeMembers calls step with the current status once in each heartbeat interval, until step is done or an error is
+// final. Unless step is done or fails, it edits the status's members, which are then proposed as the next
+// configuration. Refusals that pass with time, such as that of a learner that has not caught up, are retried.
 func (s *Server) changeMembers(ctx context.Context, step func(now *Status) (done bool, err error)) error {
 	passing := []raft.Code{raft.ChangePending, raft.NotCaughtUp, raft.TermNotCommitted, raft.TooMuchUncommitted}
 	for hasBegun := false; ; {
@@ -117,7 +158,7 @@ func (s *Server) changeMembers(ctx context.Context, step func(now *Status) (done
 	}
 }
 
-// confirmTerm returns an error unless a majority still follows the leader of a term.
+// confirmTerm returns an error unless a quorum still follows the leader of the given term.
 func (s *Server) confirmTerm(ctx context.Context, term raft.Term) error {
 	if err := s.Read(ctx, raft.Linearizable, nil); err != nil {
 		return err
@@ -130,7 +171,7 @@ func (s *Server) confirmTerm(ctx context.Context, term raft.Term) error {
 	})
 }
 
-// indexOf returns the place of a member, or -1.
+// indexOf returns the index in s.Members of the member with the given ID, or -1.
 func (s *Status) indexOf(id raft.ID) int {
 	return slices.IndexFunc(s.Members, func(m MemberStatus) bool { return m.ID == id })
 }

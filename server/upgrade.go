@@ -13,15 +13,45 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/peers"
 )
 
-// ErrNotUpgraded says that a member's program does not support the newest feature level that another one supports, or that the
-// member does not answer.
+// Feature levels
+//
+// During a rolling upgrade, old and new binaries apply the same log. An old binary would misapply a command that only a
+// new binary understands, and their data would diverge. So what a cluster may use does not depend on its binaries, but
+// on two numbers in its replicated state: the feature level, for Driftless's own features, and the version of the
+// application's state machine. A number is in force once the entry that sets it is applied. In identifiers, the feature
+// level is also called the release or the cluster version.
+//
+//	all binaries old --> some new --> all new -- FinalizeUpgrade --> the higher level is in force
+//	[------- the old level: a downgrade is possible -------]         [-- old binaries stop --]
+//
+// These invariants hold:
+//
+//   - The numbers only rise, and only to a value that every member has said that it supports.
+//   - A leader refuses a command that needs a higher number than is in force, or than it has already proposed for a new
+//     cluster. The one exception is explained at ignoresVersions.
+//   - A binary that is too old for the numbers in force stops when it applies them. Until then it is not promoted to a
+//     voter, and if it lacks the feature level, its peers ignore it in elections.
+//
+// firstversions.go explains which numbers a new cluster begins with.
+
+// ErrNotUpgraded says that a request needs a feature level, or a version of the state machine, that the whole cluster
+// does not support yet. An [Error] wraps it in these cases:
+//
+//   - [Server.FinalizeUpgrade] finds a member that runs an older binary than another member, or does not respond.
+//   - A command needs a feature level or a version that is not in force.
+//   - A learner can't become a voter, because its binary is too old for the cluster.
 var ErrNotUpgraded = errors.New("the upgrade is not complete")
 
-// FinalizeUpgrade raises the feature level, [Status.Release], to the newest that any member supports, and returns it. From
-// then on members with older programs end with an error, and can't be started again. It is refused with [ErrNotUpgraded] unless
-// all members support that version, and does nothing if it is in force already. Only the leader can do it.
+// FinalizeUpgrade completes a rolling upgrade. It raises the cluster's feature level, [Status.Release], to the highest
+// level that any member supports, and returns that level. It also raises [Status.MachineVersion] to the highest version
+// of a [statemachine.Versioned] state machine that any member has. Only the leader accepts the call, which blocks until
+// the leader has applied the change.
 //
-// It does the same for the version of a [statemachine.Versioned] machine.
+// The change can't be undone. From then on, a member with an older binary stops with an error, and can't be started
+// again with that binary.
+//
+// FinalizeUpgrade is refused with [ErrNotUpgraded] unless every member responds, and supports the new level and
+// version. If both are in force already, it does nothing and succeeds, so it is safe to repeat after an error.
 func (s *Server) FinalizeUpgrade(ctx context.Context) (version uint32, err error) {
 	var status Status
 	err = s.askCore(ctx, func(m *mainLoop) raft.Code {
@@ -60,7 +90,8 @@ func (s *Server) FinalizeUpgrade(ctx context.Context) (version uint32, err error
 	return version, nil
 }
 
-// finalMachineVersion returns the newest version of the machine that any member has, or an error if not all have it.
+// finalMachineVersion returns the highest version of the state machine that any member has. If that version is not in
+// force yet, it returns an error unless all members are heard and have the version.
 func (s *Status) finalMachineVersion() (uint32, error) {
 	newest := s.MachineVersion
 	for i := range s.Members {
@@ -78,7 +109,8 @@ func (s *Status) finalMachineVersion() (uint32, error) {
 const ignoredVersions = "state machine versions are not enforced yet, so an upgrade may lose commands: " +
 	"run 'driftless cluster finalize-upgrade' when all servers are upgraded"
 
-// checkVersions refuses a command that a member might not be able to apply.
+// checkVersions refuses a command that some member might not be able to apply, because the command needs a feature
+// level or a version of the state machine that is not in force.
 func (c *clusterMetadata) checkVersions(needs versions) *Error {
 	release, version := needs.release, needs.machine
 	if version > c.state.MachineVersion && c.ignoresVersions() && !c.isKnownToLack(version) {
@@ -107,8 +139,10 @@ func (c *clusterMetadata) checkVersions(needs versions) *Error {
 	return nil
 }
 
-// ignoresVersions reports whether the cluster may have lived with versions that 0.8.0 did not find. Their commands have
-// worked without a final upgrade, and must continue to. A later cluster of such a machine always has a note.
+// ignoresVersions reports whether the cluster may have run under 0.8.0 with a state machine whose versions that release
+// did not detect. The commands of its newer versions have worked without FinalizeUpgrade, and must continue to work. A
+// cluster that a later release has created for such a state machine is told apart by its note of versions, which it
+// always has: see [noteOfVersions].
 func (c *clusterMetadata) ignoresVersions() bool {
 	if !c.applier.VersionsWereIgnored() || c.state.MachineVersion > 1 {
 		return false
@@ -117,7 +151,8 @@ func (c *clusterMetadata) ignoresVersions() bool {
 	return choice.common == versions{}
 }
 
-// isKnownToLack reports whether a member has said that its machine is older. One of 0.8.0 may just not know better.
+// isKnownToLack reports whether some member has said that its state machine is older than the given version. A member
+// that runs 0.8.0 does not count, because it may only have failed to detect its state machine's version.
 func (c *clusterMetadata) isKnownToLack(version uint32) bool {
 	members, _ := c.driver.Node().Configuration()
 	return slices.ContainsFunc(members.Members[:], func(m raft.Member) bool {
@@ -131,7 +166,8 @@ func notInForce(what string) *Error {
 		ErrNotUpgraded, what)}
 }
 
-// finalClusterVersion returns the newest feature level that any member supports, or an error if not all do.
+// finalClusterVersion returns the highest feature level that any member supports. If that level is not in force yet, it
+// returns an error unless all members are heard and support the level.
 func (s *Status) finalClusterVersion() (uint32, error) {
 	newest := s.Release
 	for i := range s.Members {
@@ -155,15 +191,16 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 	return newest, nil
 }
 
-// A loggedClusterVersion is an entry that raises the feature level, and was not known to be committed when this server started.
+// A loggedClusterVersion describes an entry that raises the feature level, and that was not known to be committed when
+// this server started.
 type loggedClusterVersion struct {
 	clusterVersion uint32
 	index          raft.Index
 }
 
-// isOutdatedVoter reports whether a message is a vote, or a request for one, from a program that does not support the
-// feature level. All members did when it was proposed, so that machine was rolled back, and may have forgotten entries.
-// A program of 0.6.0 does not notice that itself.
+// isOutdatedVoter reports whether a message is a vote, or a request for a vote, from a binary that does not support the
+// cluster's feature level. All members supported the level when it was proposed, so the sender's host has been rolled
+// back, and may have forgotten entries. A binary of 0.6.0 does not notice that by itself.
 func (c *clusterMetadata) isOutdatedVoter(in *peers.Inbound) bool {
 	inForce := c.state.ClusterVersion
 	if c.loggedClusterVersion.index > c.state.Applied {
@@ -172,10 +209,11 @@ func (c *clusterMetadata) isOutdatedVoter(in *peers.Inbound) bool {
 	return in.Sender.NewestClusterVersion < inForce && isOfElection(in.Frame.Message.Kind)
 }
 
-// checkNewVoters refuses a vote to a learner whose program is too old. That ends once it applies the feature level, which may
-// be after it has caught up, and the cluster could then lack a majority.
+// checkNewVoters refuses to promote a learner whose binary is too old for the feature level or for the version of the
+// state machine. Such a learner stops when it applies the entry that raised the number. That may be after it has caught
+// up, and as a voter it could then cost the cluster its quorum.
 func (c *clusterMetadata) checkNewVoters(next *raft.Configuration) error {
-	if c.driver.Node().Role() != raft.Leader { // the core refuses, and names the leader
+	if c.driver.Node().Role() != raft.Leader { // The core refuses, and names the leader.
 		return nil
 	}
 	now, _ := c.driver.Node().Configuration()
