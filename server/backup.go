@@ -19,9 +19,13 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// Backup writes the machine's state, with all commands that were acknowledged before the call. Any member can, and
-// continues meanwhile. [Server.Restore] creates a cluster from it. It fails if one write takes five minutes, or
-// the server is closed.
+// Backup writes a backup of the state machine's state to a writer, and returns when the backup is complete. The backup
+// includes every command that was acknowledged before the call. To create a cluster from it, use [Server.Restore].
+//
+// Any member can write a backup, and keeps serving meanwhile. Backup begins with a [raft.Linearizable] read, so it
+// needs a quorum, and can fail as [Server.Read] does. It gives up if the context ends, the server stops, or a single
+// call of the writer takes five minutes, although it can't return before that call has returned. After an error,
+// discard whatever was written.
 func (s *Server) Backup(ctx context.Context, to io.Writer) error {
 	return ownedServer{s}.Backup(ctx, raft.Linearizable, func(raft.Index) io.Writer { return to })
 }
@@ -33,7 +37,8 @@ func (s ownedServer) Backup(ctx context.Context, mode raft.ReadMode, to func(raf
 	state := s.loop.state
 	err := s.Read(ctx, mode, func() {
 		frozen = s.loop.applier.FreezeProgram()
-		s.tasks.Add(1) // The program may close its database once the server has ended.
+		// The server must not finish stopping during the backup, because the application may then close its database.
+		s.tasks.Add(1)
 		header = backupfile.Header{MachineVersion: state.MachineVersion, Index: uint64(state.Applied)}
 	})
 	if err != nil {
@@ -47,10 +52,12 @@ func (s ownedServer) Backup(ctx context.Context, mode raft.ReadMode, to func(raf
 	return s.copyFrozen(ctx, frozen, func() io.Writer { return to(raft.Index(header.Index)) })
 }
 
+// backupStallMax is how long one write of a backup may take before the backup is given up.
 const backupStallMax = 5 * time.Minute
 
-// copyFrozen writes a state. It releases that even if the writer or its opening hangs, since the machine and the
-// server's end wait for the release.
+// copyFrozen writes a captured state to the writer that open returns. It releases the state even if open or the writer
+// hangs, because the state machine and the server's shutdown may be waiting for that release. This is why another
+// goroutine writes the state into a pipe.
 func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, open func() io.Writer) error {
 	from, pipe := io.Pipe()
 	var tasks sync.WaitGroup
@@ -76,6 +83,7 @@ func (s *Server) copyFrozen(ctx context.Context, frozen hosting.Frozen, open fun
 	return err
 }
 
+// A watchedWriter calls fail if a single write takes longer than backupStallMax.
 type watchedWriter struct {
 	to   io.Writer
 	fail func(error)
@@ -90,14 +98,21 @@ func (w watchedWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// Recover is [ReadForRecovery] without a machine. It writes a backup with the directory's snapshot and all later
-// commands, which a restored cluster applies. Unless before is 0, that entry and all later ones are left out. With a
-// nil writer it only describes the directory. For the key-value store, see service.ReadForRecovery.
+// Recover converts the data directory of a stopped server into a backup, and writes the backup to a writer. It reads
+// the directory as [ReadForRecovery] does and returns the same errors and description, but needs no state machine. The
+// backup holds the directory's snapshot and all later commands, whether they were committed or not, and a cluster that
+// is restored from the backup applies those commands. If the writer is nil, Recover only describes the directory.
+//
+// If before is not 0, Recover leaves out the entry with that index and all later entries, for example because that
+// entry makes the state machine panic. It returns an error if the snapshot already contains that entry.
+//
+// Recover accepts the directory of a custom state machine, whether it was written through this package or through
+// package service. For the key-value store, use [github.com/driftless-raft/driftless/service.ReadForRecovery].
 func Recover(directory string, before raft.Index, to io.Writer) (*RecoveredData, error) {
 	return (&Config{Directory: directory}).Recover(before, to)
 }
 
-// Recover is the function [Recover] for this configuration's directory.
+// Recover is like the function [Recover], and reads the directory [Config.Directory].
 func (c *Config) Recover(before raft.Index, to io.Writer) (*RecoveredData, error) {
 	r, kind := recovery{env: environment.Of(c), before: before, backup: to, contents: backupfile.LogOfServer}, hosting.Direct
 	if storedKind(datadir.At(r.env, c.Directory)) == hosting.Custom {
@@ -106,7 +121,8 @@ func (c *Config) Recover(before raft.Index, to io.Writer) (*RecoveredData, error
 	return r.read(c.Directory, new(ignoringMachine).describe(kind), nil)
 }
 
-// writeBackup writes a snapshot and the commands after it that a recovery has found readable.
+// writeBackup writes a backup with a snapshot and those later commands that the recovery has found readable. It does
+// nothing if the recovery has no writer.
 func (r recovery) writeBackup(s *RecoveredData, version uint32, snapshot io.Reader, bytes uint64, log *wal.Log) error {
 	if r.backup == nil {
 		return nil
@@ -115,7 +131,7 @@ func (r recovery) writeBackup(s *RecoveredData, version uint32, snapshot io.Read
 		Contents: r.contents, MachineVersion: version, Cluster: s.Identity.Cluster, Index: uint64(s.Applied),
 	}
 	return backupfile.Write(r.backup, header, func(to io.Writer) error {
-		out := bufio.NewWriterSize(to, chunkBytes) // Flush returns its errors.
+		out := bufio.NewWriterSize(to, chunkBytes) // Flush returns the error of any earlier write.
 		_ = binary.Write(out, binary.LittleEndian, bytes)
 		if _, err := io.CopyN(out, snapshot, int64(bytes)); err != nil {
 			return err

@@ -13,7 +13,29 @@ import (
 	"github.com/driftless-raft/driftless/server/internal/history"
 )
 
-// A comparison carries out the effects of a [divergence.Check]: it sends digests, and stores and logs differences.
+// A comparison detects that this server's data has diverged from the data of its peers. Raft gives all servers the same
+// log, but a nondeterministic state machine or damaged memory can still leave them with different data, and nothing
+// else would notice. So servers exchange digests, which are hashes of what they have applied up to an index.
+//
+// [divergence.Check] makes the decisions, and a comparison carries them out: it sends digests, and stores and logs
+// differences. Together they keep these invariants:
+//
+//   - A server stops only if a quorum agrees on another digest. A difference that no quorum has settled is "disputed",
+//     and is only reported.
+//   - A server that stops stores the majority's digest in the file [datadir.Mismatch]. After a restart its data is
+//     "unverified": it serves no reads, and gives that data to no peer, because more copies could make the wrong data
+//     the majority's.
+//   - The data is trusted again once the server has replayed its log and reached the stored digest, or has loaded a
+//     leader's snapshot. If the replay gives the wrong digest again, the server stops again.
+//
+// These are the states of a server:
+//
+//	+---------+  a quorum differs  +---------+     restart     +------------+
+//	| trusted | -----------------> | stopped | --------------> | unverified |
+//	+---------+                    +---------+ <-------------- +------------+
+//	     ^                                      differs again        |
+//	     +-----------------------------------------------------------+
+//	              the majority's digest, or a leader's snapshot
 type comparison struct {
 	*replica
 	history   *history.Keeper
@@ -23,11 +45,13 @@ type comparison struct {
 	check divergence.Check
 }
 
-// start reads what earlier processes have found. In a directory without a log, that is about data that is gone.
+// start reads the differences that earlier processes have found. In a directory without a log, a stored mismatch
+// concerns data that is gone, so start removes it.
 func (c *comparison) start() {
 	c.check.Self, c.check.StableResponses = c.driver.Node().Self(), c.config.StableResponses
 	c.check.Disputed = c.history.Disputed()
-	frame, _ := c.directory.Read(datadir.Mismatch) // without the file the peers' digests show the same
+	// If the file can't be read, the peers' digests reveal the same difference again.
+	frame, _ := c.directory.Read(datadir.Mismatch)
 	switch majority := divergence.DecodeFrame(frame); {
 	case majority == nil:
 	case c.running:
@@ -37,7 +61,8 @@ func (c *comparison) start() {
 	}
 }
 
-// recordDigest takes in the entry or the snapshot that was applied last.
+// recordDigest records the digest after the entry or snapshot that was applied last. If that digest verifies data that
+// was in doubt, the server continues normally.
 func (c *comparison) recordDigest() {
 	own := divergence.IndexDigest{Index: c.state.Applied, Digest: c.state.Digest}
 	if c.state.HasDigest {
@@ -48,7 +73,8 @@ func (c *comparison) recordDigest() {
 	}
 }
 
-// receiveDigest compares a peer's digest, now or once its entry is applied here.
+// receiveDigest compares a peer's digest with this server's, and acts on the result. If this server has not applied the
+// digest's entry yet, the digest waits for [comparison.compareDigests].
 func (c *comparison) receiveDigest(d *divergence.PeerDigest) {
 	members, _ := c.driver.Node().Configuration()
 	do := c.check.Receive(d, members)
@@ -71,7 +97,7 @@ func (c *comparison) receiveDigest(d *divergence.PeerDigest) {
 	}
 }
 
-// endDifferences takes those off the list of problems that no present member has.
+// endDifferences clears the problems about peers whose data no longer differs, or that are no longer members.
 func (c *comparison) endDifferences(members *raft.Configuration) {
 	for _, p := range c.config.problems.Present() {
 		differs := func(m raft.Member) bool { return m.ID == p.Fact("peer") && c.check.ResultOf(m).Differs != 0 }
@@ -81,7 +107,8 @@ func (c *comparison) endDifferences(members *raft.Configuration) {
 	}
 }
 
-// compareDigests compares pending digests whose entries are applied now, and sends this server's own if it is time.
+// compareDigests compares the waiting digests whose entries have been applied since, and sends this server's own digest
+// if that is due.
 func (c *comparison) compareDigests() {
 	for _, d := range c.check.TakeDue() {
 		c.receiveDigest(&d)
@@ -93,12 +120,13 @@ func (c *comparison) compareDigests() {
 
 func (c *comparison) deadline() time.Time { return c.check.Deadline() }
 
+// storeMismatch stores the majority's digest, which this server must reach after a restart before it is trusted again.
 func (c *comparison) storeMismatch(majority divergence.IndexDigest) {
 	c.warnOfMismatchFile(c.directory.Write(datadir.Mismatch, majority.Encode(nil)))
 }
 
-// clearMismatch lets the server continue normally. The removal must be durable: if the file came back after a power
-// failure, together with a later snapshot, the server would be taken for one with wrong data.
+// clearMismatch ends the doubt about this server's data. The removal of the file must be durable: if the file came back
+// after a power failure, together with a later snapshot, the server would be mistaken for a server with wrong data.
 func (c *comparison) clearMismatch() {
 	c.check.Unverified = divergence.IndexDigest{}
 	c.warnOfMismatchFile(c.directory.Remove(datadir.Mismatch))
@@ -106,8 +134,9 @@ func (c *comparison) clearMismatch() {
 
 var errUnverified = errors.New("the data of this server differed from that of a majority, and it has not replayed its log yet")
 
-// transferIfUnverified has a peer lead that has the entry in doubt. A leader that withholds entries from too many
-// voters commits nothing, so it would never verify itself, and its heartbeats would prevent an election.
+// transferIfUnverified makes a leader with unverified data transfer its leadership to a peer that has the entry in
+// doubt. A leader that withholds entries from too many voters commits nothing, so it would never verify its data, and
+// its heartbeats would prevent an election.
 func (c *comparison) transferIfUnverified() {
 	n, doubted := c.driver.Node(), c.check.Unverified.Index
 	if doubted == 0 || n.Role() != raft.Leader || c.now.Sub(c.leaders.lastRoleAt) < c.config.ElectionTimeout {
@@ -123,8 +152,8 @@ func (c *comparison) transferIfUnverified() {
 	}
 }
 
-// warnOfMismatchFile logs that the file could not be written. After a restart the server then needs its peers to find
-// the difference.
+// warnOfMismatchFile logs an error in writing or removing the file [datadir.Mismatch]. If the file was not written, the
+// server depends on its peers to find the difference again after a restart.
 func (c *comparison) warnOfMismatchFile(err error) {
 	if err != nil {
 		c.config.Logger.Warn("the result of comparing this server's data can't be stored", "error", err)
