@@ -14,27 +14,31 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// ErrLocked says that another has the lock.
+// ErrLocked is returned by [Client.TryLock] if the lock is already held.
 var ErrLocked = errors.New("driftless: the lock is already held")
 
 const (
+	// lateAnswersMax is after how many late responses an acquisition fails, because the cluster is too slow for the
+	// TTL.
 	lateAnswersMax = 3
-	// A caller that has given up waits for undoingTime until it owns nothing, and [Client.Close] for closingTime.
+	// A caller that has given up waits for up to undoingTime until its attempt is undone, and [Client.Close] waits for
+	// up to closingTime.
 	undoingTime = time.Second
 	closingTime = 10 * time.Second
 )
 
-// acquisitions are the attempts that may have created a key which no caller holds yet.
+// acquisitions tracks the attempts to acquire a lock that may have created a key which no caller holds yet.
+// [Client.Close] waits for these attempts, so that their locks don't stay taken until they expire.
 type acquisitions struct {
 	mutex     sync.Mutex
 	closing   context.Context
 	interrupt context.CancelFunc
 	open      sync.WaitGroup
-	// doubtUntil is when the last key expires that may have been left behind.
+	// doubtUntil is when the last key that may have been left behind expires.
 	doubtUntil time.Time
 }
 
-// begin returns false if the client is being closed.
+// begin registers an attempt, which must call open.Done when it ends. It returns false if the client is being closed.
 func (a *acquisitions) begin() bool {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
@@ -45,7 +49,7 @@ func (a *acquisitions) begin() bool {
 	return true
 }
 
-// end has all give up, and reports whether they are all undone.
+// end makes all attempts give up, waits for them, and reports whether it is certain that none has left a key behind.
 func (a *acquisitions) end() (undone bool) {
 	a.mutex.Lock()
 	a.interrupt()
@@ -63,13 +67,14 @@ func (a *acquisitions) doubt(ttl time.Duration) {
 	}
 }
 
-// An acquisition is one attempt to get a lock.
+// An acquisition is one attempt to acquire a lock.
 type acquisition struct {
-	lock     *Lock // with a token once the key is known to be created
+	lock     *Lock // Its token is set once the key is known to have been created.
 	creation write
 }
 
-// lockRequest returns the transaction that creates a lock's key. It may outlive the call, so it has its own value.
+// lockRequest returns the transaction that creates a lock's key. It copies the value, because the request may outlive
+// the caller's call while the attempt is being undone.
 func lockRequest(name string, value []byte, ttl time.Duration) (*api.TransactRequest, error) {
 	if ttl == 0 || ttl == Forever {
 		return nil, &Error{Reason: protocol.BadRequest, code: codes.InvalidArgument, Message: "a lock needs a time to live"}
@@ -77,8 +82,9 @@ func lockRequest(name string, value []byte, ttl time.Duration) (*api.TransactReq
 	return transactRequest([]Condition{{Key: name}}, []Change{{Key: name, Value: slices.Clone(value), TTL: ttl}})
 }
 
-// TryLock is [Client.Lock], but returns [ErrLocked] instead of waiting for another holder. It takes a free lock even if
-// others wait for it.
+// TryLock is like [Client.Lock], but returns [ErrLocked] instead of waiting if the lock is already held. It bypasses
+// the queue, so it takes a free lock even if other clients are waiting for that lock. Like any request, it blocks until
+// the cluster responds or ctx is done.
 func (c *Client) TryLock(ctx context.Context, name string, value []byte, ttl time.Duration) (*Lock, error) {
 	request, err := lockRequest(name, value, ttl)
 	if err != nil {
@@ -100,7 +106,7 @@ func (c *Client) TryLock(ctx context.Context, name string, value []byte, ttl tim
 	case err == nil:
 		return a.lock, nil
 	case a.lock.token == 0 && a.creation.kept == nil:
-		if errorOf(err).Unknown { // Its session has ended.
+		if errorOf(err).Unknown { // The write's session has ended, so its outcome can't be found out any more.
 			c.acquisitions.doubt(ttl)
 		}
 		return nil, err
@@ -122,7 +128,8 @@ func (a *acquisition) run(ctx context.Context) (err error) {
 			return cmp.Or(err, ErrLocked)
 		}
 		held := true
-		for late := 1; held && sent.age() > 2*a.lock.ttl/ttlShares; late++ { // The key may have expired.
+		// If the response was late, the key may have expired already. A timely renewal proves that it has not.
+		for late := 1; held && sent.age() > 2*a.lock.ttl/ttlShares; late++ {
 			if late == lateAnswersMax {
 				const text = "the cluster answers too slowly for the lock's time to live"
 				return &Error{Reason: protocol.Busy, code: codes.Unavailable, Message: text}
@@ -139,7 +146,8 @@ func (a *acquisition) run(ctx context.Context) (err error) {
 	}
 }
 
-// giveUp undoes the attempt, in the background if that takes long. Until then its outcome is unknown.
+// giveUp undoes a failed attempt, and returns its error. If undoing takes long, it continues in the background, and the
+// error reports an unknown outcome.
 func (a *acquisition) giveUp(failure *Error) error {
 	c, undone := a.lock.client, make(chan error, 1)
 	c.acquisitions.open.Go(func() {
@@ -158,10 +166,11 @@ func (a *acquisition) giveUp(failure *Error) error {
 	return failure
 }
 
-// undo frees the lock if the attempt has got it. A request that is under way can't be taken back, so it is repeated
-// until its session tells the outcome.
+// undo releases the lock if the attempt has acquired it. A request that has been sent can't be taken back, so undo
+// repeats the request in its session until it learns the outcome.
 func (a *acquisition) undo(ctx context.Context) (err error) {
-	// An outage does not end an attempt. So these are refusals of a cluster that serves, and lets the key expire.
+	// The requests below are retried through any outage, so an error means that a working cluster has rejected them.
+	// Such a cluster lets the key expire, so there is no point in trying for longer than the TTL.
 	refusals := 0
 	mayPass := func() bool {
 		refusals++

@@ -13,36 +13,51 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A Condition holds if a key's item has a revision, or if there is no item and the revision is 0.
+// A Condition is a requirement of a transaction, which holds if a key has a given revision. See [Client.Transact].
 type Condition struct {
-	Key      string
+	// Key is the key to check.
+	Key string
+	// Revision is the [Item.Revision] that the key must have. If it is 0, the key must not exist.
 	Revision uint64
 }
 
-// A Change stores a value, or deletes a key.
+// A Change is one write in a transaction: it stores a value under a key, or deletes the key. See [Client.Transact].
 type Change struct {
-	Key    string
-	Value  []byte
+	// Key is the key to change.
+	Key string
+	// Value is the value to store.
+	Value []byte
+	// Delete removes the key instead of storing a value. Value must then be empty, and TTL must be 0. Deleting a key
+	// that does not exist is not an error.
 	Delete bool
-	// TTL lets the key expire after a second to a year, unless it is renewed. With 0 the key keeps any deadline that it
-	// has, and with [Forever] it loses that.
+	// TTL is the key's time to live, between a second and a year. When it has passed, the cluster deletes the key,
+	// unless the key was renewed with [Client.Renew]. If TTL is 0, the key keeps any expiry time that it has. If TTL is
+	// [Forever], the key no longer expires.
 	TTL time.Duration
 }
 
-// Forever is the time to live of a key that no longer expires. No subtraction of times gives it by accident.
+// Forever is the value of [Change.TTL] that removes a key's time to live, so that the key no longer expires. It is the
+// largest duration, and not 0 or a negative number, so that a computed TTL that has run out can't mean Forever by
+// accident.
 const Forever time.Duration = math.MaxInt64
 
-// An Outcome says what a transaction has done.
+// An Outcome is the result of [Client.Transact].
 type Outcome struct {
+	// Applied is true if all conditions held and the changes were made.
 	Applied bool
-	// Revision is the store's after the transaction, if that was applied. Each change takes one, in their order.
+	// Revision is the store's revision after the transaction, if Applied is true. Each change takes the next revision,
+	// in the order of the changes, except that deleting a missing key takes none.
 	Revision uint64
-	// Failed is the index of the first condition that does not hold, if it was not.
+	// Failed is the index of the first condition that did not hold, if Applied is false.
 	Failed int
 }
 
-// Transact makes all changes if all conditions hold, and otherwise none. It is applied exactly once, and no read sees
-// a part of it. It may have 128 conditions, 128 changes of different keys, and about 1 MiB in all.
+// Transact atomically makes all changes if all conditions hold, and otherwise makes none. A failed condition is not an
+// error, so check [Outcome.Applied] as well as the error. However often the client has to retry, the transaction is
+// applied only once, and no read sees a part of it.
+//
+// A transaction may have up to 128 conditions and 128 changes, each change to a different key, and about 1 MiB of keys
+// and values in total. Otherwise it fails with the reason BAD_REQUEST or VALUE_TOO_LONG.
 func (c *Client) Transact(ctx context.Context, conditions []Condition, changes ...Change) (Outcome, error) {
 	request, err := transactRequest(conditions, changes)
 	if err != nil {
@@ -65,7 +80,8 @@ func transactQuestion(request *api.TransactRequest) func(*api.Session) *api.Ques
 	}
 }
 
-// transactRequest refuses what would end the pipeline, and with it the requests of other callers.
+// transactRequest validates a transaction and builds its request. The client checks the limits itself, because an
+// oversized request would end the pipeline, and with it the requests of other callers.
 func transactRequest(conditions []Condition, changes []Change) (request *api.TransactRequest, err error) {
 	invalid := func(reason, format string, values ...any) error {
 		return &Error{Reason: reason, code: codes.InvalidArgument, Message: fmt.Sprintf(format, values...)}
@@ -95,8 +111,11 @@ func transactRequest(conditions []Condition, changes []Change) (request *api.Tra
 	return request, err
 }
 
-// Renew gives a key its whole time to live again, without a new revision or an event. It reports false if the key is
-// missing, does not expire, or has another revision. With 0, any revision will do.
+// Renew restarts a key's time to live, and reports whether it did so. A renewal does not change the key's revision, and
+// watches do not report it.
+//
+// Renew returns false if the key does not exist, has no TTL, or has a revision other than the given one. Pass the
+// revision 0 to renew the key whatever its revision.
 func (c *Client) Renew(ctx context.Context, key string, revision uint64) (bool, error) {
 	if err := checkItem(key, nil); err != nil {
 		return false, err
