@@ -12,24 +12,37 @@ import (
 	"github.com/driftless-raft/driftless/internal/outcome"
 )
 
-// A RejectionError is the text of an error that the state's Apply or Query has returned. A text whose JSON has
-// more than 8,000 bytes is cut to 1,000 characters.
+// A RejectionError is an error that the Apply or Query method of a [State] has returned, as the client receives it.
+// Only the error's text reaches the client, so [errors.Is] can't match the original error. A command or query that the
+// server can't decode is also reported as a RejectionError.
+//
+// If the text takes more than 8,000 bytes as JSON, it is cut to 1,000 characters.
 type RejectionError string
 
-// Error implements error.
+// Error returns the text of the original error.
 func (r RejectionError) Error() string { return string(r) }
 
 func init() { outcome.DeclareType[RejectionError]() }
 
-// Apply is [client.Client.Apply] for a [Machine]: it applies a command exactly once, and returns the response.
-// A command that JSON would change is not sent. It must have the type that the state takes: a []byte in place of a string
-// arrives as base64. Response must be the type that the state returns: so that versions can differ, its other fields stay
-// zero, and what it has no place for is dropped.
+// Apply sends a command to a cluster that runs a [Machine], and returns the response of the state's Apply method. It
+// encodes the command as JSON and calls [client.Client.Apply], which retries until ctx is done and applies the command
+// only once.
+//
+// The command must have the type that the state's Apply method takes, which the compiler can't check. For example, a
+// []byte in place of a string arrives as base64. Response must be the type that the method returns. So that clients and
+// servers can have different versions, fields that the response lacks stay zero, and fields that Response lacks are
+// dropped.
+//
+// If the state's Apply method returns an error, Apply returns a [RejectionError]. Errors of the client are returned
+// unchanged. A command that JSON would alter is not sent. Any other error means that the command was applied, but its
+// response could not be encoded or decoded.
 func Apply[Response any](ctx context.Context, c *client.Client, command any) (Response, error) {
 	return call[Response](command, func(encoded []byte) ([]byte, error) { return c.Apply(ctx, encoded) })
 }
 
-// Query is [client.Client.Query] for a [Machine].
+// Query sends a read-only query to a cluster that runs a [Machine], and returns the result of the state's Query method.
+// It encodes the query as JSON and calls [client.Client.Query] with the given consistency mode. The rules for types and
+// errors are the same as for [Apply].
 func Query[Answer any](ctx context.Context, c *client.Client, question any, freshness client.Freshness) (Answer, error) {
 	return call[Answer](question, func(encoded []byte) ([]byte, error) { return c.Query(ctx, encoded, freshness) })
 }
@@ -46,7 +59,8 @@ func call[Out any](in any, send func([]byte) ([]byte, error)) (none Out, err err
 	return Decode[Out](reply)
 }
 
-// pointerTo returns a pointer to a copy of a value. Without one, JSON skips methods that have a pointer receiver.
+// pointerTo returns a pointer to a copy of a value. Without a pointer, package json would skip marshalling methods that
+// have a pointer receiver.
 func pointerTo(value any) any {
 	if value == nil {
 		return nil
@@ -54,8 +68,12 @@ func pointerTo(value any) any {
 	return addressable(reflect.ValueOf(value)).Addr().Interface()
 }
 
-// Decode returns the result or the [RejectionError] that a [Machine] has answered with, for tests that see its bytes.
-// In an interface, a number is a [json.Number].
+// Decode decodes the bytes with which a [Machine] has responded to a command or query. It returns the result of the
+// state's method, or that method's error as a [RejectionError]. It returns another error if the bytes don't hold a
+// Result. A number that is decoded into an interface becomes a [json.Number].
+//
+// [Apply] and [Query] call Decode for you. Call it yourself if you get the bytes in another way, as in a test or from
+// [github.com/driftless-raft/driftless/service.Service.Apply].
 func Decode[Result any](reply []byte) (none Result, err error) {
 	var decoded struct {
 		Result json.RawMessage `json:"result"`
@@ -73,7 +91,7 @@ func Decode[Result any](reply []byte) (none Result, err error) {
 	}
 	var result Result
 	decoder := json.NewDecoder(bytes.NewReader(decoded.Result))
-	decoder.UseNumber() // a float64 would round large integers
+	decoder.UseNumber() // A float64 would round large integers.
 	if err := decoder.Decode(&result); err != nil {
 		return none, fmt.Errorf("typed: the request was carried out, but its result is no %T: %w", none, err)
 	}

@@ -17,36 +17,62 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A State is a pointer to the replicated data, with its two methods. Their results must depend on the state and the
-// argument alone: not on a clock, on randomness, or on the order of a map. They are never called concurrently.
+// A State is your replicated data: a pointer to a Go value that has the methods Apply and Query. Command and Response
+// are the argument and result of Apply, and Question and Answer are the argument and result of Query. Pass a State to
+// [New].
 //
-// Each command, result and snapshot is decoded again, and refused if it differs from the original, as with a string that
-// is not UTF-8, a NaN, a time in a named zone, or a map's key that is a time outside UTC. A snapshot is also refused if a
-// pointer or map is shared between two parts of the state. A server that can't take snapshots logs why. Once its log is
-// full, it refuses commands with that reason.
+// Both methods must be deterministic. Their results may depend only on the state and the argument, and not on a clock,
+// on randomness or on the iteration order of a map. They are never called concurrently, so they need no locks.
 //
-// A type that encodes itself is compared by its method Equal or Cmp, or else field by field. These changes are not
-// refused: fields tagged `json:"-"` become zero, an omitted -0 becomes 0, slices that share an array become copies, a slice
-// gets another capacity, a local time may keep only its offset, and a [json.RawMessage] keeps its meaning, not its bytes:
-// nil becomes null. Within a type that encodes itself, sharing goes unnoticed, and nil counts as empty. Its methods may
-// run concurrently, on copies.
+// Reach the data only through the pointer that you passed to New. Loading a snapshot replaces every pointer, map and
+// slice in the state, even one that refers to a variable outside the state. A pointer or map that your application has
+// kept would therefore miss later commands.
 //
-// A loaded snapshot replaces every pointer, map and slice in the state, also one that refers to a variable outside it. So
-// reach the data only through the pointer that was given to [New]: a pointer or map that the program has kept misses later commands.
+// # Values that are rejected
 //
-// In a command that another program has encoded, what is missing becomes zero: a field, the end of a short array, or a
-// struct that is null.
+// Commands, results and snapshots are encoded as JSON. Each is decoded again, and is rejected if the decoded value
+// differs from the original. This happens, for example, with:
 //
-// JSON decodes a time into the server's own zone if the offset fits. So call UTC before you compute with dates, or servers
-// in different zones get different results.
+//   - a string that is not UTF-8
+//   - a NaN
+//   - a time in a named zone
+//   - a map key that is a time outside UTC
+//
+// A snapshot is also rejected if two parts of the state share a pointer or map. A server that can't take snapshots logs
+// the reason. Once its log is full, it rejects commands with that reason.
+//
+// A type with its own marshalling methods is compared by its Equal or Cmp method, or field by field if it has neither.
+// Within such a type, sharing goes unnoticed, and nil counts as equal to empty. Its marshalling and comparison methods
+// may run concurrently, on copies.
+//
+// # Changes that are not detected
+//
+// JSON makes these changes, and they cause no error:
+//
+//   - A field that is tagged `json:"-"` becomes zero.
+//   - A -0 in an omitted field becomes 0.
+//   - Slices that share an array become separate copies, and a slice may get a different capacity.
+//   - A time in the local zone may keep only its offset.
+//   - A [json.RawMessage] keeps its meaning but not its bytes, and a nil RawMessage becomes null.
+//
+// If a command was encoded by another program, whatever is missing becomes zero: an absent field, the end of an array
+// that is too short, or a struct that is null.
+//
+// JSON decodes a time into the server's local zone if the offset fits that zone. Call the time's UTC method before you
+// compute with dates, or else servers in different zones get different results.
 type State[Command, Response, Question, Answer any] interface {
-	// Apply carries out a command. An error reaches the client as a [RejectionError], and undoes nothing.
+	// Apply executes a command, and returns the response for the client. An error reaches the client as a
+	// [RejectionError]. It does not roll anything back, so validate a command before you change the state. Apply must
+	// not panic, because the command would crash every server, and do so again after a restart.
 	Apply(command Command) (Response, error)
-	// Query answers a question, and changes nothing. A panic counts as an error.
+	// Query returns the result of a read-only query, and must not change the state. An error or a panic reaches the
+	// client as a [RejectionError].
 	Query(question Question) (Answer, error)
 }
 
-// A Machine is a [statemachine.Machine] around a [State].
+// A Machine adapts a [State] to the interface [statemachine.Machine], by encoding commands, queries, results and
+// snapshots as JSON. Create it with [New]. A server calls its methods, and most applications never do. Except for
+// [Machine.Version] and [Machine.Needs], the methods are not safe for concurrent use.
 type Machine struct {
 	ignoredForm
 
@@ -54,16 +80,23 @@ type Machine struct {
 	apply, query func([]byte) []byte
 	version      uint32
 	needs        func(command []byte) uint32
-	accepted     uint64 // how many commands the state has carried out without an error
+	accepted     uint64 // It counts the commands that the state has applied without an error.
 }
 
-// New returns a machine that starts with the given state, which must be the same on all servers and at each start. So
-// make a new one for each server: a start applies the log again. New panics at a pointer that it was given before,
-// unless the state is as it was then. From then on, the earlier machine panics at a command.
+// New returns a state machine that starts with the given state, for use as
+// [github.com/driftless-raft/driftless/service.Config.Machine]. That initial state must be equal on all servers and at
+// every start.
 //
-// It panics if the state or the receiver of Apply is no pointer, or if one of the five types has a part that JSON would not
-// restore, such as an unexported field or an interface. Mistakes that depend on the value are found later: see [State].
-// It also panics if a state of a second or later version has a Version or a Needs that does not fit [Versioned].
+// Create a new state for each server and each restart, because a server replays its log onto the state when it starts.
+// To catch a reused state, New panics if it is given the same pointer again and the state has changed since the first
+// call. If the state is unchanged, the new Machine takes it over, and the earlier Machine panics at its next command.
+//
+// New also panics at these mistakes:
+//
+//   - The state is not a pointer or is nil, or its Apply method has a value receiver.
+//   - The type of the state, or an argument or result type of its methods, has a part that JSON would not restore, such
+//     as an unexported field or an interface. Mistakes that depend on a value are found only later: see [State].
+//   - The state's version is 2 or higher, but its Version or Needs method does not fit [Versioned].
 func New[Command, Response, Question, Answer any](state State[Command, Response, Question, Answer]) *Machine {
 	if value := reflect.ValueOf(state); value.Kind() != reflect.Pointer || value.IsNil() {
 		panic(fmt.Sprintf("typed: the state is %#v, and must be a pointer to a value", state))
@@ -83,7 +116,9 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 	_, isExact := state.(Versioned[Command])
 	m.ignoredForm = ignoredForm(!isExact && needsOf[Command](state) != nil)
 	m.query = handler(func(question Question) (_ Answer, err error) {
-		defer func() { // nothing has changed, and a client would repeat the question until all servers have stopped
+		// Recovering is safe, because a query changes nothing. Otherwise the client would retry the query at one server
+		// after another, and crash them all.
+		defer func() {
 			if cause := recover(); cause != nil {
 				err = fmt.Errorf("the method Query has panicked: %v", cause)
 			}
@@ -91,7 +126,8 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 		return state.Query(question)
 	})
 	m.apply = handler(func(command Command) (response Response, err error) {
-		if v := reflect.ValueOf(command); v.Kind() == reflect.Pointer && v.IsNil() { // a panic would stop every server
+		// Apply would probably panic at a nil command, and that would crash every server.
+		if v := reflect.ValueOf(command); v.Kind() == reflect.Pointer && v.IsNil() {
 			return response, fmt.Errorf("null is no %T", command)
 		}
 		checkOwner()
@@ -104,8 +140,8 @@ func New[Command, Response, Question, Answer any](state State[Command, Response,
 	return m
 }
 
-// handler returns a function that calls a method of the state with JSON. It answers {"result":…} or {"error":"…"},
-// the latter with "done":true if the method has succeeded.
+// handler wraps a method of the state in a function that takes and returns JSON. The response is {"result":…} or
+// {"error":"…"}. An error also has "done":true if the method has succeeded, but its result can't be encoded.
 func handler[In, Out any](method func(In) (Out, error)) func([]byte) []byte {
 	return func(request []byte) []byte {
 		var in In
@@ -126,37 +162,41 @@ func handler[In, Out any](method func(In) (Out, error)) func([]byte) []byte {
 
 func failure(err error) []byte { return fmt.Appendf(nil, `{"error":%s}`, quote(err)) }
 
-// errorBytesMax is the longest JSON of an error's text. A client gets no response of over 8 KiB, but an error that says
-// that its command was applied.
+// errorBytesMax limits the JSON of an error's text. The response must stay below 8 KiB, or else the client would lose
+// the error, and learn only that its command was applied.
 const errorBytesMax = 8000
 
-// quote returns the text of an error as JSON. One that is not UTF-8 is first quoted as in Go, which keeps its bytes.
+// quote returns the text of an error as a JSON string. A text that is not UTF-8 is first quoted in Go syntax, which
+// preserves its bytes.
 func quote(err error) []byte {
-	text := fmt.Sprint(err) // Error may panic, as that of a nil pointer
+	text := fmt.Sprint(err) // Sprint survives a panic in the Error method, as of a nil pointer.
 	if !utf8.ValidString(text) {
 		text = strconv.Quote(text)
 	}
-	encoded, _ := json.Marshal(text) // text can always be encoded
+	encoded, _ := json.Marshal(text) // A string can always be encoded.
 	if len(encoded) > errorBytesMax {
-		encoded, _ = json.Marshal(fmt.Sprintf("%.1000s…", text)) // a character takes up to 6 bytes
+		encoded, _ = json.Marshal(fmt.Sprintf("%.1000s…", text)) // A character takes up to 6 bytes in JSON.
 	}
 	return encoded
 }
 
-// decodeRequest decodes a text that any program may have written, unless a part of it would be changed or dropped.
+// decodeRequest decodes a command or query, which any program may have written. It returns an error if decoding would
+// change or drop a part of the text.
 func decodeRequest(text []byte, into any) (err error) {
 	defer recoverAs(&err)
 	if err := cmp.Or(checkUnicode(text), decodeStrictly(text, into)); err != nil {
 		return err
 	}
-	encoded, err := encode(into) // in the state, such a value would stop all snapshots
+	// A value that fails the round trip must not get into the state, where it would prevent all snapshots.
+	encoded, err := encode(into)
 	if err == nil && bytes.Equal(encoded, text) {
 		return nil // Nothing was changed or dropped, and checkText would take longer than all the rest.
 	}
 	return cmp.Or(checkText(text, reflect.TypeOf(into).Elem()), err)
 }
 
-// decodeStrictly refuses fields that the type lacks: to drop them would change a command, or lose a part of a snapshot.
+// decodeStrictly decodes JSON, and rejects fields that the type lacks. Dropping such a field would change a command, or
+// lose a part of a snapshot.
 func decodeStrictly(text []byte, into any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
@@ -169,33 +209,41 @@ func decodeStrictly(text []byte, into any) error {
 	return nil
 }
 
-// State returns the pointer that was given to [New].
+// State returns the pointer that was passed to [New]. While a server runs the Machine, read the state only where no
+// command can be applied at the same time, such as in a callback of
+// [github.com/driftless-raft/driftless/server.Server.Read].
 func (m *Machine) State() any { return m.state }
 
-// Apply implements [statemachine.Machine].
+// Apply implements [statemachine.Machine]. It decodes a command from JSON and calls the state's Apply method. The
+// response is {"result":…} or {"error":"…"}, which [Decode] reads. A command that can't be decoded gets an error, and
+// does not reach the state.
 func (m *Machine) Apply(_ raft.Index, command []byte) []byte { return m.apply(command) }
 
-// Query implements [statemachine.Machine].
+// Query implements [statemachine.Machine]. It is like [Machine.Apply], but calls the state's Query method.
 func (m *Machine) Query(question []byte) []byte { return m.query(question) }
 
-// Digest implements [statemachine.Digester]. It counts the commands that were not rejected, so that servers notice if one
-// version of a program rejects a command that another applies. It does not cover the state.
+// Digest implements [statemachine.Digester]. It returns the number of commands that were not rejected, so that servers
+// notice if one version of an application rejects a command that another version applies. The digest does not cover the
+// state itself.
 func (m *Machine) Digest() uint64 { return m.accepted }
 
-// The body of a snapshot is the JSON of the state, and then the count of accepted commands, little endian.
+// countBytes is the size of the count that ends the body of a snapshot. The body is the JSON of the state, followed by
+// the number of accepted commands in little-endian order.
 const countBytes = 8
 
 var format = statemachine.Format{Name: [4]byte{'j', 's', 'o', 'n'}, Version: 1}
 
-// A snapshot is the JSON of a state, or why there is none, as with a NaN. Then it can't be saved, and a server keeps its log.
+// A snapshot is the JSON of a state at one moment. If the state can't be encoded, for example because it contains a
+// NaN, compare returns the reason. The snapshot then can't be saved, and the server keeps its log.
 type snapshot struct {
 	machine  *Machine
 	accepted uint64
 	encoded  []byte
-	compare  func() (loaded any, err error) // with the state; loaded points to what encoded is decoded as
+	// compare decodes the JSON, and returns a pointer to the decoded value if that equals the state.
+	compare func() (loaded any, err error)
 }
 
-// Source returns the machine, for [statemachine.Freeze].
+// Source returns the Machine that the snapshot was taken of, for [statemachine.Freeze].
 func (s *snapshot) Source() statemachine.Machine { return s.machine }
 
 // SnapshotBytes implements [statemachine.State].
@@ -211,7 +259,8 @@ func (s *snapshot) Save(into []byte) int {
 	return format.Seal(into, len(body))
 }
 
-// check returns an error unless the snapshot restores the state, since a server cuts its log once it is saved.
+// check returns an error unless loading the snapshot would restore the state exactly. A mistake would be permanent,
+// because the server compacts its log once the snapshot is saved.
 func (s *snapshot) check() error {
 	loaded, err := s.compare()
 	if err != nil {
@@ -241,7 +290,8 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	})
 }
 
-// Freeze implements [statemachine.Freezer], so that a server encodes the state once for a snapshot.
+// Freeze implements [statemachine.Freezer]. It captures the current state, so that a server encodes the state only once
+// for a snapshot, and can save the snapshot while it applies further commands.
 func (m *Machine) Freeze() statemachine.State {
 	encoded, err := marshal(m.state)
 	s := &snapshot{m, m.accepted, encoded, func() (any, error) { return nil, err }}
@@ -251,7 +301,9 @@ func (m *Machine) Freeze() statemachine.State {
 	return s
 }
 
-// prepareComparison returns a function that compares a state as it is now with its JSON, whatever is applied meanwhile.
+// prepareComparison returns a function that compares the current state with its JSON. Commands that are applied in the
+// meantime don't affect the comparison: it uses a copy of the state, or is done in advance if the state can't be
+// copied.
 func prepareComparison(state reflect.Value, encoded []byte) func() (loaded any, err error) {
 	c, copied := copier{layouts: map[reflect.Type]*layout{}}, reflect.New(state.Type()).Elem()
 	c.regions.add(state.Addr(), state.Type().Size())
@@ -262,19 +314,25 @@ func prepareComparison(state reflect.Value, encoded []byte) func() (loaded any, 
 	return func() (any, error) { return loaded, err }
 }
 
-// SnapshotBytes implements [statemachine.Machine].
+// SnapshotBytes implements [statemachine.Machine]. It encodes the whole state to find out its size.
 func (m *Machine) SnapshotBytes() int {
-	encoded, _ := marshal(m.state) // Save fails too
+	encoded, _ := marshal(m.state) // After an error, Save fails too.
 	return statemachine.FrameBytes + len(encoded) + countBytes
 }
 
-// Save implements [statemachine.Machine].
+// Save implements [statemachine.Machine]. It returns 0 if into is too short, or if the state would not survive a JSON
+// round trip.
 func (m *Machine) Save(into []byte) int { return m.Freeze().Save(into) }
 
-// Load implements [statemachine.Machine]. A field that the snapshot lacks gets its zero value. A snapshot with a field
-// or an element that the state has no place for, or a number that it would round, is refused as [statemachine.WrongFormat].
-// What a method UnmarshalJSON drops goes unnoticed, as in commands. So does a type that reads the same JSON in another way,
-// as a string in place of a []byte.
+// Load implements [statemachine.Machine]. It replaces the state in place, so the pointer that was passed to [New] stays
+// valid.
+//
+// The snapshot may come from another version of the application. A field that the snapshot lacks gets its zero value.
+// Load returns [statemachine.WrongFormat] if the snapshot has a field or an element for which the state has no place,
+// or a number that the state would round.
+//
+// As with commands, Load does not notice what an UnmarshalJSON method drops. Nor does it notice if a type has changed
+// to one that reads the same JSON differently, such as a string in place of a []byte.
 func (m *Machine) Load(from []byte) statemachine.Damage {
 	body, damage := format.Open(from)
 	if damage != statemachine.Intact {
@@ -286,11 +344,13 @@ func (m *Machine) Load(from []byte) statemachine.Damage {
 	body, count := body[:len(body)-countBytes], body[len(body)-countBytes:]
 	state := reflect.ValueOf(m.state).Elem()
 	loaded := reflect.New(state.Type()).Interface()
-	// Only another version of the program has written other bytes.
+	// If the decoded state encodes as the same bytes, nothing was lost. The bytes differ only if another version of the
+	// application has written them.
 	if decodeStrictly(body, loaded) != nil || !isEncodedAs(loaded, body) && checkText(body, state.Type()) != nil {
 		return statemachine.WrongFormat
 	}
-	// A copy would leave behind what points into the state, as the elements of a container/list do.
+	// Decode again, into the state itself. If the loaded value were copied there, pointers into that value, such as
+	// those in the elements of a container/list, would not point into the state.
 	state.SetZero()
 	if decodeStrictly(body, m.state) != nil {
 		return statemachine.WrongFormat
