@@ -34,29 +34,41 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A Config describes a schedule, which should be the same on all servers. Only To is required.
+// A Config holds the settings of a [Schedule]. Only To is required. Use the same settings on all servers of a cluster.
 type Config struct {
-	// To is a folder that the servers share, or s3://BUCKET/PREFIX.
+	// To is where the backups are stored: a directory that all servers share, or s3://BUCKET/PREFIX. For S3, the
+	// credentials and the region come from the environment, as docs/operate/backups.md describes.
 	To string
-	// Every is the interval in whole seconds, by default an hour.
+	// Every is the interval between backups, and must be a whole number of seconds. The default is one hour.
 	Every time.Duration
-	// Keep is how many of the newest backups are kept, by default 24. So are all that are younger than KeepFor.
-	Keep    int
+	// Keep is the number of most recent backups that are kept, whatever their age. The default is 24. Older backups are
+	// deleted after a new backup has been verified, unless KeepFor protects them.
+	Keep int
+	// KeepFor also keeps all backups that are younger than this duration. By default, only Keep applies.
 	KeepFor time.Duration
-	// Verify gets the snapshot of a program's own machine as it is read back, and may load it into a new machine.
-	// After an error the backup does not count. Its bytes are compared in any case.
+	// Verify, if set, is an additional check for the backups of a custom state machine. It receives the state machine's
+	// snapshot as it is read back from the destination, and would typically load the snapshot into a new state machine.
+	// If Verify returns an error, the backup is discarded and counts as failed.
+	//
+	// Verify is not called for the key-value store. With or without Verify, the schedule reads each backup back and
+	// checks that it has the bytes that were written.
 	Verify func(snapshot io.Reader) error
-	// Logger receives successes and failures. By default it is [slog.Default].
+	// Logger receives a message for each success and failure. The default is [slog.Default].
 	Logger *slog.Logger
 }
 
-// A Schedule has one server take a verified backup in each interval. Register it to export its metrics.
+// A Schedule takes a verified backup in each interval, and deletes old backups. Create a Schedule with [NewSchedule] on
+// every server, and call [Schedule.Run]. Only one server takes each backup, normally the leader.
+//
+// Register the Schedule with your Prometheus registry. Without its metrics, no alert fires when backups stop.
 type Schedule struct {
+	// Collector exports the schedule's metrics, and may be used while Run is running.
 	prometheus.Collector
 	schedule *backups.Schedule
 }
 
-// NewSchedule checks the settings. It does not access the destination.
+// NewSchedule returns a schedule for the backups of a service, or an error if a setting is invalid. It does not access
+// the destination, so a missing permission shows only once [Schedule.Run] is running.
 func NewSchedule(s *service.Service, c *Config) (*Schedule, error) {
 	to, err := backups.ParseDestination(c.To)
 	switch {
@@ -75,14 +87,25 @@ func NewSchedule(s *service.Service, c *Config) (*Schedule, error) {
 	return &Schedule{schedule, schedule}, nil
 }
 
-// Run follows the schedule until the context ends.
+// Run takes backups until ctx is done, and blocks until then. Call it once, in its own goroutine. A failed backup is
+// retried with backoff, and is reported in the log, in the metrics, and as a problem in the server's status.
 func (s *Schedule) Run(ctx context.Context) { s.schedule.Run(ctx) }
 
-// ErrInDoubt says that [Recover] has written a backup whose data may be incomplete, outdated or wrong.
+// ErrInDoubt means that [Recover] has written a backup, but that the backup's data may be incomplete, outdated or
+// wrong. Recover wraps it together with the reason, so test for it with [errors.Is].
 var ErrInDoubt = errors.New("backup: the backup was written, but its data may be incomplete, outdated or wrong")
 
-// Recover writes a backup of the most complete among the directories of stopped servers, and returns a report for people.
-// It is `driftless cluster recover --backup`. Unless before is 0, that entry and all later ones are left out.
+// Recover builds a backup from the data directories of stopped servers, after their cluster has permanently lost its
+// quorum. It chooses the directory with the most complete data, writes the backup to the given writer, and returns a
+// report for people to read. It works for both the key-value store and custom state machines, and does the same as
+// `driftless cluster recover --backup`.
+//
+// The backup includes all entries in the chosen server's log, even those that were never acknowledged. If before is not
+// 0, the log entry with that index and all later entries are left out.
+//
+// If the error matches [ErrInDoubt], both the backup and the report are complete, and you must decide whether to use
+// the backup. After any other error, discard what was written. Recover fails, for example, if a directory does not
+// exist, if none can be read, or if the directories belong to different clusters.
 func Recover(to io.Writer, before raft.Index, directories ...string) (report string, err error) {
 	if len(directories) == 0 {
 		return "", errors.New("backup: name at least one directory")
@@ -105,8 +128,11 @@ func Recover(to io.Writer, before raft.Index, directories ...string) (report str
 	return text.String(), err
 }
 
-// FromMachine writes a backup of a machine that no server runs. That is how data from elsewhere, such as a snapshot of
-// hashicorp/raft, becomes the first state of a cluster.
+// FromMachine writes a backup of a state machine's current state. No server may be running the state machine, and
+// nothing else may use it during the call.
+//
+// Use FromMachine to start a cluster with data from elsewhere, such as a snapshot of hashicorp/raft: load the data into
+// a state machine, write the backup to a file, and set [service.Config.Restore] to that file.
 func FromMachine(to io.Writer, m statemachine.Machine) error {
 	program := hosting.ProgramOf(m)
 	state := program.Freeze()
