@@ -23,46 +23,88 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
+// Watches
+//
+// A server may have thousands of watches, and any of their clients may stop reading. A queue for each watch would let
+// such a client use up the server's memory, or hold up the commands. So nothing is pushed to a watcher. The store keeps
+// one bounded history of its latest changes, and each watcher keeps only its position, and pulls from the history at
+// its own pace:
+//
+//	+--> next: read the history after the position
+//	|      |
+//	|      v
+//	|    deliver: wait until the sending goroutine takes the response
+//	|      |
+//	|      v
+//	+--- sleep: wait until the prefix has changed, or the client is due a response
+//
+// The invariants are:
+//
+//   - A watch delivers every change with its prefix after its first revision, once and in order, or else it ends with
+//     an error. If the history has lost a change that the watch needs, the error is FORGOTTEN or TOO_SLOW.
+//   - A response never ends in the middle of a transaction. Its revision is one from which the client can resume.
+//   - A watch ends with NO_LEADER if its server has long heard from no leader, because it might otherwise wait for ever
+//     for changes that only other servers get.
+//
+// watchsleepers.go explains how watchers sleep, and how they skip the changes of other keys.
+
 const (
-	// watchBatchEvents is how many changes are read from the history at a time.
+	// watchBatchEvents is how many changes a watcher reads from the history at a time.
 	watchBatchEvents = 512
-	// unmatchedMax is after how many changes of other keys a watcher gets an empty response with the present
-	// revision, unless there are many watchers: see [changesPerProgress].
-	// Without it, the history might no longer reach back to where the watcher would continue.
+	// unmatchedMax is how many changes of other keys may pass before a watcher is sent an empty response with the
+	// present revision. Without that response, the history might no longer reach back to where the client would resume.
+	// If there are many watchers, the response may come later: see [changesPerProgress].
 	unmatchedMax = 1000
-	// slowWatcherInterval is how often the server checks whether the history still has the next change for a watcher
-	// that reads nothing.
+	// slowWatcherInterval is how often a watcher whose client reads nothing checks that the history still has its next
+	// change.
 	slowWatcherInterval = time.Second
 )
 
-// Watch implements [api.KeyValueServer].
+// Watch implements [api.KeyValueServer]. It streams changes as [Store.SendChanges] describes.
 func (s *Store) Watch(r *api.WatchRequest, stream grpc.ServerStreamingServer[api.WatchResponse]) error {
 	if !r.GetHeartbeats() {
-		port.KeepAlive(stream.Context()) // A proxy would close the connection of an idle watch.
+		// Without heartbeats or pings, a proxy would close the connection of an idle watch.
+		port.KeepAlive(stream.Context())
 	}
 	return s.SendChanges(stream.Context(), r, false, stream.Send)
 }
 
-// A watcher pulls its changes from the store's history, so that a slow watcher costs no more than a fast one.
+// A watcher is the state of one watch. It pulls its changes from the store's history, so that a slow watcher costs no
+// more than a fast one.
 type watcher struct {
 	*Store
-	prefix  string
-	exact   bool   // it is sent no longer keys
-	after   uint64 // all changes up to this revision are sent, or of other keys
-	sent    uint64 // the revision of the last response
-	matched uint64 // the revision of the last change with the prefix, or the first one
-	events  []kv.Event
-	// keepAlive: an empty response is sent when there was none for a while, because proxies close idle connections.
+	prefix string
+	// exact says that the client wants only the key that equals prefix, and not the keys that extend it.
+	exact bool
+	// after is the watcher's position: each change up to this revision has been put into a response, or is of another
+	// key.
+	after uint64
+	// sent is the revision of the last response.
+	sent uint64
+	// matched is the revision of the last change with the prefix, or else the revision after which the watch began.
+	matched uint64
+	// events is the buffer that each pull reuses.
+	events []kv.Event
+	// keepAlive says that an empty response is sent whenever the watch has been idle for a while, because proxies close
+	// idle connections.
 	keepAlive bool
-	listener  heartbeatListener // nil unless the client has asked for heartbeats
+	// listener is nil unless the client has asked for heartbeats.
+	listener heartbeatListener
 }
 
-// SendChanges sends changes until the context or the server ends, sending fails, or the watcher is too slow. The last send
-// may still be in progress when it returns.
+// SendChanges runs a watch, and passes each of its responses to send. The first response comes at once, even if it has
+// no events. With keepAlive, an empty response also follows each idle period of [requests.LeaderSilenceMax].
+//
+// SendChanges blocks until the watch fails, and never returns nil. The watch fails if [Store.FirstRevision] refuses it,
+// if the context or the server ends, if send fails, if the server has long heard from no leader, or if the history no
+// longer has a change that the watch needs. A server that has no leader from the start first sends the changes that it
+// has.
+//
+// send may be called in another goroutine, and its last call may still be in progress when SendChanges returns.
 func (s *Store) SendChanges(
 	ctx context.Context, r *api.WatchRequest, keepAlive bool, send func(*api.WatchResponse) error,
 ) error {
-	// Tracking begins first, so that it covers all changes after the present revision.
+	// Tracking begins before the first revision is chosen, so that it covers all changes after the present revision.
 	s.machine.withSleepers(func(all *sleepers) { all.track(r.GetPrefix()) })
 	defer s.machine.withSleepers(func(all *sleepers) { all.untrack(r.GetPrefix()) })
 	after, err := s.FirstRevision(ctx, r)
@@ -94,8 +136,13 @@ func (s *Store) SendChanges(
 	return w.run(ctx, responses, failed)
 }
 
-// FirstRevision returns the revision after which a watch begins. A revision that the store has not reached, or of
-// another cluster, is refused: the watcher would miss all changes until the store reaches it.
+// FirstRevision admits a watch, and returns the revision after which the watch begins. If the request names none, that
+// is the store's revision after a linearizable read.
+//
+// A revision that belongs to another cluster, or that the store has not reached even after such a read, is refused with
+// FORGOTTEN, because the watcher would miss all changes until the store reaches it. If the store has reached the
+// requested revision but the server has long heard from no leader, FirstRevision returns the revision together with
+// NO_LEADER. It does not check that the history reaches back to the revision.
 func (s *Store) FirstRevision(ctx context.Context, r *api.WatchRequest) (uint64, error) {
 	own, err := s.requests.Cluster(ctx)
 	if err != nil {
@@ -112,10 +159,11 @@ func (s *Store) FirstRevision(ctx context.Context, r *api.WatchRequest) (uint64,
 			"oldest", fmt.Sprint(view.Revision()), protocol.ServerCluster, fmt.Sprintf("%016x", own))
 	}
 	if r.After != nil && r.GetAfter() <= view.Revision() {
-		// Otherwise a client that other servers refuse would return here again and again.
+		// Without the check for a leader, a client that other servers refuse would return here again and again.
 		return r.GetAfter(), s.checkLeader(ctx)
 	}
-	view, err = s.requests.View(ctx, api.Freshness_LINEARIZABLE, 0) // this server may lag behind
+	// This server may lag behind, so it catches up before it chooses a revision or refuses the requested one.
+	view, err = s.requests.View(ctx, api.Freshness_LINEARIZABLE, 0)
 	switch {
 	case err != nil:
 		return 0, err
@@ -131,7 +179,8 @@ func (s *Store) FirstRevision(ctx context.Context, r *api.WatchRequest) (uint64,
 	return r.GetAfter(), nil
 }
 
-// sendRest sends the changes that a server without a leader has, since it may be the only one that remembers them.
+// sendRest sends the changes after the revision sent that a server without a leader has, and then fails with
+// [errLeaderSilent]. The changes are worth sending, because this server may be the only one that still retains them.
 func (w *watcher) sendRest(ctx context.Context, sent uint64, send func(*api.WatchResponse) error) error {
 	for {
 		response, err := w.next(ctx)
@@ -148,9 +197,11 @@ func (w *watcher) sendRest(ctx context.Context, sent uint64, send func(*api.Watc
 	}
 }
 
-// run hands over one response after another.
+// run hands one response after another to the sending goroutine, and sleeps in between, until the watch fails. The
+// sending goroutine reports its error on failed.
 func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, failed <-chan error) error {
-	var sentAt time.Time // of the last response
+	// sentAt is when the last response other than a heartbeat was handed over, or zero before the first response.
+	var sentAt time.Time
 	for {
 		response, err := w.next(ctx)
 		if err != nil {
@@ -175,8 +226,9 @@ func (w *watcher) run(ctx context.Context, responses chan<- *api.WatchResponse, 
 	}
 }
 
-// sleep returns when there may be changes to send, or the watch must end. It also returns with a heartbeat, for which
-// the watcher need not ask the server's main loop.
+// sleep waits until there may be a response to send, or the watch must end. It also advances the watcher's position
+// past the changes that it has slept through. If a heartbeat ends the sleep, sleep returns the response for that
+// heartbeat, so that a heartbeat costs no request to the server's main loop.
 func (w *watcher) sleep(ctx context.Context, sentAt time.Time) (heartbeat *api.WatchResponse, err error) {
 	var keepAlive <-chan time.Time
 	if w.keepAlive {
@@ -206,7 +258,8 @@ func (w *watcher) sleep(ctx context.Context, sentAt time.Time) (heartbeat *api.W
 	return heartbeat, err
 }
 
-// tendWatchers ends the sleeping watchers if no leader is heard. Otherwise each would need a timer.
+// tendWatchers periodically checks that the server still hears from a leader, and otherwise ends the watches of all
+// sleeping watchers. One task does this for all of them, so that they need no timer each.
 func (s *Store) tendWatchers(ctx context.Context) {
 	for poll.Pause(ctx, requests.LeaderSilenceMax) == nil {
 		sleeping := false
@@ -221,7 +274,8 @@ func (s *Store) tendWatchers(ctx context.Context) {
 var errLeaderSilent = apierror.New(protocol.NoLeader,
 	"this server has not heard from a leader for a while: resume the watch at another server")
 
-// checkLeader returns an error if this server may miss changes for good: it was cut off from the others, or removed.
+// checkLeader returns [errLeaderSilent] if this server has long heard from no leader. Such a server may never get
+// further changes, because it may have been partitioned from the others or removed.
 func (s *Store) checkLeader(ctx context.Context) error {
 	if !s.requests.HearsLeader(ctx) && ctx.Err() == nil {
 		return errLeaderSilent
@@ -229,7 +283,9 @@ func (s *Store) checkLeader(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// deliver waits until the sender takes a response, as long as the history has the change after it.
+// deliver waits until the sending goroutine takes a response. It fails with TOO_SLOW if the history loses the watcher's
+// next change meanwhile. For a response without events, it records in [watchProgress] how long the prefix has been
+// unchanged.
 func (w *watcher) deliver(
 	ctx context.Context, response *api.WatchResponse, responses chan<- *api.WatchResponse, failed <-chan error,
 ) error {
@@ -259,7 +315,9 @@ func (w *watcher) deliver(
 	}
 }
 
-// next returns the changes since the last response, which may be none.
+// next reads a batch of changes from the history, and advances the watcher's position. It returns a response with the
+// changes that the client wants, which may be none. The response ends at the end of a transaction, once it has more
+// than a page of keys and values.
 func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 	events, err := w.pull(ctx, watchBatchEvents)
 	if err != nil {
@@ -267,10 +325,12 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 	}
 	response := &api.WatchResponse{Cluster: w.cluster()}
 	bytes, whole := 0, len(events)
-	for whole > 0 && events[whole-1].More { // A response ends with a transaction.
+	// A transaction that the batch has only in part is left for the next response.
+	for whole > 0 && events[whole-1].More {
 		whole--
 	}
-	var open *api.Event // the last one with the prefix, while its transaction continues
+	// open is the response's last event, for as long as the transaction of that event continues.
+	var open *api.Event
 	for i := range events[:whole] {
 		e := &events[i]
 		w.after = e.Revision
@@ -298,12 +358,13 @@ func (w *watcher) next(ctx context.Context) (*api.WatchResponse, error) {
 	return response, nil
 }
 
-// pull reads events from the store's history, from the first that may have the prefix. With a limit of 0, it only checks
-// that it could.
+// pull reads up to limit events from the history, beginning with the first that may have the prefix. The result is
+// valid until the next call. With a limit of 0, pull only checks that the history still has that first event.
 func (w *watcher) pull(ctx context.Context, limit int) ([]kv.Event, error) {
 	var forgotten error
 	err := w.server.Read(ctx, raft.Stale, func() {
-		if w.after == 0 { // It stands for the empty store, wherever this cluster has begun to count.
+		// Revision 0 stands for the empty store, even in a restored cluster, whose revisions begin much higher.
+		if w.after == 0 {
 			w.after = w.origin()
 		}
 		var after uint64
