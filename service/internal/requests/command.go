@@ -12,7 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// demandOf checks a write, and encodes its command. The first byte of that is left free for the server's header.
+// demandOf validates a write and encodes its command, whose first byte is left free for the server's header. If the
+// write is invalid, the demand carries the error, so that admission reports it in the usual order.
 func demandOf(w operations.Write, codec sessionCodec) demand {
 	d := demand{machine: hosting.Store, write: w}
 	if _, is := w.(operations.Apply); is {
@@ -35,9 +36,9 @@ func noSuchSession(s *api.Session) error {
 	return apierror.New(protocol.SessionEnded, fmt.Sprintf("this cluster has no session %d: the session has ended, or never existed", s.GetId()))
 }
 
-// commandHeader returns what precedes a command of the machine: a byte that is free for the server, the command's kind,
-// and the session's header if there is a session. It has capacity for the whole command, so that a long value is
-// copied only once.
+// commandHeader returns what precedes a command of the state machine: a byte that is left free for the server, the
+// command's kind, and the session's header if there is a session. The slice has capacity for a command of the given
+// size, so that a long value is copied only once.
 func commandHeader(codec sessionCodec, s *api.Session, bytes int) ([]byte, error) {
 	header := make([]byte, 2, 1+hosted.HeaderBytes+bytes)
 	if s == nil {
@@ -54,15 +55,17 @@ func commandHeader(codec sessionCodec, s *api.Session, bytes int) ([]byte, error
 	return header, nil
 }
 
-// answerOf converts the state machine's response to a write into the answer for the client.
+// answerOf converts the state machine's response to a write into the response for the client. If the write has a
+// session, the session table's status comes first, and any status other than Done becomes an error.
 func answerOf(w operations.Write, response []byte) (*api.Answer, error) {
 	if s := w.GetSession(); s != nil {
 		var status session.Status
 		status, _, response = session.ParseResponse(response)
 		switch {
 		case status == session.Done:
-			// An unencoded number may be another cluster's.
 		case status == session.Ended, status == session.StaleSequence && !IsEncoded(s.GetId()):
+			// An unencoded ID with a stale sequence number may belong to another cluster's session, so the client is
+			// told that its session has ended.
 			return nil, noSuchSession(s)
 		case status == session.StaleSequence:
 			return nil, apierror.New(protocol.SessionOvertaken, fmt.Sprintf("session %d already has a later command than %d",

@@ -15,7 +15,22 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// Ask answers a question. It calls a function just before the program gets that.
+// Queries
+//
+// A query is a read of a custom state machine. It first waits for its read consistency, like any read, and is then
+// served in one of two ways:
+//
+//   - By default, the state machine's Query method runs within the read. It sees a state that does not change, but all
+//     commands wait for it.
+//   - If the application has set service.Config.Query, that function is called after the read, in the request's own
+//     goroutine. It runs beside the state machine, so a long query delays no command.
+//
+// The second way needs its own bookkeeping, in [besideQueries]. The number of running calls is limited, a panic fails
+// only its own query, and the service does not finish closing while a call still uses the application's data.
+
+// Ask serves a query of a custom state machine, and returns the result. It fails with RESPONSE_TOO_LONG if the result
+// exceeds the [Limits]. The function begins must not be nil. It is called just before the application gets the query,
+// so that the caller can tell a query that is running from one that is still waiting.
 func (h *Handler) Ask(ctx context.Context, r *api.QueryRequest, begins func()) (*api.QueryResponse, error) {
 	if err := h.awaitAdmission(ctx, demand{machine: hosting.Custom, bytes: len(r.GetQuestion())}); err != nil {
 		return nil, err
@@ -43,17 +58,21 @@ func (h *Handler) Ask(ctx context.Context, r *api.QueryRequest, begins func()) (
 	return &api.QueryResponse{Answer: answer}, nil
 }
 
-// besideQueriesMax is how many calls of service.Config.Query run at a time.
+// besideQueriesMax is how many calls of service.Config.Query may run at a time. Further queries wait.
 const besideQueriesMax = 1024
 
-// besideQueries are those that service.Config.Query answers beside the machine.
+// besideQueries runs the calls of service.Config.Query, which serve queries beside the state machine.
 type besideQueries struct {
-	answer   func(ctx context.Context, question []byte) []byte // or nil
-	running  chan struct{}                                     // holds an element for each
-	serving  context.Context                                   //nolint:containedctx // It ends with the server, and then ends each query.
+	// answer is service.Config.Query, or nil if the application has not set it.
+	answer func(ctx context.Context, question []byte) []byte
+	// running is a semaphore that holds an element for each call in progress.
+	running  chan struct{}
+	serving  context.Context //nolint:containedctx // It ends with the server, and then ends each query.
 	problems *problems.List
 }
 
+// ask waits for a free slot, and then passes a query to the application, with a context that also ends with the server.
+// [Handler.IsInQuery] looks for the name of this method in the stack, so don't rename one without updating the other.
 func (b *besideQueries) ask(ctx context.Context, question []byte, begins func()) (answer []byte, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -66,28 +85,34 @@ func (b *besideQueries) ask(ctx context.Context, question []byte, begins func())
 		hosting.ReportPanic(b.problems, err)
 	case <-ctx.Done():
 	}
-	if ctx.Err() != nil { // The program may have given up half way.
+	// If the context has ended, the application may have given up halfway, so its result can't be trusted.
+	if ctx.Err() != nil {
 		return nil, apierror.Of(&server.Error{Err: context.Cause(ctx)})
 	}
 	return answer, apierror.Of(err)
 }
 
-// IsInQuery reports whether the caller is within service.Config.Query, for which DrainQueries waits. It looks at the
-// stack, because entering [hosting.Callbacks] would slow every query down. The stack does not name the service, so
-// another service's query counts too, but only while this service has a query running.
+// IsInQuery reports whether the calling goroutine is inside service.Config.Query. Such a goroutine must not wait for
+// the service to close, because [Handler.DrainQueries] would be waiting for that same goroutine.
+//
+// IsInQuery inspects the stack, because entering [hosting.Callbacks] would slow down every query. The stack does not
+// identify the service, so a query of another service counts too, but only while this service has a query running.
 func (h *Handler) IsInQuery() bool {
 	return len(h.beside.running) > 0 && bytes.Contains(debug.Stack(), []byte("requests.(*besideQueries).ask("))
 }
 
-// DrainQueries returns when no query runs, and none can begin. The program may close its database then.
+// DrainQueries waits until no call of service.Config.Query is running, and keeps any further call from beginning. The
+// application may then close its database. Call it only once, after the server has ended.
 func (h *Handler) DrainQueries() {
 	for range cap(h.beside.running) {
 		h.beside.running <- struct{}{}
 	}
 }
 
-// CheckCaughtUp refuses a stale read until the server has known a leader or applied its whole log. Until then it may
-// show far less than it did before its start, and unlike the store's answers, a machine's can't say so.
+// CheckCaughtUp refuses a stale read of a custom state machine with NO_LEADER, until the server has known a leader or
+// applied its whole log. Before that, the server may show far less than it did before its restart, and unlike the
+// responses of the key-value store, a query's result can't warn of that. A server that has joined also refuses stale
+// reads until it has received the log up to its own addition. Other reads always pass.
 func (h *Handler) CheckCaughtUp(ctx context.Context, freshness api.Freshness) error {
 	if freshness != api.Freshness_STALE || h.caughtUp.Load() {
 		return nil
