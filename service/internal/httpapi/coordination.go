@@ -17,10 +17,11 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// These requests have paths of their own, and are no parameters of PUT and DELETE. So an older server refuses them,
-// where it might ignore a parameter.
+// Transactions and renewals have routes of their own, instead of being parameters of PUT and DELETE. An older server
+// therefore refuses them, whereas it might ignore an unknown parameter.
 
-// decodeBody reads the JSON of a request, and returns its session.
+// decodeBody decodes the JSON body of a write, and returns the session from the URL, or nil if there is none. It
+// refuses a condition in the URL or the headers, which would otherwise be ignored.
 func decodeBody(w http.ResponseWriter, r *http.Request, into any) (*api.Session, error) {
 	body, err := bodyOf(w, r, protocol.ValueBytesMax)
 	if err != nil {
@@ -35,6 +36,7 @@ func decodeBody(w http.ResponseWriter, r *http.Request, into any) (*api.Session,
 	return sessionOf(r)
 }
 
+// transact serves POST /v1/transact. It reports a condition that does not hold as MISMATCH.
 func (g *Gateway) transact(ctx context.Context, w http.ResponseWriter, r *http.Request) (any, error) {
 	var body kvjson.Transaction
 	session, err := decodeBody(w, r, &body)
@@ -55,8 +57,8 @@ func (g *Gateway) transact(ctx context.Context, w http.ResponseWriter, r *http.R
 	return map[string]uint64{"revision": done.GetRevision()}, err
 }
 
-// An optionalRevision may be left out, but not be null. A script has null for a token if it did not get its lock, and
-// would renew the holder's lock.
+// An optionalRevision is a revision that may be left out of a JSON body, but must not be null. A script that failed to
+// get its lock has null for its fencing token, and would otherwise renew the lock of the real holder.
 type optionalRevision uint64
 
 // UnmarshalJSON implements [json.Unmarshaler].
@@ -67,6 +69,7 @@ func (r *optionalRevision) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*uint64)(r))
 }
 
+// renew serves POST /v1/renew. It reports a key that was not renewed as MISMATCH.
 func (g *Gateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Request) (any, error) {
 	var body struct {
 		Key      string           `json:"key"`
@@ -85,7 +88,8 @@ func (g *Gateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	return changeResult{Key: body.Key, Revision: done.GetRevision()}, err
 }
 
-// listAll answers with a line for each item, and then with a line of progress. With ?follow it continues as a watch.
+// listAll serves GET /v1/list. It sends a line for each item, all as of one revision, and then a progress line with
+// that revision. With ?follow, it continues as a watch after that revision.
 func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Request) (err error) {
 	request := &api.RangeRequest{Prefix: r.URL.Query().Get("prefix")}
 	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)

@@ -27,20 +27,32 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/tracing"
 )
 
-// A Config has all that a [Gateway] uses.
+// A Config holds the dependencies and settings of a [Gateway].
 type Config struct {
-	Server    *server.Server
-	Requests  *requests.Handler
-	Store     store.API
-	Guard     *guard.Guard
+	Server *server.Server
+	// Requests serves writes, reads and queries at Server.
+	Requests *requests.Handler
+	// Store serves watches, lists and locks. It is [store.Absent] for a custom state machine.
+	Store store.API
+	// Guard applies the access rules.
+	Guard *guard.Guard
+	// Forwarder retries requests, and forwards them to the leader.
 	Forwarder *forwarding.Forwarder
-	Origins   []string
-	Traces    *tracing.Tracer // or nil
-	Causes    failures.Causes
-	Failures  failures.Counter
+	// Origins are the web origins whose pages may use the gateway (CORS). The entry "*" allows all origins.
+	Origins []string
+	// Traces creates the spans of requests. It is nil if tracing is off.
+	Traces *tracing.Tracer
+	// Causes tells the flight recorder why a client was refused.
+	Causes failures.Causes
+	// Failures counts the requests that fail.
+	Failures failures.Counter
 }
 
-// A Gateway converts the requests of HTTP and their answers.
+// A Gateway is the [http.Handler] of the HTTP/JSON API. It converts each request into the messages of package api, has
+// it served at this server or at the leader, and converts the response. It is safe for concurrent use.
+//
+// The method for a route returns its error, and a JSON response if it has one, for the gateway to send. A route that
+// sends raw bytes or a stream writes its own response.
 type Gateway struct {
 	server    *server.Server
 	requests  *requests.Handler
@@ -52,10 +64,11 @@ type Gateway struct {
 	causes    failures.Causes
 	failures  failures.Counter
 
+	// lockWaiters counts the requests that are waiting for locks.
 	lockWaiters atomic.Int32
 }
 
-// New returns a gateway.
+// New returns the gateway of a running server. The gateway starts no goroutine and listens on no port of its own.
 func New(c *Config) *Gateway {
 	return &Gateway{
 		server: c.Server, requests: c.Requests, store: c.Store, guard: c.Guard, forwarder: c.Forwarder,
@@ -63,13 +76,15 @@ func New(c *Config) *Gateway {
 	}
 }
 
-// gatewayTimeout limits each HTTP request, except for watches that have begun and the wait for a lock.
+// gatewayTimeout limits each HTTP request, including its retries. It does not limit a watch or a list that has begun, a
+// query that the application has got, or the wait for a lock.
 const gatewayTimeout = 10 * time.Second
 
 const usage = `the paths are /v1/keys/KEY (GET, PUT, DELETE), /v1/keys?prefix=P (GET), /v1/watch?prefix=P (GET), ` +
 	`/v1/list?prefix=P (GET), /v1/transact, /v1/lock, /v1/renew, /v1/sessions, /v1/apply, /v1/query (POST) and /health (GET)`
 
-// ServeHTTP implements [http.Handler]. It does not clean paths, because keys may contain any slashes.
+// ServeHTTP implements [http.Handler]. Unlike an [http.ServeMux], it does not clean paths, because a key may contain
+// any sequence of slashes.
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if g.origins.answerPreflight(w, r) {
 		return
@@ -83,7 +98,8 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// admitAndRoute answers a request, or returns the error to answer it with.
+// admitAndRoute checks the client's certificate against the access rules, and serves the request. If the request fails,
+// it returns the error for the caller to send.
 func (g *Gateway) admitAndRoute(w http.ResponseWriter, r *http.Request) error {
 	caller, allowed := port.HTTPCaller(r), guard.ByRequest
 	if r.URL.Path == "/health" {
@@ -91,13 +107,15 @@ func (g *Gateway) admitAndRoute(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, err := g.guard.Admit(r.Context(), caller, r.Method, allowed)
 	if err != nil {
-		if caller == nil { // The next connection may have a renewed certificate.
+		// Closing the connection lets a client without a valid certificate come back with a rotated certificate.
+		if caller == nil {
 			w.Header().Set("Connection", "close")
 		}
 		return err
 	}
 	defer guard.PermitOf(ctx).Close()
-	// A program's own server does not end the connection with the certificate.
+	// An application's own HTTP server does not close a connection when its certificate expires, so the request has to
+	// end then.
 	if g.guard.HasRules() && caller != nil && !port.HasAccepted(r) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, caller.NotAfter)
@@ -106,7 +124,8 @@ func (g *Gateway) admitAndRoute(w http.ResponseWriter, r *http.Request) error {
 	return g.route(w, r.WithContext(ctx))
 }
 
-// route serves a caller that is admitted. Each handler has its request allowed, most through [forwarding.Serve].
+// route dispatches the request of an admitted client by its path and method. The method for each route must check its
+// request against the client's permit, which most of them do through [forwarding.Serve].
 func (g *Gateway) route(w http.ResponseWriter, r *http.Request) error {
 	var answer any
 	var err error
@@ -117,16 +136,19 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), gatewayTimeout)
 	defer cancel()
-	w.Header().Set("Cache-Control", "no-store") // a cached read would not be linearizable
+	// A read from a cache would not be linearizable.
+	w.Header().Set("Cache-Control", "no-store")
 	if r.Method == http.MethodHead && strings.Contains(AllowedMethods(r.URL.Path), http.MethodHead) {
-		r = r.WithContext(r.Context()) // a copy: net/http omits the body because of the original's method
+		// The method is changed in a copy, because net/http omits the body only if the original still says HEAD.
+		r = r.WithContext(r.Context())
 		r.Method = http.MethodGet
 	}
 	cluster, err := g.requestedCluster(ctx, w, r)
 	if err == nil {
 		err = cmp.Or(g.origins.checkPost(r), checkParameters(r))
 	}
-	if err == nil && cluster != 0 && r.URL.Path != "/v1/watch" { // a watch is refused with FORGOTTEN
+	// A watch checks the cluster itself, because it must be refused with FORGOTTEN instead of WRONG_CLUSTER.
+	if err == nil && cluster != 0 && r.URL.Path != "/v1/watch" {
 		_, err = g.requests.ClusterFor(ctx, cluster)
 	}
 	key, one := strings.CutPrefix(r.URL.Path, "/v1/keys/")
@@ -174,10 +196,13 @@ func refuseRoute(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Allow", allowed)
 		return apierror.New(protocol.WrongMethod, message)
 	}
-	return apierror.New(protocol.NotFound, message, "path", r.URL.EscapedPath()) // a missing key has the same reason
+	// The metadata "path" distinguishes this error from that for a missing key, which has the same reason.
+	return apierror.New(protocol.NotFound, message, "path", r.URL.EscapedPath())
 }
 
-// WithHostCheck refuses requests for foreign hosts.
+// WithHostCheck protects a plaintext port from DNS rebinding. The returned handler refuses a request with WRONG_HOST if
+// [hostcheck.Check] rejects its Host header, and passes all other requests to next. listener is the address of the
+// port, and allowed lists further host names to accept.
 func WithHostCheck(next http.Handler, listener net.Addr, allowed []string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := hostcheck.Check(listener, allowed, r); err != nil {
@@ -188,7 +213,8 @@ func WithHostCheck(next http.Handler, listener net.Addr, allowed []string) http.
 	})
 }
 
-// AllowedMethods returns the methods of a path, or an empty string if there is no such path.
+// AllowedMethods returns the HTTP methods that a path supports, as the value of an Allow header. It returns an empty
+// string if the gateway has no such path.
 func AllowedMethods(path string) string {
 	switch {
 	case strings.HasPrefix(path, "/v1/keys/"):
@@ -204,13 +230,14 @@ func AllowedMethods(path string) string {
 	return ""
 }
 
-// clusterHeader names the server's cluster in responses. In a request it stands for ?cluster=.
+// clusterHeader carries the server's cluster ID in a response. In a request, it means the same as ?cluster=.
 const clusterHeader = "Driftless-Cluster"
 
-// requestedCluster returns the cluster of the parameter ?cluster=, or 0 if the request is for any. It also sets the
-// header that names the server's own cluster.
+// requestedCluster returns the cluster ID that a request demands by ?cluster= or by [clusterHeader], or 0 if any
+// cluster will do. It also sets the response header that names the server's own cluster.
 func (g *Gateway) requestedCluster(ctx context.Context, w http.ResponseWriter, r *http.Request) (uint64, error) {
-	if own, err := g.requests.Cluster(ctx); err == nil { // otherwise the request fails where it needs the cluster
+	// An error is ignored here, because the request will fail later if it needs a cluster.
+	if own, err := g.requests.Cluster(ctx); err == nil {
 		w.Header().Set(clusterHeader, fmt.Sprintf("%016x", own))
 	}
 	values := append(r.URL.Query()["cluster"], r.Header.Values(clusterHeader)...)
@@ -229,18 +256,20 @@ func (g *Gateway) requestedCluster(ctx context.Context, w http.ResponseWriter, r
 	return first, nil
 }
 
-// An openedSession is the answer to a POST of /v1/sessions.
+// An openedSession is the response to POST /v1/sessions.
 type openedSession struct {
 	Session uint64 `json:"session"`
 }
 
+// openSession serves POST /v1/sessions. It fails with NOT_UPGRADED unless all members are sure to honour the session.
 func (g *Gateway) openSession(ctx context.Context) (any, error) {
 	opened, err := forwarding.Serve(ctx, g.forwarder, &api.OpenSessionRequest{}, g.requests.OpenSession,
 		forwarding.Member.OpenSession)
-	// Until release 2 is in force, members may run 0.6.0, which ignores a session's parameters and applies a repeated
-	// change again.
+	// Below feature level 2, members may run 0.6.0, which ignores the session parameters and would apply a repeated
+	// write twice.
 	if err == nil && (!requests.IsEncoded(opened.GetId()) || !g.awaitRelease(ctx, protocol.SessionNumbersFeatureLevel)) {
-		if _, stopped := g.server.Status(ctx); stopped != nil { // Then nothing is known about the release.
+		// If the server has stopped, nothing is known about the feature level, so NOT_UPGRADED would mislead.
+		if _, stopped := g.server.Status(ctx); stopped != nil {
 			return nil, apierror.Of(stopped)
 		}
 		err = apierror.New(protocol.NotUpgraded,
@@ -250,10 +279,10 @@ func (g *Gateway) openSession(ctx context.Context) (any, error) {
 	return openedSession{opened.GetId()}, err
 }
 
-// releaseTimeout is how long a new cluster may take to put its first release in force, and this server to learn of it.
+// releaseTimeout is how long a new cluster may take to set its first feature level, and this server to learn of it.
 const releaseTimeout = 3 * time.Second
 
-// awaitRelease reports whether a release is in force, or comes into force soon.
+// awaitRelease reports whether the cluster has at least the given feature level, or reaches it within [releaseTimeout].
 func (g *Gateway) awaitRelease(ctx context.Context, release uint32) bool {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()

@@ -18,13 +18,14 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/store"
 )
 
-// An acquiredLock is the answer to a POST of /v1/lock.
+// An acquiredLock is the response to POST /v1/lock. Its revision is the fencing token.
 type acquiredLock struct {
 	Revision uint64 `json:"revision"`
 	WaitedMs uint64 `json:"waited_ms"`
 }
 
-// lockRequestOf returns the request in a body, and for how long it may wait.
+// lockRequestOf parses the body of POST /v1/lock. It returns the request, and how long the request may wait, which is
+// [store.EndlessWait] by default.
 func lockRequestOf(w http.ResponseWriter, r *http.Request) (*api.AcquireRequest, time.Duration, error) {
 	body := struct {
 		Key   string `json:"key"`
@@ -52,10 +53,12 @@ func lockRequestOf(w http.ResponseWriter, r *http.Request) (*api.AcquireRequest,
 	return &api.AcquireRequest{Key: body.Key, Value: []byte(body.Value), TtlMs: ttlMs}, min(wait, store.EndlessWait), nil
 }
 
-// lockWaitersMax leaves half of the streams to the leader for other forwarded requests, such as a release.
+// lockWaitersMax is how many HTTP requests may wait for locks at one server. It leaves half of the streams on the
+// connection to the leader for other forwarded requests, such as the release of a lock.
 const lockWaitersMax = port.StreamsMax / 2
 
-// lock waits for a lock. If the leader steps down, it goes on at the next one.
+// lock serves POST /v1/lock. It waits for the lock at the leader, and goes on waiting at the next leader if the leader
+// changes. It reports a wait that has run out as MISMATCH.
 func (g *Gateway) lock(w http.ResponseWriter, r *http.Request) (any, error) {
 	request, wait, err := lockRequestOf(w, r)
 	if err != nil {
@@ -73,7 +76,8 @@ func (g *Gateway) lock(w http.ResponseWriter, r *http.Request) (any, error) {
 	begun, earlier := time.Now(), time.Duration(0)
 	attempt := func(ctx context.Context, request *api.AcquireRequest) (*api.AcquireResponse, error) {
 		earlier = time.Since(begun)
-		request.WaitMs = new(uint64(max(0, wait-earlier).Milliseconds())) // A forwarded attempt follows this one.
+		// If this attempt is refused and forwarded, the leader also gets only the remaining time.
+		request.WaitMs = new(uint64(max(0, wait-earlier).Milliseconds()))
 		return g.store.Acquire(ctx, request)
 	}
 	var forwarded forwarding.Waiter

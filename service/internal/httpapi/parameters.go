@@ -19,35 +19,38 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 )
 
-// parameters lists the query parameters of all routes.
+// parameters lists the query parameters that the gateway knows, so that [checkParameters] never takes one of them for a
+// mistaken safeguard. It omits "follow" and "progress", which only streams have.
 var parameters = []string{
 	"after", "cluster", "exact", "keys", "lease", "limit", "prefix", "raw", "revision", "sequence", "session", "stale",
 }
 
-// safeguardParameter matches the names by which other stores, or a slip, ask for a condition, a session or an expiry.
-// They are compared without hyphens and underscores.
+// safeguardParameter matches the names that a client might use for a safeguard, which is a condition, a session or an
+// expiry. They are the names that other stores use, and likely misspellings. Hyphens and underscores are removed from a
+// name before it is matched.
 var safeguardParameter = regexp.MustCompile(`(?i)^(` +
 	`(mod|modify|create|last)?(rev|revision|index)|re[ivso]{4,}ns?|(resource)?version|` +
 	`(if|prev|expected)(rev|revision|index|version|value|exists?|notexists?|absent|match|nonematch)?|` +
 	`cas|etag|nx|xx|create|overwrite|dryrun|acquire|(cluster|session)(id)?|seq|sequence.*|` +
 	`ex|px|ttl.*|expir.*|lease(id)?)$`)
 
-// resemblesSafeguard reports whether a parameter that the gateway does not know is probably meant to limit a change.
-// Others, such as the ID of a request, do no harm when they are ignored.
+// resemblesSafeguard reports whether a parameter that the gateway does not know is probably meant to restrict a write.
+// Other unknown parameters, such as a request ID, do no harm when they are ignored.
 func resemblesSafeguard(name string) bool {
-	// A query that was joined or escaped wrongly has names such as "?revision" and "revision=7".
+	// A query string that was joined or escaped wrongly has names such as "?revision" and "revision=7".
 	word, _, _ := strings.Cut(strings.Trim(name, "?[] "), "=")
 	return safeguardParameter.MatchString(strings.NewReplacer("-", "", "_", "").Replace(word))
 }
 
-// checkParameters refuses queries that can't be parsed: [url.URL.Query] drops the invalid parts, so that a change could be
-// made without its condition. For the same reason, it refuses a change with a safeguard that would be ignored.
+// checkParameters refuses a query string of which an important part would be ignored, so that a write is never made
+// without its condition. That is the case if the string can't be parsed, because [url.URL.Query] drops the invalid
+// parts, if a parameter has conflicting values, or if a request other than a GET has an unknown safeguard.
 func checkParameters(r *http.Request) error {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return apierror.New(protocol.BadRequest, fmt.Sprintf("the query %q can't be parsed: %v", r.URL.RawQuery, err))
 	}
-	// ConditionOf checks revisions.
+	// The parameter "revision" is not listed, because conditionOf checks it.
 	for _, name := range []string{"after", "cluster", "prefix", "sequence", "session", "stale"} {
 		if len(slices.Compact(query[name])) > 1 {
 			return apierror.New(protocol.BadRequest,
@@ -57,7 +60,8 @@ func checkParameters(r *http.Request) error {
 	if r.Method == http.MethodGet {
 		return nil
 	}
-	if strings.HasPrefix(r.URL.Path, "/v1/keys/") && (query.Get("lease") != "" || query.Has("prefix")) { // as with etcd
+	// A user of etcd may expect these parameters to attach a lease to the key, or to delete a whole prefix.
+	if strings.HasPrefix(r.URL.Path, "/v1/keys/") && (query.Get("lease") != "" || query.Has("prefix")) {
 		return apierror.New(protocol.BadRequest,
 			"nothing was changed: prefix and lease are not supported: a write concerns one key, and only /v1/transact lets keys expire")
 	}
@@ -71,17 +75,21 @@ func checkParameters(r *http.Request) error {
 	return nil
 }
 
-// bodyOf reads the body of a request: a value, a command or a query.
+// bodyOf reads the body of a request, such as a value, a command or a query, of up to limit bytes. It refuses a partial
+// body, which would be mistaken for the whole.
 func bodyOf(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error) {
-	if r.Header.Get("Content-Range") != "" { // RFC 9110, section 14.5
+	// RFC 9110, section 14.5, asks a server that does not support partial PUT to refuse this header with status 400.
+	if r.Header.Get("Content-Range") != "" {
 		return nil, apierror.New(protocol.BadRequest, "Content-Range is not supported: send the whole value")
 	}
 	return readBody(w, r, limit)
 }
 
-// readBody reads a body of up to a number of bytes.
+// readBody reads a body of up to limit bytes. For a longer body, it fails with VALUE_TOO_LONG. It also fails if a
+// handler in front of the gateway has consumed the body, which would otherwise be taken for an empty value.
 func readBody(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error) {
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout)) // the context does not end reads
+	// The read needs its own deadline, because the end of a context does not interrupt it.
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout))
 	body, err := io.ReadAll(http.MaxBytesReader(w, cmp.Or[io.ReadCloser](r.Body, http.NoBody), int64(limit)))
 	switch {
 	case err == nil && (r.ContentLength > 0 && r.ContentLength != int64(len(body)) || len(body) == 0 && len(r.PostForm) > 0):
@@ -96,7 +104,7 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error)
 	return nil, apierror.New(protocol.BadRequest, err.Error())
 }
 
-// sessionOf returns the session of a change, by ?session=ID&sequence=NUMBER, or nil if it has none.
+// sessionOf returns the session that a write names by ?session=ID&sequence=NUMBER, or nil if it names none.
 func sessionOf(r *http.Request) (*api.Session, error) {
 	query := r.URL.Query()
 	if !query.Has("session") && !query.Has("sequence") {
@@ -112,8 +120,9 @@ func sessionOf(r *http.Request) (*api.Session, error) {
 	return &api.Session{Id: id, Sequence: sequence}, nil
 }
 
-// conditionOf returns the revision that the key's item must have: by ?revision=7 or If-Match: 7. With ?revision=0 or
-// If-None-Match: * there must be no item. An empty revision is refused: a script has probably lost its number.
+// conditionOf returns the revision that a write requires its key to have, and whether the write has such a condition.
+// The condition is given as ?revision=7 or If-Match: 7. With ?revision=0 or If-None-Match: *, the key must not exist.
+// An empty revision is refused, because it probably comes from a script that has lost its number.
 func conditionOf(r *http.Request) (expected uint64, conditional bool, err error) {
 	revisions := slices.Clone(r.URL.Query()["revision"])
 	for _, match := range r.Header["If-Match"] {
@@ -141,14 +150,16 @@ func conditionOf(r *http.Request) (expected uint64, conditional bool, err error)
 	return expected, true, nil
 }
 
-// startParameter matches what may be meant as the start of a watch, such as startRevision or waitIndex.
+// startParameter matches the names that may be meant to give the start of a watch, such as startRevision or waitIndex.
 var startParameter = regexp.MustCompile(`(?i)^(after|from|since|start|resourceVersion|(after|from|last|since|start|wait)?[-_]?(index|rev|revision))$`)
 
-// watchStart returns the revision of ?after=7, or nil for a watch that starts now. It refuses a revision under a
-// name that other stores use, and a form, which may hold one: the watch would silently miss the changes since then.
+// watchStart returns the revision in ?after=7, or nil for a watch that starts now. If there is no such revision, it
+// refuses a parameter with a name that other stores use for it, and a form in the body, which may hold a revision. Such
+// a watch would otherwise silently miss the changes since the intended revision.
 func watchStart(r *http.Request) (*uint64, error) {
 	query := r.URL.Query()
-	if query.Get("after") == "" { // it is empty in the first pass of a loop with after=$last, which works with 0.6.0
+	// An empty value counts as none, as in 0.6.0, because a loop with after=$last sends it in its first pass.
+	if query.Get("after") == "" {
 		if r.ContentLength > 0 && r.Header.Get("Content-Type") == "application/x-www-form-urlencoded" {
 			return nil, apierror.New(protocol.BadRequest,
 				"a watch takes its parameters from the URL, as in ?after=REVISION, and not from the body: give curl -G, not -X GET")
@@ -168,7 +179,8 @@ func watchStart(r *http.Request) (*uint64, error) {
 	return &revision, nil
 }
 
-// freshnessOf returns how recent a read must be: by ?stale, ?stale=5s or ?lease.
+// freshnessOf returns the read consistency that a request selects by ?stale, ?stale=5s or ?lease, and the staleness
+// bound in milliseconds, or 0 for none. The default is a linearizable read.
 func freshnessOf(r *http.Request) (api.Freshness, uint32, error) {
 	query := r.URL.Query()
 	switch bound := query.Get("stale"); {
