@@ -8,17 +8,17 @@ import (
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
-// A File has rules that may change. One goroutine at a time may use it.
+// A File is a file of access rules that is polled for changes. It is not safe for concurrent use.
 type File struct {
 	files       environment.FileSystem
 	path        string
 	seen, taken reading
 }
 
-// A reading is a file's text, or why there is none.
+// A reading is the result of reading the file once: its text, or the text of the error.
 type reading struct{ text, failure string }
 
-// Open returns a file with its present rules.
+// Open reads the file of access rules at path, and returns it with the rules that it holds at present.
 func Open(files environment.FileSystem, path string) (*File, *Rules, error) {
 	f := &File{files: files, path: path}
 	f.look()
@@ -26,8 +26,9 @@ func Open(files environment.FileSystem, path string) (*File, *Rules, error) {
 	return f, rules, err
 }
 
-// Poll returns the rules or the error of a file that has changed, and otherwise neither. A change counts once two calls
-// in a row have seen it. A file that is half written lacks rules, and may end in a prefix that grants too much.
+// Poll reads the file again. If the file has changed, Poll returns the new rules, or the error of reading or parsing
+// them. A change counts only once two calls in a row have seen it, because a half-written file lacks rules, and may end
+// in a truncated prefix that grants too much.
 func (f *File) Poll() (changed bool, _ *Rules, _ error) {
 	before := f.seen
 	f.look()

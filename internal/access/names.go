@@ -26,8 +26,9 @@ func IsOperator(certificate *x509.Certificate, operators []string) bool {
 	})
 }
 
-// CoversOperator reports whether a certificate is valid for a host with an operator's name, if only by a wildcard or in
-// another case. Releases have promised that this is enough. Under rules it is not, since an application would escape them.
+// CoversOperator reports whether a certificate is valid for a host with an operator's name, even if it matches only
+// through a wildcard or in different letter case. Earlier releases promised that such a match makes an operator. With
+// access rules it does not, since an application could otherwise escape the rules.
 func CoversOperator(certificate *x509.Certificate, operators []string) bool {
 	return certificate != nil && slices.ContainsFunc(operators, func(name string) bool {
 		return name != "" && certificate.VerifyHostname(name) == nil

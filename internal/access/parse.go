@@ -18,7 +18,8 @@ func Parse(text string) (*Rules, error) {
 	number := 0
 	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)) {
 		number++
-		words, err := wordsOf(strings.TrimPrefix(line, "\ufeff")) // Joined files have that mark in the middle.
+		// Concatenated files have a byte order mark in the middle.
+		words, err := wordsOf(strings.TrimPrefix(line, "\ufeff"))
 		if err == nil && len(words) > 0 {
 			var one rule
 			one, err = ruleOf(words)
@@ -31,7 +32,7 @@ func Parse(text string) (*Rules, error) {
 	return rulesOf(list), nil
 }
 
-// wordsMax is one more than a rule has.
+// wordsMax is one more than the number of words in a rule, which is enough to detect a line with too many.
 const wordsMax = 4
 
 var errEncoding = errors.New("the text is not UTF-8: save the whole file in that encoding")
@@ -71,7 +72,8 @@ func cutQuoted(line string) (word, rest string, _ error) {
 	return word, rest, err
 }
 
-// cutPlain refuses what would otherwise make a rule that silently matches nothing.
+// cutPlain splits an unquoted word off a line. It refuses characters, such as wildcards, that would make a rule
+// silently match nothing.
 func cutPlain(line string) (word, rest string, err error) {
 	if end := strings.IndexFunc(line, unicode.IsSpace); end >= 0 {
 		line, rest = line[:end], line[end:]

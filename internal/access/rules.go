@@ -24,28 +24,28 @@ type Right uint8
 
 // The rights. Write includes Read, and Apply includes Query.
 const (
-	Read  Right = iota // the keys with a prefix
-	Write              // the same
-	Query              // a program's own machine
-	Apply              // the same
+	Read  Right = iota // Read allows reading the keys with a prefix.
+	Write              // Write allows changing the keys with a prefix.
+	Query              // Query allows queries to a custom state machine.
+	Apply              // Apply allows commands to a custom state machine.
 )
 
 var rightNames = [...]string{"read", "write", "query", "apply"}
 
 func (r Right) String() string { return rightNames[r] }
 
-// HasPrefix reports whether a right is one to keys.
+// HasPrefix reports whether the right applies to keys, so that a rule must name a key prefix for it.
 func (r Right) HasPrefix() bool { return r == Read || r == Write }
 
-// Rules are those of one file.
+// Rules are the parsed access rules of one file.
 type Rules struct {
 	byName   map[string]*grants
 	count    int
 	checksum string
 }
 
-// grants are the prefixes of one name, by right. They are sorted, and none begins with another. A right to a machine
-// has the empty one.
+// grants are the key prefixes that one name is granted, indexed by right. Each list is sorted, and no prefix in it
+// begins with another. A right to a custom state machine is stored as the empty prefix.
 type grants [len(rightNames)][]string
 
 type rule struct {
@@ -71,7 +71,7 @@ func rulesOf(list []rule) *Rules {
 	return r
 }
 
-// add needs the prefixes in their order.
+// add grants a right to a prefix, and the right that it includes. Prefixes must be added in sorted order.
 func (g *grants) add(right Right, prefix string) {
 	if _, covered := g.prefixOf(right, prefix); !covered {
 		g[right] = append(g[right], prefix)
@@ -84,7 +84,8 @@ func (g *grants) add(right Right, prefix string) {
 	}
 }
 
-// prefixOf returns the prefix that gives a right to a key. Only the last one that sorts no later can.
+// prefixOf returns the prefix that grants a right to a key, if there is one. The only candidate is the last prefix that
+// does not sort after the key.
 func (g *grants) prefixOf(right Right, key string) (string, bool) {
 	at, isEqual := slices.BinarySearch(g[right], key)
 	if isEqual || at == 0 {
@@ -96,10 +97,11 @@ func (g *grants) prefixOf(right Right, key string) (string, bool) {
 // Count returns the number of rules.
 func (r *Rules) Count() int { return r.count }
 
-// Checksum is the same for files that grant the same.
+// Checksum returns a checksum of the rules, which is equal for files that grant the same rights.
 func (r *Rules) Checksum() string { return r.checksum }
 
-// Compare returns why a server may allow what its cluster refuses. It takes their checksums, which are empty without rules.
+// Compare returns an error if a server may allow requests that its cluster refuses. It takes the checksums of their
+// access rules. An empty checksum means that there are no rules.
 func Compare(ofCluster, ofServer string) error {
 	switch {
 	case ofCluster == "" || ofServer == ofCluster:
@@ -134,7 +136,7 @@ func (r *Rules) Of(names ...string) (rights Rights) {
 	return rights
 }
 
-// Rights are those of one caller.
+// Rights are all that the access rules grant to one caller.
 type Rights struct{ all []*grants }
 
 // Any reports whether a rule names the caller.
@@ -150,8 +152,8 @@ func (r Rights) Allow(right Right, key string) bool {
 	return false
 }
 
-// AllowRange reports whether the keys from one up to another lie within a prefix that the caller may read. An empty end
-// stands for none. A range without keys needs no right.
+// AllowRange reports whether all keys in [from, to) lie within one prefix that the caller may read. An empty to means
+// that the range has no end. An empty range needs no right.
 func (r Rights) AllowRange(from, to string) bool {
 	return to != "" && from >= to || slices.ContainsFunc(r.all, func(granted *grants) bool {
 		prefix, covered := granted.prefixOf(Read, from)

@@ -19,12 +19,14 @@ type Draft struct {
 	files environment.FileSystem
 }
 
-// NewDraft creates a draft beside a name. Its errors name the directory, which the user has chosen.
+// NewDraft creates a draft in the directory of the file name. Its errors mention that directory, which the user has
+// chosen, rather than the draft's temporary name.
 func NewDraft(files environment.FileSystem, name string) (*Draft, error) {
 	directory := filepath.Dir(name)
 	file, err := environment.CreateTemp(files, directory, filepath.Base(name)+".part-")
 	switch failed, is := errors.AsType[*fs.PathError](err); {
-	case errors.Is(err, fs.ErrNotExist): // It is not created, because a volume may be missing there.
+	// The directory is not created, because its absence may mean that a volume is not mounted.
+	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("the directory %s does not exist: create it first", directory)
 	case is:
 		return nil, fmt.Errorf("no file can be created in %s: %w", directory, failed.Err)
@@ -73,7 +75,8 @@ func Exists(files environment.FileSystem, name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// Create writes a small file of the operating system, and its directory if need be. It fails if the name exists.
+// Create atomically writes a small file to the operating system's file system, and creates its directory if necessary.
+// It fails if the file exists.
 func Create(name string, text []byte) error { return write(name, text, (*Draft).Publish) }
 
 // Replace is Create, but replaces a file that has the name.

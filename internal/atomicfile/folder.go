@@ -10,8 +10,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/environment"
 )
 
-// SyncFolder makes the names in a folder durable, and those of the folders that lead to it: the user or another process may
-// have just made one. It is no error if the system does not offer or permit that.
+// SyncFolder makes the entries of a directory durable. It also syncs all parent directories, because the user or
+// another process may have just created one of them. It is not an error if the system does not support or permit the
+// sync.
 func SyncFolder(files environment.FileSystem, path string) error {
 	return syncWithParents(files, path, func(path string) error { return syncNames(files, path) })
 }
@@ -20,7 +21,7 @@ func syncWithParents(files environment.FileSystem, path string, sync func(string
 	if err := sync(path); err != nil {
 		return err
 	}
-	// The system resolves "..", so these are the parents of where a link leads.
+	// The system resolves "..", so after a symbolic link this loop visits the parents of the link's target.
 	for below, _ := files.Stat(path); ; {
 		path += string(filepath.Separator) + ".."
 		above, err := files.Stat(path)

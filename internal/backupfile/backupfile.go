@@ -22,32 +22,33 @@ import (
 
 var format = statemachine.Format{Name: [4]byte{'d', 'l', 'b', 'k'}, Version: 1}
 
-// NameBytes is how many of the first bytes tell the kind of a file.
+// NameBytes is the length of the magic number at the start of a backup, which identifies its kind.
 const NameBytes = 4
 
 // IsOfStore reports whether bytes begin like a backup of the store.
 func IsOfStore(start []byte) bool { return bytes.HasPrefix(start, []byte("kvst")) }
 
-// IsOfProgram reports whether bytes begin like a backup of a program's own machine.
+// IsOfProgram reports whether bytes begin like a backup of a custom state machine.
 func IsOfProgram(start []byte) bool { return bytes.HasPrefix(start, format.Name[:]) }
 
 // Contents say what follows a header.
 type Contents uint32
 
-// A log is what a recovery writes, which has no machine to apply it to: the length of a server's snapshot (8 bytes),
-// the snapshot, and for each later command its index (8 bytes), its length (4 bytes) and its bytes.
+// The kinds of contents. A recovery writes a log, because it has no state machine to apply the commands to. A log
+// consists of the length of a server's snapshot (8 bytes), the snapshot, and for each later command its index (8
+// bytes), its length (4 bytes) and its bytes.
 const (
-	State        Contents = iota // the machine's own snapshot
-	LogOfServer                  // of a machine that uses package server directly
-	LogOfService                 // of a machine in package service
+	State        Contents = iota // State is the state machine's own snapshot.
+	LogOfServer                  // LogOfServer is the log of a state machine that uses package server directly.
+	LogOfService                 // LogOfService is the log of a state machine in package service.
 )
 
 // A Header says where a backup comes from.
 type Header struct {
 	Contents       Contents
-	MachineVersion uint32 // that was in force
+	MachineVersion uint32 // MachineVersion is the state machine version that was in force.
 	Cluster        uint64
-	Index          uint64 // of the last entry that it includes
+	Index          uint64 // Index is the index of the last entry that the backup includes.
 }
 
 // Write writes a backup.
@@ -84,19 +85,21 @@ type Summary struct {
 	checksum       uint32
 }
 
-// ID tells the backup from others.
+// ID returns a string that distinguishes this backup from other backups.
 func (s *Summary) ID() string { return fmt.Sprintf("%d-%d-%08x", s.Index, s.Bytes, s.checksum) }
 
-// FirstIndex returns where a cluster that is restored at some time begins to count entries and revisions. The lost one
-// may have counted on after the backup, and so may an earlier restore, but not by more than one in a microsecond.
+// FirstIndex returns the index at which a cluster that is restored at the time now begins to number its entries and
+// revisions. The index follows the clock, so that no number is reused: the lost cluster, or an earlier restore, may
+// have continued after the backup, but not by more than one entry per microsecond.
 func (s *Summary) FirstIndex(now time.Time) raft.Index {
 	return raft.Index(max(s.Index+1, uint64(max(now.UnixMicro(), LeastFirstIndex))))
 }
 
-// LeastFirstIndex is more than a cluster reaches that was never restored.
+// LeastFirstIndex is the lowest first index of a restored cluster. A cluster that was never restored does not reach it.
 const LeastFirstIndex = 1 << 44
 
-// A DamageError says that bytes are no intact backup. It continues a sentence that begins with their name.
+// A DamageError says that a file is not an intact backup. Its text continues a sentence that begins with the file's
+// name.
 type DamageError struct {
 	damage  statemachine.Damage
 	version uint32
@@ -110,8 +113,8 @@ func (e *DamageError) Error() string {
 	return fmt.Sprintf("is not a backup: %v", e.damage)
 }
 
-// Check reads a whole backup in little memory. It returns a [DamageError], or the error of the reader or the function.
-// That may be nil, and gets the store's items as from [kv.Scan].
+// Check verifies a whole backup in little memory. If each is not nil, it is called with the store's items, as by
+// [kv.Scan]. The error is a [DamageError], or comes from the reader or from each.
 func Check(backup io.Reader, each func(kv.Item, time.Duration) error) (*Summary, error) {
 	in := &summingReader{from: backup}
 	buffered, s := bufio.NewReaderSize(in, 256<<10), &in.summary
@@ -146,7 +149,8 @@ func Check(backup io.Reader, each func(kv.Item, time.Duration) error) (*Summary,
 	return s, nil
 }
 
-// A summingReader also tells a file that can't be read from a damaged one.
+// A summingReader computes the length and checksum of what it reads. It also keeps the first read error, so that an
+// unreadable file is not reported as damaged.
 type summingReader struct {
 	from    io.Reader
 	summary Summary
@@ -163,7 +167,7 @@ func (r *summingReader) Read(into []byte) (int, error) {
 		r.err = err
 	}
 	r.summary.Bytes += uint64(n)
-	// With the polynomial of the frame's own checksum, all frames would have the same.
+	// This is not the polynomial of the frame's own checksum, with which all frames would have the same sum.
 	r.summary.checksum = crc32.Update(r.summary.checksum, crc32.IEEETable, into[:n])
 	return n, err
 }

@@ -15,7 +15,7 @@ type Connection interface {
 }
 
 // idleTimeout is how long a connection may look idle after it was told to connect. gRPC reports only the present state,
-// so one that has opened and closed meanwhile would be waited for in vain.
+// so without a limit Connect would wait in vain for a connection that has opened and closed meanwhile.
 const idleTimeout = time.Second
 
 // Connect waits until a connection is open, and returns false if the attempt fails.

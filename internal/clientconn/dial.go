@@ -17,10 +17,11 @@ import (
 )
 
 const (
-	// stepTimeout is how long a dial may take, and then at first the server's first byte. A process that is frozen accepts
-	// connections, and never answers.
+	// stepTimeout limits a dial, and is also the initial limit on the wait for the server's first byte. That wait needs
+	// a limit because a frozen process accepts connections, but never responds.
 	stepTimeout = 2 * time.Second
-	// firstByteMax allows for a tunnel that needs as long as the slowest name lookup.
+	// firstByteMax caps the wait for the first byte. It allows for a tunnel that takes as long as the slowest name
+	// lookup.
 	firstByteMax = 16 * time.Second
 )
 
@@ -29,7 +30,7 @@ const (
 // value is ready.
 type Patience struct {
 	mutex     sync.Mutex
-	byAddress map[string]time.Duration // only those above stepTimeout
+	byAddress map[string]time.Duration // byAddress holds only the limits that exceed stepTimeout.
 }
 
 func (p *Patience) limit(address string) time.Duration {
@@ -38,7 +39,8 @@ func (p *Patience) limit(address string) time.Duration {
 	return max(p.byAddress[address], stepTimeout)
 }
 
-// note takes in for how long a connection has waited for its first byte, in vain or not.
+// note sets the next limit for an address from how long a connection has waited for its first byte, whether or not the
+// byte arrived.
 func (p *Patience) note(address string, waited time.Duration) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -53,7 +55,8 @@ func (p *Patience) note(address string, waited time.Duration) {
 	p.byAddress[address] = min(2*waited, firstByteMax) + rand.N(stepTimeout/4)
 }
 
-// Options are those of every connection to a server's client address. The dialer should use an [environment.Redialer].
+// Options returns the gRPC options for every connection to a server's client address. The dialer should use an
+// [environment.Redialer].
 func Options(dial environment.Dialer) []grpc.DialOption { return new(Patience).Options(dial) }
 
 // Options is [Options] for connections that share what they learn about their addresses.
@@ -83,7 +86,7 @@ func (p *Patience) Options(dial environment.Dialer) []grpc.DialOption {
 	}
 }
 
-// A newConnection is closed unless its server says something in time.
+// A newConnection is a connection that is closed unless the server's first byte arrives in time.
 type newConnection struct {
 	net.Conn
 	closer   *time.Timer // nil after the first read
@@ -107,7 +110,8 @@ func (c *newConnection) Read(into []byte) (int, error) {
 
 var errNoAnswer = fmt.Errorf("the server has accepted the connection, and does not answer: %w", os.ErrDeadlineExceeded)
 
-// SendingTime returns how long some bytes may take on a narrow link. No answer is overdue before that.
+// SendingTime returns how long it may take to send so many bytes over a slow link. A response is not overdue before
+// that time has passed.
 func SendingTime(bytes int64) time.Duration {
 	const bytesPerSecond = 64 << 10
 	return time.Duration(bytes) * (time.Second / bytesPerSecond)

@@ -60,8 +60,8 @@ func Path(name string) (string, error) {
 	return filepath.Join(state, "contexts", name+".json"), err
 }
 
-// ClusterNumberPath returns the file that holds the cluster's number and then its members, one a line. They are not
-// fields of the context, because 0.6.0 refuses unknown fields.
+// ClusterNumberPath returns the file that holds a context's cluster ID and then its members, one per line. They are not
+// in the context's own file, because 0.6.0 refuses unknown fields.
 func ClusterNumberPath(context string) string {
 	return strings.TrimSuffix(context, ".json") + ".cluster"
 }
@@ -132,10 +132,11 @@ func Load(name string) (*Context, error) {
 	return c, nil
 }
 
-// ErrNoCluster names the ways to a cluster.
+// ErrNoCluster is returned if no context is named or in use. Its text says how to start or name a cluster.
 var ErrNoCluster = errors.New("no cluster is running; start one with `driftless up`, or name one with `driftless context add`")
 
-// TLS returns the TLS settings, or nil for plaintext. Each connection gets the certificate that its file has then.
+// TLS returns the TLS settings, or nil for plaintext. The client certificate is read again for each connection, so that
+// it can be rotated.
 func (c *Context) TLS() (*tls.Config, error) {
 	if c.CA == "" {
 		return nil, nil

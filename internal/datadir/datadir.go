@@ -26,10 +26,11 @@ import (
 type Directory struct {
 	files environment.FileSystem
 	path  string
-	// These two are nil unless it was opened.
+	// log and root are nil unless the Directory comes from Open.
 	log  *osfile.Directory
 	root environment.Directory
-	// watchedPath led to root when that was opened. It is empty if the file system could not confirm that.
+	// watchedPath is a path that led to root when root was opened. It is empty if the file system could confirm no
+	// path.
 	watchedPath string
 }
 
@@ -38,8 +39,8 @@ func At(env environment.Environment, path string) *Directory {
 	return &Directory{files: env.Files(), path: path}
 }
 
-// Open creates a directory if necessary, and locks it until Close. Durable changes then reach it even if the path
-// no longer does.
+// Open creates a directory if necessary, and locks it until Close. Durable changes then go to the opened directory,
+// even if the path later leads elsewhere.
 func Open(env environment.Environment, path string) (*Directory, error) {
 	log, err := opener(env).Open(path)
 	if err != nil {
@@ -50,7 +51,8 @@ func Open(env environment.Environment, path string) (*Directory, error) {
 		return nil, errors.Join(err, log.Close())
 	}
 	d := &Directory{files: env.Files(), path: path, log: log, root: root}
-	absolute, _ := filepath.Abs(path) // This is tried first, because the application may change its working directory.
+	// The absolute path is tried first, because the application may change its working directory.
+	absolute, _ := filepath.Abs(path)
 	for _, candidate := range []string{absolute, path} {
 		if leads, _ := d.leadsToRoot(candidate); leads {
 			d.watchedPath = candidate
@@ -60,7 +62,7 @@ func Open(env environment.Environment, path string) (*Directory, error) {
 	return d, nil
 }
 
-// ErrMoved is the refusal to begin a member in a directory for which [Directory.HasMoved] holds.
+// ErrMoved is the error for an attempt to create a member in a directory that has moved: see [Directory.HasMoved].
 var ErrMoved = errors.New("no longer leads to the data directory that this server has open")
 
 // HasMoved reports whether the path of an opened directory now leads to another one, or nowhere, as after a mount over
@@ -80,7 +82,8 @@ func (d *Directory) HasMoved() (bool, error) {
 	return !leads && err == nil, err
 }
 
-// leadsToRoot looks at the open directory anew each time, because some file systems renumber their directories.
+// leadsToRoot reports whether a path leads to the open directory. It examines the open directory again on each call,
+// because some file systems renumber their directories.
 func (d *Directory) leadsToRoot(path string) (bool, error) {
 	root, err := d.root.OpenFile(".", os.O_RDONLY, 0)
 	if err != nil {
@@ -107,10 +110,11 @@ func (d *Directory) Close() error { return errors.Join(d.root.Close(), d.log.Clo
 // String returns the path as it was given.
 func (d *Directory) String() string { return d.path }
 
-// Path returns that of a file.
+// Path returns the path of a file in the directory.
 func (d *Directory) Path(name string) string { return filepath.Join(d.path, name) }
 
-// Resolved returns the same for all spellings of the path, as far as the system can resolve them.
+// Resolved returns the directory's absolute path without symbolic links, as far as the system can resolve it, so that
+// different spellings of a path compare equal.
 func (d *Directory) Resolved() string {
 	path := d.path
 	if absolute, err := filepath.Abs(path); err == nil {
@@ -182,7 +186,7 @@ func (d *Directory) Begin(name string) (file environment.File, err error) {
 	return file, err
 }
 
-// Rename gives an unsynced file the name of another.
+// Rename renames a file. The table must list both names as unsynced.
 func (d *Directory) Rename(from, to string) error {
 	if err := cmp.Or(checkWritten(from, unsynced), checkWritten(to, unsynced)); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Clock is that of one server.
+// A Clock is the clock of one server.
 type Clock interface {
 	raft.Clock
 	// Lag returns by how much the time of day has advanced more than the monotonic clock. It grows while the machine is
@@ -16,10 +16,11 @@ type Clock interface {
 	Lag() time.Duration
 }
 
-// A systemClock is the system's, with its randomness for election timeouts.
+// A systemClock is the operating system's clock. It also supplies the jitter for election timeouts.
 //
-// Leases need a clock that continues while the machine is suspended. Go's does not, and the other one costs a system
-// call each time it is read, several for every message. So it is used only for leases.
+// Leases need a clock that continues while the machine is suspended. Go's monotonic clock does not. CLOCK_BOOTTIME
+// does, but costs a system call per reading, and each message takes several readings. So it is used only if leases are
+// enabled.
 type systemClock struct {
 	leases bool
 	begun  time.Time
@@ -53,8 +54,8 @@ func (c systemClock) Lag() time.Duration {
 // A VirtualClock follows the time of package synctest at a rate of its own. Any goroutine may use it.
 type VirtualClock struct {
 	mutex    sync.Mutex
-	since    time.Time    // when the rate was set
-	reading  raft.Instant // at that time
+	since    time.Time    // since is when the rate was last set.
+	reading  raft.Instant // reading is what the clock showed at that time.
 	driftPPM int
 	lag      time.Duration
 }
@@ -82,7 +83,8 @@ func (c *VirtualClock) StepTimeOfDay(by time.Duration) {
 func (c *VirtualClock) readingAt(now time.Time) raft.Instant {
 	const million = 1_000_000
 	passed, rate := now.Sub(c.since).Nanoseconds(), int64(million+c.driftPPM)
-	return c.reading + raft.Instant(passed/million*rate+passed%million*rate/million) // one product would overflow
+	// The product is split, because passed*rate would overflow.
+	return c.reading + raft.Instant(passed/million*rate+passed%million*rate/million)
 }
 
 // Now implements [raft.Clock].

@@ -16,7 +16,8 @@ const (
 func bootTime() raft.Instant {
 	var t syscall.Timespec
 	if _, _, code := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBootTime, uintptr(unsafe.Pointer(&t)), 0); code != 0 {
-		panic("environment: the system has no CLOCK_BOOTTIME: " + code.Error()) // since Linux 2.6.39 it has
+		// Linux has had this clock since 2.6.39.
+		panic("environment: the system has no CLOCK_BOOTTIME: " + code.Error())
 	}
 	return raft.Instant(t.Nano())
 }

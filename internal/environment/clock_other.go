@@ -4,7 +4,8 @@ package environment
 
 import "github.com/driftless-raft/driftless/raft"
 
-// On other systems than Linux there is no such clock here, and the core refuses to hold leases.
+// hasBootTime is false because only on Linux is a clock used that counts suspended time. Without such a clock, the core
+// refuses to hold leases.
 const hasBootTime = false
 
 func bootTime() raft.Instant { return 1 }

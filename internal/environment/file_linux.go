@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// allocate reserves space and makes the file that long, or leaves its size as it was: ext4 keeps what it had
-// reserved when the space ran out, which would be all there was. A file system that can't
-// reserve gets a file with holes: then only writing finds out that there is no space.
+// allocate extends a file to size and reserves the space. On failure it restores the earlier size, because ext4 keeps a
+// partial reservation, which would use up all remaining space. A file system that can't reserve space gets a sparse
+// file, so that a full disk shows only when the file is written.
 func allocate(file *os.File, size int64) error {
 	before, err := file.Stat()
 	if err != nil {
@@ -31,9 +31,9 @@ func allocate(file *os.File, size int64) error {
 	return nil
 }
 
-// overwriteInPlace has btrfs write over the blocks of a file, empty so far, where they are. Else each
-// takes new space when it is written for the second time, whatever was reserved, and on a full disk there
-// is none. Other file systems refuse, and need not be told.
+// overwriteInPlace turns off copy-on-write on btrfs for a file that is still empty. Otherwise each block would need new
+// space when it is overwritten, despite the reservation, and a full disk has none. Other file systems refuse the flag,
+// and don't need it.
 func overwriteInPlace(fd int) {
 	const noCopyOnWrite = 0x800000 // FS_NOCOW_FL
 	if flags, err := unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS); err == nil {
@@ -41,7 +41,7 @@ func overwriteInPlace(fd int) {
 	}
 }
 
-// syncData makes a file durable, but for its times.
+// syncData makes a file durable, except for its timestamps.
 func syncData(file *os.File) error {
 	return control(file, func(fd uintptr) error { return syscall.Fdatasync(int(fd)) })
 }
@@ -66,8 +66,7 @@ func isLastReference(file *os.File) bool {
 	return err == nil && stat.Nlink == 0
 }
 
-// dropCache has the system forget what it has of a file in its cache and is not to be
-// written.
+// dropCache evicts a file's pages from the page cache, except for those that are still to be written.
 func dropCache(file *os.File) error {
 	return control(file, func(fd uintptr) error {
 		if err := unix.Fadvise(int(fd), 0, 0, unix.FADV_DONTNEED); !errors.Is(err, syscall.EINVAL) {
@@ -77,7 +76,7 @@ func dropCache(file *os.File) error {
 	})
 }
 
-// control makes a system call on a file until it is not interrupted.
+// control makes a system call on a file, and repeats the call as long as it fails with EINTR.
 func control(file *os.File, call func(fd uintptr) error) error {
 	raw, err := file.SyscallConn()
 	if err != nil {

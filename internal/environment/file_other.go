@@ -4,8 +4,8 @@ package environment
 
 import "os"
 
-// Elsewhere than on 64-bit Linux space is not reserved, unless the file system does so by itself,
-// and what a sync that failed has left in a cache is not dropped: docs/internals/wal.md says what that means.
+// Except on 64-bit Linux, space is reserved only if the file system does so by itself, and the data of a failed sync is
+// not dropped from the page cache. docs/internals/wal.md explains the consequences.
 
 func allocate(file *os.File, size int64) error { return file.Truncate(size) }
 

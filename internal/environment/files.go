@@ -116,7 +116,7 @@ func ReplaceFile(directory Directory, name string, content []byte) error {
 		return err
 	}
 	if len(content) > 0 {
-		err = file.Allocate(int64(len(content))) // so that overwriting it needs no space on btrfs either
+		err = file.Allocate(int64(len(content))) // With this, a later overwrite needs no space, even on btrfs.
 	}
 	if err == nil {
 		_, err = file.Write(content)

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// attemptTimeout allows for a name whose first two name servers are down.
+	// attemptTimeout limits one attempt. It allows for a name lookup whose first two name servers are down.
 	attemptTimeout = 15 * time.Second
-	// handOverTimeout is longer than any caller pauses between two dials.
+	// handOverTimeout is how long a finished connection waits for a caller. No caller pauses that long between two
+	// dials.
 	handOverTimeout = 3 * time.Second
 )
 
@@ -30,22 +31,22 @@ type Redialer struct {
 	byAddress map[string]*attempts
 }
 
-// attempts are those that are under way for one address.
+// attempts is the shared state of the connection attempts that are in progress for one address.
 type attempts struct {
 	context   context.Context //nolint:containedctx // It ends when one of them has served a caller.
 	end       context.CancelFunc
 	connected chan net.Conn
 	count     int
-	failure   error // of the last one that has failed, or nil
+	failure   error // failure is the error of the attempt that ended last, or nil.
 }
 
-// NewRedialer returns one whose attempts end with a context.
+// NewRedialer returns a Redialer whose attempts are cancelled when the context owner ends.
 func NewRedialer(owner context.Context, dial Dialer) *Redialer {
 	return &Redialer{owner: owner, dial: dial, byAddress: map[string]*attempts{}}
 }
 
-// Dial begins an attempt. It returns the connection of that one or of an earlier one, whichever comes first. An address
-// has one caller at a time.
+// Dial begins an attempt, and returns the connection of that attempt or of an earlier attempt, whichever comes first.
+// Only one caller at a time may dial an address.
 func (r *Redialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 	a, failed := r.join(address), make(chan error, 1)
 	select {
@@ -55,7 +56,7 @@ func (r *Redialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 		return connection, nil
 	default:
 	}
-	go func() { // It ends with the owner, at the latest.
+	go func() { // The goroutine ends with the owner's context, at the latest.
 		err := r.attempt(a, address)
 		r.leave(address, a, err)
 		if err != nil {
@@ -118,7 +119,8 @@ func (r *Redialer) leave(address string, a *attempts, failure error) {
 	}
 }
 
-// lateError is that of a caller whose time is up. An earlier attempt may know why, such as that the name is unknown.
+// lateError returns the error for a caller whose context has ended. It prefers the error of an earlier attempt, which
+// may give the cause, such as an unknown host name.
 func (r *Redialer) lateError(address string, a *attempts) error {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()

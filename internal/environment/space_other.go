@@ -2,5 +2,5 @@
 
 package environment
 
-// freeBytes is not known here.
+// freeBytes reports that the free space is unknown on this system.
 func freeBytes(string) (uint64, bool) { return 0, false }

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dataEnd is where the last data of a file ends, by its file system: what was reserved and not written counts as a hole
-// once the file is synced and out of the page cache.
+// dataEnd returns the offset at which a file's last data ends, according to the file system. Space that was reserved
+// but never written counts as a hole once the file is synced and out of the page cache.
 func dataEnd(file *os.File, size uint64) uint64 {
 	for end := int64(0); ; {
 		data, err := file.Seek(end, unix.SEEK_DATA)
@@ -19,7 +19,7 @@ func dataEnd(file *os.File, size uint64) uint64 {
 			end, err = file.Seek(data, unix.SEEK_HOLE)
 		}
 		if err != nil {
-			return size // this file system does not know
+			return size // This file system can't report holes.
 		}
 	}
 }

@@ -4,5 +4,5 @@ package environment
 
 import "os"
 
-// dataEnd is not known here.
+// dataEnd returns the file's size, because holes are detected only on Linux.
 func dataEnd(_ *os.File, size uint64) uint64 { return size }

@@ -21,16 +21,20 @@ import (
 )
 
 const (
-	// gathering is the shortest pause between ticks, unless the last one has left work. So a key is late by two of them.
+	// gathering is the shortest pause between ticks, unless the last tick has left work undone. So a key may expire two
+	// such pauses late.
 	gathering = 100 * time.Millisecond
-	// share is the part of the time up to the next deadline that may pass without a tick.
+	// share divides the time up to the next deadline: 1/share of that time may pass without a tick.
 	share = 8
-	// lateness is by how much a tick may be late until the time no longer counts: holders could not renew meanwhile.
+	// lateness is how late a tick may be before further time stops counting, because the holders of keys could not
+	// renew them during such a delay.
 	lateness = time.Second
-	// pauseMax is the longest pause between ticks. A leader that has started since the last one can't count that time.
+	// pauseMax is the longest pause between ticks. It bounds the time that is lost when a leader has started after the
+	// last tick, and so can't count the time since that tick.
 	pauseMax = time.Minute
 
-	// A round has up to gentleTicks, so that writers and watchers keep up with it, or up to ticksMax if it must.
+	// A round has up to gentleTicks ticks, so that writers and watchers keep up with it. It grows to ticksMax if the
+	// deletions would otherwise not outpace the writers.
 	gentleTicks = 64
 	ticksMax    = 1 << 14
 )
@@ -39,10 +43,10 @@ const (
 type Facts struct {
 	Applied  raft.Index
 	Clock    time.Duration
-	TickedAt raft.Instant  // when this server has applied the last tick, or loaded it
-	Deadline time.Duration // the earliest, or 0
-	Waiting  raft.Index    // the earliest entry of a key whose time has not started, or 0
-	Keys     int           // that expire
+	TickedAt raft.Instant  // TickedAt is when this server applied the last tick, or loaded it.
+	Deadline time.Duration // Deadline is the earliest deadline of any key, or 0.
+	Waiting  raft.Index    // Waiting is the earliest entry of a key whose TTL has not started, or 0.
+	Keys     int           // Keys is the number of keys that have a TTL.
 }
 
 // Left returns about how much time remains until a deadline.
@@ -60,17 +64,18 @@ func (f Facts) quiet(clock time.Duration) time.Duration {
 type Tick struct {
 	Clock time.Duration
 	Seen  raft.Index
-	Count int // how often it is proposed at once, since one does limited work
+	Count int // Count is how many copies are proposed at once, since one tick does limited work.
 }
 
-// A Keeper keeps the clock for one term. The instants that it gets were read after the facts.
+// A Keeper decides on the ticks of a leader for one term. Each instant that is passed to it must have been read after
+// the facts that are passed with it.
 type Keeper struct {
 	errorPPM time.Duration
 	last     Tick
 	at       raft.Instant
 	failing  bool // the last tick is not known to be applied
 	hurried  bool
-	keys     int // of the facts before the last tick
+	keys     int // keys is Facts.Keys as it was before the last tick.
 	// inherited is when the term began, if deadlines were running by then.
 	inherited *raft.Instant
 }
@@ -118,14 +123,15 @@ func (k *Keeper) Next(f Facts, now raft.Instant) (Tick, time.Duration) {
 	tick := Tick{Clock: k.last.Clock + min(k.elapsed(now), quiet+lateness), Seen: max(1, f.Applied), Count: 1}
 	if isBehind {
 		tick.Count = k.countWhenBehind(f)
-	} else if pause == gathering { // A steady load needs about as many as before.
+	} else if pause == gathering { // A steady load needs about as many ticks as the last round had.
 		tick.Count = max(1, k.last.Count/2)
 	}
 	k.keys = f.Keys
 	return tick, 0
 }
 
-// countWhenBehind doubles the ticks, unless they are many and delete twice as fast as writers add.
+// countWhenBehind returns the number of ticks for a round that follows unfinished work. The number doubles, unless it
+// has reached gentleTicks and the ticks delete keys twice as fast as writers add them.
 func (k *Keeper) countWhenBehind(f Facts) int {
 	before := k.last.Count
 	if before >= gentleTicks && k.keys-f.Keys >= before*protocol.DeletionsPerTick/2 {
@@ -134,8 +140,9 @@ func (k *Keeper) countWhenBehind(f Facts) int {
 	return min(max(1, 2*before), ticksMax)
 }
 
-// Proposed takes in how often a tick of some instant was applied. The time before a failure counts, and the time from
-// one failure to the next does not: holders could not renew either.
+// Proposed records how many copies of the tick that was computed at the instant at were applied. None means a failure.
+// The time before a first failure counts towards expiry, but the time from one failure to the next does not, because
+// the holders of keys could not renew them either.
 func (k *Keeper) Proposed(t Tick, at raft.Instant, applied int) {
 	t.Count = applied
 	if applied > 0 || !k.failing {

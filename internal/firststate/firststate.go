@@ -17,11 +17,11 @@ import (
 
 // A Fingerprint sums up an initial state. The zero value stands for a state that is not known.
 type Fingerprint struct {
-	Version uint32 // of the state machine. Another version may save the same state differently.
+	Version uint32 // Version is the state machine's version. Another version may save the same state differently.
 	Bytes   uint64
-	Filled  uint64 // counts the bytes that are not zero, because a database's file has free space.
+	Filled  uint64 // Filled counts the bytes that are not zero, because a database's file has free space.
 	Sum     [16]byte
-	Digest  uint64 // is the state machine's own, or 0.
+	Digest  uint64 // Digest is the state machine's own digest, or 0.
 	// Varies makes servers of 0.10.0 tolerate a small difference in length. Later releases always set it.
 	Varies bool
 	Fails  bool // The state machine can't save its state, so its data is unknown.
@@ -39,7 +39,7 @@ const (
 	inMemoryVarying // Two saves of the same state differed in length, as compressed maps do.
 )
 
-// Measure has a state saved, and returns its fingerprint without a kind.
+// Measure calls save, and returns the fingerprint of the saved state. It leaves Kind unset.
 func Measure(version uint32, ownDigest uint64, save func(io.Writer) error) (Fingerprint, error) {
 	saved, sum := counter{}, sha256.New()
 	if err := save(io.MultiWriter(&saved, sum)); err != nil {
@@ -58,7 +58,8 @@ func (f Fingerprint) KindInMemory(save func(io.Writer) error) Kind {
 		return InMemory
 	}
 	var again counter
-	if save(&again) != nil || again.bytes != f.Bytes { // A failure leaves it open, so the wider tolerance applies.
+	// After a failure it is unknown whether the length varies, so the wider tolerance applies.
+	if save(&again) != nil || again.bytes != f.Bytes {
 		return inMemoryVarying
 	}
 	return InMemory
@@ -90,7 +91,7 @@ func (f Fingerprint) Exceeds(other Fingerprint) bool {
 	return Compare(f, other) != Unknown && f.Filled > other.Filled+noise
 }
 
-// smallBytes is more than most empty databases fill.
+// smallBytes exceeds the number of non-zero bytes in most empty databases.
 const smallBytes = 1 << 10
 
 // IsSmall reports whether a state looks empty. The guess only decides whether a difference is worth a warning.

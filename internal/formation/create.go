@@ -15,11 +15,12 @@ import (
 // ErrHasCluster is part of the reason if a server that should be empty is not.
 var ErrHasCluster = errors.New("belongs to cluster")
 
-// Create is the intent to create a cluster of all observed servers, in one go. They must be in the order of their IDs: of
-// two callers at the same time, the first server then refuses the second.
+// Create is the intent to create a cluster of all observed servers in one go. The servers must be sorted by ID, so that
+// if two callers act at the same time, the first server refuses the second caller.
 type Create struct {
-	Plan *Plan // a new one
-	// Backup is what the cluster waits for before it serves clients, unless it has a server of 0.6.0; or nil.
+	Plan *Plan // Plan must be newly drawn.
+	// Backup, unless nil, is the backup that the cluster waits for before it serves clients. It is ignored if any
+	// server runs 0.6.0.
 	Backup *api.BackupSummary
 }
 
@@ -46,8 +47,9 @@ func (c Create) next(seen Observations) Step {
 	return act(c.Plan.Cluster, requests...)
 }
 
-// checkFit returns an error if servers can't be one cluster. Two with the same peer address are one server, or could
-// never reach each other. Two with different kinds of state machine would stop at the first command.
+// checkFit returns an error if the servers can't form one cluster. Two servers with the same peer address are the same
+// server, or could never reach each other. Servers with different kinds of state machine would stop at the first
+// command.
 func checkFit(seen Observations) error {
 	answering := slices.DeleteFunc(slices.Clone(seen.Servers), Observed.isSilent)
 	for i, one := range answering {
@@ -106,8 +108,8 @@ func obstacleToCreating(seen Observations) Step {
 	return Step{}
 }
 
-// obstacleOfDialers returns a step with a reason if an empty server was dialled lately by a cluster that may still have
-// a quorum without the empty ones.
+// obstacleOfDialers returns a step with a reason if an empty server was recently dialled by a cluster that may still
+// have a quorum without the empty servers.
 func obstacleOfDialers(seen Observations) (obstacle Step) {
 	for _, one := range seen.Servers {
 		for _, address := range one.Status.GetDialledBy() {
@@ -124,7 +126,8 @@ func obstacleOfDialers(seen Observations) (obstacle Step) {
 			}
 			obstacle = wait("%w the server at %s for a member: if it has lost its disk, see 'driftless cluster replace'; %s",
 				errDialled, one.Address, advice)
-			// A dialer that can't be asked is stopped, or out of the caller's reach. Only in the second case it dials again.
+			// A dialer whose status is unavailable is stopped, or out of the caller's reach. Only in the second case
+			// does it dial again, and so stay listed beyond the window.
 			if seen.Elapsed > protocol.DialledByWindow {
 				obstacle.Verdict = Refuse
 			}

@@ -1,5 +1,5 @@
-// Package formation decides what an empty server may become: a founder of a new cluster, a member of one that exists,
-// or nothing yet. Every way to create or join a cluster asks [Next], which does no I/O.
+// Package formation decides what an empty server may become: an initial member of a new cluster, a member of an
+// existing cluster, or nothing yet. Every way to create or join a cluster calls [Next], which does no I/O.
 //
 // The difficulty is that a new server looks exactly like a member that has lost its disk. Two invariants must hold,
 // however often a caller is interrupted, repeated or stalled:

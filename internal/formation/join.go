@@ -58,9 +58,10 @@ func (a Admit) next(seen Observations) Step {
 // interrupted, or it may have been removed.
 type Rejoin struct {
 	Own *api.StatusResponse
-	// Replace lets it take the place of another member with its ID, unless that has taken its own place as a voter.
+	// Replace lets the server take the place of another member with its ID, unless that member has replaced this server
+	// after this server became a voter.
 	Replace bool
-	// Promote has it ask for a vote although it is a member.
+	// Promote makes the server ask to become a voter even if it is already a member.
 	Promote bool
 }
 
@@ -75,7 +76,7 @@ func (r Rejoin) next(seen Observations) Step {
 	case cluster.GetLeader() == 0:
 		return Step{Verdict: Wait, Reason: ErrNoLeader}
 	case cluster.GetLeader() != cluster.GetId() && cluster.GetLast() < own.GetLast():
-		// It may still list the member that this one has replaced.
+		// The responding server may still list the member that this server has replaced.
 		return wait("server %d, which was asked for the members, has a shorter log than this one", cluster.GetId())
 	case isListed && !r.Promote:
 		return act(own.GetCluster())
@@ -87,7 +88,7 @@ func (r Rejoin) next(seen Observations) Step {
 
 func joinThroughLeader(to Server, cluster *api.StatusResponse) Step {
 	through := memberWithID(cluster, cluster.GetLeader()).GetClientAddress()
-	if through == "" { // It has just been elected.
+	if through == "" { // The leader has just been elected, so its address is not known yet.
 		return Step{Verdict: Wait, Reason: ErrNoLeader}
 	}
 	return act(cluster.GetCluster(), joinRequest(to, through, cluster.GetCluster()))
@@ -101,7 +102,7 @@ func memberWithID(in *api.StatusResponse, id uint32) *api.Member {
 	return nil
 }
 
-// hasPart reports whether a status lists a server, in its present incarnation, with a part.
+// hasPart reports whether the status in lists a server, in its present incarnation, with the given role.
 func hasPart(in, server *api.StatusResponse, part api.Member_Part) bool {
 	m := memberWithID(in, server.GetId())
 	return m != nil && m.GetIncarnation() == server.GetIncarnation() && m.GetPart() == part

@@ -14,8 +14,8 @@ import (
 // The first server creates a cluster of itself alone, and the others join it one by one (§4.4). So each step can be
 // repeated after a crash, and a server that has lost its disk takes the same way as a new one.
 type FollowList struct {
-	Self int   // the server's place on the list
-	Plan *Plan // a new one for the ID 1 alone
+	Self int   // Self is the server's position in the list.
+	Plan *Plan // Plan is a newly drawn plan whose only member has the ID 1.
 }
 
 func (l FollowList) next(seen Observations) Step {
@@ -45,7 +45,8 @@ func (l FollowList) next(seen Observations) Step {
 }
 
 func (l FollowList) create(seen Observations) Step {
-	seen.Rounds = min(seen.Rounds, 1) // Unlike a command, a server has the time to wait until all have listened.
+	// Unlike a command, a server can afford to wait until no server says that it has just started.
+	seen.Rounds = min(seen.Rounds, 1)
 	founder := seen.Servers[0]
 	restores := func(s Observed) bool { return s.Status.GetRestoring() }
 	switch obstacle, differs := obstacleToCreating(seen).Reason, checkFirstStates(seen); {
@@ -65,7 +66,8 @@ func (l FollowList) create(seen Observations) Step {
 	return act(l.Plan.Cluster, l.Plan.handTo(founder, nil))
 }
 
-// checkKin returns an error if another server on the list is known to belong elsewhere.
+// checkKin returns an error if another server on the list is known to belong to a different cluster, or to run a
+// different kind of state machine.
 func checkKin(other, own Observed, seen Observations) error {
 	switch {
 	case other.isSilent():
@@ -94,8 +96,8 @@ func isMostlyListed(cluster *api.StatusResponse, seen Observations) bool {
 	return unlisted == 0 || listed > unlisted
 }
 
-// chooseID returns the ID with which an empty server joins: that of the member at its address, or else a free one that no
-// other server on the list would choose.
+// chooseID returns the ID with which an empty server joins: the ID of the member at its address, or else a free ID that
+// no other server on the list would choose.
 func (l FollowList) chooseID(cluster *api.StatusResponse, seen Observations) uint32 {
 	for _, m := range cluster.GetMembers() {
 		if m.GetClientAddress() == seen.Servers[l.Self].Address {

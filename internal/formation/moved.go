@@ -1,7 +1,7 @@
 package formation
 
-// Moved returns the observed members of a server's cluster whose address for peers is not the one that the server knows.
-// If all have moved, the log can't tell anybody, and only their statuses do.
+// Moved returns the observed members of a server's cluster whose peer address differs from the address that the server
+// knows. If all members have moved, the log can't spread the new addresses, so only their statuses reveal them.
 func Moved(own Observed, seen Observations) (moved []Observed) {
 	for _, other := range seen.Servers {
 		s := other.Status

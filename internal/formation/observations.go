@@ -22,9 +22,9 @@ type Server struct {
 // An Observed server has been asked for its status.
 type Observed struct {
 	Server
-	Status  *api.StatusResponse // nil: it has not answered
-	Problem string              // why not
-	// Claim is set if a cluster that works lists the address as that of a member, which does not answer.
+	Status  *api.StatusResponse // Status is nil if the server has not responded.
+	Problem string              // Problem says why the server has not responded.
+	// Claim is set if a working cluster lists this address for a member that does not respond.
 	Claim *Claim
 }
 
@@ -39,7 +39,7 @@ type Observations struct {
 	Servers []Observed
 	// Dialers has the status of the servers that have dialled empty ones, by address, as far as they have answered.
 	Dialers map[string]*api.StatusResponse
-	// Cluster is the best informed answer of a cluster that is to be joined.
+	// Cluster is the most up-to-date status from the cluster that is to be joined.
 	Cluster *api.StatusResponse
 
 	// Rounds counts the earlier rounds in which the same processes have answered for the same clusters, and Elapsed is
@@ -108,7 +108,7 @@ func (s Observed) silence() error {
 // confirm waits for the second round that the package comment explains.
 func confirm() Step { return wait("waiting for a second check to confirm the state of the servers") }
 
-// CommonVersions returns the newest release, and version of the machine, that all servers are known to have.
+// CommonVersions returns the newest feature level and state machine version that all servers are known to support.
 func (o Observations) CommonVersions() (release, machine uint32) {
 	release, machine = math.MaxUint32, math.MaxUint32
 	for _, s := range o.Servers {

@@ -9,15 +9,15 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// StartOver is the advice after a cluster was created in part. It deletes nothing: while one command has waited, another
-// may have created or restored a cluster there.
+// StartOver is the advice to the operator after a cluster was partly created. It does not advise deleting anything,
+// because while one command waited, another command may have created or restored a cluster on those servers.
 const StartOver = "move the directories away, keep them, and begin again"
 
 // CreateOnce is [Create] for a script that is repeated until it succeeds. It continues what a run with the same name
 // has begun, and leaves any other cluster alone.
 type CreateOnce struct {
 	Name  string
-	Fresh uint64 // the cluster's number if all servers are empty
+	Fresh uint64 // Fresh is the cluster ID to use if all servers are empty.
 }
 
 func (c CreateOnce) next(seen Observations) Step {
@@ -81,7 +81,7 @@ func (p *Plan) signOfUnseenElection(seen Observations) Step {
 	if mostAreEmpty && seen.first(Observed.hasJustStarted) != nil && !seen.hasListenedLongEnough() {
 		return wait("nothing was done: members that were added later may not have dialled the empty servers yet")
 	}
-	// Servers get the plan in the order of their IDs, so an interrupted run leaves only the last ones without it.
+	// Servers get the plan in the order of their IDs, so an interrupted run leaves only the last servers without it.
 	if all-holders > all/2 && slices.ContainsFunc(seen.Servers[holders:], Observed.hasCluster) {
 		return refuse("nothing was done: most of these servers have lost their disks, and cluster %s may have served "+
 			"without the rest: start its other members, or see 'driftless cluster restore'; if it never had data, %s",
@@ -92,7 +92,7 @@ func (p *Plan) signOfUnseenElection(seen Observations) Step {
 			"name the same servers again, or wait for a leader; if it never had data, %s",
 			name, m.GetId(), m.GetAddress(), StartOver)
 	}
-	// If exactly the last ones have lost their disks, only a member that they have added can show it.
+	// If exactly the last servers have lost their disks, only a member that they had added can reveal the loss.
 	if dialer := otherDialer(seen); mostAreEmpty && dialer != "" {
 		return refuse("nothing was done: most of these servers are empty, and the server at %s takes one for a "+
 			"member, so they may have lost their disks: see 'driftless cluster replace'; if its cluster is "+
@@ -102,7 +102,7 @@ func (p *Plan) signOfUnseenElection(seen Observations) Step {
 	return Step{}
 }
 
-// otherDialer returns the address of a server that dials an empty one and is no initial member, if there is one.
+// otherDialer returns the address of a server that dials an empty server and is not an initial member, or "".
 func otherDialer(seen Observations) string {
 	var named, dialers []string
 	for _, one := range seen.Servers {
@@ -114,8 +114,8 @@ func otherDialer(seen Observations) string {
 	return cmp.Or(slices.DeleteFunc(dialers, func(address string) bool { return slices.Contains(named, address) })...)
 }
 
-// plannedElsewhere returns a member for which an earlier run has named another server than the empty one, or nil. Two
-// servers with one identity could be in two majorities.
+// plannedElsewhere returns a member whose ID is now meant for an empty server, although an earlier run planned it for a
+// different address, or nil. Two servers with one identity could take part in two different majorities.
 func plannedElsewhere(seen Observations) *api.Member {
 	for _, empty := range slices.DeleteFunc(slices.Clone(seen.Servers), Observed.hasCluster) {
 		isThere := func(m *api.Member) bool { return m.GetAddress() == empty.Status.GetAddress() }
@@ -123,7 +123,7 @@ func plannedElsewhere(seen Observations) *api.Member {
 		for _, holder := range seen.Servers {
 			planned := holder.Status.GetMembers()
 			if slices.ContainsFunc(planned, dials) && !slices.ContainsFunc(planned, isThere) {
-				continue // The setting peers may have another name for it.
+				continue // The setting 'peers' may know the empty server under another name.
 			}
 			if m := memberWithID(holder.Status, empty.ID); m.GetAddress() != "" && !isThere(m) {
 				return m
@@ -133,7 +133,8 @@ func plannedElsewhere(seen Observations) *api.Member {
 	return nil
 }
 
-// isLearner reports whether a server is a learner in the newest status: its own may be behind.
+// isLearner reports whether a server is a learner according to the newest status of any server, since the server's own
+// status may be behind.
 func isLearner(s Observed, seen Observations) bool {
 	newest := slices.MaxFunc(seen.Servers, func(a, b Observed) int {
 		return cmp.Compare(a.Status.GetCommit(), b.Status.GetCommit())

@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/api"
 )
 
-// A Plan describes a new cluster: its number, and its initial members with their incarnations, all random.
-// `driftless up` stores it.
+// A Plan describes a new cluster: its random ID, and its initial members with their random incarnations. `driftless up`
+// stores its plan.
 type Plan struct {
 	Cluster uint64          `json:"cluster"`
 	Members []InitialMember `json:"members"`
@@ -22,7 +22,7 @@ type InitialMember struct {
 	Incarnation uint32 `json:"incarnation"`
 }
 
-// NewPlan draws a plan, for an intent.
+// NewPlan returns a random plan for the members with the given IDs.
 func NewPlan(ids ...uint32) *Plan {
 	return drawPlan(rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), ids)
 }
@@ -76,8 +76,9 @@ func (p *Plan) handTo(empty Observed, members []Observed) Request {
 	return Request{To: empty.Server, Bootstrap: request}
 }
 
-// handAgain returns the requests, at most one, for a server that may have had the plan before. It keeps invariant 2, given
-// two equal rounds of all members: before the first election no server has voted, and afterwards any may have.
+// handAgain returns at most one request for a server that may have received the plan before. It keeps invariant 2,
+// provided that two rounds of observations of all members agree: before the first election no server has voted, so the
+// plan is safe to repeat, and afterwards any server may have voted, so it must join anew.
 func (p *Plan) handAgain(to Observed, seen Observations) []Request {
 	switch witness := seen.first(Observed.hasSeenElection); {
 	case witness == nil && to.isEmpty():

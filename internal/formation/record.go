@@ -1,17 +1,17 @@
 package formation
 
-// A Handover says whether a server has got its identity of a plan.
+// A Handover says whether a server has received the identity that a plan has for it.
 type Handover int
 
 // The handovers.
 const (
-	Never     Handover = iota // the caller has drawn the plan itself, and not sent it there yet
-	Perhaps                   // the caller may have ended between the request and its record
-	Certainly                 // it is recorded
+	Never     Handover = iota // The caller has drawn the plan itself, and not yet sent it to this server.
+	Perhaps                   // The caller may have exited between sending the plan and recording that.
+	Certainly                 // The caller has recorded that the server received the plan.
 )
 
-// FollowRecord is the intent of `driftless up`, which stores its plan and who has got it, to make one server a member.
-// That server must be observed and, unless the handover is known, all others too.
+// FollowRecord is the intent of `driftless up` to make one server a member. That command stores its plan, and which
+// servers have received it. The server must be observed, and so must all other servers if Handover is Perhaps.
 type FollowRecord struct {
 	Plan     *Plan
 	ID       uint32

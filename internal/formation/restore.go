@@ -13,14 +13,15 @@ import (
 // server must have staged the backup before it is bootstrapped.
 type Restore struct {
 	Backup *backupfile.Summary
-	Fresh  uint64    // the cluster's number if all servers are empty
-	Now    time.Time // by the caller's clock
+	Fresh  uint64    // Fresh is the cluster ID to use if all servers are empty.
+	Now    time.Time // Now is the time by the caller's clock.
 }
 
 func (r Restore) next(seen Observations) Step {
 	seen.Servers = slices.Clone(seen.Servers)
 	for i := range seen.Servers {
-		if s := &seen.Servers[i]; s.Status.GetTerm() == 1 { // That is the term of the backup, and of no election.
+		// Term 1 comes from the backup, and is not a sign of an election.
+		if s := &seen.Servers[i]; s.Status.GetTerm() == 1 {
 			s.Status = proto.CloneOf(s.Status)
 			s.Status.Term = 0
 		}
@@ -28,7 +29,8 @@ func (r Restore) next(seen Observations) Step {
 	step := CreateOnce{Name: "restore " + r.Backup.ID(), Fresh: r.Fresh}.next(seen)
 	first := uint64(r.Backup.FirstIndex(r.medianTime(seen)))
 	if begun := seen.first(func(s Observed) bool { return s.Status.GetLast() != 0 }); begun != nil {
-		first = begun.Status.GetLast() // It has nothing but the backup, or the others would join.
+		// That server holds only the backup: after an election, the others would join instead.
+		first = begun.Status.GetLast()
 	}
 	for _, request := range step.Requests {
 		if request.Bootstrap != nil {
@@ -38,7 +40,8 @@ func (r Restore) next(seen Observations) Step {
 	return step
 }
 
-// medianTime keeps one wrong clock from deciding where revisions continue.
+// medianTime returns the median of the caller's and the servers' clocks, so that one wrong clock can't decide where
+// revisions continue.
 func (r Restore) medianTime(seen Observations) time.Time {
 	times := []int64{r.Now.UnixMicro()}
 	for _, one := range seen.Servers {

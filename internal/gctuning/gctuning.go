@@ -15,19 +15,20 @@ import (
 )
 
 const (
-	muchData     = 256 << 20 // bytes in use
-	usualPercent = 100       // of what is in use may be garbage: Go's default
-	fewerPercent = 33        // with much data
+	muchData     = 256 << 20 // From this many live bytes on, a heap counts as large.
+	usualPercent = 100       // Go's default allows as much garbage as there is live data.
+	fewerPercent = 33        // A large heap is allowed this percentage of garbage.
 )
 
 type limiter struct {
 	muchData uint64
-	percent  int // that is set
+	percent  int // percent is the GC percentage that is currently set.
 	stopped  atomic.Bool
 }
 
-// Limit adapts the collector after each collection to the bytes in use, until stop is called. If GOGC is set, it does
-// not: the user has chosen. It also tells the collector the limit of the process's control group.
+// Limit adjusts the GC percentage to the size of the live heap after each collection, until stop is called. It leaves
+// the percentage alone if the user has set GOGC. It also derives the collector's memory limit from the process's
+// control group.
 func Limit() (stop func()) {
 	setMemoryLimit(memlimit.FromCgroup)
 	return limit(muchData)

@@ -30,7 +30,8 @@ var healthChecks = []string{"/health", "/livez", "/readyz"}
 // That is so only if a web site's page could have sent it to the loopback interface. An allowed name may have a port,
 // which is ignored.
 func Check(listener net.Addr, allowed []string, r *http.Request) error {
-	if at, _ := netip.ParseAddrPort(listener.String()); !at.Addr().IsLoopback() { // nor is one that can't be parsed
+	// An address that can't be parsed does not count as loopback either.
+	if at, _ := netip.ParseAddrPort(listener.String()); !at.Addr().IsLoopback() {
 		return nil
 	}
 	name := nameOf(r.Host)

@@ -23,7 +23,7 @@ func (c *Callbacks) Enter() (leave func()) {
 	return func() { c.goroutines.Delete(id) }
 }
 
-// HasCaller reports whether the calling goroutine has entered.
+// HasCaller reports whether the calling goroutine is between [Callbacks.Enter] and its call of leave.
 func (c *Callbacks) HasCaller() bool {
 	_, has := c.goroutines.Load(goroutineID())
 	return has

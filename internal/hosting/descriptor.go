@@ -1,5 +1,6 @@
-// Package hosting is the contract between a server and what it hosts. A [Descriptor] tells the server all about its
-// machine, and a [Server] is what only package service may ask of it. So neither package exports a name for the other.
+// Package hosting is the contract between a server and the state machine that it hosts. A [Descriptor] tells the server
+// all about its state machine, and a [Server] is the part of a server that only package service may use. So neither
+// public package has to export a name for the other.
 package hosting
 
 import (
@@ -20,7 +21,8 @@ const (
 	Custom Kind = "service-machine"
 )
 
-// KindIn returns the kind that the file names. One that was written by hand may end in a newline.
+// KindIn returns the kind that the content of an owner file names. A file that was written by hand may end in a
+// newline.
 func KindIn(file []byte) Kind { return Kind(bytes.TrimSpace(file)) }
 
 // InWords describes the kind for an error. It is empty for an unknown one.
@@ -36,9 +38,10 @@ func (k Kind) InWords() string {
 	return ""
 }
 
-// A Descriptor says what a server hosts. It is filled once, and can stand wherever package server takes a machine.
+// A Descriptor says what a server hosts. It is filled in once, and can be passed wherever package server takes a state
+// machine.
 type Descriptor struct {
-	// Machine gets the commands of the log. In a service, it has the sessions around the program.
+	// Machine gets the commands of the log. In a service, it is the session layer that wraps Program.
 	statemachine.Machine
 
 	Kind     Kind
@@ -57,7 +60,8 @@ type Descriptor struct {
 	// LoadStore replaces [Program.Load] for the store. If the state is a backup, first is the index at which the new
 	// cluster begins, and otherwise 0.
 	LoadStore func(from io.Reader, first raft.Index) statemachine.Damage
-	// Classify tells whether a command is the store's. It may prove neither. Only the store has it.
+	// Classify reports whether a command is certainly the key-value store's, or certainly not. Both results may be
+	// false. It is nil for other state machines.
 	Classify func(command []byte) (isOwn, isForeign bool)
 }
 
@@ -78,7 +82,7 @@ func (d *Descriptor) Recorded() RecordedSessions {
 	return d.Sessions
 }
 
-// LoadProgram replaces the state within the sessions.
+// LoadProgram replaces the state of the inner state machine, which the sessions wrap.
 func (d *Descriptor) LoadProgram(from io.Reader, first raft.Index) (statemachine.Damage, error) {
 	if d.LoadStore != nil {
 		return d.LoadStore(from, first), nil

@@ -8,14 +8,15 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A Frozen state can be written by another goroutine while its machine continues. Release must be called once.
+// A Frozen is a captured state, which another goroutine can write while the state machine continues. Release must be
+// called once.
 type Frozen struct {
-	Bytes   uint64 // or [statemachine.UnknownLength]
+	Bytes   uint64 // Bytes is the length of the state, or [statemachine.UnknownLength].
 	Write   func(io.Writer) error
 	Release func()
 }
 
-// Freeze captures a machine's state. A failure shows when that is written.
+// Freeze captures the state machine's state. If that fails, the error is returned by the result's Write.
 func (p *Program) Freeze() Frozen {
 	if p.Streaming == nil {
 		return FreezeMeasured(p.Machine)
@@ -56,7 +57,8 @@ func shielded(freeze func() Frozen) Frozen {
 	const function = "the state machine's snapshot"
 	var frozen Frozen
 	if err := Shield(function, func() { frozen = freeze() }); err != nil {
-		return Frozen{Bytes: 1, Write: func(io.Writer) error { return err }, Release: func() {}} // 0 needs no Write
+		// Bytes is 1, because Write need not be called for an empty state, and the error would be lost.
+		return Frozen{Bytes: 1, Write: func(io.Writer) error { return err }, Release: func() {}}
 	}
 	write := frozen.Write
 	frozen.Write = func(to io.Writer) (err error) {
@@ -66,7 +68,7 @@ func shielded(freeze func() Frozen) Frozen {
 	return frozen
 }
 
-// WriteChecked is Write, and fails if the machine writes another length than it has said.
+// WriteChecked is like Write, but fails if the state machine writes a different number of bytes than it announced.
 func (f Frozen) WriteChecked(to io.Writer) error {
 	counted := &countingWriter{to: to}
 	err := f.Write(counted)
@@ -87,7 +89,7 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// Framed returns the state in a frame, behind a head.
+// Framed returns the state wrapped in a frame of the given format, whose body begins with head.
 func (f Frozen) Framed(format *statemachine.Format, head []byte) Frozen {
 	framed, body := f, f.Bytes
 	if body != statemachine.UnknownLength {

@@ -13,13 +13,13 @@ import (
 //
 //	type logged struct{ statemachine.Streaming } // The database's Commit is no method of logged.
 //
-// A server would then never commit that database. So it looks into the fields of the user's value, and compares the
-// abilities of each machine there with those that it has found. New programs use [statemachine.Declared], and need no
-// search. It stays for released ones, and should not grow.
+// A server would then never commit that database. So the server inspects the fields of the user's value, and compares
+// the abilities of each state machine in them with the abilities that it sees from outside. New applications use
+// [statemachine.Declared], and need no search. The search remains for existing applications, and should not grow.
 
 // An ability is something that a wrapper may hide.
 type ability struct {
-	phrase string // "The inner machine …"
+	phrase string // phrase completes the sentence "The inner machine …".
 	// isHidden compares the program as a server sees it with a machine inside it.
 	isHidden func(seen, inner *Program) bool
 	// losesWrites reports whether acknowledged commands depend on the ability. If it is nil they don't, and the ability
@@ -63,7 +63,7 @@ var abilities = []ability{
 	},
 }
 
-// A wrapping is a machine that was found in a field of another.
+// A wrapping is a state machine that was found in a field of another state machine, its wrapper.
 type wrapping struct {
 	wrapper any
 	inner   *Program
@@ -90,10 +90,10 @@ func (p *Program) hidden() (misses []NearMiss) {
 	return misses
 }
 
-// wrappersMax ends the search where machines refer to each other.
+// wrappersMax limits the depth of the search, which would not end for state machines that refer to each other.
 const wrappersMax = 4
 
-// wrappingsIn returns the machines within the inner one of a wrapping, down to a depth.
+// wrappingsIn returns the state machines that are nested in outer.inner, down to the given depth.
 func wrappingsIn(outer wrapping, depth int) (found []wrapping) {
 	wrapper := outer.inner.own
 	if wrapper == nil || depth == 0 {

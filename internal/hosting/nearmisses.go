@@ -16,7 +16,8 @@ type NearMiss struct {
 	LosesWrites bool
 }
 
-// Check returns an error for a near miss that would lose writes, and a warning for each other one.
+// Check returns an error if the state machine is unusable or has a near miss that would lose writes. Otherwise it
+// returns a warning for each near miss.
 func (d *Descriptor) Check() (warnings []string, _ error) {
 	switch p := d.Program; {
 	case p.Machine == nil:
@@ -65,7 +66,8 @@ func (p *Program) mistyped() (misses []NearMiss) {
 	return misses
 }
 
-// withAllMethods returns a value, or a pointer to a copy of it.
+// withAllMethods returns value if it is a pointer, and otherwise a pointer to a copy, so that methods with pointer
+// receivers are found too.
 func withAllMethods(value any) reflect.Value {
 	v := reflect.ValueOf(value)
 	if v.Kind() == reflect.Pointer {
@@ -101,8 +103,8 @@ func keepsRecords(v reflect.Value) bool {
 		commit.In(0) == record.In(0) && commit.In(1) == bytes && record.Out(0) == bytes
 }
 
-// MistypedVersions returns the near miss, if any, of a value whose methods for versions do not fit a type of commands.
-// Nothing is lost before there is a second version.
+// MistypedVersions returns the near miss, if any, of a value whose Version and Needs methods do not have the signatures
+// required for the named command type. No writes are lost until the value has a second version.
 func MistypedVersions(own any, command string) []NearMiss {
 	v := withAllMethods(own)
 	version, hasNeeds := v.MethodByName("Version"), v.MethodByName("Needs").IsValid()

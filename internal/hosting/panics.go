@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/problems"
 )
 
-// A PanicError is the panic of a program's function that only reads. Nothing has changed, so the process continues. If
-// it ended, the caller would take its request to the next server.
+// A PanicError is a panic in an application's read-only function. The state is unchanged, so the process continues. If
+// the process exited, the client would retry its request at the next server, and crash that server too.
 type PanicError struct {
 	Function string
 	Cause    any

@@ -8,27 +8,29 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// A Program is the machine of a program, or the store, with its abilities. One that it lacks is nil.
+// A Program is a custom state machine, or the key-value store, with its optional abilities. The field of an ability
+// that it lacks is nil.
 type Program struct {
 	Machine   statemachine.Machine
 	Streaming statemachine.Streaming
 	Database  statemachine.Durable
 	Versions  statemachine.Versioned
 	Batcher   Batcher
-	// Imports says that it starts with the data of an earlier cluster, as that of adapters/hashicorp may.
+	// Imports says that the state machine starts with the data of an earlier cluster, as with adapters/hashicorp.
 	Imports bool
 
 	// CommitsEach says that each command has a transaction of its own.
 	CommitsEach bool
 	Closer      io.Closer
-	// VersionsWereIgnored says that they are not declared, and have a form that 0.8.0 did not find.
+	// VersionsWereIgnored says that the versions are not declared explicitly, and have a form that 0.8.0 did not
+	// detect.
 	VersionsWereIgnored bool
 
 	digest func() uint64
 	// ownDigest says that the digest is the user's, and not that of an adapter.
 	ownDigest bool
-	own       any              // the user's value, within our wrappers
-	table     *session.Machine // the machine itself, if it is one
+	own       any              // own is the user's value, without the wrappers of this module.
+	table     *session.Machine // table is Machine if that is a session table, and otherwise nil.
 }
 
 // A Batcher is told the commands of the next calls of Apply, and may carry them all out at once. Nothing else is called
@@ -49,7 +51,7 @@ type IgnoredForm bool
 
 func (f IgnoredForm) wasIgnored() bool { return bool(f) }
 
-// ProgramOf finds out what a machine can do. No other code asks a machine for that.
+// ProgramOf detects the optional interfaces of a state machine. No other code checks for them.
 func ProgramOf(m statemachine.Machine) *Program { return programOf(m) }
 
 func programOf(m any) *Program {

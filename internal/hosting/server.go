@@ -12,22 +12,23 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A Server is one as only its service sees it. Each request names what the service has checked before. The parameters
-// are the types of package server, which imports this one.
+// A Server is the view that package service has of its server. Each request names what the service has checked before.
+// The type parameters stand for types of package server, which can't be named here because it imports this package.
 type Server[Call, Calls any] interface {
-	// Calls is that of the server for commands with a header. The function must not use the machine.
+	// Calls is the server's Calls for commands with a session header. The function tell must not use the state machine.
 	Calls(tell func([]*Call)) *Calls
-	// Propose is that of the server for a command with a header. Unless the term is 0, it is refused in any other.
+	// Propose is the server's Propose for a command with a session header. Unless term is 0, the command is refused in
+	// any other term.
 	Propose(ctx context.Context, command []byte, term raft.Term) ([]byte, error)
-	// Change is that of the server. It is refused if the members have changed after the entry that the caller has seen.
+	// Change is the server's Change, but is refused if the members have changed after the entry seen.
 	Change(ctx context.Context, c *raft.Configuration, seen raft.Index) error
-	// Backup is that of the server. Its writer is chosen once the index of the state is known.
+	// Backup is the server's Backup, but calls to for the writer once the index of the state is known.
 	Backup(ctx context.Context, mode raft.ReadMode, to func(raft.Index) io.Writer) error
 	// Recording passes on some journals of the flight recorder, and its summaries up to an age.
 	Recording(age time.Duration, journals []uint64, send func(name string, content []byte) error) error
 	// ClusterID returns the ID of the server's cluster, or 0 while it belongs to none. It does not wait.
 	ClusterID() uint64
-	// Leader returns the one that this server knows, and a channel that is closed when that changes.
+	// Leader returns the leader that this server knows, and a channel that is closed when the leader changes.
 	Leader() (Leader, <-chan struct{})
 	// TurnedAway records that the service has refused a client. It does not wait.
 	TurnedAway(why recording.Kind)
@@ -35,13 +36,14 @@ type Server[Call, Calls any] interface {
 	FailedAnswer(reason string, took time.Duration)
 	// RefusedCertificates returns the counter of the client certificates that the service has refused.
 	RefusedCertificates() *atomic.Uint64
-	// LimitFirstVersions keeps a cluster that this server is about to create within reach of those that will join it.
+	// LimitFirstVersions caps the feature level and state machine version of a cluster that this server is about to
+	// create, so that the servers that will join can support them.
 	LimitFirstVersions(ctx context.Context, release, machine uint32) error
 	// Callbacks returns the goroutines in which the server runs the application's code.
 	Callbacks() *Callbacks
-	// Problems returns the server's list, to which its service and its program add theirs.
+	// Problems returns the server's list of problems, to which the service and the application add their own.
 	Problems() *problems.List
-	// FirstState returns the fingerprint of a program's machine that has started in its first state, or zero.
+	// FirstState returns the fingerprint of a custom state machine that has started in its initial state, or zero.
 	FirstState() firststate.Fingerprint
 	// Stage stores a backup at an empty server, in place of an earlier one, and returns its ID.
 	Stage(ctx context.Context, backup io.Reader) (id string, err error)
@@ -51,20 +53,20 @@ type Server[Call, Calls any] interface {
 	PathTo(ctx context.Context, address string) Path
 }
 
-// A Leader is that of a term.
+// A Leader describes the leader of a term.
 type Leader struct {
 	Term    raft.Term
-	Address string    // for clients; empty if the leader is not known
+	Address string    // Address is the leader's client address, or empty if the leader is not known.
 	Since   time.Time // when the address has last changed
 }
 
 // A Path is the way through the network to a member, which all connections to it share.
 type Path interface {
-	// WriteBeside writes to such a connection, so slowly that heartbeats are not delayed.
+	// WriteBeside writes to a connection that uses this path, slowly enough that heartbeats are not delayed.
 	WriteBeside(ctx context.Context, connection io.Writer, data []byte) (int, error)
 }
 
-// A Handle leads from a public server to its [Server]. That embeds it under an alias which is not exported.
+// A Handle leads from a public server to its [Server]. The public server embeds the Handle under an unexported alias.
 type Handle[Call, Calls any] struct{ server Server[Call, Calls] }
 
 // HandleOf returns a handle.

@@ -8,11 +8,11 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// Sessions are a table of sessions around a program's machine.
+// Sessions are a table of client sessions that wraps a state machine.
 type Sessions interface {
 	RecordedSessions
 
-	// Unwrap returns the part of a command for the inner machine, or nil, and the cluster version that the command
+	// Unwrap returns the part of a command for the inner state machine, or nil, and the feature level that the command
 	// needs. Any goroutine may call it.
 	Unwrap(command []byte) (inner []byte, clusterVersion uint32)
 	// Fresh returns how many of the first commands are certain to reach the inner machine if they are applied next.
@@ -29,7 +29,8 @@ type RecordedSessions interface {
 	ReplayChanges(changes []byte) statemachine.Damage
 }
 
-// A Change is what a command has done to a table. It is stored as a changeHead, its header and the table's response.
+// A Change is what a command has done to a session table. It is stored as a changeHead, followed by the command's
+// header and the table's response.
 type Change struct {
 	Index            raft.Index
 	Digest           uint64 // of the command, or 0
@@ -50,7 +51,7 @@ func (c *Change) Append(to []byte) []byte {
 	return append(append(to, c.Header...), c.Response...)
 }
 
-// ReadChanges calls a function with each of some stored changes.
+// ReadChanges decodes changes that [Change.Append] has stored, and calls replay for each.
 func ReadChanges(changes []byte, replay func(*Change)) statemachine.Damage {
 	for rest := bytes.NewBuffer(changes); rest.Len() > 0; {
 		var head changeHead

@@ -8,10 +8,10 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/session"
 )
 
-// inSessions passes the abilities of a machine through a table of sessions that its program has put around it.
+// inSessions returns the abilities of a state machine that the application has wrapped in its own session table.
 //
-// Two can't pass. The table's snapshot begins with its length, and so is no stream. A digest would differ from that of
-// a member with an earlier release, and stop the upgraded server.
+// Two abilities are not passed on. Streaming is not, because the table's snapshot begins with its length. The digest is
+// not, because it would differ from the digest of a member with an earlier release, and stop the upgraded server.
 func inSessions(table *session.Machine) *Program {
 	p := ProgramOf(table.Wrapped())
 	p.Machine, p.table, p.Streaming, p.digest, p.ownDigest = table, table, nil, nil, false
@@ -44,7 +44,7 @@ func (b tableBatcher) ExpectBatch(indexes []raft.Index, commands [][]byte) {
 	}
 }
 
-// A SessionBatch has commands that a table will get next.
+// A SessionBatch predicts which of the next commands a session table will pass on to its inner state machine.
 type SessionBatch struct {
 	Table *session.Machine
 	used  []uint64

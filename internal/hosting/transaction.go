@@ -17,8 +17,8 @@ type Transaction struct {
 	bytes int
 }
 
-// Apply has a function apply a command, and commits if that is due. A batch is never divided: inBatch says that
-// another command of it follows.
+// Apply calls apply, which applies the command, and then commits if a commit is due. A batch is never split across
+// transactions: inBatch says that another command of the same batch follows.
 func (t *Transaction) Apply(command []byte, inBatch bool, apply func()) error {
 	apply()
 	t.bytes += max(len(command), commandBytesMin)
@@ -28,7 +28,7 @@ func (t *Transaction) Apply(command []byte, inBatch bool, apply func()) error {
 	return t.End()
 }
 
-// End commits.
+// End commits the transaction, if the state machine has a database.
 func (t *Transaction) End() error {
 	t.bytes = 0
 	if t.Program.Database == nil {
