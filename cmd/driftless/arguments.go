@@ -60,7 +60,7 @@ var flagLike = regexp.MustCompile(`^--?[A-Za-z]`)
 
 const dashAdvice = "if you meant it as a key or a value, put it after --, as in 'driftless kv put -- KEY -x'"
 
-// separateValues moves the arguments of a kv command behind "--", where kong takes none of them for a flag.
+// separateValues moves the arguments of a kv command behind "--", so that kong does not parse any of them as a flag.
 func separateValues(command *kong.Node, words []string) ([]string, error) {
 	var flags, values []string
 	for i := 0; i < len(words); i++ {
@@ -79,7 +79,7 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 			flags = append(flags, word)
 		}
 	}
-	// Help exits with 0, which a script would take for success.
+	// Printing help exits with 0, which a script would mistake for the success of its command.
 	help := func(flag string) bool { return strings.HasPrefix(flag, "-h") || strings.HasPrefix(flag, "--help") }
 	if len(values) > 0 && slices.ContainsFunc(flags, help) {
 		return nil, fmt.Errorf("nothing was done, because an argument is the help flag: %s; 'driftless help %s' prints help",
@@ -91,7 +91,7 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 	return slices.Concat(flags, []string{"--"}, values), nil
 }
 
-// takesValue reports whether a word is a flag of a command whose value is the next word.
+// takesValue reports whether word is one of the command's flags, and takes the next word as its value.
 func takesValue(command *kong.Node, word string) bool {
 	return slices.ContainsFunc(command.Flags, func(f *kong.Flag) bool { return "--"+f.Name == word && !f.IsBool() })
 }
@@ -99,8 +99,8 @@ func takesValue(command *kong.Node, word string) bool {
 // readOnlyCommands change nothing in a cluster.
 var readOnlyCommands = []string{"kv get", "kv list", "kv watch", "cluster status", "cluster backup"}
 
-// refuseEmptyFlags refuses an empty flag, as an unset variable gives it, where the default in its place could cost data.
-// Scripts for 0.6.0 may pass an empty context on purpose, so that gets a warning.
+// refuseEmptyFlags rejects a flag with an empty value, as an unset shell variable produces, where falling back to the
+// default could lose data. Scripts for 0.6.0 may pass an empty --context on purpose, so that flag only gets a warning.
 func refuseEmptyFlags(parsed *kong.Context, s cli.Streams) error {
 	command := cli.CommandPath(parsed.Selected())
 	if cli.GivenFlag(parsed, "context") == "" && !slices.Contains(readOnlyCommands, command) {

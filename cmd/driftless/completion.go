@@ -29,7 +29,8 @@ but skips keys that would need quoting. Load the script when your shell starts:
   fish:  driftless completion fish | source                    in ~/.config/fish/config.fish`
 }
 
-// The scripts call the program, so that completions always match its commands.
+// completionScripts holds the script for each shell. The scripts call the binary, so that completions always match its
+// commands.
 var completionScripts = map[string]string{
 	"bash": `_driftless() {
 	local IFS=$'\n'
@@ -57,7 +58,7 @@ func (c *completionCommand) Run(s cli.Streams) error {
 	return err
 }
 
-// completeCommand is what the shells call.
+// completeCommand is `driftless complete`, which the completion scripts call.
 type completeCommand struct {
 	Words []string `arg:"" optional:"" help:"The command line so far; the last word is the one to complete."`
 }
@@ -81,9 +82,9 @@ func (c *completeCommand) Run(s cli.Streams, k *kong.Kong) error {
 // A typedLine is a command line up to the word that is being completed.
 type typedLine struct {
 	command   *kong.Node
-	arguments int               // how many it has so far
-	flags     map[string]string // the values so far, by names such as --context
-	openFlag  string            // the flag whose value comes next, if any
+	arguments int               // arguments counts the positional arguments so far.
+	flags     map[string]string // flags holds the flags' values so far, by names such as --context.
+	openFlag  string            // openFlag is the flag whose value comes next, if any.
 }
 
 func readTypedLine(root *kong.Node, words []string) *typedLine {
@@ -111,7 +112,8 @@ func readTypedLine(root *kong.Node, words []string) *typedLine {
 	return line
 }
 
-// completions returns what can come next, among it all that begins like the word that the user has begun.
+// completions returns the candidates for the next word. They include every word that starts with begun, and may include
+// others, which the caller filters out.
 func (l *typedLine) completions(begun string) (offered []string) {
 	if strings.HasPrefix(begun, "-") {
 		for _, flag := range slices.Concat(l.command.AllFlags(true)...) {
@@ -146,7 +148,7 @@ func (l *typedLine) values(begun string) []string {
 	}
 	switch path := cli.CommandPath(l.command); {
 	case name == "context", path == "context use", path == "context remove":
-		names, _ := connect.ContextList() // After an error none is offered.
+		names, _ := connect.ContextList() // After an error, no context is offered.
 		return names
 	case strings.HasPrefix(path, "kv ") && (name == "key" || name == "prefix"), path == "lock" && name == "name":
 		return cluster.CompleteKeys(begun)

@@ -2,7 +2,8 @@ package main
 
 import "regexp"
 
-// hints lead from the commands and flags of etcd to ours. A pattern matches the recognized command and kong's error.
+// hints point users from etcd's commands and flags to the Driftless equivalents. Each pattern is matched against the
+// recognized command followed by kong's error.
 var hints = []struct{ pattern, text string }{
 	{
 		`^driftless: unexpected argument (snapshot|backup|restore)(,|$)|^driftless cluster snapshot: unexpected argument`,

@@ -16,16 +16,16 @@ import (
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
-// An Authority signs certificates.
+// An Authority is a certificate authority (CA): a certificate and the private key that signs other certificates.
 type Authority struct {
 	certificate *x509.Certificate
 	key         crypto.Signer
 }
 
-// lifetime is that of authorities, and of the certificates of [Authority.Issue].
+// lifetime is how long a new CA is valid, and also the certificates from [Authority.Issue].
 const lifetime = 10 * 365 * 24 * time.Hour
 
-// NewAuthority creates a self-signed authority.
+// NewAuthority creates a self-signed CA with the given common name. The CA is valid for ten years.
 func NewAuthority(name string) (*Authority, error) {
 	template, err := newTemplate(name)
 	if err != nil {
@@ -67,26 +67,28 @@ func newTemplate(name string) (*x509.Certificate, error) {
 	return &x509.Certificate{
 		SerialNumber: serial,
 		Subject:      pkix.Name{Organization: []string{"Driftless"}, CommonName: name},
-		NotBefore:    time.Now().Add(-time.Hour), // for clocks that are behind
+		NotBefore:    time.Now().Add(-time.Hour), // This allows for clocks that are behind.
 		NotAfter:     time.Now().Add(lifetime),
 	}, nil
 }
 
-// PEM returns the authority's certificate.
+// PEM returns the CA's certificate in PEM format.
 func (a *Authority) PEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.certificate.Raw})
 }
 
-// KeyPEM returns the authority's private key.
+// KeyPEM returns the CA's private key in PEM format, as unencrypted PKCS #8.
 func (a *Authority) KeyPEM() ([]byte, error) { return encodeKey(a.key) }
 
-// Issue creates a certificate for both client and server use, and returns it with its key as one PEM file. The hosts
-// are its DNS names and IP addresses.
+// Issue creates a certificate for both client and server use, and returns it with its private key as the contents of
+// one PEM file. The name is the certificate's common name, and the hosts are its DNS names and IP addresses. The
+// certificate expires after ten years, or with the CA if that is sooner.
 func (a *Authority) Issue(name string, hosts ...string) ([]byte, error) {
 	return a.IssueFor(lifetime, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}, name, hosts...)
 }
 
-// IssueFor is [Authority.Issue] with a lifetime and uses. The certificate expires with the authority at the latest.
+// IssueFor is like [Authority.Issue], but takes the certificate's lifetime and extended key usages. The certificate
+// expires with the CA at the latest. IssueFor returns an error if the CA has already expired.
 func (a *Authority) IssueFor(valid time.Duration, uses []x509.ExtKeyUsage, name string, hosts ...string) ([]byte, error) {
 	left := time.Until(a.certificate.NotAfter)
 	if left <= 0 {

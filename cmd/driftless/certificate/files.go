@@ -12,34 +12,36 @@ import (
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
-// Files are the paths of a certificate, its key, and the trusted authority.
+// Files are the paths of a certificate, its private key, and the trusted certificate authorities (CAs).
 type Files struct {
 	// Authority is the path of the CA certificates that the other side is checked against.
 	Authority string
 	// Certificate is the path of the certificate to present, and Key that of its private key. If Key is empty, the key
 	// is in the certificate's file.
 	Certificate, Key string
-	// Name is a host name that the other side's certificate must be valid for, if only by a wildcard. So choose a name
-	// that no client's wildcard covers. Empty: any name is accepted.
+	// Name is a host name that the other side's certificate must be valid for. A wildcard also matches, so choose a
+	// name that no client's wildcard covers. If Name is empty, any name is accepted. [Reloader.ClientConfig] does not
+	// use Name.
 	Name string
 }
 
-// A Reloader gives each new connection the current contents of its files.
+// A Reloader provides TLS configurations from certificate files, and reloads the files when they change, so that new
+// connections use rotated certificates. It is safe for concurrent use.
 type Reloader struct {
 	files  Files
 	failed func(error)
 
 	mutex     sync.Mutex
-	seen      []os.FileInfo // the files at the last read; nil: it failed
-	lastError string        // the last error reported
+	seen      []os.FileInfo // seen is the files' metadata at the last read, or nil if that read failed.
+	lastError string        // lastError is the last error that was passed to failed.
 	loaded    content
 }
 
-// content is the parsed files.
+// content is the parsed contents of the files.
 type content struct {
 	own         tls.Certificate
 	trusted     *x509.CertPool
-	authorities userfile.Authorities // those in trusted
+	authorities userfile.Authorities // authorities are the CA certificates in trusted.
 }
 
 // Open reads the files, and returns an error if they are invalid. If they become invalid later, the previous
@@ -80,8 +82,8 @@ func (f *Files) read() (content, error) {
 	return content{own: own, trusted: authorities.Pool(), authorities: authorities}, err
 }
 
-// current returns the files' contents, and reloads them if they have changed. Connections are rare enough to check for
-// each.
+// current returns the files' contents, and reloads them if they have changed. New connections are rare enough that each
+// can afford this check.
 func (k *Reloader) current() content {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
@@ -93,7 +95,7 @@ func (k *Reloader) current() content {
 	if err == nil {
 		renewed, err = k.files.read()
 	}
-	if err != nil { // it may be temporary, such as too many open files
+	if err != nil { // The error may be temporary, such as too many open files, so the next call reads again.
 		k.seen = nil
 		if k.lastError != err.Error() {
 			k.lastError = err.Error()
@@ -105,21 +107,22 @@ func (k *Reloader) current() content {
 	return k.loaded
 }
 
-// InUse returns the certificate that is presented now, and the authorities that are trusted.
+// InUse returns the certificate that is currently presented, and the certificates of the trusted CAs.
 func (k *Reloader) InUse() (own *x509.Certificate, authorities []*x509.Certificate) {
 	now := k.current()
 	return now.own.Leaf, now.authorities.Certificates
 }
 
-// UnreadableAuthorities returns how many certificates in the file of the authorities are damaged, and so not trusted.
+// UnreadableAuthorities returns how many certificates in [Files.Authority] are damaged, and therefore not trusted.
 func (k *Reloader) UnreadableAuthorities() int { return k.current().authorities.Unreadable }
 
 func unchanged(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }
 
-// ClientConfig returns the TLS settings of a client. It checks the server's address, against the authorities at the time of
-// the call: call it for each connection.
+// ClientConfig returns the TLS configuration of a client, which verifies that the server's certificate is valid for the
+// server's address. The configuration keeps the CAs that are trusted at the time of the call, so call ClientConfig
+// again for each connection.
 func (k *Reloader) ClientConfig() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: k.current().trusted, GetClientCertificate: k.ownCertificate}
 }
@@ -140,15 +143,15 @@ func (k *Reloader) ownCertificate(*tls.CertificateRequestInfo) (*tls.Certificate
 	return &own, nil
 }
 
-// PeerConfig returns the TLS settings for peers, which both dial and accept. A peer is checked by its authority and
-// [Files.Name], not by its address.
+// PeerConfig returns the TLS configuration for peers, which both dial and accept connections. A peer's certificate is
+// checked against the trusted CAs and [Files.Name], not against the peer's address.
 func (k *Reloader) PeerConfig() *tls.Config {
 	accepting := k.ServerConfig()
 	return &tls.Config{
 		MinVersion:           tls.VersionTLS13,
 		GetConfigForClient:   func(*tls.ClientHelloInfo) (*tls.Config, error) { return accepting, nil },
 		GetClientCertificate: k.ownCertificate,
-		InsecureSkipVerify:   true, // VerifyConnection verifies, against the current files
+		InsecureSkipVerify:   true, // VerifyConnection does the verification instead, against the current files.
 		VerifyConnection:     func(s tls.ConnectionState) error { return k.verify(&s, x509.ExtKeyUsageServerAuth) },
 	}
 }
