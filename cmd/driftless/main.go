@@ -98,7 +98,7 @@ func withoutOtherCommands(arguments []string) kong.Option {
 			others = append(others, command.Name)
 		}
 	}
-	// These two look at the flags of other commands.
+	// The commands complete and config need the flags of other commands.
 	if !named || arguments[0] == "complete" || arguments[0] == "config" {
 		return kong.IgnoreFields()
 	}
@@ -151,7 +151,8 @@ func runParsed(parsed *kong.Context, s cli.Streams) error {
 	if err := refuseEmptyFlags(parsed, s); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	if command := cli.CommandPath(parsed.Selected()); command == "explain" || strings.HasPrefix(command, "check ") { // silent until they end
+	// These commands print nothing until they finish, so show that they are still running.
+	if command := cli.CommandPath(parsed.Selected()); command == "explain" || strings.HasPrefix(command, "check ") {
 		defer s.PrintDelayNotices(func() string { return "still working" })()
 	}
 	return parsed.Run()

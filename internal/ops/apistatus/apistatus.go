@@ -52,8 +52,9 @@ func IsFrom(response *api.StatusResponse, m *api.Member) bool {
 	return response.GetId() == m.GetId() && response.GetIncarnation() == m.GetIncarnation()
 }
 
-// Disputed reports whether a server's data differs from a peer's, and may be the wrong one: no majority has confirmed it
-// since, or no majority of the voters is both heard and without a known difference. Only a leader reports which members it hears.
+// Disputed reports whether a server's data differs from a peer's and may be the wrong copy. That is the case if no
+// majority has confirmed the server's data since the difference was found, or if the voters that the server hears from
+// and that have no known difference are not a majority. Only a leader reports which members it hears from.
 func Disputed(response *api.StatusResponse) bool {
 	differs, voters, agreeing := false, 0, 0
 	for _, m := range response.GetMembers() {
@@ -68,5 +69,5 @@ func Disputed(response *api.StatusResponse) bool {
 			}
 		}
 	}
-	return differs && agreeing <= max(1, voters/2) // its own vote confirms nothing
+	return differs && agreeing <= max(1, voters/2) // The server's agreement with itself confirms nothing.
 }

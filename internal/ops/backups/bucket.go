@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// uploadPartBytes is the buffer of an upload. S3 takes 10,000 parts, so a backup may have 156 GiB.
+	// uploadPartBytes is the size of an upload's parts, and so of its buffer. S3 accepts 10,000 parts, so a backup may
+	// have up to 156 GiB.
 	uploadPartBytes = 16 << 20
-	// singleCopyBytesMax is what S3 copies in one request.
+	// singleCopyBytesMax is the size of the largest object that S3 copies in one request.
 	singleCopyBytesMax = 5 << 30
 )
 
@@ -30,8 +31,8 @@ type bucket struct {
 	copyBytesMax int64
 }
 
-// newBucket returns the destination of s3://BUCKET/PREFIX. The variables of Amazon's tools name the service and the credentials.
-// Errors repeat no URL, since it may hold a password.
+// newBucket returns the destination for s3://BUCKET/PREFIX. The endpoint and the credentials come from the same
+// environment variables as for the AWS tools. Errors never repeat a URL, since it may contain a password.
 func newBucket(location string) (*bucket, error) {
 	name, prefix, _ := strings.Cut(location, "/")
 	prefix = strings.TrimSuffix(prefix, "/")
@@ -115,7 +116,7 @@ func (b *bucket) rename(ctx context.Context, from, to string) error {
 		_, err = b.client.CopyObject(ctx, target, source)
 	}
 	if err == nil {
-		_ = b.remove(ctx, from) // the next attempt tries again, and reports a failure
+		_ = b.remove(ctx, from) // If the removal fails, the next backup attempt retries it, and reports a failure.
 	}
 	return err
 }

@@ -7,14 +7,16 @@ import (
 	"time"
 )
 
-// A chain leads from the presented certificate towards an authority. It ignores dates, and what else the files hold.
+// A chain leads from the presented certificate towards a CA. It ignores validity dates, and the other certificates in
+// the files.
 type chain struct {
 	own           *x509.Certificate
 	intermediates []*x509.Certificate
-	authority     *x509.Certificate // nil: it leads to none
+	authority     *x509.Certificate // authority is nil if the chain leads to no trusted CA.
 }
 
-// chain returns that of the present files. A server asks often, so it checks signatures only after a reload.
+// chain returns the chain for the current contents of the files. A server calls it often, so it checks signatures only
+// after a reload.
 func (c *InUse) chain() *chain {
 	own, authorities := c.Reloader.InUse()
 	if c.renewal == nil {
@@ -80,7 +82,7 @@ func (c *InUse) presentedIssuers() (issuers []*x509.Certificate) {
 	return issuers
 }
 
-// issuerOf returns the candidate that has signed a certificate and lasts longest, or nil.
+// issuerOf returns the candidate that has signed the certificate and expires last, or nil.
 func issuerOf(signed *x509.Certificate, candidates []*x509.Certificate) (issuer *x509.Certificate) {
 	for _, one := range candidates {
 		hasSigned := bytes.Equal(signed.RawIssuer, one.RawSubject) && signed.CheckSignatureFrom(one) == nil

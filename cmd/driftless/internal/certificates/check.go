@@ -24,25 +24,27 @@ const (
 	OfClient                         // a client presents it
 )
 
-// A severity says what a problem with a certificate prevents. A server refuses to start only if it could not work.
+// A severity says which connections a problem with a certificate prevents. A server refuses to start only if it could
+// not work.
 type severity int
 
 // The severities.
 const (
-	expiring          severity = iota // nothing yet
-	impaired                          // some connections, or all for a while
-	UnusableWithPeers                 // all connections between servers
-	Unusable                          // all connections of clients
+	expiring          severity = iota // no connection fails yet
+	impaired                          // some connections fail, or all fail for a while
+	UnusableWithPeers                 // all connections between servers fail
+	Unusable                          // all connections of clients fail
 )
 
 type certificateProblem struct {
 	severity severity
 	message  string
-	// isDoubt is set for a chain through intermediate certificates, since other machines may trust another one.
+	// isDoubt is set for a problem in a chain through intermediate certificates, since other machines may trust a
+	// different chain.
 	isDoubt bool
 }
 
-// An InUse is a certificate with the authorities that the other side is checked against.
+// An InUse is a certificate in use, together with the CAs that the other side is checked against.
 type InUse struct {
 	Reloader            *certificate.Reloader
 	File, AuthorityFile string
@@ -98,7 +100,7 @@ func validityDoubts(name string, c *x509.Certificate, now time.Time) []certifica
 	return found
 }
 
-// allows reports whether a certificate may be used for one end of a connection. One that names no use allows both.
+// allows reports whether a certificate has an extended key usage. A certificate that lists no usage allows all.
 func allows(c *x509.Certificate, use x509.ExtKeyUsage) bool {
 	return len(c.ExtKeyUsage)+len(c.UnknownExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, use) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
@@ -117,7 +119,7 @@ func validityProblems(name string, c *x509.Certificate, now time.Time, expired s
 	return []certificateProblem{{severity: impaired, message: message}} // The clock may not have been set yet.
 }
 
-// Set are the certificates of a server or a client.
+// A Set holds the certificates of a server or a client.
 type Set []InUse
 
 func (all Set) problems(now time.Time) (found []certificateProblem) {
@@ -127,7 +129,7 @@ func (all Set) problems(now time.Time) (found []certificateProblem) {
 	return slices.Compact(found)
 }
 
-// Check returns the problems of at least a severity as an error.
+// Check returns an error with the problems whose severity is least or higher, or nil if there are none.
 func (all Set) Check(now time.Time, least severity) error {
 	var found []error
 	for _, problem := range all.problems(now) {
@@ -141,7 +143,7 @@ func (all Set) Check(now time.Time, least severity) error {
 // Warnings returns the messages of all present problems.
 func (all Set) Warnings() []string { return slices.Concat(all.MistakesAndDoubts()) }
 
-// MistakesAndDoubts divides the warnings into those that fail a strict check, and those that it passes.
+// MistakesAndDoubts divides the warnings into mistakes, which fail `config check --strict`, and doubts, which pass it.
 func (all Set) MistakesAndDoubts() (mistakes, doubts []string) {
 	for _, problem := range all.problems(time.Now()) {
 		if problem.isDoubt {
@@ -156,7 +158,7 @@ func (all Set) MistakesAndDoubts() (mistakes, doubts []string) {
 // CheckInterval is how often a running server looks at its files.
 const CheckInterval = 2 * time.Second
 
-// ReportProblems keeps a list up to date until the context ends.
+// ReportProblems keeps the certificates' entries in a server's list of problems up to date until the context ends.
 func (all Set) ReportProblems(ctx context.Context, list *problems.List) {
 	for {
 		var soon, invalid []string

@@ -42,7 +42,8 @@ Copy DIR/servers/HOST to each server, and DIR/clients/NAME to each client. Each 
 contains its private key. All server certificates carry the name driftless-server.`
 }
 
-// ServerCommonName is in the certificates of all servers, so that the setting operators can name them.
+// ServerCommonName is the common name in the certificates of all servers, so that one entry in the "operators" setting
+// can name all of them.
 const ServerCommonName = "driftless-server"
 
 var dnsName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$`)
@@ -92,7 +93,7 @@ func (r *certificatesResult) WriteText(out io.Writer) {
 // A certificateRequest describes a certificate to issue.
 type certificateRequest struct {
 	file, authority, name string
-	hosts                 []string // none for a client
+	hosts                 []string // hosts is empty for a client.
 }
 
 // Run issues the certificates.
@@ -175,7 +176,7 @@ func (c *Command) issued() (files []string) {
 	return files
 }
 
-// authority reads an authority. It creates one only if nothing in the directory can depend on an earlier one.
+// authority loads the named CA. It creates a new CA only if nothing in the directory can depend on an earlier CA.
 func (c *Command) authority(name string) (*certificate.Authority, error) {
 	public, secret := filepath.Join(c.Dir, name+".pem"), filepath.Join(c.Dir, name+".key")
 	if cli.Exists(public) || cli.Exists(secret) || len(c.issued()) > 0 {
@@ -213,7 +214,8 @@ func (c *Command) issue(authority *certificate.Authority, order *certificateRequ
 	if err != nil {
 		return issuedCertificate{}, err
 	}
-	trusted, err := userfile.ReadPEM(filepath.Join(c.Dir, order.authority+".pem")) // it may list an earlier authority, too
+	// The file may also list an earlier CA.
+	trusted, err := userfile.ReadPEM(filepath.Join(c.Dir, order.authority+".pem"))
 	if err == nil {
 		err = atomicfile.Replace(filepath.Join(filepath.Dir(order.file), order.authority+".pem"), trusted)
 	}

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// Mismatches warns of a server's certificates that are meant for another server or cluster. The host is the one at
-// which clients reach it, or empty if that is unknown. Peers are checked by authority and peerName, never by address.
+// Mismatches warns of a server's certificates that are meant for another server or cluster. The host is the name or IP
+// address at which clients reach the server, or empty if that is unknown. Peers are checked by their CA and peerName,
+// never by address.
 //
 // These are never errors: other servers may trust other authorities, and clients may use another name. It is only a
 // doubt if a certificate has names for an IP address, or if a server without peers has another authority than its clients.

@@ -11,10 +11,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/access"
 )
 
-// Whoever the peer port accepts can read and change everything, so this file asks one question: would the peer port
-// accept a certificate that the client port accepts? A server's files answer it for most hierarchies of CAs. They
-// can't show which CA signs the applications, or an intermediate CA that is in none of them. So under access rules
-// both ports also look at the certificates that are presented to them.
+// Anyone whom the peer port accepts can read and change everything, so this file asks one question: would the peer port
+// accept a certificate that the client port accepts? For most hierarchies of CAs, the server's own files give the
+// answer. But the files can't show which CA signs the applications' certificates, or an intermediate CA that appears in
+// none of the files. So under access rules, both ports also examine the certificates that are presented to them.
 
 // A PeerPort keeps applications from the peer port of a server that has certificates for both of its ports.
 type PeerPort struct {
@@ -23,7 +23,8 @@ type PeerPort struct {
 	hasRules       bool
 	operators      []string
 
-	// The ports keep the last chain that has answered the question with yes. It is judged anew by the present files.
+	// Each port keeps the last presented chain which showed that the peer port could accept a client's certificate.
+	// Risks checks that chain again with the current files.
 	atClientPort, atPeerPort atomic.Pointer[[]*x509.Certificate]
 }
 
@@ -53,7 +54,8 @@ func (p *PeerPort) EnforceRules(operators []string, forClients, forPeers *tls.Co
 	}
 }
 
-// alsoVerify adds a check for the chains that the settings of a reloader have accepted, which are never empty.
+// alsoVerify adds a check to a reloader's TLS settings. The check sees only the chains that the settings have already
+// accepted, which are never empty.
 func alsoVerify(settings *tls.Config, check func(presented []*x509.Certificate) error) {
 	verify := settings.VerifyConnection
 	settings.VerifyConnection = func(state tls.ConnectionState) error {
@@ -65,8 +67,9 @@ func alsoVerify(settings *tls.Config, check func(presented []*x509.Certificate) 
 	}
 }
 
-// AcceptsEveryClient reports whether there is no peer-name, and a CA of the clients is a CA of the peers or was issued
-// by one. Only this case may keep a server from starting, because earlier releases have started in all others.
+// AcceptsEveryClient reports whether there is no peer-name, and a CA of the clients is also a CA of the peers or was
+// issued by a CA of the peers. Only this risk may keep a server from starting, because earlier releases start despite
+// all other risks.
 func (p *PeerPort) AcceptsEveryClient() bool {
 	if p == nil || p.name != "" {
 		return false
@@ -75,8 +78,8 @@ func (p *PeerPort) AcceptsEveryClient() bool {
 	return slices.ContainsFunc(ofClients, func(ca *x509.Certificate) bool { return p.peers.trusts(ca, nil) })
 }
 
-// Risks warns of the ways in which an application could pose as a member. A risk is only a doubt if no application
-// could gain data by it, as far as the server knows.
+// Risks warns of the ways in which an application could pose as a member. A risk counts as a doubt rather than a
+// mistake if, as far as the server knows, no application could gain access to data through it.
 func (p *PeerPort) Risks() (mistakes, doubts []string) {
 	if p == nil || p.AcceptsEveryClient() {
 		return nil, nil
@@ -114,7 +117,7 @@ func (p *PeerPort) acceptsApplication(presented []*x509.Certificate) bool {
 }
 
 // trustsClientCA reports whether a chain leads from a CA of the clients to a CA of the peers. The chain may use the
-// certificates in the server's files, and further ones.
+// certificates in the server's files and the certificates in further.
 func (p *PeerPort) trustsClientCA(further []*x509.Certificate) bool {
 	_, ofClients := p.clients.Reloader.InUse()
 	known := slices.Concat(p.intermediates(), further)

@@ -15,13 +15,15 @@ import (
 	"github.com/driftless-raft/driftless/server"
 )
 
-// Each server's files may fit each other, and still not fit those of another member. Only a new connection shows that,
-// so a server makes one to every member after its start and after every change of its files. A probe tests both ends,
-// so a member whose files have not changed need not repeat its own.
+// A server's certificate files may be consistent with each other, and still not match the files of another member. Only
+// a new connection shows that, so a server makes a test connection, called a probe, to every member after it starts and
+// after every change of its files. A probe tests both ends, so a member whose files have not changed need not repeat
+// its own probes.
 
 const (
 	probeTimeout = 2 * time.Second
-	// probePauseMax limits the backoff, and so for how long a warning outlives a fix at the other member.
+	// probePauseMax limits the backoff between probes, and thus how long a warning remains after the other member has
+	// been fixed.
 	probePauseMax = 16 * time.Second
 )
 
@@ -36,7 +38,7 @@ type probes struct {
 // A probe has the last verdict about a member, and says when to try again.
 type probe struct {
 	verdict   verdict
-	presented *x509.Certificate // by the member; nil: unknown
+	presented *x509.Certificate // presented is the member's certificate, or nil if it is unknown.
 	pause     time.Duration
 	next      time.Time
 }
@@ -65,7 +67,8 @@ func (all Set) RefusedMembers(ctx context.Context, others []server.MemberStatus)
 				address = others[i].Address
 			}
 			result := earlier[address]
-			if result.verdict != accepted || c.reliesOnWildcard(result.presented) { // That certificate is to be replaced.
+			// A certificate that relies on a wildcard is due to be replaced, so its member is probed again.
+			if result.verdict != accepted || c.reliesOnWildcard(result.presented) {
 				result = result.repeatIfDue(ctx, c.Reloader.PeerConfig(), address)
 			}
 			known.byAddress[address] = result
@@ -81,7 +84,8 @@ func (all Set) RefusedMembers(ctx context.Context, others []server.MemberStatus)
 	return warnings
 }
 
-// follow forgets all results if the files were loaded again, which parses the certificate anew.
+// follow forgets all results if the files were reloaded. A reload parses the certificate again, so it changes the
+// pointer own.
 func (p *probes) follow(own *x509.Certificate, trusted []*x509.Certificate) {
 	if own != p.own {
 		isDropped := func(old *x509.Certificate) bool { return !slices.ContainsFunc(trusted, old.Equal) }
@@ -105,7 +109,8 @@ func (c *InUse) warningOf(v verdict, member *server.MemberStatus) string {
 	return ""
 }
 
-// repeatIfDue returns the probe after another attempt. Silence proves nothing, so it leaves the verdict as it was.
+// repeatIfDue makes another attempt if the backoff has passed, and returns the updated probe. A missing response proves
+// nothing, so it leaves the verdict unchanged.
 func (p probe) repeatIfDue(ctx context.Context, settings *tls.Config, address string) probe {
 	if address == "" || time.Now().Before(p.next) {
 		return p

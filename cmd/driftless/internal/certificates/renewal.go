@@ -7,8 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 )
 
-// A renewal follows the files of a running server. Its open connections outlive a mistake in them, which would
-// otherwise show only at the next start.
+// A renewal tracks the certificate files of a running server while they are rotated. The server's open connections
+// survive a mistake in the files, so the mistake would otherwise show only at the next start.
 type renewal struct {
 	files     certificate.Files
 	chain     atomic.Pointer[chain]
@@ -30,7 +30,7 @@ func Open(files certificate.Files, use certificateUse) (InUse, error) {
 	return InUse{Reloader: reloader, File: files.Certificate, AuthorityFile: files.Authority, Use: use, renewal: r}, nil
 }
 
-// failure returns why a start could not load the files now.
+// failure returns the error that a restarted server would get from loading the files, or nil.
 func (r *renewal) failure() error {
 	if !r.hasFailed.Load() {
 		return nil

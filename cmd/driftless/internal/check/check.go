@@ -53,7 +53,7 @@ type diskReport struct {
 
 const (
 	manyCallers = 64
-	// fastestSync is faster than any real fsync: such a write was kept in memory.
+	// fastestSync is shorter than any real fsync takes, so a faster write must have stayed in memory.
 	fastestSync = 15 * time.Microsecond
 	slowSync    = 15 * time.Millisecond
 )
@@ -66,7 +66,7 @@ func (d *diskCommand) Validate() error {
 	return nil
 }
 
-// Run measures the log engine itself, in a cluster of one.
+// Run measures the disk through the real storage engine, by writing to a temporary single-server cluster.
 func (d *diskCommand) Run(s cli.Streams) error {
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -108,7 +108,7 @@ func measureDisk(interrupted context.Context, folder string, length time.Duratio
 	if err != nil {
 		return nil, err
 	}
-	for { // until it leads
+	for { // Retry until the server has become the leader.
 		if _, err := only.Propose(ctx, command); err == nil {
 			break
 		} else if ctx.Err() != nil {

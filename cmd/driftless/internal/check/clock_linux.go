@@ -2,13 +2,13 @@ package check
 
 import "syscall"
 
-// checkClock asks the kernel, adjtimex(2).
+// checkClock reads the clock's state from the kernel with adjtimex(2).
 func checkClock() *clockReport {
 	const (
 		unsynchronized = 0x40   // STA_UNSYNC
-		nominalTick    = 10_000 // microseconds, of which each is 100 parts per million
+		nominalTick    = 10_000 // The tick is in microseconds. Each one changes the rate by 100 parts per million.
 	)
-	r := &clockReport{CountsSuspendedTime: true} // CLOCK_BOOTTIME does, since Linux 2.6.39
+	r := &clockReport{CountsSuspendedTime: true} // CLOCK_BOOTTIME counts suspended time, since Linux 2.6.39.
 	var t syscall.Timex
 	if _, err := syscall.Adjtimex(&t); err == nil {
 		r.Synchronized = t.Status&unsynchronized == 0

@@ -23,7 +23,7 @@ const (
 	ExitInterrupted = 130 // interrupted by Ctrl-C; standard error reports whether a change may have been made
 )
 
-// Streams are where a command reads and writes: data to out, all else to err.
+// Streams are a command's standard input, output and error. Data goes to Out, and everything else to Err.
 type Streams struct {
 	In  io.Reader
 	Out io.Writer
@@ -32,7 +32,8 @@ type Streams struct {
 	display *progress.Display // nil unless standard error is a terminal
 }
 
-// ForPeople returns streams whose messages pass through [AsText], and take turns with a line of progress.
+// ForPeople returns streams whose messages pass through [AsText]. On a terminal, the progress line is hidden while a
+// message is printed.
 func (s Streams) ForPeople() Streams {
 	if terminal := s.ErrFile(); IsTerminal(terminal) && os.Getenv("TERM") != "dumb" {
 		s.display = &progress.Display{Terminal: terminal}

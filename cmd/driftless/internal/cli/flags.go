@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
-// Subcommand returns the command below a node that has a name or an alias, or nil.
+// Subcommand returns the child of node that has the given name or alias, or nil.
 func Subcommand(node *kong.Node, name string) *kong.Node {
 	for _, child := range node.Children {
 		if child.Name == name || slices.Contains(child.Aliases, name) {
@@ -30,8 +30,9 @@ func CommandPath(node *kong.Node) string {
 	return strings.TrimSpace(CommandPath(node.Parent) + " " + node.Name)
 }
 
-// decodeText decodes a text of the command line, the environment or the settings file. Only paths and the items of lists
-// are changed. Kong's own decoder goes through JSON, which replaces invalid UTF-8.
+// decodeText decodes a string from the command line, the environment or the configuration file. It expands the home
+// directory in paths, trims the items of lists, and leaves other strings unchanged. It replaces kong's own decoder,
+// which goes through JSON and so alters invalid UTF-8.
 func decodeText(c *kong.DecodeContext, target reflect.Value) error {
 	token, err := c.Scan.PopValue("string")
 	if err != nil {
@@ -54,8 +55,8 @@ func IsPath(value *kong.Value) bool {
 		value.Name == "file" || value.Name == "directory"
 }
 
-// trimItem removes the spaces around an item of a list. A blank item stays: an empty name among the operators would be
-// that of every certificate without one.
+// trimItem removes the spaces around an item of a list. A blank item stays unchanged, because an empty name in the list
+// of operators would match every certificate that has no name.
 func trimItem(item string) string { return cmp.Or(strings.TrimSpace(item), item) }
 
 // SplitList returns the items of a list with commas.
@@ -91,7 +92,8 @@ func NewParser(commands any, s Streams, options ...kong.Option) (*kong.Kong, err
 		kong.Name("driftless"),
 		kong.Writers(s.Out, s.Err),
 		kong.Bind(s),
-		kong.Vars{"timeout": "How long to keep retrying, or 0 for no limit"}, // commands with a timeout per step override it
+		// Commands whose timeout applies to each step override this help text.
+		kong.Vars{"timeout": "How long to keep retrying, or 0 for no limit"},
 		kong.KindMapper(reflect.String, kong.MapperFunc(decodeText)),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		numbers[int](), numbers[int64](), numbers[uint32](), numbers[uint64](), numbers[float64](),

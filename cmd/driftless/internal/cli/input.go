@@ -11,10 +11,10 @@ import (
 
 // An Input is a file or standard input, which can be read several times.
 type Input struct {
-	file  *os.File // or nil
-	bytes int64    // in the file
+	file  *os.File // file holds the start of the input. It is nil if no temporary file could be created.
+	bytes int64    // bytes is how much of the input to read from file.
 	rest  net.Buffers
-	// Close must be called in the end.
+	// Close releases the file. The caller must call it when it has finished reading.
 	Close func()
 }
 
@@ -23,8 +23,9 @@ func (i *Input) Reader() io.Reader {
 	return io.MultiReader(io.NewSectionReader(i.file, 0, i.bytes), new(slices.Clone(i.rest)))
 }
 
-// OpenInput opens a file, or standard input for "-", and has a function check all of it. A pipe is copied meanwhile: to
-// a temporary file or, if there is no place for one, to memory.
+// OpenInput opens a file, or standard input for "-", and calls check, which must read all of the input. A pipe can be
+// read only once, so it is copied during the check: to a temporary file or, if there is no room for that file, to
+// memory.
 func (s Streams) OpenInput(name string, check func(io.Reader) error) (*Input, error) {
 	if name == "-" {
 		return spool(s.In, check)
@@ -52,7 +53,8 @@ func (i *Input) unless(err error) (*Input, error) {
 func spool(from io.Reader, check func(io.Reader) error) (*Input, error) {
 	input := &Input{Close: func() {}}
 	if file, err := os.CreateTemp("", "driftless-"); err == nil {
-		_ = os.Remove(file.Name()) // So it is gone even if this process is killed. Windows removes only a closed file.
+		// An unlinked file vanishes even if this process is killed. Windows removes only a closed file.
+		_ = os.Remove(file.Name())
 		input.file, input.Close = file, func() { _, _ = file.Close(), os.Remove(file.Name()) }
 	}
 	return input.unless(check(io.TeeReader(from, spooler{input})))
@@ -64,7 +66,7 @@ type spooler struct{ *Input }
 func (s spooler) Write(piece []byte) (int, error) {
 	stored := 0
 	if s.rest == nil {
-		stored, _ = s.file.Write(piece) // Memory takes what a missing or full file does not.
+		stored, _ = s.file.Write(piece) // If the file is missing or the disk is full, the rest is kept in memory.
 	}
 	s.bytes += int64(stored)
 	if stored < len(piece) {

@@ -12,14 +12,15 @@ import (
 	"github.com/driftless-raft/driftless/internal/meter"
 )
 
-// WarnOfContextVariable says so if the environment overrides the context in use: commands would change another cluster.
+// WarnOfContextVariable warns if DRIFTLESS_CONTEXT overrides the current context, because commands would then change a
+// different cluster than the user expects.
 func (s Streams) WarnOfContextVariable(used string) {
 	if named := os.Getenv("DRIFTLESS_CONTEXT"); named != "" && named != used {
 		fmt.Fprintf(s.Err, "driftless: DRIFTLESS_CONTEXT is %q, so commands use that context until you unset it\n", named)
 	}
 }
 
-// A slow command says why after this time, and then regularly.
+// A slow command prints the reason for its delay after FirstNoticeAfter, and then at every noticeInterval.
 const (
 	FirstNoticeAfter = 2 * time.Second
 	noticeInterval   = 10 * time.Second
@@ -41,11 +42,13 @@ func (s Streams) PrintDelayNotices(describe func() string) (stop func()) {
 	return func() { end(); running.Wait() }
 }
 
-// redrawInterval is also how long a command may take without showing progress on a terminal.
+// redrawInterval is the time between updates of the progress line on a terminal, and also the delay before the line
+// first appears.
 const redrawInterval = 300 * time.Millisecond
 
-// ShowProgress shows how far a command is until the returned function is called: in one line on a terminal, and in
-// notices elsewhere. Obstacle may be nil, or says what holds the command up. Both are called concurrently.
+// ShowProgress shows a command's progress until the returned function is called: as a single updated line on a
+// terminal, and as periodic notices elsewhere. The function obstacle may be nil, or says what delays the command. Both
+// step and obstacle are called from other goroutines.
 func (s Streams) ShowProgress(step func() meter.Step, obstacle func() string) (stop func()) {
 	if obstacle == nil {
 		obstacle = func() string { return "" }
@@ -79,7 +82,8 @@ func (s Streams) WithoutBar() Streams {
 	return s
 }
 
-// ShowReading shows how many bytes of an input the caller has written to the counter, until it calls stop.
+// ShowReading shows the progress of reading the named input until stop is called. The caller writes the bytes that it
+// reads to the returned counter.
 func (s Streams) ShowReading(purpose, name string) (read *meter.Counter, stop func()) {
 	read, total := new(meter.Counter), uint64(0)
 	if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {

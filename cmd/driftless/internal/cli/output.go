@@ -13,11 +13,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 )
 
-// WriteJSON writes a result as one line, without a character that a terminal would obey.
+// WriteJSON writes a result as one line of JSON. It escapes the control characters that a terminal would interpret.
 func WriteJSON(out io.Writer, result any) { writeJSON(out, result, isControl) }
 
-// WriteASCIIJSON is WriteJSON in ASCII alone. That survives a shell that converts output by a code page, as Windows
-// PowerShell does.
+// WriteASCIIJSON is like WriteJSON, but escapes all non-ASCII characters, so that the output survives a shell that
+// converts it with a code page, as Windows PowerShell does.
 func WriteASCIIJSON(out io.Writer, result any) {
 	writeJSON(out, result, func(r rune) bool { return r > '~' })
 }

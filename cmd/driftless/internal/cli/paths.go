@@ -14,11 +14,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/ops/backups"
 )
 
-// Exists reports whether a name is in use, or may be.
+// Exists reports whether a file name is in use. It also returns true if that can't be determined.
 func Exists(name string) bool { return atomicfile.Exists(environment.SystemFiles{}, name) }
 
-// IsWithin reports whether a folder is a directory or below it. It follows only the directory's links, since
-// the folder's file system may hang.
+// IsWithin reports whether folder is directory itself or lies below it. It resolves symbolic links only in directory,
+// because the file system of folder may hang.
 func IsWithin(folder, directory string) bool {
 	if backups.IsURL(folder) {
 		return false
@@ -31,7 +31,7 @@ func IsWithin(folder, directory string) bool {
 	})
 }
 
-// FollowLinks returns where a path leads, or the path itself if it leads nowhere.
+// FollowLinks returns the absolute path with its symbolic links resolved, or unresolved if that fails.
 func FollowLinks(path string) string {
 	path, _ = filepath.Abs(path)
 	resolved, _ := filepath.EvalSymlinks(path)

@@ -10,14 +10,14 @@ import (
 	"github.com/driftless-raft/driftless/internal/progress"
 )
 
-// AsText returns a writer that spells out what a terminal would obey, such as \x1b, except for tabs and line breaks.
-// All messages and results pass through one, because the name of a file can be in any error. Each write must consist of
-// whole characters.
+// AsText returns a writer that escapes the control characters that a terminal would interpret, such as \x1b, except for
+// tabs and line breaks. All messages and results pass through such a writer, because any error can contain a file name.
+// Each write must consist of whole characters.
 func AsText(to io.Writer) io.Writer { return textWriter{to: to} }
 
 type textWriter struct {
 	to      io.Writer
-	display *progress.Display // or nil
+	display *progress.Display // display is nil unless the writer shares a terminal with a progress line.
 }
 
 // Write implements [io.Writer].
@@ -47,7 +47,8 @@ func isControl(r rune) bool {
 	return unicode.IsControl(r) && r != '\n' && r != '\t' || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
 }
 
-// escape has a function spell out some characters, and all bytes that are not UTF-8.
+// escape replaces the characters that needsEscape selects, and all bytes that are not valid UTF-8, with what spell
+// appends for them.
 func escape(text []byte, needsEscape func(rune) bool, spell func(to []byte, character string) []byte) []byte {
 	var escaped []byte
 	copied := 0

@@ -68,7 +68,7 @@ func Reissue(t *testing.T, directory, name string, valid time.Duration, uses ...
 	WriteText(t, filepath.Join(directory, "servers", "127.0.0.1", name+".pem"), string(text))
 }
 
-// Page is what an admin port answers.
+// Page fetches a path from an admin port, and returns the body of the response.
 func Page(t *testing.T, address, path string) string {
 	t.Helper()
 	response, err := http.Get("http://" + address + path)

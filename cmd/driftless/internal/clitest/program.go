@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// Mutated writes a file of the core with something else instead of a rule, and returns
-// which file is to be replaced by which. The rule is a pattern, in which private names are
-// left open.
+// Mutated writes a copy of one of the core's source files in which the code that matches rule is replaced by instead.
+// It returns a map from the original's path to the copy's path, for [OverlayOf]. The rule is a regular expression that
+// must match exactly once, and should not spell out private names.
 func Mutated(t *testing.T, root, directory, name, rule, instead string) map[string]string {
 	t.Helper()
 	original := filepath.Join(root, name)

@@ -57,7 +57,7 @@ func (b *backupCommand) Run(s cli.Streams) error {
 		return meter.Bytes(received.Load(), cluster.StoredBytes, "received")
 	}
 	return runProcedure(s, &b.Flags, func(ctx context.Context, o *operator.Session) (*operator.BackupResult, error) {
-		if b.File == "-" { // The result would become part of the backup.
+		if b.File == "-" { // Print no result, because it would become part of the backup.
 			_, err := o.Backup(ctx, operator.BackupRequest{Output: s.Out, From: b.From, Received: &received})
 			return nil, err
 		}

@@ -27,7 +27,7 @@ func (b *bootstrapCommand) Run(s cli.Streams) error {
 			"or run 'driftless cluster bootstrap' yourself")
 		return nil
 	}
-	b.NamedServers = b.Servers // instead of the context's servers
+	b.NamedServers = b.Servers // These servers replace the context's servers.
 	b.TimeoutPerStep = true    // The wait for the dials of peers may be longer than the timeout.
 	b.WaitForServers = b.Once != ""
 	return runProcedure(s, &b.Flags, func(ctx context.Context, o *operator.Session) (done *operator.MembershipResult, err error) {

@@ -10,13 +10,14 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// followCatchUp has a command show how far the new member is that it waits for.
+// followCatchUp makes a command show the progress of the new member that it is waiting for.
 func followCatchUp(t *connect.Flags, id uint32) {
 	t.NewVoter = id
 	t.Progress = func(cluster *clusterview.Status) meter.Step { return catchUpOf(cluster, id) }
 }
 
-// catchUpOf says how much of the leader's data a member has. No status tells how much of a snapshot has arrived.
+// catchUpOf says how much of the leader's data a member has. For a snapshot it gives only the size, because a server's
+// status does not report how much of the snapshot has arrived.
 func catchUpOf(cluster *clusterview.Status, id uint32) meter.Step {
 	at := slices.IndexFunc(cluster.Servers, func(s clusterview.Server) bool { return s.ID == id && s.Answer != nil })
 	if at < 0 {

@@ -29,7 +29,8 @@ type Command struct {
 	Recover   recoverCommand            `cmd:"" help:"Disaster recovery: create a new cluster from surviving data directories after a permanent loss of quorum."`
 }
 
-// runProcedure runs a procedure, and prints its result. One that is done only in part has both a result and an error.
+// runProcedure runs a procedure of package operator, and prints its result. A procedure that was only partly completed
+// returns both a result and an error.
 func runProcedure[T any, R interface {
 	*T
 	cli.Result
@@ -42,6 +43,8 @@ func runProcedure[T any, R interface {
 		if unprinted := s.Print(t.JSON, done); unprinted != nil {
 			return unprinted
 		}
-		return s.ReportRequestError(err) // The procedure has ended, so what once delayed it explains no error.
+		// Report the error here, because the cause of an earlier delay does not explain the error of a finished
+		// procedure.
+		return s.ReportRequestError(err)
 	})
 }

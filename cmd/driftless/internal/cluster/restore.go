@@ -49,7 +49,8 @@ func (r *restoreCommand) Run(s cli.Streams) error {
 	})
 }
 
-// secondThoughts is how long a person gets to read the warning. A question would stop scripts that run in a terminal.
+// secondThoughts is how long the user gets to read the warning and cancel. A confirmation prompt would block scripts
+// that run in a terminal.
 const secondThoughts = 5 * time.Second
 
 // warnOfLiveCluster says what a restore without servers does not do, before it changes anything.
@@ -67,7 +68,8 @@ func (r *restoreCommand) warnOfLiveCluster(s cli.Streams) {
 	}
 }
 
-// prepareRestore aims a command at the servers of a restore, and has it report the progress of the returned request.
+// prepareRestore directs a command to the servers of a restore. It returns a request whose progress the command will
+// show.
 func prepareRestore(t *connect.Flags, servers []operator.Server) operator.RestoreRequest {
 	var latest atomic.Pointer[meter.Step]
 	latest.Store(&meter.Step{Text: "checking the servers"})

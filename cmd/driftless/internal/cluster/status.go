@@ -44,7 +44,8 @@ func (c *statusCommand) Run(s cli.Streams, parsed *kong.Context) error {
 		if err := s.Print(c.JSON, statusResult{status}); err != nil {
 			return err
 		}
-		if status.Leader == 0 || known.Cluster != 0 && target.DoubtAbout(replies) != "" { // another cluster's leader is none
+		// The leader of a different cluster does not count as a leader.
+		if status.Leader == 0 || known.Cluster != 0 && target.DoubtAbout(replies) != "" {
 			return cli.ExitError(cli.ExitFailed)
 		}
 		return nil
@@ -106,7 +107,7 @@ func (c statusResult) WriteText(out io.Writer) {
 		fmt.Fprintf(table, "  %d\t%s\t%s\t%d of %d\t%s, feature level %d\t%s\n",
 			s.ID, role, s.ClientAddress, s.Applied, s.Last, s.Version, s.NewestRelease, uptimeOf(s))
 	}
-	_ = table.Flush() // out keeps the error
+	_ = table.Flush() // A write error stays in out, whose own flush reports it.
 	if level, _ := c.Health(); level != clusterview.Failing && !c.Outdated && c.Settled && c.FailureTolerance() != "" {
 		fmt.Fprintf(out, "\n%s\n", c.FailureTolerance())
 	}
@@ -121,7 +122,8 @@ func (c statusResult) WriteText(out io.Writer) {
 	}
 }
 
-// paragraphs returns the warnings for a terminal. Those of the client itself follow the findings.
+// paragraphs returns the warnings, formatted for a terminal. The warnings about the client itself follow the findings
+// about the cluster.
 func (c statusResult) paragraphs() []string {
 	all := slices.Clone(c.Warnings)
 	for i, f := range c.Findings {
@@ -130,7 +132,8 @@ func (c statusResult) paragraphs() []string {
 	return all
 }
 
-// figures describes the cluster's data. After a start, a server knows only what its last snapshot has.
+// figures describes the cluster's data. It gives no numbers if they may be outdated, because a server that has just
+// started knows only what its last snapshot contains.
 func (c statusResult) figures() string {
 	if c.Outdated {
 		return "the data and the feature level are unknown until a leader confirms them"

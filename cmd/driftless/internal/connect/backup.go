@@ -19,8 +19,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// WithBackup calls a function with a checked backup: a file, standard input, an object in a bucket, or the newest intact
-// one in a folder or bucket. Of several clusters' backups, it takes the context's.
+// WithBackup verifies a backup and calls do with it. The name is a file, "-" for standard input, an object in a bucket,
+// or a folder or bucket, from which the newest intact backup is taken. If a folder or bucket has backups of several
+// clusters, only those of the context's cluster are considered.
 func (t *Flags) WithBackup(s cli.Streams, name string, do func(*operator.Backup) error) error {
 	read, stop := s.ShowReading("reading the backup", name)
 	var backup *operator.Backup
@@ -60,7 +61,7 @@ func (t *Flags) chooseBackup(s cli.Streams, location string, read *meter.Counter
 	}
 	at = backups.WithRetries(at, t.Timeout)
 	if names == nil {
-		known, _ := LoadContext(t.Context) // Without one, all backups must be of one cluster.
+		known, _ := LoadContext(t.Context) // Without a context, all backups must be of the same cluster.
 		names, err = backups.Newest(context.Background(), at, cmp.Or(known, &Context{}).Cluster)
 		if err != nil {
 			return nil, err
@@ -108,8 +109,9 @@ func (d untimedDownload) Read(into []byte) (n int, err error) {
 	return n, err
 }
 
-// leaveContext makes sure that a context leads to a restored cluster. The old one stays as it is, because this may be a
-// drill. The new one is used from now on only if there was none.
+// leaveContext makes sure that some context points to a restored cluster, and saves a new context if necessary. The old
+// context stays unchanged, because the restore may be a drill. The new context becomes the current context only if
+// there was no context before.
 func (t *Flags) leaveContext(ctx context.Context, s cli.Streams, from *client.Client, created *Context, cluster uint64) {
 	old, err := LoadContext(t.Context)
 	hadContext := err == nil

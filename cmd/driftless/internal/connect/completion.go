@@ -16,7 +16,7 @@ import (
 const (
 	// completionTimeout is how long a shell may hang after the Tab key.
 	completionTimeout = time.Second
-	// completionsMax is more than anybody reads.
+	// completionsMax limits the number of keys that are offered. Nobody reads a longer list.
 	completionsMax = 2000
 )
 
@@ -47,11 +47,12 @@ func (t *Flags) CompleteMembers(suffix string) []string {
 	})
 }
 
-// plainWord matches what means nothing to a shell. Any client may have chosen a key, and Bash inserts it unquoted.
+// plainWord matches words without characters that are special to a shell. Only such keys are offered, because any
+// client may have chosen a key, and Bash inserts a completion unquoted.
 var plainWord = regexp.MustCompile(`^[\pL\pN_./:@+,-]+$`)
 
-// CompleteKeys returns the keys with a prefix for a shell, each up to its next slash. It returns all or none, because
-// the shell inserts what they have in common.
+// CompleteKeys returns shell completions for the keys with a prefix, each cut off after its next slash. It never
+// returns a partial list, because the shell inserts the prefix that all completions have in common.
 func (t *Flags) CompleteKeys(prefix string) []string {
 	return t.askQuietly(func(ctx context.Context, c *client.Client, _ *Context) (found []string) {
 		for next := (client.Range{Prefix: prefix, KeysOnly: true}); len(found) <= completionsMax; {

@@ -24,7 +24,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// A Context is a context that commands use and change.
+// A Context is a saved connection context, with the methods that commands need to use and change it.
 type Context struct{ contexts.Context }
 
 // LoadContext reads a context: the one in use, if no name is given.
@@ -45,7 +45,7 @@ func UseContext(name string) error {
 	return atomicfile.Replace(path, []byte(name+"\n"))
 }
 
-// Save writes a context. It accepts any cluster until its first use.
+// Save writes a context and removes its pin, so that the context accepts any cluster until its first use.
 func (c *Context) Save() error {
 	path, err := contexts.Path(c.Name)
 	if err != nil {
@@ -61,7 +61,7 @@ func (c *Context) Save() error {
 	return atomicfile.Replace(path, append(text, '\n'))
 }
 
-// NoKeys is an empty range. Its page names the cluster, and needs no right to any key.
+// NoKeys is an empty range. The response to it carries the cluster ID, and reading it needs no permission for any key.
 var NoKeys = client.Range{Prefix: "a", After: "b", Freshness: client.Stale(0)}
 
 // PinCluster binds a context to the cluster that it is first used with. If that fails, the next command tries again.
@@ -72,7 +72,8 @@ func (c *Context) PinCluster(ctx context.Context, from *client.Client) {
 	ctx, end := context.WithTimeout(ctx, time.Second)
 	defer end()
 	page, err := from.Range(ctx, NoKeys)
-	if failure, is := errors.AsType[*client.Error](err); is && failure.Reason == protocol.WrongMachine { // a custom machine has no keys
+	// A custom state machine has no keys to read, so take the cluster ID from the servers' status.
+	if failure, is := errors.AsType[*client.Error](err); is && failure.Reason == protocol.WrongMachine {
 		page.Cluster = c.Successor(ctx, from)
 	}
 	if page.Cluster != 0 {
@@ -122,8 +123,9 @@ func (c *Context) unpinCluster() error {
 	return err
 }
 
-// PinCreatedCluster binds the context in use to a cluster that was created at most of its addresses, unless its own cluster
-// still answers. [Context.SwitchToSuccessor] decides the same after an error here, but only while those servers run.
+// PinCreatedCluster pins the command's context to a cluster that was just created at most of the context's addresses,
+// unless the context's old cluster still responds. If this fails, [Context.SwitchToSuccessor] makes the same decision
+// in a later command, but only while the new cluster's servers are running.
 func (t *Flags) PinCreatedCluster(ctx context.Context, from *client.Client, cluster uint64) {
 	c, err := LoadContext(t.Context)
 	if err != nil || c.Cluster == 0 {
@@ -143,8 +145,9 @@ func (t *Flags) PinCreatedCluster(ctx context.Context, from *client.Client, clus
 	}
 }
 
-// SwitchToSuccessor switches a context to the cluster that has replaced its own, as after a restore: see successor. A command that
-// names a revision means the old cluster, and is refused once.
+// SwitchToSuccessor switches a context to the cluster that has replaced the context's cluster, as after a restore: see
+// [Context.Successor]. The argument revision says that the command names a revision. That revision belongs to the old
+// cluster, so the command that causes the switch is refused.
 func (c *Context) SwitchToSuccessor(ctx context.Context, s cli.Streams, from *client.Client, revision bool) error {
 	if c.Cluster == 0 || c.Directory != "" {
 		return nil
@@ -154,12 +157,13 @@ func (c *Context) SwitchToSuccessor(ctx context.Context, s cli.Streams, from *cl
 		return nil
 	}
 	message := fmt.Sprintf("the servers of %[2]s now belong to cluster %[1]s instead of cluster %[3]s", wording.ClusterName(successor), c.Name, wording.ClusterName(c.Cluster))
-	// The context may list only some members, whose machines were reused. The switch is permanent, so a member that the
-	// command has no time left for must not count as gone.
+	// The context may list only some of the old members, whose machines were reused for the new cluster, so look for
+	// the other members too. The switch is permanent, so a member must not count as gone merely because the command has
+	// run out of time to ask it.
 	ctx = context.WithoutCancel(ctx)
 	if address, own := findMember(ctx, from, c.Cluster, slices.Concat(c.Servers, c.Members)); own != nil {
 		if slices.Contains(c.Servers, address) {
-			return nil // it was only slow
+			return nil // The old cluster's server was only slow to respond.
 		}
 		return fmt.Errorf("%s, which still answers at %s: nothing was done; name the servers that you mean with 'driftless context add'", message, address)
 	}
@@ -174,14 +178,15 @@ func (c *Context) SwitchToSuccessor(ctx context.Context, s cli.Streams, from *cl
 	return nil
 }
 
-// Successor returns the cluster that most servers belong to, or 0 if there is none, or any still belongs to the context's own.
+// Successor returns the ID of the cluster that a majority of the context's servers belong to. It returns 0 if there is
+// no such cluster, or if any server still belongs to the cluster that the context is pinned to.
 func (c *Context) Successor(ctx context.Context, from *client.Client) (other uint64) {
 	ctx, end := context.WithTimeout(ctx, time.Second)
 	defer end()
 	clusters := make(chan uint64, len(c.Servers))
 	for _, address := range c.Servers {
 		go func() {
-			answer, _ := operator.StatusAt(ctx, from.At, address) // 0 without one
+			answer, _ := operator.StatusAt(ctx, from.At, address) // Without a response, the cluster ID is 0.
 			clusters <- answer.GetCluster()
 		}()
 	}
@@ -199,7 +204,8 @@ func (c *Context) Successor(ctx context.Context, from *client.Client) (other uin
 	return other
 }
 
-// UnusedContextName returns the context name for a local cluster: the wanted one, with a number if another cluster has it.
+// UnusedContextName returns the context name for the local cluster in a directory: the wanted name, with a number
+// appended if another cluster already has that name.
 func UnusedContextName(wanted, directory string) string {
 	name := wanted
 	for number := 2; ; number++ {
@@ -236,7 +242,7 @@ func ContextList() ([]string, error) {
 // CertificateWarnings returns the problems of the certificate that a context presents.
 func (c *Context) CertificateWarnings() []string {
 	reloader, err := certificate.Open(certificate.Files{Authority: c.CA, Certificate: c.Certificate, Key: c.Key}, func(error) {})
-	if err != nil { // there is none, or the client has reported the error
+	if err != nil { // Either the context has no certificate, or the client has already reported the error.
 		return nil
 	}
 	return certificates.Set{{Reloader: reloader, File: c.Certificate, AuthorityFile: c.CA, Use: certificates.OfClient}}.Warnings()

@@ -167,7 +167,8 @@ type contextRemoveCommand struct {
 	Name string `arg:"" help:"Name of the context."`
 }
 
-// Run removes a context, even a damaged one. No other takes its place, or commands would change another cluster.
+// Run removes a context, even a damaged one. No other context becomes current in its place, because later commands
+// would then change a different cluster.
 func (c *contextRemoveCommand) Run(s cli.Streams) error {
 	path, err := contexts.Path(c.Name)
 	if err != nil {

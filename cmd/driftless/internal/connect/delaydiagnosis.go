@@ -16,9 +16,10 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// A delayDiagnosis finds out why a cluster is slow while a command waits for it, so that no time is needed after a timeout.
+// A delayDiagnosis finds out why a cluster is slow while a command is still waiting for it, so that the command can
+// report the cause as soon as it times out.
 type delayDiagnosis struct {
-	status atomic.Pointer[clusterview.Status] // the last one that could be had
+	status atomic.Pointer[clusterview.Status] // status is the last status that was fetched successfully.
 
 	mutex sync.Mutex
 	cause string
@@ -40,7 +41,7 @@ func (d *delayDiagnosis) run(ctx context.Context, t *Flags, known *Context) {
 	if !environment.Sleep(ctx, step) {
 		return
 	}
-	c, err := t.client(known) // its own, which leaves the command's choice of servers alone
+	c, err := t.client(known) // A separate client does not disturb the command's choice of servers.
 	if err != nil {
 		return
 	}
@@ -68,7 +69,8 @@ func (d *delayDiagnosis) run(ctx context.Context, t *Flags, known *Context) {
 
 const causeNoCluster = "the servers belong to no cluster"
 
-// causeOfDelay returns what in a cluster's status keeps requests waiting, or "". They may wait for a new voter, unless that is 0.
+// causeOfDelay returns the condition in a cluster's status that keeps requests waiting, or "". Unless newVoter is 0, it
+// is the ID of a server that must catch up before the command can end.
 func causeOfDelay(now *clusterview.Status, err error, newVoter uint32) string {
 	if err != nil {
 		return "no server answers"
@@ -99,7 +101,8 @@ func (t *Flags) diagnoseWhileWaiting(s cli.Streams, known *Context) (stop func()
 	ctx, end := context.WithCancel(context.Background())
 	var found delayDiagnosis
 	var running sync.WaitGroup
-	target, copied := *t, *known // commands change theirs
+	// The diagnosis needs copies, because commands modify their flags and their context.
+	target, copied := *t, *known
 	running.Go(func() { found.run(ctx, &target, &copied) })
 	stopNotices := t.showDelay(s, &found)
 	return func() string {
@@ -122,7 +125,8 @@ func (t *Flags) showDelay(s cli.Streams, found *delayDiagnosis) (stop func()) {
 
 // delayNotice returns what a slow command prints beside its progress, given the cause that was found.
 func (t *Flags) delayNotice(cause string) string {
-	if cause == causeNoCluster && len(t.NamedServers) > 0 { // the command creates one, so that is no fault
+	// The command is about to create the cluster, so its absence is no problem.
+	if cause == causeNoCluster && len(t.NamedServers) > 0 {
 		cause = "checking that no running cluster uses these servers"
 		if t.Progress != nil {
 			cause = ""

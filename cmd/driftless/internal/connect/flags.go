@@ -37,21 +37,22 @@ type Flags struct {
 	steps *operator.StepTimeout // cancels the command when a step times out
 }
 
-// Needs are set by a command itself, before it connects.
+// Needs are options that a command sets itself before it connects, as opposed to the flags that the user gives.
 type Needs struct {
 	WaitForServers bool              // don't fail if no server can be reached yet
 	TimeoutPerStep bool              // the timeout applies to each step, since the total depends on the amount of data
 	Endless        bool              // the command runs until it is interrupted, and reports delays itself
 	Paged          bool              // a pager may hold the command up, which is no delay to report
 	NamedServers   []operator.Server // if set, these replace the context's servers
-	LeavesContext  bool              // it creates a cluster of them, and a context for that if need be
+	LeavesContext  bool              // the command creates a cluster of NamedServers, and a context if needed
 	OnlyCluster    uint64            // other clusters are refused; 0: any
 	NewVoter       uint32            // the ID of a server that has to catch up before the command ends; 0: none
 	// Progress says how far a slow command is. It is called concurrently, with a status that is empty at first.
 	Progress func(*clusterview.Status) meter.Step
 	// HasRevision is set if the command has a revision as an argument, which is valid only in the context's cluster.
 	HasRevision bool
-	// Interrupted ends with Ctrl-C. A command that connects twice sets it, so that no signal is lost in between.
+	// Interrupted is cancelled by Ctrl-C. A command that connects twice sets it, so that no signal is lost between the
+	// connections.
 	Interrupted context.Context
 }
 
@@ -68,10 +69,11 @@ func (t *Flags) withTimeout(ctx context.Context) (context.Context, context.Cance
 	return ctx, end
 }
 
-// Working restarts the timeout of a command that has one for each step, after a function that may take any time.
+// Working calls do, which may take any time. If the command's timeout applies to each step, the timeout is suspended
+// during the call and restarts afterwards.
 func (t *Flags) Working(do func() error) error { return t.steps.Without(do) }
 
-// chosenContext returns the command's context. If servers are named, only its certificates apply.
+// chosenContext returns the command's context. If the command names servers, only the context's certificates apply.
 func (t *Flags) chosenContext() (*Context, error) {
 	var named []string
 	for _, one := range t.NamedServers {
@@ -126,7 +128,7 @@ func (t *Flags) WithClient(s cli.Streams, do func(context.Context, *client.Clien
 			return s.Fail(cli.ExitRefused, err)
 		}
 		if known.Cluster != remembered {
-			_ = c.Close() // it is for the old cluster alone
+			_ = c.Close() // This client accepts only the old cluster.
 			c, err = t.client(known)
 			if err != nil {
 				return s.Fail(cli.ExitUsage, err)
@@ -151,7 +153,8 @@ func (t *Flags) runRequests(interrupted context.Context, s cli.Streams, known *C
 		return s.Interrupted(err)
 	}
 	_, reported := errors.AsType[cli.ExitError](err)
-	if err != nil && known.CA == "" && strings.Contains(operator.MessageOf(err), "error reading server preface") { // gRPC has no code for it
+	// gRPC has no status code for a plaintext connection to a TLS server, so match the message.
+	if err != nil && known.CA == "" && strings.Contains(operator.MessageOf(err), "error reading server preface") {
 		cause = "if the servers use TLS, repeat 'driftless context add' with --ca and --certificate"
 	}
 	cause = cmp.Or(operator.HandshakeProblem(err), cause)
@@ -183,7 +186,7 @@ func leaderlessTimeout(err error) *client.Error {
 	return &timeout
 }
 
-// WithSession is withClient for a procedure of package operator.
+// WithSession is like [Flags.WithClient], but for a procedure of package operator.
 func (t *Flags) WithSession(s cli.Streams, do func(context.Context, *operator.Session) error) error {
 	return t.WithClient(s, func(ctx context.Context, c *client.Client, known *Context) error {
 		target, err := t.TargetOf(known)
@@ -203,7 +206,8 @@ func (t *Flags) WithSession(s cli.Streams, do func(context.Context, *operator.Se
 	})
 }
 
-// previous returns the cluster of the context itself, whatever servers the command names, or nil if it can't be asked.
+// previous returns the cluster that the context itself points to, regardless of the servers that the command names. It
+// returns nil if the context or its certificates can't be loaded.
 func (t *Flags) previous() *operator.Target {
 	known, err := LoadContext(t.Context)
 	if err != nil {
@@ -242,7 +246,8 @@ func (t *Flags) proxyFor(known *Context) string {
 	return t.Proxy
 }
 
-// usesProxy reports whether connections may go through a proxy, so that a direct one proves nothing.
+// usesProxy reports whether connections may go through a proxy, in which case a failed direct connection proves
+// nothing.
 func (t *Flags) usesProxy(known *Context) bool {
 	if proxy := t.proxyFor(known); proxy != "" {
 		return proxy != clientconn.NoProxy
@@ -271,7 +276,8 @@ func (c *Context) checkReachable(ctx context.Context) error {
 	for range c.Servers {
 		cause = <-reached
 		if cause == nil {
-			if time.Since(begun) > slowDial { // The other lookups are about to end too.
+			// Name lookups are slow. Give the other lookups a moment to finish, so that slowLookups caches them too.
+			if time.Since(begun) > slowDial {
 				environment.Sleep(ctx, 100*time.Millisecond)
 			}
 			return nil

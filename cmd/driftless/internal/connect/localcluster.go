@@ -10,10 +10,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/contexts"
 )
 
-// WithRunningClusters adds to the error about an absent cluster the local ones that do run. Its context may be nil.
+// WithRunningClusters extends the error about an absent cluster with the names of the local clusters that are running.
+// The argument absent is the absent cluster's context, and may be nil.
 func WithRunningClusters(err error, absent *Context) error {
 	var running []string
-	names, _ := ContextList() // it is only advice
+	names, _ := ContextList() // The list only serves as advice, so an error is ignored.
 	for _, name := range names {
 		if other, err := LoadContext(name); err == nil && other.Directory != "" && (absent == nil || name != absent.Name) {
 			if _, runs := localstate.Process(other.Directory); runs {

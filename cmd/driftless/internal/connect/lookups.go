@@ -9,14 +9,16 @@ import (
 )
 
 const (
-	// slowDial is longer than a dial takes unless its name lookup is slow.
+	// A dial that takes longer than slowDial is assumed to have had a slow name lookup.
 	slowDial = time.Second
-	// lookupMemory covers the start of a command, and is too short to keep one from a server that has moved.
+	// lookupMemory is how long a slow lookup is cached. It is long enough for the start of a command, and too short to
+	// keep the command from reaching a server that has moved.
 	lookupMemory = 10 * time.Second
 )
 
-// slowLookups holds where addresses have led a moment ago, if finding that out was slow. A command checks that a server
-// listens, and then connects with one or more clients. It would otherwise spend its whole timeout on the same lookups.
+// slowLookups caches the resolved addresses of recent slow name lookups. A command checks that a server listens, and
+// then connects with one or more clients. Without the cache, it could spend its whole timeout on repeating the same
+// lookups.
 var slowLookups sync.Map
 
 // dial is the dialer of all commands.

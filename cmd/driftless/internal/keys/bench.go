@@ -66,13 +66,14 @@ type requestStats struct {
 
 // Run measures a cluster, and removes its own keys even if the measurement fails.
 func (b *BenchCommand) Run(s cli.Streams) error {
-	if b.Timeout > 0 { // else there is no limit
+	if b.Timeout > 0 { // A timeout of 0 means no limit, and stays 0.
 		b.Timeout += b.For
 	}
 	return b.WithClient(s, func(ctx context.Context, c *client.Client, _ *connect.Context) error {
 		brief, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		_, _, err := c.Delete(brief, benchKey(0)) // Without the right to write, nothing is left behind.
+		// Check the permission to write first, so that a client without it fails before there is anything to clean up.
+		_, _, err := c.Delete(brief, benchKey(0))
 		if refusal, is := errors.AsType[*client.Error](err); is && refusal.Reason == protocol.NotAllowed {
 			return err
 		}
@@ -106,7 +107,8 @@ func (b *BenchCommand) isRead(number, request int) bool { return (number+request
 // measure sends requests from all clients for the given time.
 func (b *BenchCommand) measure(ctx context.Context, c *client.Client) (*BenchResult, error) {
 	value := make([]byte, b.Bytes)
-	took := make([][2][]time.Duration, b.Clients) // by client, writes and reads
+	// For each client, took holds the latencies of its writes and of its reads.
+	took := make([][2][]time.Duration, b.Clients)
 	begun := time.Now()
 	err := b.runClients(ctx, func(ctx context.Context, number int) error {
 		for request := 0; time.Since(begun) < b.For; request++ {

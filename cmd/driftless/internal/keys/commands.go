@@ -148,10 +148,11 @@ func (g *getCommand) Run(s cli.Streams) error {
 	})
 }
 
-// timeLeftTimeout limits how long a value that was read waits for its remaining time.
+// timeLeftTimeout limits the request for a key's remaining TTL, which delays printing the value.
 const timeLeftTimeout = 2 * time.Second
 
-// timeLeft returns 0 if the time is not known. That is no failure, since the value has been read.
+// timeLeft returns the key's remaining TTL, or 0 if it is not known. The command does not fail in that case, since the
+// value has been read.
 func (g *getCommand) timeLeft(ctx context.Context, c *client.Client) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, timeLeftTimeout)
 	defer cancel()
@@ -165,7 +166,8 @@ func (g *getCommand) show(ctx context.Context, s cli.Streams, c *client.Client, 
 	file, isFile := s.Out.(*os.File)
 	atTerminal := isFile && cli.IsTerminal(file)
 	var left time.Duration
-	if found.TTL != 0 && (g.JSON || atTerminal) { // A script may read standard error together with the value.
+	// A script gets no notice of the expiry, because it may capture standard error together with the value.
+	if found.TTL != 0 && (g.JSON || atTerminal) {
 		left = g.timeLeft(ctx, c)
 	}
 	out := bufio.NewWriter(s.Out)
@@ -244,7 +246,8 @@ func (p *casCommand) Run(s cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		if !swapped { // the command fails, and yet names a revision of this cluster
+		// Pin the context although the command fails, because its output names a revision of this cluster.
+		if !swapped {
 			known.PinCluster(ctx, c)
 		}
 		message := fmt.Sprintf("stored at revision %d", revision)

@@ -100,8 +100,8 @@ type prefixDeletion struct {
 	store   deletingStore
 
 	summary  prefixSummary
-	handled  atomic.Uint64 // the summary's keys, for the goroutine that reports progress
-	revision uint64        // of the last deletion; 0: there was none
+	handled  atomic.Uint64 // handled is a copy of summary.Keys for the goroutine that reports progress.
+	revision uint64        // revision is the revision of the last deletion, or 0 if there was none.
 	singly   bool          // the cluster has refused a transaction
 }
 
@@ -123,13 +123,15 @@ func (p *prefixDeletion) run(ctx context.Context) error {
 	return err
 }
 
-// forEachBatch reads page by page. A list of one revision would keep the removed keys in the memory of a server that
-// may be short of it, and servers before 0.8.0 have none.
+// forEachBatch calls do with the prefix's keys, in batches that fit in a transaction. It reads each page with a
+// separate request. Listing all keys at one revision would keep the deleted keys in the memory of a server that may be
+// short of memory, and servers before 0.8.0 don't support such a list.
 func (p *prefixDeletion) forEachBatch(ctx context.Context, do func([]client.Item) error) error {
 	question := client.Range{Prefix: p.command.Key, KeysOnly: true}
 	page, err := p.store.Range(ctx, question)
 	cluster, begun := page.Cluster, page.Revision
-	// Later keys stay, so that a busy writer can't keep the command deleting.
+	// Keys that were written after the first page was read are kept, so that a busy writer can't keep the command
+	// deleting forever.
 	isLater := func(i client.Item) bool { return i.Revision > begun }
 	for ; err == nil; page, err = p.store.Range(ctx, question) {
 		if page.Cluster != cluster {
@@ -166,13 +168,15 @@ func (p *prefixDeletion) remove(ctx context.Context, items []client.Item) error 
 		if err == nil || ctx.Err() != nil || operator.MayHaveHappened(err) {
 			return err
 		}
-		// Below release 3 there are no transactions. Any other refusal comes again for the single keys.
+		// Below feature level 3 there are no transactions. If the refusal had another cause, the single deletions are
+		// refused as well.
 		p.singly = true
 	}
 	return p.removeSingly(ctx, items)
 }
 
-// removeSingly sends its requests together, so that they share commits.
+// removeSingly deletes each key with a request of its own. It sends the requests concurrently, so that they share
+// commits.
 func (p *prefixDeletion) removeSingly(ctx context.Context, items []client.Item) error {
 	revisions, failures := make([]uint64, len(items)), make([]error, len(items))
 	var requests sync.WaitGroup

@@ -28,7 +28,7 @@ type exportCommand struct {
 	connect.Flags `embed:"" set:"timeout=Time to wait for each step"`
 }
 
-// Run prints the items of one revision.
+// Run prints the keys and values, all as of the same revision.
 func (e *exportCommand) Run(s cli.Streams) error {
 	if e.Backup != "" {
 		return e.WithBackup(s, e.Backup, func(backup *operator.Backup) error { return e.exportBackup(s, backup) })

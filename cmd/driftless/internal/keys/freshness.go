@@ -30,8 +30,8 @@ func (f *freshnessFlags) mode() client.Freshness {
 	return client.Linearizable
 }
 
-// warnOfMissedEntries warns if a stale read may have missed acknowledged changes. That is no failure: the caller has
-// accepted old data, and an outage is when it needs them.
+// warnOfMissedEntries warns if a stale read may have missed acknowledged changes. The command does not fail, because
+// the caller has accepted stale data, and needs that data most during an outage.
 func (f *freshnessFlags) warnOfMissedEntries(ctx context.Context, s cli.Streams, c *client.Client, known *connect.Context) {
 	if entries := f.missedEntries(ctx, c, known); entries > 0 {
 		fmt.Fprintln(s.Err, "driftless: "+clusterview.UnappliedWarning(entries))
@@ -47,11 +47,11 @@ func (f *freshnessFlags) missedEntries(ctx context.Context, c *client.Client, kn
 	if own == 0 {
 		asking, end := context.WithTimeout(ctx, clusterview.StatusTimeout)
 		defer end()
-		page, _ := c.Range(asking, connect.NoKeys) // 0 without one
+		page, _ := c.Range(asking, connect.NoKeys) // Without a response, the cluster ID stays 0.
 		own = page.Cluster
 	}
 	isForeign := func(answer *api.StatusResponse) bool { return own != 0 && answer.GetCluster() != own }
-	// One answer that names a leader settles it, so a silent server delays no read.
+	// One response that names a leader is enough, so a silent server does not delay the read.
 	answers := operator.StatusOfEach(ctx, c, known.Servers, func(answer *api.StatusResponse) bool { return answer.GetLeader() != 0 && !isForeign(answer) })
 	return clusterview.UnappliedByAny(slices.DeleteFunc(answers, isForeign))
 }

@@ -27,7 +27,7 @@ type listCommand struct {
 	connect.Flags  `embed:""`
 }
 
-// Run prints the items of one revision.
+// Run prints the keys and values, as of a single revision if possible.
 func (l *listCommand) Run(s cli.Streams) error {
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -65,8 +65,9 @@ func printPage(s cli.Streams, asJSON bool, page client.Page, withValues bool) er
 	return cli.Flush(out)
 }
 
-// pagesOf yields the pages of one revision. If that fails, a lenient caller gets the rest page by page, with a warning:
-// `kv list` has always worked with older servers, and while a server fails.
+// pagesOf yields the pages of a range, all read at the same revision. If that fails and lenient is set, it prints a
+// warning and reads the remaining pages with separate requests, because `kv list` must keep working with older servers,
+// and while a server fails.
 func pagesOf(ctx context.Context, s cli.Streams, c *client.Client, r client.Range, lenient bool) iter.Seq2[client.Page, error] {
 	return func(yield func(client.Page, error) bool) {
 		var page client.Page

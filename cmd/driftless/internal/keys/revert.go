@@ -64,7 +64,8 @@ func (d *difference) WriteText(out io.Writer) {
 	}
 }
 
-// differenceOf compares a key's items, of which one may be nil. It returns nil if there is nothing to put back.
+// differenceOf compares a key's item in the backup with its current item. One of the two may be nil. It returns nil if
+// there is nothing to revert.
 func differenceOf(old, now *client.Item) *difference {
 	if cmp.Or(old, now).TTL != 0 || old != nil && now != nil && now.TTL == 0 && bytes.Equal(old.Value, now.Value) {
 		return nil
@@ -80,7 +81,8 @@ func differenceOf(old, now *client.Item) *difference {
 	return d
 }
 
-// compare passes on the differences, by key. It holds only a page of either side.
+// compare calls found for each difference between the backup and the cluster, in the order of the keys. It keeps only
+// one page of either side in memory.
 func (d *diffCommand) compare(
 	ctx context.Context, s cli.Streams, c *client.Client, backup *operator.Backup, found func(*difference),
 ) error {
@@ -88,7 +90,8 @@ func (d *diffCommand) compare(
 	nextPage, stop := iter.Pull2(pagesOf(ctx, s, c, client.Range{Prefix: prefix}, false))
 	defer stop()
 	live, err, _ := nextPage()
-	// merge takes the live items up to the backup's next one, or all that are left.
+	// merge compares the cluster's items up to the key of old, which is the backup's next item. If old is nil, merge
+	// compares all remaining items.
 	merge := func(old *client.Item) error {
 		for err == nil {
 			if len(live.Items) == 0 && live.More {
@@ -126,7 +129,7 @@ func (d *diffCommand) compare(
 	})
 }
 
-// show prints the differences that a function wants, and then calls another.
+// show prints the differences that wants selects, and afterwards calls then.
 func (d *diffCommand) show(s cli.Streams, wants func(*difference) bool, then func(context.Context, *client.Client) error) error {
 	d.Paged, d.TimeoutPerStep = true, true
 	return d.WithBackup(s, d.File, func(backup *operator.Backup) error {

@@ -219,7 +219,7 @@ func (b *batch) add(change client.Change, conditions ...client.Condition) error 
 
 func (b *batch) flush() error { return b.send(false) }
 
-// send makes the changes. If a condition does not hold, that is an error unless they are optional.
+// send commits the batch's changes. A failed condition is an error, unless optional is set.
 func (b *batch) send(optional bool) error {
 	if len(b.changes) == 0 {
 		return nil
@@ -244,8 +244,9 @@ func (b *batch) send(optional bool) error {
 	})
 }
 
-// transact makes the changes in one transaction. The longest keys and values leave no room for a condition in it, so
-// such a change is alone in its batch, and takes other requests.
+// transact commits the batch's changes in one transaction. A change with a key and value of nearly maximum size leaves
+// no room in a transaction for its condition. Such a change is alone in its batch, and is made with several requests
+// instead.
 func (b *batch) transact() (done client.Outcome, err error) {
 	if b.bytes <= protocol.TransactionBytesMax || len(b.conditions) == 0 {
 		return b.client.Transact(b.context, b.conditions, b.changes...)
@@ -257,7 +258,7 @@ func (b *batch) transact() (done client.Outcome, err error) {
 		return done, err
 	case change.TTL > 0: // Only a transaction sets a time to live, so the read has to stand in for the condition.
 		return b.client.Transact(b.context, nil, change)
-	case now.TTL != 0: // A swap would keep the deadline, so the key ends early.
+	case now.TTL != 0: // A compare-and-swap would keep the key's expiry, so delete the key first.
 		done, err = b.client.Transact(b.context, b.conditions, client.Change{Key: change.Key, Delete: true})
 		if err != nil || !done.Applied {
 			return done, err

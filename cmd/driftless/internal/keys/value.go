@@ -14,11 +14,13 @@ import (
 
 const emptyValueWarning = "no value was given and standard input is empty, so the value is empty"
 
-// readValue returns the argument or, without one, standard input. An empty input is probably unintended unless it is an
-// empty file: in a script, an unset variable makes the argument vanish. The error has been reported.
+// readValue returns the value from the argument or, if there is no argument, from standard input. An empty input is
+// probably unintended unless it is an empty file, because in a script an unset variable makes the argument vanish. An
+// error that readValue returns has already been printed.
 func readValue(s cli.Streams, given *string) (value []byte, unintended bool, err error) {
 	if given != nil {
-		if *given == "-" { // for backups it means standard input, but 0.6.0 stores it
+		// For backups "-" means standard input, but as a value it is stored literally, as in 0.6.0.
+		if *given == "-" {
 			fmt.Fprintln(s.Err, `driftless: the value is the text "-": omit it to read standard input`)
 		}
 		return []byte(*given), false, nil
@@ -37,7 +39,8 @@ func readValue(s cli.Streams, given *string) (value []byte, unintended bool, err
 	return value, len(value) == 0 && !isEmptyFile(s.In), nil
 }
 
-// isEmptyFile reports whether an input is a regular file without a byte. One that a loop has read to its end is not.
+// isEmptyFile reports whether an input is a regular file of size 0. A file that a shell loop has merely read to its end
+// does not count.
 func isEmptyFile(input io.Reader) bool {
 	file, is := input.(*os.File)
 	if !is {

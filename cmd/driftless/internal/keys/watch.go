@@ -52,9 +52,11 @@ func (w *watchCommand) follow(interrupted context.Context, s cli.Streams) error 
 		reported := make(chan struct{})
 		go func() { defer close(reported); reportSilence(ctx, s.Err, c, known) }()
 		defer func() { end(); <-reported }()
-		// A watch never ends with success, and a later one may continue from its revisions.
+		// WithClient pins the context only after a success, and a watch never ends with success. So pin it here,
+		// because a later watch may resume from the revisions that this watch prints.
 		pin := sync.OnceFunc(func() {
-			if which.OnlyCluster == 0 || known.Cluster == 0 && known.Successor(ctx, c) == which.OnlyCluster { // --cluster may name a minority
+			// Don't pin the context to a cluster from --cluster that only a minority of the servers belong to.
+			if which.OnlyCluster == 0 || known.Cluster == 0 && known.Successor(ctx, c) == which.OnlyCluster {
 				known.PinCluster(ctx, c)
 			}
 		})

@@ -65,7 +65,8 @@ func (k *kubernetesAPI) podPath(name string) string {
 
 // request sends a JSON body, if there is one, and decodes the answer unless into is nil.
 func (k *kubernetesAPI) request(ctx context.Context, method, path, body string, into any) error {
-	token, err := os.ReadFile(filepath.Join(serviceAccountDirectory, "token")) // Kubernetes renews it
+	// Kubernetes rotates the token, so it is read for every request.
+	token, err := os.ReadFile(filepath.Join(serviceAccountDirectory, "token"))
 	if err != nil {
 		return err
 	}
@@ -127,7 +128,7 @@ type serverPod struct {
 	present   bool // it exists, and is not being deleted
 	running   bool // its container runs
 	ready     bool
-	stuck     bool // it finds no node, or its container fails to start
+	stuck     bool // the pod can't be scheduled, or its container fails to start
 	outdated  bool // the rollout is to replace it
 }
 
@@ -169,9 +170,9 @@ func (k *kubernetesAPI) pod(ctx context.Context, set string, id uint32, revision
 	return p, err
 }
 
-// remove ends a pod, but not a later one of the same name. A running server is evicted, so that the disruption budget
-// decides between a rollout and a drain that begin at the same moment. The budget would also protect a server that
-// can't start, which is therefore deleted.
+// remove terminates a pod, but never a newer pod with the same name. A running server is evicted, so that the
+// disruption budget decides between a rollout and a node drain that begin at the same moment. The budget would also
+// protect a server that can't start, so such a server's pod is deleted instead.
 func (k *kubernetesAPI) remove(ctx context.Context, p *serverPod) error {
 	options := fmt.Sprintf(`{"preconditions":{"uid":%q}}`, p.uid)
 	if !p.running {

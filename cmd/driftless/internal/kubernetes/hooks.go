@@ -14,7 +14,8 @@ import (
 // stuckPatience is how long a rollout must seem to need an operator before Helm stops waiting for it.
 const stuckPatience = 10 * time.Second
 
-// prepare removes a default that Kubernetes refuses together with OnDelete, and that server-side apply can't remove.
+// prepare removes the StatefulSet's default rollingUpdate field. Kubernetes rejects that field together with the
+// strategy OnDelete, and server-side apply can't remove it.
 func (r *RolloutCommand) prepare(ctx context.Context, k *kubernetesAPI) error {
 	ctx, cancel := context.WithTimeout(ctx, rolloutStepTimeout)
 	defer cancel()
@@ -22,12 +23,13 @@ func (r *RolloutCommand) prepare(ctx context.Context, k *kubernetesAPI) error {
 	return k.request(ctx, http.MethodPatch, k.statefulSetPath(r.StatefulSet), patch, nil)
 }
 
-// hold runs before Helm applies a held StatefulSet. Its job repeats it if the StatefulSet changes meanwhile.
+// hold readies the existing StatefulSet before Helm applies a held StatefulSet (see partition.go) over it. If the
+// StatefulSet changes meanwhile, hold fails and its Kubernetes job retries it.
 func (r *RolloutCommand) hold(ctx context.Context, k *kubernetesAPI) error {
 	ctx, cancel := context.WithTimeout(ctx, rolloutStepTimeout)
 	defer cancel()
 	set, err := k.statefulSet(ctx, r.StatefulSet)
-	if errors.Is(err, errNoSuchObject) { // it was deleted to change the size of its volumes
+	if errors.Is(err, errNoSuchObject) { // The StatefulSet was deleted in order to resize its volumes.
 		return nil
 	}
 	if err != nil {
@@ -48,7 +50,8 @@ func (r *RolloutCommand) await(ctx context.Context, k *kubernetesAPI, s cli.Stre
 	for moving := time.Now(); ; {
 		set, action, err := r.plan(ctx, k)
 		if action.change != nil && action.change.currentRevision != "" {
-			// The operator may delete pods next, while the rollout's own pod still waits for a certificate.
+			// Advance the revision here, because the operator may delete pods next, while the rollout's own pod is
+			// still waiting for a certificate.
 			err = k.change(ctx, set, action.change)
 		}
 		if !errors.As(err, new(stuckError)) {

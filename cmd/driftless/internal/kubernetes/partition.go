@@ -21,8 +21,9 @@ const (
 	// heldPartition is also in the chart's _names.tpl.
 	heldPartition       = 1000
 	partitionAnnotation = "driftless/partition"
-	// keepAnnotation is the number of servers, from the first on, that stay as they are. It is part of the StatefulSet
-	// so that it changes together with the pods' template. The chart says why there are two.
+	// keepAnnotation holds the number of servers, counted from the first, whose pods are not replaced. It is part of
+	// the StatefulSet so that it changes together with the pods' template. The chart explains why the strategy OnDelete
+	// has an annotation of its own.
 	keepAnnotation         = "driftless/keep-first"
 	onDeleteKeepAnnotation = "driftless/keep"
 	// rolloutAnnotation names the one rollout that may replace pods. Its pod has the same value in rolloutVariable.
@@ -50,7 +51,8 @@ type statefulSet struct {
 	}
 }
 
-// A statefulSetChange is one write to a StatefulSet: of its current revision, or else of both partitions.
+// A statefulSetChange is one write to a StatefulSet. It sets the current revision if currentRevision is not empty, and
+// otherwise both the partition and the saved partition.
 type statefulSetChange struct {
 	currentRevision string
 	// A partition of 0 is removed. That means the same to Kubernetes, and leaves the field without an owner for
@@ -94,8 +96,8 @@ func (s *statefulSet) kept() (uint32, error) {
 	return max(uint32(keep), s.operatorsPartition()), nil
 }
 
-// advanceRevision returns the change after which new pods have the newest revision, or nil if none is due. Below an
-// operator's partition they are to keep the old one.
+// advanceRevision returns the change after which new pods get the newest revision, or nil if no change is needed. It
+// also returns nil if an operator has set a partition, because the pods below it must keep the old revision.
 func (s *statefulSet) advanceRevision() *statefulSetChange {
 	if s.Status.CurrentRevision == s.Status.UpdateRevision || s.operatorsPartition() > 0 {
 		return nil
@@ -108,7 +110,7 @@ func (s *statefulSet) beforeHolding() *statefulSetChange {
 	switch {
 	case s.held():
 		return nil
-	case s.onDelete(): // Kubernetes has left the current revision at that of the installation
+	case s.onDelete(): // Under OnDelete, Kubernetes has not advanced the current revision since the installation.
 		return s.advanceRevision()
 	case s.partition() > 0:
 		return &statefulSetChange{partition: heldPartition, savedPartition: s.partition()}

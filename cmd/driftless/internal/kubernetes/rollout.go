@@ -65,7 +65,8 @@ func (r *RolloutCommand) Run(s cli.Streams) error {
 	return nil
 }
 
-// follow takes one step after the other and prints each change of state. Helm and Argo CD wait for its readiness.
+// follow runs the rollout step by step, and prints each change of state. It serves a readiness probe that succeeds
+// while the rollout is complete, which Helm and Argo CD wait for.
 func (r *RolloutCommand) follow(ctx context.Context, k *kubernetesAPI, s cli.Streams) error {
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", r.ReadyAddress)
 	if err != nil {
@@ -121,7 +122,8 @@ func rolloutState(action rolloutAction, obstacle error) string {
 	}
 }
 
-// step takes at most one action, and returns it. An error names the obstacle; neither means that nothing is left to do.
+// step takes at most one action, and returns it. An error names the obstacle. If there is neither an action nor an
+// error, the rollout is complete.
 func (r *RolloutCommand) step(ctx context.Context, k *kubernetesAPI) (rolloutAction, error) {
 	ctx, cancel := context.WithTimeout(ctx, rolloutStepTimeout)
 	defer cancel()
@@ -159,7 +161,7 @@ func (r *RolloutCommand) plan(ctx context.Context, k *kubernetesAPI) (*statefulS
 	return set, action, err
 }
 
-// nextAction decides for the rollout of this name. The pods are in the order of their IDs.
+// nextAction decides what the rollout with the given name does next. The pods must be in the order of their IDs.
 func nextAction(name string, set *statefulSet, pods []serverPod, ask func() (*clusterview.Status, error)) (rolloutAction, error) {
 	switch {
 	case set.Status.ObservedGeneration < set.Metadata.Generation:
@@ -169,8 +171,9 @@ func nextAction(name string, set *statefulSet, pods []serverPod, ask func() (*cl
 	}
 	action, err := nextReplacement(set, pods, ask)
 	if err == nil && set.Metadata.Annotations[rolloutAnnotation] != name {
-		// The pod of the previous upgrade runs until the new one is ready, and may still have the old settings. It does
-		// name obstacles, because 'kubectl logs' shows the older pod of a Deployment.
+		// The rollout pod of the previous upgrade runs until the new rollout pod is ready, and may still have the old
+		// settings, so it must not act. It still reports obstacles, because 'kubectl logs' shows the older pod of a
+		// Deployment.
 		return rolloutAction{}, errors.New("the next step is up to the newest pod of this Deployment")
 	}
 	return action, err
@@ -238,8 +241,9 @@ func CurrentStatus(ctx context.Context) (*clusterview.Status, error) {
 	return session.Status(ctx)
 }
 
-// nextPod chooses the pod to replace: one whose server does not run, or else one that leaves no other server missing.
-// An error names the obstacle; neither means that nothing is left to do.
+// nextPod chooses the outdated pod to replace: preferably a pod whose server is not running, or else a pod whose server
+// would be the only one missing. An error names the obstacle. If there is neither a pod nor an error, nothing is left
+// to do.
 func nextPod(pods []serverPod, ask func() (*clusterview.Status, error)) (*serverPod, error) {
 	if next := podToRegainQuorum(pods); next != nil {
 		return next, nil
@@ -274,8 +278,9 @@ func nextPod(pods []serverPod, ask func() (*clusterview.Status, error)) (*server
 	}
 }
 
-// catchesUp reports whether a missing server is a learner that follows the leader. An upgrade that also adds servers
-// starts them with the old revision, and one that is interrupted while it joins gets no vote.
+// catchesUp reports whether a missing server is a learner that follows the leader. Its pod must not be replaced yet: an
+// upgrade that also adds servers starts them with the old revision, and a server that is interrupted while it joins
+// does not become a voter.
 func catchesUp(status *clusterview.Status, id uint32) bool {
 	for i := range status.Servers {
 		if s := &status.Servers[i]; s.ID == id {
@@ -285,9 +290,9 @@ func catchesUp(status *clusterview.Status, id uint32) bool {
 	return false
 }
 
-// podToRegainQuorum returns an outdated pod that does not run, if no pod is ready and all updated ones run. Those can't
-// become ready alone, so waiting for them would never end. This repairs pods that were deleted right after an upgrade,
-// and came back before the revision was advanced.
+// podToRegainQuorum returns an outdated pod that is not running, if no pod is ready and all updated pods are running.
+// The updated pods can't become ready without a quorum, so waiting for them would never end. This repairs pods that
+// were deleted right after an upgrade, and came back before the revision was advanced.
 func podToRegainQuorum(pods []serverPod) *serverPod {
 	if slices.ContainsFunc(pods, func(p serverPod) bool { return p.ready || !p.present || !p.outdated && !p.running }) {
 		return nil

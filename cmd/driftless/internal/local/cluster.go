@@ -42,7 +42,7 @@ type Cluster struct {
 
 	mutex sync.Mutex // guards the fields below
 	localstate.Record
-	untried []uint32 // the nodes that certainly have never received it
+	untried []uint32 // untried lists the nodes that have certainly never received the plan.
 }
 
 // Open locks a directory for this process.
@@ -60,7 +60,7 @@ func Open(directory string) (*Cluster, error) {
 		return nil, fmt.Errorf("the cluster's directory can't be written: %w; choose another with --dir", err)
 	}
 	if lock.Take(c.Lock) != nil {
-		pid, _ := io.ReadAll(c.Lock) // it may still be starting
+		pid, _ := io.ReadAll(c.Lock) // The file is empty if its owner is still starting.
 		_ = c.Lock.Close()
 		return nil, fmt.Errorf("process %s already runs the cluster in %s: stop it with Ctrl-C or 'kill %[1]s', or choose another directory with --dir",
 			cmp.Or(strings.TrimSpace(string(pid)), "PID"), directory)
@@ -84,8 +84,8 @@ func (c *Cluster) Path(elements ...string) string {
 	return filepath.Join(append([]string{c.Directory}, elements...)...)
 }
 
-// localFiles are patterns for what a local cluster overwrites or deletes. The plan is last, so that an interrupted reset can
-// be repeated.
+// localFiles are patterns for the files that a local cluster overwrites or deletes. The plan, cluster.json, is last, so
+// that an interrupted reset can be repeated.
 var localFiles = []string{
 	"node[0-9]", "node[0-9].yaml", "node[0-9].log", "certificates/ca.pem", "certificates/server.pem", "certificates/client.pem",
 	"certificates/peer-ca.pem", "certificates/peer.pem", "curl", "cluster.json",
@@ -97,7 +97,7 @@ const curlOptions = "silent\nshow-error\n"
 // checkOwner returns an error if the directory has a cluster's file names, but this command did not write them. They may be the
 // data and the certificates of servers that were set up by hand.
 func (c *Cluster) checkOwner() error {
-	options, _ := os.ReadFile(c.Path("curl")) // it remains if the plan is lost
+	options, _ := os.ReadFile(c.Path("curl")) // This file identifies the directory even if the plan is lost.
 	if new(localstate.Record).Read(c.Directory) == nil || strings.HasPrefix(string(options), curlOptions) {
 		return nil
 	}
@@ -128,7 +128,8 @@ func (c *Cluster) Load(nodes int) error {
 		c.Plan = formation.NewPlan(ids...)
 		data, _ := fs.Glob(os.DirFS(c.Directory), "node[0-9]/*") // the pattern is valid
 		if slices.ContainsFunc(data, func(name string) bool { return filepath.Base(name) != "lost+found" }) {
-			c.Bootstrapped = ids // only the plan was lost: empty nodes must join, or they could form a second cluster
+			// Only the plan was lost. Empty nodes must join the others, or they could form a second cluster.
+			c.Bootstrapped = ids
 		} else {
 			c.untried = ids
 		}
@@ -152,7 +153,7 @@ func (c *Cluster) resetAdvice(node uint32) string {
 }
 
 const (
-	segmentBytes = 16 << 20         // of nodes
+	segmentBytes = 16 << 20         // the size of a node's log segments, and of its journal
 	nodeBytes    = 3 * segmentBytes // a node's initial size: two segments and a journal
 )
 
@@ -177,8 +178,9 @@ func (c *Cluster) Save() error {
 	return atomicfile.Replace(c.Path("cluster.json"), append(text, '\n'))
 }
 
-// awaitStopped returns an error if a process keeps using the data of a node: it would acknowledge writes into deleted files.
-// The nodes of an 'up' that was killed need a moment to stop.
+// awaitStopped waits until no process uses a node's data, since the nodes of a killed 'driftless up' need a moment to
+// stop. It returns an error if a process keeps running, because after a reset that process would acknowledge writes
+// into deleted files.
 func (c *Cluster) awaitStopped(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
@@ -196,14 +198,16 @@ func (c *Cluster) awaitStopped(ctx context.Context) error {
 	return nil
 }
 
-// reset removes the cluster's files, and no others: without a cluster, files with these names are the user's own.
+// reset removes the cluster's files, and no others. If the directory holds no cluster, it removes nothing, because
+// files with the same names would be the user's own.
 func (c *Cluster) reset() error {
 	settings, _ := fs.Glob(os.DirFS(c.Directory), "node[0-9].yaml") // the pattern is valid
 	if _, err := os.Lstat(c.Path("cluster.json")); err != nil && len(settings) == 0 {
 		return nil
 	}
 	for _, pattern := range localFiles {
-		found, err := fs.Glob(os.DirFS(c.Directory), pattern) // the directory's own name is no pattern
+		// DirFS keeps the directory's name from being read as a pattern.
+		found, err := fs.Glob(os.DirFS(c.Directory), pattern)
 		if err != nil {
 			return err
 		}
@@ -313,10 +317,12 @@ func (c *Cluster) configure(nodes []localNode) error {
 	return atomicfile.Replace(c.Path("curl"), []byte(options))
 }
 
-// process runs a node. After each start, the caller makes sure that the node is a member.
+// process returns the process for a node, without starting it. The function started is called after each start, so that
+// the caller can make sure that the node is a member.
 func (c *Cluster) process(n localNode, started func(context.Context)) *serverProcess {
 	name := fmt.Sprintf("node%d", n.id)
-	_ = os.Remove(c.Path(name + ".log")) // of the previous run; if that fails, the new log is appended
+	// Remove the log of the previous run. If that fails, the new log is appended to it.
+	_ = os.Remove(c.Path(name + ".log"))
 	return &serverProcess{
 		name: fmt.Sprintf("node %d", n.id), log: c.Path(name + ".log"), started: started,
 		arguments: []string{"serve", "--with-parent", "--config", c.Path(name + ".yaml")},

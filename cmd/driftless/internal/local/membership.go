@@ -59,7 +59,8 @@ func (c *Cluster) bootstrapOrJoin(ctx context.Context, asking *client.Client, n 
 	if step.Verdict == formation.Act && !joins {
 		err = session.Send(ctx, step.Requests[0], grpc.WaitForReady(true))
 	}
-	if err == nil && intent.Handover != formation.Certainly { // Other commands wait for the record, but not for a join.
+	// Record this before joining, because other commands wait for the record, but need not wait for a join.
+	if err == nil && intent.Handover != formation.Certainly {
 		err = c.markBootstrapped(n.id)
 	}
 	if err != nil || !joins {
@@ -74,7 +75,8 @@ func (c *Cluster) bootstrapOrJoin(ctx context.Context, asking *client.Client, n 
 	return nil
 }
 
-// beginHandover returns whether a node has got the plan. From then on, it may have.
+// beginHandover returns whether a node has already received the plan. The caller is about to send the plan, so later
+// calls never return [formation.Never] for that node.
 func (c *Cluster) beginHandover(id uint32) formation.Handover {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -95,7 +97,8 @@ func (c *Cluster) markBootstrapped(id uint32) error {
 	c.Bootstrapped = append(c.Bootstrapped, id)
 	err := c.Save()
 	if err != nil {
-		c.Bootstrapped = c.Bootstrapped[:len(c.Bootstrapped)-1] // other commands read the file, so the caller must retry
+		// Other commands read the file, so undo the change in memory and let the caller retry.
+		c.Bootstrapped = c.Bootstrapped[:len(c.Bootstrapped)-1]
 	}
 	return err
 }

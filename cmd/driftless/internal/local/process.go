@@ -23,10 +23,11 @@ import (
 type serverProcess struct {
 	name      string
 	arguments []string
-	log       string                // the path of its log
-	started   func(context.Context) // called whenever it has started; the context ends with it
-	downtime  time.Duration         // how long it stays down after the user has ended it
-	id        atomic.Int64
+	log       string // the path of its log
+	// started is called after each start, with a context that ends when the process exits.
+	started  func(context.Context)
+	downtime time.Duration // how long it stays down after the user has ended it
+	id       atomic.Int64
 }
 
 const (
@@ -64,8 +65,8 @@ func (p *serverProcess) run(ctx context.Context, notify func(string)) {
 	}
 }
 
-// hasFailedToStart reports whether a process has soon exited with an error of its own. The code alone does not tell,
-// because on Windows a killed process has one too.
+// hasFailedToStart reports whether a process could not be started, or soon exited with an error of its own. The exit
+// code alone does not show that, because on Windows a killed process has an exit code too.
 func hasFailedToStart(err error, ran time.Duration) bool {
 	ended, hasRun := errors.AsType[*exec.ExitError](err)
 	return err != nil && (!hasRun || ended.Exited() && ran <= restartPauseMax)
@@ -136,11 +137,11 @@ func lastLine(path string) string {
 	}
 	defer log.Close() //nolint:errcheck // it is only read
 	if size, err := log.Seek(0, io.SeekEnd); err == nil && size > most {
-		_, _ = log.Seek(-most, io.SeekEnd) // else the whole log is read
+		_, _ = log.Seek(-most, io.SeekEnd) // If the seek fails, the whole log is read.
 	} else {
 		_, _ = log.Seek(0, io.SeekStart)
 	}
-	text, _ := io.ReadAll(log) // what was read will do
+	text, _ := io.ReadAll(log) // After an error, the part that was read is good enough.
 	lines := bytes.Split(bytes.TrimSpace(text), []byte("\n"))
 	line, _ := strings.CutPrefix(string(lines[len(lines)-1]), "driftless: ")
 	return line

@@ -76,7 +76,7 @@ func (c *SoakCommand) Run(s cli.Streams) error {
 	if c.JSON {
 		options.Calendar = s.Err
 	}
-	signal.Ignore(syscall.SIGPIPE) // the run must clean up even if the calendar's reader has exited
+	signal.Ignore(syscall.SIGPIPE) // The run must clean up even if the program that reads its output has exited.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	report := soak.Run(ctx, options)

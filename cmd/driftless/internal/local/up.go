@@ -220,8 +220,8 @@ func (r *ReadyCluster) WriteText(out io.Writer) {
 	for _, n := range r.Nodes {
 		fmt.Fprintf(table, "  %d\t%s\t%s\t%d\n", n.ID, n.Clients, n.Console, n.Process)
 	}
-	_ = table.Flush()   // out keeps the error
-	leads := r.Nodes[0] // or a server that has joined since
+	_ = table.Flush()   // A write error stays in out, whose own flush reports it.
+	leads := r.Nodes[0] // This default applies if the leader is a server that joined later.
 	if at := slices.IndexFunc(r.Nodes, func(n readyNode) bool { return n.ID == r.Leader }); at >= 0 {
 		leads = r.Nodes[at]
 	}
@@ -238,7 +238,8 @@ Try in another terminal:
   %[1]s kv get hello
   %[1]s cluster status
 `, cli.Invocation())
-	if system == "windows" { // Its curl takes no client certificate in PEM, and cmd.exe knows no comments with #.
+	// The curl of Windows takes no client certificate in PEM format, and cmd.exe has no comments with #.
+	if system == "windows" {
 		if len(r.Nodes) > 2 {
 			fmt.Fprintf(out, "\nKill the leader, and the others continue:\n\n  taskkill /F /PID %d\n", leader.Process)
 		}

@@ -28,7 +28,7 @@ func IsFree(port int) bool {
 // Address returns the loopback address with a port.
 func Address(port int) string { return net.JoinHostPort(Loopback, strconv.Itoa(port)) }
 
-// FreePort returns the first port from the wanted one on that is free and not yet assigned.
+// FreePort returns the first port, counting up from wanted, that is free and not in given. It adds the port to given.
 func FreePort(wanted int, given map[int]bool) (int, error) {
 	for port := wanted; port < wanted+1000; port++ {
 		if !given[port] && IsFree(port) {

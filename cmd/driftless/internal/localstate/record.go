@@ -42,7 +42,8 @@ func (r *Record) Read(directory string) error {
 	return nil
 }
 
-// Await waits until the cluster in a directory answers, if it is running.
+// Await waits until the cluster in a directory has finished starting. It returns [contexts.ErrNoCluster] if the cluster
+// is not running.
 func Await(ctx context.Context, directory string) error {
 	for {
 		pid, running := Process(directory)
@@ -62,7 +63,8 @@ func Await(ctx context.Context, directory string) error {
 // StartupPollInterval is how often a cluster is looked at while it starts or stops.
 const StartupPollInterval = 20 * time.Millisecond
 
-// Process reports whether `driftless up` runs in a directory, and its process ID: 0 while it starts.
+// Process reports whether `driftless up` is running in a directory, and returns its process ID. The ID is 0 while the
+// process is still starting.
 func Process(directory string) (pid int, running bool) {
 	file, err := os.Open(filepath.Join(directory, "pid"))
 	if err != nil {

@@ -68,8 +68,8 @@ func (l *Command) Validate() error {
 
 // An ending is how this process ends. Any message has been printed already.
 type ending struct {
-	err    error          // has the exit code
-	signal syscall.Signal // if set, the process dies of it instead
+	err    error          // err carries the exit code.
+	signal syscall.Signal // If signal is set, the process kills itself with that signal instead of exiting.
 }
 
 // Run waits for the lock, and runs the command.
@@ -86,16 +86,19 @@ func (l *Command) Run(s cli.Streams) error {
 	if end.err == nil && errors.Is(err, cli.ExitError(cli.ExitInterrupted)) {
 		end.signal = syscall.SIGINT
 	}
-	// After Ctrl-C, bash ends a script only if its command has died of SIGINT. Other callers are promised the code 130.
+	// After Ctrl-C, bash ends a script only if its command has died of SIGINT. Callers without a terminal are promised
+	// the exit code 130 instead.
 	if end.signal != 0 && (end.signal != syscall.SIGINT || hasTerminal()) {
 		raise(end.signal)
 	}
 	return cmp.Or(end.err, err)
 }
 
-// lockAndRun returns an error if it did not get as far as the job. An ending takes precedence over that.
+// lockAndRun acquires the lock and runs the job. It returns an error if it did not get as far as the job. If it returns
+// both an ending and an error, the ending takes precedence.
 func (l *Command) lockAndRun(ctx context.Context, s cli.Streams, c *client.Client, contextName string) (ending, error) {
-	signals := make(chan os.Signal, signalsMax) // The wait and the job share it, so that none is lost in between.
+	// The wait for the lock and the job share this channel, so that no signal is lost between the two.
+	signals := make(chan os.Signal, signalsMax)
 	notify(signals, endWaiting...)
 	defer signal.Stop(signals)
 	lock, received, err := l.acquire(ctx, s, c, signals)
@@ -122,11 +125,12 @@ func (l *Command) lockAndRun(ctx context.Context, s cli.Streams, c *client.Clien
 	return reportResult(s, r, lock.Context().Err() == nil), nil
 }
 
-// jobEnvironment leads the job's commands to the lock's cluster. It names no context if they get there by default,
-// because the variable would override a 'driftless context use' in the job.
+// jobEnvironment returns the job's environment, which holds the fencing token and directs the job's own driftless
+// commands to the lock's cluster. It adds no DRIFTLESS_CONTEXT if the commands reach that cluster by default, because
+// the variable would override a 'driftless context use' in the job.
 func (l *Command) jobEnvironment(s cli.Streams, lock *client.Lock, contextName string) []string {
 	variables := append(os.Environ(), fmt.Sprint("DRIFTLESS_LOCK_TOKEN=", lock.Token()))
-	current, _ := contexts.Current() // If it can't be read, the context is named.
+	current, _ := contexts.Current() // If the current context can't be read, the lock's context is set explicitly.
 	current = cmp.Or(os.Getenv("DRIFTLESS_CONTEXT"), current)
 	if current != contextName && current != "" {
 		fmt.Fprintf(s.Err, "driftless: the job's driftless commands use the lock's context %q, and not the current one, %q\n",

@@ -16,21 +16,24 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 )
 
-// searchPause is the time between looks at processes whose end the system does not report.
+// searchPause is the polling interval for processes whose exit the system does not report.
 const searchPause = 20 * time.Millisecond
 
-// runDirectly runs a job where its descendants can't be found. A process group of its own stands in for them.
+// runDirectly runs a job without a supervisor, on a system where the job's descendants can't be found. The job gets its
+// own process group, whose members are treated as its descendants.
 func (j job) runDirectly(s cli.Streams, updates <-chan update) (r result) {
 	command := j.command(s)
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	// A terminal must not stop one of the two processes: the command would run without the lock, or block it for ever.
+	// The terminal must not suspend only this process or only the command. In the first case the command would run on
+	// without the lock, and in the second case it would block the lock forever.
 	signal.Ignore(suspending...) // The command inherits this.
 	takeTerminalBack := lendTerminal(command)
 	defer takeTerminalBack()
 	if err := command.Start(); err != nil {
 		return result{StartError: err.Error()}
 	}
-	// The guard's input ends if this process is killed. An image without a shell has no guard.
+	// The guard is a shell that kills the job's group when its input ends, which happens if this process is killed. A
+	// container image without a shell has no guard.
 	guard := exec.Command("/bin/sh", "-c", fmt.Sprintf("read line; kill -s KILL -- -%d", command.Process.Pid))
 	guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if input, err := guard.StdinPipe(); err == nil && guard.Start() == nil {
@@ -47,7 +50,7 @@ func (j job) runDirectly(s cli.Streams, updates <-chan update) (r result) {
 // A group is the process group of a job's first process.
 type group struct {
 	leader    *exec.Cmd
-	wasKilled atomic.Bool // only zombies are left, which may never be reaped
+	wasKilled atomic.Bool // After SIGKILL only zombies are left, which may never be reaped.
 }
 
 func (g *group) send(d delivery) {
@@ -71,14 +74,16 @@ func (g *group) waitForRest() {
 	}
 }
 
-// kill signals a process or a group, which may have ended. A suspended one is resumed, so that it can use its grace.
+// kill signals a process or a group, which may already have exited. After SIGTERM it resumes a suspended target, so
+// that the target can use its grace period.
 func kill(target int, number syscall.Signal) {
 	if syscall.Kill(target, number) == nil && number == syscall.SIGTERM {
 		_ = syscall.Kill(target, syscall.SIGCONT)
 	}
 }
 
-// lendTerminal lets a command read the terminal, if this process could. In a pipeline, a pager may need it.
+// lendTerminal makes a command the terminal's foreground process group, if this process is in the foreground. It does
+// not do so if the output is a pipe, because a pager may need the terminal.
 func lendTerminal(command *exec.Cmd) (takeBack func()) {
 	own, _ := unix.Getpgid(0) // It can't fail for this process.
 	group, err := unix.IoctlGetInt(0, unix.TIOCGPGRP)

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// A lock is trusted for three fifths of its time to live, as in package client. The fourth is the job's grace.
+	// A lock is trusted for three fifths of its TTL, as in package client. The fourth fifth is the job's grace period.
 	trustedShares, ttlShares = 3, 5
 
 	retryPause = 50 * time.Millisecond
-	signalsMax = 8 // that wait to be passed on
+	signalsMax = 8 // signalsMax is how many signals can wait to be passed on.
 )
 
-// A holder has a lock, and reports its state to a job's supervision.
+// A holder holds a lock, and reports the lock's state to the code that supervises the job.
 type holder struct {
 	lock *client.Lock
 
@@ -51,7 +51,7 @@ func (h *holder) run(j job, s cli.Streams, signals <-chan os.Signal) result {
 
 func (h *holder) trustedUntil() instant { return now() + h.lock.TimeLeft() }
 
-// awaitRenewal waits until the client may have renewed the lock, and returns false if that is lost. The supervisor
+// awaitRenewal waits until the client may have renewed the lock, and returns false if the lock is lost. The supervisor
 // needs each deadline in advance, in case this process is paused.
 func (h *holder) awaitRenewal(ctx context.Context) bool {
 	return environment.Sleep(ctx, max(0, h.lock.TimeLeft()-(trustedShares-1)*h.share)+retryPause)
@@ -64,7 +64,7 @@ func report(ctx context.Context, updates chan<- update, u update) {
 	}
 }
 
-// reportSignals reports each signal in a copy of an update.
+// reportSignals sends an update for each signal until the context ends. Each update is a copy of u with Signal set.
 func reportSignals(ctx context.Context, signals <-chan os.Signal, updates chan<- update, u update) {
 	for {
 		select {

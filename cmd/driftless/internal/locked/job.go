@@ -15,10 +15,10 @@ import (
 type job struct {
 	Arguments    []string
 	Environment  []string
-	Grace        time.Duration // between SIGTERM and SIGKILL
-	TrustedUntil instant       // unless an update extends it
+	Grace        time.Duration // Grace is the time between SIGTERM and SIGKILL.
+	TrustedUntil instant       // TrustedUntil is when the lock counts as lost, unless an update extends it.
 	AtTerminal   bool
-	KeepsDaemons bool // after a normal end
+	KeepsDaemons bool // KeepsDaemons leaves the remaining processes running after a normal exit.
 }
 
 func (j job) command(s cli.Streams) *exec.Cmd {
@@ -29,15 +29,15 @@ func (j job) command(s cli.Streams) *exec.Cmd {
 
 // A result says how a job has ended.
 type result struct {
-	Status         syscall.WaitStatus // of the first process
+	Status         syscall.WaitStatus // Status is the status of the first process.
 	StartError     string
 	Lost           bool           // the job was stopped because the lock was lost
-	SupervisorDied bool           // the job was stopped because of that, and Status is the supervisor's
-	HasSurvivors   bool           // they were spared, or could not be stopped
-	GivenUpBy      syscall.Signal // has ended the wait for processes that could not be stopped
+	SupervisorDied bool           // The job was stopped because the supervisor died, whose status is in Status.
+	HasSurvivors   bool           // Some processes were spared, or could not be stopped.
+	GivenUpBy      syscall.Signal // This signal ended the wait for processes that could not be stopped.
 }
 
-// exitCode follows the shells for a command that a signal has ended.
+// exitCode returns the first process's exit code or, as shells do, 128 plus the number of the signal that killed it.
 func (r result) exitCode() int {
 	if r.Status.Signaled() {
 		return 128 + int(r.Status.Signal())
@@ -45,16 +45,16 @@ func (r result) exitCode() int {
 	return r.Status.ExitStatus()
 }
 
-// processes are those of a running job, as far as the system can find them.
+// processes gives access to the processes of a running job, as far as the system can find them.
 type processes interface {
 	send(delivery)
-	names() []string // of those that live, for messages
+	names() []string // names describes the live processes, for messages.
 	waitForFirst() syscall.WaitStatus
 	waitForRest()
 }
 
-// supervise carries out a policy until all processes have ended, or the policy leaves them. Then the wait for them ends
-// only with this program, which exits next.
+// supervise carries out a policy until all processes have exited, or the policy decides to leave them running. In the
+// second case, the goroutine that waits for them ends only with this program, which exits next.
 func supervise(running processes, p *policy, updates <-chan update, messages io.Writer) (r result) {
 	ended := make(chan syscall.WaitStatus, 1)
 	go func() {
@@ -94,13 +94,14 @@ func supervise(running processes, p *policy, updates <-chan update, messages io.
 }
 
 func waitFor(command *exec.Cmd) (status syscall.WaitStatus) {
-	if _ = command.Wait(); command.ProcessState != nil { // The state says more than the error.
+	if _ = command.Wait(); command.ProcessState != nil { // ProcessState says more than the error of Wait.
 		status, _ = command.ProcessState.Sys().(syscall.WaitStatus)
 	}
 	return status
 }
 
-// notify is [signal.Notify], but a signal that is ignored, as under nohup, stays so for the job to inherit.
+// notify is like [signal.Notify], but a signal that is ignored, as under nohup, stays ignored so that the job inherits
+// that.
 func notify(to chan<- os.Signal, signals ...os.Signal) {
 	for _, one := range signals {
 		if !signal.Ignored(one) {

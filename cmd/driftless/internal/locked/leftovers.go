@@ -12,10 +12,11 @@ type leftoverReport struct {
 	to      io.Writer
 	named   map[string]bool
 	isStuck bool
-	written []chan struct{} // each is closed when its lines are out
+	written []chan struct{} // Each channel is closed once its lines have been written.
 }
 
-// note is called before a step is carried out, while its processes still live.
+// note reports the processes that a step is about to stop. It must be called before the step is carried out, while they
+// are still alive.
 func (r *leftoverReport) note(s step, p *policy, running processes) {
 	switch {
 	case s.signal == 0 || s.isPassedOn || r.isStuck:
@@ -57,7 +58,8 @@ func (r *leftoverReport) print(format string, names []string) {
 	}()
 }
 
-// flush waits a second for the lines. If their reader takes longer, they end with the program instead of keeping the lock.
+// flush waits up to a second for the lines to be written. If their reader takes longer, the lines are lost when the
+// program exits, which is better than keeping the lock.
 func (r *leftoverReport) flush() {
 	late := time.After(time.Second)
 	for _, done := range r.written {

@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// One signal from outside must be one signal to the job, because many programs take a second one as the order to skip
-// their cleanup. Go does not reveal a signal's sender or target. But three processes stand in different places, and
-// those that were hit show what the job has received already:
+// One signal from outside must reach the job as exactly one signal, because many programs take a second signal as the
+// order to skip their cleanup. Go does not reveal a signal's sender or target. But the holder, the witness (an idle
+// shell in the caller's process group) and the supervisor have different places in the process tree, so which of them a
+// signal hits shows what the job has already received:
 //
 //	sender                     holder  witness  supervisor  passed on to
 //	kill PID                   x                            the job
@@ -19,7 +20,7 @@ import (
 const (
 	// gatherTime is how long the holder waits for a sender that signals one process after another.
 	gatherTime = 100 * time.Millisecond
-	// reportPatience is how long a supervisor that got a signal waits for the holder to report the same one.
+	// reportPatience is how long a supervisor that got a signal waits for the holder to report the same signal.
 	reportPatience = 5 * gatherTime
 )
 
@@ -41,13 +42,14 @@ type arrival struct {
 	atTerminal    bool // the job began in the caller's process group
 }
 
-// hitCallerGroup reports whether the job's processes in that group have received the signal.
+// hitCallerGroup reports whether the job's processes in the caller's process group have already received the signal.
 func (a arrival) hitCallerGroup() bool {
 	isFromKeyboard := a.signal == syscall.SIGINT || a.signal == syscall.SIGQUIT
 	return a.atTerminal && (a.witness == witnessHit || a.witness == noWitness && isFromKeyboard)
 }
 
-// isReload reports whether the signal is meant for a server, whose workers it would kill. Otherwise it asks the job to end.
+// isReload reports whether the signal is a command to a server process, such as a request to reload. Such a signal goes
+// only to the first process, because it would kill the server's workers. Any other signal asks the job to end.
 func (a arrival) isReload() bool {
 	switch a.signal {
 	case syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT:
@@ -58,7 +60,7 @@ func (a arrival) isReload() bool {
 	return true
 }
 
-// delivery returns what the job has yet to get.
+// delivery returns the delivery that passes the signal on to the processes that have not received it yet.
 func (a arrival) delivery() delivery {
 	d := delivery{signal: a.signal, isPassedOn: true, onlyFirst: a.isReload()}
 	d.skipsUnit = a.hitSupervisor && a.witness == witnessHit
@@ -68,8 +70,10 @@ func (a arrival) delivery() delivery {
 
 // A delivery is a signal to be sent, by default to all processes of the job. The zero value sends none.
 type delivery struct {
-	signal           syscall.Signal
-	isPassedOn       bool // it came from outside. The job's own stop relies on no process to relay its signals.
+	signal syscall.Signal
+	// isPassedOn is set if the signal came from outside. When the policy itself stops the job, it relies on no process
+	// to relay signals.
+	isPassedOn       bool
 	onlyFirst        bool
 	skipsCallerGroup bool
 	skipsUnit        bool
@@ -80,7 +84,7 @@ func (d delivery) skips(p process, callerGroup int) bool {
 	return d.skipsUnit && !p.hasLeftUnit || d.skipsCallerGroup && p.group == callerGroup
 }
 
-// A process is one of a job.
+// A process is one of a job's processes.
 type process struct {
 	id, parent, group int
 	name              string
@@ -97,18 +101,20 @@ func (d delivery) targets(job []process, callerGroup int) (targets []int) {
 	for _, p := range job {
 		byID[p.id] = p
 	}
-	// The job of an inner lock gets the signal from its own supervisor, except in the group of its holder.
+	// The job of a nested 'driftless lock' gets the signal from its own supervisor, except for its processes in the
+	// group of the nested holder.
 	innerHolderGroup := map[int]int{}
 	for _, p := range job {
 		innerHolderGroup[p.id] = innerHolderGroup[p.parent]
 		if p.name == supervisorName && innerHolderGroup[p.id] == 0 {
 			innerHolderGroup[p.id] = byID[p.parent].group
 		}
-		target := -p.group // That includes the children that were forked since the search.
+		target := -p.group // Signalling the group also reaches children that were forked since the search.
 		switch inner := innerHolderGroup[p.id]; {
 		case d.skips(p, callerGroup), d.isPassedOn && inner != 0 && p.group != inner:
 			continue
-		case p.group == callerGroup || p.group <= 1 || d.skipsUnit: // Others in the group must not get it.
+		// Signal only this process, because other processes in its group must not get the signal.
+		case p.group == callerGroup || p.group <= 1 || d.skipsUnit:
 			target = p.id
 		case d.isPassedOn && byID[p.group].relaysToGroup:
 			target = p.group

@@ -13,15 +13,17 @@ type instant = time.Duration
 const never instant = math.MaxInt64
 
 const (
-	// lingerMax is how long processes may outlive the first one undisturbed, so that a tee writes its last lines.
+	// lingerMax is how long other processes may keep running after the first process has exited, so that a tee can
+	// write its last lines.
 	lingerMax = time.Second
-	// SIGKILL is repeated, because a process may fork while it is searched for. The pause grows in case one can't die.
+	// SIGKILL is repeated, because a process may fork during the search for the job's processes. The pause grows, in
+	// case a process can't be killed.
 	shortestKillPause, killPauseMax = 5 * time.Millisecond, time.Second
-	// dyingMax is how long after the first SIGKILL a living process counts as one that can't be stopped.
+	// dyingMax is how long a process may survive the first SIGKILL before it counts as impossible to stop.
 	dyingMax = time.Second
 )
 
-// An update is news for the job's supervision: a renewal, a loss or a signal.
+// An update tells the code that supervises a job about a renewal of the lock, the loss of the lock, or a signal.
 type update struct {
 	TrustedUntil instant
 	Lost         bool
@@ -42,7 +44,7 @@ type policy struct {
 	trustedUntil, terminateAt, killAt instant
 	firstKilledAt                     instant
 
-	unreported     []supervisorSignal // the oldest first
+	unreported     []supervisorSignal // signals that the holder has not reported yet, oldest first
 	wasTerminated  bool               // the job has had a SIGTERM from outside
 	wasInterrupted bool               // a signal has ended the first process, or has asked the job to end
 	hasFirstEnded  bool
@@ -51,7 +53,7 @@ type policy struct {
 	givesUpBy      syscall.Signal // ends the wait for processes that can't be stopped
 }
 
-// A supervisorSignal is one that the supervisor has received, and that the holder may yet report.
+// A supervisorSignal is a signal that the supervisor has received, and that the holder may still report.
 type supervisorSignal struct {
 	signal   syscall.Signal
 	passOnAt instant
@@ -104,13 +106,14 @@ func (p *policy) receive(a arrival, now instant) delivery {
 // hasEndedNormally reports whether the first process has exited by itself under the lock, with any exit code.
 func (p *policy) hasEndedNormally() bool { return p.hasFirstEnded && !p.wasInterrupted && !p.isLost }
 
-// lose counts the grace from the end of the trust at the latest, since a pause does not postpone the key's expiry.
+// lose stops the job because the lock is lost. The grace period begins at trustedUntil at the latest, since a pause of
+// this process does not postpone the key's expiry.
 func (p *policy) lose(now instant) {
 	p.isLost = true
 	p.stopAt(min(now, p.trustedUntil))
 }
 
-// firstEnded limits the time of the remaining processes.
+// firstEnded records that the first process has exited, and limits how long the remaining processes may run.
 func (p *policy) firstEnded(now instant, bySignal bool) {
 	p.hasFirstEnded, p.wasInterrupted = true, p.wasInterrupted || bySignal
 	if p.wasTerminated {
@@ -120,12 +123,14 @@ func (p *policy) firstEnded(now instant, bySignal bool) {
 	p.stopAt(now + min(p.grace, lingerMax))
 }
 
-// beginGrace is for a job that has had its SIGTERM. Another one would hit the commands that it cleans up with.
+// beginGrace starts the grace period of a job that has already received SIGTERM. It cancels the policy's own SIGTERM,
+// which would hit the commands that the job runs to clean up.
 func (p *policy) beginGrace(now instant) {
 	p.terminateAt, p.killAt = never, min(p.killAt, now+p.grace)
 }
 
-// stopAt schedules the job's end. It never postpones that, and does not repeat the SIGTERM of a grace that has begun.
+// stopAt schedules SIGTERM for the given time, and SIGKILL one grace period later. It never postpones either signal,
+// and does not repeat SIGTERM once the grace period has begun.
 func (p *policy) stopAt(at instant) {
 	if isInGrace := p.killAt != never && p.terminateAt == never; !isInGrace {
 		p.terminateAt = min(p.terminateAt, at)

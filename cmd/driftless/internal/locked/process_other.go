@@ -15,7 +15,8 @@ var (
 	forwarded  = endWaiting
 )
 
-// runDirectly runs a job as a child. Here only its first process is known, which gets Ctrl-C from the console.
+// runDirectly runs a job as a child process. On this system only the job's first process is known, and it gets Ctrl-C
+// directly from the console.
 func (j job) runDirectly(s cli.Streams, updates <-chan update) result {
 	command := j.command(s)
 	if err := command.Start(); err != nil {

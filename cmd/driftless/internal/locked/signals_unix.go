@@ -21,7 +21,8 @@ func hasTerminal() bool {
 	return err == nil && terminal.Close() == nil
 }
 
-// raise ends this process by a signal. It returns if the process is immune, as the first one of a container is.
+// raise kills this process with a signal. It returns if the process is immune to the signal, as the first process of a
+// container is.
 func raise(number syscall.Signal) {
 	signal.Reset(number)
 	if os.Getpid() != 1 && syscall.Kill(os.Getpid(), number) == nil {

@@ -22,7 +22,7 @@ import (
 
 const supervisorFlag = "--holder-socket"
 
-// now also counts the time for which the system was suspended.
+// now reads a clock that also counts the time during which the system was suspended.
 func now() instant {
 	var t unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // Every kernel that Go supports has this clock.
@@ -71,8 +71,9 @@ func (j job) run(s cli.Streams, updates <-chan update) result {
 	return r
 }
 
-// relay sends updates to the supervisor until that has ended. Signals wait for [gatherTime], in which repetitions count
-// once. Then each signal gets a testimony of its own, because one may have gone to the group and the next to the holder.
+// relay sends updates to the supervisor until the supervisor has exited. Signals are collected for [gatherTime], during
+// which a repeated signal counts once. Then the witness is asked about each signal separately, because one signal may
+// have gone to the group and the next only to the holder.
 func (j *job) relay(updates <-chan update, witness *groupWitness, ended <-chan result, send func(update)) result {
 	var gathered []syscall.Signal
 	var gatheringEnds <-chan time.Time
@@ -109,7 +110,8 @@ func (j *job) relay(updates <-chan update, witness *groupWitness, ended <-chan r
 }
 
 func startSupervisor(s cli.Streams, atTerminal bool) (*exec.Cmd, *os.File, error) {
-	// One end is inherited under its own number. ExtraFiles would replace a descriptor 3 that is meant for the job.
+	// The supervisor inherits its end of the socket under the same descriptor number. ExtraFiles would overwrite a
+	// descriptor 3 that is meant for the job.
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK, 0)
 	if err != nil {
 		return nil, nil, err
@@ -146,7 +148,7 @@ func RunAsSupervisor(arguments []string, s cli.Streams) bool {
 		return true // The holder has died.
 	}
 	signals, updates := make(chan os.Signal, signalsMax), make(chan update)
-	notify(signals, forwarded...) // A job may take its parent for the holder.
+	notify(signals, forwarded...) // A job may signal its parent, believing that the parent is the holder.
 	if j.AtTerminal {
 		notify(make(chan os.Signal, 1), suspending...) // Unlike an ignored signal, a caught one is not inherited.
 	}
@@ -174,7 +176,8 @@ func (j job) runAsSubreaper(s cli.Streams, updates <-chan update) result {
 	if now() >= j.TrustedUntil {
 		return result{Lost: true}
 	}
-	// Pdeathsig is the last resort if the holder is killed too. It follows the thread that has started the process.
+	// Pdeathsig is the last resort if both the supervisor and the holder are killed. It fires when the thread that
+	// started the process exits, so that thread must stay alive.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	command := j.command(s)

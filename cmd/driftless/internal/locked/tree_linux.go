@@ -28,12 +28,14 @@ func canListProcesses() bool {
 
 // A tree is the descendants of this process, which is a subreaper.
 type tree struct {
-	first       *os.Process
-	callerGroup int               // has processes that are not the job's
-	foreign     []procfs.ProcStat // left out, with their descendants
+	first *os.Process
+	// callerGroup is the caller's process group, which also has processes outside the job.
+	callerGroup int
+	foreign     []procfs.ProcStat // foreign processes are not part of the job, and neither are their descendants.
 }
 
-// list returns parents before their children, so that no script sees a step die and begins the next.
+// list returns the job's processes, with parents before their children. Signalling them in that order keeps a script
+// from seeing one step die and starting the next.
 func (t tree) list() []procfs.ProcStat {
 	all, _ := procfs.AllProcs() // After a failure, the next round of SIGKILL searches again.
 	children := map[int][]procfs.ProcStat{}
@@ -85,7 +87,8 @@ func hasLeftUnit(pid int) bool {
 	return !slices.Equal(own, other)
 }
 
-// relaysToGroup recognizes the program timeout. It relays each kind of signal only once, and then no longer catches it.
+// relaysToGroup reports whether a process is the timeout command, and will relay the signal to its group. That command
+// relays each kind of signal only once, and then no longer catches it.
 func relaysToGroup(p procfs.ProcStat, number syscall.Signal) bool {
 	if p.Comm != "timeout" || p.PID != p.PGRP || p.State == "Z" {
 		return false
@@ -130,7 +133,7 @@ type orphans struct{ tree }
 
 func (orphans) waitForFirst() syscall.WaitStatus { return 0 }
 
-// waitForRest has to search, because the holder may have foreign children too.
+// waitForRest has to poll the process list, because the holder may also have children that are not part of the job.
 func (o orphans) waitForRest() {
 	for left := o.list(); len(left) > 0; left = o.list() {
 		time.Sleep(searchPause)

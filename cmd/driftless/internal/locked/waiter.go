@@ -65,7 +65,7 @@ func (l *Command) printNotice(ctx context.Context, s cli.Streams, c waitingClien
 	}
 }
 
-// readKey tells a lock that is taken from a cluster that can't hand it out.
+// readKey reads the lock's key, in order to distinguish a lock that is held from a cluster that is unavailable.
 func (l *Command) readKey(ctx context.Context, c waitingClient) (client.Item, bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -80,7 +80,7 @@ func notServed(cause error) error {
 	return fmt.Errorf("no majority of the servers answers (%s): see 'driftless cluster status'", text)
 }
 
-// A waitingClient is the part of a [client.Client] that the end of a wait needs.
+// A waitingClient is the part of a [client.Client] that is needed to explain or abandon the wait for a lock.
 type waitingClient interface {
 	Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error)
 	io.Closer

@@ -55,7 +55,8 @@ func (w *groupWitness) stop() func(syscall.Signal) testimony {
 	if w.pid > 0 {
 		_ = syscall.Kill(w.pid, syscall.SIGCONT)
 	}
-	names, _ := io.ReadAll(w.output) // A signal that is missing here is passed on, which is the safe side.
+	// A signal that is missing from the output is passed on to the job, which is the safe choice.
+	names, _ := io.ReadAll(w.output)
 	waitFor(w.parent)
 	w.parent = nil
 	return func(number syscall.Signal) testimony {

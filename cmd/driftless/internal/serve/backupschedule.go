@@ -58,7 +58,8 @@ func (b *backupSettings) checkBackups(directory string) error {
 	return nil
 }
 
-// startBackups starts the schedule of checked settings, if there is one. It returns its metrics, and a function that stops it.
+// startBackups starts the backup schedule, if one is configured. The settings must have passed checkBackups. It returns
+// the schedule's metrics, and a function that stops the schedule.
 func (s *Settings) startBackups(source *service.Service, logger *slog.Logger) ([]prometheus.Collector, func()) {
 	if s.BackupTo == "" {
 		return nil, func() {}

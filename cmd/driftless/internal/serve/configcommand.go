@@ -36,7 +36,7 @@ func (c *configCheck) Run(s cli.Streams) error {
 	if _, err := c.configuration(slog.New(slog.DiscardHandler)); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
-	// A problem between servers is only a warning, since this one may be its cluster's only member.
+	// A problem with connections between servers is only a warning, since this server may be its cluster's only member.
 	if err := c.certificates.Check(time.Now(), certificates.Unusable); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}

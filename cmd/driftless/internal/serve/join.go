@@ -47,11 +47,11 @@ func (c *Command) join(ctx context.Context, running *service.Service, configurat
 	return err
 }
 
-// A joinRecord says that a server has been a member with its settings. It is kept in the user's state directory,
-// because it must outlive the data directory.
+// A joinRecord records that a server has already joined with its current settings. It is kept in the user's state
+// directory, because it must outlive the data directory.
 type joinRecord struct {
 	name string
-	text string // names the setting, since a server that has only joined may still replace once
+	text string // text names the setting, because a server that has only used join may still use replace once.
 }
 
 func (c *Command) joinRecord() *joinRecord {

@@ -13,11 +13,13 @@ import (
 // which shows nothing if all of them lose the setting, as they do when they share a configuration file.
 func (s *Settings) rememberRules(directory *datadir.Directory) {
 	if _, err := directory.Stat(datadir.HadRules); err != nil && s.Access != "" {
-		_ = directory.Write(datadir.HadRules, nil) // The server reports a disk that fails, and the next start tries again.
+		// The server itself reports a failing disk, and the next start tries again.
+		_ = directory.Write(datadir.HadRules, nil)
 	}
 }
 
-// reportLostRules lists a notice while a server without access rules has that mark, or until the context ends.
+// reportLostRules lists a notice for as long as a server without access rules has the mark from rememberRules in its
+// directory. It returns when the mark is gone or the context ends.
 func (s *Settings) reportLostRules(ctx context.Context, directory *datadir.Directory, list *problems.List) {
 	for s.Access == "" {
 		if _, err := directory.Stat(datadir.HadRules); err != nil {

@@ -19,11 +19,12 @@ import (
 // This file checks that settings, certificates and rules fit each other. A start, `config check` and a running server,
 // whose files may change, all use the same check.
 
-// A review is what that check has found.
+// A review holds the findings of the check of settings, certificates and rules.
 type review struct {
-	refusals []string // The server does not start.
-	mistakes []string // They raise the alert, and fail a strict check.
-	doubts   []string // A healthy server may have them, and earlier releases' strict check has passed them.
+	refusals []string // Refusals keep the server from starting.
+	mistakes []string // Mistakes raise an alert, and fail `config check --strict`.
+	// Doubts may occur on a healthy server, and pass `config check --strict` as in earlier releases.
+	doubts []string
 }
 
 const sharedAuthority = "ca and peer-ca are the same, so every client could pose as a server: use two " +
@@ -52,7 +53,8 @@ func (s *Settings) review(hasPeers bool) (found review) {
 	return found
 }
 
-// reviewPorts checks, under rules, that the leader takes what this server forwards, and that no client can go around.
+// reviewPorts checks a server that has access rules: the leader must accept the requests that this server forwards, and
+// no client may be able to bypass the rules through the peer port.
 func (s *Settings) reviewPorts(found *review) {
 	for _, c := range s.certificates {
 		if own, _ := c.Reloader.InUse(); c.Use == certificates.ForClients && !access.IsOperator(own, s.Operators) {
@@ -71,8 +73,8 @@ func (s *Settings) reviewPorts(found *review) {
 	}
 }
 
-// A rulesReview has the doubts about the rules in force. It parses their file only after a change, because a large one
-// would keep an idle server busy.
+// A rulesReview caches the doubts about the access rules in force. Their file is parsed only after a change, because
+// parsing a large file repeatedly would keep an idle server busy.
 type rulesReview struct {
 	file   *access.File
 	doubts []string
@@ -89,7 +91,7 @@ func (s *Settings) doubtsAboutRules() []string {
 	return s.rules.doubts
 }
 
-// defaultAddress is that of [Settings.Address].
+// defaultAddress is the default of [Settings.Address].
 const defaultAddress = "127.0.0.1:7400"
 
 // certifiedHost returns the host that clients expect in the certificate, or "" if that is unknown.
@@ -126,7 +128,8 @@ func (r review) report(list *problems.List) {
 
 // keepReviewing keeps a server's list of problems up to date until the context ends.
 func (s *Settings) keepReviewing(ctx context.Context, running *service.Service) {
-	for len(s.certificates) > 0 { // The first round is at once, because members with a wildcard wait for its probes.
+	// The first round runs at once, because members with a wildcard certificate are refused until they are probed.
+	for len(s.certificates) > 0 {
 		status, err := running.Server().Status(ctx)
 		if err != nil {
 			return

@@ -59,7 +59,7 @@ func (c *Command) Run(s cli.Streams) error {
 	logger = logqueue.Wrap(logger)
 	defer logqueue.Flush(logger)
 	configuration, err := c.configuration(logger)
-	early := problems.New(logger) // These are logged even if the server does not start.
+	early := problems.New(logger) // Problems in this list are logged even if the server does not start.
 	early.ReplaceTexts(problems.Setting, c.settingWarnings())
 	if err == nil {
 		c.review(false).report(early)
@@ -90,8 +90,8 @@ func (c *Command) Run(s cli.Streams) error {
 
 func problemsOf(s *service.Service) *problems.List { return hosting.ServerOf(s.Server()).Problems() }
 
-// checkPeerCertificate closes a server whose certificate no peer would accept, unless it is its cluster's only member
-// or may become that.
+// checkPeerCertificate closes a server whose certificate no peer would accept, unless the server is its cluster's only
+// member or may become the only member.
 func (c *Command) checkPeerCertificate(running *service.Service) error {
 	problem := c.certificates.Check(time.Now(), certificates.UnusableWithPeers)
 	if problem == nil {
@@ -124,7 +124,7 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 	}()
 	if c.WithParent {
 		go func() {
-			_, _ = io.Copy(io.Discard, s.In) // however it ends
+			_, _ = io.Copy(io.Discard, s.In) // An error counts as the end of the input too.
 			end(errOrphaned)
 		}()
 	}
@@ -153,7 +153,7 @@ func (c *Command) serve(s cli.Streams, running *service.Service, configuration *
 }
 
 // signals returns the signals that stop the server. A terminal sends Ctrl-C to all its processes, so a server with a
-// parent leaves that one to the parent.
+// parent ignores Ctrl-C and lets the parent handle it.
 func (c *Command) signals() []os.Signal {
 	if c.WithParent {
 		signal.Ignore(os.Interrupt)

@@ -74,12 +74,13 @@ type Settings struct {
 	LogFormat string     `group:"Logs" default:"text" enum:"text,json" placeholder:"FORMAT" help:"Format of the log on standard error: text or json (default: ${default})."`
 	LogLevel  slog.Level `group:"Logs" default:"INFO" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn or error (default: ${default})."`
 
-	certificates certificates.Set       // set by configuration
-	peerPort     *certificates.PeerPort // nil: a port has no certificate
-	rules        *rulesReview           // set by configuration; nil: there are no rules
-	warnings     []string               // about the settings file
-	fromFile     map[string]string      // the fields of that file that nothing overrides
-	namesAccess  bool                   // a flag, a variable or that file has the setting access, if only without a value
+	certificates certificates.Set       // loaded by the method configuration
+	peerPort     *certificates.PeerPort // nil unless both ports have a certificate
+	rules        *rulesReview           // loaded by the method configuration; nil without access rules
+	warnings     []string               // warnings about the configuration file
+	fromFile     map[string]string      // the file's fields that no flag or variable overrides
+	// namesAccess is set if a flag, a variable or the file mentions the setting "access", even without a value.
+	namesAccess bool
 }
 
 // validate returns an error for invalid settings, with a remedy.
@@ -184,7 +185,7 @@ func (s *Settings) logger(out io.Writer) (*slog.Logger, *slog.LevelVar) {
 	return slog.New(admin.WithTraces(slog.NewTextHandler(out, options))), level
 }
 
-// configuration converts the settings, and loads the certificates.
+// configuration converts the settings into a service's configuration, and loads the certificates.
 func (s *Settings) configuration(logger *slog.Logger) (*service.Config, error) {
 	c := &service.Config{
 		Address: s.Address, Events: s.Events, Operators: s.Operators, Origins: s.Origins, Hosts: s.Hosts,

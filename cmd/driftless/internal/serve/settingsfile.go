@@ -58,7 +58,8 @@ func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 		if given := cli.GivenFlag(ctx, flag.Name); given != nil {
 			value, overridden = strings.Trim(fmt.Sprint(given), "[]"), true
 		}
-		if overridden && value == "" && fields[flag.Name] != "" { // perhaps from a script's unset variable
+		// The empty value may come from an unset variable in a script.
+		if overridden && value == "" && fields[flag.Name] != "" {
 			warnings = append(warnings, fmt.Sprintf("%s of %s has no effect: an empty --%[1]s or %[3]s overrides it", flag.Name, name, variableOf(flag)))
 		}
 		if overridden {
@@ -80,7 +81,8 @@ func (settingsFile) BeforeResolve(ctx *kong.Context, path *kong.Path) error {
 
 func (s *Settings) settings() *Settings { return s }
 
-// AfterApply is called by kong. It notes an access among the flags or variables, which a script may have left empty.
+// AfterApply is called by kong. It records whether the setting "access" was given as a flag or a variable, even with an
+// empty value, which a script may have passed by mistake.
 func (s *Settings) AfterApply(ctx *kong.Context) error {
 	_, isVariable := os.LookupEnv(SettingsPrefix + "ACCESS")
 	s.namesAccess = s.namesAccess || isVariable || cli.GivenFlag(ctx, "access") != nil
@@ -101,8 +103,8 @@ func hasField(text []byte, name string) bool {
 	return false
 }
 
-// parseSettings returns the fields of a file, as they would be written as flags of a
-// command, and refuses those it does not have.
+// parseSettings returns the fields of a configuration file, with their values written as for the command's flags. It
+// rejects fields for which the command has no flag.
 func parseSettings(name string, text []byte, command *kong.Node) (map[string]string, error) {
 	document, err := onlyDocument(text)
 	if err != nil {

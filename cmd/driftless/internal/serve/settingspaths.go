@@ -16,9 +16,10 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// resolvePaths makes the relative paths of a settings file relative to that file. Version 0.6.0 took them relative to
-// the working directory, so a path that exists there is kept, with a warning. So are then those that exist nowhere,
-// and one that can't be created beside the file.
+// resolvePaths makes the relative paths in a configuration file relative to that file. Release 0.6.0 resolved them
+// against the working directory, so a path that exists there is kept, with a warning. If any path is kept for that
+// reason, the paths that exist in neither place are kept too. A data directory that can't be created beside the file is
+// also kept.
 func resolvePaths(file string, fields map[string]string, command *kong.Node) (warnings []string) {
 	base := filepath.Dir(file)
 	if sameFile(base, ".") || base == "/dev" || strings.HasSuffix(base, "/fd") { // a pipe has no directory
@@ -87,8 +88,9 @@ func canCreate(directory string) bool {
 	return err == nil
 }
 
-// isNullAName reports whether a null in a settings file stays a name, as released programs took it. What they have stored
-// in such a folder must stay in use, and an upgrade must admit no certificate that they have refused.
+// isNullAName reports whether a YAML null, such as ~, is read as a literal name for a setting, as earlier releases read
+// it. The data that they stored in a directory of that name must stay in use, and an upgrade must not admit a
+// certificate that they refused.
 func isNullAName(file, setting, null string) bool {
 	switch setting {
 	case "directory", "backup-to":

@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// handleHangups passes SIGHUP on to the signals that stop the server if it may mean that the terminal was closed. Otherwise it
-// is meant as a reload, perhaps for all servers at once, and is only logged. The returned function ends that.
+// handleHangups makes SIGHUP stop the server if the signal may mean that the terminal was closed. Otherwise SIGHUP is
+// probably meant as a reload, perhaps for all servers at once, and is only logged. The returned function ends the
+// logging.
 func (c *Command) handleHangups(stopping chan<- os.Signal, logger *slog.Logger) (stop func()) {
 	// Under nohup the signal is ignored from the start. A server with a parent ends with the parent.
 	if !signal.Ignored(syscall.SIGHUP) && !c.WithParent && hasControllingTerminal() {

@@ -108,7 +108,8 @@ func (c *ExplainCommand) Run(s cli.Streams) error {
 		return e.recorders.save(s.Out)
 	}
 	if err := e.writeFiles(summary.Report); err != nil {
-		summary.writeIncidents(s.Err) // They matter more than the page, such as in a container that can't write.
+		// The incidents matter more than the web page, which can't be written in a read-only container, for example.
+		summary.writeIncidents(s.Err)
 		return err
 	}
 	if err := s.Print(c.JSON, summary); err != nil {
@@ -161,11 +162,11 @@ func (e *ExplainResult) WriteText(out io.Writer) {
 type explanation struct {
 	command *ExplainCommand
 	report  explain.Report
-	name    string // of the seed or recording
+	name    string // name is the name of the seed or recording.
 
-	replayed uint64 // inputs of journals
+	replayed uint64 // replayed counts the inputs that were replayed from journals.
 
-	// These are nil without summaries.
+	// These fields are nil unless the recordings include the flight recorder's summaries.
 	recorders *recorders
 	incidents []*incidents.Incident
 	page      *incidents.Page

@@ -19,7 +19,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
-// explainCluster asks the members of the context's cluster. That needs no leader, and no temporary file.
+// explainCluster downloads the recordings from the members of the context's cluster, and explains them. It needs no
+// leader, and no temporary file.
 func (e *explanation) explainCluster(s cli.Streams) error {
 	c := e.command
 	which := connect.Flags{Context: c.Context, Proxy: c.Proxy, Timeout: c.Timeout, Needs: connect.Needs{
@@ -47,7 +48,7 @@ func (e *explanation) explainCluster(s cli.Streams) error {
 				return fmt.Errorf("nothing could be read: %s", strings.Join(e.report.Missing, "; "))
 			}
 			e.name, e.recorders = "incidents", recordersOf(sources)
-			e.recorders.history.Notes = nil // The report says more exactly which are missing.
+			e.recorders.history.Notes = nil // The report's own notes say more exactly which recordings are missing.
 			e.explainIncidents()
 			return ctx.Err()
 		})

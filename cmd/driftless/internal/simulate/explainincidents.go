@@ -20,12 +20,13 @@ import (
 )
 
 const (
-	// These keep a report under 5 MB.
+	// excerptsMax and excerptSteps limit the number and length of excerpts, to keep a report under 5 MB.
 	excerptsMax  = 10
 	excerptSteps = 6000
-	wholeSteps   = 10_000 // A recording of up to so many is shown whole.
+	wholeSteps   = 10_000 // A recording of up to this many steps is shown in full.
 
-	// margin is how much earlier summaries are read than was asked, for wrong clocks and for faults that began before.
+	// margin is how far before --since the summaries are read, to allow for wrong clocks and for faults that began
+	// earlier.
 	margin = 24 * time.Hour
 )
 
@@ -79,7 +80,7 @@ func (e *explanation) explainDirectories(given *Recordings) error {
 		}
 	}
 	e.recorders = all
-	if e.isShownWhole() { // That includes servers of older releases.
+	if e.isShownWhole() { // The full recording also includes servers of older releases.
 		whole := e.report.Record("", trace.Heading{Core: raft.Fingerprint, Tool: cli.Version(), Title: "What was recorded"})
 		if _, err := given.excerpt().Merge(given.journals, whole.Add); err != nil {
 			e.noteUnreplayed(err)
@@ -100,7 +101,8 @@ func (e *explanation) noteUnreplayed(err error) {
 	}
 }
 
-// explainIncidents fills the report with the incidents, the first steps of the gravest, and the latest steps.
+// explainIncidents fills the report with the incidents, the first steps of the most serious incidents, and the last
+// steps of the recording.
 func (e *explanation) explainIncidents() {
 	history, since, until := e.recorders.history, e.command.Since.Time, e.command.Until.Time
 	// The list is in the JSON even if it is empty, since scripts iterate over it.

@@ -24,14 +24,14 @@ import (
 	"github.com/driftless-raft/driftless/trace"
 )
 
-// Recordings are what the arguments of a command hold.
+// Recordings are the journals and data directories that a command's arguments name or contain.
 type Recordings struct {
 	journals    []string
 	directories []*datadir.Directory
 	several     bool // the journals must be merged
 }
 
-// RecordingsGiven looks at files and directories. It unpacks archives into a directory.
+// RecordingsGiven finds the recordings in the named files and directories. It unpacks archives into the directory into.
 func RecordingsGiven(files []string, into string) (*Recordings, error) {
 	defer os.Remove(into) //nolint:errcheck // if it is empty: the reader of our output may end this process at any time
 	r := &Recordings{several: len(files) > 1}
@@ -65,7 +65,8 @@ func (r *Recordings) addFolders(folders []string) (hasAny bool) {
 	return hasAny
 }
 
-// withoutDoomed leaves out the oldest journals of a full recorder that is being written, since they are removed next.
+// withoutDoomed leaves out the oldest journals of a full flight recorder that is still being written, since the server
+// will delete them next.
 func withoutDoomed(journals []string) []string {
 	const doomed = 16
 	if len(journals) > 8*doomed && filepath.Base(journals[0]) != journalName(1) {
@@ -77,7 +78,7 @@ func withoutDoomed(journals []string) []string {
 	return journals
 }
 
-// excerpt returns one of all journals, with their times of day as far as summaries tell them.
+// excerpt returns an excerpt that covers all journals, with their wall-clock times as far as the summaries give them.
 func (r *Recordings) excerpt() trace.Excerpt {
 	all, zeros := recordersOf(r.sources(time.Time{})), map[string]time.Time{}
 	from, to, _ := all.history.Period()
@@ -87,7 +88,8 @@ func (r *Recordings) excerpt() trace.Excerpt {
 	return trace.Excerpt{Zero: zeros}
 }
 
-// unpack extracts an archive of flight recorders, and returns a folder for each. There is none if the file is no archive.
+// unpack extracts an archive of flight recorders, and returns one folder for each recorder. It returns no folders if
+// the file is not an archive.
 func unpack(name, into string) (folders []string, _ error) {
 	file, err := os.Open(name)
 	if err != nil {
@@ -125,7 +127,7 @@ func (c *ReplayCommand) merge(s cli.Streams, given *Recordings) error {
 	journals := given.journals
 	out := bufio.NewWriter(s.Out)
 	r := &ReplayResult{Format: string(trace.JournalFormat), Core: coreFingerprints(journals), Equal: true}
-	servers := map[uint32]int{} // in r.Servers
+	servers := map[uint32]int{} // servers maps a server's ID to its index in r.Servers.
 	last := uint64(0)           // the number of the last event shown
 	var outputs outputFiles
 	defer outputs.abandon()

@@ -25,7 +25,7 @@ type playgroundBug struct{ name, about string }
 
 func (b playgroundBug) address() string { return b.name + ".wasm.gz" }
 
-// playgroundBugs are those that can break a rule in the playground.
+// playgroundBugs are the bugs that can violate an invariant in the playground.
 var playgroundBugs = []playgroundBug{
 	{"vote-twice-in-a-term", "A server votes for two candidates in one term."},
 	{"vote-ignores-log", "A server votes for a candidate whatever its log holds."},
@@ -92,8 +92,9 @@ func cacheDirectory() string {
 	return filepath.Join(cache, "driftless")
 }
 
-// outsideModuleCache returns the source, or a copy if it is in the module cache, as after 'go install'. Bugs are built
-// with an overlay, which the go command refuses there. The name of such a directory holds the version.
+// outsideModuleCache returns root, or a copy of that source tree if it is in the module cache, as after 'go install'.
+// Bugs are built with an overlay, which the go command refuses in the module cache. A directory in the cache is
+// recognized by the version in its name.
 func outsideModuleCache(root string) (string, error) {
 	if !strings.Contains(filepath.Base(root), "@v") {
 		return root, nil
@@ -108,7 +109,7 @@ func outsideModuleCache(root string) (string, error) {
 	if err == nil {
 		err = os.Rename(part, copied)
 	}
-	if err != nil && !cli.Exists(copied) { // else another process was faster
+	if err != nil && !cli.Exists(copied) { // If the copy exists despite the error, another process was faster.
 		return "", fmt.Errorf("the source can't be copied out of the module cache: %w", err)
 	}
 	return copied, nil

@@ -22,8 +22,8 @@ import (
 type source struct {
 	folder    string
 	summaries []recording.File
-	read      func(journal uint64) []byte // nothing if that is gone
-	journals  map[uint64][]byte           // that were read
+	read      func(journal uint64) []byte // read returns a journal's contents, or nothing if the journal is gone.
+	journals  map[uint64][]byte           // journals caches the journals that were read.
 }
 
 func (r *Recordings) sources(since time.Time) (all []*source) {
@@ -34,7 +34,7 @@ func (r *Recordings) sources(since time.Time) (all []*source) {
 	return all
 }
 
-// recorders are those of a cluster.
+// recorders are the flight recorders of a cluster's servers.
 type recorders struct {
 	history *incidents.History
 	sources []*source
@@ -65,7 +65,7 @@ func (r *recorders) pathOf(j incidents.Journal) string {
 	return filepath.Join(cmp.Or(r.byRun[j.Run], &source{}).folder, journalName(j.Number))
 }
 
-// merge emits the first steps between two times, as far as they are still there.
+// merge replays the journals between two times and emits their first steps, as far as the journals still exist.
 func (r *recorders) merge(from, to time.Time, steps uint64, emit func(*trace.Event)) (inputs uint64, _ error) {
 	var names []string
 	contents, zeros := map[string][]byte{}, map[string]time.Time{}

@@ -316,7 +316,8 @@ func (r *ReplayResult) WriteText(out io.Writer) {
 			fmt.Fprintf(out, "  server %d  down\n", s.Server)
 		}
 	}
-	if r.Specified != nil && r.Rule != "" { // recordings are not followed in the order of time
+	// A violation has no time here, because the specification does not check recordings in the order of time.
+	if r.Specified != nil && r.Rule != "" {
 		fmt.Fprintf(out, "\nIt breaks %s:\n  %s\n", r.Rule, r.What)
 	} else if r.Rule != "" {
 		fmt.Fprintf(out, "\nIt breaks %s at %.6f s:\n  %s\n", r.Rule, r.Seconds, r.What)
@@ -329,7 +330,7 @@ func (r *ReplayResult) WriteText(out io.Writer) {
 // outputFiles are the files that a command writes, with the first error.
 type outputFiles struct {
 	files   []*os.File
-	closers []func() error // before the files
+	closers []func() error // closers are called before the files are closed.
 	names   []string
 	err     error
 }

@@ -148,7 +148,7 @@ func (c *SimCommand) sweep(interrupted context.Context, out *bufio.Writer, termi
 	return r, &sum, states
 }
 
-// manySeeds is how many seeds of the default swarm reach every rare event.
+// manySeeds is the number of seeds within which a sweep with the default options reaches every rare event.
 const manySeeds = 10_000
 
 // checkRareEvents returns an error if a long sweep of the default swarm has missed a rare event: the checks for it were not

@@ -94,7 +94,7 @@ func (f *simFailure) WriteText(out io.Writer) {
 	if len(f.Files) > 0 {
 		fmt.Fprintf(out, "\nWritten: %s\n", strings.Join(f.Files, ", "))
 	}
-	tape := "" // the last one is the shortest
+	tape := "" // The last tape is the shortest.
 	for _, name := range f.Files {
 		if filepath.Ext(name) == ".tape" {
 			tape = name

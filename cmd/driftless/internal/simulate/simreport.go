@@ -204,7 +204,8 @@ func (r *SimReport) WriteText(out io.Writer, sum *sim.Summary, withCounters bool
 	r.simFailure.WriteText(out)
 }
 
-// plainCounterNames replace the names that mislead in a table. The JSON keeps them, because scripts read it.
+// plainCounterNames replace the counter names that would mislead in a table. The JSON keeps the original names, because
+// scripts read it.
 var plainCounterNames = map[string]string{"swizzles": "staggered stalls", "stale reads": "faulty disk reads"}
 
 // writeCounters writes the simulator's speed, and how often each fault and event occurred.
