@@ -15,7 +15,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// An Export reads the keys that Driftless, etcd or Consul has written. Its fields allow it to drop what a key can't have here.
+// An Export reads the keys that Driftless, etcd or Consul has exported. Its fields allow it to drop what Driftless
+// can't represent: etcd's keys with a lease, and Consul's flags.
 type Export struct {
 	SkipLeased bool
 	DropFlags  bool
@@ -29,14 +30,14 @@ var (
 	listStart = regexp.MustCompile(`^\s*\[`)
 )
 
-// Read passes on each key, and holds only one at a time. An error of the input names its line.
+// Read calls each for every key, and holds only one key in memory at a time. An error in the input names its line.
 func (e Export) Read(from io.Reader, each func(*api.Change) error) error {
 	return (&exportReader{Export: e, each: each}).readAll(from)
 }
 
 func (r *exportReader) readAll(from io.Reader) error {
 	text := bufio.NewReader(r.encoding.reader(from))
-	start, _ := text.Peek(512) // The decoder reports an error.
+	start, _ := text.Peek(512) // If the read fails, the decoder reports the error later.
 	r.from, r.decoder = text, json.NewDecoder(r)
 	var err error
 	switch {
@@ -68,17 +69,17 @@ type exportReader struct {
 	each    func(*api.Change) error
 	decoder *json.Decoder
 
-	ahead   []byte // what the decoder has read after offset
+	ahead   []byte // ahead is what the decoder has read after offset.
 	offset  int64
-	breaks  int // before offset
-	line    int // on which the present entry begins
+	breaks  int // breaks counts the line breaks before offset.
+	line    int // line is the line on which the present entry begins.
 	stopped bool
 
 	encoding  textDecoder
-	namespace namespace // of the present entry
-	entries   uint64    // including those that are left out
-	counted   uint64    // the number of keys according to etcd
-	unknown   error     // about the first field of etcd that is ignored
+	namespace namespace // namespace is the namespace of the present entry.
+	entries   uint64    // entries counts all entries, including skipped ones.
+	counted   uint64    // counted is the number of keys according to etcd.
+	unknown   error     // unknown describes the first unknown field in etcd's entries.
 }
 
 // Read implements [io.Reader].
@@ -90,7 +91,7 @@ func (r *exportReader) Read(into []byte) (int, error) {
 	least := min(len(into), 1+len(r.ahead)/4)
 	n, err := io.ReadAtLeast(r.from, into[:min(len(into), max(least, 64<<10))], least)
 	if n > 0 {
-		err = nil // The next read gets it again.
+		err = nil // The next read returns the error again.
 	}
 	r.ahead = append(r.ahead, into[:n]...)
 	return n, err
@@ -146,11 +147,12 @@ func (r *exportReader) readList(parse entryParser) error {
 	return err
 }
 
-// listEntry reads an entry of Consul, or one of an export that jq has made a list of. The value alone can't tell them
-// apart, because a plain one may happen to be base64.
+// listEntry reads an element of a JSON list, which is either an entry from Consul or an entry of a Driftless export
+// that jq has turned into a list. The value alone can't tell them apart, because a plain value may happen to be valid
+// base64.
 func (r *exportReader) listEntry(text []byte) (*api.Change, error) {
 	var has struct{ Flags, Revision, Base64, TTL any }
-	_ = json.Unmarshal(text, &has) // What is no object has none of them.
+	_ = json.Unmarshal(text, &has) // JSON that is not an object leaves all these fields nil.
 	switch {
 	case has.Flags != nil:
 		return r.consulEntry(text)

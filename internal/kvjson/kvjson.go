@@ -147,7 +147,8 @@ func checkNames(decoder *json.Decoder) error {
 	for decoder.More() {
 		if opening == json.Delim('{') {
 			token, _ := decoder.Token()
-			name := strings.ToLower(strings.ToUpper(fmt.Sprint(token))) // Package json takes even ſ for s.
+			// Package json matches names regardless of case, and even treats ſ as s.
+			name := strings.ToLower(strings.ToUpper(fmt.Sprint(token)))
 			if names[name] {
 				return fmt.Errorf("the JSON has %q twice", name)
 			}

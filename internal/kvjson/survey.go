@@ -10,12 +10,12 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// A Survey says what only the whole of an export shows.
+// A Survey holds the findings about an export that can be made only after reading all of it.
 type Survey struct {
 	Keys uint64
 	// KeysOnly is set if there are keys, and none has a field for its value.
 	KeysOnly bool
-	// Warnings are about what may be a mistake, but may also be meant.
+	// Warnings describe what may be a mistake, but may also be intended.
 	Warnings []string
 
 	export   Export
@@ -58,10 +58,12 @@ func (e Export) Check(from io.Reader) (*Survey, error) {
 	return s, nil
 }
 
-// CheckRepeats looks for keys that the same export has twice with different contents. That is an error if they are of
-// different namespaces, and otherwise a warning: files may have been joined so that the later one wins.
+// CheckRepeats reads the export again, and looks for keys that occur twice with different contents. That is an error if
+// the two entries are in different namespaces. Otherwise it is a warning, because files may have been concatenated so
+// that the later entry wins.
 //
-// It takes memory for each key, but only if they are not sorted, as all three programs write them.
+// CheckRepeats needs memory for each key, but only if the keys are not sorted. Driftless, etcd and Consul all export
+// sorted keys.
 func (s *Survey) CheckRepeats(again io.Reader) error {
 	if !s.unsorted {
 		return nil

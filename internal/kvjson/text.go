@@ -16,8 +16,8 @@ import (
 // escapeBytes is the length of an escape such as \u00e4.
 const escapeBytes = 6
 
-// checkEscapes returns an error if valid JSON has half of a surrogate pair. Python writes one for each byte of a file's
-// name that is not UTF-8, and JavaScript for a string that was cut.
+// checkEscapes returns an error if valid JSON has an escape for half of a surrogate pair. Python writes such an escape
+// for each byte of a file name that is not UTF-8, and JavaScript for a string that was cut within a character.
 func checkEscapes(text []byte) error {
 	for {
 		at := bytes.IndexByte(text, '\\')
@@ -54,7 +54,7 @@ type textDecoder struct {
 	transform.NopResetter
 	begun       bool
 	order       binary.ByteOrder // nil for UTF-8
-	beyondASCII bool             // The text is UTF-16, and has such a character.
+	beyondASCII bool             // beyondASCII says that the text is UTF-16, and has a non-ASCII character.
 }
 
 // reader returns the decoded text. Once it has returned an error, it always does.

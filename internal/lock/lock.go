@@ -13,8 +13,9 @@ func Take(file *os.File) error {
 	return retry(func() error { return exclusive(file) })
 }
 
-// TakeAcrossMachines is Take for a regular file, with the kind of lock that network file systems pass on. Unless it is
-// for writing, it excludes only writers. It succeeds where the file system has no locks.
+// TakeAcrossMachines is like Take for a regular file, but uses the kind of lock that network file systems enforce
+// across machines. Unless writing is set, the lock is shared, and excludes only writers. The call succeeds if the file
+// system has no locks.
 func TakeAcrossMachines(file *os.File, writing bool) error {
 	return retry(func() error { return acrossMachines(file, writing) })
 }
@@ -22,7 +23,7 @@ func TakeAcrossMachines(file *os.File, writing bool) error {
 // Release unlocks and closes a file. Closing alone leaves the lock to a child process that is being started, which shares
 // all open files for a moment.
 func Release(file *os.File) error {
-	unlock(file) // if that fails, closing does it
+	unlock(file) // If unlocking fails, closing the file releases the lock.
 	unlockAcrossMachines(file)
 	return file.Close()
 }

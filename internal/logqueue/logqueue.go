@@ -1,4 +1,4 @@
-// Package logqueue keeps a log that blocks from blocking the program.
+// Package logqueue queues log lines, so that a blocked log output does not block the process.
 //
 // # Invariants
 //
@@ -20,7 +20,8 @@ const (
 	flushTimeout = time.Second
 )
 
-// Wrap returns a logger that writes through a queue, unless the given one does already.
+// Wrap returns a logger that writes to the given logger through a queue. A logger that is already wrapped is returned
+// as it is.
 func Wrap(logger *slog.Logger) *slog.Logger {
 	if _, is := logger.Handler().(handler); is {
 		return logger
@@ -79,14 +80,14 @@ func (h handler) Handle(ctx context.Context, record slog.Record) error {
 
 // A queue has a goroutine for as long as it has lines.
 type queue struct {
-	logger *slog.Logger // behind it
+	logger *slog.Logger // logger is the wrapped logger, which reports dropped lines.
 
 	mutex   sync.Mutex
 	lines   []func()
 	dropped int
-	empty   chan struct{} // closed when the goroutine ends; nil: there is none
+	empty   chan struct{} // empty is closed when the goroutine ends, and is nil while none runs.
 	second  time.Time
-	waited  time.Duration // by callers, since then
+	waited  time.Duration // waited is how long callers have waited since the time in second.
 }
 
 // add queues a line, and returns what its caller should wait for, and for how long.

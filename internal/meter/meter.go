@@ -1,5 +1,5 @@
-// Package meter says how far a job has come. Package progress draws that, and is apart so that programs which embed a
-// server depend on no library for terminals.
+// Package meter describes the progress of a job. Package progress draws it, and is separate so that applications which
+// embed a server do not depend on a terminal library.
 package meter
 
 import (
@@ -15,7 +15,8 @@ type Step struct {
 	Done, Total uint64 // a total of 0 is unknown
 }
 
-// Bytes returns a step such as "3 of 120 MiB sent". A total that has been passed was an estimate, and is left out.
+// Bytes returns a step such as "3 of 120 MiB sent". The total is left out if it is 0, or if done exceeds it, which
+// shows that it was only an estimate.
 func Bytes(done, total uint64, verb string) Step {
 	if total == 0 || done > total {
 		return Step{Text: fmt.Sprintf("%d MiB %s", done>>20, verb)}

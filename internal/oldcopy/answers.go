@@ -8,8 +8,9 @@ type Answer struct {
 	Remembered PeerRecord
 	// EntryTerm is the term of this server's own entry at the remembered index, or 0 if its log has none there.
 	EntryTerm raft.Term
-	// CompareOnly: the answer can refuse the store, but does not end the wait for that peer. It comes from another
-	// incarnation than the awaited one, or from a peer that is still connected to another process of this server.
+	// CompareOnly says that the answer can cause a refusal of the store, but does not end the wait for that peer. Such
+	// an answer comes from an incarnation other than the awaited one, or from a peer that is still connected to another
+	// process of this server.
 	CompareOnly bool
 }
 
@@ -29,10 +30,11 @@ const (
 // A Finding is the result of comparing a store with a peer's record of it.
 type Finding struct {
 	Reason Reason
-	Found  LogEnd // that fell short of the record
+	Found  LogEnd // Found is the end of the log that fell short of the peer's record.
 }
 
-// Answered takes in a peer's answer, during the wait or at any time after it. Only the first refusal has a finding.
+// Answered compares the store with a peer's answer, which may arrive during the wait or at any later time. Only the
+// first answer that refuses the store yields a finding.
 func (g *Guard) Answered(a Answer, log Log) (Finding, Effects) {
 	if g.state.Refused {
 		return Finding{}, Effects{}
@@ -69,11 +71,11 @@ func (g *Guard) forgotOwnCommit(a Answer, log Log) bool {
 	return isOwnEntry && a.Remembered.Index > log.Commit && a.Remembered.Term <= g.ledTerm
 }
 
-// compareLaterBoots looks for a boot that has found less than a peer remembers of an earlier one. For example, boot 1
-// acknowledges entry 9, the log loses its end, and boot 2 finds 7 entries. When the peer answers at last, the log may
-// have 12, and only what boot 2 has found shows the loss.
+// compareLaterBoots looks for a boot that found less in the log than a peer remembers from an earlier boot. For
+// example, boot 1 acknowledges entry 9, the log loses its end, and boot 2 finds 7 entries. When the peer finally
+// answers, the log may have 12 entries, so only the record of what boot 2 found shows the loss.
 func (g *Guard) compareLaterBoots(remembered PeerRecord) Finding {
-	if remembered.Generation.Count == 0 { // see PeerDowngraded
+	if remembered.Generation.Count == 0 { // The peer's record has no usable generation: see PeerDowngraded.
 		return Finding{}
 	}
 	history, isLater := &g.state.History, false

@@ -23,8 +23,9 @@ type Effects struct {
 
 // A Report is what a server tells its peers about its store.
 type Report struct {
-	Generation Generation // zero: its program has none, or could never save one
-	Index      raft.Index // the last committed entry that is durable there
+	// Generation is zero if the server's release has no generations, or the server could never save one.
+	Generation Generation
+	Index      raft.Index // Index is the last committed entry that is durable in the store.
 }
 
 // Never is the deadline of a guard that has nothing to do.
@@ -34,19 +35,19 @@ const Never = ^raft.Instant(0)
 type Guard struct {
 	settings Settings
 	state    State
-	log      Log       // as of the last Start or Update
+	log      Log       // log is the log as of the last Start or Update.
 	ledTerm  raft.Term // the last term in which this process was the leader
 
 	unsavedBoot uint64 // the number of this boot, until it is in the history
 	starting    bool   // the first attempt to save this boot has not ended, so nothing was sent yet
 
 	silent    map[raft.ID]bool // the peers whose answers are awaited
-	waitUntil raft.Instant     // 0: the wait has not begun
+	waitUntil raft.Instant     // waitUntil ends the wait, and is 0 until the wait has begun.
 
-	advancedFor logVersion   // the log when the generation began
-	advanceAt   raft.Instant // no other generation before
+	advancedFor logVersion   // advancedFor is the version of the log when the present generation began.
+	advanceAt   raft.Instant // advanceAt is the earliest time for the next generation.
 	reported    Report
-	reportAt    raft.Instant // no other report of entries before
+	reportAt    raft.Instant // reportAt is the earliest time for the next report of entries.
 }
 
 // NewGuard returns the guard of a process that has found a state in its store.
@@ -54,8 +55,9 @@ func NewGuard(settings Settings, stored *State) Guard {
 	return Guard{settings: settings, state: stored.clone(settings.MaxBoots)}
 }
 
-// Start begins a boot with a random number that is not zero. The peers are those to wait for: a new member has nothing
-// to forget, and names none. The caller sends nothing until it has carried out the effects.
+// Start begins a boot. bootID must be random and not zero. peers are the servers whose answers must be awaited. A new
+// member passes none, because it has nothing that it could have forgotten. The caller must send nothing until it has
+// carried out the effects.
 func (g *Guard) Start(now raft.Instant, bootID uint64, log Log, peers []raft.ID) Effects {
 	g.log, g.unsavedBoot, g.starting = log, bootID, true
 	g.reported.Generation = g.state.History.Generation()
@@ -73,8 +75,8 @@ func (g *Guard) Admitted() bool { return len(g.silent) == 0 && !g.state.Refused 
 // Awaits reports whether the server still waits for a peer's answer.
 func (g *Guard) Awaits(peer raft.ID) bool { return g.silent[peer] }
 
-// Wait takes in the time while the server is not admitted. The first call begins the wait, so it should come as soon
-// as peers can answer, and no earlier.
+// Wait tells the guard the time while the server is not admitted. The first call starts the timeout, so it should come
+// as soon as peers can answer, and no earlier.
 func (g *Guard) Wait(now raft.Instant) {
 	switch {
 	case g.waitUntil == 0:
@@ -84,7 +86,7 @@ func (g *Guard) Wait(now raft.Instant) {
 	}
 }
 
-// Update takes in the time and the log of an admitted server.
+// Update tells the guard the time and the state of the log once the server is admitted.
 func (g *Guard) Update(now raft.Instant, log Log) (do Effects) {
 	g.log = log
 	report := g.Report(log)
@@ -142,13 +144,13 @@ func (g *Guard) advance(h *History) {
 	}
 }
 
-// Advanced takes in that the next generation is durable. The next Update reports it.
+// Advanced tells the guard that the next generation is durable. The next Update reports that generation.
 func (g *Guard) Advanced() (do Effects) {
 	g.advance(&g.state.History)
 	if g.starting {
-		// What a boot has found counts only if the boot was saved before it sent anything. Otherwise peers take its
-		// acknowledgements for those of the previous boot. A write that fails may reach the disk all the same, so this
-		// needs a second one.
+		// What a boot found in the log counts only if the boot was saved before it sent anything. Otherwise peers
+		// attribute its acknowledgements to the previous boot. A failed write may still reach the disk, so the finding
+		// is saved by a second write, after the first has succeeded.
 		g.state.Found[g.unsavedBoot] = g.log.LogEnd
 		g.reported.Generation = g.state.History.Generation() // each connection begins with a report
 		do.Save = true
@@ -157,6 +159,7 @@ func (g *Guard) Advanced() (do Effects) {
 	return do
 }
 
-// AdvanceFailed takes in that the next generation could not be saved, as on a full disk. The present one continues to
-// serve. The guard tries again even if nothing more is written, or the state would never name the last entries.
+// AdvanceFailed tells the guard that the next generation could not be saved, as on a full disk. The present generation
+// stays in use. The guard tries again even if the log does not change, since the saved state would otherwise never
+// cover the last entries.
 func (g *Guard) AdvanceFailed() { g.advancedFor, g.starting = logVersion{}, false }

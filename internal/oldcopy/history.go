@@ -8,10 +8,9 @@ type Generation struct {
 	Count  uint64 // rises at each start, and regularly while the store is written
 }
 
-// Observe updates the remembered generation m with a peer's current one. If that is
-// later, the caller must make it durable before relying on the peer. The peer
-// is refused if another of its boots, perhaps on a copy of its store, has been
-// seen since.
+// Observe updates the remembered generation m with a peer's current generation. If the current generation is later, the
+// caller must make it durable before relying on the peer. The peer is refused if another of its boots, perhaps on a
+// copy of its store, has been seen since.
 func (m *Generation) Observe(now Generation) (later, refused bool) {
 	switch {
 	case now.BootID == 0:
@@ -26,7 +25,7 @@ func (m *Generation) Observe(now Generation) (later, refused bool) {
 // A Boot lasts from a start of the server process, or of the board, until the next one.
 type Boot struct {
 	Number uint64 // random
-	From   uint64 // its first count
+	From   uint64 // From is the count of the boot's first generation.
 }
 
 // A History lists the recent boots of a store.
@@ -74,14 +73,14 @@ func StoredTerm(m *raft.Message) raft.Term {
 	return m.Term
 }
 
-// Older reports whether the store is in an older state than a peer remembers. Term and last are those of
-// the store: terms never fall, and committed entries stay.
+// Older reports whether the store is in an older state than a peer's record m shows. term and last are the store's own
+// term and last index. In an intact store, the term never falls and committed entries are never lost.
 func (h *History) Older(m PeerRecord, term raft.Term, last raft.Index) bool {
 	return m.Term > term || m.Index > last || m.Generation.BootID != 0 && !h.includes(m.Generation)
 }
 
-// includes reports whether a generation was this store's. A copy that was started has a boot of its own, and so lacks
-// the later generations of the original, however far it advances.
+// includes reports whether a generation belongs to this store's history. A copy that was started has a boot of its own,
+// and so lacks the later generations of the original, however far the copy advances.
 func (h *History) includes(m Generation) bool {
 	until := h.Count
 	for i := len(h.Boots) - 1; i >= 0; i-- {
@@ -91,5 +90,6 @@ func (h *History) includes(m Generation) bool {
 		}
 		until = min(until, boot.From-1) // an element that holds no boot yet changes nothing
 	}
-	return len(h.Boots) == cap(h.Boots) && m.Count <= until // of a boot that is no longer kept
+	// The generation may belong to a boot that was dropped from a full history.
+	return len(h.Boots) == cap(h.Boots) && m.Count <= until
 }

@@ -41,7 +41,7 @@ func (g *Guard) PeerConnected(peer raft.Member, answer PeerRecord, r Report) (do
 	return g.PeerReported(peer, r)
 }
 
-// PeerReported takes in a peer's report. It is not accepted if a later boot of that peer was heard.
+// PeerReported records a peer's report. The report is not accepted if a later boot of that peer has been heard.
 func (g *Guard) PeerReported(peer raft.Member, r Report) (do Effects, accepted bool) {
 	record := g.record(peer)
 	later, refused := record.Generation.Observe(r.Generation)
@@ -52,16 +52,17 @@ func (g *Guard) PeerReported(peer raft.Member, r Report) (do Effects, accepted b
 	return Effects{Save: later}, true
 }
 
-// PeerDowngraded takes in that a peer runs a program without generations. What it acknowledges from now on is not of
-// the remembered boot, and boots that this server has missed need not have found it.
+// PeerDowngraded records that a peer runs a release without generations. What the peer acknowledges from now on does
+// not belong to the remembered boot, so boots that this server has missed need not have found those entries.
 func (g *Guard) PeerDowngraded(peer raft.Member) { g.record(peer).Generation.Count = 0 }
 
-// Superseded reports whether a generation is of another boot than the peer's latest. Its messages must be dropped.
+// Superseded reports whether a generation belongs to a boot other than the peer's latest. Messages from such a boot
+// must be dropped.
 func (g *Guard) Superseded(peer raft.Member, of Generation) bool {
 	return of.BootID != 0 && of.BootID != g.RecordOf(peer).Generation.BootID
 }
 
-// BeforeReceive takes in a message that the node is about to receive.
+// BeforeReceive updates the records of peers for a message that the node is about to receive.
 func (g *Guard) BeforeReceive(m *raft.Message, n *raft.Node) {
 	if m.Term > n.Term() {
 		g.RecordAcknowledged(n) // a leader that steps down forgets what its peers have, and still answers its clients

@@ -23,7 +23,8 @@ type Peer struct {
 	PeerRecord
 }
 
-// LostEnd reports whether a log lacks entries that were committed in it. That takes no peer to notice.
+// LostEnd reports whether a log that ends at last lacks entries that were once committed in it. This check needs no
+// peer.
 func (s *State) LostEnd(last raft.Index) bool { return s.Committed > last }
 
 // clone returns a copy that shares no memory, with the latest boots only.
@@ -57,7 +58,9 @@ func (l Log) durableCommit() raft.Index { return min(l.Commit, l.Durable) }
 // A logVersion changes whenever the log deserves a new generation.
 type logVersion struct {
 	LogEnd
-	committed bool // the last entry is: the state must name it, even if nothing more is written
+	// committed says that the last entry is committed and durable. The saved state must then cover that entry, even if
+	// nothing more is written.
+	committed bool
 }
 
 func (l Log) version() logVersion { return logVersion{l.LogEnd, l.durableCommit() == l.Last} }

@@ -19,12 +19,13 @@ func DeclareType[E error]() {
 	})
 }
 
-// Declare is DeclareType for one error.
+// Declare is like DeclareType, but for a single error value.
 func Declare(outcome error) {
 	declared = append(declared, func(err error) bool { return errors.Is(err, outcome) })
 }
 
-// Cause is [context.Cause], but a cause that holds an outcome becomes mere text after the context's error.
+// Cause is like [context.Cause]. If the cause contains a declared outcome, Cause returns the context's error with only
+// the text of the cause, so that errors.Is and errors.As do not match the outcome.
 func Cause(ctx context.Context) error {
 	cause := context.Cause(ctx)
 	if slices.ContainsFunc(declared, func(holds func(error) bool) bool { return holds(cause) }) {

@@ -28,7 +28,7 @@ func Origin(stack string, most int, own string) string {
 		}
 		function, _, _ = strings.Cut(function, "(0x")
 		function, _, _ = strings.Cut(function, "({")
-		function = strings.TrimSuffix(function, "(...)") // of one that was inlined
+		function = strings.TrimSuffix(function, "(...)") // An inlined function has this suffix.
 		place, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " +")
 		calls = append(calls, function+" "+filepath.Base(place))
 	}

@@ -27,10 +27,10 @@ type Machine string
 const (
 	Physical Machine = "physical"
 	Virtual  Machine = "virtual"
-	Unknown  Machine = "unknown" // only x86 processors tell, and only Linux is asked
+	Unknown  Machine = "unknown" // Only x86 CPUs report a hypervisor, and that is read only on Linux.
 )
 
-// ThisMachine returns what the processor says.
+// ThisMachine reports whether this machine is virtual, according to the CPU's hypervisor flag.
 func ThisMachine() Machine {
 	cpuinfo, _ := os.ReadFile("/proc/cpuinfo") // without it the machine is unknown
 	return machineOf(string(cpuinfo))

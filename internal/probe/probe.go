@@ -16,18 +16,19 @@ import (
 
 // An Observer is told what one server does.
 type Observer interface {
-	// Applying precedes each entry, and Applied follows it.
+	// Applying is called before each entry is applied, and Applied afterwards.
 	Applying(r *Replica, e *raft.Entry)
 	Applied(r *Replica, e *raft.Entry, response []byte)
-	// Loaded follows a snapshot, or the start from a machine's own database.
+	// Loaded is called after a snapshot is loaded, or after a start from the state machine's own database.
 	Loaded(r *Replica)
-	// Turned follows each turn of the main loop, with the last entry of the snapshot that it reports as durable.
+	// Turned is called after each iteration of the main loop, with the last index of the snapshot that the loop reports
+	// as durable.
 	Turned(n *raft.Node, snapshot raft.Index)
-	// Sends precedes each message to a peer.
+	// Sends is called before each message to a peer.
 	Sends(m *raft.Message)
 	// Invariant is told whether a stated invariant holds.
 	Invariant(holds bool, statement string)
-	// NewestRelease returns the release at which the server's program is held, or 0.
+	// NewestRelease returns the newest feature level that the server is allowed to support, or 0 for no limit.
 	NewestRelease() uint32
 }
 
@@ -35,11 +36,11 @@ type Observer interface {
 type Replica struct {
 	Cluster                 uint64
 	Applied                 raft.Index
-	SnapshotTerm            raft.Term // of the snapshot that was just loaded, or 0
+	SnapshotTerm            raft.Term // SnapshotTerm is the term of the snapshot that was just loaded, or 0.
 	Release, MachineVersion uint32
-	Metadata                []byte // as in a snapshot
-	Machine                 any    // the one that the server was given
-	Ahead                   bool   // the machine may have carried out later commands of a batch
+	Metadata                []byte // Metadata is encoded as in a snapshot.
+	Machine                 any    // Machine is the state machine that the server was given.
+	Ahead                   bool   // Ahead says that the state machine may have applied later commands of a batch.
 }
 
 // The simulator sets Observe, Invariant and Visit, and package kv sets ViewOf.

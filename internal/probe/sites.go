@@ -20,7 +20,7 @@ type Outcome struct {
 	TrapAt, Before int
 }
 
-// Sites are all that the program has.
+// Sites lists all sites that are registered in this binary.
 var Sites []*Site
 
 // Register adds the sites of a file.

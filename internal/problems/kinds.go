@@ -7,32 +7,37 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A Kind is that of a problem. Its name, its event and its attributes are promised.
+// A Kind describes a class of problems. Its name, its log event and its attributes are stable across releases.
 type Kind struct {
 	Name string
 	// Text is a clause about the server, in which each {attribute} stands for its value. Remedy is whole sentences.
 	Text, Remedy string
 	// remedyIfDenied replaces Remedy if the problem's error is a lack of permission.
 	remedyIfDenied string
-	// IsNotice says that a healthy server may have it for good, so that it raises no alert.
+	// IsNotice says that a healthy server may have the problem permanently, so that it raises no alert.
 	IsNotice bool
-	// HasField says that the status of earlier releases has a field for it, from which their tools present it.
+	// HasField says that the status has a separate field for the problem, from which the tools of earlier releases show
+	// it.
 	HasField bool
-	// FollowsFullDisk says that a full disk causes it, so that the status shows it below that cause.
+	// FollowsFullDisk says that a full disk causes the problem, so that the status shows it below that cause.
 	FollowsFullDisk bool
-	// HasFigures says that the numbers in its text are measurements, so that servers can share a line despite them.
+	// HasFigures says that the numbers in the text are measurements, so that servers whose numbers differ can still be
+	// shown on one line.
 	HasFigures bool
 
-	Event      string // in the log
+	Event      string // Event is the message in the log.
 	LogLevel   slog.Level
 	Attributes []string
 
-	ShownAfter time.Duration // Until then it is only logged, since it mostly passes.
-	Memory     time.Duration // If it returns within this time, it is the same problem.
-	Lingers    time.Duration // Unless it is 0, nothing reports its end, which comes so long after its last sign.
+	// ShownAfter is how long the problem is only logged and not shown, since it usually passes by itself.
+	ShownAfter time.Duration
+	Memory     time.Duration // Memory is the time within which a recurrence counts as the same problem.
+	// Lingers, unless 0, is how long after its last report the problem ends by itself. Nothing else reports the end of
+	// such a problem.
+	Lingers time.Duration
 }
 
-// Kinds are all, in the order of the manual.
+// Kinds lists all kinds of problems, in the order of the manual.
 var Kinds []*Kind
 
 // levelInfo stands for [slog.LevelInfo] in the kinds below, because that level is zero, and zero means a warning.
@@ -59,7 +64,7 @@ func Named(name string) *Kind {
 	return nil
 }
 
-// ImpairmentMemory is for how long an impairment that comes and goes counts as one.
+// ImpairmentMemory is the time within which a recurring impairment counts as the same impairment.
 const ImpairmentMemory = 10 * time.Second
 
 const (
@@ -84,7 +89,7 @@ func impairment(name, text, remedy string) Kind {
 	}
 }
 
-// What is slow or stuck.
+// These problems say that something is slow or stuck.
 var (
 	_ = add(impairment(protocol.HungDisk, "an operation of its disk has not ended for {takes}",
 		"Check the volume and the kernel log. Restart no other server meanwhile."))
@@ -104,7 +109,7 @@ var (
 		"Clients send more than the cluster can handle: reduce the write rate, or fix whatever is slow."))
 )
 
-// The duties that keep failing, whatever the cause.
+// These problems say that a task keeps failing, whatever the cause.
 var (
 	FailingRequests = add(Kind{
 		Name: "failing-requests", Text: "valid requests keep failing with {reason} ({meaning})",
@@ -129,7 +134,7 @@ var (
 	})
 )
 
-// What comes and goes.
+// These problems come and go.
 var (
 	UnstableLeader = add(Kind{
 		Name: "unstable-leader", Text: "it has lost its leader {count} times in a short while",
@@ -158,7 +163,7 @@ var (
 const fixPermissions = "Correct the owner and the permissions of the data directory and its files, " +
 	"so that the server's user can write there. Otherwise the server stops when it next needs a new file."
 
-// What is wrong with the data directory.
+// These problems concern the data directory.
 var (
 	MovedDirectory = add(Kind{
 		Name: "moved-directory", Text: "the path {directory} no longer leads to the data directory that it has open",
@@ -209,7 +214,7 @@ var (
 	})
 )
 
-// What is wrong with the data, or the program.
+// These problems concern the data or the application.
 var (
 	DataDiffers = add(Kind{
 		Name: "data-differs", Text: "its data differs from that of server {peer} at index {index}", HasField: true,
@@ -280,7 +285,7 @@ var (
 	})
 )
 
-// What keeps a server from its peers or its clients.
+// These problems keep a server from its peers or its clients.
 var (
 	NoLink = add(Kind{
 		Name: "no-link", Text: "it has no link to server {peer}: {reason}",
@@ -323,7 +328,7 @@ var (
 	})
 )
 
-// What is wrong with settings, certificates and rules. Their sentences have the remedies.
+// These problems concern settings, certificates and access rules. A kind without a Remedy has it in the reported text.
 var (
 	Setting         = add(Kind{Name: "setting", Text: "{problem}", IsNotice: true, Event: needsAttention, Attributes: aProblem})
 	DoubtfulSetting = add(Kind{

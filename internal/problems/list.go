@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	// A problem that lasts is logged again after repeatInterval, and meanwhile for up to causesMax other causes.
+	// A lasting problem is logged again after repeatInterval. In between, it is logged again only if its cause changes,
+	// for up to causesMax other causes.
 	repeatInterval = 24 * time.Hour
 	causesMax      = 8
 	// problemsMax keeps a program that reports a new sentence each time from filling the memory.
@@ -33,7 +34,7 @@ const (
 // A Problem is something that is wrong at present.
 type Problem struct {
 	Kind *Kind
-	// Subject tells several of a kind apart, as by the ID of a peer. It may be empty.
+	// Subject distinguishes problems of the same kind, for example by the ID of a peer. It may be empty.
 	Subject string
 	Since   time.Time
 	// Facts are the values of the kind's attributes.
@@ -95,7 +96,7 @@ type entry struct {
 	Problem
 	logger           *slog.Logger
 	seenAt, loggedAt time.Time
-	endedAt          time.Time // zero: it lasts
+	endedAt          time.Time // endedAt is zero while the problem lasts.
 	lingers          time.Duration
 	loggedCauses     []string
 }
@@ -106,7 +107,7 @@ func New(logger *slog.Logger) *List { return &List{logger, new(entries)} }
 // LoggingTo returns the same list for a part that has its own logger.
 func (l *List) LoggingTo(logger *slog.Logger) *List { return &List{logger, l.entries} }
 
-// Logger returns the list's, for events that are over at once.
+// Logger returns the list's logger, for one-off events that are not lasting problems.
 func (l *List) Logger() *slog.Logger { return l.logger }
 
 // Adopt takes over the problems that were found before the server had its list.
@@ -135,7 +136,8 @@ func (l *List) Set(kind *Kind, subject string, facts ...any) {
 	l.SetFor(kind.Lingers, kind, subject, facts...)
 }
 
-// SetFor is Set for a problem that ends by itself after some time, unless it is reported again. 0: it does not.
+// SetFor is like Set, but the problem ends by itself after the time lingers, unless it is reported again. If lingers is
+// 0, the problem lasts until it is cleared.
 func (l *List) SetFor(lingers time.Duration, kind *Kind, subject string, facts ...any) {
 	now := time.Now()
 	l.mutex.Lock()
@@ -166,7 +168,7 @@ func (l *List) Clear(kind *Kind, subject string) {
 	l.clear(func(e *entry) bool { return e.Kind == kind && e.Subject == subject })
 }
 
-// Update is Set for a kind whose one fact is an error, and Clear if that is nil.
+// Update is for a kind whose only fact is an error. It sets the problem, or clears it if err is nil.
 func (l *List) Update(kind *Kind, subject string, err error) {
 	if err == nil {
 		l.Clear(kind, subject)
@@ -175,7 +177,7 @@ func (l *List) Update(kind *Kind, subject string, err error) {
 	}
 }
 
-// Replace reports all problems of a kind, each with its subject and its facts.
+// Replace sets the given problems of a kind, and clears all other problems of that kind.
 func (l *List) Replace(kind *Kind, present ...Problem) {
 	l.clear(func(e *entry) bool {
 		return e.Kind == kind && !slices.ContainsFunc(present, func(p Problem) bool { return p.Subject == e.Subject })
@@ -260,7 +262,8 @@ func logEnds(ended []*entry) {
 		switch {
 		case e.Kind.Event == impaired:
 			e.logger.Info("an impairment has ended", "kind", e.Kind.Name, "peer", e.Fact("peer"))
-		case e.Kind.Event != noLink && e.Kind != DataDiffers: // Those ends have their own events.
+		// The end of a missing link or of differing data has its own log event.
+		case e.Kind.Event != noLink && e.Kind != DataDiffers:
 			e.logger.Info("a problem has ended", "kind", e.Kind.Name)
 		}
 	}

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// expiryNoticeMax is how long before its expiry a certificate is warned of. Short-lived ones are warned of in their
-// last fifth, since tools such as cert-manager renew them when a third is left.
+// expiryNoticeMax is the longest time before a certificate's expiry at which a warning begins. For a short-lived
+// certificate, the warning begins in the last fifth of its lifetime, since tools such as cert-manager renew it when a
+// third is left.
 const expiryNoticeMax = 30 * 24 * time.Hour
 
 // OfValidity returns the problem with a certificate's period of validity, and its text, which begins with the name.

@@ -1,6 +1,7 @@
 package protocol
 
-// CallersMistakes are the reasons for which a healthy cluster refuses a request, too.
+// CallersMistakes are the error reasons that the caller is responsible for, so that even a healthy cluster returns
+// them.
 var CallersMistakes = []string{
 	BadKey, BadRequest, ValueTooLong, ResponseTooLong, WrongMethod, WrongMachine, WrongCluster, WrongHost, SessionEnded,
 	SessionOvertaken, Forgotten, TooSlow,

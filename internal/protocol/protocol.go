@@ -11,7 +11,7 @@ import (
 const (
 	// ForMetadata holds the client address of the member that a request is for. Any other member forwards it.
 	ForMetadata = "driftless-for"
-	// ForLeader, as its value, stands for the present leader.
+	// ForLeader is the value of ForMetadata that stands for the present leader.
 	ForLeader = "leader"
 	// ClusterMetadata holds the number of the cluster that a request is for, in hexadecimal. Servers of other
 	// clusters refuse it.
@@ -25,7 +25,8 @@ const (
 	LeaderAddress = "address"
 	// ServerCluster names the metadata with the number of the server's own cluster, in hexadecimal.
 	ServerCluster = "cluster"
-	// Begun names the metadata that is present if a failed change of members or leader may be done all the same, in part or whole.
+	// Begun names the metadata that is present if a failed membership change or leadership transfer may still take
+	// effect, in part or in whole.
 	Begun = "begun"
 )
 
@@ -35,7 +36,8 @@ const (
 	LeaderTrailer = "driftless-leader" // the leader's client address
 )
 
-// DisputedTrailer ends a whole backup whose data may be wrong. A separate request could reach another server, or none.
+// DisputedTrailer is sent after a complete backup whose data may be wrong. It is a trailer because a separate request
+// could reach another server, or none.
 const DisputedTrailer = "driftless-disputed"
 
 // The reasons of errors. docs/reference/errors.md explains them.
@@ -81,25 +83,29 @@ const (
 	Internal         = "INTERNAL"
 )
 
-// The limits of requests and answers.
+// The limits of requests and responses.
 const (
-	KeyBytesMax   = 1 << 10
-	ValueBytesMax = 1 << 20 // also of the commands, questions and answers of a program's machine
-	// ResponseBytesMax limits the response of a program's machine to a command: each session keeps its last one.
+	KeyBytesMax = 1 << 10
+	// ValueBytesMax also limits the commands, queries and query results of a custom state machine.
+	ValueBytesMax = 1 << 20
+	// ResponseBytesMax limits a custom state machine's response to a command, because each session keeps its last
+	// response.
 	ResponseBytesMax = 8 << 10
 
-	// A program may set other limits for its machine, up to these.
+	// An application may set other limits for its state machine, up to these maximums.
 	CommandLimitMax  = 8 << 20
 	ResponseLimitMax = 64 << 20
 )
 
-// CommandBytesSetting names a program's limit of commands and questions among the settings in a status.
+// CommandBytesSetting is the name, among the settings in a status, of an application's size limit for commands and
+// queries.
 const CommandBytesSetting = "command-bytes"
 
-// AccessSetting names the checksum of the rules in force among those settings.
+// AccessSetting is the name, among the settings in a status, of the checksum of the access rules in force.
 const AccessSetting = "access"
 
-// ErrResponseTooLong is that of package client, which package service returns too.
+// ErrResponseTooLong is the error of the same name in package client. It is defined here because package service
+// returns it too.
 var ErrResponseTooLong = errors.New("driftless: the command was applied, but its response is too long")
 
 // RunningInterval is how often a server says that it still works on a query.
@@ -108,14 +114,15 @@ const RunningInterval = time.Second
 // QuotaWarningPercent is the share of the quota from which the log, the status and the console warn.
 const QuotaWarningPercent = 80
 
-// A leader admits so many locks beyond its quota, each with so many bytes of key and value.
+// A leader admits up to ReservedLocksMax locks beyond its quota, each with up to ReservedLockBytesMax bytes of key and
+// value.
 const (
 	ReservedLocksMax     = 1024
 	ReservedLockBytesMax = 1024
 )
 
-// DialledByWindow is for how long the status of a server without a cluster lists a peer that has dialled it. A peer dials a
-// member again within a quarter of it, or a reconnect delay later if it has nothing to send.
+// DialledByWindow is how long the status of a server without a cluster lists a peer that has dialled it. A peer dials a
+// member again within a quarter of this window, or one reconnect delay later if it has nothing to send.
 const DialledByWindow = 8 * time.Second
 
 // The kinds of impairments that a server reports. docs/recover/runbooks.md explains them.
@@ -134,7 +141,8 @@ var Impairments = []string{HungDisk, FullDisk, SlowDisk, SlowLink, NarrowLink, S
 
 // The limits of transactions and of keys that expire.
 const (
-	TransactionPartsMax = 128 // conditions, and as many changes
+	// TransactionPartsMax limits the conditions of a transaction, and separately its changes.
+	TransactionPartsMax = 128
 	// TransactionBytesMax limits the keys and values, with TransactionPartBytes for each part. The longest put fits.
 	TransactionBytesMax  = TransactionPartBytes + KeyBytesMax + ValueBytesMax
 	TransactionPartBytes = 14

@@ -19,7 +19,7 @@ type Logger struct {
 
 const (
 	interval    = time.Hour
-	maxWarnings = 1000 // different ones in an interval
+	maxWarnings = 1000 // maxWarnings limits the different warnings in one interval.
 )
 
 // StableMessage returns the text of an error without the addresses of a connection, which have another

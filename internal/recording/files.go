@@ -19,7 +19,7 @@ type Series struct {
 // FilesMax limits a series, because a server that restarts often leaves many small files.
 const FilesMax = 1000
 
-// Name returns that of a file.
+// Name returns the name of the file with the given number.
 func (s Series) Name(number uint64) string { return fmt.Sprintf("%s%016x", s.Prefix, number) }
 
 // Number is the inverse of Name, and reports whether the name is one of the series.
@@ -29,9 +29,9 @@ func (s Series) Number(name string) (uint64, bool) {
 	return number, is && err == nil
 }
 
-// Numbers returns those of the existing files, the oldest first.
+// Numbers returns the numbers of the existing files, the oldest first.
 func (s Series) Numbers() (numbers []uint64) {
-	entries, _ := s.Directory.List() // If it can't be read, no file can be made there either.
+	entries, _ := s.Directory.List() // If the directory can't be listed, no file can be created there either.
 	for _, e := range entries {
 		if number, is := s.Number(e.Name()); is {
 			numbers = append(numbers, number)
@@ -50,7 +50,8 @@ func (s Series) Size(number uint64) int64 {
 	return info.Size()
 }
 
-// Fit looks at the files before a number. It returns the oldest, which exceed some room, and the size of the others.
+// Fit decides which of the files numbered below before fit into room bytes, preferring the newest. It returns the
+// numbers of the older files that do not fit, and the total size of the files that do.
 func (s Series) Fit(before uint64, room int64) (excess []uint64, used int64) {
 	excess = slices.DeleteFunc(s.Numbers(), func(number uint64) bool { return number >= before })
 	for kept := 1; len(excess) > 0 && kept < FilesMax; kept++ {
@@ -63,7 +64,8 @@ func (s Series) Fit(before uint64, room int64) (excess []uint64, used int64) {
 	return excess, used
 }
 
-// Trim removes the excess of Fit. The next call tries again if that fails.
+// Trim removes the files that [Series.Fit] reports as excess, and returns the size of the rest. If a removal fails, the
+// next call tries again.
 func (s Series) Trim(before uint64, room int64) (used int64) {
 	excess, used := s.Fit(before, room)
 	for _, number := range excess {
@@ -72,7 +74,7 @@ func (s Series) Trim(before uint64, room int64) (used int64) {
 	return used
 }
 
-// A File is one of a recorder, in memory.
+// A File is a file of the flight recorder, read into memory.
 type File struct {
 	Name    string
 	Content []byte

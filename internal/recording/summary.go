@@ -32,29 +32,33 @@ type Summary struct {
 	Number  int    `json:"number"` // within the run, from 0
 	From    int64  `json:"from"`
 	To      int64  `json:"to"`
-	Zero    int64  `json:"zero"` // when that clock was 0, in Unix time by the server's own time of day
+	// Zero is the Unix time at which the core's clock was 0, by the server's own time of day.
+	Zero int64 `json:"zero"`
 
 	Voters []uint32 `json:"voters"`
 	Term   uint64   `json:"term"`
 	Leader uint32   `json:"leader,omitempty"`
 	Asked  bool     `json:"asked,omitempty"` // the previous leader has handed over
-	// Ahead is the least by which this clock was ahead of the time in a heartbeat. It is nil if there was none.
+	// Ahead is the smallest amount by which this server's clock was ahead of the time in a heartbeat. It is nil if
+	// there was no heartbeat.
 	Ahead *int64 `json:"ahead,omitempty"`
 	// ElectionTimeout is the server's setting. It is 0 in summaries up to 0.9.0.
 	ElectionTimeout int64 `json:"election_timeout,omitempty"`
 
-	Writes  uint64 `json:"writes,omitempty"`  // that this server has acknowledged
-	Slowest int64  `json:"slowest,omitempty"` // of them
+	Writes  uint64 `json:"writes,omitempty"`  // Writes counts the writes that this server acknowledged.
+	Slowest int64  `json:"slowest,omitempty"` // Slowest is the duration of the slowest such write.
 	Signs   []Sign `json:"signs,omitempty"`
 	Ended   Ending `json:"ended,omitempty"`
 	// Problems are the kinds that were on the server's list, without its notices.
 	Problems []string `json:"problems,omitempty"`
 
-	// These are the last entry of the log, in the first and the last period of a run.
+	// StartedWith and EndedWith are the log's last index at the start and the end of a run. They are set only in the
+	// run's first and last period.
 	StartedWith uint64 `json:"started_with,omitempty"`
 	EndedWith   uint64 `json:"ended_with,omitempty"`
 
-	Journals [2]uint64 `json:"journals"` // the numbers of the first and the last that have the period's steps
+	// Journals are the numbers of the first and the last journal that hold the period's steps.
+	Journals [2]uint64 `json:"journals"`
 }
 
 // A Sign is something unusual. It may have begun in an earlier period.
@@ -63,8 +67,8 @@ type Sign struct {
 	Peer  uint32 `json:"peer,omitempty"`
 	From  int64  `json:"from"`
 	To    int64  `json:"to"`
-	Worst int64  `json:"worst,omitempty"` // a time, unless its kind says otherwise
-	Count uint32 `json:"count,omitempty"` // of refusals
+	Worst int64  `json:"worst,omitempty"` // Worst is a duration, unless the kind says otherwise.
+	Count uint32 `json:"count,omitempty"` // Count is the number of refusals.
 	// Reason is the reason of failed answers, as in package protocol. It is empty if they had none.
 	Reason string `json:"reason,omitempty"`
 }
@@ -74,10 +78,10 @@ func (s Sign) IsLike(other Sign) bool {
 	return s.Kind == other.Kind && s.Peer == other.Peer && s.Reason == other.Reason
 }
 
-// Noticeable is from when a client notices that it waits.
+// Noticeable is the shortest delay that a client is assumed to notice.
 const Noticeable = 300 * time.Millisecond
 
-// A Kind is that of a sign.
+// A Kind says what a [Sign] is about.
 type Kind string
 
 // What a leader sees of its clients.
@@ -116,15 +120,15 @@ const (
 
 // What a server sees of a peer.
 const (
-	Silent         Kind = "silent" // one of the two leads, so it should have been heard
+	Silent         Kind = "silent" // The peer was not heard, although it or this server is the leader.
 	SlowLink       Kind = protocol.SlowLink
 	NarrowLink     Kind = protocol.NarrowLink
-	NoAnswer       Kind = "no-answer" // on the link to it
+	NoAnswer       Kind = "no-answer" // The peer does not respond on the link to it.
 	PortClosed     Kind = "port-closed"
 	BadCertificate Kind = "bad-certificate"
-	DiskFailed     Kind = "disk-failed" // it has said so, and stops
-	OneWay         Kind = "one-way"     // it is heard, but can't be dialled
-	Replaced       Kind = "replaced"    // this leader has admitted another server with its ID
+	DiskFailed     Kind = "disk-failed" // The peer has reported that its disk failed, and stops.
+	OneWay         Kind = "one-way"     // The peer is heard, but can't be dialled.
+	Replaced       Kind = "replaced"    // This leader has admitted another server with the peer's ID.
 )
 
 // An Ending is why a run has ended. A crash leaves none.
@@ -138,7 +142,8 @@ const (
 	Failed    Ending = "failed" // with another error, which is in the server's log
 )
 
-// Add takes in a sign. It extends the last of its kind, unless more than a gap lies between them.
+// Add records a sign. It merges the sign into the latest similar sign, unless more than gap milliseconds lie between
+// them.
 func (s *Summary) Add(sign Sign, gap int64) {
 	for i := range slices.Backward(s.Signs) {
 		if last := &s.Signs[i]; last.IsLike(sign) && sign.From-last.To <= gap {
@@ -150,7 +155,8 @@ func (s *Summary) Add(sign Sign, gap int64) {
 	s.Signs = append(s.Signs, sign)
 }
 
-// textBytesMax is far more than a file has. It keeps a damaged or foreign one from taking all memory.
+// textBytesMax is far more than the text of any real summary file. It keeps a damaged or foreign file from using up all
+// memory.
 const textBytesMax = 16 << 20
 
 func isCompressed(file []byte) bool { return bytes.HasPrefix(file, []byte{0x1f, 0x8b}) }

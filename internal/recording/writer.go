@@ -21,19 +21,20 @@ type Writer struct {
 	wake     chan struct{}
 
 	mutex  sync.Mutex
-	number uint64 // of the newest file
+	number uint64 // number is the number of the newest file.
 	text   []byte
-	closed int // bytes of the periods that have ended
+	closed int // closed is the length of the part of text whose periods have ended.
 
 	// Only Run uses these.
 	file     environment.File
-	stored   int // bytes that are in the file for good
+	stored   int // stored is how many bytes of the file will not be overwritten.
 	syncedAt time.Time
 }
 
 const (
 	fileBytes = 256 << 10
-	// unwrittenBytesMax last for about half a day.
+	// unwrittenBytesMax limits the summaries that are held in memory while the disk fails. It is enough for about half
+	// a day.
 	unwrittenBytesMax = 8 * fileBytes
 	syncInterval      = 10 * time.Second
 )
@@ -60,7 +61,7 @@ func (w *Writer) Put(s *Summary, hasEnded bool) {
 	}
 }
 
-// Summaries is the function of that name, with what is not written yet.
+// Summaries is like the function [Summaries], but includes what has not been written to disk yet.
 func (w *Writer) Summaries(since time.Time) []File {
 	w.mutex.Lock()
 	newest := File{w.files.Name(w.number), bytes.Clone(w.text)}
@@ -120,7 +121,7 @@ func (w *Writer) create() bool {
 		var packed bytes.Buffer
 		to := gzip.NewWriter(&packed)
 		_, _ = to.Write(text)
-		_, _ = to.Close(), d.Write(previous, packed.Bytes()) // It stays as it is otherwise.
+		_, _ = to.Close(), d.Write(previous, packed.Bytes()) // If this fails, the file stays uncompressed.
 	}
 	// A server that crashes again and again must not push out the history before its first crash.
 	if brief := w.number - FilesMax/10; len(w.files.Numbers()) > FilesMax/2 && w.files.Size(brief) < 4<<10 {

@@ -1,6 +1,6 @@
-// Package refinement explains what cores do by actions of the specification (docs/internals/spec.md): every
-// step, write, message and start must be explained by actions that are enabled, and leave the server
-// as the core has it. What the core does beyond the specification is a step of no action.
+// Package refinement checks that Raft cores behave as the specification allows (docs/internals/spec.md). Every step,
+// write, message and start must be explained by enabled actions of the specification, which must leave the server in
+// the same state as the core. What the core does beyond the specification maps to no action.
 package refinement
 
 import (
@@ -20,7 +20,7 @@ type Checker struct {
 	ChecksLeases bool
 
 	reads    reads
-	promises [spec.ServersMax + 1][]promise // that may still bind a server, also after it has restarted
+	promises [spec.ServersMax + 1][]promise // promises may still bind each server, even after it has restarted.
 }
 
 // Init begins to follow a new cluster. If it is audited, the lemmas can be evaluated on its state.
@@ -172,7 +172,7 @@ type View struct {
 	Commit, Last, Configured raft.Index
 }
 
-// Settled compares a server with the specification, when what it did is done.
+// Settled compares a server's state with the specification's, once all that the server did has been explained.
 func (r *Checker) Settled(s Server, seen *View) {
 	if seen.Role == raft.Stopped {
 		return // it says and does nothing more, whatever it was about to

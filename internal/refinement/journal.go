@@ -15,7 +15,7 @@ type step struct {
 	node *raft.Node
 	in   *raft.Input
 	out  *raft.Effects
-	// started is the node before the step, if that is the first of a process.
+	// started is the node's state before the step if this is the first step of a process, and otherwise nil.
 	started *raft.Node
 	// missing says what the recording lacks before the step, if anything.
 	missing string
@@ -34,7 +34,7 @@ func (s *step) resolve(point raft.ReadPoint) (raft.Index, raft.ReadOutcome) {
 // stepsOf yields the steps of a server's journals. It stops at an error, which it stores.
 func stepsOf(files []string, failed *error) iter.Seq[*step] {
 	return func(yield func(*step) bool) {
-		var before raft.Node // after the previous step
+		var before raft.Node // before is the node's state after the previous step.
 		more := true
 		for _, name := range files {
 			var segments, starts uint64

@@ -31,15 +31,15 @@ type request struct {
 
 // serverReads are the reads that one process deals with, oldest first.
 type serverReads struct {
-	waiting     []waitingRead // that it has not served yet
-	unconfirmed []spec.Read   // that it has accepted as the leader of its present term
+	waiting     []waitingRead // waiting are the reads that the process has not served yet.
+	unconfirmed []spec.Read   // unconfirmed are the reads that it has accepted as the leader of its present term.
 }
 
 type waitingRead struct {
 	point raft.ReadPoint
 	read  spec.Read
 	by    spec.Read  // the read itself, or a later request that has a reply
-	index raft.Index // in that reply
+	index raft.Index // index is the read index in that reply.
 }
 
 // explainReads explains a step's part in linearizable reads.

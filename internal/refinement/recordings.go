@@ -14,7 +14,7 @@ import (
 
 // A Verdict says how far the specification explains recordings.
 type Verdict struct {
-	Explained uint64 // inputs
+	Explained uint64 // Explained counts the inputs that were explained.
 	// Refused says what no action explains, if anything.
 	Refused string
 	// Incomplete says why the recordings could not be followed to their ends, if so.
@@ -81,9 +81,9 @@ type journalChecker struct {
 	Checker
 	Verdict
 	founding spec.Configuration
-	members  []raft.Member             // by number, from 1
-	sent     map[messageKey]raft.Index // with the highest Last
-	rounds   map[roundKey]bool         // that were sent
+	members  []raft.Member             // members lists the members by their number in the specification, from 1.
+	sent     map[messageKey]raft.Index // sent maps each sent message to the highest Last that it had.
+	rounds   map[roundKey]bool         // rounds are the rounds that were sent.
 }
 
 // A messageKey holds what the specification reads of a message, but for Round, and for Last, which a driver may lower.
@@ -116,11 +116,11 @@ type recording struct {
 	ended string // why it can't be followed further
 
 	server  Server
-	synced  Durable        // as far as the recording shows
-	latest  Durable        // once all writes are durable
+	synced  Durable        // synced is what is durable, as far as the recording shows.
+	latest  Durable        // latest is what will be durable once all writes complete.
 	pending []pendingWrite // oldest first
 	durable uint64         // the number of the last durable write
-	held    []raft.Message // until their writes are durable
+	held    []raft.Message // held are messages that wait for their writes to be durable.
 }
 
 type pendingWrite struct {

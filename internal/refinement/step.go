@@ -5,8 +5,8 @@ import (
 	"github.com/driftless-raft/driftless/spec"
 )
 
-// Stepped explains what a step has changed, but for new entries of a leader, which
-// are known when they are written.
+// Stepped explains what a step has changed, except for a leader's new entries, which [Checker.Wrote] explains when they
+// are written.
 func (r *Checker) Stepped(s Server, n *raft.Node, in *raft.Input, out *raft.Effects) {
 	if n.Role() == raft.Stopped {
 		return
@@ -30,9 +30,9 @@ type stepMapping struct {
 	s       Server
 	n       *raft.Node
 	i       spec.Server
-	view    spec.View     // of the server, after the actions so far
-	message *raft.Message // or nil
-	from    spec.Server   // who sent it
+	view    spec.View     // view is the server's state after the actions so far.
+	message *raft.Message // message is the received message, or nil.
+	from    spec.Server   // from is the message's sender.
 }
 
 // requireAction fails unless an action was enabled, and notes what it has changed.
@@ -46,8 +46,8 @@ func (x *stepMapping) is(kind raft.MessageKind) bool {
 	return x.message != nil && x.message.Kind == kind && x.message.Term == x.n.Term()
 }
 
-// explainTerm explains a higher term: by the message, by an election, or by both, where a
-// message calls for one.
+// explainTerm explains a rise of the term. The cause is the received message, an election, or both if the message
+// triggers an election.
 func (x *stepMapping) explainTerm() {
 	term := spec.Term(x.n.Term())
 	if m := x.message; m != nil && carriesTerm(m) && spec.Term(m.Term) > x.view.Term && spec.Term(m.Term) <= term {
@@ -58,8 +58,8 @@ func (x *stepMapping) explainTerm() {
 	}
 }
 
-// carriesTerm reports whether a message says which term its sender is in. PreVotes
-// are about a future one, and what is stored is the same in every term.
+// carriesTerm reports whether a message says which term its sender is in. A pre-vote carries a future term, and
+// fetching a stored entry does not depend on the term.
 func carriesTerm(m *raft.Message) bool {
 	switch m.Kind {
 	case raft.PreVote, raft.FetchEntry, raft.FetchEntryReply:

@@ -11,8 +11,8 @@ func StartsAtHome(path string) bool {
 }
 
 // ExpandHome replaces a leading ~ by the home directory, which no shell does in a file or after --flag=. A path that
-// exists as it is written stays, because released programs have stored data in a folder named ~. So does the path of
-// a user without a home directory.
+// exists as written is left unchanged, because earlier releases have stored data in a directory named ~. The path is
+// also unchanged if the user has no home directory.
 func ExpandHome(path string) string {
 	if !StartsAtHome(path) {
 		return path

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// Authorities are the certificates in a file.
+// Authorities are the CA certificates in a file.
 type Authorities struct {
 	Certificates []*x509.Certificate
 	// Unreadable counts the certificates that begin in the file, and can't be parsed.
@@ -76,14 +76,14 @@ func ReadKeyPair(certificateFile, keyFile string) (tls.Certificate, error) {
 	return pair, fmt.Errorf("the key in %s can't be used for the certificate in %s: %w", keyFile, certificateFile, err)
 }
 
-// ReadPEM returns the text of a PEM file in a form of which package pem skips no block.
+// ReadPEM returns the text of a PEM file, repaired so that package pem skips none of its blocks.
 func ReadPEM(path string) ([]byte, error) {
 	text, err := readSmall(path)
 	return tidyPEM(text), err
 }
 
-// tidyPEM repairs what joining files leaves: byte order marks, no line break between blocks, or parts in UTF-16, as
-// PowerShell appends them. Blocks are ASCII, so UTF-16 differs only by its zeros.
+// tidyPEM repairs the damage of concatenating files: byte order marks, missing line breaks between blocks, and parts in
+// UTF-16, as PowerShell appends them. Blocks are ASCII, so removing zero bytes converts them from UTF-16.
 func tidyPEM(text []byte) []byte {
 	for _, noise := range []string{"\ufeff", "\xff\xfe", "\xfe\xff", "\x00"} {
 		text = bytes.ReplaceAll(text, []byte(noise), nil)

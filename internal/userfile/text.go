@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// textBytesMax is the size of the largest text. A bundle of all public authorities has a fiftieth of it.
+	// textBytesMax is the size of the largest accepted file. It is fifty times the size of a bundle of all public CAs.
 	textBytesMax = 16 << 20
-	// headBytes is how much is read before a file is taken for binary. A shorter one is left to its parser, which can
-	// say more about it.
+	// headBytes is how much of a file is inspected to decide whether it is binary. A shorter file is left to its
+	// parser, which can give a better error.
 	headBytes = 64 << 10
 )
 
@@ -51,7 +51,8 @@ func readSmall(path string) ([]byte, error) {
 
 func readSmallFrom(file io.Reader, path string) ([]byte, error) {
 	buffered := bufio.NewReaderSize(file, headBytes)
-	if head, err := buffered.Peek(headBytes); err == nil && bytes.Contains(head, []byte{0, 0, 0}) { // UTF-16 has fewer.
+	// Text has no three zero bytes in a row, even in UTF-16.
+	if head, err := buffered.Peek(headBytes); err == nil && bytes.Contains(head, []byte{0, 0, 0}) {
 		return nil, fmt.Errorf("%s is not a text file", path)
 	}
 	text, err := io.ReadAll(io.LimitReader(buffered, textBytesMax+1))

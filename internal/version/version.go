@@ -17,14 +17,14 @@ const module = "github.com/driftless-raft/driftless"
 //go:embed VERSION
 var number string
 
-// archived is the commit in an archive of the source, as GitHub offers them: .gitattributes has git
-// write it here. In a clone and in Go's module cache it stays as it is.
+// archived is the commit if the source comes from an archive, such as those of GitHub: .gitattributes makes git
+// substitute the commit here. In a clone and in Go's module cache, the placeholder remains.
 const archived = "$Format:%H$"
 
 // A Build identifies the source that a program was built from.
 type Build struct {
 	Version string // v0.7.0; between releases v0.7.0-dev and the commit; with +dirty if files were changed
-	Commit  string // empty if unknown; its first 12 digits where Go has no more
+	Commit  string // Commit is empty if unknown, and has only 12 digits if Go recorded no more.
 }
 
 // Own is the build of the running program.
@@ -60,8 +60,8 @@ func describe(number, archived string, info *debug.BuildInfo) Build {
 // pseudo matches the version that Go makes up for a commit without a tag.
 var pseudo = regexp.MustCompile(`[.-]\d{14}-([0-9a-f]{12})$`)
 
-// commitIn finds the commit of this module. The settings are about the main module, which is another
-// one in a program that imports this one.
+// commitIn finds the commit of this module. The build settings describe the main module, so they do not apply if an
+// application imports this module.
 func commitIn(info *debug.BuildInfo) (commit string, modified bool) {
 	if info.Main.Path == module {
 		for _, setting := range info.Settings {

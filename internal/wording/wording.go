@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// ClusterName formats a cluster's number.
+// ClusterName formats a cluster ID as 16 hexadecimal digits.
 func ClusterName(number uint64) string { return fmt.Sprintf("%016x", number) }
 
 type integer interface {
