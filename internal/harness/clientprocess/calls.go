@@ -19,7 +19,7 @@ import (
 type call struct {
 	Call    string `json:"call"`
 	Result  any    `json:"result"`
-	Reason  string `json:"reason,omitempty"` // of a failure
+	Reason  string `json:"reason,omitempty"` // Reason is set if the call failed.
 	Code    string `json:"code,omitempty"`
 	Unknown bool   `json:"unknown,omitempty"`
 }
@@ -46,7 +46,7 @@ func (r *recorder) note(name string, result any, err error) {
 			}
 		}
 	}
-	_ = r.to.Encode(c) // if nothing reads it, nothing is missed
+	_ = r.to.Encode(c) // The error is ignored, because it means that nothing reads the output.
 }
 
 // Calls makes every call that the library has, and prints what it returns, one a line. The first
@@ -137,7 +137,7 @@ func (r *recorder) refusals() {
 	r.note("put of a long value", nil, err)
 	ended, cancel := context.WithCancel(r.ctx)
 	cancel()
-	// A caller that is preempted may find both its answer and the end of its context, and then takes either.
+	// A preempted caller may find both its response ready and its context ended, and then returns either.
 	for range 5 {
 		if _, _, err = r.client.Get(ended, "calls/a", client.Linearizable); err != nil {
 			break

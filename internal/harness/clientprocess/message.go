@@ -10,11 +10,11 @@ import (
 
 // A request asks the other process for one call of the library.
 type request struct {
-	Number    uint64 // the answer has the same
+	Number    uint64 // Number is repeated in the answer.
 	Call      string // put, delete, swap, get, range or watch
 	Key       string // range: the key after which a page begins
 	Value     []byte
-	Revision  uint64 // swap: the expected one; watch: that after which it begins
+	Revision  uint64 // Revision is the expected revision for swap, and the revision after which to begin for watch.
 	Freshness string // linearizable, lease or stale
 	TimeoutMs int64
 }
@@ -22,7 +22,7 @@ type request struct {
 // An answer is what the library has returned. A watch has an answer for each event.
 type answer struct {
 	Number   uint64
-	Done     bool // found, swapped; an event: deleted
+	Done     bool // Done means found or swapped. In an event, it means deleted.
 	Items    []client.Item
 	Revision uint64
 	More     bool

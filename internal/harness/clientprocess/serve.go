@@ -24,7 +24,7 @@ func Serve(c *client.Client, in io.Reader, out io.Writer) error {
 	reply := func(a *answer) {
 		mutex.Lock()
 		defer mutex.Unlock()
-		_ = to.Encode(a) // if nothing reads it, the requests end, too
+		_ = to.Encode(a) // If nothing reads the answers, the requests end too.
 	}
 	for from := json.NewDecoder(bufio.NewReader(in)); ; {
 		r := &request{}

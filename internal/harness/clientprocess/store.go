@@ -26,7 +26,7 @@ type Store struct {
 // A waiter waits for the answers to one request.
 type waiter struct {
 	answers chan *answer
-	left    chan struct{} // closed when it wants no more
+	left    chan struct{} // left is closed when the waiter wants no more answers.
 }
 
 // NewStore writes requests to the other process, and reads its answers until it ends.
@@ -111,7 +111,7 @@ func (s *Store) CompareAndSwap(ctx context.Context, key string, expected uint64,
 	return a.Done, a.Revision, err
 }
 
-// nameOf is the name of a kind of reads.
+// nameOf returns the name that requests use for a read consistency.
 func nameOf(wanted client.Freshness) string {
 	for name, known := range freshness {
 		if known == wanted {

@@ -1,4 +1,4 @@
-// Package ledger is a small machine with transactions, for the tests of all that drives a [statemachine.Durable] one.
+// Package ledger is a small state machine with transactions, for testing code that drives a [statemachine.Durable].
 package ledger
 
 import (

@@ -29,7 +29,7 @@ import (
 )
 
 const (
-	// ID is that of the cluster that Bootstrap creates.
+	// ID is the cluster ID that tests usually pass to Bootstrap.
 	ID = 7
 	// ClientHost is the host from which a test connects.
 	ClientHost = "192.0.2.200"
@@ -47,21 +47,21 @@ type Service interface {
 // A Starter starts a service with a listener for clients and the configuration of its server.
 type Starter[S Service] func(id raft.ID, clients net.Listener, config server.Config) (S, error)
 
-// A Cluster is some services that run until their test ends. Then their counters must return to zero, and servers that
-// have applied the same entries must have equal states.
+// A Cluster is a set of services that run until their test ends. At that point their counters must return to zero, and
+// servers that have applied the same entries must have equal states.
 type Cluster[S Service] struct {
 	*testing.T
 	*memhosts.Hosts
 
 	Ctx      context.Context // ends with the test, or after Timeout
-	Services map[raft.ID]S   // also those that were killed
-	started  []S             // also those that a restart has replaced
+	Services map[raft.ID]S   // Services includes those that were killed.
+	started  []S             // started includes services that a restart has replaced.
 	Starter  Starter[S]
 
 	size int
 	logs map[raft.ID]*Log
 
-	mutex   sync.Mutex // of clients, because any goroutine may connect
+	mutex   sync.Mutex // mutex guards clients, because any goroutine may connect.
 	clients []func()
 }
 
@@ -143,7 +143,7 @@ func (c *Cluster[S]) Bootstrap(cluster uint64, ids ...raft.ID) {
 	for _, id := range ids {
 		c.Until("a leader that has committed an entry", func() bool { s := c.Status(id); return s.Leader.ID != 0 && s.Settled && s.Applied > 0 })
 	}
-	time.Sleep(200 * time.Millisecond) // the addresses spread
+	time.Sleep(200 * time.Millisecond) // This lets the members' addresses spread.
 	synctest.Wait()
 }
 
@@ -264,7 +264,8 @@ func (c *Cluster[S]) Status(id raft.ID) server.Status {
 	return status
 }
 
-// Leader waits until a service leads, and returns its ID. Of several, it is the one with the latest term.
+// Leader waits until a service is the leader, and returns its ID. If several are, it returns the leader with the latest
+// term.
 func (c *Cluster[S]) Leader() raft.ID {
 	c.Helper()
 	return c.one("a leader", func(s *server.Status) bool { return s.Role == raft.Leader })
@@ -301,7 +302,7 @@ func (c *Cluster[S]) end() {
 		closeClient()
 	}
 	for _, s := range c.started {
-		_ = kill(s) // a test may have made it fail
+		_ = kill(s) // The error is ignored, because a test may have made the service fail.
 		ExpectNoConnections(c.T, s)
 	}
 	if c.Failed() {

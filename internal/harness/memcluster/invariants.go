@@ -11,7 +11,7 @@ import (
 
 // The invariants hold after each test. Package servicetest checks them too, in real time.
 
-// An inspected is a service as its file testhooks.go shows it.
+// An inspected is a service with the test hooks that its file testhooks.go provides.
 type inspected interface {
 	InUse() map[string]int64
 	OpenConnections() int64

@@ -9,15 +9,15 @@ type sector [sectorBytes]byte
 
 var zeros sector
 
-// contents are the bytes of a file as a process reads them, and the way back to those that are durable. All bytes from
-// size on are zero.
+// contents are the bytes of a file as a process reads them, with an undo log that leads back to the durable bytes. All
+// bytes from size on are zero.
 type contents struct {
 	size, durableSize int64
 	sectors           []*sector // up to the last that was written
 	unsynced          []overwritten
 }
 
-// An overwritten sector is what a write has replaced. The first for an index is the durable one.
+// An overwritten is a sector as it was before a write. The first record for an index holds the durable sector.
 type overwritten struct {
 	index  int64
 	before *sector

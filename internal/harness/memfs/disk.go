@@ -38,10 +38,10 @@ type Kind uint8
 
 // The kinds.
 const (
-	Read       Kind = iota // anything that changes nothing
-	Write                  // of a file's bytes or size
-	Sync                   // of a file or a directory
-	ChangeName             // a creation, link, rename or removal
+	Read       Kind = iota // Read is any operation that changes nothing.
+	Write                  // Write changes a file's bytes or size.
+	Sync                   // Sync makes a file or a directory durable.
+	ChangeName             // ChangeName is a creation, link, rename or removal.
 )
 
 // An Operation is a call that is about to take effect.
@@ -52,7 +52,7 @@ type Operation struct {
 
 // A Disk holds the files of one machine. Its methods may be called by any goroutine.
 type Disk struct {
-	mutex    sync.Mutex // also of all mounts, handles and nodes
+	mutex    sync.Mutex // mutex also guards all mounts, handles and nodes.
 	choices  choices
 	tree     tree
 	handles  []*handle // those that are open
@@ -127,16 +127,16 @@ func (d *Disk) RollBack(to *Image) {
 	d.tree = tree{root: to.root.clone(map[*node]*node{})}
 }
 
-// SetDelay has each operation wait for as long as a function says; nil ends that. The function may call the disk's
-// methods, for example to cut the power just before an operation.
+// SetDelay makes each operation wait for as long as delay returns. Nil removes the delay. The function may call the
+// disk's methods, for example to cut the power just before an operation.
 func (d *Disk) SetDelay(delay func(Operation) time.Duration) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.delay = delay
 }
 
-// SetFailure has each operation fail without effect for which a function returns an error; nil ends that. The function
-// is called after the delay, and may call the disk's methods.
+// SetFailure makes an operation fail without effect if failure returns an error for it. Nil ends the failures. The
+// function is called after the delay, and may call the disk's methods.
 func (d *Disk) SetFailure(failure func(Operation) error) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()

@@ -143,7 +143,7 @@ func (m *mount) OpenFile(path string, flag int, mode fs.FileMode) (file environm
 	return file, err
 }
 
-// A directory is an open one.
+// A directory is an open directory: its handle, and a mount whose paths begin there.
 type directory struct {
 	*mount
 	*handle

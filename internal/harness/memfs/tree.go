@@ -112,8 +112,8 @@ func (c change) makeDurable() {
 	}
 }
 
-// sync makes the names in a directory durable. A rename between two directories takes the earlier changes of the other
-// one with it, which could otherwise undo it later.
+// sync makes the names in a directory durable. A rename between two directories also makes the earlier changes of the
+// other directory durable, because they could otherwise undo the rename later.
 func (t *tree) sync(directory *node) {
 	synced, due := map[*node]bool{directory: true}, make([]bool, len(t.unsynced))
 	for i, c := range slices.Backward(t.unsynced) {

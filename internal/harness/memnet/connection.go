@@ -26,18 +26,19 @@ type connection struct {
 	local, remote   string
 	outbound        *link
 	other           *connection
-	changed         *sync.Cond // of both ends
+	changed         *sync.Cond // changed is shared by both ends.
 	unread          bytes.Buffer
-	packets         []packet // of which unread consists
+	packets         []packet // packets divide unread by time of arrival.
 	readBy, writeBy time.Time
 
 	closed     bool
 	sawClose   bool // A read or a write has reported that the other end is closed.
 	silenced   bool
-	probes     net.KeepAliveConfig // zero: the network says how long a silence may last
+	probes     net.KeepAliveConfig // If probes is zero, Network.MaxSilence limits a silence.
 	silentFrom time.Time           // zero while the other end's host answers
 	failure    error               // why this end's host has forgotten the connection, without telling the other
-	expiresAt  time.Time           // when it will, since nothing is acknowledged; or zero
+	// expiresAt is when the host will give up the connection because nothing is acknowledged, or zero.
+	expiresAt time.Time
 }
 
 type packet struct {
@@ -178,7 +179,7 @@ func (c *connection) noteSilence() {
 	c.changed.Broadcast()
 }
 
-// SetKeepAliveConfig is that of [net.TCPConn]. It counts from the next silence on.
+// SetKeepAliveConfig imitates the method of [net.TCPConn]. The setting takes effect with the next silence.
 func (c *connection) SetKeepAliveConfig(probes net.KeepAliveConfig) error {
 	c.network.mutex.Lock()
 	defer c.network.mutex.Unlock()
@@ -204,7 +205,7 @@ type Health struct {
 	Works bool
 }
 
-// HealthOf returns that of a connection of this package.
+// HealthOf returns the true state of a connection, which must come from this package.
 func HealthOf(end net.Conn) Health {
 	c := end.(*connection) //nolint:errcheck // Any other type is a mistake of the test.
 	c.network.mutex.Lock()

@@ -18,7 +18,7 @@ type Impairment struct {
 
 // A link is one direction between two hosts.
 type link struct {
-	Impairment // the worst of each kind
+	Impairment // The embedded Impairment combines the worst values in all.
 	all        []*Impairment
 	busyUntil  time.Time
 }
@@ -52,7 +52,7 @@ func (n *Network) answers(a, b string) bool {
 	return !n.off[a] && !n.off[b] && !n.link(a, b).Cut && !n.link(b, a).Cut
 }
 
-// change changes links, hosts or connections, and lets all that waits notice it.
+// change calls do, which changes links, hosts or connections, and then wakes all waiting goroutines.
 func (n *Network) change(do func()) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -137,5 +137,6 @@ func (n *Network) PowerOff(host string) {
 	})
 }
 
-// PowerOn has a host answer again. It resets each connection from before once that sends something.
+// PowerOn makes a host respond again. A connection from before the power loss is reset as soon as its other end sends
+// something.
 func (n *Network) PowerOn(host string) { n.change(func() { delete(n.off, host) }) }

@@ -29,8 +29,8 @@ type Network struct {
 	// BufferBytes is how much may be under way or unread on a connection, by default 256 KiB.
 	BufferBytes int
 
-	mutex     sync.Mutex // also of all processes, listeners and connections
-	changed   *sync.Cond // a link or a host
+	mutex     sync.Mutex // mutex also guards all processes, listeners and connections.
+	changed   *sync.Cond // changed signals a change of a link or a host.
 	listeners map[string]*Listener
 	links     map[[2]string]*link
 	off       map[string]bool // hosts without power

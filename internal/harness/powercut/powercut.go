@@ -11,7 +11,8 @@ type Choices interface {
 	Draw(bound uint64) uint64
 }
 
-// A Fate is what happens to a sector, or a set of such. Zero: it has become durable.
+// A Fate is what a power cut does to a sector, or a set of such outcomes. Zero means that the sector has become
+// durable.
 type Fate uint8
 
 // The fates.
@@ -29,7 +30,8 @@ func KeepsName(c Choices) bool { return c.Draw(2) == 0 }
 // KeepsSize reports whether a file's new size has become durable. If not, the file is as its last sync has left it.
 func KeepsSize(c Choices) bool { return c.Draw(2) == 0 }
 
-// Sector changes the durable bytes of a sector that was written. It returns their fate: zero, or one that is allowed.
+// Sector applies a power cut to a sector that was written but not synced, by updating durable in place. It returns the
+// sector's fate, which is zero or one of the allowed fates.
 func Sector(c Choices, allowed Fate, durable, written []byte) Fate {
 	possible, count := [4]Fate{}, uint64(1)
 	for _, fate := range [...]Fate{Lost, Torn, Garbage} {

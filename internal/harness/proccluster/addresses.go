@@ -14,7 +14,7 @@ type Ports struct{ Client, Peer, Admin int }
 // Addresses are where a server listens.
 type Addresses struct{ ClientAddress, PeerAddress, AdminAddress string }
 
-// Subnets are counted through, since random ones would collide among hundreds of clusters.
+// Subnets are assigned in sequence, since random subnets would collide among hundreds of clusters.
 var (
 	firstSubnet = rand.Uint32N(250 * 250)
 	subnets     atomic.Uint32
@@ -30,10 +30,10 @@ func nextSubnet() string {
 	return fmt.Sprintf("127.%d.%d", 1+number/250%250, number%250)
 }
 
-// randomPort returns a port well below those of outgoing connections.
+// randomPort returns a port well below the ephemeral ports of outgoing connections.
 func randomPort() int { return 10_000 + rand.IntN(20_000) }
 
-// Host returns the loopback address of the server with a number. That of server 1 exists on every system.
+// Host returns the loopback address of the server with a number. Only the address of server 1 exists on every system.
 func (c *Cluster) Host(number int) string { return fmt.Sprintf("%s.%d", c.Subnet, number) }
 
 // Address returns a port at the host of the server with a number.

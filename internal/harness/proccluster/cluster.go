@@ -31,7 +31,7 @@ import (
 // Config describes a cluster.
 type Config struct {
 	Folder string // receives the servers' directories and log files
-	Ports  Ports  // of each server; without them, give it [Cluster.FreeAddresses]
+	Ports  Ports  // Ports are used by each server. If they are zero, give each server [Cluster.FreeAddresses].
 	// Logs receives the lines of all servers, which [Server.Start] and [Server.Await] need. A long run leaves it nil,
 	// since the lines stay in memory.
 	Logs *Logs
@@ -43,7 +43,7 @@ type Cluster struct {
 	Subnet  string    // the first three bytes of all addresses
 	Servers []*Server // server 1 is the first
 
-	lastPort int // that FreeAddresses has tried
+	lastPort int // lastPort is the last port that FreeAddresses has tried.
 }
 
 // New returns a cluster without servers. Its folder must exist before one is launched.

@@ -18,8 +18,8 @@ type Operator struct {
 	Program     string
 	Home        string // where the program stores its contexts, so that the user's stay as they are
 	Environment []string
-	CommandTime time.Duration // after which Run kills a command; 0: [Timeout]
-	Strict      bool          // a command that is killed for that, or fails without a message, is a finding
+	CommandTime time.Duration // CommandTime is the time after which Run kills a command. Zero means [Timeout].
+	Strict      bool          // Strict makes it a finding if a command times out, or fails without a message.
 
 	// These are for [Operator.Cluster], and optional.
 	ClusterFlags []string
@@ -64,7 +64,8 @@ func (o *Operator) Run(ctx context.Context, words ...string) ([]byte, error) {
 		return out, err
 	}
 	if status, is := exit.Sys().(syscall.WaitStatus); is && status.Signal() == syscall.SIGINT {
-		<-within.Done() // Ctrl-C has reached it before it had its own process group, and will end the context, too
+		// Ctrl-C reached the command before it had its own process group, and will end the context too.
+		<-within.Done()
 	}
 	output := bytes.TrimSpace(slices.Concat(exit.Stderr, out)) // `cluster status` prints its result even without a leader
 	switch {

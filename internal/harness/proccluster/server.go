@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// A Server is a place for one process after another. Its addresses and paths may be changed while it is down.
+// A Server is a server's addresses and paths, with which one process after another runs. They may be changed while the
+// server is down.
 type Server struct {
 	Addresses
 	Number    int    // counted from 1
@@ -20,7 +21,7 @@ type Server struct {
 	LogPath   string // receives the standard error of all its processes
 
 	logs      *Logs
-	smallDisk string // where it is mounted; empty: there is none
+	smallDisk string // smallDisk is the mount point of the server's small disk, or empty.
 
 	command *exec.Cmd
 	input   io.Writer
@@ -91,7 +92,8 @@ func (s *Server) Await(ctx context.Context, after int, message string) error {
 	return err
 }
 
-// Exited is closed when the process has ended, and nil if it was killed or never started.
+// Exited returns a channel that is closed when the process has ended. It returns nil if the process was killed or never
+// started.
 func (s *Server) Exited() <-chan struct{} { return s.gone }
 
 // ProcessID returns the ID of the server's latest process.

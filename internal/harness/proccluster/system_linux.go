@@ -57,7 +57,7 @@ func (s *Server) Resume() error { return s.signal(syscall.SIGCONT) }
 
 // endWithParent has a child killed when this process ends: a server that is paused does not notice its closed input.
 func endWithParent(command *exec.Cmd) {
-	// In a group of its own it misses Ctrl-C, which could end it before this process knows why.
+	// In its own process group the child does not get Ctrl-C, which could end it before this process knows why.
 	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 }
 

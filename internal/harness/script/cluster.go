@@ -17,8 +17,8 @@ var settings = raft.Settings{
 	ChunkBytes: chunkBytes, Reserve: 4,
 }
 
-// A manualCluster holds servers whose every message and write is controlled by the
-// script. The tests of package raft have their own, which may allocate.
+// A manualCluster holds servers whose every message and write is controlled by the script. The tests of package raft
+// have their own cluster, which may allocate.
 type manualCluster struct {
 	network
 	now          raft.Instant
@@ -38,8 +38,8 @@ type manualCluster struct {
 	snapshot      raft.Snapshot
 }
 
-// A server is a driver with its ports, its disk and its state machine, which is
-// the commands applied, with commas between them.
+// A server is a driver with its ports, its disk and its state machine. The state is the list of applied commands,
+// separated by commas.
 type server struct {
 	cluster *manualCluster
 	member  raft.Member
@@ -185,8 +185,7 @@ func (s *server) apply(e *raft.Entry) {
 	s.size += copy(s.state[s.size:], e.Data)
 }
 
-// compact takes a snapshot of what is applied, as one at an index, and drops the
-// log up to it.
+// compact takes a snapshot of the applied state, labels it with the given index, and drops the log up to that index.
 func (s *server) compact(index raft.Index) raft.Refusal {
 	a := &s.taken
 	a.drop()

@@ -125,7 +125,7 @@ func (p *Player) driverCommand(command string, s *server, words []string) {
 	}
 }
 
-// refused prints a refusal, if it is one.
+// refused prints a refusal and returns true, unless its code is OK.
 func (p *Player) refused(refusal raft.Refusal) bool {
 	if refusal.Code == raft.OK {
 		return false

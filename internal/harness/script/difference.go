@@ -8,9 +8,8 @@ type Difference struct {
 	Want  string
 }
 
-// FirstDifference compares what a script printed with its text, line by line, and
-// returns false if they are equal. Of a text that ends early the next line is
-// "the end".
+// FirstDifference compares what a script printed with its text, line by line, and returns false if they are equal. If
+// one text ends early, its next line is reported as "the end".
 func FirstDifference(got, want string) (Difference, bool) {
 	after := ""
 	for line := 1; got != "" || want != ""; line++ {

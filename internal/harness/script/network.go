@@ -11,8 +11,10 @@ const (
 // A packet is a message in flight, with a copy of its payload.
 type packet struct {
 	raft.Message
-	entries  [packetEntriesMax]packetEntry
-	snapshot raft.Snapshot // of a chunk; its Configuration may be the last entry's instead
+	entries [packetEntriesMax]packetEntry
+	// snapshot describes the snapshot of a chunk. In a packet with entries, its Configuration holds the last entry's
+	// configuration instead.
+	snapshot raft.Snapshot
 	chunk    [chunkBytes]byte
 }
 
@@ -28,7 +30,7 @@ type network struct {
 	packets [flightMax]packet
 	used    [flightMax]bool
 	flight  packetList
-	taken   packetList // by the last call of take
+	taken   packetList // taken is the result of the last call of take.
 }
 
 // A packetList is a sequence of packets.

@@ -43,9 +43,9 @@ package script
 import "github.com/driftless-raft/driftless/raft"
 
 const (
-	wordsMax = 12 // in a command
-	keptMax  = 3  // messages kept by name
-	readsMax = 4  // in a cluster
+	wordsMax = 12 // wordsMax limits the words in a command.
+	keptMax  = 3  // keptMax limits the messages that are kept by name.
+	readsMax = 4  // readsMax limits the reads in one cluster.
 )
 
 // A Player plays scripts, one at a time. Its zero value is ready. It has a fixed

@@ -4,11 +4,11 @@ import "github.com/driftless-raft/driftless/raft"
 
 // The capacities of a disk, the same on every machine.
 const (
-	entriesMax        = 16 // in a log
-	configurationsMax = 4  // among them
+	entriesMax        = 16 // entriesMax limits the entries in a log.
+	configurationsMax = 4  // configurationsMax limits the configuration entries in a log.
 	commandBytesMax   = 6
-	stateBytesMax     = 24 // of a state machine, and so of a snapshot
-	pendingMax        = 10 // writes of all servers that are not yet durable
+	stateBytesMax     = 24 // stateBytesMax limits a state machine's state, and so a snapshot.
+	pendingMax        = 10 // pendingMax limits the pending writes of all servers together.
 )
 
 // Scripts need a store that has pending writes and needs no heap. Each store in
@@ -24,8 +24,8 @@ type diskState struct {
 	last           raft.Index
 	written        uint64
 	snapshot       raft.Snapshot
-	state          [stateBytesMax]byte // of which the snapshot has Size
-	entries        [entriesMax]entry   // that at an index is at index modulo entriesMax
+	state          [stateBytesMax]byte // The first snapshot.Size bytes are the snapshot's state.
+	entries        [entriesMax]entry   // An entry is stored at its index modulo entriesMax.
 	configurations [configurationsMax]configurationAt
 	damaged        raft.Index // the entry whose body is lost; at most one is
 }
@@ -37,7 +37,7 @@ type entry struct {
 	data [commandBytesMax]byte
 }
 
-// A configurationAt is a configuration of the log; at index 0, a free place.
+// A configurationAt is a slot for a configuration in the log. Index 0 marks a free slot.
 type configurationAt struct {
 	index         raft.Index
 	configuration raft.Configuration
@@ -276,8 +276,8 @@ func (m *diskState) holds(index raft.Index) bool { return m.base < index && inde
 // at is the place of the entry at an index.
 func (m *diskState) at(index raft.Index) *entry { return &m.entries[index%entriesMax] }
 
-// configuration is the place of the configuration at an index; of index 0, a free
-// one. It is nil where there is none.
+// configuration returns the slot of the configuration at an index, or a free slot for index 0. It returns nil if there
+// is no such slot.
 func (m *diskState) configuration(index raft.Index) *configurationAt {
 	for i := range m.configurations {
 		if slot := &m.configurations[i]; slot.index == index {
@@ -298,7 +298,7 @@ func (a *stagedSnapshot) put(offset uint64, chunk []byte) {
 	a.size = offset + uint64(copy(a.state[offset:], chunk))
 }
 
-// is reports whether this is the whole of a snapshot, by its description.
+// is reports whether the staged snapshot is complete, and has the index, digest and size of s.
 func (a *stagedSnapshot) is(s *raft.Snapshot) bool {
 	return a.snapshot.Index == s.Index && a.snapshot.Digest == s.Digest && a.snapshot.Size == s.Size && a.size == s.Size
 }
@@ -318,8 +318,7 @@ func (s *server) waits(number uint64) bool {
 	return w != nil && !w.done
 }
 
-// write is the write of a server by its number, nil if it is durable or was not
-// made.
+// write returns the server's pending write with a number, or nil if that write is durable or was never made.
 func (s *server) write(number uint64) *pendingWrite {
 	for i := range s.cluster.pending[:s.cluster.pendingCount] {
 		if w := &s.cluster.pending[i]; w.owner == s && w.after.written == number {

@@ -1,4 +1,5 @@
-// Package scripted has servers for tests that give prepared answers, for states in which a real server does not stay.
+// Package scripted provides fake servers with prepared responses, for testing states in which a real server does not
+// stay.
 package scripted
 
 import (
@@ -24,7 +25,8 @@ func ClientOf(t *testing.T, at string) *client.Client {
 	return c
 }
 
-// A Restarted server is empty, and answers its first status as an earlier process.
+// A Restarted server is empty, and seems to restart after its first status request: later responses name another
+// process.
 type Restarted struct {
 	api.UnimplementedClusterServer
 	Statuses, Wanted atomic.Uint64
@@ -45,7 +47,7 @@ func (r *Restarted) Bootstrap(_ context.Context, request *api.BootstrapRequest) 
 type Joining struct {
 	api.UnimplementedClusterServer
 	Last    uint64
-	Cluster atomic.Uint64 // that it was to join
+	Cluster atomic.Uint64 // Cluster is the cluster that the server was asked to join.
 	Joined  atomic.Bool
 }
 

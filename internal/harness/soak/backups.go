@@ -44,7 +44,7 @@ func (l *expectedValues) checkBackup(floor *versions, saved []byte) error {
 	return err
 }
 
-// checkScheduled returns an error unless a backup in a folder has all versions of a floor.
+// checkScheduled returns an error unless some backup in the folder has, for every key, at least the version in floor.
 func (l *expectedValues) checkScheduled(floor *versions, folder string) error {
 	files, err := os.ReadDir(folder)
 	for _, file := range files {
@@ -62,7 +62,8 @@ func (l *expectedValues) checkScheduled(floor *versions, folder string) error {
 	return errors.Join(fmt.Errorf("%s has no recent scheduled backup", folder), err)
 }
 
-// checkBackups expects a scheduled backup that is newer than this step's last turn, so that it seldom has to wait for one.
+// checkBackups checks a scheduled backup and a new backup. The scheduled backup only has to be newer than the previous
+// run of this step, so that the step seldom has to wait for it.
 func (r *run) checkBackups(ctx context.Context, _ *node) error {
 	if err := r.retry(ctx, func() error { return r.clients.checkScheduled(&r.backedUp, r.path("backups")) }); err != nil {
 		return err
@@ -72,7 +73,8 @@ func (r *run) checkBackups(ctx context.Context, _ *node) error {
 	return err
 }
 
-// restore holds the writers, since their writes after the backup would be lost by design. Readers and watchers continue.
+// restore takes a backup, wipes all servers and restores the backup. It pauses the writers, since their writes after
+// the backup would be lost by design. Readers and watchers continue.
 func (r *run) restore(ctx context.Context, _ *node) error {
 	return r.clients.withWritersPaused(ctx, func() error {
 		file, err := r.backUp(ctx)

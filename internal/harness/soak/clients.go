@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	writers        = 4 // and as many readers
+	writers        = 4 // There are as many readers as writers.
 	watchers       = 2
-	attemptTimeout = 5 * time.Second // after it a request counts as an error, and is sent again
+	attemptTimeout = 5 * time.Second // After attemptTimeout, a request counts as an error and is sent again.
 	retryPause     = 100 * time.Millisecond
 )
 
@@ -32,15 +32,16 @@ type store interface {
 // clients are the writers, readers and watchers, with their checks.
 type clients struct {
 	expectedValues
-	store func() store // the present one: it changes with addresses and certificates
+	store func() store // store returns the current client, which is replaced when addresses or certificates change.
 	tasks sync.WaitGroup
 
-	written, revisions versions     // of each key, owned by its writer unless writers are held
+	// written and revisions have an element for each key, which only the key's writer uses unless writers are held.
+	written, revisions versions
 	latest             atomic.Int32 // the key that was written last
 	held               atomic.Bool  // writers must not begin a write
-	writing            atomic.Int32 // how many are in one
+	writing            atomic.Int32 // writing counts the writers that are in a write.
 
-	answers [2 * writers]atomic.Uint64    // of each writer, then each reader
+	answers [2 * writers]atomic.Uint64    // answers counts the successes of each writer, then of each reader.
 	copies  [watchers][keys]atomic.Uint64 // the versions that each watcher has seen
 
 	noticedMutex sync.Mutex

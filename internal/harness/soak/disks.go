@@ -25,11 +25,12 @@ func (r *run) writeBallast(ctx context.Context) error {
 	return err
 }
 
-// whileFull passes a function that fills disks and writes ballast. Afterwards it frees the disks.
+// whileFull calls do with a function that fills the nodes' disks and writes ballast. Afterwards it frees the disks.
 func (r *run) whileFull(ctx context.Context, nodes []*node, do func(put func() error) error) error {
 	var unfilled error
 	err := do(func() error {
-		for _, n := range nodes { // each time, since servers free space by cutting their logs
+		// The disks are filled before each write, since servers free space by compacting their logs.
+		for _, n := range nodes {
 			if unfilled = n.FillDisk(); unfilled != nil {
 				return unfilled
 			}

@@ -22,7 +22,7 @@ type versions [keys]uint64
 // confirmed. So two numbers per key take the place of a history.
 type expectedValues struct {
 	mutex sync.Mutex
-	known versions // acknowledged to any client, be it by a read or a watch
+	known versions // known are the versions that any client has seen confirmed, even by a read or a watch.
 	tried versions // sent to the cluster
 }
 
@@ -32,7 +32,7 @@ func valueOf(key int, version uint64) []byte {
 	return fmt.Appendf(nil, "%d of %s", version, keyName(key))
 }
 
-// finding returns a fault of the cluster, as opposed to one of this machine.
+// finding returns an error that blames the cluster, rather than the machine that runs the test.
 func finding(format string, arguments ...any) error {
 	return verdict.FindingError(fmt.Sprintf(format, arguments...))
 }
@@ -65,7 +65,7 @@ func (l *expectedValues) confirm(item client.Item) (key int, version uint64, err
 	return key, version, nil
 }
 
-// checkRead checks the result of a read that began when the key had a version.
+// checkRead checks the result of a read that began when version floor of the key was already confirmed.
 func (l *expectedValues) checkRead(key int, floor uint64, item client.Item, found bool) (err error) {
 	version := uint64(0)
 	if found {
@@ -78,8 +78,8 @@ func (l *expectedValues) checkRead(key int, floor uint64, item client.Item, foun
 	return err
 }
 
-// checkAll checks all items of a source, such as a backup, that was read after a floor. It returns their versions and
-// revisions.
+// checkAll checks all items of a source, such as a backup, that was read after the versions in floor were confirmed. It
+// returns the items' versions and revisions.
 func (l *expectedValues) checkAll(source string, floor *versions, items []client.Item) (found, revisions versions, err error) {
 	for _, item := range items {
 		key, version, err := l.confirm(item)

@@ -32,8 +32,8 @@ var resources = [...]struct {
 const (
 	shortestLife = 5 * time.Minute // in a shorter life, caches that fill look like growth
 	samplesMin   = 32
-	cacheBytes   = 16 << 20 // of a server, for recent entries
-	samplesMax   = 256      // then neighbours are merged
+	cacheBytes   = 16 << 20 // cacheBytes is the size of a server's cache of recent entries.
+	samplesMax   = 256      // Beyond samplesMax, neighbouring samples are merged.
 )
 
 // A sample has a value for each resource, or -1 if the platform does not report it.
@@ -70,8 +70,9 @@ func (l *processSamples) add(s sample) {
 	l.lows[at], l.taken, l.length = l.lows[at].lower(s), l.taken+1, time.Since(l.began)
 }
 
-// judge returns the use of each resource, or nothing if the life is too short. Lowest values ignore what a server holds
-// for a moment. A finding takes two rises in a row after the first quarter, since a buffer that is allocated once is no leak.
+// judge returns the use of each resource, or nothing if the process ran too briefly. It uses the lowest value in each
+// quarter, to ignore what a server holds only for a moment. A finding takes two rises in a row after the first quarter,
+// since a buffer that is allocated once is not a leak.
 func (l *processSamples) judge() (all []Growth, err error) {
 	if l.length < shortestLife || l.taken < samplesMin {
 		return nil, nil

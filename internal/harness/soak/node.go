@@ -16,16 +16,16 @@ import (
 
 const (
 	diskBytes    = 64 << 20
-	segmentBytes = 4 << 20 // the least
+	segmentBytes = 4 << 20 // This is the smallest allowed segment size.
 )
 
 // A node is one of the cluster's three machines.
 type node struct {
 	*proccluster.Server
-	other   proccluster.Addresses // where it moves to next
-	program string                // that it runs
+	other   proccluster.Addresses // other are the addresses to which the node moves next.
+	program string                // program is the binary that the node runs.
 	ahead   time.Duration         // how far its monotonic and boot clocks are ahead of this machine's
-	life    *processSamples       // of its process
+	life    *processSamples       // life holds the samples of the node's current process.
 }
 
 // createNodes gives three nodes their addresses and disks.
@@ -60,7 +60,7 @@ func (r *run) start(n *node, more ...string) error {
 		// Small limits are reached early in a server's life, so that growth after that means a leak.
 		"segment-bytes": segmentBytes, "journal-bytes": segmentBytes, "events": max(500, 30*r.Rate),
 	}
-	if n.program == r.Program { // an older one may not know these
+	if n.program == r.Program { // An older binary may not know these settings.
 		settings["backup-to"], settings["backup-every"], settings["backup-keep"] = r.path("backups"), "20s", 2
 		settings["trust-vm-clock"] = true // the servers share one machine, so none is paused with its clock alone
 	}

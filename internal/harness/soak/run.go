@@ -27,8 +27,8 @@ var errDone = errors.New("the time is over")
 // Options describe a run.
 type Options struct {
 	Program     string   // the driftless program
-	From        string   // an older one to begin with, or empty
-	Environment []string // of both
+	From        string   // From is an older binary to begin with, or empty.
+	Environment []string // Environment holds the environment variables for both binaries.
 	For         time.Duration
 	Every       time.Duration // the pause before each step
 	Rate        int           // writes per second, and as many reads
@@ -47,14 +47,14 @@ type run struct {
 	random    *rand.Rand
 	nodes     []*node
 	operator  *proccluster.Operator
-	status    status // when last asked
+	status    status // status is the latest output of `cluster status`.
 	client    atomic.Pointer[client.Client]
 	clients   clients
 	backedUp  versions        // what was acknowledged at the last step "backup"
 	early     bool            // any server may be restarted; later server 1 is spared
 	samples   int             // how often the servers were measured
 	cached    int             // bytes of ballast that were written to fill their caches
-	longest   *processSamples // of all server processes
+	longest   *processSamples // longest are the samples of the longest-running server process.
 	report    Report
 }
 
@@ -201,7 +201,7 @@ func (r *run) check(ctx context.Context) error {
 	return r.measure(ctx)
 }
 
-// setVerdict sets the verdict.
+// setVerdict completes the report, and derives its verdict from the run's error and whether the run was interrupted.
 func (r *run) setVerdict(err error, interrupted bool) {
 	report := &r.report
 	report.add(r.clients.takeImpact())

@@ -160,14 +160,14 @@ func (r *run) pause(ctx context.Context, n *node) error {
 	var resuming sync.WaitGroup
 	defer resuming.Wait()
 	resuming.Go(func() {
-		time.Sleep(retryPause) // for the read to be sent
+		time.Sleep(retryPause) // This leaves time for the read to be sent.
 		_ = n.Resume()         // if that fails, the cluster does not become healthy
 	})
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	read, err := api.NewKeyValueClient(connection).Get(ctx, &api.GetRequest{Key: keyName(key), Freshness: api.Freshness_LEASE})
 	if err != nil {
-		return nil // it may refuse
+		return nil // The server may refuse the read.
 	}
 	return r.clients.checkRead(key, floor, client.Item{Value: read.GetItem().GetValue()}, read.GetItem() != nil)
 }

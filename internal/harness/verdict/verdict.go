@@ -108,7 +108,7 @@ func Run(name, purpose string, o Options, arguments []string, out io.Writer, ter
 // judge runs the test and sets the verdict. It keeps the evidence after a
 // failure or with --keep.
 func judge(ctx context.Context, name string, o Options, terminal *os.File) (Report, error) {
-	folder, err := os.MkdirTemp("", name) // a short path: sockets are in it
+	folder, err := os.MkdirTemp("", name) // The path must be short, because the folder holds Unix sockets.
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func Run(t *testing.T, file string, arguments []string, environment map[string]s
 		t.Fatal(err)
 	}
 	runtime := wazero.NewRuntime(t.Context())
-	defer func() { _ = runtime.Close(t.Context()) }() // which keeps nothing
+	defer func() { _ = runtime.Close(t.Context()) }() // The runtime has nothing to save.
 	wasi_snapshot_preview1.MustInstantiate(t.Context(), runtime)
 	var written bytes.Buffer
 	configuration := wazero.NewModuleConfig().WithStdout(&written).WithStderr(&written).
