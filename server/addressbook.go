@@ -13,7 +13,7 @@ import (
 // has applied the entries that say so. The book therefore combines five sources, and uses the first source that knows a
 // member:
 //
-//  1. latest: what the member's last handshake, or a later log entry, has said since this server started
+//  1. latest: what the member's last handshake, a later log entry or [Server.Locate] has said since this server started
 //  2. [Config.Peers], which has only the address for peers and not the address for clients
 //  3. logged: the entries that were not known to be committed when this server started
 //  4. the replicated state

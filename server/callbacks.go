@@ -11,7 +11,7 @@ import (
 // Callbacks
 //
 // An application's code may block for any length of time, but a leader that misses its heartbeats is replaced. So the
-// main loop keeps one invariant:
+// main loop keeps one invariant, except while the server is empty, starting or stopping:
 //
 //	It calls the application's code only while the stand-in can take over.
 //

@@ -26,7 +26,8 @@ import (
 //     "unverified": it serves no reads, and gives that data to no peer, because more copies could make the wrong data
 //     the majority's.
 //   - The data is trusted again once the server has replayed its log and reached the stored digest, or has loaded a
-//     leader's snapshot. If the replay gives the wrong digest again, the server stops again.
+//     leader's snapshot. If the replay gives the wrong digest again, or its own snapshot skips that digest's index, the
+//     server stops again.
 //
 // These are the states of a server:
 //

@@ -95,7 +95,7 @@ func (c *Config) ReadForRecovery(machine statemachine.Machine, committed func())
 //   - It never writes to the directory. Damage is only hidden from the log's reader, so a recovery can be repeated.
 //   - It applies uncommitted entries too, because the lost servers may have committed and acknowledged them.
 //   - It never skips an entry, so the result is always the state after some prefix of the log.
-//   - It reports what it can't vouch for in [RecoveredData], instead of failing.
+//   - If it can save any data, it reports what it can't vouch for in [RecoveredData], instead of failing.
 //
 // The indexes in [RecoveredData] divide the log as follows:
 //

@@ -30,9 +30,10 @@
 //
 // A single goroutine, the main loop, owns the driver, the log and the state machine, so the state machine needs no
 // locks. The exceptions are the Needs method of a [statemachine.Versioned] and the function that writes out a captured
-// snapshot, which run concurrently with the main loop. The main loop never blocks on a peer, the disk or a caller:
-// their messages, results and requests reach it as events. If a call to the state machine takes a long time, a second
-// goroutine keeps the server participating in its cluster until the call returns.
+// snapshot, which run concurrently with the main loop. The main loop does not block on a peer, the disk or a caller:
+// their messages, results and requests reach it as events. Only rare steps, such as [Server.Bootstrap], wait for the
+// disk. If a call to the state machine takes a long time, a second goroutine keeps the server participating in its
+// cluster until the call returns.
 //
 // # Compatibility
 //

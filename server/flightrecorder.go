@@ -23,8 +23,8 @@ import (
 //
 // The recorder is on by default, so it must never harm the server that it observes:
 //
-//   - It never blocks the main loop, because other goroutines write the files. If the disk is too slow or fails, the
-//     recorder drops what does not fit, and starts another file later.
+//   - It blocks the main loop only when the server starts or stops, because other goroutines write the files. If the
+//     disk is too slow or fails, the recorder drops what does not fit, and starts another file later.
 //   - Each file begins with the state of the core, so a file can be replayed even if earlier files are gone.
 //   - All files together take about maxBytes at most, and much less while the log needs the space.
 //

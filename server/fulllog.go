@@ -7,17 +7,19 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A fullLog keeps a cluster going while logs are full, on this server or on its peers. A log is full when it has
-// reached its limit of entries or bytes, or when its disk has no space.
+// A fullLog keeps a cluster going while logs are full, on this server or on its peers. A log counts as full when it has
+// no free entry or byte, or when it has refused a batch while the disk lacks space.
 //
 // Raft alone does not handle that. A leader with a full log refuses all commands, but its heartbeats keep the other
 // servers from replacing it. And a new leader must commit an entry before any log can be compacted. So a fullLog does
 // three things:
 //
-//   - A leader whose log stays full transfers leadership to a voter with space: see [fullLog.transferIfFull].
-//   - A log keeps a reserve, which is opened only while the cluster needs entries to establish a leader: see
-//     [fullLog.allowReserve].
-//   - A leader fails commands at once while too many peers are full to commit them: see [fullLog.blockedByFullPeers].
+//   - A leader whose log stays full for about an election timeout transfers leadership to a voter with space, and keeps
+//     leading if there is no such voter: see [fullLog.transferIfFull].
+//   - A log keeps a reserve on its disk, which is opened only while the cluster needs entries to establish a leader:
+//     see [fullLog.allowReserve]. The core has a second reserve, reservedEntries, which needs no opening.
+//   - Once too many peers have been full for an election timeout, a leader refuses new commands, and ends the commands
+//     in its log with an unknown outcome: see [fullLog.blockedByFullPeers].
 type fullLog struct {
 	*replica
 	leaders *leaders
@@ -84,10 +86,10 @@ func (f *fullLog) transferIfFull() {
 	}
 }
 
-// allowReserve lets the core use the reserve of a full log while the cluster needs it to establish a leader. A leader
-// must be elected, and commit an entry of its own term, before reads are served and the log can be compacted. Commands
-// are still refused. A server without a leader waits three election timeouts, so that servers with space get the first
-// chance to be elected.
+// allowReserve lets the core use the log's reserve on a full disk while the cluster needs it to establish a leader. A
+// leader must be elected, and commit an entry of its own term, before reads are served and the log can be compacted.
+// Commands are still refused. A server without a leader waits three election timeouts, so that servers with space get
+// the first chance to be elected.
 func (f *fullLog) allowReserve() {
 	n := f.driver.Node()
 	switch {

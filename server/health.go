@@ -30,15 +30,15 @@ const impairmentMemory = problems.ImpairmentMemory
 
 // health decides what is slow or stuck at this server, and which members can acknowledge a write.
 //
-// Raft detects a server only when it falls silent. But the main loop never blocks, so a server whose disk or state
+// Raft detects a server only when it falls silent. But the main loop keeps running, so a server whose disk or state
 // machine hangs goes on sending and answering heartbeats, and looks healthy to its peers. health therefore judges the
 // measurements of the disk, the links, the state machine and the throttle:
 //
 //   - The list of problems is the only record of the impairments. The status reads them from that list, so it agrees
 //     with the log events and the metrics.
 //   - An operation counts while it is still running, because an operation that hangs never reports its duration.
-//   - A leader whose state machine hangs transfers its leadership, and a follower whose state machine hangs declines to
-//     take over.
+//   - A leader whose state machine hangs tries to transfer its leadership, and a follower whose state machine hangs
+//     declines to take over.
 //
 // A member is "stalled" if it is known to acknowledge no writes, even though it may answer heartbeats.
 type health struct {

@@ -41,9 +41,9 @@ import (
 // If another incarnation has the same ID, such as the same server before it lost its disk, AddVoter replaces that
 // member. It first waits for three election timeouts, to be sure that the old member is silent.
 //
-// AddVoter is refused with [raft.BadConfiguration] if the cluster already has [raft.MaxMembers] members. A replacement
-// is refused with the same code if the old member still responds, or if nothing listens at the address. A server whose
-// binary is too old for the cluster is refused with [ErrNotUpgraded], and stays a learner.
+// AddVoter is refused with [raft.BadConfiguration] if the ID is new and the cluster already has [raft.MaxMembers]
+// members. A replacement is refused with the same code if the old member still responds, or if nothing listens at the
+// address. A server whose binary is too old for the cluster is refused with [ErrNotUpgraded], and stays a learner.
 //
 // An error can leave the change half done. To continue, call AddVoter again on the current leader. That call can also
 // correct the address of a learner that does not respond.

@@ -28,8 +28,8 @@ import (
 //
 //   - A link sends no frame until the record of its peer has been compared.
 //   - The server exchanges no Raft messages and serves no commands or reads until it is admitted. It is admitted when
-//     all peers have replied, or after an election timeout, because a member may be down.
-//   - A record that arrives later still stops the server.
+//     all peers have replied, or an election timeout after it has applied its own log, because a member may be down.
+//   - A record that arrives later still stops the server if the directory is behind that record.
 //
 // Package oldcopy makes the decisions, and package history stores the records. This file connects them with the links
 // and the main loop.

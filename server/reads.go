@@ -11,8 +11,11 @@ import (
 //
 // A server's state machine may lag behind the cluster, and even a leader may have been replaced without knowing it. So
 // the core gives each read a read point: the confirmation that the read's mode requires, and the index that must be
-// applied before the read may look at the state machine (§6.4). Reads add nothing to the log. A read moves through
-// three lists:
+// applied before the read may look at the state machine (§6.4). A linearizable read needs a quorum's confirmation, a
+// lease read needs the leader's lease, and a stale read needs neither. For a linearizable read, a follower asks its
+// leader for the point, and then serves the read itself.
+//
+// Reads add nothing to the log. A read moves through three lists:
 //
 //	arrived -- start: gets a read point --> waiting -- resolve: the point is reached --> ready -- answer --> served
 //
@@ -20,9 +23,12 @@ import (
 //
 //   - A read's point is requested after the read has arrived. Reads that arrive together can therefore share a point,
 //     and with it one round of heartbeats.
-//   - A read's function runs only while the state machine is free, and its database is committed.
+//   - A read's function runs only while the state machine is free, and its database is committed. The state machine is
+//     free unless the main goroutine is using it while the stand-in runs the loop.
 //   - No read is served from data that was found to differ from the majority's.
-//   - A read whose point this server can't reach is refused, so that its caller can try another server.
+//   - A read whose point this server can't reach is refused, so that its caller can try another server. That happens if
+//     the leader changes or falls silent before it confirms the point, or if the log lacks the point's entries and
+//     either is full or has not received them within an election timeout.
 type reads struct {
 	*replica
 	transport  *transport

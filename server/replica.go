@@ -35,7 +35,8 @@ func (r *replica) complete(done *osfile.Completion) {
 	r.log.Complete(done.Number, done.Err)
 }
 
-// isLogFull reports whether the log has no space for a command.
+// isLogFull reports whether the log has no free entry or no free byte. A log that is not full may still have too little
+// room for a command: see [replica.logTakes].
 func (r *replica) isLogFull() bool {
 	room := r.log.Room()
 	return room.Entries == 0 || room.Bytes == 0

@@ -238,14 +238,16 @@ func (s *Server) reportReply(ctx context.Context, r *request, failed error, now 
 //     [Config.LeaseReads]. If the leader holds no lease, the read is refused with [raft.NoLease], and you can repeat it
 //     as a linearizable read. See also [Config.TrustVMClock].
 //   - [raft.Stale] sees whatever this server has applied, and works without a quorum. A server that has joined a
-//     cluster refuses stale reads until it has applied something. In a new cluster whose members began with different
-//     bytes, a stale read waits for up to five election timeouts until this server has the cluster's initial state.
+//     cluster may refuse stale reads until it has applied something. In a new cluster whose members began with
+//     different bytes, a stale read waits for up to five election timeouts until this server has the cluster's initial
+//     state.
 //
 // The function look runs in the server's goroutine, and commands and other reads wait meanwhile. So it should only copy
 // what it needs, and it must not call the server. If it panics, Read returns the panic as an error. When Read returns,
 // look has either returned or will never be called, even if ctx has ended.
 //
-// With a nil function, Read is a barrier that does not wait for the state machine to be free.
+// With a nil function, Read is a barrier that does not wait for the state machine to be free, unless the state
+// machine's database must be committed first.
 //
 // The error is an [*Error]. If it matches [ErrNotLeader], repeat the read on the leader, or after an election.
 func (s *Server) Read(ctx context.Context, mode raft.ReadMode, look func()) error {

@@ -202,10 +202,10 @@ func (s *Server) Wait() error {
 // Close stops the server, waits until it has stopped, and returns the same error as [Server.Wait]. It may be called
 // more than once.
 //
-// A leader first transfers its leadership, if it hears from another voter. It keeps trying until it no longer leads, so
-// give ctx a deadline. When ctx ends, or the context of another call of Close does, the server stops without the
-// transfer. If the state machine is restoring a snapshot at that moment, the stream that it reads returns an error, and
-// the next start restores the snapshot again.
+// A leader first transfers its leadership, if it hears from another voter. It keeps trying until it no longer leads or
+// hears no other voter, so give ctx a deadline. When ctx ends, or the context of another call of Close does, the server
+// stops without the transfer. If the state machine is restoring a snapshot at that moment, the stream that it reads
+// returns an error, and the next start restores the snapshot again.
 //
 // Close waits for the state machine even after ctx has ended, so that you can safely close its database next.
 //

@@ -23,7 +23,8 @@ import (
 //	sleeps for the pause                <-   replies with a pause
 //	closes the channel of chunks        ->   ends the snapshot
 //
-// A chunk's memory belongs to the loop until the loop replies. The goroutine writes only the atomic fields.
+// A chunk's memory belongs to the loop until the loop replies. The goroutine writes only the atomic fields and the
+// budget.
 type snapshotStream struct {
 	length    uint64                // It may be [statemachine.UnknownLength].
 	budget    *snapshotBudget       // It is nil if the length is known, since then the space was checked.

@@ -19,12 +19,14 @@ import (
 //
 // A streaming state machine does not say in advance how large its snapshot is. If the snapshot used up the disk, a
 // database on the same disk could not commit, and the server would stop. So a snapshot's bytes reach the disk only
-// while a margin stays free. Once a write would cut into the margin, the budget is spent:
+// while a margin stays free. The margin depends on whether there is a database, and is checked at each write. If the
+// free space is unknown, nothing is limited. Once a write would cut into the margin, the budget is spent:
 //
 //	bytes are written -- the margin is reached --> bytes are only counted -- the state ends --> the size is known
 //
-// The state machine notices nothing, and the loop removes the unfinished file. Thanks to the count, the next attempt
-// can wait until the whole snapshot fits.
+// The state machine notices nothing, and the loop removes the unfinished file at once, while the counting goes on.
+// Thanks to the count, the next attempt can wait until the whole snapshot fits. Now and then an earlier attempt only
+// counts, because the state may have shrunk.
 //
 // While the snapshot is being written, only its goroutine uses the budget, apart from isSpent.
 type snapshotBudget struct {

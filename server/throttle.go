@@ -13,12 +13,15 @@ import (
 // that proposed everything would soon work only for callers that have left. A command that is still in the queue can be
 // refused at no cost. So the throttle makes the backlog form in the queue:
 //
-//		callers --> sheds? --> queue --> limit --> log --> links --> state machine
+//	callers --> sheds? --> queue --> limit --> log --> links --> state machine
 //
-//	  - limit holds commands back, so that the log has only about as many unapplied entries as the state machine can
-//	    apply in two heartbeats and two commits. It also holds them back if every quorum needs a link that is full.
-//	  - sheds refuses a command that would miss its deadline in the queue. That happens only during a hold, which is a
-//	    time in which commands are held back, and never to a command without a deadline.
+// The two checks work as follows:
+//
+//   - limit holds commands back, so that the log has only about as many unapplied entries as the state machine can
+//     apply in two heartbeats and two commits. If every quorum needs a link that is full, it shortens the batches,
+//     or holds commands back while data is queued for that link.
+//   - sheds refuses a command that would miss its deadline in the queue. That happens only during a hold, which is a
+//     time in which commands are held back, and never to a command without a deadline.
 type throttle struct {
 	*replica
 	transport *transport

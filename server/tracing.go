@@ -37,7 +37,7 @@ type Trace struct {
 //	apply   from the end of quorum until the state machine has applied the command
 //	reply   from the end of apply until the caller continues
 //
-// On each follower, the command has the spans append (from its arrival), fsync and apply.
+// On each follower that has a tracer, the command has the spans append (from its arrival), fsync and apply.
 //
 // Two other spans each form a trace of their own. A new leader reports "election", which begins with the loss of the
 // previous leader, and has the parts "prevote" and "vote". A server that receives a snapshot reports "install
