@@ -8,8 +8,8 @@ import (
 )
 
 // A standIn keeps the server going while the main goroutine is in a call of the state machine. A goroutine just for the
-// state machine would cost every command two handovers. With a stand-in only slow calls pay: after a short delay a
-// second goroutine runs the main loop, and skips whatever needs the state machine, until the main goroutine has
+// state machine would cost every command two handovers. With a stand-in it is mostly slow calls that pay: after a short
+// delay a second goroutine runs the main loop, and skips whatever needs the state machine, until the main goroutine has
 // finished its turn.
 //
 // The loop's parts have one owner at a time. The main goroutine owns them, except while it is in a call. This is one
@@ -25,7 +25,7 @@ import (
 //	dismiss ---------------> ends its turns, and waits for the timer again
 //
 // After a quick turn, the stand-in wakes to find that no turn is using the state machine any more, and goes back to
-// sleep.
+// sleep. If a later turn is using it by then, the stand-in begins early.
 type standIn struct {
 	delay     time.Duration
 	timer     *time.Timer // The timer wakes the stand-in after the delay.

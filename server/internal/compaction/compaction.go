@@ -18,7 +18,7 @@
 //
 // # Invariants
 //
-//   - A log is cut only up to an applied entry.
+//   - [Log.Due] allows a cut only up to an applied entry.
 //   - A snapshot does not begin if it is known not to fit on the disk.
 //   - A compaction is reported only once a crash can't undo it.
 package compaction

@@ -6,7 +6,7 @@
 // the digests that it receives with its own at the same index.
 //
 // One difference does not show which server is wrong. So when two servers find a difference, both send their digests at
-// that index to all peers, and each learns what a majority has:
+// that index to all peers, and each learns what a majority has. Here x, y and z are incompatible:
 //
 //	server 1   server 2   server 3   outcome
 //	x          x          y          server 3 stops
@@ -20,8 +20,9 @@
 // # Invariants
 //
 //   - A server is stopped only by a quorum whose members all have the same digest at one index, and only if that digest
-//     is incompatible with the server's own.
-//   - If such a server is restarted, it gives no peer the data in doubt until it has reproduced the quorum's digest.
+//     is incompatible with the server's own. After a restart it stops again unless it passes [Check.Verify].
+//   - If such a server has stored the quorum's digest and is restarted, it gives no peer the data in doubt until it has
+//     reproduced that digest, or has loaded a leader's snapshot.
 //   - A dispute lasts until a quorum has confirmed the server's data, at the disputed index or a later one.
 package divergence
 

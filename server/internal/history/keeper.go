@@ -15,8 +15,8 @@
 //   - Writes happen one at a time, and each write reads the guard's state after the previous write has ended. So the
 //     file never goes back to an earlier generation.
 //   - The guard is not locked during a write, so a disk that hangs blocks only the callers that save.
-//   - A write that fails is reported as a problem, and the server continues. Each write stores the whole state, so the
-//     next write makes up for the failure.
+//   - A write that fails is reported as a problem, and the server continues unless its directory was removed. Each
+//     write stores the whole state, so the next write makes up for the failure.
 package history
 
 import (

@@ -13,8 +13,8 @@ import (
 // if the history does not fit.
 const historySlotBytes = 32 << 10
 
-// A slotFile stores the history so that an update needs no new space, which a full disk would refuse. Writing a new
-// file and renaming it would need such space, and overwriting the only copy would risk losing it in a crash.
+// A slotFile stores the history so that an update normally needs no new space, which a full disk would refuse. Writing
+// a new file and renaming it would need such space, and overwriting the only copy would risk losing it in a crash.
 //
 // So the file has two halves, called slots. Each slot is one line of JSON, padded with spaces, with a sequence number
 // and a checksum. A write overwrites the older slot, and a read takes the newer intact slot. A crash during a write

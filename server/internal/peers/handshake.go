@@ -11,8 +11,9 @@ import (
 )
 
 // The server that dials sends a handshake, and the accepting server sends a reply. After that only the dialling server
-// sends frames: its Info, then frames of package wire, and between them frames that mark traced entries ([TracedEntry])
-// and, since [InfoProtocol], digests (package divergence). Numbers are little endian.
+// sends frames: frames of package wire, frames that mark traced entries ([TracedEntry]), since [InfoProtocol] its Info
+// (first) and digests (package divergence), and since [ReceiptProtocol] the frames of bulk.go. Numbers are little
+// endian.
 //
 //	handshake                               reply
 //	4   "DRFT"                              4  "DRFT"

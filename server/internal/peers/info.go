@@ -24,7 +24,8 @@ import (
 //	   or nothing; 0.10.0 sends 46 bytes
 //	…  fields of newer releases
 //
-// A server sends its Info again when the generation or the index has changed, and when its disk has failed.
+// A server sends its Info again when the generation has changed, at intervals while the index changes, and when its
+// disk has failed.
 type Info struct {
 	// Version is the version of the server's binary, as text. At most 255 bytes of it are sent.
 	Version string

@@ -39,8 +39,8 @@ import (
 //   - Another connection writes at most one piece at a time.
 //   - It gets no room while the link is about to write an R, since it would overtake that R and delay the receipt.
 //   - The link's bulk data can't starve it: a full window does not stop it while beside is 0.
-//   - A broken link can't block it. Its writes are not paced while the link has no connection, if the peer's protocol
-//     has no receipts, or once a receipt has been outstanding for two election timeouts.
+//   - A broken link can't block it for long. Its writes are not paced while the link has no connection, if the peer's
+//     protocol has no receipts, or once a receipt has been outstanding for two election timeouts.
 
 // WriteBeside writes data to other, which is another connection to the link's peer, so slowly that the link's
 // heartbeats are not delayed. It blocks while the link's window has no room. It returns the number of bytes written,

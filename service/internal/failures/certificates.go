@@ -22,9 +22,9 @@ const issuersMax = 64
 // Certificates counts the client certificates that a port refuses, and reports a problem while that keeps happening.
 //
 // A health check presents no certificate, so it is not counted. A single stray client, such as a client of another
-// cluster, is counted but causes no problem report, however long it tries. A refusal counts towards the problem only if
-// the certificate has expired or is not valid yet, if the port has accepted the certificate's issuer before, or if the
-// client differs from the last client that was refused.
+// cluster, is counted but normally causes no problem report, however long it tries. A refusal counts towards the
+// problem only if the certificate has expired or is not valid yet, if the port has accepted the certificate's issuer
+// before, or if the client differs from the last client that was refused.
 //
 // The exported fields must be set before the first use. Certificates is safe for concurrent use. A nil pointer counts
 // nothing.

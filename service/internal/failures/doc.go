@@ -2,7 +2,8 @@
 //
 // If a server reported only the failures whose cause it recognizes, it would look healthy during any failure that
 // nobody has foreseen. So failures are counted where responses leave the server, whatever their reason, and `driftless
-// explain` knows of all of them. Health checks and the requests of operators are not counted.
+// explain` knows of all of them. Health checks, administrative requests, redirects, and callers who give up quickly are
+// not counted.
 //
 // A [Counter] counts the failed requests, and [Causes] adds a cause where the service knows it. [Symptoms] and
 // [Certificates] report a problem once failures have gone on for a while, as docs/reference/problems.md describes.

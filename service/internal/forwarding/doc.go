@@ -14,6 +14,7 @@
 //   - A request is forwarded at most one hop, so it can't circle between servers that disagree about the leader.
 //   - A request is authorized before it is forwarded, because the receiver sees only this server's certificate.
 //   - A request names this server's cluster, so that another cluster at the same address refuses it. See [ClusterCheck].
-//   - If the response to a unary request is lost, the error is [protocol.OutcomeUnknown], and never a refusal. Serve
-//     retries such a request only if repeating it is harmless, as it is for a read of keys, or for a write in a session.
+//   - If the response to a unary request is lost, the error is [protocol.OutcomeUnknown] or that of the caller's ended
+//     context, and not a refusal. Serve retries such a request only if repeating it is harmless, as it is for a read of
+//     keys, or for a write in a session.
 package forwarding

@@ -5,9 +5,11 @@
 //
 //   - A request is authorized by the server at which it arrives, before it is served or forwarded. A forwarded request
 //     carries the certificate of the forwarding server, which is an operator's, so the receiver allows it everything.
-//   - What the package does not know is denied. A method or a type of request that it does not list is only for operators,
-//     and unknown fields are removed from a limited caller's request before that request is forwarded.
-//   - A change of the access rules also applies to the calls that are in progress.
+//   - What the package does not know is denied. A method that it does not list is only for operators, as is such a type
+//     of request under access rules, and unknown fields are removed from a limited caller's request before that request
+//     is forwarded.
+//   - A change of the access rules also applies to the calls that are in progress, but a write that was already
+//     proposed may still take effect.
 //
 // Authorization has two stages. [Guard.Admit] decides whether a caller may begin a call at all. If access rules limit
 // the caller, the call gets a [Permit], which then checks the request's keys against the caller's rights. "Rights" are

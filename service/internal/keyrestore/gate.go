@@ -14,7 +14,7 @@ import (
 //
 // A restore may be repeated, or run twice at once, so several puts may be under way for the same key. Such a put
 // creates the key only if it is missing. If a late put followed a client's deletion, it would bring the key back. So
-// the gate passes through three stages, in one direction:
+// the gate passes through three stages. A late put can take it back to draining for a moment, but is then skipped:
 //
 //	stage      condition                                 new puts   clients
 //	filling    the revision is below Record.Items        admitted   refused

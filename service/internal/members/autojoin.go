@@ -29,7 +29,7 @@ import (
 //
 // All servers start with the same list, in any order, and any of them may crash or lose its disk on the way. They must
 // still form only one cluster. So each server repeatedly asks the listed servers for their status, and does what
-// [formation.FollowList] decides:
+// [formation.FollowList] decides. Unless that finds an obstacle, such as a server of another cluster, the rules are:
 //
 //	a listed server leads        ->  join that leader's cluster
 //	all respond, and are empty   ->  the first on the list bootstraps a cluster of itself alone

@@ -8,7 +8,8 @@
 //   - A request names a goal, and each step is derived from the server's current status. A client can therefore repeat a
 //     request until it succeeds, and a new leader continues where the old leader stopped.
 //   - A membership change or a transfer that fails after a step may have been taken says so in its error, by the detail
-//     [protocol.Begun] or the reason [protocol.OutcomeUnknown].
+//     [protocol.Begun] or the reason [protocol.OutcomeUnknown]. Storing a joining server's identity is no such step,
+//     nor is the completed transfer before a leader's removal.
 //   - If a membership change or a transfer finds its goal reached already, the server first confirms that it knows the
 //     current leader, because a server that is cut off may have an outdated status.
 //

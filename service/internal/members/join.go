@@ -29,8 +29,8 @@ import (
 //	asks to be added, and retries    ->  the leader: Add
 //
 // The identity is stored first, so that a repeated request continues with the same incarnation. But a server with an
-// identity is no longer empty, and can't join another cluster. So everything that can be checked in advance is checked
-// before the identity is stored.
+// identity is no longer empty, and can't join another cluster. So the cluster's kind of state machine, access rules and
+// quorum are checked before the identity is stored. The leader may still refuse, as for an ID that is in use.
 func (c *Manager) Join(ctx context.Context, r *api.JoinRequest) (*api.JoinResponse, error) {
 	own, err := c.ensureIdentity(ctx, r)
 	if err != nil {

@@ -25,7 +25,7 @@ type PathFinder func(ctx context.Context, address string) hosting.Path
 // wait behind a long request or response, and the delay would cause an election. So if a member is at the other end,
 // the connection writes through that member's [hosting.Path], which sends no more at a time than the network can carry.
 // The dialling end knows the member from the start. The accepting end learns it from the [SenderAddress] of a request.
-// Writes to ordinary clients are not paced.
+// Writes to ordinary clients, or to a member to which this server has no link, are not paced.
 //
 // The connection sees all reads and writes, so it also keeps the counters by which silence is detected and pings are
 // sent.

@@ -21,12 +21,12 @@ import (
 //
 // A request can be refused for many reasons, and can arrive in several ways. If each way made its own checks, the
 // checks would differ, and a client might be told to retry a request that can never succeed. So this file is the one
-// place where a request is admitted or refused. The request states its [demand], the handler gathers the present
-// [conditions], and the pure function [refusalOf] decides. To add a reason for refusal, add a field and a case here.
+// place where admission is decided. The request states its [demand], the handler gathers the present [conditions], and
+// the pure function [refusalOf] decides. To add a reason for refusal, add a field and a case here.
 //
-// An admitted command is pending until its outcome is known. Each command is added to the pending bytes once, by
-// [Handler.admit], and removed once, by [Handler.removePending]. The quota counts the pending bytes as stored, since
-// the store does not show those writes yet.
+// An admitted command is pending until its request ends, even with an unknown outcome. Each command is added to the
+// pending bytes once, by [Handler.admit], and removed once, by [Handler.removePending]. The quota counts the pending
+// bytes as stored, since the store does not show those writes yet.
 
 // A demand describes a request, as far as admission needs to know it.
 type demand struct {

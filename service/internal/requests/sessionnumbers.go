@@ -23,14 +23,14 @@ import (
 //
 //   - The encoded number is the index XOR the cluster's mask. It lies between 2^52 and 2^53, so JavaScript's numbers
 //     can hold it. Within a cluster, different indexes have different numbers.
-//   - Another cluster decodes the number into a random index below 2^52. A table holds up to 2^16 sessions, so the
-//     chance that this index is one of them is at most 2^-36.
+//   - Another cluster decodes the number into a random index below 2^52. A table normally holds up to 2^16 sessions, so
+//     the chance that this index is one of them is at most 2^-36.
 //   - In the table, the sequence numbers of a session with an encoded number have the bit [encodedSequence] set.
 //
 // A number below 2^52 is an unencoded index, as 0.6.0 assigns it. Newer servers also assign such numbers below feature
-// level 2, because members may still be downgraded to 0.6.0. These sessions keep working after the upgrade. An
-// unencoded number from another cluster can be mistaken only for a session whose number is unencoded too. Any other
-// session has higher sequence numbers in the table, so the command is refused.
+// level 2, except in a new cluster, because members may still be downgraded to 0.6.0. These sessions keep working after
+// the upgrade. An unencoded number from another cluster can be mistaken only for a session whose number is unencoded
+// too. Any other session has higher sequence numbers in the table, so the command is refused.
 const (
 	encodedSession  = 1 << 52
 	encodedSequence = 1 << 63

@@ -19,9 +19,9 @@ import (
 // Expiry
 //
 // All servers must delete an expired key at the same point in the log, although their clocks differ. So the store has a
-// replicated clock, which advances only when a command called a tick is applied. A tick also starts the TTLs that were
-// set or renewed before it, and deletes keys whose deadlines have passed. Package expiry decides when a tick is due and
-// how far it advances the clock, and this file connects that package to the store:
+// replicated clock, which advances only when a command called a tick is applied. A tick also starts the TTLs that its
+// leader had seen set or renewed, and deletes keys whose deadlines have passed. Package expiry decides when a tick is
+// due and how far it advances the clock, and this file connects that package to the store:
 //
 //	Machine.Apply --> expiry.Facts --> Store.keepClock --> tick in the log
 //	      ^           (all servers)    (leader only)              |

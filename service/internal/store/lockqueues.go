@@ -25,10 +25,11 @@ import (
 // The invariants are:
 //
 //   - At most one waiter of a queue is called. While the key is missing and any waiter can take a turn, a waiter is
-//     called.
+//     called. A waiter is also called just before a release is proposed.
 //   - A waiter keeps its place until it leaves, but must ask again after each turn. So a waiter that has died holds up
 //     the others only once.
-//   - A waiter whose connection is silent can't take a turn. It is passed over at once, and also keeps its place.
+//   - A waiter whose connection is known to be silent gets no new turn. It is passed over at once, and keeps its place
+//     unless another server has forwarded it.
 //   - A queue exists only while it has waiters.
 type lockQueues struct {
 	// termEnded is closed when the leader's term ends. It is nil while the queues are not open, as on a follower.

@@ -43,8 +43,8 @@ import (
 //   - A watch delivers every change with its prefix after its first revision, once and in order, or else it ends with
 //     an error. If the history has lost a change that the watch needs, the error is FORGOTTEN or TOO_SLOW.
 //   - A response never ends in the middle of a transaction. Its revision is one from which the client can resume.
-//   - A watch ends with NO_LEADER if its server has long heard from no leader, because it might otherwise wait for ever
-//     for changes that only other servers get.
+//   - An idle watch ends with NO_LEADER if its server has long heard from no leader, because it might otherwise wait
+//     for ever for changes that only other servers get.
 //
 // watchsleepers.go explains how watchers sleep, and how they skip the changes of other keys.
 
@@ -92,13 +92,14 @@ type watcher struct {
 	listener heartbeatListener
 }
 
-// SendChanges runs a watch, and passes each of its responses to send. The first response comes at once, even if it has
-// no events. With keepAlive, an empty response also follows each idle period of [requests.LeaderSilenceMax].
+// SendChanges runs a watch, and passes each of its responses to send. The first response comes as soon as the watch has
+// begun, even if it has no events. With keepAlive, an empty response also follows each idle period of
+// [requests.LeaderSilenceMax].
 //
 // SendChanges blocks until the watch fails, and never returns nil. The watch fails if [Store.FirstRevision] refuses it,
 // if the context or the server ends, if send fails, if the server has long heard from no leader, or if the history no
 // longer has a change that the watch needs. A server that has no leader from the start first sends the changes that it
-// has.
+// has, if any.
 //
 // send may be called in another goroutine, and its last call may still be in progress when SendChanges returns.
 func (s *Store) SendChanges(

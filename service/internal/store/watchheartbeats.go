@@ -17,7 +17,7 @@ import (
 // To a client, an idle watch looks the same as a watch whose server is frozen, partitioned or out of disk space. So a
 // client may ask for heartbeats, which are responses without events. They follow one rule:
 //
-//	A heartbeat is sent only after a recent read that a quorum has confirmed, and that this server has caught up with.
+//	A heartbeat is queued only after a recent read that a quorum has confirmed, and this server has caught up with.
 //
 // A server that can't keep up with a leader therefore falls silent, and its clients fail over. One read serves all
 // watchers, so a heartbeat costs little more than its few bytes. Each heartbeat also carries a checksum of the members'
