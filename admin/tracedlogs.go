@@ -9,7 +9,7 @@ import (
 
 // WithTraces wraps a log handler so that log records can be matched with OpenTelemetry traces. If the context of a
 // record carries a sampled span, the returned handler adds the attributes trace_id and span_id before it passes the
-// record to h.
+// record to h. If the logger has a group, as after [slog.Logger.WithGroup], both attributes are inside that group.
 func WithTraces(h slog.Handler) slog.Handler { return tracedHandler{h} }
 
 type tracedHandler struct{ slog.Handler }

@@ -15,7 +15,11 @@ import (
 // A TracesConfig tells [Traces] where to send spans, and how to label them. Only Collector is required.
 type TracesConfig struct {
 	// Collector is the URL of an OpenTelemetry collector that accepts OTLP over gRPC, such as http://127.0.0.1:4317.
-	// Use the scheme https for TLS.
+	// The scheme https uses TLS. The scheme http does not, unless an environment variable such as
+	// OTEL_EXPORTER_OTLP_CERTIFICATE gives the exporter a certificate.
+	//
+	// [Traces] checks only that the URL has a host. A URL with another scheme is passed to gRPC as its target, so a
+	// mistyped scheme is accepted, and no spans arrive.
 	Collector string
 	// Server and Version identify this process in its spans. Server becomes the resource attribute service.instance.id,
 	// and Version becomes service.version.
@@ -29,7 +33,7 @@ type TracesConfig struct {
 // The spans have the service name "driftless". The environment variables OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES
 // override that name and the other attributes.
 //
-// Traces returns an error if c.Collector is not a URL. It does not check that the collector is reachable.
+// Traces returns an error if c.Collector is not a URL with a host. It does not check that the collector is reachable.
 func Traces(ctx context.Context, c *TracesConfig) (*sdktrace.TracerProvider, error) {
 	// Given an invalid URL, the exporter would silently fall back to localhost.
 	if at, err := url.Parse(c.Collector); err != nil || at.Host == "" {

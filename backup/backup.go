@@ -39,10 +39,13 @@ type Config struct {
 	// To is where the backups are stored: a directory that all servers share, or s3://BUCKET/PREFIX. For S3, the
 	// credentials and the region come from the environment, as docs/operate/backups.md describes.
 	To string
-	// Every is the interval between backups, and must be a whole number of seconds. The default is one hour.
+	// Every is the interval between backups, and must be a whole number of seconds. The default is one hour. The
+	// intervals are aligned to the clock, such as to the full hours of UTC, and each interval gets a backup. Two
+	// backups may therefore be less than Every apart, for example after the first start.
 	Every time.Duration
 	// Keep is the number of most recent backups that are kept, whatever their age. The default is 24. Older backups are
-	// deleted after a new backup has been verified, unless KeepFor protects them.
+	// deleted after a new backup has been verified, unless KeepFor protects them. Backups that are marked as disputed,
+	// because the servers' data differed, are never deleted.
 	Keep int
 	// KeepFor also keeps all backups that are younger than this duration. By default, only Keep applies.
 	KeepFor time.Duration

@@ -47,6 +47,8 @@ type Config struct {
 	// Proxy is the URL of an HTTP proxy through which all connections are tunnelled, such as
 	// "http://proxy.example.com:3128", or "none" to always connect directly. If Proxy is empty, the client uses the
 	// proxy that the environment variables HTTPS_PROXY and NO_PROXY select, and connects directly if that proxy fails.
+	//
+	// The URL must have the scheme http. If it has no port, the client uses port 443, not 80.
 	Proxy string
 	// Dial, if set, opens the connections to the servers or to the proxy, in place of TCP. The client adds TLS on top.
 	// Dial may be called concurrently.

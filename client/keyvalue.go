@@ -173,8 +173,8 @@ type Range struct {
 	// After, if set, selects only the keys that sort after it. To read the next page, set it to the last key of the
 	// previous page.
 	After string
-	// Limit is the maximum number of items in a page. The default is 1,000. A page also ends at about 1 MiB, so use
-	// [Page.More] to find out whether it is the last.
+	// Limit is the maximum number of items in a page. The default is 1,000, which also replaces a negative number. A
+	// page also ends at about 1 MiB, so use [Page.More] to find out whether it is the last.
 	Limit int
 	// KeysOnly leaves the values out of the items.
 	KeysOnly bool

@@ -95,7 +95,8 @@ func (p *pageStream) receive() (err error) {
 
 // A Copy holds all items under a prefix as they were at one revision. [Client.Mirror] yields it.
 type Copy struct {
-	// Items holds the items by key. Their TTL fields are 0, even for keys that expire.
+	// Items holds the items by key. Their TTL fields are 0, even for keys that expire. [Client.Mirror] reuses and
+	// modifies this map when the loop continues. Don't modify the map yourself, and clone it to keep it.
 	Items map[string]Item
 	// Revision is the store's revision at which the prefix had exactly these items.
 	Revision uint64

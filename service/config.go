@@ -109,7 +109,8 @@ type Config struct {
 	// reason NOT_OPERATOR for such requests. If Operators is empty, every client may administer the cluster.
 	//
 	// Include the names of the servers' own certificates, because servers present those when they forward requests or
-	// join. Operators requires TLS settings that verify client certificates.
+	// join. Operators requires TLS settings that verify client certificates. [New] can't see what a callback does, so
+	// it accepts any TLS settings that have VerifyConnection, VerifyPeerCertificate or GetConfigForClient.
 	Operators []string
 	// Access is the path of a file of access rules (ACLs), which say what each client may do unless it is one of the
 	// Operators. See docs/operate/access.md for the format. The service reloads the file when it changes. If Access is
@@ -145,7 +146,8 @@ type Config struct {
 	QuotaBytes int64
 	// Events is the number of recent changes to the key-value store that the server keeps, so that watches can resume
 	// or catch up. A watch that needs an older change fails with the reason FORGOTTEN or TOO_SLOW. The default is
-	// 10,000. However high Events is, the changes take at most 64 MiB.
+	// 10,000. However high Events is, the changes take at most 64 MiB. A negative value counts as 1, and does not
+	// remove the limit.
 	Events int
 
 	// Tracing, if set, creates OpenTelemetry spans for requests and their steps in the servers, for elections and for

@@ -32,6 +32,10 @@ import (
 // through elections until ctx is done, and a session ensures that the command is applied only once. The caller may
 // reuse command after Apply has returned.
 //
+// Apply does not wait for every failure to pass. It returns an error if a log or disk is still full after one retry, or
+// if this server has stopped. If its session has ended, Apply continues in a new session, unless an earlier attempt may
+// have applied the command. In that case it fails with an unknown outcome.
+//
 // This server's own state machine may not have applied the command yet when Apply returns. Call [Service.Barrier]
 // before you read the local state.
 //

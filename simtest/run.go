@@ -50,7 +50,7 @@ func Run(t *testing.T, s Subject) {
 
 // Check is like [Run], but returns a failure instead of reporting it to a test. It runs the seeds from first to last,
 // both included, and ignores DRIFTLESS_SEEDS and -short. It returns a [*RuleError] for the lowest failing seed, or nil
-// if all invariants held.
+// if all invariants held. If first is greater than last, no seed runs, and the error has the rule vacuity.
 func Check(s Subject, first, last uint64) error {
 	if sum := sweep(s, first, last); sum.failure != nil {
 		return sum.failure

@@ -13,7 +13,7 @@ import (
 // invariants of your own must hold. Pass it to [Run] or [Check]. Only New and Next are required.
 //
 // Seeds run in parallel, so the functions are called concurrently for different seeds, and must not share mutable
-// state. If in doubt, run the test with -race. A panic in a function fails the test.
+// state. If in doubt, run the test with -race. A panic in any function except Describe fails the test.
 type Subject struct {
 	// New returns a new state machine in its initial state. It is called whenever a simulated server starts, and also
 	// for the many further state machines with which the test compares the servers.
@@ -46,6 +46,10 @@ type Subject struct {
 	History func(history []Operation) error
 	// Describe formats an operation and its response for failure reports, where the text follows words such as "client
 	// 2". It is optional. By default, reports quote the bytes.
+	//
+	// Describe may get an operation without a Response. For a command that can't be matched to a client's operation, it
+	// gets a placeholder whose Client is -1 and whose About is nil. If Describe panics, the report shows the panic in
+	// place of the description.
 	Describe func(o *Operation) string
 
 	// Nodes is the initial number of servers. If it is 0, each seed chooses a number. Values above 7 count as 7.

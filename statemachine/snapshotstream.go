@@ -129,6 +129,10 @@ func (w *limitedWriter) check() error {
 // Read returns [Intact] if both load and the frame's checks succeed. Otherwise it returns the result of load, or
 // [Truncated], [WrongFormat], [UnknownVersion] or [WrongChecksum]. A failure of the stream counts as Truncated.
 //
+// If load fails and the frame has a known length, Read returns the result of load, even if the cause is a corrupt or
+// truncated stream. With [UnknownLength], Truncated or WrongChecksum takes precedence if load has read as far as the
+// stream's end or failure, and has found that damage there.
+//
 // The checksum is at the end of the stream, so load may see corrupt bytes. Don't rely on what load has decoded until
 // Read has returned Intact.
 func (f *Format) Read(from io.Reader, load func(version uint32, body io.Reader) Damage) Damage {

@@ -10,6 +10,9 @@ package statemachine
 //
 // A new version must apply the older commands exactly as before. Until it has applied a new command, it must also write
 // snapshots that the older version can read. See docs/embed/ship.md for the steps of an upgrade.
+//
+// If the methods are not named in a [Declared] and have the wrong signatures, a server ignores them, normally with a
+// warning. If Version returns 2 or more in that case, the server refuses to start.
 type Versioned interface {
 	// Version returns the newest version whose commands this binary can apply. Versions begin at 1.
 	Version() uint32

@@ -72,6 +72,9 @@ func pointerTo(value any) any {
 // state's method, or that method's error as a [RejectionError]. It returns another error if the bytes don't hold a
 // Result. A number that is decoded into an interface becomes a [json.Number].
 //
+// A command or query that the server could not decode also gives a RejectionError. Any other error does not mean that a
+// command was rejected: the command may have taken effect, and only its result could not be encoded or decoded.
+//
 // [Apply] and [Query] call Decode for you. Call it yourself if you get the bytes in another way, as in a test or from
 // [github.com/driftless-raft/driftless/service.Service.Apply].
 func Decode[Result any](reply []byte) (none Result, err error) {

@@ -96,7 +96,8 @@ type Machine struct {
 //   - The state is not a pointer or is nil, or its Apply method has a value receiver.
 //   - The type of the state, or an argument or result type of its methods, has a part that JSON would not restore, such
 //     as an unexported field or an interface. Mistakes that depend on a value are found only later: see [State].
-//   - The state's version is 2 or higher, but its Version or Needs method does not fit [Versioned].
+//   - The state has the methods Version and Needs, and its version is 2 or higher, but one of the two methods does not
+//     fit [Versioned]. If Needs is missing altogether, New only logs a warning, and the state has version 1.
 func New[Command, Response, Question, Answer any](state State[Command, Response, Question, Answer]) *Machine {
 	if value := reflect.ValueOf(state); value.Kind() != reflect.Pointer || value.IsNil() {
 		panic(fmt.Sprintf("typed: the state is %#v, and must be a pointer to a value", state))

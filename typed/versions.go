@@ -23,7 +23,11 @@ import (
 //	Priority int `json:",omitzero" since:"2"`
 //
 // Without the since tag, the package has to guess the field's version, by calling Needs with copies of the command in
-// which the field is set.
+// which the field is set. A since tag that is not a number causes no error, and counts as the state's newest version.
+//
+// Needs may also take a pointer to the command, or the command's JSON as a []byte. If Version or Needs has any other
+// signature, or if one of them is missing, the state has version 1, and [New] normally logs a warning to
+// [slog.Default]. New panics instead if the state has both methods and Version returns 2 or more.
 type Versioned[Command any] interface {
 	// Version returns the newest version whose commands this binary can apply. Versions begin at 1.
 	Version() uint32
