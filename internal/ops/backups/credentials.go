@@ -14,9 +14,10 @@ func newCredentials() *credentials.Credentials {
 	return credentials.New(requiredProvider{chooseProvider()})
 }
 
-// chooseProvider picks one source by the variables that are set. The library's chain would hide why a source has failed, and
-// continue anonymously. Unlike Amazon's tools, this asks the instance metadata service only on request: on other machines, its
-// address may belong to anything.
+// chooseProvider picks one source of credentials according to the environment variables that are set. The library's
+// chain of providers would hide why a source has failed, and continue anonymously. Unlike the AWS tools, chooseProvider
+// uses the instance metadata service only on request, because on other machines that service's address may belong to
+// anything.
 func chooseProvider() credentials.Provider {
 	isSet := func(name string) bool { return os.Getenv(name) != "" }
 	switch {
@@ -29,7 +30,8 @@ func chooseProvider() credentials.Provider {
 	return &credentials.FileAWSCredentials{}
 }
 
-// requiredProvider makes a provider fail instead of returning no credentials, and say how to give some.
+// requiredProvider makes a provider fail instead of returning empty credentials. The error explains how to supply
+// credentials.
 type requiredProvider struct{ credentials.Provider }
 
 // RetrieveWithCredContext implements [credentials.Provider].

@@ -15,12 +15,13 @@ type Destination interface {
 	fmt.Stringer
 	// list returns the names that begin with a prefix.
 	list(ctx context.Context, prefix string) ([]string, error)
-	// write stores durably what a reader holds. After an error, a part may be there.
+	// write durably stores the contents of a reader under a name. After an error, a partial file may remain.
 	write(ctx context.Context, name string, from io.Reader) error
 	read(ctx context.Context, name string) (io.ReadCloser, error)
 	// rename makes the new name appear with all of the contents, or not at all.
 	rename(ctx context.Context, from, to string) error
-	// renamesByCopy reports whether two servers can both rename a file.
+	// renamesByCopy reports whether rename makes a copy, so that two servers can both succeed in renaming the same
+	// file.
 	renamesByCopy() bool
 	// remove succeeds if the name does not exist.
 	remove(ctx context.Context, name string) error

@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// attemptsMax is how many requests in a row may fail without a new byte.
+	// attemptsMax is how many requests in a row may fail without delivering a new byte.
 	attemptsMax = 3
-	// attemptPause is the time between them.
+	// attemptPause is the pause between two attempts at a request.
 	attemptPause = 200 * time.Millisecond
 )
 
-// WithRetries returns a destination whose lists and downloads are tried again if they break, or are silent for some
-// time. With 0, they may be silent for ever. A folder is returned as it is.
+// WithRetries returns a destination that retries listings and downloads if they fail, or receive nothing for
+// silenceMax. A silenceMax of 0 sets no limit. A folder is returned unchanged.
 func WithRetries(at Destination, silenceMax time.Duration) Destination {
 	if b, is := at.(*bucket); is {
 		return &retryingBucket{b, cmp.Or(max(silenceMax, 0), math.MaxInt64)}
@@ -68,7 +68,8 @@ func (w *watchdog) finish(err error) error {
 	return err
 }
 
-// retry repeats a request, unless the service has refused it. The library itself repeats what it is asked to repeat.
+// retry repeats a failed request, unless the service has refused it with a 4xx status. The library itself repeats the
+// requests for which the service asks for a retry.
 func retry(ctx context.Context, request func() error) error {
 	for attempts := 1; ; attempts++ {
 		err := request()
@@ -98,14 +99,14 @@ func (b *retryingBucket) read(ctx context.Context, name string) (io.ReadCloser, 
 	return &download{from: b, name: name, ctx: ctx, end: end}, nil
 }
 
-// A download continues where a failed request has ended.
+// A download reads an object. After a failed request, it resumes at the byte where that request ended.
 type download struct {
 	from *retryingBucket
 	name string
 	ctx  context.Context
 	end  context.CancelFunc
 
-	tag       string // the object's ETag, so that no parts of two objects are joined
+	tag       string // tag is the object's ETag, which keeps parts of two different objects from being joined.
 	delivered int64
 	ended     error // every further read returns it
 
@@ -147,7 +148,8 @@ func (d *download) receive(into []byte) (n int, err error) {
 	if d.request == nil {
 		err = d.sendRequest()
 	}
-	defer d.request.timer.Stop() // The time that the caller takes is no silence of the service.
+	// Time that the caller spends between reads does not count as silence of the service.
+	defer d.request.timer.Stop()
 	for n == 0 && err == nil {
 		d.request.restart()
 		n, err = d.body.Read(into)
@@ -166,7 +168,8 @@ func (d *download) sendRequest() error {
 	var options minio.GetObjectOptions
 	if d.delivered > 0 {
 		options.Set("Range", fmt.Sprintf("bytes=%d-", d.delivered))
-		_ = options.SetMatchETag(d.tag) // If the service sends no tags, the backup's checksum notices another object.
+		// If the service sends no ETags, the backup's checksum detects a changed object.
+		_ = options.SetMatchETag(d.tag)
 	}
 	core := minio.Core{Client: d.from.client}
 	body, object, header, err := core.GetObject(d.request.ctx, d.from.name, d.from.prefix+d.name, options)

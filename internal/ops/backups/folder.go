@@ -48,7 +48,7 @@ func (f folder) list(_ context.Context, prefix string) ([]string, error) {
 }
 
 func (f folder) write(_ context.Context, name string, from io.Reader) error {
-	if err := f.files.MkdirAll(f.directory, 0o750); err != nil { // rename makes it durable
+	if err := f.files.MkdirAll(f.directory, 0o750); err != nil { // The later rename makes the new folder durable.
 		return err
 	}
 	to, err := f.files.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -58,7 +58,7 @@ func (f folder) write(_ context.Context, name string, from io.Reader) error {
 	if _, err = io.Copy(to, from); err == nil {
 		err = to.Sync()
 	}
-	_ = to.DropCache() // The verification should read the disk, but can do without.
+	_ = to.DropCache() // The verification should read the disk rather than the cache, but works either way.
 	return errors.Join(err, to.Close())
 }
 
@@ -72,7 +72,8 @@ func (f folder) rename(_ context.Context, from, to string) error {
 
 func (folder) renamesByCopy() bool { return false }
 
-// renameDurably takes the new name back if a power failure could: the schedule would count it as a backup.
+// renameDurably renames a file and syncs its folder. If the sync fails, it undoes the rename, because the schedule
+// would count the file as a backup although a power failure could still lose its name.
 func (f folder) renameDurably(from, to string, syncFolder func(environment.FileSystem, string) error) error {
 	if err := f.files.Rename(from, to); err != nil {
 		return err

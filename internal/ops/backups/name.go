@@ -12,13 +12,13 @@ const (
 
 	goodSuffix       = ".backup"
 	unverifiedSuffix = ".unverified"
-	// disputedSuffix marks an intact backup of a server whose data may be wrong. It is no success, and is never deleted, since
-	// that server may also be right.
+	// disputedSuffix marks an intact backup of a server whose data may be wrong. Such a backup does not count as a
+	// success, and is never deleted, since that server's data may also be right.
 	disputedSuffix = ".disputed"
 )
 
 // A file is a scheduled backup. Its name holds all that is known about it, so that a listing is the only state of the
-// schedule. `cluster backup` puts no time into its names, so its files are never taken for these.
+// schedule. `cluster backup` puts no time into its file names, so its files are never mistaken for scheduled backups.
 type file struct {
 	cluster  uint64
 	taken    time.Time // whole seconds
@@ -26,7 +26,7 @@ type file struct {
 	suffix   string
 }
 
-// verified reports whether the file holds what its server had.
+// verified reports whether the file was read back, and found to hold what its server had sent.
 func (f file) verified() bool { return f.suffix != unverifiedSuffix }
 
 // name returns CLUSTER-TIME-REVISION and a suffix. The names of one cluster sort by time.
@@ -45,7 +45,7 @@ func parseName(name string) (file, bool) {
 	if len(fields) != 3 || f.suffix != goodSuffix && f.suffix != unverifiedSuffix && f.suffix != disputedSuffix {
 		return file{}, false
 	}
-	// After an error the names differ.
+	// Parse errors need no check, because after one the final comparison of the names fails.
 	f.cluster, _ = strconv.ParseUint(fields[0], 16, 64)
 	f.taken, _ = time.Parse(timeLayout, fields[1])
 	f.revision, _ = strconv.ParseUint(fields[2], 10, 64)

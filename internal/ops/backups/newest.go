@@ -21,8 +21,9 @@ func Open(ctx context.Context, at Destination, name string) (io.ReadCloser, erro
 // goodName matches the verified backups of a schedule, and those of `cluster backup FOLDER`.
 var goodName = regexp.MustCompile(`^([0-9a-f]{16})-(?:\d{8}T\d{6}Z-)?(\d+)(?:-\d+)?\.backup$`)
 
-// Newest returns the names of a cluster's backups, the highest revision first. For cluster 0, all must be of one. It
-// does not guess: another cluster with higher revisions may be this one's successor, or a drill.
+// Newest returns the names of a cluster's backups, the highest revision first. If cluster is 0, all backups at the
+// destination must be of the same cluster. If another cluster has backups with higher revisions, Newest returns an
+// error rather than guess, because that cluster may be the successor of the requested cluster, or only a drill.
 func Newest(ctx context.Context, at Destination, cluster uint64) ([]string, error) {
 	names, err := at.list(ctx, "")
 	if err != nil {

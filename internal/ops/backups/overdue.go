@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	// The grace period is one interval, within these limits. It is the time that a server in charge gets to show
-	// progress on a late backup, as after an election or a restart, or in a new cluster.
+	// The grace period is one backup interval, within these limits. It is the time that the server in charge gets to
+	// show progress on a late backup, as after an election or a restart, or in a new cluster.
 	minGracePeriod = 10 * time.Second
 	maxGracePeriod = 10 * time.Minute
-	// From this many failed attempts in a row, the bytes of further attempts no longer count as progress.
+	// After futileAttempts failed attempts in a row, the bytes of further attempts no longer count as progress.
 	futileAttempts = 2
 )
 
-// activity is what the attempts tell the watchdog.
+// activity holds the counters through which backup attempts report their progress to watchOverdue.
 type activity struct {
-	bytes          atomic.Uint64 // stored or read back
-	failedAttempts atomic.Uint64 // since the last good backup
+	bytes          atomic.Uint64 // bytes counts the bytes that were stored or read back.
+	failedAttempts atomic.Uint64 // failedAttempts counts the failures since the last good backup.
 }
 
 // Write implements [io.Writer] by counting.
@@ -40,7 +40,8 @@ func (a *activity) Write(moved []byte) (int, error) {
 func (s *Schedule) watchOverdue(ctx context.Context) {
 	defer s.problems.Clear(problems.OverdueBackup, s.subject)
 	grace, activity := min(max(s.config.Every, minGracePeriod), maxGracePeriod), s.config.activity
-	var stalled time.Duration // the time in charge of a late backup without progress
+	// stalled is how long this server has been in charge of a late backup without progress.
+	var stalled time.Duration
 	var bytesBefore uint64
 	for pause := grace / 10; environment.Sleep(ctx, pause); {
 		last, bytes := s.lastSuccess.Load(), activity.bytes.Load()
@@ -50,7 +51,9 @@ func (s *Schedule) watchOverdue(ctx context.Context) {
 			stalled = 0
 		case s.isResponsible(ctx):
 			stalled += pause
-		default: // Some of the time still counts, or frequent elections would hide a hung share.
+		// This server is not in charge. Some of the stalled time still counts, or frequent elections would hide a hung
+		// share.
+		default:
 			stalled = min(stalled, grace/2)
 		}
 		bytesBefore, pause = bytes, grace/10
@@ -59,7 +62,7 @@ func (s *Schedule) watchOverdue(ctx context.Context) {
 			continue
 		}
 		s.problems.Set(problems.OverdueBackup, s.subject, s.config.To.String(), describeLast(last))
-		pause = statusInterval // The warning should end soon after the cure.
+		pause = statusInterval // Check more often, so that the warning ends soon after the problem is fixed.
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// progress holds this server's first revision in each of the last two intervals. A backup from a later time with a lower
-// revision is stale: a clock ran ahead, or a copy of the cluster uses the same destination. If it counted, the leader would take
-// none, and report success.
+// progress holds the first revision that this server had in each of the last two intervals. A backup with a later time
+// but a lower revision is stale: a clock ran ahead, or a copy of the cluster uses the same destination. If such a
+// backup counted, the leader would take no backup of its own, and still report success.
 type progress [2]observation
 
 type observation struct {
@@ -15,7 +15,8 @@ type observation struct {
 	revision uint64
 }
 
-// observe notes a revision if it is the first of its interval. A server that has just started has applied nothing yet.
+// observe records a revision if it is the first of its interval. It ignores revision 0, because a server that has just
+// started has applied nothing yet.
 func (p *progress) observe(now time.Time, revision uint64, every time.Duration) {
 	if revision > 0 && !now.Truncate(every).Equal(p[1].at.Truncate(every)) {
 		p[0], p[1] = p[1], observation{now, revision}

@@ -31,16 +31,16 @@ type Config struct {
 	To      Destination
 	Every   time.Duration // whole seconds
 	Keep    int           // this many of the newest backups are kept, at least 1
-	KeepFor time.Duration // and so are all that are younger than this
+	KeepFor time.Duration // backups younger than this are kept as well
 	Logger  *slog.Logger
 
-	// StatusAt asks the member at a client address.
+	// StatusAt requests the status of the member at a client address.
 	StatusAt func(ctx context.Context, address string) (*api.StatusResponse, error)
-	// Verify gets the state of a program's own machine, as it was read back.
+	// Verify checks a backup of a custom state machine. It receives the state as it was read back from the destination.
 	Verify func(state io.Reader) error
 	// Spool is the path of a temporary file on the server's own disk: see [needsSpool].
 	Spool string
-	// Environment tells the time of day, and the room on that disk.
+	// Environment provides the time of day, and the free space on the disk of Spool.
 	Environment environment.Environment
 
 	activity *activity // nil outside of a schedule
@@ -49,10 +49,11 @@ type Config struct {
 const (
 	// statusInterval is how often a server checks whether it leads while a backup is due.
 	statusInterval = time.Second
-	// listInterval is how often the destination is listed otherwise, to notice the backups of other servers.
+	// listInterval is how often the destination is listed while this server has no backup to take, in order to notice
+	// the backups of other servers.
 	listInterval = time.Minute
 	listTimeout  = time.Minute
-	// minAttemptTimeout limits a backup, unless the interval is longer.
+	// minAttemptTimeout is the timeout of one backup attempt, unless the backup interval is longer.
 	minAttemptTimeout = time.Hour
 	// maxRetryDelay limits the wait after a failure, which begins at statusInterval and doubles.
 	maxRetryDelay = 10 * time.Minute
@@ -63,7 +64,7 @@ const (
 // A Schedule takes backups while its server leads.
 type Schedule struct {
 	problems   *problems.List
-	subject    string    // of its problems, since a server may have several schedules
+	subject    string    // subject identifies the schedule's problems, since a server may have several schedules.
 	vanishedAt time.Time // when the destination was last found without its backups
 
 	config            Config
@@ -71,7 +72,7 @@ type Schedule struct {
 	failures          atomic.Uint64
 	lastName, problem atomic.Pointer[string]
 
-	listed time.Time // when known was read; zero: it must be read again
+	listed time.Time // listed is when known was read, or zero if the destination must be listed again.
 	known  []file
 	seen   progress
 }
@@ -89,7 +90,7 @@ func New(config *Config) *Schedule {
 
 // Run follows the schedule until the context ends.
 func (s *Schedule) Run(ctx context.Context) {
-	_ = os.RemoveAll(s.config.Spool) // A server that is killed leaves it behind.
+	_ = os.RemoveAll(s.config.Spool) // A server that is killed leaves its spool behind.
 	if source, is := s.config.Source.(interface {
 		ReportBackups(func(*api.StatusResponse))
 	}); is {
@@ -172,15 +173,17 @@ func (s *Schedule) hasRecentListing() bool {
 	return time.Since(s.listed) < min(listInterval, s.config.Every/4)
 }
 
-// role returns the server's cluster, 0 if it has none or has stopped, and whether the server is to take backups: it is in charge, and
-// no restore is under way. It also notes the server's revision.
+// role returns the server's cluster ID, which is 0 if the server has no cluster or has stopped. It also reports whether
+// the server should take backups, which means that it is in charge and no restore is under way. As a side effect, it
+// records the server's revision.
 func (s *Schedule) role(ctx context.Context) (cluster uint64, leads bool) {
 	status, _ := s.config.Source.Status(ctx, &api.StatusRequest{})
 	s.seen.observe(s.now(), revisionOf(status), s.config.Every)
 	return status.GetCluster(), s.config.isInCharge(ctx, status) && !status.GetRestoring()
 }
 
-// revisionOf returns what the names of backups count.
+// revisionOf returns the number that goes into a backup's name: the store's revision or, for a custom state machine,
+// the index of the last applied entry.
 func revisionOf(status *api.StatusResponse) uint64 {
 	if status.GetProgram() {
 		return status.GetApplied()
@@ -201,16 +204,18 @@ func (c *Config) isInCharge(ctx context.Context, own *api.StatusResponse) bool {
 		ctx, cancel := context.WithTimeout(ctx, 2*statusInterval)
 		defer cancel()
 		other, _ := c.StatusAt(ctx, m.GetClientAddress())
-		// Such a leader is silent, or too old to tell.
+		// A leader that is silent, or too old to report its schedule, may still have a schedule.
 		mayHaveOne := isLeader && other.GetNewestRelease() < protocol.RestoreFeatureLevel
 		return mayHaveOne || other.GetBackups() != nil && other.GetLeader() != 0
 	})
 }
 
-// vanishedTime is for how long the loss of all backups is a problem. The operator may have deleted them on purpose.
+// vanishedTime is how long the loss of all backups is reported as a problem. The report ends because the operator may
+// have deleted the backups on purpose.
 const vanishedTime = 24 * time.Hour
 
-// checkMounted takes in a listing. A share that is no longer mounted looks like an empty folder.
+// checkMounted reports a problem if a listing shows that all backups have vanished. A network share that is no longer
+// mounted looks like an empty folder.
 func (s *Schedule) checkMounted(files []file, isEmpty bool) {
 	isGood := func(f file) bool { return f.suffix == goodSuffix }
 	isBack := slices.ContainsFunc(files, func(f file) bool { return isGood(f) && f.taken.Before(s.vanishedAt) })
@@ -254,10 +259,11 @@ func (s *Schedule) take(ctx context.Context, cluster uint64) error {
 		s.failures.Add(1)
 		s.config.activity.failedAttempts.Add(1)
 		s.config.Logger.Error("a backup may hold wrong data", "file", a.name())
-		return nil // the older ones may be the only correct ones
+		return nil // Delete nothing, because the older backups may be the only correct ones.
 	}
 	s.config.Logger.Info("took a backup", "file", a.name(), "revision", a.revision, "bytes", a.bytes, "took", time.Since(start))
-	// KeepFor also counts in intervals, or one backup by a clock that runs ahead would make all others old.
+	// KeepFor is also converted into a number of backups to keep. Otherwise one backup by a server whose clock runs
+	// ahead would make all other backups look expired.
 	keep := max(s.config.Keep, int(s.config.KeepFor/s.config.Every))
 	s.remove(ctx, expired(s.known, a.file, keep, s.config.KeepFor))
 	return nil
@@ -278,8 +284,9 @@ func (s *Schedule) remove(ctx context.Context, files []file) {
 	}
 }
 
-// files returns a cluster's scheduled backups at the destination, except for those that are older than their names say, or that
-// have changes which the cluster lacks. The destination is empty if it has not even those.
+// files returns a cluster's scheduled backups at the destination. It leaves out backups that are older than their names
+// say, and backups with changes that the cluster lacks. The result isEmpty is true only if the destination has no file
+// of the cluster at all, not even a file that was left out.
 func (c *Config) files(ctx context.Context, cluster uint64, seen progress) (files []file, isEmpty bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -295,8 +302,9 @@ func (c *Config) files(ctx context.Context, cluster uint64, seen progress) (file
 	return c.withoutForeign(ctx, files), len(names) == 0, nil
 }
 
-// withoutForeign drops, at a leader, the verified backups whose revision the cluster has not reached. They come from a copy of
-// the cluster, or from before a rollback. If they counted, the leader would take none, and report success.
+// withoutForeign drops the verified backups whose revision the cluster has not reached, if this server is in charge.
+// Such backups come from a copy of the cluster, or from before a rollback. If they counted, the leader would take no
+// backup of its own, and still report success.
 func (c *Config) withoutForeign(ctx context.Context, listed []file) []file {
 	status, _ := c.Source.Status(ctx, &api.StatusRequest{})
 	revision := revisionOf(status)

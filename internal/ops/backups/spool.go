@@ -10,10 +10,11 @@ import (
 	"github.com/driftless-raft/driftless/api"
 )
 
-// spoolMarginBytes is what a spool leaves free for the log.
+// spoolMarginBytes is how much disk space a spool must leave free for the Raft log.
 const spoolMarginBytes = 256 << 20
 
-// errNoSpool has the store exported directly, since a server whose disk fails needs its backup most.
+// errNoSpool makes exportStore fall back to a direct export, since a server whose disk is failing needs its backup
+// most.
 var errNoSpool = errors.New("the spool can't be written")
 
 // SpoolOf returns [Config.Spool] for a server of this process.

@@ -8,7 +8,8 @@ import (
 	"github.com/driftless-raft/driftless/api"
 )
 
-// These streams call a service within the process, so that backups need neither a port nor an operator's certificate.
+// The streams in this file call the service within the process, so that backups need neither a port nor an operator's
+// certificate.
 
 // A localStream is the part of a stream that the service uses besides its messages.
 type localStream struct {

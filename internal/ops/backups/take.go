@@ -32,11 +32,12 @@ type attempt struct {
 	file
 	seen   progress
 	bytes  int64
-	sha256 []byte // of what the source has sent
+	sha256 []byte // sha256 is the checksum of what the source has sent.
 }
 
-// run stores and verifies the backup, and only then gives it its final name. After an error it removes the file, unless
-// that is the final copy and not known to be wrong: another leader may have made the same one, and deleted older backups.
+// run stores and verifies the backup, and only then gives it its final name. After an error it removes the file. The
+// exception is a final copy in a bucket that merely can't be read back, because another leader may have made the same
+// copy and then deleted older backups.
 func (a *attempt) run(ctx context.Context) (err error) {
 	defer func() {
 		if mayBeShared := a.verified() && a.To.renamesByCopy() && errors.Is(err, errUnreadable); err != nil && !mayBeShared {
@@ -58,7 +59,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 		return errSuperseded
 	}
 	status, err := a.Source.Status(ctx, &api.StatusRequest{})
-	if err != nil { // it may have stopped because its data is wrong
+	if err != nil { // The server may have stopped because its data is wrong.
 		return fmt.Errorf("the server does not confirm its data: %w", err)
 	}
 	final := a.file
@@ -70,7 +71,7 @@ func (a *attempt) run(ctx context.Context) (err error) {
 		return fmt.Errorf("the backup can't be renamed: %w", err)
 	}
 	a.file = final
-	// In S3 the new name is a copy.
+	// Read the backup back once more, because in S3 a rename makes a copy.
 	return a.readBack(ctx, func(stored io.Reader) error { _, err := io.Copy(io.Discard, stored); return err })
 }
 
@@ -130,7 +131,7 @@ func (c *Config) verify(stored io.Reader) error {
 	var refusal error
 	damage := backupfile.Read(buffered, func(_ backupfile.Header, state io.Reader) statemachine.Damage {
 		refusal = c.Verify(state)
-		_, _ = io.Copy(io.Discard, state) // Read reports what is left.
+		_, _ = io.Copy(io.Discard, state) // Drain the state, or backupfile.Read would report the unread rest.
 		return statemachine.Intact
 	})
 	if damage != statemachine.Intact {

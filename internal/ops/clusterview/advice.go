@@ -20,7 +20,8 @@ type Finding struct {
 	// Details are the problems that servers list because of the same cause.
 	Details []string `json:"details,omitempty"`
 
-	// kind is that of the listed problem which this finding reports in its own words, for the servers in statedFor.
+	// If this finding restates a problem that servers list themselves, kind is the kind of that problem, and statedFor
+	// holds the servers whose problem it covers.
 	kind      string
 	statedFor []uint32
 }

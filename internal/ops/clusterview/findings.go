@@ -135,7 +135,8 @@ var stateFindings = []struct {
 func checkStates(c *Status) (found []Finding) {
 	for _, about := range stateFindings {
 		ids := c.idsOf(func(s *Server) bool {
-			hasJustRestarted := s.State == CutOff && s.keepsRestarting() // If its ports are closed, its peers list that.
+			// If the server's ports really are closed, its peers list that as a problem.
+			hasJustRestarted := s.State == CutOff && s.keepsRestarting()
 			return s.State == about.state && c.standInOf(s) == noStandIn && !hasJustRestarted
 		})
 		if len(ids) == 0 {
@@ -152,7 +153,8 @@ func checkStates(c *Status) (found []Finding) {
 			f.Text = "No majority can store writes. " + formatServers(ids) +
 				wording.Agree(len(ids), " acknowledges none.", " acknowledge none.")
 			f.Advice = "Nothing acknowledged is lost. Writes continue once a majority has working links, and disks with space."
-		case !c.canChangeMembers(): // The advice for a cluster without a leader is one list, that of checkLeader.
+		// Give no advice here, because checkLeader gives all advice for a cluster without a leader.
+		case !c.canChangeMembers():
 		case about.state == Silent:
 			f = f.advise(c.replacementOf(ids[0]), about.steps...)
 		default:
@@ -206,7 +208,7 @@ func checkSnapshots(c *Status) (found []Finding) {
 }
 
 func checkQuota(c *Status) []Finding {
-	const fullPercent = 99 // The write that would reach 100 is refused.
+	const fullPercent = 99 // The store never reaches 100%, because the write that would reach it is refused.
 	percent := 100 * c.StoredBytes / max(c.QuotaBytes, 1)
 	if c.QuotaBytes == 0 || percent < protocol.QuotaWarningPercent {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A Level says how a cluster is.
+// A Level says how healthy a cluster is.
 type Level string
 
 // The levels.

@@ -14,8 +14,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// impairmentTexts say what servers of any release report as impairments: for one server, and for several if they can
-// share a sentence. ID, PEER and TIME stand for the details.
+// impairmentTexts describe the impairments that servers of any release report. Each has a sentence about one server,
+// and a sentence about several servers. ID, PEER and TIME are placeholders for the details.
 var impairmentTexts = map[string]struct{ one, many string }{
 	protocol.HungDisk: {
 		"The disk of ID hangs: an operation has not ended for TIME.",
@@ -50,7 +50,8 @@ func remedyFor(kind string) (f Finding) {
 // AdviceFor returns what to do about a kind of impairment, also after it has passed.
 func AdviceFor(kind string) string { return remedyFor(kind).Line() }
 
-// checkImpairments has one finding for each kind of impairment, and for links one for each peer at their far end.
+// checkImpairments returns one finding for each kind of impairment. For impaired links, it returns one finding for each
+// peer at their far end.
 func checkImpairments(c *Status) (found []Finding) {
 	for _, kind := range protocol.Impairments {
 		servers, longest := map[uint32][]uint32{}, map[uint32]time.Duration{}
@@ -77,7 +78,7 @@ func checkImpairments(c *Status) (found []Finding) {
 	return found
 }
 
-// isStalled reports whether the leader, or the member itself, says that it acknowledges no writes.
+// isStalled reports whether the leader, or the member itself, says that the member acknowledges no writes.
 func isStalled(m *api.Member, answer *api.StatusResponse) bool {
 	return m.GetStalled() || slices.ContainsFunc(answer.GetMembers(), func(own *api.Member) bool {
 		return own.GetStalled() && apistatus.IsFrom(answer, own)

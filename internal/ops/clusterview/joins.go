@@ -10,14 +10,15 @@ import (
 // isEmptied reports whether a server without a cluster runs at a member's address.
 func (s *Server) isEmptied() bool { return s.instead != nil && s.instead.GetCluster() == 0 }
 
-// hasFormerDirectory reports whether the server at a member's address has the log of one that is no member any more.
-// Only a leader can tell that from the member's successor.
+// hasFormerDirectory reports whether the server at a member's address has the log of a former member. Only a leader's
+// status can distinguish such a server from the member's successor.
 func (c *Status) hasFormerDirectory(s *Server) bool {
 	return leads(c.Newest) && c.Settled && s.instead.GetCluster() == c.Newest.GetCluster() &&
 		s.instead.GetLast() != 0 && s.instead.GetLeader() == 0 && !c.lists(s.instead)
 }
 
-// A standIn is what runs at the address of a silent member. Each has its own finding, in place of that of the silence.
+// A standIn is the kind of server that responds at the address of a silent member. Each kind has its own finding, which
+// replaces the finding that the member is silent.
 type standIn int
 
 const (
@@ -43,7 +44,8 @@ func (c *Status) standInOf(s *Server) standIn {
 	return noStandIn
 }
 
-// isAtHome reports whether the cluster knows a member by an address, so that it is not there by a swap of disks.
+// isAtHome reports whether the cluster knows a member by the given address, which rules out that the member runs there
+// only because disks were swapped.
 func (c *Status) isAtHome(member *api.StatusResponse, address string) bool {
 	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.ID == member.GetId() && s.ClientAddress == address })
 }
@@ -138,8 +140,8 @@ func checkJoins(c *Status) (found []Finding) {
 	return found
 }
 
-// checkLearners finds the learners with whose votes the cluster would survive a further failure. An interrupted join
-// leaves a learner, which is ready like any other server.
+// checkLearners finds the learners whose promotion would let the cluster survive one more failure. An interrupted join
+// leaves a learner behind, which is easy to miss because it is ready like any other server.
 func checkLearners(c *Status) (found []Finding) {
 	learners := c.idsOf(func(s *Server) bool { return s.Part == "learner" })
 	if voters := len(c.Servers) - len(learners); len(c.Servers) < 3 || voters >= 3 && voters%2 == 1 {

@@ -68,7 +68,7 @@ func (c *Status) noMajority(quorum Quorum) Finding {
 			"Only if a majority is permanently lost, "+recoveryStep)...)
 	}
 	var steps []string
-	// A cluster begins without a term, or in the first with nothing but a backup.
+	// A newly created cluster has no term yet, or is in term 1 with nothing but a restored backup.
 	if c.Term <= 1 && c.Newest.GetLast() < max(1, c.Newest.GetFirst()) {
 		steps = []string{"If the creation of this cluster was interrupted, run that command again."}
 	}
@@ -111,7 +111,8 @@ func (c *Status) noElection(quorum Quorum) Finding {
 	case !isChanging:
 		return f.advise("", append(steps, "It may be enough to start "+wording.Servers(quorum.Missing)+".")...)
 	}
-	// A status does not show which voters are new, and a change also needs a majority of the earlier ones (§4.3).
+	// A status does not show which voters are new, and a membership change also needs a majority of the old voters
+	// (§4.3).
 	steps = append(steps, stepsToBringBack("An unfinished change of members may need more voters", quorum.Missing)...)
 	return f.advise(recoveryCommand, append(steps, "Only if none of that helps, "+recoveryStep)...)
 }

@@ -19,12 +19,14 @@ func (s *Server) lacksLink(to uint32) bool {
 	})
 }
 
-// SpareVoters returns how many more voters may fail, whichever they are, without the links that are known to be broken.
+// SpareVoters returns how many more voters, chosen arbitrarily, may fail without stopping writes. It does not count on
+// links that are known to be broken.
 func (c *Status) SpareVoters() int {
 	return c.spareVotersIf(func(a, b *Server) bool { return !a.lacksLink(b.ID) && !b.lacksLink(a.ID) })
 }
 
-// seenSpareVoters is SpareVoters with only the links that one of their ends has confirmed. The leader's are known.
+// seenSpareVoters is like SpareVoters, but counts only on the links that one of their ends has confirmed. The leader's
+// links always count as known.
 func (c *Status) seenSpareVoters() int {
 	return c.spareVotersIf(func(a, b *Server) bool {
 		isSeen := a.Answer != nil || b.Answer != nil || a.ID == c.Leader || b.ID == c.Leader
@@ -32,8 +34,9 @@ func (c *Status) seenSpareVoters() int {
 	})
 }
 
-// spareVotersIf counts on a majority in which each has a link to each. With fewer links, the only server that reaches a
-// majority may be one whose log is too short to be elected (§3.6.1).
+// spareVotersIf returns how many more voters may fail such that a majority remains in which every server is linked to
+// every other. With fewer links, the only server that reaches a majority may have a log that is too short for it to be
+// elected (§3.6.1).
 func (c *Status) spareVotersIf(areLinked func(a, b *Server) bool) int {
 	quorum := c.Quorum()
 	var present []*Server
@@ -59,7 +62,8 @@ func (c *Status) spareVotersIf(areLinked func(a, b *Server) bool) int {
 	return spare
 }
 
-// hasClique reports whether so many of some candidates have links to each other.
+// hasClique reports whether the candidates include size servers that all have links to each other. The candidates and
+// each server's links are bit sets.
 func hasClique(links []uint, candidates uint, size int) bool {
 	for ; size > 0 && bits.OnesCount(candidates) >= size; candidates &= candidates - 1 {
 		if first := bits.TrailingZeros(candidates); hasClique(links, candidates&links[first], size-1) {

@@ -23,7 +23,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// StatusTimeout is how long a silent server is waited for while others answer. A suspended one never answers.
+// StatusTimeout is how long a poll waits for a silent server while other servers respond. A suspended server never
+// responds.
 const StatusTimeout = 2 * time.Second
 
 // An Asker requests the status at a client address. It returns when the context ends.
@@ -35,8 +36,8 @@ type Query struct {
 	Given []string
 
 	AskGiven  Asker
-	AskMember Asker // for the members that answers list; nil: they can't be asked
-	Patient   bool  // all servers are waited for until the context ends
+	AskMember Asker // AskMember asks the members that responses list. If it is nil, they are not asked.
+	Patient   bool  // Patient makes the poll wait for all servers until the context ends.
 }
 
 // Poll asks the given servers, and the members that the best informed answer lists, all concurrently. It waits for a
@@ -84,7 +85,7 @@ func Poll(ctx context.Context, q Query) (replies Replies) {
 	return replies
 }
 
-// missingAddresses returns those of the members for which there is no reply yet.
+// missingAddresses returns the client addresses of the members for which there is no reply yet.
 func (s Replies) missingAddresses() (missing []string) {
 	for _, m := range s.Best().GetMembers() {
 		if address := s.addressOf(m); address != "" && s.from(m) == nil && s.ofMemberAt(address) == nil {
@@ -94,7 +95,7 @@ func (s Replies) missingAddresses() (missing []string) {
 	return missing
 }
 
-// await returns the reply with its answer or its problem.
+// await asks the server at r.Address, and returns r with either Answer or Problem set.
 func (r Reply) await(ctx context.Context, ask Asker) Reply {
 	begun := time.Now()
 	switch answer, err := ask(ctx, r.Address); {
@@ -112,7 +113,8 @@ func (r Reply) await(ctx context.Context, ask Asker) Reply {
 
 func isRefusal(err error) bool {
 	reason, _ := errorinfo.Reason(err)
-	isAlert := strings.Contains(err.Error(), "remote error: tls:") // A server's alert has no type.
+	// Package tls has no exported type for a server's alert.
+	isAlert := strings.Contains(err.Error(), "remote error: tls:")
 	return reason == protocol.NotAllowed || reason == protocol.NotOperator || isAlert
 }
 

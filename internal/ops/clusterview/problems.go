@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
-// A Problem is one on a server's own list.
+// A Problem is an entry in a server's own list of problems.
 type Problem struct {
 	Kind     string `json:"kind"`             // see docs/reference/problems.md
 	Peer     uint32 `json:"peer,omitempty"`   // the other server that it concerns
@@ -21,7 +21,8 @@ type Problem struct {
 	Notice   bool   `json:"notice,omitempty"` // a healthy server may have it for good
 }
 
-// problemsOf returns those of an answer. A server before 0.10.0 has only sentences.
+// problemsOf returns the problems in a status response. A server before 0.10.0 reports only warning texts, which are
+// converted into problems.
 func problemsOf(answer *api.StatusResponse) []*api.Problem {
 	if len(answer.GetProblems()) > 0 {
 		return answer.GetProblems()
@@ -42,10 +43,10 @@ func listedProblems(answer *api.StatusResponse) (listed []Problem) {
 
 // A listing is one problem as one or more servers list it.
 type listing struct {
-	*api.Problem // as the first of the servers words it
+	*api.Problem // Problem has the wording of the first of the servers.
 
 	servers []uint32
-	differs bool // The other servers have other figures.
+	differs bool // differs is set if the other servers report different numbers in the text.
 }
 
 // sentence keeps its subject singular, because a server words a problem about itself, as in "its log is full".
@@ -114,8 +115,8 @@ func (c *Status) withProblems(found []Finding) (findings, notices []Finding) {
 	return found, notices
 }
 
-// isDisproved reports whether a server lists a peer for other access rules, although both have just answered with the
-// same. Servers compare their rules only twice a minute, so their lists lag behind a change.
+// isDisproved reports whether a server lists a peer as having different access rules, although both have just reported
+// the same rules. Servers compare their rules only twice a minute, so their lists lag behind a change.
 func (c *Status) isDisproved(s *Server, p *api.Problem) bool {
 	own := s.Answer.GetSettings()[protocol.AccessSetting]
 	return p.GetKind() == problems.OtherRules.Name && own != "" && slices.ContainsFunc(c.Servers, func(peer Server) bool {
@@ -125,14 +126,15 @@ func (c *Status) isDisproved(s *Server, p *api.Problem) bool {
 
 // isCause reports whether a finding names the cause of a problem that a server lists.
 func (c *Status) isCause(f *Finding, server uint32, p *api.Problem) bool {
-	kind := problems.Named(p.GetKind()) // A later release may have more.
+	kind := problems.Named(p.GetKind()) // The kind is nil if a later release has added it.
 	switch {
 	case f.kind == p.GetKind(), kind == problems.FailingRequests && f.Level == Failing:
 		return true
 	case f.kind == protocol.FullDisk:
 		return kind != nil && kind.FollowsFullDisk && slices.Contains(f.statedFor, server)
 	}
-	// A detail loses its remedy. That is right for a peer that is down, whereas a stalled peer is only a symptom.
+	// A problem that becomes a detail loses its remedy. That is right if the peer is down, but not if the peer is
+	// stalled, because a stall is only a symptom.
 	isAway := func(s Server) bool { return s.ID == p.GetPeer() && s.State == Silent }
 	isAboutPeer := kind == problems.NoLink || kind == problems.StalledReplication
 	return isAboutPeer && slices.Contains(f.Servers, p.GetPeer()) && f.kind == "" && slices.ContainsFunc(c.Servers, isAway)

@@ -45,13 +45,15 @@ func (c *Status) stateOf(m *api.Member, answer *api.StatusResponse) State {
 		return NotAsked
 	case answer == nil && !heard:
 		return Silent
-	case answer == nil && m.GetMatch() < committedBefore: // without a service, the leader's knowledge has to do
+	// This server has no service to ask members with, so rely on the leader's match index.
+	case answer == nil && m.GetMatch() < committedBefore:
 		return Behind
 	case answer == nil:
 		return Following
 	case leader == 0:
 		return Leaderless
-	case answer.GetLeader() != 0 && unheard && hasSlowDisk(answer): // it may say nothing until it has stored the term
+	// A server with a slow disk may send the leader nothing until it has stored the term.
+	case answer.GetLeader() != 0 && unheard && hasSlowDisk(answer):
 		return Stalled
 	case answer.GetLeader() == 0 || unheard:
 		return CutOff
@@ -77,9 +79,9 @@ type Quorum struct {
 // Spare returns how many more voters may fail. It is negative if there is no majority.
 func (q Quorum) Spare() int { return q.Voters - len(q.Missing) - (q.Voters/2 + 1) }
 
-// Quorum returns the voters of the cluster. During a change it needs a majority both with and without those that are
-// leaving (§4.3), and this is the weaker of the two. For example, while server 2 of three leaves and server 3 is silent,
-// two of three answer, but only one of the two that stay.
+// Quorum returns the voters of the cluster. During a membership change, the cluster needs a majority both with and
+// without the leaving voters (§4.3), and Quorum returns the set with fewer spare voters. For example, while server 2 of
+// three is leaving and server 3 is silent, two of all three voters respond, but only one of the two that stay.
 func (c *Status) Quorum() Quorum {
 	return c.quorumWithout(func(s *Server) bool { return !s.State.countsForQuorum() })
 }

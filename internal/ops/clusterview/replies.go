@@ -41,13 +41,14 @@ func (s Replies) answers() (all []*api.StatusResponse) {
 // Best returns the best informed answer, or nil.
 func (s Replies) Best() *api.StatusResponse { return newestStatus(s.answers()) }
 
-// from returns the reply that a member has answered, or nil.
+// from returns the reply that came from a member, or nil.
 func (s Replies) from(m *api.Member) *Reply {
 	cluster := s.Best().GetCluster()
 	return s.Find(func(r Reply) bool { return r.Answer.GetCluster() == cluster && apistatus.IsFrom(r.Answer, m) })
 }
 
-// ofMemberAt returns the reply from an address that an answer has listed, or nil.
+// ofMemberAt returns the reply from an address that was polled because a response lists it as a member's address, or
+// nil.
 func (s Replies) ofMemberAt(address string) *Reply {
 	return s.Find(func(r Reply) bool { return !r.Given && r.Address == address })
 }
@@ -112,7 +113,8 @@ func rank(answer *api.StatusResponse) []uint64 {
 
 func leads(answer *api.StatusResponse) bool { return answer.GetRole() == raft.Leader.String() }
 
-// addressOf returns a member's client address, which a leader that has just been elected may lack.
+// addressOf returns a member's client address. It also searches the other responses, because a leader that has just
+// been elected may not know the address.
 func (s Replies) addressOf(m *api.Member) string {
 	address := m.GetClientAddress()
 	for _, answer := range s.answers() {

@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// crashLoopRestarts are more than an upgrade and its rollback need.
+// crashLoopRestarts is the number of recent restarts that counts as a crash loop. It is more than an upgrade and its
+// rollback need.
 const crashLoopRestarts = 4
 
 func (s *Server) keepsRestarting() bool { return s.Restarts >= crashLoopRestarts }
 
-// noteRestarts notes at each member the most restarts that a peer has seen. A member that keeps restarting and does not
-// answer has probably crashed again, although the leader has heard it a moment ago.
+// noteRestarts records for each member the highest number of restarts that any peer has seen. A member that keeps
+// restarting and does not respond has probably crashed again, even if the leader heard from it a moment ago.
 func (c *Status) noteRestarts() {
 	for i := range c.Servers {
 		for _, m := range c.Servers[i].Answer.GetMembers() {
@@ -28,7 +29,7 @@ func (c *Status) noteRestarts() {
 	}
 }
 
-// checkRestarts finds a crash loop, between whose crashes a server looks well.
+// checkRestarts finds servers in a crash loop, which look healthy between their crashes.
 func checkRestarts(c *Status) (found []Finding) {
 	for i := range c.Servers {
 		if s := &c.Servers[i]; s.keepsRestarting() {

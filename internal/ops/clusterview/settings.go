@@ -13,7 +13,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// checkSettings finds the settings by which the cluster would behave differently under another leader.
+// checkSettings finds the settings that differ between servers, and so would make the cluster behave differently under
+// another leader.
 func checkSettings(c *Status) (found []Finding) {
 	names := map[string]string{}
 	for i := range c.Servers {
@@ -41,7 +42,8 @@ func checkSettings(c *Status) (found []Finding) {
 	return found
 }
 
-// checkAccess finds the servers that let a client do what others refuse. Each applies its own rules to its own clients.
+// checkAccess finds the servers that let a client do what other servers refuse. Each server applies its own access
+// rules to its own clients.
 func checkAccess(c *Status) (found []Finding) {
 	servers := map[string][]uint32{}
 	for i := range c.Servers {

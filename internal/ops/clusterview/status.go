@@ -82,12 +82,13 @@ type Status struct {
 	from    Viewpoint
 }
 
-// A Viewpoint is what a server that polls regularly knows beyond the replies.
+// A Viewpoint is what a server that polls regularly knows in addition to the replies.
 type Viewpoint struct {
 	Own *api.StatusResponse
-	// Alone says that it can't ask the others, so that their silence means nothing.
+	// Alone says that this server can't ask the other servers, so that their silence means nothing.
 	Alone bool
-	// CommittedBefore is the commit index at its previous poll. A member that has not applied that much is behind.
+	// CommittedBefore is the commit index at this server's previous poll. A member that has not applied that much is
+	// behind.
 	CommittedBefore uint64
 }
 
@@ -99,7 +100,7 @@ func (s Replies) Status() (*Status, error) {
 	return s.StatusFrom(Viewpoint{}), nil
 }
 
-// StatusFrom puts replies together, of which at least one has an answer.
+// StatusFrom combines the replies into a status. At least one reply must have an Answer.
 func (s Replies) StatusFrom(from Viewpoint) *Status {
 	best := s.Best()
 	c := &Status{
@@ -142,7 +143,8 @@ func (s Replies) StatusFrom(from Viewpoint) *Status {
 func (s Replies) leader() uint32 {
 	best := s.Best()
 	for _, m := range best.GetMembers() {
-		// An answer as a candidate, or from an earlier term, may have been given just before its election.
+		// A response as a candidate, or from an earlier term, may have been sent just before the member was elected, so
+		// it does not disprove that the member leads.
 		own := s.from(m)
 		if m.GetId() == best.GetLeader() && own != nil && own.Answer.GetTerm() >= best.GetTerm() &&
 			own.Answer.GetLeader() != m.GetId() && own.Answer.GetRole() != raft.Candidate.String() {
@@ -218,7 +220,8 @@ func (c *Status) idsOf(holds func(*Server) bool) (ids []uint32) {
 	return ids
 }
 
-// snapshotLag says so if a member needs entries that the leader's log no longer has. Otherwise it returns "".
+// snapshotLag returns an explanation if a member needs entries that the leader's log no longer has. Otherwise it
+// returns "".
 func snapshotLag(member, best *api.StatusResponse) string {
 	if best.GetRole() != "leader" || member.GetLast()+1 >= best.GetFirst() {
 		return ""

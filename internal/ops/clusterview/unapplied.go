@@ -9,7 +9,7 @@ import (
 )
 
 // Unapplied returns how many entries servers have in their logs and have not applied, because they know of no leader.
-// Acknowledged changes may be in them, which no read shows.
+// Those entries may hold acknowledged changes that no read shows.
 func Unapplied(answers []*api.StatusResponse) uint64 {
 	last, applied := uint64(0), uint64(0)
 	for _, answer := range answers {
@@ -21,7 +21,8 @@ func Unapplied(answers []*api.StatusResponse) uint64 {
 	return last - min(last, applied)
 }
 
-// UnappliedByAny is unapplied for the member that has applied least, since any of them may have answered a read.
+// UnappliedByAny is like [Unapplied], but counts from the member that has applied the least, since any member may have
+// served a stale read.
 func UnappliedByAny(answers []*api.StatusResponse) uint64 {
 	last, applied := uint64(0), uint64(math.MaxUint64)
 	for _, answer := range answers {

@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// newestReleaseOf returns the newest release that the program of a server supports. Programs up to 0.6.0
-// support the first, and don't report it.
+// newestReleaseOf returns the highest feature level that a server's binary supports. Binaries up to 0.6.0 support level
+// 1, and don't report it.
 func newestReleaseOf(answer *api.StatusResponse) uint32 {
 	for _, m := range answer.GetMembers() {
 		if apistatus.IsFrom(answer, m) {
@@ -20,7 +20,7 @@ func newestReleaseOf(answer *api.StatusResponse) uint32 {
 	return 1
 }
 
-// planUpgrade finds the release that all servers support, and the next step of an upgrade.
+// planUpgrade finds the feature level that all servers support, and the next step of an upgrade.
 func (c *Status) planUpgrade() {
 	newest, versions := c.Release, map[string]bool{}
 	for i := range c.Servers {
@@ -44,7 +44,8 @@ func (c *Status) planUpgrade() {
 	}
 	const wayBack = "Until then, you can downgrade any server to its previous binary."
 	switch {
-	case c.Outdated: // A newer release may be in force, from which there is no way back.
+	// Give no advice, because a higher feature level may already be enabled, which rules out a downgrade.
+	case c.Outdated:
 	case newest == c.Release && len(versions) > 1:
 		c.NextStep = "The servers run different versions: upgrade the others one by one, or downgrade."
 	case newest == c.Release:
@@ -60,7 +61,8 @@ func (c *Status) planUpgrade() {
 	}
 }
 
-// planMachineUpgrade names the next step if a member has a newer state machine than is in force.
+// planMachineUpgrade names the next step if a member supports a newer version of the custom state machine than the
+// enabled version.
 func (c *Status) planMachineUpgrade() {
 	newest := c.MachineVersion
 	for _, m := range c.Newest.GetMembers() {

@@ -35,7 +35,7 @@ type peerView struct {
 	portClosed spans
 	diskFailed spans // the server said so before it stopped
 	replaced   spans
-	outages    spans // Without a leader, nobody records the server's silence.
+	outages    spans // outages matter because without a leader, nobody records the server's silence.
 }
 
 func (h *History) peerViewOf(s *server) *peerView {
@@ -46,7 +46,8 @@ func (h *History) peerViewOf(s *server) *peerView {
 	}
 }
 
-// findAbsences asks the server's own summaries first, and its peers for the times before and after those.
+// findAbsences finds when a server was down. It uses the server's own summaries first, and its peers' summaries for the
+// times before and after those.
 func (h *History) findAbsences(s *server) {
 	peers := h.peerViewOf(s)
 	h.findRecordedAbsences(s, peers)
@@ -116,7 +117,8 @@ func (v *peerView) gapAfterLastRun(last period, end int64) (down span, wasDown b
 	return down, last.Ended != ""
 }
 
-// momentOfCrash returns when peers last heard the server, because a power cut also takes its last summaries.
+// momentOfCrash returns when peers last heard from the server. The end of the server's own recording is not reliable,
+// because a power failure also loses its last summaries.
 //
 //	server  =====|  lost  |         |=====
 //	peers   -----heard----|
@@ -128,7 +130,8 @@ func (v *peerView) momentOfCrash(gap span) int64 {
 	return gap.from
 }
 
-// endingOf returns why a run has ended. A failed disk may not take the last summary, so the peers' word comes first.
+// endingOf returns why a run has ended. A failed disk may not have stored the last summary, so what the peers have
+// recorded takes precedence.
 func (v *peerView) endingOf(last period, down span) ending {
 	if len(v.diskFailed.touching(span{last.span().to, down.from}.grown(second))) > 0 {
 		return endings[recording.DiskError]
@@ -145,7 +148,8 @@ func isFailedStart(previous *fault, down span, cause Cause) bool {
 	return previous != nil && down.from-previous.to < second && cause != Restart && previous.cause != Restart
 }
 
-// findUnrecordedAbsences takes the word of its peers for a server whose own summaries have ended or are missing.
+// findUnrecordedAbsences relies on the peers' summaries for the times at which a server's own summaries have ended or
+// are missing.
 //
 //	server  =======|
 //	peers        |--silent--|  |--port closed--|
@@ -171,7 +175,8 @@ func (h *History) findUnrecordedAbsences(s *server, peers *peerView) {
 	}
 }
 
-// wasJoining reports whether peers have only waited for a new member's first start. Nothing may show an earlier run.
+// wasJoining reports whether the peers were only waiting for a new member's first start. That requires that there is no
+// evidence of an earlier run.
 //
 //	server                      |=======
 //	gone    |--under a minute---|
@@ -185,7 +190,8 @@ func (v *peerView) wasMissed(gone span) bool {
 	return gone.length() >= 2*blur && (len(v.silent.touching(gone)) > 0 || v.outages.within(gone).length() >= lull)
 }
 
-// endedAbruptly tells a crash from a stop. A leader that is stopped hands over first, and any server records a stop.
+// endedAbruptly reports whether a server crashed rather than was stopped. A leader that is stopped transfers leadership
+// first, and any server records that it was stopped.
 //
 //	server  --leads--|                  or    =====| with no ending
 //	                 |--outage--|                  |--gone--
@@ -200,7 +206,7 @@ func (v *peerView) toldOfFailedDisk(gone span) bool {
 	return len(v.diskFailed.touching(gone.grown(second))) > 0
 }
 
-// A crash loop has so many crashes, with at most so much time between a start and the next crash.
+// A crash loop has at least loopCrashes crashes, with at most loopUptime between a start and the next crash.
 const (
 	loopCrashes = 3
 	loopUptime  = 5 * minute

@@ -15,12 +15,12 @@ import (
 const (
 	// electionTimeouts allow for three rounds of an election, each after the longest random wait.
 	electionTimeouts = 6
-	// assumedTimeout stands in where summaries lack the election timeout. Few clusters have a longer one.
+	// assumedTimeout is the election timeout to assume if the summaries lack it. Few clusters have a longer timeout.
 	assumedTimeout = 2 * second
 )
 
-// blameOnlyWhatAccounts adds the briefer faults if the outage of an incident needs them. If they don't suffice either,
-// it blames none.
+// blameOnlyWhatAccounts makes sure that an incident's faults account for its whole outage. If they don't, it adds the
+// briefer faults nearby. If those don't suffice either, it blames no fault.
 func (h *History) blameOnlyWhatAccounts(i *Incident, near []*fault) {
 	if len(i.faults) == 0 || h.accountFor(i.faults, i.window) {
 		return
@@ -53,7 +53,8 @@ func (s *server) takenForLeader(window span) spans {
 	return join(0, s.leads.within(window), s.follows[s.id].within(window))
 }
 
-// timesWithoutMajority returns when so many of some faults held at once that too few healthy voters remained.
+// timesWithoutMajority returns the times at which so many of the given faults coincided that the healthy voters were no
+// majority.
 func (h *History) timesWithoutMajority(faults []*fault, window span) (times spans) {
 	var edges []int64
 	for _, f := range faults {

@@ -14,7 +14,7 @@ import (
 //
 // All that is tied together then gets the time of day that most servers have.
 
-// A clock is that of a process or a term, for so short a time that it does not drift.
+// A clock is the clock of a process or of a term, over a time so short that its drift does not matter.
 type clock struct {
 	parent *clock
 	offset int64 // the parent's reading minus this one's
@@ -25,7 +25,8 @@ const (
 	jumpMin = 100
 )
 
-// root returns the clock that this one is tied to in the end, and what to add to this one's readings for it.
+// root follows the ties from c to the last clock, and returns that clock with the offset that converts c's readings
+// into its readings.
 func (c *clock) root() (*clock, int64) {
 	if c.parent == nil {
 		return c, 0
@@ -35,7 +36,7 @@ func (c *clock) root() (*clock, int64) {
 	return root, c.offset
 }
 
-// tie says by how much this clock is ahead of another, unless that follows from earlier ties.
+// tie records how far c is ahead of another clock, unless earlier ties already relate the two clocks.
 func (c *clock) tie(to *clock, ahead int64) {
 	own, ownOffset := c.root()
 	if other, otherOffset := to.root(); own != other {
@@ -43,11 +44,11 @@ func (c *clock) tie(to *clock, ahead int64) {
 	}
 }
 
-// A stretch is consecutive periods with one clock.
+// A stretch is a series of consecutive periods that share one clock.
 type stretch struct {
 	clock
 	periods  []period
-	previous *stretch // of the same server
+	previous *stretch // previous is the preceding stretch of the same server.
 }
 
 func stretchesOf(servers []*server) (all []*stretch) {
@@ -69,7 +70,7 @@ func stretchesOf(servers []*server) (all []*stretch) {
 
 func distance(a, b int64) int64 { return max(a-b, b-a) }
 
-// align sets the zero of each period.
+// align puts all periods on the cluster's common clock, by setting the zero of each period.
 func align(servers []*server) {
 	all := stretchesOf(servers)
 	tieByHeartbeats(all)
@@ -84,7 +85,7 @@ func align(servers []*server) {
 			s.tie(&s.previous.clock, min(last.Zero-first.Zero, first.From-last.To))
 		}
 	}
-	votes := map[*clock][]int64{} // one for each second
+	votes := map[*clock][]int64{} // Each recorded second casts one vote for the zero of its root clock.
 	for _, s := range all {
 		root, offset := s.root()
 		for _, p := range s.periods {
@@ -102,8 +103,9 @@ func align(servers []*server) {
 	}
 }
 
-// tieByHeartbeats begins with the longest contacts, since a short one may have had only late heartbeats.
-// A leader that was suspended also believes for a moment that its term continues.
+// tieByHeartbeats ties each server's clock to the clock of the term that it follows or leads. It begins with the
+// longest contacts, since a short contact may have had only late heartbeats, and since a leader that was suspended
+// believes for a moment that its term continues.
 func tieByHeartbeats(all []*stretch) {
 	type term struct {
 		number uint64

@@ -2,11 +2,13 @@ package incidents
 
 import "slices"
 
-// delayedFrom is from when a write counts as slow if it has waited for a slow server. A client waits several times as
-// long as the leader measures, since it may cross the same slow network, and may first open a session.
+// delayedFrom is the latency, in milliseconds, from which a write counts as slow if it has waited for a slow server. A
+// client waits several times as long as the leader measures, since it may cross the same slow network, and may first
+// open a session.
 const delayedFrom = 90
 
-// incidentOf returns that of a fault, with the delays that were too short for a sign.
+// incidentOf returns the incident for a single fault. Its effect includes delays of writes that were too short for a
+// server to record a sign.
 func (h *History) incidentOf(f *fault) *Incident {
 	i := &Incident{window: f.span, Effect: NoEffect, faults: []*fault{f}}
 	if !f.isSlowness() {

@@ -11,10 +11,11 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// Servers count every failed answer. The failures that no other incident tells of are an incident of their own. So
-// the lists in this file name only exceptions, and a reason that nobody has thought of is reported.
+// Servers count every failed response. The failures that no other incident covers form an incident of their own. So the
+// lists in this file name only exceptions, and a reason for failure that nobody has thought of is still reported.
 
-// reasonsOfRefusals are the answers that an incident of refusals tells of. It must not hide any other failure.
+// reasonsOfRefusals lists, for each cause of refusals, the error reasons that an incident with that cause covers. Such
+// an incident must not hide any other failure.
 var reasonsOfRefusals = map[Cause][]string{
 	FullQuota:         {protocol.QuotaExceeded, protocol.Busy},
 	ClientCertificate: {protocol.NotAllowed},
@@ -23,7 +24,7 @@ var reasonsOfRefusals = map[Cause][]string{
 	Restoring:         {protocol.Restoring},
 }
 
-// failures are the answers that one server has failed for one reason, within one period.
+// failures are the requests that one server has failed for one reason, within one period.
 type failures struct {
 	span
 	server *server
@@ -31,7 +32,7 @@ type failures struct {
 	count  uint64
 }
 
-// failedAnswersBeside returns an incident for each time of failed answers that some incidents don't tell of.
+// failedAnswersBeside returns an incident for each time of failed responses that the incidents in told don't cover.
 func (h *History) failedAnswersBeside(told []*Incident) (all []*Incident) {
 	var untold []failures
 	for _, s := range h.servers {
@@ -55,7 +56,8 @@ func timesOfFailures(all []failures) (times spans) {
 	return join(0, times)
 }
 
-// untoldFailures judges each sign by its two ends, since requests may have been served in between:
+// untoldFailures returns a server's failures that the incidents in told don't cover. It judges each sign only by its
+// two ends, since requests may have been served in between:
 //
 //	handovers  --|--------------|--
 //	sign         x..............x    two brief failures, which are both expected
@@ -85,9 +87,10 @@ func (h *History) untoldFailures(s *server, told []*Incident) (untold []failures
 	return untold
 }
 
-// excusesAt returns when a server's failed answers are no news: around the times that are told already, before it has
-// its first leader, and while it is absent. Clients also retry what is refused at once when a server starts or stops,
-// or the leader changes. But that does not excuse an answer for which a client has waited.
+// excusesAt returns the times at which a server's failed responses are expected: around the times in told, before the
+// server has its first leader, and while it is absent. Failures are also expected when a server starts or stops, or the
+// leader changes, because clients retry a request that is refused at once. But that does not excuse a failure for which
+// a client has waited.
 func (h *History) excusesAt(s *server, told spans, hasWaited bool) spans {
 	var hasLeader, changes spans
 	for _, peer := range h.servers {
@@ -103,7 +106,7 @@ func (h *History) excusesAt(s *server, told spans, hasWaited bool) spans {
 	return join(0, told, unready, changes, s.own(recording.Transferring)).extended(second, lull)
 }
 
-// timesThatTellOf returns the times of the incidents that make answers fail for a reason.
+// timesThatTellOf returns the times of the incidents that explain responses which failed for the given reason.
 func timesThatTellOf(reason string, told []*Incident) (times spans) {
 	for _, i := range told {
 		reasons, isRefusal := reasonsOfRefusals[i.trigger()]

@@ -48,7 +48,7 @@ type fault struct {
 	detail Cause // a more exact cause, or empty
 	server *server
 	span
-	failedStarts int // while the server was down
+	failedStarts int // failedStarts counts the failed starts while the server was down.
 	isDown       bool
 	evidence     string
 	peers        []uint32 // the other ends of the bad links
@@ -108,7 +108,7 @@ func (h *History) forgetRemoved() {
 	})
 }
 
-// seenOf returns when any server has had a sign of a peer.
+// seenOf returns the times at which any server recorded a sign of the given kind about a peer.
 func (h *History) seenOf(peer *server, kind recording.Kind) (all spans) {
 	for _, s := range h.servers {
 		all = join(0, all, s.signs[signKey{kind, peer.id}])
@@ -159,8 +159,9 @@ func (h *History) findImpairments(s *server) {
 	})
 }
 
-// failingOperationMin is from when an operation that ends in an error is part of that error, and no sign of a slow disk.
-// A server retries an operation that was refused, as for lack of permission, for longer than this before it stops.
+// failingOperationMin is the duration from which a disk operation that ends in an error counts as part of that error,
+// rather than as a sign of a slow disk. A server retries an operation that was refused, as for lack of permission, for
+// longer than this before it stops.
 const failingOperationMin = 10 * second
 
 // stoppedByDiskAfter reports whether an error of its disk has ended a server right after a time.

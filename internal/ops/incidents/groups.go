@@ -44,7 +44,8 @@ func (i *Incident) section() Section {
 // that was as brief as an election.
 func (i *Incident) rank() int {
 	stopsWrites := i.Effect == NoWrites || i.Effect == RefusedWrites
-	isSparse := i.Refused > 0 && int64(i.Refused)*5*second < i.window.length() // Writes may have passed in between.
+	// If refusals are sparse, writes may have succeeded between them.
+	isSparse := i.Refused > 0 && int64(i.Refused)*5*second < i.window.length()
 	switch {
 	case i.section() == Denied:
 		return 4
@@ -66,14 +67,16 @@ func gravestFirst(all []*Incident) []*Incident {
 	})
 }
 
-// likeness is the same for an incident and its repetitions. One that has not ended is not folded under an old one.
+// likeness returns a key that is the same for an incident and its repetitions. An ongoing incident gets a different
+// key, so that it is not hidden under an old incident.
 func (i *Incident) likeness() string {
 	switch {
 	case i.Planned:
 		return string(Planned)
 	case len(i.faults) == 1 && i.faults[0].detail == CrashLoop: // Clients notice only the crashes of a leader.
 		return fmt.Sprint(i.Faults)
-	case reasonsOfRefusals[i.Cause] != nil: // It is chance which servers a client asks.
+	// Which servers a client asks is a matter of chance, so the key leaves them out.
+	case reasonsOfRefusals[i.Cause] != nil:
 		return fmt.Sprint(i.Cause, i.Ongoing)
 	}
 	return fmt.Sprint(i.Effect, i.Faults, i.Ongoing)
@@ -102,7 +105,8 @@ func fold(all []*Incident) []*Group {
 
 func byStart(a, b *Incident) int { return a.Start.Compare(b.Start) }
 
-// Gravest returns some incidents, in their order. Repetitions come last, so that they can't crowd out another cause.
+// Gravest returns up to count of the most serious incidents, ordered by their start. Repetitions are chosen last, so
+// that they can't crowd out another cause.
 func Gravest(all []*Incident, count int) []*Incident {
 	var chosen, repetitions []*Incident
 	for _, g := range fold(all) {

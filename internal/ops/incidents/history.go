@@ -53,18 +53,18 @@ type signKey struct {
 	peer uint32
 }
 
-// A server is what is known of one ID. It has no periods if only others have told of it.
+// A server is what is known about one server ID. It has no periods if only the summaries of other servers mention it.
 type server struct {
 	id      uint32
 	periods []period
 	signs   map[signKey]spans
-	follows map[uint32]spans // by leader, which may be this one
+	follows map[uint32]spans // follows holds when it followed each leader, which may be itself.
 
 	recorded spans
 	lost     spans // it ran, but its summaries are missing
 	paused   spans
 	working  spans // it led, ran, and heard a majority
-	leads    spans // that, or its followers say so
+	leads    spans // it was working, or its followers say that it led
 	absent   spans // it is known to have been down or paused
 	faulty   spans // it had any fault
 }
@@ -87,7 +87,7 @@ type History struct {
 	faults                 []*fault
 }
 
-// Read takes files of summaries. Those of each server must be in their order.
+// Read builds a history from files of summaries. Each server's files must be in the order in which they were written.
 func Read(files []recording.File) *History {
 	h := &History{}
 	h.collect(files)
@@ -112,7 +112,8 @@ func (h *History) Period() (from, to time.Time, isRecorded bool) {
 	return time.UnixMilli(h.whole.from), time.UnixMilli(h.whole.to), h.whole.length() > 0
 }
 
-// collect gives the servers their summaries, each once, and only those of the cluster that has run last.
+// collect assigns the summaries to their servers. It drops duplicates, and keeps only the summaries of the cluster that
+// ran last.
 func (h *History) collect(files []recording.File) {
 	var all []*recording.Summary
 	for _, file := range files {
@@ -122,7 +123,7 @@ func (h *History) collect(files []recording.File) {
 		return
 	}
 	cluster := slices.MaxFunc(all, func(a, b *recording.Summary) int { return cmp.Compare(a.Zero+a.To, b.Zero+b.To) }).Cluster
-	runs := map[uint32]int{} // their order
+	runs := map[uint32]int{} // runs numbers the runs in the order of their first summaries.
 	for i, one := range all {
 		runs[one.Run] = cmp.Or(runs[one.Run], i+1)
 		if one.Cluster != cluster {
@@ -151,7 +152,7 @@ func (h *History) server(id uint32) *server {
 	return h.servers[at]
 }
 
-// index turns the periods into sets of times.
+// index converts the server's periods into sets of spans, such as recorded, paused and signs.
 func (s *server) index() {
 	for i, p := range s.periods {
 		own := p.span()
@@ -197,8 +198,8 @@ func ranUnrecorded(before, after period) bool {
 	return before.Ended != "" && after.StartedWith > before.EndedWith
 }
 
-// crashAfterService returns the end of a first run after which the log had grown by some time. So the cluster has had
-// a leader, even if a power failure has taken all summaries that say so.
+// crashAfterService returns when a server's first run crashed, if the server's log had grown by the time given in by.
+// The growth proves that the cluster had a leader, even if a power failure has lost all summaries that say so.
 func (s *server) crashAfterService(by int64) (at int64, had bool) {
 	const creationEntries = 1
 	next := slices.IndexFunc(s.periods, func(p period) bool { return p.Run != s.periods[0].Run })
@@ -245,7 +246,8 @@ func (h *History) leaveOutShutdown() {
 			if s.periods[last].Ended == recording.Stopped {
 				end = min(end, s.periods[last].span().to)
 			} else if s.periods[last].span().to > h.whole.to-second {
-				h.whole.to++ // An error that has ended the last server needs a moment to be an incident.
+				// Extend the history by a moment, so that an error that ended the last server becomes an incident.
+				h.whole.to++
 				return
 			}
 		}
@@ -253,7 +255,8 @@ func (h *History) leaveOutShutdown() {
 	h.whole.to = max(end, h.whole.from)
 }
 
-// leads returns when a server was a working leader. Its followers tell that where its own summaries don't.
+// leads returns when a server was a working leader. Where its own summaries are missing, its followers' summaries are
+// used.
 func (h *History) leads(leader *server) spans {
 	var heard spans
 	for _, s := range h.servers {

@@ -40,13 +40,13 @@ type Incident struct {
 
 	window       span
 	faults       []*fault
-	insufficient []*fault // that came with an outage, but can't account for it
+	insufficient []*fault // insufficient holds faults that coincided with an outage, but can't account for it.
 	remarks      []string // evidence beside that of the faults
 	why          string   // the faults, as a clause
-	slowest      int64    // of the writes that have left no sign
+	slowest      int64    // slowest is the highest latency among the writes that left no sign.
 }
 
-// A Fault is one of an incident's.
+// A Fault is one of the faults behind an incident.
 type Fault struct {
 	Cause   Cause    `json:"cause"`            // as that of an incident
 	Detail  Cause    `json:"detail,omitempty"` // a more exact cause
@@ -61,7 +61,7 @@ func (h *History) windowOf(since, until time.Time) span {
 	return window
 }
 
-// Incidents returns those between two times, the oldest first. A zero time sets no limit.
+// Incidents returns the incidents between two times, the oldest first. A zero time sets no limit.
 func (h *History) Incidents(since, until time.Time) []*Incident {
 	all := []*Incident{}
 	outages := join(lull, h.outages)
@@ -88,7 +88,8 @@ func (h *History) Incidents(since, until time.Time) []*Incident {
 	return all
 }
 
-// appendOrExtend keeps one slow disk from making an incident of each write.
+// appendOrExtend appends an incident, or extends the last incident if the new one continues it. That keeps one slow
+// disk from producing an incident for each write.
 func appendOrExtend(all []*Incident, next *Incident) []*Incident {
 	if len(all) == 0 {
 		return append(all, next)
@@ -113,7 +114,8 @@ func (h *History) effectOnWrites(window span) Effect {
 	return SlowWrites
 }
 
-// slowReadsBeside returns the times of slow reads that the trouble of writes does not cover, as when no client writes.
+// slowReadsBeside returns incidents for the slow reads outside the times of trouble with writes, as when no client
+// writes.
 func (h *History) slowReadsBeside(trouble spans) (all []*Incident) {
 	for _, window := range join(lull, h.slowReads).minus(trouble.extended(second, second)).atLeast(2 * blur) {
 		all = appendOrExtend(all, h.explain(window, SlowReads, h.faults))
@@ -144,7 +146,8 @@ func (h *History) explain(window span, effect Effect, near []*fault) *Incident {
 	} else if len(i.faults) == 0 {
 		i.faults = h.overloadDuring(window)
 	}
-	// The first and the last writes behind a slow leader may stay just under the limit of a sign.
+	// Extend the incident to the whole fault, because the first and the last writes behind a slow leader may be just
+	// too fast to leave a sign.
 	for _, f := range ofLeader {
 		if effect != SlowWrites || !f.isSlowness() {
 			continue
@@ -175,7 +178,8 @@ func (h *History) votersAt(window span) (voters []uint32) {
 	return voters
 }
 
-// overloadDuring is the last resort, because writes also pile up behind every other fault.
+// overloadDuring returns a fault for each server that was overloaded during a window. Overload is the explanation of
+// last resort, because writes also pile up behind every other fault.
 func (h *History) overloadDuring(window span) (found []*fault) {
 	for _, s := range h.servers {
 		if s.own(recording.Overload).fill(window) {
@@ -187,8 +191,9 @@ func (h *History) overloadDuring(window span) (found []*fault) {
 	return found
 }
 
-// hiddenFaults returns the faults that have explained no trouble, unless they were brief. It also returns those that
-// have delayed writes, and whose trouble was of another kind, as when a slow link begins with a brief outage.
+// hiddenFaults returns incidents for the faults that have explained no trouble, unless they were brief. It also
+// includes faults that delayed writes but have only explained trouble of another kind, as when a slow link begins with
+// a brief outage.
 func (h *History) hiddenFaults(trouble []*Incident) (hidden []*Incident) {
 	type place struct {
 		cause  Cause

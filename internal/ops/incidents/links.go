@@ -9,13 +9,15 @@ import (
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
-// A link is the way from an observer to a peer and back, with what neither end accounts for.
+// A link is the round trip from an observer to a peer. It holds the times of trouble that no fault at either end
+// accounts for.
 type link struct {
 	observer, peer *server
 	slow, silent   spans
-	onset          spans // of slowness
-	unanswered     spans // This can outlast its cause, so it only helps to tell whose links they are.
-	misdialled     spans // The peer ran, but not at the address that the observer has for it.
+	onset          spans // onset holds the silences with which the link's slowness began.
+	// Unanswered dials can outlast their cause, so they only help to decide which server to blame.
+	unanswered spans
+	misdialled spans // The peer ran, but not at the address that the observer has for it.
 }
 
 // redialMax is for how long dials may still fail after a network has healed.
@@ -124,8 +126,8 @@ func (h *History) blame(cause Cause, window span, links []*link) {
 	}
 	secondHalf := span{window.from + window.length()/2, window.to - window.length()/8} // without the election that ends it
 	for range h.servers {
-		// Of two ends, the one that has gone on leading is less likely at fault. If neither has, the former leader is
-		// named, since its loss is what clients have noticed.
+		// Of a link's two ends, the server that has gone on leading is less likely to be at fault. If neither has, the
+		// former leader is blamed, since its loss is what clients have noticed.
 		worst := slices.MaxFunc(h.servers, func(a, b *server) int {
 			ledLonger := func(during span) int {
 				return cmp.Compare(a.leads.within(during).length(), b.leads.within(during).length())
@@ -157,7 +159,8 @@ func (h *History) blame(cause Cause, window span, links []*link) {
 	}
 }
 
-// settingAtFault returns the detail of a partition that is no fault of the network, or nothing.
+// settingAtFault returns the detailed cause of a partition that is due to a wrong setting rather than the network, or
+// "".
 func (l *link) settingAtFault(blamed *server, window span) Cause {
 	switch {
 	case l.observer.worst(signKey{recording.BadCertificate, l.peer.id}, window) > 0:

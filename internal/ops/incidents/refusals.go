@@ -7,8 +7,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// A service knows why it refuses a client, so these incidents need no inference. They stand beside the others: a
-// client that is refused all day must not hide an outage.
+// refusalKinds lists the kinds of refusals. A service knows why it refuses a client, so these incidents need no
+// inference. They are reported separately from other incidents, because a client that is refused all day must not hide
+// an outage.
 
 var refusalKinds = []struct {
 	kind     recording.Kind
@@ -68,7 +69,8 @@ func (h *History) failedForwarding() (all []*Incident) {
 	return all
 }
 
-// whyUnreachable blames the leader's address only if bad links don't account for the time.
+// whyUnreachable returns the faults that explain why followers could not forward requests to a leader. It blames the
+// leader's address only if bad links don't account for the window.
 func (h *History) whyUnreachable(leader *server, window span) (badLinks []*fault) {
 	rest := spans{window}
 	for _, f := range h.faults {

@@ -16,7 +16,7 @@ func (s span) overlaps(o span) bool { return s.from < o.to && o.from < s.to }
 // spans are a set of times. Their methods need them as join returns them: sorted, and apart from each other.
 type spans []span
 
-// join unites sets, and closes the gaps up to some length.
+// join returns the union of sets. It also merges spans that are at most gap apart.
 func join(gap int64, sets ...spans) (joined spans) {
 	all := slices.Concat(sets...)
 	slices.SortFunc(all, func(a, b span) int { return cmp.Compare(a.from, b.from) })
@@ -70,7 +70,7 @@ func (s spans) length() (sum int64) {
 	return sum
 }
 
-// fill reports whether the spans take up a third of a window.
+// fill reports whether the spans cover at least a third of a window.
 func (s spans) fill(window span) bool { return 3*s.within(window).length() >= window.length() }
 
 func (s spans) hull() span {

@@ -10,7 +10,8 @@ import (
 type Timeline struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
-	// These have a value for each of equal parts of the time.
+	// Writes and Slowest divide the time into equal parts, and have one value for each part. Writes is in writes per
+	// second.
 	Writes  []float32 `json:"writes"` // a second
 	Slowest []int64   `json:"slowest"`
 	Lanes   []Lane    `json:"lanes"`
@@ -26,7 +27,7 @@ type Lane struct {
 
 const timelineParts = 240
 
-// Timeline returns that between two times, as for [History.Incidents].
+// Timeline returns the timeline between two times. As for [History.Incidents], a zero time sets no limit.
 func (h *History) Timeline(since, until time.Time) *Timeline {
 	window := h.windowOf(since, until)
 	window.to = max(window.to, window.from+timelineParts)
@@ -59,7 +60,7 @@ func (h *History) Timeline(since, until time.Time) *Timeline {
 	return t
 }
 
-// uncounted returns when there may have been writes of which no summary tells.
+// uncounted returns the times at which there may have been writes that no summary counts.
 func (h *History) uncounted() (unknown spans) {
 	unrecorded := spans{h.whole}
 	for _, s := range h.servers {
@@ -86,14 +87,14 @@ func (t *Timeline) addWrites(s *server, outages spans) {
 	}
 }
 
-// A Journal is a file of steps that summaries name.
+// A Journal identifies a journal file that summaries refer to.
 type Journal struct {
 	Run    uint32
 	Number uint64
-	Zero   time.Time // of its clock
+	Zero   time.Time // Zero is the time of day at which the journal's clock read zero.
 }
 
-// Journals returns those with the steps between two times, in the order of each server.
+// Journals returns the journals that hold the steps between two times. Each server's journals are in order.
 func (h *History) Journals(from, to time.Time) (all []Journal) {
 	for _, s := range h.servers {
 		for _, p := range s.during(span{from.UnixMilli(), to.UnixMilli()}) {

@@ -12,7 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// phrases tell of a cause at one server and at several. A cause without advice here has that of the live finding.
+// phrases describe each cause, for one server and for several. A cause without advice here gets the advice of
+// [clusterview.AdviceFor].
 var phrases = map[Cause]struct{ one, several, advice string }{
 	Crash: {
 		"%s had crashed", "%s had crashed",
@@ -122,7 +123,7 @@ func (h *History) describe(i *Incident) {
 	}
 	i.why = strings.Join(causes, ", and ")
 	i.Text = fmt.Sprintf("%s. %s.", h.effectOf(i), capitalized(i.why))
-	if i.Refused == 0 { // An election has no bearing on those.
+	if i.Refused == 0 { // Elections have no bearing on incidents of refused requests.
 		i.Evidence = slices.Concat(i.Evidence, h.transfersDuring(i.window), h.electionsDuring(i.window))
 	}
 }
@@ -207,7 +208,8 @@ func (h *History) termLedAt(at int64) (term uint64) {
 	return term
 }
 
-// electionsDuring counts the terms that are new to the cluster. To a server that joins, the present term is new, too.
+// electionsDuring describes the elections during a window. It counts only terms that are new to the whole cluster,
+// because to a server that joins, the current term is new too.
 func (h *History) electionsDuring(window span) []string {
 	var last period
 	terms, before := map[uint64]bool{}, h.termLedAt(window.from-blur)

@@ -40,8 +40,8 @@ func requestStatus(ctx context.Context, connect connector, address string, optio
 	return answer, explainHandshake(err)
 }
 
-// StatusOfEach requests the status of servers concurrently, and returns an answer or nil for each. It stops waiting
-// once an answer suffices, if that function is given.
+// StatusOfEach requests the status of servers concurrently, and returns a response or nil for each. If suffices is not
+// nil, StatusOfEach stops waiting as soon as suffices returns true for a response.
 func StatusOfEach(ctx context.Context, c *client.Client, addresses []string, suffices func(*api.StatusResponse) bool) []*api.StatusResponse {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -80,8 +80,9 @@ func StatusOf(ctx context.Context, c *client.Client, servers []string) (*cluster
 	return Poll(ctx, c, servers, false).Status()
 }
 
-// UntilBootstrapped repeats a request while all servers are empty. Without a deadline, a client waits only a minute for
-// that. A command without one has a timeout for each step, or is meant to wait for ever.
+// UntilBootstrapped repeats a request while all servers are empty, unless the context has a deadline. Without a
+// deadline, the client itself waits only a minute for a cluster. But a command without a deadline either has a timeout
+// for each step, or is meant to wait forever.
 func UntilBootstrapped(ctx context.Context, request func() error) error {
 	for {
 		err := request()

@@ -71,7 +71,8 @@ type backupRun struct {
 	BackupRequest
 }
 
-// Backup writes a backup. If that is whole, but may be wrong or outdated, it returns the result with a [PartialError].
+// Backup writes a backup. If the backup is complete, but its data may be wrong or stale, Backup returns the result
+// together with a [PartialError].
 func (s *Session) Backup(ctx context.Context, request BackupRequest) (*BackupResult, error) {
 	b := backupRun{s, request}
 	source, err := b.sourceStatus(ctx)
@@ -90,7 +91,8 @@ func (s *Session) Backup(ctx context.Context, request BackupRequest) (*BackupRes
 	return done, done.check(source)
 }
 
-// sourceStatus returns the status of the server that the request names, once that has applied what it can; or nil.
+// sourceStatus returns the status of the server in From, once that server has applied as much of its log as it can. It
+// returns nil if From is empty.
 func (b *backupRun) sourceStatus(ctx context.Context) (*api.StatusResponse, error) {
 	if b.From == "" {
 		return nil, nil
@@ -125,9 +127,10 @@ func (b *BackupResult) check(source *api.StatusResponse) (err error) {
 // appliedTimeout is how long the server of --from may take to apply its log.
 const appliedTimeout = 5 * time.Second
 
-// awaitApplied returns a server's status once it has applied the log of its first status, or else one without a leader. A
-// server still names a leader that has just been lost, and its last entries may be acknowledged. In a healthy cluster
-// it names none for a moment after a restart or during an election.
+// awaitApplied waits until a server has applied the entries that its log had in the status first, and returns its
+// latest status. After a timeout, it returns a status with Leader set to 0. The leader that a server names is not
+// reliable here: the server still names a leader that has just been lost, although its last entries may be
+// acknowledged, and in a healthy cluster it names no leader for a moment after a restart or during an election.
 func awaitApplied(ctx context.Context, first *api.StatusResponse, ask func(context.Context) (*api.StatusResponse, error)) *api.StatusResponse {
 	ctx, cancel := context.WithTimeout(ctx, appliedTimeout)
 	defer cancel()
@@ -178,7 +181,8 @@ func (b *backupRun) save(ctx context.Context) (*BackupResult, error) {
 	if first.GetCluster() != 0 {
 		done.Cluster = wording.ClusterName(first.GetCluster())
 	}
-	disputed := func() bool { return len(pieces.Trailer().Get(protocol.DisputedTrailer)) > 0 } // after the last piece
+	// The trailer is available only after the last piece.
+	disputed := func() bool { return len(pieces.Trailer().Get(protocol.DisputedTrailer)) > 0 }
 	var chooseName func(added string) string
 	files := b.Target.Environment.Files()
 	there, err := files.Stat(b.File)
@@ -188,7 +192,8 @@ func (b *backupRun) save(ctx context.Context) (*BackupResult, error) {
 	case directory:
 		stem := filepath.Join(b.File, fmt.Sprintf("%s-%d", done.Cluster, done.Revision))
 		done.File, chooseName = stem+".backup", func(added string) string {
-			if disputed() { // an operator restores the newest .backup
+			// A disputed backup gets another suffix, because an operator restores the newest .backup file.
+			if disputed() {
 				return freeBackupName(files, stem+".disputed", added)
 			}
 			return freeBackupName(files, stem+".backup", added)
@@ -255,13 +260,14 @@ func (b *backupRun) download(name string, chooseName func(added string) string, 
 	}
 	length, err := copyPieces(b.writerTo(file), piece, more)
 	if err != nil {
-		_ = file.Discard() // What is left of it does not have the name of a backup.
+		_ = file.Discard() // A leftover draft is harmless, because it does not have the name of a backup.
 		return name, length, err
 	}
 	publish := file.Publish
 	if chooseName != nil {
 		name = chooseName(file.Name())
-		if atomicfile.Exists(files, name) { // with the same bytes
+		// A file with the chosen name has the same contents, so it can be replaced.
+		if atomicfile.Exists(files, name) {
 			publish = file.Replace
 		}
 	}

@@ -16,14 +16,15 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/kv"
 )
 
-// A Backup has been checked, and can be read again. It is never held in memory as a whole, except by View.
+// A Backup is a backup that has been verified, and can be read again. It is never held in memory as a whole, except by
+// View.
 type Backup struct {
 	*backupfile.Summary
 	Name string
 	open func() (io.ReadCloser, error)
 }
 
-// OpenBackup reads all of a backup, so that nothing is done with a damaged one.
+// OpenBackup reads and verifies all of a backup, so that no procedure starts with a damaged backup.
 func OpenBackup(name string, open func() (io.ReadCloser, error)) (*Backup, error) {
 	b := &Backup{Name: name, open: open}
 	var err error
@@ -36,7 +37,8 @@ func OpenBackupFile(files environment.FileSystem, name string) (*Backup, error) 
 	return OpenBackup(name, func() (io.ReadCloser, error) { return environment.Open(files, name) })
 }
 
-// BackupOf is OpenBackup for a function that always writes the same.
+// BackupOf is like [OpenBackup], for a backup that a function writes. The function must write the same bytes on every
+// call.
 func BackupOf(name string, write func(io.Writer) error) (*Backup, error) {
 	return OpenBackup(name, func() (io.ReadCloser, error) {
 		from, to := io.Pipe()
@@ -76,7 +78,8 @@ func (b *Backup) View() (kv.View, error) {
 	defer from.Close() //nolint:errcheck // It was only read.
 	store := kv.New(1)
 	if damage := store.LoadStream(from); damage != statemachine.Intact {
-		// The store takes a failed download for a backup that is cut short. The reader repeats its error.
+		// The store mistakes a failed download for a truncated backup. The reader repeats its error, so read again to
+		// find the real cause.
 		if _, err := from.Read(make([]byte, 1)); err != nil && !errors.Is(err, io.EOF) {
 			return kv.View{}, err
 		}

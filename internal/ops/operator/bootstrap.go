@@ -44,7 +44,8 @@ func (s *Session) BootstrapOnce(ctx context.Context, name string, servers []Serv
 		return nil, err
 	}
 	for _, request := range step.Requests {
-		// It does not wait for a server: one of 0.6.0 that comes back accepts the request, and may have voted.
+		// Send does not wait for a server that is down, because a server of 0.6.0 that comes back accepts the request
+		// although it may have voted.
 		if err := s.Send(ctx, request); err != nil {
 			return nil, Partial(fmt.Errorf("the server at %s is not a member yet: %s; run the same command again to continue",
 				request.To.Address, MessageOf(err)))
@@ -59,14 +60,14 @@ func (s *Session) BootstrapOnce(ctx context.Context, name string, servers []Serv
 	return done, nil
 }
 
-// SortedByID sorts initial members by ID. All commands begin with the same server: of two that run at the same time it
-// refuses the second.
+// SortedByID returns the initial members sorted by ID. All commands therefore begin with the same server, which refuses
+// the second of two commands that run at the same time.
 func SortedByID(initial []Server) []Server {
 	return slices.SortedFunc(slices.Values(initial), func(one, other Server) int { return cmp.Compare(one.ID, other.ID) })
 }
 
-// createCluster creates a cluster of empty servers, and returns the request that the first has got. With a backup, the
-// cluster serves no clients until that is restored, unless the request says otherwise.
+// createCluster creates a cluster of empty servers, and returns the request that was sent to the first server. With a
+// backup, the cluster serves no clients until the backup is restored, unless that request says otherwise.
 func (s *Session) createCluster(
 	ctx context.Context, servers []Server, backup *api.BackupSummary,
 ) (*api.BootstrapRequest, error) {
@@ -106,7 +107,7 @@ func partialBootstrapAdvice(bootstrapped, all int, failed Server, err error) str
 	if isOutcomeUnknown(err) { // the failed server may be bootstrapped, too
 		bootstrapped++
 	}
-	if bootstrapped <= all/2 { // it was empty when this command began
+	if bootstrapped <= all/2 { // The failed server was empty when this command began.
 		return fmt.Sprintf("another command may have created a cluster there at the same time: see its status, by 'driftless context add other %s' "+
 			"and 'driftless cluster status', before anything is deleted; if there is no leader, "+formation.StartOver, failed.Address)
 	}

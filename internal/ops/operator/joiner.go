@@ -59,7 +59,7 @@ func (j *Joiner) Run(ctx context.Context) error {
 		return nil
 	case j.Wait:
 		return j.joinWithRetry(ctx)
-	case j.Through == "" || status.Applied > 0: // it is a member, or was
+	case j.Through == "" || status.Applied > 0: // The server waits for an operator, or is or was a member.
 		return nil
 	}
 	checked := &api.JoinRequest{}
@@ -144,7 +144,8 @@ func (j *Joiner) joinWithRetry(ctx context.Context) error {
 	}
 }
 
-// joinRequest names the leader to join through, or none if the server is a member. An error names the obstacle.
+// joinRequest returns a request that names the leader to join through, or no leader if the server is already a member.
+// An error names the obstacle.
 func (j *Joiner) joinRequest(ctx context.Context) (*api.JoinRequest, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinCheckTimeout)
 	defer cancel()

@@ -83,8 +83,9 @@ func joinError(address string, err error) error {
 // settledPollInterval is the time between two looks at a cluster whose members are not settled.
 const settledPollInterval = 200 * time.Millisecond
 
-// awaitSettled returns a status, or a later one, in which no change of members is under way: a removal may still be undone.
-// A cluster without a leader is not waited for, since the chart's job must let an upgrade or rollback repair it.
+// awaitSettled returns now, or a later status, once no membership change is in progress, because until then a removal
+// may still be undone. It does not wait for a cluster without a leader, since the Helm chart's job must let an upgrade
+// or a rollback repair such a cluster.
 func (s *Session) awaitSettled(ctx context.Context, now *clusterview.Status) (*clusterview.Status, error) {
 	if now.Leader == 0 {
 		return now, nil
@@ -119,7 +120,8 @@ func (s *Session) leaderToJoin(ctx context.Context, newMember Server, replace bo
 	return joinOf(formation.Next(formation.Admit{Server: formation.Server(newMember), Replace: replace}, seen))
 }
 
-// joinOf returns the only request of a step, or nil if it has none, and its reason.
+// joinOf returns the join request of a step that has the verdict Act. For any other step it returns nil and the step's
+// reason.
 func joinOf(step formation.Step) (*api.JoinRequest, error) {
 	if step.Verdict != formation.Act {
 		return nil, step.Reason
@@ -191,7 +193,8 @@ func (s *Session) remove(ctx context.Context, now *clusterview.Status, leaving c
 	if err != nil {
 		return nil, err
 	}
-	if later, err := s.Status(ctx); err == nil { // another command may have removed one, too
+	// Another command may have removed a member too, so refresh the list.
+	if later, err := s.Status(ctx); err == nil {
 		now.Servers = later.Servers
 	}
 	now.Servers = slices.DeleteFunc(now.Servers, func(one clusterview.Server) bool {

@@ -19,7 +19,8 @@ import (
 // askOldClusterFor is how long the servers of another cluster may take to answer. Those of a lost one may be silent.
 const askOldClusterFor = 2 * time.Second
 
-// maxSlowRounds is how many slow rounds of answers are taken for restarts. After more, the servers are simply slow.
+// maxSlowRounds is how many slow rounds of responses are treated as possible restarts of a server. After that many, the
+// servers are assumed to be simply slow.
 const maxSlowRounds = 3
 
 // Decide observes servers until package formation has decided on an intent. It returns a refusal as an error. Only the
@@ -83,7 +84,7 @@ func (s *Session) observe(ctx context.Context, servers []Server) []formation.Obs
 	return answers
 }
 
-// observeOtherClusters adds what the clusters say that may take empty servers for their members.
+// observeOtherClusters adds to seen the status of other clusters that may regard the empty servers as their members.
 func (s *Session) observeOtherClusters(ctx context.Context, seen *formation.Observations) {
 	if seen.Rounds == 0 {
 		s.noteClaims(ctx, seen.Servers)
@@ -98,7 +99,8 @@ func (s *Session) observeOtherClusters(ctx context.Context, seen *formation.Obse
 	}
 }
 
-// noteClaims asks the previous cluster, which knows its members even before it has dialled them, and if they run 0.6.0.
+// noteClaims marks the empty servers that the previous cluster counts as its members. Asking that cluster finds them
+// even before it has dialled them, and even if they run 0.6.0.
 func (s *Session) noteClaims(ctx context.Context, empty []formation.Observed) {
 	known := s.Previous
 	if known == nil {

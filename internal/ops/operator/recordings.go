@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/recording"
 )
 
-// A RecorderMethod is one of [api.FlightRecorderClient].
+// A RecorderMethod is a method of [api.FlightRecorderClient].
 type RecorderMethod = func(context.Context, *api.RecordingRequest, ...grpc.CallOption) (api.FlightRecorder_ReadClient, error)
 
 // Download asks a flight recorder for files. It gives up when nothing arrives for a time.

@@ -45,7 +45,7 @@ type RecoverResult struct {
 	Reasons   []string `json:"reasons,omitempty"`    // why each other directory was not chosen
 
 	committedRevision uint64
-	readTerm          uint64 // of the entry at Read
+	readTerm          uint64 // readTerm is the term of the entry at index Read.
 	isCut             bool   // the log had later entries than Last
 }
 
@@ -57,7 +57,8 @@ func (r *RecoverResult) WriteText(out io.Writer) {
 	switch owner := fmt.Sprintf("%s belongs to server %d of cluster %s.", r.Directory, r.Server, r.Cluster); {
 	case r.Read < r.Last && r.Read+1 == r.Before:
 		fmt.Fprintf(out, "%s Its entries %d to %d are left out.\n", owner, r.Before, r.Last)
-	case r.Read < r.Last: // by its last entry it would be preferred to directories that hold more
+	// Don't print the last entry, which would make this directory seem better than directories that hold more.
+	case r.Read < r.Last:
 		fmt.Fprintf(out, "%s Only its entries up to %d can be read.\n", owner, r.Read)
 	case r.Cluster != wording.ClusterName(0):
 		fmt.Fprintf(out, "%s Its last entry is %d, of term %d.\n", owner, r.Last, r.LastTerm)
@@ -146,7 +147,8 @@ func BestSurvivor(directories []string, read func(directory string) (*Survivor, 
 	for _, directory := range directories {
 		other, err := read(directory)
 		switch {
-		case errors.Is(err, fs.ErrNotExist): // It is mistyped, and may be the best.
+		// The name is probably mistyped, and the intended directory may be the best.
+		case errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		case err != nil:
 			unread = append(unread, err)
@@ -189,8 +191,8 @@ func (r *RecoverResult) mayHaveHadMore(than *RecoverResult) bool {
 	return r.isCut || !r.isWhole() && cmp.Or(cmp.Compare(r.LastTerm, than.readTerm), cmp.Compare(r.Last, than.Read)) > 0
 }
 
-// compareSurvivors returns a positive number if the first is better, and what the better one has. Whole logs are compared
-// as in an election (§3.6.1).
+// compareSurvivors returns a positive number if the first survivor is better, a negative number if the second is, and a
+// phrase that says why. Undamaged logs are compared as in an election (§3.6.1).
 func compareSurvivors(one, other *Survivor) (order int, why string) {
 	a, b := one.Report, other.Report
 	by := func(x, y uint64, what string) (int, string) {

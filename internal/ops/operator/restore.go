@@ -31,7 +31,8 @@ type RestoreRequest struct {
 	Servers []Server
 	// Progress is told how far the restore is, if it is set.
 	Progress func(meter.Step)
-	// KeyByKey does what commands before 0.8.0 do, so that the simulator covers the servers' side of that.
+	// KeyByKey restores the keys one by one, as commands before 0.8.0 do, so that the simulator covers how servers
+	// handle such a restore.
 	KeyByKey bool
 }
 
@@ -147,9 +148,10 @@ func checkRoom(backup *backupfile.Summary, servers []formation.Observed) error {
 	return nil
 }
 
-// prepare returns a step whose servers have staged the backup. That takes long, so it decides again afterwards.
+// prepare uploads the backup to the servers, and returns a step whose servers have all staged it. Staging takes a long
+// time, so prepare observes the servers and decides again afterwards.
 func (r *restoreRun) prepare(ctx context.Context) (formation.Step, error) {
-	staged := map[uint64]bool{} // by process
+	staged := map[uint64]bool{} // staged is keyed by a server's process, which changes with a restart.
 	for {
 		intent := formation.Restore{Backup: r.backup.Summary, Fresh: formation.NewPlan().Cluster, Now: r.Target.Environment.TimeOfDay()}
 		step, err := r.Decide(ctx, intent, r.Servers)
@@ -226,12 +228,12 @@ func (r *restoreRun) sendPieces(stream api.Recovery_StageClient, sent func(bytes
 	}
 	end := sync.OnceFunc(func() { _ = from.Close() }) // It was only read.
 	defer end()
-	defer context.AfterFunc(stream.Context(), end)() // A download may hang.
+	defer context.AfterFunc(stream.Context(), end)() // Closing the reader ends a download that hangs.
 	for piece := make([]byte, min(r.backup.Bytes, 256<<10)); ; {
 		n, err := from.Read(piece)
 		sent(n)
 		if stream.Send(&api.StageRequest{Piece: piece[:n]}) != nil || errors.Is(err, io.EOF) {
-			return stream.CloseSend() // The answer tells of a failure.
+			return stream.CloseSend() // If Send has failed, the stream's response carries the error.
 		}
 		if err != nil {
 			return err
@@ -269,7 +271,8 @@ func (r *restoreRun) finish(ctx context.Context, step formation.Step) (*RestoreR
 	}
 }
 
-// checkRepetition ends a run that found its cluster. It must not pass for having undone what clients did since.
+// checkRepetition ends a restore that found its cluster already created by an earlier run. It compares the keys,
+// because the restore must not appear to have undone what clients have changed since.
 func (r *restoreRun) checkRepetition(ctx context.Context, done *RestoreResult, hasAdded bool) (*RestoreResult, error) {
 	same, other, err := r.compareKeys(ctx)
 	switch {
@@ -286,7 +289,7 @@ func (r *restoreRun) checkRepetition(ctx context.Context, done *RestoreResult, h
 	return done, nil
 }
 
-// compareKeys counts the lasting keys of the backup that have the same value in the cluster, and the others.
+// compareKeys counts the backup's keys that have the same value in the cluster, and its keys without a TTL that don't.
 func (r *restoreRun) compareKeys(ctx context.Context) (same, other uint64, err error) {
 	if !r.backup.OfStore {
 		return 0, 0, nil
@@ -332,7 +335,8 @@ func (r *restoreRun) putKeys(ctx context.Context) (*RestoreResult, error) {
 	return (&keyRestore{Session: r.Session, servers: r.Servers, progress: stored, soleSource: r.soleSource}).run(ctx, keys)
 }
 
-// lastingKeys loads the keys that don't expire. The others, such as locks, would be put for good.
+// lastingKeys loads the backup's keys that have no TTL. Keys with a TTL, such as locks, are left out, because they
+// would be stored permanently.
 func (r *restoreRun) lastingKeys() (kv.View, error) {
 	if r.backup.Expiring == 0 {
 		return r.backup.View()

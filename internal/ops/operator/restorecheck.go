@@ -36,8 +36,9 @@ func (r *keyRestore) checkSkipped(ctx context.Context, backup kv.View) error {
 }
 
 // checkComplete returns an error if a cluster that was created for the backup has served clients too early, as a server
-// without its restore.json does. Otherwise the first revisions have put the backup's items, and each of them that is gone has
-// taken a later revision. Many later writes can hide a missing item.
+// does that has lost its restore.json. In a correct restore, the first revisions have stored the backup's items, and
+// the removal of any of those items has used up a later revision. The check can miss an item that was never stored if
+// many writes have followed.
 func (r *keyRestore) checkComplete(ctx context.Context, backup kv.View) error {
 	items := uint64(backup.Items())
 	restored, revision, foreign := uint64(0), uint64(0), false

@@ -25,12 +25,15 @@ type keyRestore struct {
 	*Session
 	servers    []Server
 	progress   func(stored uint64) // or nil
-	cluster    uint64              // that has been checked or created
+	cluster    uint64              // cluster is the ID of the cluster that was checked or created.
 	soleSource string              // names the source if the new cluster must hold nothing else; empty: existing keys may stay
 
-	awaited *api.BackupSummary // the cluster serves no clients until this backup is restored; nil: it does
-	present map[string]bool    // keys that are not sent: a client may delete them at any moment
-	equal   int                // how many of them have the backup's value
+	// awaited is the backup for which the cluster waits before it serves clients, or nil.
+	awaited *api.BackupSummary
+	// present holds the keys that the cluster already has. They are not sent, because a client may delete them at any
+	// moment.
+	present map[string]bool
+	equal   int // equal counts the present keys that have the backup's value.
 
 	unanswered bool // an upload may not have been answered by the leader, and so may still be on its way
 }
@@ -39,7 +42,8 @@ func (r *keyRestore) run(ctx context.Context, backup kv.View) (*RestoreResult, e
 	if err := r.ensureCluster(ctx, backup, SummaryOf(backup)); err != nil {
 		return nil, err
 	}
-	// The first client would follow a cluster that replaces the checked one. Such a cluster refuses this client.
+	// The session's client would follow a cluster that replaces the checked cluster. So use a client that is pinned to
+	// the checked cluster, and that any other cluster refuses.
 	pinned := *r.Session
 	pinned.Target.Cluster = cmp.Or(r.cluster, r.Target.Cluster)
 	var err error
@@ -50,7 +54,8 @@ func (r *keyRestore) run(ctx context.Context, backup kv.View) (*RestoreResult, e
 	defer pinned.Close()
 	r.Session = &pinned
 	done, err := r.putAndCheck(ctx, backup)
-	// A cluster that was created for the backup ignores late uploads, and one without keys does no harm.
+	// A late upload is harmless if the cluster was created for the backup, because it then ignores the upload, or if
+	// the upload has no keys.
 	if r.unanswered && r.awaited == nil && len(r.present) < backup.Items() {
 		if err == nil {
 			return done, Partial(errUnanswered)
@@ -125,18 +130,20 @@ func (r *keyRestore) warnOrRefuseOpenCluster(ctx context.Context) error {
 	return nil
 }
 
-// SummaryOf returns what a cluster recognizes its backup by.
+// SummaryOf returns the summary by which a cluster recognizes its backup.
 func SummaryOf(backup kv.View) *api.BackupSummary {
 	hash := sha256.New()
 	_, _ = backup.WriteTo(hash) // a hash never fails
 	return &api.BackupSummary{Items: uint64(backup.Items()), Digest: hash.Sum(nil)}
 }
 
-// ensureCluster creates a cluster of the servers, if any are named, unless an interrupted restore already has. Such a cluster
-// has seen only new keys, so continuing there brings no deleted key back. It notes the cluster's number.
+// ensureCluster creates a cluster of the named servers, if there are any, unless an interrupted restore has already
+// created it. Such a cluster has seen only new keys, so continuing there brings no deleted key back. ensureCluster
+// records the cluster ID in r.cluster.
 func (r *keyRestore) ensureCluster(ctx context.Context, backup kv.View, summary *api.BackupSummary) error {
 	if len(r.servers) == 0 || r.hasOnlyNewKeys(ctx) {
-		// A status may be stale: servers that have just started have applied nothing. After a read, one has applied everything.
+		// A status may be stale, because servers that have just started have applied nothing. After a linearizable
+		// read, at least one server has applied everything.
 		restoring, err := r.isRestoring(ctx)
 		switch {
 		case err != nil && len(r.servers) == 0:
@@ -145,12 +152,12 @@ func (r *keyRestore) ensureCluster(ctx context.Context, backup kv.View, summary 
 		case err != nil: // a read has no unknown outcome
 			return fmt.Errorf("nothing was restored: %s", r.Steps.explain(ctx, err))
 		case restoring:
-			r.awaited = summary // the leader refuses it if the cluster waits for another
+			r.awaited = summary // The leader refuses this backup if the cluster is waiting for another.
 			return nil
 		case len(r.servers) == 0:
 			return nil
 		case r.hasOnlyNewKeys(ctx):
-			// A key that this does not find must not be a deleted one.
+			// Check for deletions again afterwards, because a key that findPresent misses must not be a deleted key.
 			if err := r.findPresent(ctx, backup); err != nil {
 				return err
 			}
@@ -193,8 +200,9 @@ func (r *keyRestore) existingClusterAdvice() string {
 		"and 'driftless cluster restore FILE --context NAME'", r.servers[0].Address)
 }
 
-// isRestoring makes a linearizable read, and reports whether the cluster refuses it because its restore has not ended. It
-// reads by a backup: the client would repeat any other read until the restore has ended. It notes the cluster's number.
+// isRestoring makes a linearizable read, and reports whether the cluster refuses the read because its restore has not
+// ended. The read is a backup request, because the client would retry any other read until the restore has ended.
+// isRestoring records the cluster ID in r.cluster.
 func (r *keyRestore) isRestoring(ctx context.Context) (restoring bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

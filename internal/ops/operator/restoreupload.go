@@ -34,8 +34,9 @@ func (r *keyRestore) put(ctx context.Context, backup kv.View, done *RestoreResul
 	return nil
 }
 
-// putPart sends one part to the leader. Servers of 0.6.0 accept requests for other clusters, and may answer "no effect" after
-// keys were put: as leaders, and if they stop while they forward the part.
+// putPart sends one part to the leader. It allows for two quirks of servers of 0.6.0: they accept requests for other
+// clusters, and they may report that a request had no effect although keys were stored, both as leaders and if they
+// stop while they forward the part.
 func (r *keyRestore) putPart(ctx context.Context, part []byte) (answer *api.RestoreResponse, err error) {
 	replaced, unknown, lost := false, false, false
 	err = r.Client.Cluster(ctx, func(leader api.ClusterClient) error {
@@ -57,7 +58,8 @@ func (r *keyRestore) putPart(ctx context.Context, part []byte) (answer *api.Rest
 	})
 	if failed, is := errors.AsType[*client.Error](err); is {
 		failed.Unknown = failed.Unknown || unknown
-		lost = lost && failed.Unknown // otherwise it was refused, as for a missing certificate
+		// If the outcome is known, the part was refused, as for a missing certificate.
+		lost = lost && failed.Unknown
 	}
 	r.unanswered = r.unanswered || lost
 	if replaced {
@@ -103,7 +105,8 @@ func splitBackup(backup kv.View, without map[string]bool) iter.Seq[[]byte] {
 // pieceBytes is how much of a backup goes into one message.
 const pieceBytes = 64 << 10
 
-// Upload sends a backup to the leader. It may be a part of the one that the cluster waits for.
+// Upload sends a backup to the leader. The backup may be one part of awaited, the backup that the cluster is waiting
+// for.
 func Upload(ctx context.Context, leader api.ClusterClient, backup []byte, awaited *api.BackupSummary) (*api.RestoreResponse, error) {
 	stream, err := leader.Restore(ctx)
 	if err != nil {

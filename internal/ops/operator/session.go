@@ -15,9 +15,9 @@ import (
 
 // A Target says which cluster an operator means, and how to reach it.
 type Target struct {
-	Name    string   // of its context, for messages
+	Name    string   // Name is the name of the target's context, for messages.
 	Servers []string // client addresses
-	Cluster uint64   // other clusters are refused; 0: that of most servers
+	Cluster uint64   // Cluster is the only cluster ID to accept, or 0 for the cluster of most servers.
 	TLS     *tls.Config
 	Proxy   string // see [client.Config.Proxy]
 
@@ -31,8 +31,8 @@ func (t Target) NewClient() (*client.Client, error) {
 	return client.New(config)
 }
 
-// A Session runs one procedure. For one that creates a cluster, the target's servers are the new members, and its
-// cluster is 0. Only Target and Client must be set.
+// A Session runs one procedure. For a procedure that creates a cluster, the target's servers are the new members, and
+// the target's cluster ID is 0. Only Target and Client must be set.
 type Session struct {
 	Target Target
 	Client *client.Client // of the target
@@ -41,7 +41,7 @@ type Session struct {
 	Previous *Target
 	// Steps limits the time of each step of a procedure whose total depends on the amount of data.
 	Steps *StepTimeout
-	// Warn gets what the operator should know although the procedure continues.
+	// Warn receives messages that the operator should see although the procedure continues.
 	Warn func(text string)
 	// Created is called as soon as all servers of a new cluster are bootstrapped.
 	Created func(ctx context.Context, cluster uint64)

@@ -68,8 +68,9 @@ func snapshotAt(ctx context.Context, c *client.Client, one *clusterview.Server) 
 	return &SnapshotResult{one.ClientAddress, taken.GetIndex()}, err
 }
 
-// excuseWhileAnswering restarts the timeout as long as a server has a leader, is not stalled and does not report its
-// snapshot as overdue, until the result is called. A snapshot takes as long as the state is large.
+// excuseWhileAnswering keeps restarting the timeout as long as a server has a leader, is not stalled and does not
+// report its snapshot as overdue, until stop is called. No fixed timeout would do, because the time for a snapshot
+// grows with the size of the state.
 func (s *Session) excuseWhileAnswering(ctx context.Context, address string) (stop func()) {
 	ctx, end := context.WithCancel(ctx)
 	var asking sync.WaitGroup

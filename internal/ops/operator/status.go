@@ -8,8 +8,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/wording"
 )
 
-// Status returns the status of the target's cluster. Servers of any cluster answer a request for their status, and a change
-// of members must not rest on theirs.
+// Status returns the status of the target's cluster, or an error if the responses may describe another cluster. Servers
+// of any cluster respond to a status request, and a membership change must not be based on the wrong cluster's status.
 func (s *Session) Status(ctx context.Context) (*clusterview.Status, error) {
 	replies := Poll(ctx, s.Client, s.Target.Servers, false)
 	now, err := replies.Status()
@@ -22,8 +22,8 @@ func (s *Session) Status(ctx context.Context) (*clusterview.Status, error) {
 	return now, nil
 }
 
-// DoubtAbout says why the cluster that replies describe may not be the target's, or nothing. Until its first use, a context's
-// cluster is that of most servers that answer, as for a client.
+// DoubtAbout says why the cluster that replies describe may not be the target's cluster, or returns "". Until a context
+// is first used, its cluster is the one that most responding servers belong to, as for a client.
 func (t Target) DoubtAbout(replies clusterview.Replies) string {
 	described, belong := replies.Best().GetCluster(), map[uint64]int{}
 	if t.Cluster != 0 && described != t.Cluster {

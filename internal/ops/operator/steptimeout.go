@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A StepTimeout ends a context when a procedure makes no progress. A nil one sets no limit.
+// A StepTimeout cancels a context when a procedure makes no progress. A nil *StepTimeout sets no limit.
 type StepTimeout struct {
 	limit time.Duration
 	timer *time.Timer

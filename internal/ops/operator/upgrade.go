@@ -42,7 +42,8 @@ func (s *Session) Finalize(ctx context.Context) (*FinalizeResult, error) {
 		return err
 	}
 	err := s.Client.Cluster(ctx, finalize)
-	if status.Code(err) == codes.Unimplemented { // a follower with an older program does not say who leads
+	// A follower with an older binary does not say who leads, so find the leader from the status.
+	if status.Code(err) == codes.Unimplemented {
 		err = finalizeAtLeader(ctx, s.Client, s.Target.Servers, finalize)
 	}
 	if err != nil {
