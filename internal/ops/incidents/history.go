@@ -6,6 +6,9 @@
 // It takes four steps, each in its file: it aligns the servers' clocks, works out when there was a working leader, turns
 // signs into faults, and gives each time of trouble the faults that can account for it.
 //
+// A sign is a symptom that a server has recorded, such as a slow sync or a silent peer. A fault is what was wrong with a
+// server or its links. Trouble is what clients have noticed: outages, and slow or refused requests.
+//
 // Invariants:
 //
 //   - It reads no clock and no disk.
