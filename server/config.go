@@ -115,7 +115,7 @@ type Config struct {
 	// See [Journals] and docs/recover/explain.md.
 	JournalBytes int64
 	// Version is the version of your application, in any format. It is informational: peers report it in
-	// [MemberStatus.Version], and the flight recorder writes it into its files.
+	// [MemberStatus.Version], and the flight recorder writes it into its files. Peers receive only its first 255 bytes.
 	Version string
 	// Logger receives the server's log events, which docs/reference/logs.md describes. If Logger is nil, the events are
 	// discarded, except for a few important warnings, which go to [slog.Default]. A handler that blocks delays the

@@ -69,7 +69,8 @@ type Tally struct {
 	// Committed, Refused, Unknown, Abandoned and Superseded count the commands that were submitted to this server, by
 	// outcome:
 	//
-	//   - Committed: the command was committed and applied.
+	//   - Committed: the command was committed and applied. This includes the server's own commands, such as those of
+	//     [Server.Introduce].
 	//   - Refused: the server did not propose the command. [Metrics.RefusedRequests] are not included, and neither are
 	//     commands that were too long.
 	//   - Unknown: the server could not tell whether the command would take effect.
