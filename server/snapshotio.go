@@ -35,7 +35,7 @@ type snapshotStream struct {
 	chunks    <-chan []byte         // The goroutine closes it after the last chunk.
 	taken     chan<- time.Duration  // It carries the pause that the goroutine makes before the next chunk.
 	stop      context.CancelFunc    // It ends the goroutine.
-	written   atomic.Bool           // The state machine has finished without an error, and the log has it all.
+	written   atomic.Bool           // The whole state was written without an error, and the log has taken every byte.
 	failure   atomic.Pointer[error] // This is why the state could not be written, if that is known.
 }
 

@@ -25,7 +25,7 @@ type Tracer interface {
 type Trace struct {
 	// ID is the trace ID.
 	ID [16]byte
-	// Parent is the ID of the parent span.
+	// Parent is the ID of the span under which new spans are recorded, which is the parent-id of a W3C traceparent.
 	Parent [8]byte
 }
 

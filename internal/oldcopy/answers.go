@@ -6,7 +6,7 @@ import "github.com/driftless-raft/driftless/raft"
 type Answer struct {
 	From       raft.ID
 	Remembered PeerRecord
-	// EntryTerm is the term of this server's own entry at the remembered index, or 0 if its log has none there.
+	// EntryTerm is the term of the entry at Remembered.Index in this server's log, or 0 if the log has no such entry.
 	EntryTerm raft.Term
 	// CompareOnly says that the answer can cause a refusal of the store, but does not end the wait for that peer. Such
 	// an answer comes from an incarnation other than the awaited one, or from a peer that is still connected to another

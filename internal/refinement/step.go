@@ -70,8 +70,8 @@ func carriesTerm(m *raft.Message) bool {
 	return true
 }
 
-// explainVotesAndAcks explains votes given and received, acknowledgements received, and a
-// leader's commit, which may also follow from its own durable write.
+// explainVotesAndAcks maps the step's votes, its received acknowledgements and a leader's commit to actions of the
+// specification. A commit may also follow from the leader's own durable write.
 func (x *stepMapping) explainVotesAndAcks() {
 	view := x.view
 	switch m := x.message; {

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// reservedTTLMax is the longest TTL of a key in the reserve. It keeps out data that only looks like a lock, and
-	// would hold its slot for a long time.
+	// reservedTTLMax is the longest TTL of a lock that is admitted beyond the quota. A key that lives longer is probably
+	// ordinary data, and would occupy a slot of the [quotaReserve] for too long.
 	reservedTTLMax = time.Hour
 	// reservationTime is how long after its admission a key keeps its slot even if the store lacks the key, because the
 	// command that creates it may still be pending.

@@ -100,8 +100,8 @@ func (j *job) relay(updates <-chan update, witness *groupWitness, ended <-chan r
 				send(update{Signal: number, Witness: testimonyOn(number), IsHangUp: isHangUp})
 			}
 			gathered = nil
-			// The next witness starts only now, because that can take long on a busy machine. A supervisor that waits
-			// for the report beyond its [reportPatience] passes the signal on by itself, and the job gets it twice.
+			// The signals are reported before the next witness starts, which can be slow on a busy machine. If the report
+			// took longer than [reportPatience], the supervisor would forward the signal itself, and the job would get it twice.
 			witness.start()
 		case r := <-ended:
 			return r

@@ -52,7 +52,7 @@ func (e *explanation) explainFiles() error {
 	return e.explainTrace(file)
 }
 
-// explainTape explains a tape.
+// explainTape reads a tape, and adds its replay to the report.
 func (e *explanation) explainTape(in io.Reader) error {
 	t, err := trace.ReadTape(in)
 	if err != nil {
