@@ -245,9 +245,12 @@ func TestALeaderThatWaitsForSpaceMakesWayForAnother(t *testing.T) {
 func TestEveryDatabaseThatIsReplacedHasItsOwnCopy(t *testing.T) {
 	withLedgerFiles(t, differentHeads, [3]string{manyRows, "", ""}, func(l *ledgerFiles) {
 		l.growFromFirst()
+		l.files[2].mutex.Lock()
+		othersRecords := l.files[2].records // A commit replaces the map, and does not change it.
+		l.files[2].mutex.Unlock()
 		for i, placed := range []*ledgerFile{
 			{rows: "the only copy"},
-			{rows: "another member's rows", records: l.files[2].records},
+			{rows: "another member's rows", records: othersRecords},
 		} {
 			want := placed.rows
 			l.Kill(3)
