@@ -24,6 +24,7 @@ type examination struct {
 	answers chan linkAnswer
 	askers  sync.WaitGroup
 	spares  []*link // the oldest first
+	pacing  sparePacing
 }
 
 // A linkAnswer says how a check on a link has ended.
@@ -93,7 +94,7 @@ func (e *examination) look(ctx context.Context) bool {
 			present.isSilent.Store(false)
 		}
 	}
-	if facts.needsSpare() {
+	if facts.needsSpare() && e.pacing.isDue() {
 		e.addSpare(ctx, s.allowForwarding.Load())
 	}
 	if !facts.hasUseForSpares() {
@@ -103,9 +104,8 @@ func (e *examination) look(ctx context.Context) bool {
 	return e.link.isOpen() && (facts.isSuspected || e.link.isSilent())
 }
 
-// addSpare dials the address again, if the client's pace and the address's budget allow that. All addresses share the
-// pace, which slows down while no server has a leader, because then the cluster or the client's own network is the
-// likely cause.
+// addSpare dials the address again, if the whole client may. Its addresses share one pace while no server has a leader,
+// because then the cluster or the client's own network is the likely cause.
 func (e *examination) addSpare(ctx context.Context, isMember bool) {
 	all := e.link.server.servers
 	all.mutex.Lock()
@@ -119,6 +119,7 @@ func (e *examination) addSpare(ctx context.Context, isMember bool) {
 	}
 	all.mutex.Unlock()
 	if spare != nil {
+		e.pacing.note(isMember)
 		e.keepSpares(sparesMax - 1)
 		e.spares = append(e.spares, spare)
 		e.askers.Go(func() { e.ask(ctx, spare) })

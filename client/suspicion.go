@@ -131,7 +131,7 @@ func (f linkFacts) needsSpare() bool {
 	return f.hasUseForSpares() && f.useless >= uselessTime && f.asked >= due
 }
 
-// sparePacing spaces out the spare links of a client. The zero value allows one at once.
+// sparePacing spaces out spare links. The zero value allows one at once.
 type sparePacing struct {
 	count int
 	last  time.Time
