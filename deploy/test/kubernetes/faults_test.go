@@ -20,7 +20,8 @@ var times = flag.Int("times", 1, "how often a pod is deleted, and a node lost")
 // A release is a version of the program, and the chart that comes with it.
 type release struct{ chart, version string }
 
-// releaseNamed returns a release that the script run has built: 0.6.0, 0.7.0, "this" one, or the "next" after it.
+// releaseNamed returns a release that the script run has built: 0.6.0, 0.7.0, the "newest" that is released, "this"
+// one, or the "next" after it.
 func releaseNamed(t *testing.T, name string) release {
 	if os.Getenv("RELEASES") == "" {
 		t.Skip("needs a Kubernetes and images: deploy/test/kubernetes/run")

@@ -169,3 +169,21 @@ func TestTheUpgradesInTheManualOf070Work(t *testing.T) {
 		})
 	})
 }
+
+func TestTheNewestReleaseIsUpgradedAndRolledBack(t *testing.T) {
+	const rollout = "deployment/driftless-rollout"
+	withEachHelm(t, "newest", func(i *installation, old, this string) {
+		i.then("one server tries the new release", func() {
+			i.upgradeImage(this, "--set=rollout.keep=2")
+			i.expectAfterStatus(rollout, old, old, this)
+		})
+		i.then("Helm waits for the rest", func() {
+			i.upgradeImage(this, "--wait", "--set=rollout.keep=0")
+			i.expectImages(this, this, this)
+		})
+		i.then("a rollback returns to the old chart", func() {
+			i.helm("rollback", "driftless", "1")
+			i.expectAfterStatus(rollout, old, old, old)
+		})
+	})
+}

@@ -96,7 +96,7 @@ func (i *installation) rollouts() {
 
 // Argo CD does the same: it renders the chart without a look at the cluster, and applies the result.
 func TestAppliedManifestsTakeNoSecondServerAway(t *testing.T) {
-	for _, name := range []string{"0.6.0", "0.7.0"} {
+	for _, name := range []string{"0.6.0", "newest"} {
 		t.Run("from "+name, func(t *testing.T) { applyManifestsOver(t, name) })
 	}
 }
