@@ -84,12 +84,24 @@ func (s *releasedSum) Query(struct{}) (int, error) { return s.Total, nil }
 // Server 3 had miscounted. It answers only if today's digest of its data is the one that the release has stored.
 func TestReleasedServersOfATypedMachineKeepTheirState(t *testing.T) {
 	t.Parallel()
+	expectReleasedSum(t, "0.7.0/custom")
+}
+
+// The only snapshot of two of these servers is the offer of the initial state, and server 3 began with another state.
+func TestReleasedServersBeginWithTheOfferedState(t *testing.T) {
+	t.Parallel()
+	expectReleasedSum(t, "0.12.0/offered")
+}
+
+// expectReleasedSum starts the three servers of a sample with empty state machines, and expects the sum 42 at each.
+func expectReleasedSum(t *testing.T, sample string) {
+	t.Helper()
 	adapt := func(id raft.ID, config *service.Config) {
 		withJournal(id, config)
 		config.Machine, config.Server.StableResponses = typed.New(&releasedSum{}), true
 	}
 	fixtures.WithServices(t, 3, adapt, func(c *fixtures.Cluster) {
-		folder := released.Unpack(c, "0.7.0/custom")
+		folder := released.Unpack(c, sample)
 		for id := raft.ID(1); id <= 3; id++ {
 			c.CopyIn(id, filepath.Join(folder, fmt.Sprint(id)))
 		}

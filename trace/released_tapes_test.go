@@ -50,12 +50,14 @@ func TestTapesAndTracesOfAnEarlierReleaseAreReadWhole(t *testing.T) {
 	})
 }
 
-func TestAReleasedTapeWithTheHintAtSilenceIsReplayed(t *testing.T) {
-	tape, err := trace.ReadTape(bytes.NewReader(released.Read(t, "0.11.0/silence.tape")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if replayed, err := sim.Replay(tape, sim.ReplayOptions{}); err != nil || replayed.Events == 0 {
-		t.Errorf("got the error %v, want a replay with events", err)
+func TestReleasedTapesWithLaterOptionsAreReplayed(t *testing.T) {
+	for _, name := range []string{"0.11.0/silence.tape", "0.12.0/shorter-timeouts.tape"} {
+		tape, err := trace.ReadTape(bytes.NewReader(released.Read(t, name)))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if replayed, err := sim.Replay(tape, sim.ReplayOptions{}); err != nil || replayed.Events == 0 {
+			t.Errorf("%s: got the error %v, want a replay with events", name, err)
+		}
 	}
 }
