@@ -41,10 +41,10 @@ func Read(directory *datadir.Directory) (*Record, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if err == nil {
-		err = record.decode(text)
-	}
 	if err != nil {
+		return nil, fmt.Errorf("service: %s can't be read: %w", directory.Path(datadir.Restore), err)
+	}
+	if err := record.decode(text); err != nil {
 		return nil, fmt.Errorf("service: %s can't be read: %w; delete it if the restore that created this cluster has "+
 			"ended, or else empty the directories of all servers and begin again", directory.Path(datadir.Restore), err)
 	}

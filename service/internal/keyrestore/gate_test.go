@@ -2,6 +2,8 @@ package keyrestore_test
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
@@ -136,6 +139,15 @@ func TestOnlyAnIncompleteRestoreOfItsClusterKeepsAServerFromStaleReads(t *testin
 			expect.Outcome(c, staleReadAt1(c), reason, "")
 		}
 	})
+}
+
+func TestAFileInPlaceOfTheDataDirectoryGetsNoAdviceToDeleteData(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	expect.Success(t, os.WriteFile(file, nil, 0o600))
+	_, err := service.New(&service.Config{Server: server.Config{Directory: file, Address: "127.0.0.1:0"}})
+	if err == nil || strings.Contains(err.Error(), "empty the directories") {
+		t.Errorf("got %v, want an error without the advice to empty directories", err)
+	}
 }
 
 func TestARecordOfARestoreThatCantBeReadOrWrittenIsAnError(t *testing.T) {
