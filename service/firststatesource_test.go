@@ -104,7 +104,15 @@ type ledgerFiles struct {
 
 	files   map[raft.ID]*ledgerFile
 	members map[raft.ID][]string
+	// hasOwnVersions says that the version of each server's state machine is the server's ID.
+	hasOwnVersions bool
 }
+
+// A ledgerVersion is a version of a ledgerFile, all of whose commands belong to version 1.
+type ledgerVersion uint32
+
+func (v ledgerVersion) Version() uint32   { return uint32(v) }
+func (ledgerVersion) Needs([]byte) uint32 { return 1 }
 
 func withLedgerFiles(t *testing.T, heads, rows [3]string, test func(*ledgerFiles)) {
 	t.Helper()
@@ -115,8 +123,11 @@ func withLedgerFiles(t *testing.T, heads, rows [3]string, test func(*ledgerFiles
 	fixtures.WithServices(t, 3, func(id raft.ID, config *service.Config) {
 		file := l.files[id]
 		file.pending = ""
-		config.Machine = statemachine.Declared{Machine: statemachine.Adapt(file), Database: file}
-		config.Members = l.members[id]
+		declared := statemachine.Declared{Machine: statemachine.Adapt(file), Database: file}
+		if l.hasOwnVersions {
+			declared.Versions = ledgerVersion(id)
+		}
+		config.Machine, config.Members = declared, l.members[id]
 	}, func(c *fixtures.Cluster) {
 		l.Cluster = c
 		test(l)
@@ -422,25 +433,32 @@ func TestAServerThatLacksTheInitialStateForLongRefusesStaleReads(t *testing.T) {
 	})
 }
 
+func followsALeader(s server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 }
+
 func TestBeforeTheChoiceOnlyAFollowerWithOtherDataThanItsLeaderDelaysStaleReads(t *testing.T) {
-	expectDelayOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Follower && s.Leader.ID != 0 })
+	expectDelayOnlyWithOtherData(t, false, followsALeader)
+}
+
+func TestBeforeTheChoiceOtherDataDelaysStaleReadsAcrossStateMachineVersions(t *testing.T) {
+	expectDelayOnlyWithOtherData(t, true, followsALeader)
 }
 
 func TestWithoutALeaderOnlyAMemberThatHasMetOtherDataDelaysStaleReads(t *testing.T) {
-	expectDelayOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Candidate })
+	expectDelayOnlyWithOtherData(t, false, func(s server.Status) bool { return s.Role == raft.Candidate })
 }
 
 // A leader may find an earlier leader's choice in its log.
 func TestBeforeTheChoiceOnlyALeaderThatHasMetOtherDataDelaysStaleReads(t *testing.T) {
-	expectDelayOnlyWithOtherData(t, func(s server.Status) bool { return s.Role == raft.Leader })
+	expectDelayOnlyWithOtherData(t, false, func(s server.Status) bool { return s.Role == raft.Leader })
 }
 
 // expectDelayOnlyWithOtherData sends a stale read to the first member of a new cluster that reaches some state. The
 // state lasts only for a round trip, which the growing pauses of Until could miss.
-func expectDelayOnlyWithOtherData(t *testing.T, isReached func(server.Status) bool) {
+func expectDelayOnlyWithOtherData(t *testing.T, hasOwnVersions bool, isReached func(server.Status) bool) {
 	t.Helper()
 	for rows, wantDelay := range map[[3]string]bool{unequalRows: true, {manyRows, manyRows, manyRows}: false} {
 		withLedgerFiles(t, [3]string{}, rows, func(l *ledgerFiles) {
+			l.hasOwnVersions = hasOwnVersions
 			l.Start()
 			for id := raft.ID(1); id <= 3; id++ {
 				fixtures.ImpairBothWays(l.Cluster, id, id%3+1, memnet.Impairment{Delay: 50 * time.Millisecond})
