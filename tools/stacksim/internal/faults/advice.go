@@ -32,9 +32,10 @@ var (
 	namedServers  = regexp.MustCompile(`[Ss]ervers? (\d+(?:(?:, | and )\d+)*)`)
 	// A quotedSymptom stands within the warning about a lost majority, whose steps are for other servers.
 	quotedSymptom = regexp.MustCompile(`\. [^.]*valid requests keep failing`)
-	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over.
+	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over. That load includes
+	// tenants that keep calling after their certificates have expired.
 	ofTheWorld = regexp.MustCompile(`^The (quota|setting|access rules) |keeps restarting|^The [^.]* (is|are) slow|` +
-		`^[^.]*(the store holds|keep failing with QUOTA_EXCEEDED)`)
+		`^[^.]*(the store holds|keep failing with QUOTA_EXCEEDED)|keeps refusing client certificates[^:]*: it has expired`)
 
 	instructions = []instruction{
 		{regexp.MustCompile(`[Ss]tart (each silent server|servers? \d|it,)`), (*wreck).startServers},
