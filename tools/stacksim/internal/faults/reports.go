@@ -105,6 +105,10 @@ func (f *fault) checkRecovery(m *world.Machine) {
 	if !f.Model.Holds(uint64(stored.Snapshot.Index), entries, min(found.Report.Committed, found.Report.Read)) {
 		f.Fail(result.ReportsTrue, "a recovery calls entries of %s committed that are not: %+v", m.Name, *found.Report)
 	}
+	if stored.Snapshot.Index == 0 && f.Plan.Cluster.ExistingData != plan.NoCopies {
+		f.Exempt(result.StateUnsaved)
+		return
+	}
 	f.Model.Recovered(m.Name, uint64(stored.Snapshot.Index), entries, f.load(found.Write).keys)
 }
 

@@ -73,6 +73,7 @@ const (
 	LostWithDisks  Exemption = "A majority of the disks is lost"
 	PartlyRestored Exemption = "A backup is restored key by key"
 	CopyUncompared Exemption = "The initial members begin with different data"
+	StateUnsaved   Exemption = "A data directory is recovered before its first snapshot"
 )
 
 // A Guard is the line of a condition in the product, and how often that was false and true.
