@@ -31,7 +31,8 @@ func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
 	if out, code := clitest.RunProgram(t, root, "go", "build", "-overlay", overlay, "-o", program, "./cmd/driftless"); code != 0 {
 		t.Fatalf("%s", out)
 	}
-	out, code := clitest.RunProgram(t, directory, program, "sim", "--seeds", "1-3", "--json", "--out", "out")
+	const untilDone = "--shrink-time=10m" // On a busy machine, the default would end each command's shrinking elsewhere.
+	out, code := clitest.RunProgram(t, directory, program, "sim", "--seeds", "1-3", "--json", "--out", "out", untilDone)
 	var r struct {
 		Seed        uint64   `json:"seed"`
 		ShrunkSteps int      `json:"shrunk_steps"`
@@ -45,7 +46,7 @@ func TestTheFigure8BugShrinksTo30StepsAndIsExplainedAndSaved(t *testing.T) {
 		t.Errorf("%d steps:\n%s", r.ShrunkSteps, r.Story)
 	}
 	for _, what := range [][]string{{"--seed", "1-3"}, {r.Files[0]}, {r.Files[1]}} {
-		out, code := clitest.RunProgram(t, directory, program, append([]string{"explain", "--json"}, what...)...)
+		out, code := clitest.RunProgram(t, directory, program, append([]string{"explain", "--json", untilDone}, what...)...)
 		var e ExplainResult
 		if failure := json.Unmarshal(out, &e); failure != nil || code != cli.ExitFailed || e.Rule != "own-term-commit" || e.Steps != r.ShrunkSteps || len(e.Missing) > 0 {
 			t.Errorf("explain %v: exit code %d, %v, %s", what, code, failure, out)
