@@ -1,8 +1,10 @@
 package world
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -73,8 +75,19 @@ func (p *Process) noteStateInUse() {
 	}
 }
 
-// ShowsUncomparedCopy reports whether a stale read shows the copy of a member that had met no peer when the read began.
-// Such a member can't know that the copies differ.
+// noteLink records that a peer has connected to a machine, if a line of that peer's log says so. Only the server that
+// dials presents its initial state.
+func (w *World) noteLink(line []byte) {
+	_, peer, isLink := bytes.Cut(line, []byte(" msg=linked peer="))
+	for _, m := range w.Machines {
+		if isLink && m.metPeerAt == 0 && bytes.HasPrefix(peer, fmt.Appendf(nil, "%d ", m.ID)) {
+			m.metPeerAt = w.Now()
+		}
+	}
+}
+
+// ShowsUncomparedCopy reports whether a stale read shows the copy of a member to which no peer had connected when the
+// read began. Such a member can't know that the copies differ.
 func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
 	if w.Plan.Cluster.ExistingData != plan.UnequalCopies || r.Command != nil || r.Staleness != model.AnyAge {
 		return false

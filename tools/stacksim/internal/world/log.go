@@ -44,9 +44,7 @@ func (l processLog) Write(line []byte) (int, error) {
 		if bytes.Contains(line, []byte("access rules are in force")) {
 			l.rules = string(line)
 		}
-		if l.machine.metPeerAt == 0 && bytes.Contains(line, []byte(" msg=linked ")) {
-			l.machine.metPeerAt = w.Now()
-		}
+		w.noteLink(line)
 	}
 	return len(line), nil
 }
