@@ -32,10 +32,11 @@ var (
 	namedServers  = regexp.MustCompile(`[Ss]ervers? (\d+(?:(?:, | and )\d+)*)`)
 	// A quotedSymptom stands within the warning about a lost majority, whose steps are for other servers.
 	quotedSymptom = regexp.MustCompile(`\. [^.]*valid requests keep failing`)
-	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over. That load includes
-	// tenants that keep calling after their certificates have expired.
+	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over.
 	ofTheWorld = regexp.MustCompile(`^The (quota|setting|access rules) |keeps restarting|^The [^.]* (is|are) slow|` +
-		`^[^.]*(the store holds|keep failing with QUOTA_EXCEEDED)|keeps refusing client certificates[^:]*: it has expired`)
+		`^[^.]*(the store holds|keep failing with QUOTA_EXCEEDED)`)
+	// ofExpiredTenant is true only of a seed in which a tenant keeps calling after its last certificate has expired.
+	ofExpiredTenant = regexp.MustCompile(`keeps refusing client certificates[^:]*: it has expired`)
 
 	instructions = []instruction{
 		{regexp.MustCompile(`[Ss]tart (each silent server|servers? \d|it,)`), (*wreck).startServers},
@@ -64,6 +65,9 @@ func (w *wreck) followAdvice() {
 		}
 		w.checkFigures(now)
 		warnings := slices.DeleteFunc(slices.Clone(now.Warnings), ofTheWorld.MatchString)
+		if w.HasExpiredTenant() {
+			warnings = slices.DeleteFunc(warnings, ofExpiredTenant.MatchString)
+		}
 		if _, summary := now.Health(); summary != w.said || w.Troubles > 1 {
 			w.said, w.since = summary, time.Now()
 		}

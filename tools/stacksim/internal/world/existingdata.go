@@ -79,8 +79,11 @@ func (p *Process) noteStateInUse() {
 // dials presents its initial state.
 func (w *World) noteLink(line []byte) {
 	_, peer, isLink := bytes.Cut(line, []byte(" msg=linked peer="))
+	if !isLink {
+		return
+	}
 	for _, m := range w.Machines {
-		if isLink && m.metPeerAt == 0 && bytes.HasPrefix(peer, fmt.Appendf(nil, "%d ", m.ID)) {
+		if m.metPeerAt == 0 && bytes.HasPrefix(peer, fmt.Appendf(nil, "%d ", m.ID)) {
 			m.metPeerAt = w.Now()
 		}
 	}
