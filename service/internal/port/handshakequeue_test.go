@@ -17,14 +17,14 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
-// A slowKey takes some time for each signature, as a key in a remote service does.
-type slowKey struct {
+// A remoteKey takes some time for each signature, as a key in a remote service does.
+type remoteKey struct {
 	ed25519.PrivateKey
 	takes      time.Duration
 	signatures atomic.Int64
 }
 
-func (k *slowKey) Sign(random io.Reader, message []byte, options crypto.SignerOpts) ([]byte, error) {
+func (k *remoteKey) Sign(random io.Reader, message []byte, options crypto.SignerOpts) ([]byte, error) {
 	k.signatures.Add(1)
 	time.Sleep(k.takes)
 	return k.PrivateKey.Sign(random, message, options)
@@ -41,7 +41,7 @@ type storm struct {
 func (s storm) run(t *testing.T) (connected, signatures int) {
 	t.Helper()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
-	key := &slowKey{PrivateKey: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), takes: s.signing}
+	key := &remoteKey{PrivateKey: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), takes: s.signing}
 	own, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, key.Public(), key.PrivateKey)
 	if err != nil {
 		t.Fatal(err)
