@@ -35,7 +35,7 @@ var (
 	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over.
 	ofTheWorld = regexp.MustCompile(`^The (quota|setting|access rules) |keeps restarting|^The [^.]* (is|are) slow|` +
 		`^[^.]*(the store holds|keep failing with QUOTA_EXCEEDED)`)
-	// ofExpiredTenant is true only of a seed in which a tenant keeps calling after its last certificate has expired.
+	// ofExpiredTenant is the warning about a tenant that keeps calling after its last certificate has expired.
 	ofExpiredTenant = regexp.MustCompile(`keeps refusing client certificates[^:]*: it has expired`)
 
 	instructions = []instruction{
@@ -65,7 +65,7 @@ func (w *wreck) followAdvice() {
 		}
 		w.checkFigures(now)
 		warnings := slices.DeleteFunc(slices.Clone(now.Warnings), ofTheWorld.MatchString)
-		if w.HasExpiredTenant() {
+		if w.clients.HasExpiredTenant() {
 			warnings = slices.DeleteFunc(warnings, ofExpiredTenant.MatchString)
 		}
 		if _, summary := now.Health(); summary != w.said || w.Troubles > 1 {

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -53,6 +54,11 @@ func (l *Workload) startTenants(ctx context.Context) {
 			t.repeat(ctx, t.acquireLock, t.queueForLock, t.readOpenRange)
 		}
 	}
+}
+
+// HasExpiredTenant reports whether the last certificate of any tenant has expired.
+func (l *Workload) HasExpiredTenant() bool {
+	return slices.ContainsFunc(l.tenants, func(t *tenant) bool { return t.holder.Until <= l.world.Now() })
 }
 
 // tenantCallTime lets a stream meet a change of the rules.

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -126,7 +125,6 @@ func (w *World) ChangeRules(ctx context.Context) {
 
 // TenantTLS returns settings whose certificates last some seconds, and are renewed up to the holder's end.
 func (w *World) TenantTLS(holder *model.Holder) *tls.Config {
-	w.tenants = append(w.tenants, holder)
 	settings := w.TLS(holder.Names[0])
 	settings.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		life := min(2*time.Second+rand.N(time.Minute), holder.Until-w.Now())
@@ -134,11 +132,6 @@ func (w *World) TenantTLS(holder *model.Holder) *tls.Config {
 		return new(Must(tls.X509KeyPair(issued, issued))), nil
 	}
 	return settings
-}
-
-// HasExpiredTenant reports whether the last certificate of any tenant has expired.
-func (w *World) HasExpiredTenant() bool {
-	return slices.ContainsFunc(w.tenants, func(holder *model.Holder) bool { return holder.Until <= w.Now() })
 }
 
 // HasRules reports whether the process has logged that access rules are in force.

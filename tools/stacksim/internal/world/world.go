@@ -71,7 +71,6 @@ type World struct {
 	log            io.Writer
 	end            func(*result.Result)
 	authority      *certificate.Authority // nil without TLS
-	tenants        []*model.Holder
 	mustClose      []*memnet.Process
 	disks          int  // that have been wiped
 	choosesCopy    bool // It is still open whose existing data the cluster begins with.
