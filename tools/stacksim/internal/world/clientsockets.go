@@ -171,7 +171,7 @@ func (s *clientSocket) checkClose() {
 	switch {
 	case c.IsClosed || !s.hasWritten:
 	case s.isDismissed && s.server != nil || s.health().IsEnded:
-		s.at.handshakes.refund(handshakeBudget)
+		s.at.handshakes.grant()
 	case s.isUsed && s.server != nil:
 		w.Evaluate(result.KeepsHealthy)
 		// The answer to a keepalive may be read just after its time has run out.

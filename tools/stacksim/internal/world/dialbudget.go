@@ -29,13 +29,20 @@ func (b budget) String() string {
 }
 
 // An allowance is a token bucket for a budget. The zero value is full.
-type allowance struct{ fullAt time.Duration }
+type allowance struct {
+	fullAt time.Duration
+	free   int // the events that were granted beyond the budget, and have not happened yet
+}
 
 // spend counts an event, and reports whether the budget allows it.
 func (a *allowance) spend(now time.Duration, b budget) bool {
+	if a.free > 0 {
+		a.free--
+		return true
+	}
 	a.fullAt = max(a.fullAt, now) + b.interval
 	return a.fullAt-now <= time.Duration(b.burst)*b.interval
 }
 
-// refund allows one more event, unless the bucket is full.
-func (a *allowance) refund(b budget) { a.fullAt -= b.interval }
+// grant makes the next event free. A token would be lost if the bucket is full.
+func (a *allowance) grant() { a.free++ }
