@@ -174,6 +174,11 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 	if isServed || ctx.Err() != nil {
 		return nil //nolint:nilerr // The caller reports the end of the context.
 	}
+	if isLost := failure.Reason == protocol.Forgotten || failure.Reason == protocol.TooSlow; isLost && s.revision < w.request.GetAfter() {
+		// Another stream has overtaken this one, so the server may well have the change that the watch needs next.
+		w.timer.Reset(retryPause)
+		return nil
+	}
 	if failure.isFull && len(w.streams) == 0 && !w.client.servers.hasRoomForWatch() {
 		failure.retryDelay = 0
 		return failure

@@ -161,3 +161,47 @@ func TestAWatchClosesItsStreamWhenTheCallerStops(t *testing.T) {
 		}
 	})
 }
+
+func TestAWatchOutlastsAStreamThatLosesAChangeWhichAnotherStreamHasDelivered(t *testing.T) {
+	changes := func(revisions ...uint64) *api.WatchResponse {
+		response := &api.WatchResponse{Cluster: 7, Heartbeats: true, Revision: 5}
+		for _, revision := range revisions {
+			response.Events = append(response.Events, &api.Event{Item: &api.Item{Revision: revision}})
+			response.Revision = revision
+		}
+		return response
+	}
+	for _, reason := range []string{protocol.Forgotten, protocol.TooSlow} {
+		runInVirtualTime(t, reason, func(t *testing.T, f *fakeCluster) {
+			// Server b overtakes the first stream at a, which is silent for a while. Afterwards only a has the next change.
+			overtakenAt := time.Now().Add(watchSilenceMax + 100*time.Millisecond)
+			lostAt := overtakenAt.Add(100 * time.Millisecond)
+			f.start("a").watch = func(stream api.KeyValue_WatchServer) error {
+				if time.Now().After(lostAt) {
+					return stream.Send(changes(9))
+				}
+				stream.Send(changes())
+				time.Sleep(time.Until(lostAt))
+				stream.Send(changes(6))
+				return serverError(reason, 0)
+			}
+			f.start("b").watch = func(stream api.KeyValue_WatchServer) error {
+				if time.Now().Before(overtakenAt) {
+					time.Sleep(time.Until(overtakenAt))
+					stream.Send(changes(6, 7, 8))
+					<-stream.Context().Done()
+				}
+				return serverError(protocol.Forgotten, 0)
+			}
+			f.servers["a"].status = always(serverError(protocol.NoLeader, time.Millisecond))
+			for event, err := range f.clientWith(&Config{Servers: []string{"a", "b"}, Cluster: 7}).Watch(f.ctx, "", 5) {
+				if err != nil {
+					t.Fatalf("got %v, want revision 9 from the server that has lagged", err)
+				}
+				if event.Revision == 9 {
+					break
+				}
+			}
+		})
+	}
+}
