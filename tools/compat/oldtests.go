@@ -20,16 +20,11 @@ var exceptions string
 
 // Reasons why a test of a release does not run here.
 const (
-	unchangedTest  = "their package's tests and test data are unchanged, so go test runs them"
-	uncompiledTest = "they need an internal package, a private name that is gone, or another process"
-	taggedTest     = "they need a build tag such as slow, or another system"
-	skippedTest    = "they skip themselves"
-	exceptedTest   = "tools/compat/exceptions.txt names the test that shows their expectation to be wrong"
+	unchangedTest = "their package's external tests and test data are unchanged, so go test runs them"
+	privateTest   = "they need an internal package, a hook for tests, or another process"
+	skippedTest   = "they skip themselves"
+	exceptedTest  = "tools/compat/exceptions.txt names the test that takes their place"
 )
-
-// uncompiledMax keeps a renamed private name from taking many tests out of the check unnoticed. --json lists them. Raise
-// a number only if today's tests still check what those did.
-var uncompiledMax = map[string]int{"0.8.0": 854, "0.9.0": 939, "0.10.0": 707, "0.11.0": 852}
 
 // testName matches the functions that go test runs, and TestMain.
 var testName = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`)
@@ -43,8 +38,8 @@ type suite struct {
 	count    int
 }
 
-// oldTests runs the tests that the release had for its exported packages against today's code. So editing a test does
-// not make a break pass.
+// oldTests runs the release's tests that use only its exported API against today's code. So editing a test does not make
+// a break pass, while private code remains free to change.
 func (t *comparison) oldTests(ctx context.Context) error {
 	if t.old.name == "0.6.0" || t.old.name == "0.7.0" {
 		return nil // internal/checks/surface keeps their programs, and runs them.
@@ -54,9 +49,6 @@ func (t *comparison) oldTests(ctx context.Context) error {
 	s := &suite{overlay: map[string]string{}, notRun: map[string][]string{}, excepted: excepted}
 	if err := t.collectTests(ctx, s); err != nil {
 		return err
-	}
-	if lost, most := len(s.notRun[uncompiledTest]), uncompiledMax[t.old.name]; lost > most {
-		differences = append(differences, fmt.Sprintf("%d tests no longer compile, and uncompiledMax allows %d", lost, most))
 	}
 	results, err := t.runSuite(ctx, s)
 	if err != nil {
@@ -74,7 +66,7 @@ func (t *comparison) oldTests(ctx context.Context) error {
 		ran++
 	}
 	t.report.Results = append(t.report.Results, result{
-		Release: t.old.name, What: fmt.Sprintf("%d of the %d tests of its exported packages", ran, s.count),
+		Release: t.old.name, What: fmt.Sprintf("%d of the %d external tests of its exported packages", ran, s.count),
 		Differences: differences, NotRun: s.notRun,
 	})
 	return nil
@@ -120,39 +112,35 @@ func (t *comparison) collectTests(ctx context.Context, s *suite) error {
 	if err != nil {
 		return t.baselineError(err)
 	}
-	released = slices.DeleteFunc(released, func(p *goPackage) bool { return p.Name == "main" || isInternal(p.ImportPath) })
+	released = slices.DeleteFunc(released, func(p *goPackage) bool {
+		return p.Name == "main" || isInternal(p.ImportPath) || len(p.XTestGoFiles) == 0
+	})
 	var needed []string
 	for _, p := range released {
-		needed = slices.Concat(needed, []string{p.ImportPath}, p.TestImports, p.XTestImports)
+		needed = append(needed, p.XTestImports...)
 	}
-	today, err := newCompiler(ctx, t.new.source, needed)
+	exported, err := newPruner(ctx, t.old.source, needed)
 	if err != nil {
-		return err
+		return t.baselineError(err)
 	}
 	for _, p := range released {
-		if err := t.addPackage(ctx, s, today, p); err != nil {
+		if err := t.addPackage(ctx, s, exported, p); err != nil {
 			return fmt.Errorf("the tests of %s: %w", p.ImportPath, err)
 		}
 	}
 	return nil
 }
 
-func (t *comparison) addPackage(ctx context.Context, s *suite, today *compiler, p *goPackage) error {
+func (t *comparison) addPackage(ctx context.Context, s *suite, exported *pruner, p *goPackage) error {
 	folder := path.Clean("." + strings.TrimPrefix(p.ImportPath, modulePath))
-	ignored, err := readFiles(p.Dir, p.IgnoredGoFiles)
+	files, err := readFiles(p.Dir, p.XTestGoFiles)
 	if err != nil {
-		return err
-	}
-	tagged := testsIn(folder, slices.Collect(maps.Values(ignored))...)
-	s.notRun[taggedTest], s.count = append(s.notRun[taggedTest], tagged...), s.count+len(tagged)
-	files, err := readFiles(p.Dir, slices.Concat(p.TestGoFiles, p.XTestGoFiles))
-	if err != nil || len(files) == 0 {
 		return err
 	}
 	all := testsIn(folder, slices.Collect(maps.Values(files))...)
 	s.count += len(all)
 	isExcepted := func(function string) bool { return slices.Contains(s.excepted, folder+"."+function) }
-	if err := today.prune(p, files, isExcepted); err != nil {
+	if err := exported.prune(files, isExcepted); err != nil {
 		return err
 	}
 	left := testsIn(folder, slices.Collect(maps.Values(files))...)
@@ -160,14 +148,17 @@ func (t *comparison) addPackage(ctx context.Context, s *suite, today *compiler, 
 		if slices.Contains(s.excepted, name) {
 			s.notRun[exceptedTest] = append(s.notRun[exceptedTest], name)
 		} else if !slices.Contains(left, name) {
-			s.notRun[uncompiledTest] = append(s.notRun[uncompiledTest], name)
+			s.notRun[privateTest] = append(s.notRun[privateTest], name)
 		}
 	}
 	if len(left) == 0 {
 		return nil
 	}
-	changed, err := output(ctx, t.new.source, nil, "git", "diff", "--name-only", "--no-renames", "--diff-filter=a",
-		t.old.commit, "--", ":(glob)"+folder+"/*_test.go", folder+"/testdata")
+	diff := []string{"git", "diff", "--name-only", "--no-renames", "--diff-filter=a", t.old.commit, "--", folder + "/testdata"}
+	for name := range files {
+		diff = append(diff, path.Join(folder, name))
+	}
+	changed, err := output(ctx, t.new.source, nil, diff...)
 	if err != nil || changed == "" {
 		s.notRun[unchangedTest] = append(s.notRun[unchangedTest], left...)
 		return err
@@ -195,12 +186,11 @@ func (t *comparison) runSuite(ctx context.Context, s *suite) (map[string]*testRe
 	if err := writeFile(overlay, text); err != nil || len(s.folders) == 0 {
 		return nil, err
 	}
-	// Tests compare these pages with lists in the product, which may grow.
-	for _, page := range []string{"docs/reference/errors.md", "docs/reference/metrics.md"} {
-		text, err := os.ReadFile(filepath.Join(t.new.source, page))
-		if err := errors.Join(err, writeFile(filepath.Join(t.old.source, page), text)); err != nil {
-			return nil, err
-		}
+	// Tests compare this page with the product's metrics, to which a later version may add.
+	const page = "docs/reference/metrics.md"
+	metrics, err := os.ReadFile(filepath.Join(t.new.source, page))
+	if err := errors.Join(err, writeFile(filepath.Join(t.old.source, page), metrics)); err != nil {
+		return nil, err
 	}
 	environment := append([]string{"CI=", "OLD=" + t.old.source, "NEW=" + t.new.source}, withoutWorkspace...)
 	said, err := output(ctx, t.new.source, environment, append([]string{

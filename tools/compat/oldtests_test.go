@@ -17,31 +17,29 @@ func TestAnExceptionNeedsATestOfToday(t *testing.T) {
 	}
 }
 
-func TestOnlyTheTestsThatNeedSomethingLostArePruned(t *testing.T) {
+func TestOnlyTheTestsThatUseJustTheExportedAPIAreKept(t *testing.T) {
 	const raft = modulePath + "/raft"
 	files := map[string][]byte{
-		"inner_test.go": []byte(`package raft
-import "` + modulePath + `/internal/harness/slow"
-type Shared struct{}
+		"helpers_test.go": []byte(`package raft_test
+import "` + raft + `"
 type fake struct{}
-func (fake) Optional() { gone() }
-func helper() { gone() }
-func TestIndirect() { helper() }
+func (fake) Optional() { raft.Hook() }
+func private() { raft.Hook() }
+func exported() { _ = raft.Node{} }`),
+		"raft_test.go": []byte(`package raft_test
+import "` + modulePath + `/internal/harness/slow"
+func TestIndirect() { private() }
 func TestIncomplete() { _ = fake{} }
 func TestInternal() { slow.Test(nil) }
 func TestUnwanted() {}
-func TestInner() { _ = Node{} }`),
-		"outer_test.go": []byte(`package raft_test
-import "` + raft + `"
-func TestOuter() { _ = raft.Shared{} }`),
+func TestExported() { exported() }`),
 	}
-	today, err := newCompiler(t.Context(), "../..", []string{raft})
+	exported, err := newPruner(t.Context(), "../..", []string{raft})
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := &goPackage{ImportPath: raft, TestGoFiles: []string{"inner_test.go"}, XTestGoFiles: []string{"outer_test.go"}}
-	err = today.prune(old, files, func(name string) bool { return name == "TestUnwanted" })
-	got, want := testsIn("raft", files["inner_test.go"], files["outer_test.go"]), []string{"raft.TestInner", "raft.TestOuter"}
+	err = exported.prune(files, func(name string) bool { return name == "TestUnwanted" })
+	got, want := testsIn("raft", files["raft_test.go"]), []string{"raft.TestExported"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q and %v, want %q", got, err, want)
 	}

@@ -19,9 +19,9 @@ import (
 
 // A goPackage is what go list says of one.
 type goPackage struct {
-	ImportPath, Name, Dir, Export                      string
-	GoFiles, TestGoFiles, XTestGoFiles, IgnoredGoFiles []string
-	Deps, TestImports, XTestImports                    []string
+	ImportPath, Name, Dir, Export string
+	XTestGoFiles, XTestImports    []string
+	Error                         *struct{ Err string }
 }
 
 func listPackages(ctx context.Context, source string, arguments ...string) (all []*goPackage, err error) {
@@ -45,57 +45,62 @@ func readFiles(folder string, names []string) (files map[string][]byte, err erro
 	return files, nil
 }
 
-// A compiler checks the types of old tests against today's packages.
-type compiler struct {
+// A pruner reduces a release's external tests to those that a user of the release could have written. It compiles them
+// against the release's own exported packages, so today's code has no say in which tests are left.
+type pruner struct {
 	positions *token.FileSet
-	packages  map[string]*goPackage
 	compiled  types.Importer
 }
 
-func newCompiler(ctx context.Context, source string, imports []string) (*compiler, error) {
+// newPruner compiles the packages of a source that tests import.
+func newPruner(ctx context.Context, source string, imports []string) (*pruner, error) {
 	imports = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(imports))), isInternal)
-	listed, err := listPackages(ctx, source, append([]string{"-export", "-deps"}, imports...)...)
-	c := &compiler{positions: token.NewFileSet(), packages: map[string]*goPackage{}}
+	listed, err := listPackages(ctx, source, append([]string{"-export"}, imports...)...)
+	exports := map[string]string{}
 	for _, p := range listed {
-		c.packages[p.ImportPath] = p
-	}
-	c.compiled = importer.ForCompiler(c.positions, "gc", func(name string) (io.ReadCloser, error) {
-		if c.packages[name] == nil {
-			return nil, os.ErrNotExist
+		if p.Error != nil { // Its users would be taken for private tests.
+			return nil, fmt.Errorf("%s does not compile: %s", p.ImportPath, p.Error.Err)
 		}
-		return os.Open(c.packages[name].Export)
+		exports[p.ImportPath] = p.Export
+	}
+	p := &pruner{positions: token.NewFileSet()}
+	p.compiled = importer.ForCompiler(p.positions, "gc", func(name string) (io.ReadCloser, error) {
+		return os.Open(exports[name])
 	})
-	return c, err
+	return p, err
 }
 
-// prune blanks the declarations in a package's old test files that do not compile today, and the unwanted functions.
-func (c *compiler) prune(old *goPackage, files map[string][]byte, isUnwanted func(function string) bool) error {
-	product, err := c.parseProduct(old.ImportPath)
-	if err != nil {
-		return err
+// prune blanks the unwanted functions in the files of an external test package, and all that needs an internal package or
+// a name from the package's own test files. It repeats that until the files compile, since each removal may break what
+// has used it.
+func (p *pruner) prune(files map[string][]byte, isUnwanted func(function string) bool) error {
+	for {
+		tests, err := p.parse(files)
+		if err != nil {
+			return err
+		}
+		var mistakes []types.Error
+		config := types.Config{Importer: p.compiled, Error: func(err error) {
+			if mistake, is := errors.AsType[types.Error](err); is {
+				mistakes = append(mistakes, mistake)
+			}
+		}}
+		_, _ = config.Check("tests", p.positions, tests, nil) // It has called Error.
+		unusable := doomed(tests, mistakes, isUnwanted)
+		switch {
+		case len(unusable) > 0:
+			p.blank(files, unusable)
+		case len(mistakes) > 0:
+			return fmt.Errorf("no removal of a test mends this: %w", mistakes[0])
+		default:
+			return nil
+		}
 	}
-	p := &pruner{compiler: c, files: files, isUnwanted: isUnwanted, withTests: map[string]*types.Package{}}
-	tested, err := p.pruneFiles(old.ImportPath, product, old.TestGoFiles)
-	if err != nil {
-		return err
-	}
-	p.tested, p.withTests[old.ImportPath] = old.ImportPath, tested
-	_, err = p.pruneFiles(old.ImportPath+"_test", nil, old.XTestGoFiles)
-	return err
 }
 
-func (c *compiler) parseProduct(importPath string) ([]*ast.File, error) {
-	p := c.packages[importPath]
-	files, err := readFiles(p.Dir, p.GoFiles)
-	if err != nil {
-		return nil, err
-	}
-	return c.parse(p.GoFiles, files)
-}
-
-func (c *compiler) parse(names []string, files map[string][]byte) (parsed []*ast.File, _ error) {
-	for _, name := range names {
-		file, err := parser.ParseFile(c.positions, name, files[name], parser.SkipObjectResolution)
+func (p *pruner) parse(files map[string][]byte) (parsed []*ast.File, _ error) {
+	for name, text := range files {
+		file, err := parser.ParseFile(p.positions, name, text, parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err
 		}
@@ -104,62 +109,8 @@ func (c *compiler) parse(names []string, files map[string][]byte) (parsed []*ast
 	return parsed, nil
 }
 
-// A pruner works on the tests of one package.
-type pruner struct {
-	*compiler
-	files      map[string][]byte
-	isUnwanted func(function string) bool
-
-	// External tests see the tested package with its own test files, also through the packages that import it.
-	tested    string
-	withTests map[string]*types.Package
-}
-
-// Import implements [types.Importer].
-func (p *pruner) Import(name string) (*types.Package, error) {
-	if known := p.withTests[name]; known != nil {
-		return known, nil
-	}
-	if listed := p.packages[name]; listed == nil || !slices.Contains(listed.Deps, p.tested) {
-		return p.compiled.Import(name)
-	}
-	files, err := p.parseProduct(name)
-	if err != nil {
-		return nil, err
-	}
-	config := types.Config{Importer: p, IgnoreFuncBodies: true}
-	p.withTests[name], err = config.Check(name, p.positions, files, nil)
-	return p.withTests[name], err
-}
-
-// pruneFiles repeats its work until the files compile, since each removal may break what has used it.
-func (p *pruner) pruneFiles(importPath string, product []*ast.File, names []string) (*types.Package, error) {
-	for {
-		tests, err := p.parse(names, p.files)
-		if err != nil {
-			return nil, err
-		}
-		var mistakes []types.Error
-		config := types.Config{Importer: p, Error: func(err error) {
-			if mistake, is := errors.AsType[types.Error](err); is {
-				mistakes = append(mistakes, mistake)
-			}
-		}}
-		checked, _ := config.Check(importPath, p.positions, slices.Concat(product, tests), nil) // It has called Error.
-		doomed := p.doomed(tests, mistakes)
-		switch {
-		case len(doomed) > 0:
-			p.blank(doomed)
-		case len(mistakes) > 0:
-			return nil, fmt.Errorf("no removal of a test mends this: %w", mistakes[0])
-		default:
-			return checked, nil
-		}
-	}
-}
-
 // doomed returns the imports and declarations that have to go.
-func (p *pruner) doomed(tests []*ast.File, mistakes []types.Error) (doomed []ast.Node) {
+func doomed(tests []*ast.File, mistakes []types.Error, isUnwanted func(function string) bool) (doomed []ast.Node) {
 	hasMistake := func(n ast.Node) bool {
 		return slices.ContainsFunc(mistakes, func(m types.Error) bool { return n.Pos() <= m.Pos && m.Pos < n.End() })
 	}
@@ -176,7 +127,7 @@ func (p *pruner) doomed(tests []*ast.File, mistakes []types.Error) (doomed []ast
 		for _, declaration := range file.Decls {
 			switch d := declaration.(type) {
 			case *ast.FuncDecl:
-				if !hasMistake(d) && !p.isUnwanted(d.Name.Name) {
+				if !hasMistake(d) && !isUnwanted(d.Name.Name) {
 					continue
 				}
 				doomed = append(doomed, d)
@@ -214,10 +165,10 @@ func withKeyword(file *ast.File, spec *ast.ImportSpec) ast.Node {
 }
 
 // blank keeps the line breaks, so that a failure names the line in the release's own file.
-func (p *pruner) blank(nodes []ast.Node) {
+func (p *pruner) blank(files map[string][]byte, nodes []ast.Node) {
 	for _, n := range nodes {
 		file := p.positions.File(n.Pos())
-		text := p.files[file.Name()][file.Offset(n.Pos()):file.Offset(n.End())]
+		text := files[file.Name()][file.Offset(n.Pos()):file.Offset(n.End())]
 		for i := range text {
 			if text[i] != '\n' {
 				text[i] = ' '

@@ -26,8 +26,7 @@
 //  6. Write the next number with -dev into VERSION, have the other places follow, add the release to
 //     tools/compat/released.txt, name its commit in docs/compatibility.md, and commit. Until then each build of main
 //     calls itself the release.
-//  7. Run "go run ./tools/compat --release newest". It asks for a plan for each new kind of command in the manual, and
-//     for the release's number in uncompiledMax.
+//  7. Run "go run ./tools/compat --release newest". It asks for a plan for each new kind of command in the manual.
 package main
 
 import (
