@@ -2,6 +2,8 @@ package httpapi_test
 
 import (
 	"context"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -127,4 +129,49 @@ func TestANewClusterOpensNoHTTPSessionWhileASilentMemberMayBeOlder(t *testing.T)
 		fixtures.BootstrapAt(c, 3, 3, nil)
 		expect.Success(c, expect.ErrOf(fixtures.GatewayOf(c.Services[1]).OpenSession(c.Ctx)))
 	})
+}
+
+// Whether a timeout harms a connection can depend on a race, so each request is sent on many connections.
+func TestAConnectionServesAgainAfterItsRequestHasTimedOut(t *testing.T) {
+	for _, slow := range []struct{ method, target, body string }{
+		{"DELETE", "/v1/keys/a", ""},
+		{"PUT", "/v1/keys/a", ""},
+		{"PUT", "/v1/keys/a", "x"},
+		{"POST", "/v1/sessions", ""},
+		{"POST", "/v1/apply", ""},
+		{"POST", "/v1/renew", `{"key":"a"}`},
+		{"POST", "/v1/lock", `{"key":"a","ttl":"5s","wait":"1s"}`},
+	} {
+		t.Run(slow.method+slow.target+slow.body, func(t *testing.T) {
+			var adapt func(raft.ID, *service.Config)
+			if slow.target == "/v1/apply" {
+				adapt = fixtures.WithRepeatingMachine
+			}
+			fixtures.WithCluster(t, 3, adapt, func(c *fixtures.Cluster) {
+				fixtures.NewScriptedMember(c, c.Leader(), fixtures.NeverAnswering)
+				url := "http://" + memhosts.Address(c.Follower())
+				for range 10 {
+					kept := c.HTTP(nil)
+					first := statusOf(c, kept, slow.method, url+slow.target, slow.body)
+					next := statusOf(c, kept, http.MethodGet, url+"/health", "")
+					if first < http.StatusServiceUnavailable || next != http.StatusOK {
+						c.Fatalf("got status %d and then %d, want 503 or 504 and then 200", first, next)
+					}
+				}
+			})
+		})
+	}
+}
+
+// statusOf sends a request, and reads the whole response, so that the client can use the connection again.
+func statusOf(c *fixtures.Cluster, through *http.Client, method, url, body string) int {
+	request, err := http.NewRequestWithContext(c.Ctx, method, url, strings.NewReader(body))
+	expect.Success(c, err)
+	response, err := through.Do(request)
+	if err != nil {
+		c.Fatal(err)
+	}
+	defer response.Body.Close()
+	expect.Success(c, expect.ErrOf(io.Copy(io.Discard, response.Body)))
+	return response.StatusCode
 }

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -47,9 +46,7 @@ func (g *Gateway) query(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return err
 	}
 	// The gateway's timeout limits only the wait for the state machine. Once the application has the query, the query
-	// may run until the client leaves. The deadline for reading the body is cleared too, because it would end the
-	// request's context.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
+	// may run until the client leaves.
 	asking, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	lift := context.AfterFunc(ctx, func() { cancel(ctx.Err()) })

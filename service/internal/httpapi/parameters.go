@@ -89,8 +89,15 @@ func bodyOf(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error) {
 // handler in front of the gateway has consumed the body, which would otherwise be taken for an empty value.
 func readBody(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error) {
 	// The read needs its own deadline, because the end of a context does not interrupt it.
-	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(gatewayTimeout))
+	controller := http.NewResponseController(w)
+	_ = controller.SetReadDeadline(time.Now().Add(gatewayTimeout))
 	body, err := io.ReadAll(http.MaxBytesReader(w, cmp.Or[io.ReadCloser](r.Body, http.NoBody), int64(limit)))
+	// Once the body is complete, net/http reads on to notice a client that leaves. If that read timed out, it would
+	// cancel all later requests on the connection. After an error the deadline stays, because net/http then waits for
+	// the rest of the body.
+	if err == nil {
+		_ = controller.SetReadDeadline(time.Time{})
+	}
 	switch {
 	case err == nil && (r.ContentLength > 0 && r.ContentLength != int64(len(body)) || len(body) == 0 && len(r.PostForm) > 0):
 		return nil, apierror.New(protocol.Internal,
