@@ -53,6 +53,10 @@ func (c *Client) WatchAfter(ctx context.Context, prefix string, page Page) iter.
 
 // WatchKey is like [Client.Watch] for a single key. It leaves out the changes to longer keys that begin with key. An
 // empty key is rejected with the reason BAD_KEY.
+//
+// To read a key and then watch it, use [Client.Range] with the key as the prefix and a limit of 1, and pass
+// [Page.Revision] as after. The page's item is the key if the key exists. Don't pass [Item.Revision], because the watch
+// fails with the reason FORGOTTEN if the key's last change is older than the servers' history.
 func (c *Client) WatchKey(ctx context.Context, key string, after uint64) iter.Seq2[Event, error] {
 	return c.watchAfter(ctx, watchedKeys{prefix: key, isExact: true}, Page{Revision: after}, false)
 }

@@ -36,6 +36,8 @@ def decode(line: bytes, status: int = 200) -> Any:
             if code in ("Unavailable", "Unknown", "DeadlineExceeded") or reason == "NO_CLUSTER":
                 raise ConnectionError(message)
             raise Refused(response["error"])
+    if status == 413:
+        raise Refused({"reason": "VALUE_TOO_LONG", "message": "HTTP 413: the request is too large for a proxy"})
     if status != 200 or not isinstance(response, dict):  # A proxy's error page may have any format, even JSON.
         raise ConnectionError(f"HTTP {status} with a body that is not from Driftless: {line[:80]!r}")
     if "base64" in response:
@@ -62,6 +64,19 @@ class Client:
     def get(self, key: str) -> Any:
         return self._call("GET", "/v1/keys/" + quote(key, safe=""))
 
+    def list_keys(self, prefix: str) -> tuple[list[Any], int]:
+        """Return all items under a prefix, and the revision after which to watch them."""
+        since = time.monotonic()
+        while True:
+            try:
+                with self._send("GET", "/v1/list", b"", prefix=prefix) as lines:
+                    items = [decode(text, lines.status) for text in lines]
+                if items and "progress" in items[-1]:
+                    return items[:-1], items[-1]["revision"]
+                raise ConnectionError("the list was cut short")
+            except (OSError, HTTPException) as error:
+                self._fail_over(error, since, self.timeout)
+
     def put(self, key: str, value: bytes, **condition: int) -> int:
         return int(self.change("PUT", "/v1/keys/" + quote(key, safe=""), value, **condition)["revision"])
 
@@ -71,7 +86,7 @@ class Client:
         return self._call(method, path, body, session=self.session, sequence=self.sequence, **query)
 
     def watch(self, prefix: str, after: int, timeout: float = math.inf) -> Iterator[Any]:
-        """Yield the changes after a revision. By default, a watch resumes after an outage of any length."""
+        """Yield the changes after the revision of a list. By default, a watch resumes after an outage of any length."""
         since = time.monotonic()
         while True:
             try:

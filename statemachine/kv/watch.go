@@ -23,7 +23,8 @@ type CompactedError struct {
 
 // Error implements error.
 func (e *CompactedError) Error() string {
-	return fmt.Sprintf("kv: the events after revision %d are forgotten, those after %d are not: read again and continue from there", e.Since, e.Oldest)
+	return fmt.Sprintf("kv: the events after revision %d are forgotten, those after %d are not: "+
+		"list the keys again, and watch after the revision of the list, not that of a key", e.Since, e.Oldest)
 }
 
 // historyBytesMax limits the total length of the keys and values in a store's history, however many events the store

@@ -117,6 +117,7 @@ for request in (
     lambda: c.get("shop/none"),
     lambda: c.put("shop/none", b"", revision=7),
     lambda: c.change("DELETE", "/v1/keys/other"),
+    lambda: c.list_keys("other"),
     lambda: next(c.watch("other", 0)),
 ):
     try:
@@ -136,7 +137,7 @@ func TestThePythonClientWritesAndSeesEachChangeOnce(t *testing.T) {
 	}
 	c := startWithRules(t, folder)
 	got, err := shell(t, folder, python+"refusals.py "+c.Services[c.Follower()].Address()).Output()
-	if want := "NOT_FOUND MISMATCH NOT_ALLOWED NOT_ALLOWED "; err != nil || string(got) != want {
+	if want := "NOT_FOUND MISMATCH NOT_ALLOWED NOT_ALLOWED NOT_ALLOWED "; err != nil || string(got) != want {
 		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
 	writeUnderFaults(t, c, folder, python+"put.py")
@@ -147,6 +148,7 @@ const pythonCalls = `import sys
 from driftless import Client
 
 print(Client(sys.argv[1:]).put("shop/a", b"x"), Client(sys.argv[1:]).get("shop/a")["revision"], end=" ")
+print(Client(sys.argv[1:]).list_keys("shop/")[1], end=" ")
 print(next(Client(sys.argv[1:]).watch("shop/", 0))["revision"], end="")
 `
 
@@ -164,23 +166,63 @@ func TestThePythonClientFailsOverAfterAProxysErrorPage(t *testing.T) {
 			folder, _ := prepareClient(t, "put.py")
 			writeFile(t, folder, "calls.py", pythonCalls)
 			c := startWithRules(t, folder)
-			identity, err := tls.LoadX509KeyPair(folder+"/server.pem", folder+"/server.pem")
-			if err != nil {
-				t.Fatal(err)
-			}
-			proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				w.WriteHeader(page.status)
-				_, _ = io.WriteString(w, page.body)
-			}))
-			proxy.TLS = &tls.Config{Certificates: []tls.Certificate{identity}}
-			proxy.StartTLS()
-			defer proxy.Close()
-			servers := proxy.Listener.Addr().String() + " " + c.Services[c.Leader()].Address()
+			servers := failingProxy(t, folder, page.status, page.body) + " " + c.Services[c.Leader()].Address()
 			got, err := shell(t, folder, "python3 calls.py "+servers).Output()
-			if want := "1 1 1"; err != nil || string(got) != want {
+			if want := "1 1 1 1"; err != nil || string(got) != want {
 				t.Errorf("got %q and %v, want %q", got, err, want)
 			}
 		})
+	}
+}
+
+// failingProxy returns the address of a proxy that answers every request with the same page.
+func failingProxy(t *testing.T, folder string, status int, body string) string {
+	t.Helper()
+	identity, err := tls.LoadX509KeyPair(folder+"/server.pem", folder+"/server.pem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body)
+	}))
+	proxy.TLS = &tls.Config{Certificates: []tls.Certificate{identity}}
+	proxy.StartTLS()
+	t.Cleanup(proxy.Close)
+	return proxy.Listener.Addr().String()
+}
+
+func TestThePythonClientDoesNotRepeatARequestThatIsTooLargeForAProxy(t *testing.T) {
+	folder, _ := prepareClient(t, "put.py")
+	writeCertificates(t, folder)
+	proxy := failingProxy(t, folder, http.StatusRequestEntityTooLarge, "<html>\r\n</html>\r\n")
+	const put = `python3 -c 'import sys, driftless; driftless.Client(sys.argv[1:], timeout=1).put("a", b"")' `
+	got, _ := shell(t, folder, put+proxy+" 2>&1").Output()
+	if want := "Refused: HTTP 413"; !strings.Contains(string(got), want) {
+		t.Errorf("got\n%s\nwant %q", got, want)
+	}
+}
+
+// pythonOldKey writes a key, pushes that change out of the history, and then lists and watches the key.
+const pythonOldKey = `import json, sys
+from driftless import Client
+
+c = Client(sys.argv[1:])
+c.put("shop/old", b"a")
+for _ in range(101):
+    c.change("POST", "/v1/transact", json.dumps({"then": [{"key": f"shop/{i}", "value": ""} for i in range(100)]}).encode())
+items, listed = c.list_keys("shop/old")
+c.put("shop/old", b"b")
+print(items[0]["value"], next(c.watch("shop/old", listed))["value"], end="")
+`
+
+func TestThePythonClientListsAndThenWatchesAnOldKey(t *testing.T) {
+	folder, _ := prepareClient(t, "put.py")
+	writeFile(t, folder, "old.py", pythonOldKey)
+	c := startWithRules(t, folder)
+	got, err := shell(t, folder, "python3 old.py "+c.Services[c.Follower()].Address()).Output()
+	if want := "b'a' b'b'"; err != nil || string(got) != want {
+		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
 }
 

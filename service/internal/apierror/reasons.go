@@ -127,12 +127,12 @@ var errorReasons = []Description{
 	{
 		protocol.Forgotten, codes.OutOfRange, http.StatusGone, 0,
 		"The changes after that revision have been compacted on this server, or the revision is from another " +
-			"cluster. Read the keys again, and watch from the new revision. The `oldest` metadata is a revision " +
-			"that is still available.",
+			"cluster. List the keys again, and watch after the revision of the list. The `oldest` metadata is a " +
+			"revision that is still available.",
 	},
 	{
 		protocol.TooSlow, codes.OutOfRange, http.StatusGone, 0,
-		"The watcher fell behind the retained history. Read the keys again, and watch from the new revision.",
+		"The watcher fell behind the retained history. List the keys again, and watch after the revision of the list.",
 	},
 	{
 		protocol.ChangePending, codes.Unavailable, http.StatusServiceUnavailable, ShortRetryDelay,

@@ -103,6 +103,9 @@ func lackOf(rights access.Rights, request proto.Message) *lack {
 	case *api.GetRequest:
 		return lackFor(rights, access.Read, "the key", r.GetKey())
 	case *api.WatchRequest:
+		if r.GetExact() {
+			return lackFor(rights, access.Read, "the key", r.GetPrefix())
+		}
 		return lackFor(rights, access.Read, "all keys with the prefix", r.GetPrefix())
 	case *api.RangeRequest:
 		return lackForRange(rights, r)

@@ -89,9 +89,12 @@ func (g *Gateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Requ
 }
 
 // listAll serves GET /v1/list. It sends a line for each item, all as of one revision, and then a progress line with
-// that revision. With ?follow, it continues as a watch after that revision.
+// that revision. With ?follow, it continues as a watch after that revision. With ?exact, both leave out the keys that
+// are longer than the prefix.
 func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Request) (err error) {
-	request := &api.RangeRequest{Prefix: r.URL.Query().Get("prefix")}
+	query := r.URL.Query()
+	request := &api.RangeRequest{Prefix: query.Get("prefix")}
+	isExact := query.Has("exact") && request.GetPrefix() != ""
 	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)
 	if err != nil {
 		return err
@@ -113,7 +116,9 @@ func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Re
 	err = g.store.SendPages(view, request, func(page *api.RangeResponse) error {
 		lines := &api.WatchResponse{}
 		for _, item := range page.GetItems() {
-			lines.Events = append(lines.Events, &api.Event{Item: item})
+			if !isExact || item.GetKey() == request.GetPrefix() {
+				lines.Events = append(lines.Events, &api.Event{Item: item})
+			}
 		}
 		if len(lines.GetEvents()) == 0 {
 			return nil
@@ -123,9 +128,9 @@ func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Re
 	if err == nil {
 		err = stream.send(&api.WatchResponse{Revision: revision})
 	}
-	if err == nil && r.URL.Query().Has("follow") {
-		err = g.store.SendChanges(r.Context(), &api.WatchRequest{Prefix: request.GetPrefix(), After: &revision}, true,
-			stream.send)
+	if err == nil && query.Has("follow") {
+		watch := &api.WatchRequest{Prefix: request.GetPrefix(), Exact: isExact, After: &revision}
+		err = g.store.SendChanges(r.Context(), watch, true, stream.send)
 	}
 	if err := stream.end(err); err != nil || r.Context().Err() != nil {
 		return err

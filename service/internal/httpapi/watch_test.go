@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -68,6 +69,23 @@ func TestAnExactWatchOverHTTPLeavesOutLongerKeys(t *testing.T) {
 		synctest.Wait()
 		if want := `{"key":"job/1","value":"y","revision":2}` + "\n"; w.Body.String() != want {
 			c.Errorf("got %s, want %s", w.Body, want)
+		}
+	})
+}
+
+func TestAnExactListOverHTTPReadsAndThenWatchesAKeyThatIsOlderThanTheHistory(t *testing.T) {
+	fixtures.WithCluster(t, 1, fixtures.WithFourEvents, func(c *fixtures.Cluster) {
+		fixtures.PutKeys(c.T, c.Services[1], "job/1", "job/10", "a", "b", "c", "d")
+		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{{"GET /v1/watch?prefix=job/1&exact&after=1", "", 410, "list the keys again"}})
+		w := httptest.NewRecorder()
+		go c.Services[1].Handler().ServeHTTP(w,
+			httptest.NewRequestWithContext(c.Ctx, http.MethodGet, "/v1/list?prefix=job/1&exact&follow", nil))
+		synctest.Wait()
+		fixtures.PutKeys(c.T, c.Services[1], "job/10", "job/1")
+		synctest.Wait()
+		got := regexp.MustCompile(`.*"progress".*\n`).ReplaceAllString(w.Body.String(), "")
+		if want := `{"key":"job/1","value":"","revision":1}` + "\n" + `{"key":"job/1","value":"","revision":8}` + "\n"; got != want {
+			c.Errorf("got %s, want %s", got, want)
 		}
 	})
 }

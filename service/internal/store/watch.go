@@ -137,6 +137,10 @@ func (s *Store) SendChanges(
 	return w.run(ctx, responses, failed)
 }
 
+// listAgain is the advice for a watch that can't continue. Reading a single key would not help, because that returns the
+// revision of the key's last change, which may be older than the history.
+const listAgain = "list the keys again, and watch after the revision of the list"
+
 // FirstRevision admits a watch, and returns the revision after which the watch begins. If the request names none, that
 // is the store's revision after a linearizable read.
 //
@@ -155,8 +159,8 @@ func (s *Store) FirstRevision(ctx context.Context, r *api.WatchRequest) (uint64,
 	view := s.machine.View()
 	if r.GetCluster() != 0 && r.GetCluster() != own {
 		return 0, apierror.New(protocol.Forgotten,
-			fmt.Sprintf("revision %d belongs to cluster %016x, and this is cluster %016x: read again, and watch from there",
-				r.GetAfter(), r.GetCluster(), own),
+			fmt.Sprintf("revision %d belongs to cluster %016x, and this is cluster %016x: %s",
+				r.GetAfter(), r.GetCluster(), own, listAgain),
 			"oldest", fmt.Sprint(view.Revision()), protocol.ServerCluster, fmt.Sprintf("%016x", own))
 	}
 	if r.After != nil && r.GetAfter() <= view.Revision() {
@@ -173,9 +177,8 @@ func (s *Store) FirstRevision(ctx context.Context, r *api.WatchRequest) (uint64,
 	case r.GetAfter() > view.Revision():
 		return 0, apierror.New(protocol.Forgotten,
 			fmt.Sprintf("revision %d is later than the store's, %d: it belongs to another cluster, "+
-				"or to the time before a restore: read again, and watch from there",
-				r.GetAfter(), view.Revision()), "oldest", fmt.Sprint(view.Revision()), protocol.ServerCluster,
-			fmt.Sprintf("%016x", own))
+				"or to the time before a restore: %s", r.GetAfter(), view.Revision(), listAgain),
+			"oldest", fmt.Sprint(view.Revision()), protocol.ServerCluster, fmt.Sprintf("%016x", own))
 	}
 	return r.GetAfter(), nil
 }
@@ -308,7 +311,7 @@ func (w *watcher) deliver(
 			if _, err := w.pull(ctx, 0); err != nil {
 				if reason, _ := errorinfo.Reason(err); reason == protocol.Forgotten {
 					return apierror.New(protocol.TooSlow,
-						"the watcher was too slow, and the next change has been compacted: read again, and watch from there")
+						"the watcher was too slow, and the next change has been compacted: "+listAgain)
 				}
 				return err
 			}
