@@ -97,7 +97,11 @@ groups:
           summary: "The disk takes {{ $value | humanizeDuration }} to make a write durable."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessfsyncslow
       - alert: DriftlessDiskFilling
-        expr: 'driftless_disk_free_bytes{job=~".+"} / driftless_disk_size_bytes{job=~".+"} < 0.15 or predict_linear(driftless_disk_free_bytes{job=~".+"}[6h], 24 * 3600) < 0'
+        # The log grows until it is compacted, so the prediction counts its space as free. A log that can't be compacted
+        # is caught by the first condition.
+        expr: |-
+          driftless_disk_free_bytes{job=~".+"} / driftless_disk_size_bytes{job=~".+"} < 0.15
+          or predict_linear((driftless_disk_free_bytes{job=~".+"} + driftless_log_segment_bytes{job=~".+"})[6h:1m], 24 * 3600) < 0
         for: 15m
         labels:
           severity: warning

@@ -229,6 +229,29 @@ tests:
             exp_annotations:
               summary: "The disk is nearly full, or will be within a day."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdiskfilling
+  - name: DriftlessDiskFilling predicts the growth of other files, and not that of a log that is compacted
+    interval: 5m
+    input_series:
+      - series: 'driftless_disk_size_bytes{job="c",instance="healthy"}'
+        values: '1000x150'
+      - series: 'driftless_disk_free_bytes{job="c",instance="healthy"}'
+        values: '900-4x99 900-4x50'
+      - series: 'driftless_log_segment_bytes{job="c",instance="healthy"}'
+        values: '50+4x99 50+4x50'
+      - series: 'driftless_disk_size_bytes{job="c",instance="filling"}'
+        values: '1000x150'
+      - series: 'driftless_disk_free_bytes{job="c",instance="filling"}'
+        values: '900-5x49 750-5x49 600-5x50'
+      - series: 'driftless_log_segment_bytes{job="c",instance="filling"}'
+        values: '50+2x49 50+2x49 50+2x50'
+    alert_rule_test:
+      - eval_time: 7h
+        alertname: DriftlessDiskFilling
+        exp_alerts:
+          - exp_labels: {job: "c", instance: "filling", severity: "warning"}
+            exp_annotations:
+              summary: "The disk is nearly full, or will be within a day."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdiskfilling
   - name: DriftlessQuotaFilling
     interval: 1m
     input_series:
