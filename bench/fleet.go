@@ -18,7 +18,8 @@ import (
 
 const fleetUsage = "usage: bench fleet [--json] [--watchers n] [--holders n] [--systems pattern] " +
 	"[--loads watchers,holders] [--events pause,crash,restart,outage] " +
-	"[--idle duration] [--pause duration] [--outage duration] [--settle duration] [--patience duration] [--dir folder]"
+	"[--idle duration] [--pause duration] [--outage duration] [--restart-wait duration] " +
+	"[--settle duration] [--patience duration] [--dir folder]"
 
 // runFleet compares what many clients cost, and how they recover from trouble at the servers.
 func runFleet(args []string, out io.Writer) (err error) {
@@ -32,12 +33,13 @@ func runFleet(args []string, out io.Writer) (err error) {
 	flags.DurationVar(&o.Idle, "idle", 10*time.Second, "for how long the idle cost is measured")
 	flags.DurationVar(&o.Pause, "pause", 3*time.Second, "for how long all servers are paused")
 	flags.DurationVar(&o.Outage, "outage", 30*time.Second, "for how long there is no quorum")
+	flags.DurationVar(&o.RestartWait, "restart-wait", 6*time.Second, "for how long a restarted server runs before the next one stops")
 	flags.DurationVar(&o.Settle, "settle", 5*time.Second, "the quiet time after the start and after each recovery")
 	flags.DurationVar(&o.Patience, "patience", time.Minute, "how long a recovery may take")
 	if flags.Parse(args) != nil || flags.NArg() > 0 {
 		return errors.New(fleetUsage)
 	}
-	if min(o.Watchers, o.Holders) < 1 || min(o.Idle, o.Pause, o.Outage, o.Patience) <= 0 || o.Settle < 0 {
+	if min(o.Watchers, o.Holders) < 1 || min(o.Idle, o.Pause, o.Outage, o.Patience) <= 0 || min(o.Settle, o.RestartWait) < 0 {
 		return errors.New(fleetUsage)
 	}
 	if o.Systems, err = regexp.Compile(*systems); err != nil {

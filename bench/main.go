@@ -44,7 +44,8 @@
 //
 //	pause      all servers are stopped with SIGSTOP for 3 s
 //	crash      the leader is killed, and is started again once the clients are current
-//	restart    each server is stopped gracefully and started again, the leader last
+//	restart    each server is stopped gracefully and started again, the leader last, with the manual's wait
+//	           of 6 s before the next one stops (--restart-wait)
 //	outage     the leader and a follower are killed, and are started again after 30 s
 //
 // After each event, a probe with a connection to each server tries a write every 20 ms. The output has one row per

@@ -192,7 +192,7 @@ func TestTheFleetsOfBothSystemsBecomeCurrentAfterEachEvent(t *testing.T) {
 			t.Run(load+" of "+system, func(t *testing.T) {
 				t.Parallel()
 				var out bytes.Buffer
-				args := strings.Fields("fleet --json --watchers 3 --holders 3 --idle 50ms --pause 50ms --outage 50ms --settle 0")
+				args := strings.Fields("fleet --json --watchers 3 --holders 3 --idle 50ms --pause 50ms --outage 50ms --restart-wait 50ms --settle 0")
 				err := run(append(args, "--systems", system, "--loads", load, "--events", events, "--dir", t.TempDir()), &out)
 				var r servers.FleetResult
 				if err := errors.Join(err, json.Unmarshal(out.Bytes(), &r)); err != nil {

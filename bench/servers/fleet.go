@@ -20,6 +20,7 @@ type FleetOptions struct {
 	Events            []string       // "pause", "crash", "restart" or "outage", in the order in which they happen
 	Idle              time.Duration  // for which the idle cost is measured
 	Pause, Outage     time.Duration  // the lengths of these events
+	RestartWait       time.Duration  // for which a restarted server runs before the next one stops
 	Settle            time.Duration  // the quiet time after the start and after each recovery
 	Patience          time.Duration  // for a recovery
 	Folder            string         // where the nodes' folders are; they are removed

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 )
 
 // A fleetEvent is trouble at the servers.
@@ -22,9 +21,6 @@ var fleetEvents = map[string]fleetEvent{
 	"restart": {disturb: (*fleet).restartInTurn},
 	"outage":  {disturb: (*fleet).loseQuorum},
 }
-
-// restartPause is how long a restarted server runs before the next one stops.
-const restartPause = time.Second
 
 func (f *fleet) pauseAll(ctx context.Context) error {
 	for _, p := range f.processes {
@@ -56,7 +52,7 @@ func (f *fleet) restartInTurn(ctx context.Context) error {
 		if _, err := f.leaderLast(ctx); err != nil {
 			return err
 		}
-		if err := sleep(ctx, restartPause); err != nil {
+		if err := sleep(ctx, f.options.RestartWait); err != nil {
 			return err
 		}
 	}

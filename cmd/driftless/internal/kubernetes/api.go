@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 const (
@@ -128,6 +129,7 @@ type serverPod struct {
 	present   bool // it exists, and is not being deleted
 	running   bool // its container runs
 	ready     bool
+	justReady bool // it became ready less than clientsReturnTime ago
 	stuck     bool // the pod can't be scheduled, or its container fails to start
 	outdated  bool // the rollout is to replace it
 }
@@ -140,7 +142,10 @@ func (k *kubernetesAPI) pod(ctx context.Context, set string, id uint32, revision
 			Labels                 map[string]string
 		}
 		Status struct {
-			Conditions        []struct{ Type, Status string }
+			Conditions []struct {
+				Type, Status       string
+				LastTransitionTime time.Time
+			}
 			ContainerStatuses []struct {
 				Name  string
 				State struct {
@@ -158,7 +163,10 @@ func (k *kubernetesAPI) pod(ctx context.Context, set string, id uint32, revision
 	p.uid, p.present = object.Metadata.UID, object.Metadata.DeletionTimestamp == ""
 	p.outdated = object.Metadata.Labels["controller-revision-hash"] != revision
 	for _, c := range object.Status.Conditions {
-		p.ready = p.ready || c.Type == "Ready" && c.Status == "True"
+		if c.Type == "Ready" && c.Status == "True" {
+			p.ready = true
+			p.justReady = isJustReady(time.Since(c.LastTransitionTime))
+		}
 		p.stuck = p.stuck || c.Type == "PodScheduled" && c.Status == "False"
 	}
 	for _, c := range object.Status.ContainerStatuses {

@@ -30,6 +30,9 @@ import (
 const (
 	rolloutInterval    = 2 * time.Second
 	rolloutStepTimeout = time.Minute
+	// clientsReturnTime is how long a restarted server runs before the next one stops. Clients dial it again within
+	// five seconds. If the next server stopped sooner, many clients would need a TLS handshake at the same moment.
+	clientsReturnTime = 6 * time.Second
 )
 
 // RolloutCommand is `driftless cluster rollout`.
@@ -270,6 +273,9 @@ func nextPod(pods []serverPod, ask func() (*clusterview.Status, error)) (*server
 	}
 	switch missing := missingServers(pods, status); {
 	case len(missing) == 0:
+		if i := slices.IndexFunc(pods, func(p serverPod) bool { return p.justReady && p.id != next.id }); i >= 0 {
+			return nil, fmt.Errorf("clients are still returning to pod %s", pods[i].name)
+		}
 		return next, nil
 	case len(missing) == 1 && int(missing[0]) <= len(pods) && pods[missing[0]-1].outdated && !catchesUp(status, missing[0]):
 		return &pods[missing[0]-1], nil
@@ -277,6 +283,11 @@ func nextPod(pods []serverPod, ask func() (*clusterview.Status, error)) (*server
 		return nil, fmt.Errorf("these servers are missing: %v; see 'driftless cluster status'", missing)
 	}
 }
+
+// isJustReady reports whether clients may still be returning to a pod, given the age of its Ready condition. Kubernetes
+// rounds the condition's time down to a second. That time is from the clock of the pod's node, so a time far in the
+// future must not hold up the rollout.
+func isJustReady(age time.Duration) bool { return age.Abs() < clientsReturnTime+time.Second }
 
 // catchesUp reports whether a missing server is a learner that follows the leader. Its pod must not be replaced yet: an
 // upgrade that also adds servers starts them with the old revision, and a server that is interrupted while it joins

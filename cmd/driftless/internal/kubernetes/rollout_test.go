@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 )
 
 // rolloutScene makes pods and a status of one word for each server. A word has o if the pod is outdated, u if it is not
 // ready, c if its container does not run, d if it is being deleted, s if the server is silent, e if it stands for
-// election, l if it is a learner, and x if it is a member without a pod.
+// election, l if it is a learner, j if the pod has just become ready, and x if it is a member without a pod.
 func rolloutScene(scene string) ([]serverPod, *clusterview.Status) {
 	var pods []serverPod
 	status := &clusterview.Status{Leader: 1, Term: 7, Settled: true}
@@ -31,7 +32,7 @@ func rolloutScene(scene string) ([]serverPod, *clusterview.Status) {
 		if !has("x") {
 			pods = append(pods, serverPod{
 				id: id, name: fmt.Sprint("pod-", id), present: !has("d"), running: !has("c"),
-				ready: !has("uc"), stuck: has("c"), outdated: has("o"),
+				ready: !has("uc"), stuck: has("c"), outdated: has("o"), justReady: has("j"),
 			})
 		}
 	}
@@ -79,6 +80,32 @@ func TestARolloutReplacesAPodOnlyIfNoOtherServerIsMissing(t *testing.T) {
 		pods, status := rolloutScene(scene)
 		if got := rolloutDecision(pods, status, nil); got != want {
 			t.Errorf("%s: %s, want %s", scene, got, want)
+		}
+	}
+}
+
+func TestARolloutLetsClientsReturnOnlyBeforeItStopsAnotherServingPod(t *testing.T) {
+	for scene, want := range map[string]string{
+		"o o j":  "wait",
+		"oj o o": "wait",
+		"o o oj": "pod-3",
+		"oc o j": "pod-1",
+		"os o j": "pod-1",
+		"j - -":  "done",
+	} {
+		pods, status := rolloutScene(scene)
+		if got := rolloutDecision(pods, status, nil); got != want {
+			t.Errorf("%s: got %s, want %s", scene, got, want)
+		}
+	}
+}
+
+func TestClientsGetSixSecondsToReturnAndAWrongClockStopsNoRollout(t *testing.T) {
+	for age, want := range map[time.Duration]bool{
+		-time.Hour: false, -time.Second: true, 6900 * time.Millisecond: true, 10 * time.Second: false,
+	} {
+		if got := isJustReady(age); got != want {
+			t.Errorf("%v after the rounded time: got %t, want %t", age, got, want)
 		}
 	}
 }
