@@ -172,7 +172,7 @@ func (s *Service) connectClients(a *assembly) {
 	s.mux = port.New(&port.Config{
 		Listener: c.Listener, TLS: c.TLS, Expires: s.guard.HasRules(),
 		Problems: a.owned.Problems(), Causes: a.owned.TurnedAway,
-		Certificates: &failures.Certificates{Problems: a.owned.Problems(), Refusals: a.owned.RefusedCertificates()},
+		Certificates: &failures.Certificates{Problems: a.owned.Problems(), Refusals: a.owned.RefusedCertificates(), TLS: c.TLS},
 	})
 	s.cluster = &clusterServer{
 		Manager: s.members, Restorer: s.restorer, Streams: s.bulk, testHooks: testHooks{s},

@@ -2,10 +2,12 @@
 package ratelog
 
 import (
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"maps"
 	"net"
+	"strings"
 	"sync"
 	"time"
 )
@@ -23,10 +25,13 @@ const (
 )
 
 // StableMessage returns the text of an error without the addresses of a connection, which have another
-// port each time.
+// port each time, and without the current time, which the error of an expired certificate contains.
 func StableMessage(err error) string {
 	if failed, is := errors.AsType[*net.OpError](err); is {
 		return failed.Op + ": " + failed.Err.Error()
+	}
+	if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.Expired {
+		return strings.Replace(err.Error(), invalid.Detail, "", 1)
 	}
 	return err.Error()
 }

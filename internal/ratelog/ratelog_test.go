@@ -2,6 +2,7 @@ package ratelog_test
 
 import (
 	"bytes"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -44,6 +45,19 @@ func TestAWarningAboutAnotherPortIsTheSame(t *testing.T) {
 	}
 	if lines := strings.Count(output.String(), "refused"); lines != 1 {
 		t.Errorf("%d lines about one port scanner", lines)
+	}
+}
+
+func TestAWarningAboutAnExpiredCertificateIsTheSameAtAnyTime(t *testing.T) {
+	var output bytes.Buffer
+	var warnings ratelog.Logger
+	expired := &x509.Certificate{Raw: []byte{0}}
+	for second := range int64(100) {
+		_, err := expired.Verify(x509.VerifyOptions{Roots: x509.NewCertPool(), CurrentTime: time.Unix(second, 0)})
+		warnings.Warn(slog.New(slog.NewTextHandler(&output, nil)), "refused", "a", fmt.Errorf("no handshake: %w", err))
+	}
+	if lines := strings.Count(output.String(), "expired"); lines != 1 {
+		t.Errorf("got %d lines about one certificate, want 1", lines)
 	}
 }
 

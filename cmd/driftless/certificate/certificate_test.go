@@ -2,14 +2,17 @@ package certificate_test
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
+	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 )
 
 // issued writes an authority's certificate and one that it has signed.
@@ -98,6 +101,35 @@ func TestPeersKnowEachOtherByTheirAuthority(t *testing.T) {
 	if a, _ := handshake(t, peer.ServerConfig(), &tls.Config{InsecureSkipVerify: true}); a == nil {
 		t.Error("a peer without a certificate is accepted")
 	}
+}
+
+func TestOnlyACertificateOfATrustedCAIsCalledExpired(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		folder := t.TempDir()
+		a, err := certificate.NewAuthority("ours")
+		if err != nil {
+			t.Fatal(err)
+		}
+		own, err := a.IssueFor(time.Second, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, "job")
+		if err != nil {
+			t.Fatal(err)
+		}
+		pair, err := tls.X509KeyPair(own, own)
+		if err != nil {
+			t.Fatal(err)
+		}
+		stranger, ours := issued(t, folder, "stranger"), issued(t, folder, "ours")
+		if err := os.WriteFile(ours.Authority, a.PEM(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		for files, want := range map[certificate.Files]string{ours: "has expired", stranger: "unknown authority"} {
+			err := open(t, files).ServerConfig().VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}})
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
+	})
 }
 
 func TestAPeerMustHaveTheNameIfThereIsOne(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/driftless-raft/driftless/internal/access"
 	"github.com/driftless-raft/driftless/internal/userfile"
 )
 
@@ -161,16 +162,11 @@ func (k *Reloader) verify(s *tls.ConnectionState, usage x509.ExtKeyUsage) error 
 	if len(s.PeerCertificates) == 0 {
 		return errors.New("the other side has no certificate")
 	}
-	others := x509.NewCertPool()
-	for _, c := range s.PeerCertificates[1:] {
-		others.AddCert(c)
-	}
-	leaf := s.PeerCertificates[0]
-	_, err := leaf.Verify(x509.VerifyOptions{
-		Roots: k.current().trusted, Intermediates: others, DNSName: k.files.Name, KeyUsages: []x509.ExtKeyUsage{usage},
+	err := access.Verify(s.PeerCertificates, x509.VerifyOptions{
+		Roots: k.current().trusted, DNSName: k.files.Name, KeyUsages: []x509.ExtKeyUsage{usage},
 	})
 	if err != nil {
-		return fmt.Errorf("the certificate of %s is not accepted: %w", leaf.Subject, err)
+		return fmt.Errorf("the certificate of %s is not accepted: %w", s.PeerCertificates[0].Subject, err)
 	}
 	return nil
 }
