@@ -55,6 +55,9 @@ type Config struct {
 	// Certificates holds the TLS settings whose certificates are monitored for expiry. Each key names a use, such as
 	// "clients" or "peers", and becomes a label of the metric. A certificate that expires soon, or is not valid, is
 	// also reported as a problem in the server's status and log.
+	//
+	// GetCertificate and GetClientCertificate are called every two seconds, outside of any handshake, so their argument
+	// has no context and no connection. If such a call panics, its certificate is not monitored.
 	Certificates map[string]*tls.Config
 	// MaxClockErrorPPM is the clock drift that read leases tolerate, in parts per million. It is only exported as a
 	// metric, so set it to the same value as [server.Config.MaxClockErrorPPM]. The default is 500.
@@ -98,6 +101,7 @@ const (
 // example because it duplicates a metric.
 func New(config *Config) (*Admin, error) {
 	a := &Admin{config: *config, listener: config.Listener}
+	a.config.shieldStatusAt()
 	a.observer = &clusterObserver{config: &a.config, began: make(chan struct{})}
 	if a.config.Logger == nil {
 		a.config.Logger = slog.New(slog.DiscardHandler)
@@ -170,6 +174,7 @@ const index = `/console/                the server and its cluster as a page, fo
 // Collectors of the Config.
 func Collector(config *Config) prometheus.Collector {
 	own := *config
+	own.shieldStatusAt()
 	own.MaxClockErrorPPM, own.Logger = cmp.Or(own.MaxClockErrorPPM, defaultClockErrorPPM), cmp.Or(own.Logger, slog.New(slog.DiscardHandler))
 	return &collector{config: &own, observer: new(clusterObserver)}
 }
@@ -179,7 +184,7 @@ func (a *Admin) registry() (*prometheus.Registry, error) {
 	registry.MustRegister(&collector{config: &a.config, observer: a.observer}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for _, c := range a.config.Collectors {
-		if err := registry.Register(c); err != nil {
+		if err := registry.Register(shieldedCollector{c}); err != nil {
 			return nil, fmt.Errorf("admin: one of Config.Collectors can't be registered: %w", err)
 		}
 	}

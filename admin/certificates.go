@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/problems"
 )
 
@@ -31,20 +32,21 @@ func (c *Config) reportCertificates() {
 	}
 }
 
-// presentedBy returns the certificate that is presented now, or nil if that is unknown.
+// presentedBy returns the certificate that is presented now, or nil if that is unknown. A callback may rightly rely on
+// the context and the connection of a real handshake, so its panic is not reported as a bug of the application.
 func presentedBy(settings *tls.Config) *x509.Certificate {
 	if settings == nil {
 		return nil
 	}
 	var shown *tls.Certificate
 	if settings.GetCertificate != nil {
-		shown, _ = settings.GetCertificate(&tls.ClientHelloInfo{})
+		_ = hosting.Shield("GetCertificate", func() { shown, _ = settings.GetCertificate(&tls.ClientHelloInfo{}) })
 	}
 	if shown == nil && len(settings.Certificates) > 0 {
 		shown = &settings.Certificates[0]
 	}
 	if shown == nil && settings.GetClientCertificate != nil { // settings for peers serve through GetConfigForClient
-		shown, _ = settings.GetClientCertificate(&tls.CertificateRequestInfo{})
+		_ = hosting.Shield("GetClientCertificate", func() { shown, _ = settings.GetClientCertificate(&tls.CertificateRequestInfo{}) })
 	}
 	if shown == nil || len(shown.Certificate) == 0 {
 		return nil

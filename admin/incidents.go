@@ -53,10 +53,12 @@ func (a *Admin) summaries(ctx context.Context, since time.Time) []recording.File
 	var downloads sync.WaitGroup
 	for i := 0; i < len(members) && a.config.RecorderAt != nil; i++ {
 		downloads.Go(func() {
-			if recorder, err := a.config.RecorderAt(members[i].GetClientAddress()); err == nil {
-				request := &api.RecordingRequest{Seconds: uint32(recentTime.Seconds())}
-				files[i], _ = operator.Download(ctx, recorder.Recent, request, clusterview.StatusTimeout)
-			}
+			_ = a.config.shield("admin.Config.RecorderAt", func() { // After a panic, the member counts as silent.
+				if recorder, err := a.config.RecorderAt(members[i].GetClientAddress()); err == nil {
+					request := &api.RecordingRequest{Seconds: uint32(recentTime.Seconds())}
+					files[i], _ = operator.Download(ctx, recorder.Recent, request, clusterview.StatusTimeout)
+				}
+			})
 		})
 	}
 	downloads.Wait()
