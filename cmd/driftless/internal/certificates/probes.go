@@ -60,7 +60,6 @@ func (all Set) RefusedMembers(ctx context.Context, others []server.MemberStatus)
 		known.follow(c.Reloader.InUse())
 		earlier := known.byAddress
 		known.byAddress = map[string]probe{}
-		var wildcards []wildcardMember
 		for i := range others {
 			address := others[i].ClientAddress
 			if c.Use == ForPeers {
@@ -72,14 +71,10 @@ func (all Set) RefusedMembers(ctx context.Context, others []server.MemberStatus)
 				result = result.repeatIfDue(ctx, c.Reloader.PeerConfig(), address)
 			}
 			known.byAddress[address] = result
-			if c.reliesOnWildcard(result.presented) {
-				wildcards = append(wildcards, wildcardMember{others[i].ID, result.presented})
-			}
 			if warning := c.warningOf(result.verdict, &others[i]); warning != "" {
 				warnings = append(warnings, warning)
 			}
 		}
-		c.renewal.wildcardMembers.Store(&wildcards)
 	}
 	return warnings
 }

@@ -15,8 +15,9 @@ type renewal struct {
 	hasFailed atomic.Bool // The files could not be read at some time.
 	probes    probes
 
-	needsExactName  bool // The certificate is for peers, under access rules.
-	wildcardMembers atomic.Pointer[[]wildcardMember]
+	needsExactName bool // The certificate is for peers, under access rules.
+	foundNames     atomic.Pointer[foundNames]
+	savedNames     []byte // These bytes are in the data directory.
 }
 
 // Open loads the files of a server.

@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
+	"github.com/driftless-raft/driftless/internal/datadir"
+	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 )
@@ -182,30 +185,77 @@ func TestAServerWarnsOnceAChainAtThePeerPortLinksTheCAs(t *testing.T) {
 	}
 }
 
-func TestAServerWithTheExactNameAcceptsOnlyTheWildcardsOfItsMembersAndWarns(t *testing.T) {
+// newWildcardPKI returns the certificates of members with and without the exact peer-name, and of an application.
+func newWildcardPKI(t *testing.T) *pki {
+	t.Helper()
 	p := newPKI(t)
 	p.issue("server", "root")
 	p.issue("exact", "root", "peers.apps.svc")
 	p.issue("member", "root", "*.apps.svc")
 	p.issue("shop", "root", "*.apps.svc")
-	listener, err := tls.Listen("tcp", "127.0.0.1:0", p.load("member", oneCA+withRules).config.Server.TLS)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	go func() {
-		probe, err := listener.Accept()
-		if err == nil {
-			_, _ = io.Copy(io.Discard, probe)
-			_ = probe.Close()
+	return p
+}
+
+// restartAndProbe starts a server with the exact name in the working directory. It lets the server probe members 2, 3
+// and so on, at whose addresses the given certificates are presented. An empty name stands for a member that is down.
+func (p *pki) restartAndProbe(presented ...string) protectedServer {
+	p.t.Helper()
+	others := make([]server.MemberStatus, len(presented))
+	for i, name := range presented {
+		others[i].ID = raft.ID(i + 2)
+		if name == "" {
+			continue
 		}
-	}()
-	s := p.load("exact", oneCA+withRules)
-	others := []server.MemberStatus{{Address: listener.Addr().String()}}
-	others[0].ID = 2
-	s.certificates.RefusedMembers(t.Context(), others)
+		listener, err := tls.Listen("tcp", "127.0.0.1:0", p.load(name, oneCA+withRules).config.Server.TLS)
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		p.t.Cleanup(func() { _ = listener.Close() })
+		go func() {
+			probe, err := listener.Accept()
+			if err == nil {
+				_, _ = io.Copy(io.Discard, probe)
+				_ = probe.Close()
+			}
+		}()
+		others[i].Address = listener.Addr().String()
+	}
+	s, directory := p.load("exact", oneCA+withRules), datadir.At(environment.Environment{}, ".")
+	s.certificates.RecallNames(directory)
+	s.certificates.RefusedMembers(p.t.Context(), others)
+	s.certificates.LearnNames(directory, others, true)
+	return s
+}
+
+func TestAServerWithTheExactNameAcceptsOnlyTheWildcardsOfItsMembersAndWarns(t *testing.T) {
+	p := newWildcardPKI(t)
+	s := p.restartAndProbe("member")
 	member, shop := s.peerPortAccepts(p.chains["member"]), s.peerPortAccepts(p.chains["shop"])
 	if got := s.mistakes(); !member || shop || !strings.Contains(got, "server 2") {
 		t.Errorf("got member %t, application %t and %q, want true, false and a warning of server 2", member, shop, got)
+	}
+}
+
+func TestWhatAServerHasFoundAtItsMembersDecidesAboutWildcardsAfterARestart(t *testing.T) {
+	for name, row := range map[string]struct {
+		before, after []string
+		presented     string
+		want          bool
+	}{
+		"an application at a stopped member's address": {[]string{"exact", "exact"}, []string{"exact", "shop"}, "shop", false},
+		"an application at a new member's address":     {[]string{"exact"}, []string{"exact", "shop"}, "shop", false},
+		"a member that has moved":                      {[]string{"member", "exact"}, []string{"", ""}, "member", true},
+		"a member that was down":                       {[]string{"exact", ""}, []string{"exact", "member"}, "member", true},
+		"a second member":                              {nil, []string{"member"}, "member", true},
+		"a replaced certificate":                       {[]string{"member", ""}, []string{"exact", ""}, "member", false},
+		"a removed member":                             {[]string{"", "member"}, []string{""}, "member", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newWildcardPKI(t)
+			p.restartAndProbe(row.before...)
+			if got := p.restartAndProbe(row.after...).peerPortAccepts(p.chains[row.presented]); got != row.want {
+				t.Errorf("got accepted: %t, want %t", got, row.want)
+			}
+		})
 	}
 }

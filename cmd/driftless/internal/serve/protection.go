@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/certificates"
 	"github.com/driftless-raft/driftless/internal/access"
+	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/server"
@@ -127,7 +128,8 @@ func (r review) report(list *problems.List) {
 }
 
 // keepReviewing keeps a server's list of problems up to date until the context ends.
-func (s *Settings) keepReviewing(ctx context.Context, running *service.Service) {
+func (s *Settings) keepReviewing(ctx context.Context, running *service.Service, directory *datadir.Directory) {
+	s.certificates.RecallNames(directory)
 	// The first round runs at once, because members with a wildcard certificate are refused until they are probed.
 	for len(s.certificates) > 0 {
 		status, err := running.Server().Status(ctx)
@@ -136,7 +138,8 @@ func (s *Settings) keepReviewing(ctx context.Context, running *service.Service) 
 		}
 		isSelf := func(m server.MemberStatus) bool { return m.Member == status.Identity.Self }
 		others := slices.DeleteFunc(slices.Clone(status.Members), isSelf)
-		refused := s.certificates.RefusedMembers(ctx, others) // The review uses what these probes have found.
+		refused := s.certificates.RefusedMembers(ctx, others) // The next two steps use what these probes have found.
+		s.certificates.LearnNames(directory, others, len(others) < len(status.Members))
 		found := s.review(len(others) > 0)
 		found.mistakes = append(found.mistakes, refused...)
 		found.report(problemsOf(running))
