@@ -25,10 +25,11 @@ func (b *entryBatch) keep(count int) {
 	}
 }
 
-// Apply applies the committed entries, after loading a snapshot if necessary. It returns how many entries it has
-// applied, and when it began to apply them. It does nothing unless the state machine is free. With a slow state machine
-// it returns early, so that reads get their share: see [Applier.HasHadItsTurn]. [Applier.Err] reports any failure.
-func (a *Applier) Apply() (applied int, begun time.Time) {
+// Apply applies the committed entries up to the index limit, after loading a snapshot if necessary. It returns how many
+// entries it has applied, and when it began to apply them. It does nothing unless the state machine is free. With a
+// slow state machine it returns early, so that reads get their share: see [Applier.HasHadItsTurn]. [Applier.Err]
+// reports any failure.
+func (a *Applier) Apply(limit raft.Index) (applied int, begun time.Time) {
 	expected, hasOffered := 0, false
 	mayContinue := func() bool {
 		return a.Err() == nil && a.settings.Diverged() == nil && (applied == 0 || expected > 0 || !a.HasHadItsTurn(begun))
@@ -43,6 +44,9 @@ func (a *Applier) Apply() (applied int, begun time.Time) {
 			}
 			a.unreadable = err
 			continue
+		}
+		for count > 0 && a.batch.entries[count-1].Index > limit {
+			count--
 		}
 		if count == 0 {
 			break
