@@ -108,10 +108,12 @@ func (s *scheduler) checkpoint(p *Process) {
 }
 
 // checkpointOutside lets a stall end while gRPC spins in a goroutine without a process. Clients start such goroutines
-// during the simulator's own requests. Only a spin gets here twice in one instant.
+// during the simulator's own requests. Only a spin gets here twice in one instant. The spinning goroutine also yields,
+// because nothing preempts it, and it may wake before the goroutine that was held.
 func (s *scheduler) checkpointOutside() {
 	if time.Now().Equal(s.outsideAt) {
 		time.Sleep(time.Until(s.StallEnd()))
+		runtime.Gosched()
 	}
 	s.outsideAt = time.Now()
 }
