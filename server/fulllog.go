@@ -8,7 +8,8 @@ import (
 )
 
 // A fullLog keeps a cluster going while logs are full, on this server or on its peers. A log counts as full when it has
-// no free entry or byte, or when it has refused a batch while the disk lacks space.
+// no free entry or byte, or when it has refused a batch and no snapshot has made room since: the disk may lack space, or
+// the snapshot may fail, hang or be slow.
 //
 // Raft alone does not handle that. A leader with a full log refuses all commands, but its heartbeats keep the other
 // servers from replacing it. And a new leader must commit an entry before any log can be compacted. So a fullLog does
@@ -22,17 +23,19 @@ import (
 //     in its log with an unknown outcome: see [fullLog.blockedByFullPeers].
 type fullLog struct {
 	*replica
-	leaders *leaders
+	leaders  *leaders
+	snapshot *snapshotTask
 
 	peers fullPeers
 	// netTimeFull rises while the log is full, and falls at the same rate while it is not, down to 0. A simple timer
-	// would not do, because a log may have space for a few entries after each snapshot, and be full again at once.
+	// would not do, because a log may have space for a few entries after each snapshot, and be full again at once. It
+	// has an upper limit, so that a log that was full for hours does not count as full for hours after its repair.
 	netTimeFull time.Duration
 	wasFull     bool // The log was full at updatedAt.
 	updatedAt   time.Time
 
-	// refusedCount and refusedBytes describe the last batch of commands for which the disk had no space. They return to
-	// 0 once such a batch would fit.
+	// refusedCount and refusedBytes describe the last batch of commands for which the log had no room. They return to 0
+	// once such a batch would fit, or once compaction has done what it can, because the batch may exceed the whole log.
 	refusedCount, refusedBytes int
 
 	logged     bool      // The full log is on the list of problems.
@@ -49,7 +52,7 @@ func (f *fullLog) update(full bool, now time.Time) {
 	f.wasFull, f.updatedAt = full, now
 }
 
-// noteRefused makes the log count as full until a batch as large as the refused entries would fit.
+// noteRefused records a batch for which the log had no room.
 func (f *fullLog) noteRefused(entries []raft.Entry) {
 	f.refusedCount, f.refusedBytes = len(entries), 0
 	for i := range entries {
@@ -63,10 +66,11 @@ func (f *fullLog) noteRefused(entries []raft.Entry) {
 // ten election timeouts apart.
 func (f *fullLog) transferIfFull() {
 	now := time.Now()
-	if f.logTakes(f.refusedCount, f.refusedBytes) {
+	if f.logTakes(f.refusedCount, f.refusedBytes) || !f.snapshot.isOutstanding() {
 		f.refusedCount, f.refusedBytes = 0, 0
 	}
 	f.update(f.isLogFull() || f.refusedCount > 0, now)
+	f.netTimeFull = min(f.netTimeFull, 2*f.config.ElectionTimeout)
 	switch {
 	case f.netTimeFull == 0:
 		if f.logged {

@@ -19,11 +19,13 @@ import (
 type virtualServers struct {
 	*testing.T
 	*memhosts.Hosts
+
+	configure func(*server.Config) // Unless it is nil, it changes the configuration before each start.
 }
 
 func withVirtualServers(t *testing.T, test func(v virtualServers)) {
 	t.Helper()
-	virtualtime.Test(t, func(t *testing.T) { test(virtualServers{t, memhosts.New()}) })
+	virtualtime.Test(t, func(t *testing.T) { test(virtualServers{T: t, Hosts: memhosts.New()}) })
 }
 
 func (v virtualServers) succeed(err error) {
@@ -47,6 +49,9 @@ func (v virtualServers) start(id raft.ID, machine statemachine.Streaming) *serve
 	config := &server.Config{
 		Directory: "/data", Listener: v.Network.Listen(memhosts.PeerAddress(id)),
 		Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14}, JournalBytes: -1,
+	}
+	if v.configure != nil {
+		v.configure(config)
 	}
 	environment.Set(config, v.Environment(id))
 	s, err := server.New(config, statemachine.Adapt(machine))

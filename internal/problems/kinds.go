@@ -181,7 +181,7 @@ var (
 	})
 	FullLog = add(Kind{
 		Name: "full-log", Text: "its log is full, and no space becomes free", FollowsFullDisk: true,
-		Remedy: "Free space, and check the volume.",
+		Remedy: "Free space, and check the volume. If snapshots fail or hang, fix the application.",
 		Event:  "nothing can be written here: the log is full, and no space becomes free",
 	})
 	NoSpaceForSnapshot = add(Kind{
