@@ -68,8 +68,8 @@ func (b *snapshotBudget) limit(to io.Writer) io.Writer {
 // worse than waiting for disk space.
 const spoolInMemoryBytesMax = 256 << 20
 
-// spool returns a spool, which is a temporary file in the data directory. A database passes through the spool if the
-// feature level needs a snapshot's length before its contents. If the disk can't hold both the spool and the snapshot,
+// spool returns a spool, which is a temporary file in the data directory. A streamed state passes through the spool if
+// the feature level needs a snapshot's length before its contents. If the disk can't hold both the spool and the snapshot,
 // a small spool is moved into memory.
 func (b *snapshotBudget) spool(directory *datadir.Directory) hosting.Spool {
 	return func(write func(io.Writer) error, read func(io.Reader, uint64) error) (err error) {
