@@ -43,8 +43,8 @@ type Config struct {
 	ClientAddress string
 	// Peers maps member IDs to the addresses at which those members listen for peers. The server uses such an address
 	// until it learns a newer address, for example because the member connects. The initial members of a cluster need
-	// Peers to find each other, unless you call [Server.Locate]. You also need Peers if the addresses of all members
-	// have changed at once.
+	// Peers to find each other, unless you call [Server.Locate]. You also need Peers if so many members have moved
+	// at once that they can't elect a leader. Otherwise [Server.AddVoter] can correct a member's address.
 	Peers map[raft.ID]string
 	// TLS secures the connections between members with mutual TLS. If TLS is nil, the connections are neither encrypted
 	// nor authenticated.

@@ -22,6 +22,7 @@ import (
 //
 //	the ID belongs to another incarnation --> remove that member, if it is silent and the new server listens
 //	the ID is free                        --> replicate the server's address, and add it as a learner
+//	the server is silent at its address   --> replicate the address that the caller has given, once
 //	the server is a learner               --> promote it, which the core accepts once it has caught up
 //	the server is a voter                 --> done, once the configuration is settled
 //
@@ -36,7 +37,8 @@ import (
 // [Server.Join]. The member is the new server's ID and incarnation, and the address is where it listens for peers.
 //
 // The server is a learner until it has caught up with the log. AddVoter blocks until the server is a voter and that
-// change is committed, or until ctx ends. If the server is a voter already, AddVoter does nothing.
+// change is committed, or until ctx ends. If the server is a member already, but does not respond at the address that
+// the leader knows, AddVoter corrects that address. So call it again after a member has moved.
 //
 // If another incarnation has the same ID, such as the same server before it lost its disk, AddVoter replaces that
 // member. It first waits for three election timeouts, to be sure that the old member is silent.
@@ -45,25 +47,27 @@ import (
 // members. A replacement is refused with the same code if the old member still responds, or if nothing listens at the
 // address. A server whose binary is too old for the cluster is refused with [ErrNotUpgraded], and stays a learner.
 //
-// An error can leave the change half done. To continue, call AddVoter again on the current leader. That call can also
-// correct the address of a learner that does not respond.
+// An error can leave the change half done. To continue, call AddVoter again on the current leader.
 func (s *Server) AddVoter(ctx context.Context, member raft.Member, address string) error {
 	var reached time.Time
-	mayCorrect := address != ""
+	begun, mayCorrect := time.Now(), address != ""
 	return s.changeMembers(ctx, func(now *Status) (bool, error) {
-		switch at := now.indexOf(member.ID); {
-		case at >= 0 && now.Members[at].Member == member && now.Members[at].Voter && now.Settled:
-			return true, nil
-		case at >= 0 && now.Members[at].Member == member:
-			learner := &now.Members[at]
-			learner.Voter = true
-			// The address is corrected only once, and only for a silent learner. A member that responds has told its
-			// own address, and its next handshake does so again, so a second correction would only fill the log.
-			if mayCorrect && !learner.Heard && learner.Address != address {
-				err := s.Introduce(ctx, member.ID, address, learner.ClientAddress)
-				mayCorrect = err != nil
-				return false, err
+		at := now.indexOf(member.ID)
+		isMember := at >= 0 && now.Members[at].Member == member
+		switch {
+		// A member that responds has told its own address, so the caller's address is wrong or only spelled differently.
+		// A member that has just moved still counts as heard, so only a response during this call is proof.
+		case isMember && mayCorrect && now.Members[at].Address != address && !s.hasHeardSince(ctx, member.ID, begun):
+			if now.Members[at].Heard {
+				return false, errNotYet
 			}
+			err := s.Introduce(ctx, member.ID, address, now.Members[at].ClientAddress)
+			mayCorrect = err != nil
+			return false, cmp.Or[error](err, errNotYet)
+		case isMember && now.Members[at].Voter && now.Settled:
+			return true, nil
+		case isMember:
+			now.Members[at].Voter = true
 		case at < 0 && len(now.Members) < raft.MaxMembers:
 			now.Members = append(now.Members, MemberStatus{Member: member})
 			return false, s.Introduce(ctx, member.ID, address, "")
@@ -84,6 +88,15 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 		}
 		return false, nil
 	})
+}
+
+// hasHeardSince reports whether a member is this server, or has sent it a message after the given time.
+func (s *Server) hasHeardSince(ctx context.Context, id raft.ID, since time.Time) bool {
+	var hasHeard bool
+	err := s.inLoop(ctx, func(m *mainLoop) {
+		hasHeard = id == m.driver.Node().Self().ID || m.leaders.lastContact[id].After(since)
+	})
+	return err == nil && hasHeard
 }
 
 // checkListens returns an error unless something accepts connections at the address of a replacement server.

@@ -51,3 +51,40 @@ func TestAddVoterWithoutAnAddressKeepsThatOfASilentLearner(t *testing.T) {
 		}
 	})
 }
+
+// The leader has moved too, so the member that moves next can't find it.
+func TestAddVoterCorrectsTheAddressOfAVoterThatHasMoved(t *testing.T) {
+	for _, absence := range []time.Duration{0, time.Minute} {
+		withVirtualServers(t, func(v virtualServers) {
+			servers, _ := v.startTallies(3)
+			v.succeed(servers[1].Close(v.Context()))
+			v.port = "7301"
+			v.succeed(servers[2].Close(v.Context()))
+			leader := v.start(2, new(tally))
+			for v.statusOf(leader).Role != raft.Leader {
+				_ = servers[0].Transfer(v.Context(), memberWith(2))
+				time.Sleep(100 * time.Millisecond)
+			}
+			time.Sleep(absence)
+			moved := v.start(3, new(tally))
+			v.succeed(leader.AddVoter(v.within(time.Minute), memberWith(3), moved.Address()))
+			time.Sleep(5 * time.Second)
+			if err := moved.Read(v.within(time.Second), raft.Linearizable, nil); err != nil {
+				v.Errorf("a read after an absence of %v: got %v, want success", absence, err)
+			}
+		})
+	}
+}
+
+func TestAddVoterKeepsTheAddressOfAVoterThatAnswers(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		leader, _ := v.startPair(new(ledger.Ledger))
+		other := memhosts.PeerAddress(9)
+		v.succeed(leader.AddVoter(v.within(time.Second), memberWith(1), other))
+		v.succeed(leader.AddVoter(v.within(time.Second), memberWith(2), other))
+		time.Sleep(10 * time.Second)
+		if got := v.Network.Dials(other); got != 0 {
+			v.Errorf("got %d dials of the other address, want 0", got)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"net"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ type virtualServers struct {
 	*memhosts.Hosts
 
 	configure func(*server.Config) // Unless it is nil, it changes the configuration before each start.
+	port      string               // Unless it is empty, servers that start listen for peers on this port instead of the usual one.
 }
 
 func withVirtualServers(t *testing.T, test func(v virtualServers)) {
@@ -46,8 +48,12 @@ func memberWith(id raft.ID) raft.Member { return raft.Member{ID: id, Incarnation
 
 func (v virtualServers) start(id raft.ID, machine statemachine.Streaming) *server.Server {
 	v.Helper()
+	address := memhosts.PeerAddress(id)
+	if v.port != "" {
+		address = net.JoinHostPort(memhosts.Host(id), v.port)
+	}
 	config := &server.Config{
-		Directory: "/data", Listener: v.Network.Listen(memhosts.PeerAddress(id)),
+		Directory: "/data", Listener: v.Network.Listen(address),
 		Storage: wal.Options{SegmentBytes: 2 << 20, Entries: 1 << 14}, JournalBytes: -1,
 	}
 	if v.configure != nil {
