@@ -7,6 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/ledger"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
 )
 
 func TestAddVoterUsesACorrectedAddress(t *testing.T) {
@@ -86,5 +87,28 @@ func TestAddVoterKeepsTheAddressOfAVoterThatAnswers(t *testing.T) {
 		if got := v.Network.Dials(other); got != 0 {
 			v.Errorf("got %d dials of the other address, want 0", got)
 		}
+	})
+}
+
+func TestAServerThatHasAskedTooEarlyJoinsLater(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		early := v.start(2, new(ledger.Ledger))
+		if err := early.Join(v.Context(), &raft.Identity{Self: memberWith(2)}); err == nil {
+			v.Error("joining with the cluster ID of an empty server: got success, want a refusal")
+		}
+		leader := v.startLeader(1, new(ledger.Ledger))
+		v.succeed(early.Join(v.Context(), &raft.Identity{Cluster: v.statusOf(leader).Identity.Cluster, Self: memberWith(2)}))
+		v.succeed(leader.AddVoter(v.within(time.Minute), memberWith(2), early.Address()))
+	})
+}
+
+func TestASingleServerWithTheClusterIDZeroServesAfterARestart(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		s := v.start(1, new(tally))
+		initial := raft.Configuration{Members: [raft.MaxMembers]raft.Member{memberWith(1)}, Voters: 1}
+		v.succeed(s.Bootstrap(v.Context(), &raft.Identity{Self: memberWith(1)}, &initial))
+		v.succeed(s.Close(v.Context()))
+		s = v.start(1, new(tally))
+		v.succeed(v.proposeAnywhere([]*server.Server{s}, []byte("x"), 5*time.Second, time.Second))
 	})
 }

@@ -52,10 +52,20 @@ func (s *Server) Locate(ctx context.Context, id raft.ID, address, clientAddress 
 //
 // Join returns when the identity is durable. It does not contact the cluster: the server takes part once you have
 // called [Server.AddVoter] on the leader. Join is refused with [raft.NotEmpty] if the server already belongs to a
-// cluster, and with [raft.BadConfiguration] if the member ID is 0.
+// cluster, and with [raft.BadConfiguration] if the member ID or the cluster ID is 0. A server that is not a member yet
+// shows the cluster ID 0, so ask again later.
 func (s *Server) Join(ctx context.Context, identity *raft.Identity) error {
-	return s.setIdentity(ctx, identity, func(m *mainLoop) *Error { return errorOfRefusal(m.driver.Join(m.log, identity)) })
+	return s.setIdentity(ctx, identity, func(m *mainLoop) *Error {
+		// Bootstrap accepts the cluster ID 0, because a single server works with it. But no member of such a cluster
+		// accepts a connection from a peer, so a server that joined it would be blocked permanently.
+		if identity.Cluster == 0 {
+			return &Error{Code: raft.BadConfiguration, Err: errNoClusterID}
+		}
+		return errorOfRefusal(m.driver.Join(m.log, identity))
+	})
 }
+
+var errNoClusterID = errors.New("the cluster ID is 0, as a server shows it that is not a member yet: ask that server again later")
 
 func errorOfRefusal(r raft.Refusal) *Error {
 	if r.Code == raft.OK {
