@@ -50,6 +50,7 @@ func (m *mainLoop) loaded(s *raft.Snapshot, begun time.Time) {
 	if replacesDoubted && m.applier.FlushLog() == nil {
 		m.comparison.clearMismatch()
 	}
+	m.first.noteReplaced()
 	m.comparison.recordDigest()
 	m.proposals.resolveBySnapshot(s.Index)
 	m.config.Logger.Info("loaded a snapshot", "index", uint64(s.Index), "bytes", s.Size)

@@ -53,12 +53,15 @@ func (m *mainLoop) callBack() {
 		m.spans = nil
 		m.applier.Call(func() {
 			for _, s := range spans {
-				if err := hosting.Shield("the tracer", func() { m.config.Tracer.Ended(s) }); err != nil {
-					hosting.ReportPanic(m.config.problems, err)
-				}
+				m.passToTracer(s)
 			}
 		})
 	}
+}
+
+// passToTracer gives a finished span to the tracer, and logs the tracer's panic. Any goroutine may call it.
+func (r *replica) passToTracer(s *Span) {
+	hosting.ReportPanic(r.config.problems, hosting.Shield("the tracer", func() { r.config.Tracer.Ended(s) }))
 }
 
 // takeAnswers returns the calls that have completed since the last notification, and marks them as no longer in flight,

@@ -134,6 +134,7 @@ const (
 	defaultCommandBytes    = 1 << 20
 	maxCommandBytes        = protocol.CommandLimitMax
 	defaultClockErrorPPM   = 500
+	clockErrorPPMMax       = 999_999
 	defaultSnapshotRate    = 64 << 20
 	defaultJournalBytes    = 64 << 20
 	chunkBytes             = 256 << 10
@@ -191,12 +192,16 @@ func (c *Config) setDefaultsAndCheck() error {
 	switch {
 	case c.Directory == "":
 		return &ConfigError{"Directory", `""`, "the path of a directory"}
+	case c.Heartbeat < 0 && c.ElectionTimeout > 0:
+		return &ConfigError{"Heartbeat", c.Heartbeat, "positive"}
 	case c.Heartbeat <= 0 || c.ElectionTimeout < 3*c.Heartbeat || c.ElectionTimeout > time.Hour:
 		return &ConfigError{"ElectionTimeout", c.ElectionTimeout, fmt.Sprintf("at least three times Heartbeat, %v, and at most an hour", c.Heartbeat)}
 	case c.CommandBytes < 1 || c.CommandBytes > maxCommandBytes+c.host.headerBytes:
 		return &ConfigError{"CommandBytes", c.CommandBytes, "from 1 to 8,388,608"}
 	case c.TLS != nil && !requiresClientCertificate(c.TLS):
 		return &ConfigError{"TLS.ClientAuth", c.TLS.ClientAuth, "RequireAndVerifyClientCert, since otherwise any client could claim to be a member"}
+	case c.MaxClockErrorPPM > clockErrorPPMMax:
+		return &ConfigError{"MaxClockErrorPPM", c.MaxClockErrorPPM, "below 1,000,000"}
 	case c.SnapshotRate < chunkBytes:
 		return &ConfigError{"SnapshotRate", c.SnapshotRate, "at least 262,144 bytes a second"}
 	}

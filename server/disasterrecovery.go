@@ -83,7 +83,7 @@ func (c *Config) ReadForRecovery(machine statemachine.Machine, committed func())
 	if err := hosted.CheckForRecovery(); err != nil {
 		return nil, fmt.Errorf("server: %w", err)
 	}
-	return recovery{env: environment.Of(c)}.read(c.Directory, hosted, committed)
+	return recovery{env: environment.Of(c), before: hosted.RecoverBefore}.read(c.Directory, hosted, committed)
 }
 
 // A recovery reads the data directory of a stopped server after its cluster has permanently lost its quorum.

@@ -82,15 +82,14 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Unwrap returns [Error.Err]. If the request was refused because this server is not the leader, the result also matches
-// [ErrNotLeader].
-func (e *Error) Unwrap() error {
+// Unwrap returns [Error.Err].
+func (e *Error) Unwrap() error { return e.Err }
+
+// Is makes [errors.Is] match [ErrNotLeader] if the request was refused because this server is not the leader.
+func (e *Error) Is(target error) bool {
 	// Together with an Err, the code NoLeader means that the server lacks data, which can happen to a leader too.
-	isNotLeader := e.Code == raft.NotLeader || e.Code == raft.NoLeader && e.Err == nil
-	if isNotLeader && !e.Unknown {
-		return errors.Join(ErrNotLeader, e.Err)
-	}
-	return e.Err
+	isNotLeader := e.Code == raft.NotLeader || (e.Code == raft.NoLeader && e.Err == nil)
+	return target == ErrNotLeader && isNotLeader && !e.Unknown
 }
 
 // init keeps one request's error from being matched in another's, when it is the cause that ended a shared context.

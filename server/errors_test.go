@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/driftless-raft/driftless/raft"
@@ -15,5 +16,12 @@ func TestAnErrorSaysTheOutcomeTheReasonAndTheLeader(t *testing.T) {
 		if err.Error() != want {
 			t.Errorf("got %q, want %q", err, want)
 		}
+	}
+}
+
+func TestARefusalByAFollowerMatchesErrNotLeaderAndUnwrapsToItsCause(t *testing.T) {
+	err := &Error{Code: raft.NotLeader, Err: ErrBusy}
+	if got := errors.Unwrap(err); got != ErrBusy || !errors.Is(err, ErrNotLeader) { //nolint:errorlint // identity is the promise
+		t.Errorf("got the cause %v and a match: %t, want %v and a match", got, errors.Is(err, ErrNotLeader), ErrBusy)
 	}
 }

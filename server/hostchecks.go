@@ -21,11 +21,7 @@ func (c *Config) distrustsClock() bool {
 // time service may slew a clock. Only the leader's bound determines a lease, so the margin also covers voters that run
 // earlier releases.
 func (c *Config) clockErrorPPM() uint32 {
-	const largest = 999_999
-	if c.MaxClockErrorPPM > largest {
-		return c.MaxClockErrorPPM // The core rejects this value.
-	}
-	return min(c.MaxClockErrorPPM+platform.MaxSlewPPM, largest)
+	return min(c.MaxClockErrorPPM+platform.MaxSlewPPM, clockErrorPPMMax)
 }
 
 // warnOfPlatform reports a problem if the server can't rely on this computer's clock, or on the locks of its file

@@ -1,7 +1,10 @@
 package server_test
 
 import (
+	"bytes"
+	"io"
 	"runtime"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,5 +65,58 @@ func TestAServerKeepsNoCopyOfTheSnapshotItHasLoaded(t *testing.T) {
 	}
 	if err := second.Close(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+// A bulkyStream streams heavyBytes of one value, and notes the most live heap at the end of a snapshot.
+type bulkyStream struct {
+	value byte
+	heap  *atomic.Uint64
+}
+
+func (bulkyStream) Apply(raft.Index, []byte) []byte { return nil }
+func (bulkyStream) Query([]byte) []byte             { return nil }
+func (bulkyStream) Restore(io.Reader) error         { return nil }
+
+func (b bulkyStream) Snapshot() (write func(io.Writer) error, release func(), err error) {
+	return func(to io.Writer) error {
+		chunk := bytes.Repeat([]byte{b.value}, 64<<10)
+		for range heavyBytes / len(chunk) {
+			if _, err := to.Write(chunk); err != nil {
+				return err
+			}
+		}
+		b.heap.Store(max(b.heap.Load(), heap()))
+		return nil
+	}, nil, nil
+}
+
+func TestAnInitialStateReachesAnotherMemberWithoutACopyInMemory(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	var most atomic.Uint64
+	var servers []*server.Server
+	for value := range byte(2) {
+		s, err := server.New(&server.Config{Directory: t.TempDir()}, statemachine.Adapt(bulkyStream{value + 1, &most}))
+		must(err)
+		t.Cleanup(func() { _ = s.Close(t.Context()) })
+		servers = append(servers, s)
+	}
+	before := heap()
+	initial := raft.Configuration{Voters: 0b11, Members: [raft.MaxMembers]raft.Member{memberWith(1), memberWith(2)}}
+	for i, s := range servers {
+		must(s.Locate(t.Context(), initial.Members[1-i].ID, servers[1-i].Address(), ""))
+		must(s.Bootstrap(t.Context(), &raft.Identity{Cluster: 7, Self: initial.Members[i]}, &initial))
+	}
+	for _, s := range servers {
+		_, err := s.Applied(t.Context(), 1)
+		must(err)
+	}
+	if got, want := most.Load(), before+heavyBytes*3/4; got > want {
+		t.Errorf("got a live heap of %d MiB during a snapshot, want at most %d", got>>20, want>>20)
 	}
 }

@@ -184,7 +184,7 @@ func (s ownedServer) Propose(ctx context.Context, command []byte, term raft.Term
 		r.trace = s.config.Tracer.Sampled(ctx)
 	}
 	err = s.submit(ctx, r)
-	s.reportReply(ctx, r, err, time.Now(), func(reply *Span) { s.config.Tracer.Ended(reply) })
+	s.reportReply(ctx, r, err, time.Now(), s.loop.passToTracer)
 	if err != nil {
 		return nil, err
 	}

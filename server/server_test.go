@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -126,6 +127,29 @@ func TestAnAddressOfAllInterfacesNeedsAdvertise(t *testing.T) {
 			_ = s.Close(t.Context()) // it must not have started
 		}
 	}
+}
+
+func TestAnInvalidStorageOptionIsAConfigError(t *testing.T) {
+	config := &server.Config{Directory: t.TempDir()}
+	config.Storage.SegmentBytes = 1
+	_, err := server.New(config, new(register.Machine))
+	if got, is := errors.AsType[*server.ConfigError](err); !is || got.Field != "Storage.SegmentBytes" || got.Error() != err.Error() {
+		t.Errorf("got %v, want a ConfigError for Storage.SegmentBytes", err)
+	}
+}
+
+// A panickingTracer samples every command.
+type panickingTracer struct{}
+
+func (panickingTracer) Sampled(context.Context) server.Trace { return server.Trace{ID: [16]byte{1}} }
+func (panickingTracer) Ended(*server.Span)                   { panic("a bug") }
+
+func TestACommandSucceedsAlthoughTheTracerPanics(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		v.configure = func(c *server.Config) { c.Tracer = panickingTracer{} }
+		_, err := v.startLeader(1, new(tally)).Propose(v.Context(), []byte("x"))
+		v.succeed(err)
+	})
 }
 
 // BenchmarkPropose proposes commands from 1, 64 and 1,024 goroutines.

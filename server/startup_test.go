@@ -37,8 +37,7 @@ func TestAServerThatDoesNotStartSaysWhyAndReleasesWhatItHolds(t *testing.T) {
 			"server: ElectionTimeout is 2s": func(c *Config) { c.Heartbeat = time.Second },
 			"SegmentBytes":                  func(c *Config) { c.Storage.SegmentBytes = 1 },
 			`server: Advertise is ""`:       func(c *Config) { c.Listener = memnet.New().Listen("0.0.0.0:7300") },
-
-			"server: the core does not start: refused: a setting is out of range": func(c *Config) { c.MaxClockErrorPPM = 1_000_000 },
+			"server: MaxClockErrorPPM is":   func(c *Config) { c.MaxClockErrorPPM = 1_000_000 },
 		} {
 			s.settings = valid
 			s.settings.Listener = memnet.New().Listen("peer-1")

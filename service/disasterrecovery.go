@@ -40,20 +40,14 @@ func ReadForRecoveryBefore(directory string, entry raft.Index) (*RecoveredData, 
 
 // ReadForRecovery is like [ReadForRecoveryBefore], and reads the data directory c.Server.Directory.
 func (c *Config) ReadForRecovery(before raft.Index) (*RecoveredData, error) {
-	s, last := &RecoveredData{}, before-1 // If before is 0, last wraps around to the highest index.
-	machine, view := store.MachineUpTo(last)
+	s := new(RecoveredData)
+	machine, view := store.MachineForRecovery()
+	machine.RecoverBefore = before
 	found, err := c.Server.ReadForRecovery(machine, func() { s.CommittedView = view() })
 	if err != nil {
 		return nil, err
 	}
 	s.RecoveredData, s.LatestView = *found, view()
-	s.Applied = min(s.Applied, last)
-	if last < s.Snapshot {
-		return nil, fmt.Errorf("service: entry %d can't be left out, because the snapshot has all up to %d", before, s.Snapshot)
-	}
-	if before != 0 && s.Identity.Cluster == 0 {
-		return nil, fmt.Errorf("service: entry %d can't be left out, because only a snapshot can be read: %w", before, s.Damage)
-	}
 	record, err := keyrestore.Read(c.directory())
 	if err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
@@ -243,4 +244,21 @@ func TestRecoveryDoesNotCountAnEntryThatIsLeftOutAsApplied(t *testing.T) {
 	if got, want := left.Applied, whole.Last-1; got != want {
 		t.Errorf("got %d as the last applied entry, want %d", got, want)
 	}
+}
+
+func TestRecoveryReportsTheTermOfTheLastEntryThatIsNotLeftOut(t *testing.T) {
+	fixtures.WithCluster(t, 1, fixtures.ShortLog, func(c *fixtures.Cluster) {
+		fixtures.PutKeys(c.T, c.Services[1], "a")
+		want := c.Status(1)
+		c.Kill(1)
+		c.Start(1)
+		c.Leader()
+		fixtures.PutKeys(c.T, c.Services[1], "b")
+		c.Kill(1)
+		got, err := (&service.Config{Server: *c.ServerConfig(1)}).ReadForRecovery(want.Last + 1)
+		expect.Success(c, err)
+		if got.AppliedTerm != want.Term {
+			c.Errorf("got term %d, want %d", got.AppliedTerm, want.Term)
+		}
+	})
 }

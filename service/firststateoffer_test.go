@@ -1,18 +1,23 @@
 package service_test
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
+	"github.com/driftless-raft/driftless/statemachine"
 )
 
 var (
@@ -275,5 +280,112 @@ func TestOnlyAMemberWithMoreDataThanTheChosenStateWarnsThatItIsReplaced(t *testi
 			d.expectText(id, texts[0])
 			fixtures.ExpectLogged(d.Cluster, id, warning, want)
 		}
+	})
+}
+
+// replacedDuringRestarts interrupts the restore of server 3 three times. Before each restart, it passes the server's
+// database to a function. It returns the names of the server's backups.
+func replacedDuringRestarts(t *testing.T, reopen func(file *ledgerFile, start int)) (backups []string) {
+	t.Helper()
+	withLedgerFiles(t, differentHeads, equalRows, func(l *ledgerFiles) {
+		l.Start()
+		l.bootstrap(1, 2)
+		expect.Success(l, l.write(" new"))
+		l.files[3].readTime = 10 * time.Second
+		l.bootstrap(3)
+		for start := range 3 {
+			time.Sleep(15 * time.Second)
+			l.Kill(3)
+			reopen(l.files[3], start)
+			l.Start(3)
+		}
+		l.Until("server 3 has the cluster's state", func() bool { return l.Services[3].Barrier(l.Ctx) == nil })
+		entries, err := l.Files(3).ReadDir(memcluster.Directory)
+		expect.Success(l, err)
+		for _, entry := range entries {
+			if strings.HasPrefix(entry.Name(), "first-state") {
+				backups = append(backups, entry.Name())
+			}
+		}
+	})
+	slices.Sort(backups)
+	return backups
+}
+
+func TestRestartsDuringARestoreLeaveOneCopyOfTheDatabase(t *testing.T) {
+	got := replacedDuringRestarts(t, func(file *ledgerFile, start int) { file.head = fmt.Sprint("opened ", start) })
+	if want := []string{"first-state.backup"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestADatabaseThatIsExchangedDuringARestoreHasItsOwnCopy(t *testing.T) {
+	got := replacedDuringRestarts(t, func(file *ledgerFile, _ int) { file.rows = manyRows + manyRows[:1000] })
+	if want := []string{"first-state-2.backup", "first-state.backup"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAStateInMemoryMayChangeWithARestartWhileAnInitialMemberIsAbsent(t *testing.T) {
+	withDiaries(t, false, [3]string{"at 10:00", "at 10:00", "at 10:00"}, func(d *diaries) {
+		d.Start(1, 2)
+		bootstrapAmong(d.Cluster, 3, 1, 2)
+		time.Sleep(10 * time.Second)
+		follower := 3 - d.Leader()
+		d.texts[follower] = "at 10:01"
+		d.Restart(follower)
+		d.expectText(follower, "at 10:00")
+	})
+}
+
+// withOfferedText runs a test in which servers 1 and 2 have agreed on a text by an offer, and server 3 has not started.
+func withOfferedText(t *testing.T, test func(*diaries)) {
+	t.Helper()
+	withDiaries(t, false, [3]string{manyRows + "a", manyRows + "b", manyRows + "c"}, func(d *diaries) {
+		d.Start(1, 2)
+		bootstrapAmong(d.Cluster, 3, 1, 2)
+		d.awaitReady(1, 2)
+		time.Sleep(10 * time.Second)
+		test(d)
+	})
+}
+
+func TestALateMemberJoinsAlthoughTheOthersNoLongerLoadTheirInitialData(t *testing.T) {
+	withOfferedText(t, func(d *diaries) {
+		want, err := d.NewClient(1).Query(d.Ctx, nil, client.Linearizable)
+		expect.Success(d, err)
+		for id := raft.ID(1); id <= 2; id++ {
+			d.texts[id] = "nothing"
+			d.Restart(id)
+		}
+		d.Start(3)
+		bootstrapAmong(d.Cluster, 3, 3)
+		d.expectText(3, string(want))
+	})
+}
+
+func TestARestartWithMoreDefaultsInMemoryWarnsOfNoLoss(t *testing.T) {
+	withOfferedText(t, func(d *diaries) {
+		d.texts[2] += manyRows
+		d.Restart(2)
+		d.awaitReady(2)
+		fixtures.ExpectLogged(d.Cluster, 2, "which may hold more data", 0)
+	})
+}
+
+// A refusingDiary can't restore any snapshot.
+type refusingDiary struct{ diary }
+
+func (*refusingDiary) Restore(io.Reader) error { return errors.New("the schema is too new") }
+
+func TestAFailedRestoreOfAnOfferReportsItsOwnError(t *testing.T) {
+	withOfferedText(t, func(d *diaries) {
+		s := fixtures.StartWith(d.Cluster, 3, func(c *service.Config) {
+			c.Machine = statemachine.Adapt(&refusingDiary{diary{text: d.texts[3]}})
+		})
+		bootstrapAmong(d.Cluster, 3, 3)
+		expect.Outcome(d.T, s.Wait(), "", "the schema is too new")
+		_ = s.Close(d.Ctx) // It returns the same error.
+		delete(d.Services, 3)
 	})
 }

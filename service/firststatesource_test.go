@@ -136,14 +136,21 @@ func withLedgerFiles(t *testing.T, heads, rows [3]string, test func(*ledgerFiles
 
 func (l *ledgerFiles) bootstrap(ids ...raft.ID) {
 	l.Helper()
-	initial := &raft.Configuration{Voters: 0b111}
-	for slot := range 3 {
+	bootstrapAmong(l.Cluster, 3, ids...)
+}
+
+// bootstrapAmong bootstraps some of a number of initial members. Unlike the method of the cluster, it returns before the
+// first election.
+func bootstrapAmong(c *fixtures.Cluster, size int, ids ...raft.ID) {
+	c.Helper()
+	initial := &raft.Configuration{Voters: 1<<size - 1}
+	for slot := range size {
 		initial.Members[slot] = raft.Member{ID: raft.ID(slot + 1), Incarnation: 1}
 	}
 	for _, id := range ids {
 		identity := &raft.Identity{Cluster: memcluster.ID, Self: initial.Members[id-1]}
-		if err := l.Services[id].Server().Bootstrap(l.Ctx, identity, initial); err != nil {
-			l.Fatal(err)
+		if err := c.Services[id].Server().Bootstrap(c.Ctx, identity, initial); err != nil {
+			c.Fatal(err)
 		}
 	}
 }

@@ -3,9 +3,9 @@ package service
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"sync"
 
@@ -65,20 +65,17 @@ type Service struct {
 // called. It does not wait for a cluster or a leader: use [Service.Ready] for that.
 //
 // New returns an error if a setting is invalid, if it can't listen on an address, or if it can't open the data
-// directory, for example because another server is using it.
+// directory, for example because another server is using it. It then closes the listeners in config.
 func New(config *Config) (*Service, error) {
 	c := *config
 	if err := c.prepare(); err != nil {
-		if c.Listener != nil {
-			err = errors.Join(err, c.Listener.Close())
-		}
-		return nil, err
+		return nil, c.closeListeners(err)
 	}
 	if c.Listener == nil {
 		c.Address = cmp.Or(c.Address, "127.0.0.1:0")
 		listener, err := environment.Of(&c.Server).Listen(c.Address)
 		if err != nil {
-			return nil, fmt.Errorf("service: can't listen for clients: %w", err)
+			return nil, c.closeListeners(fmt.Errorf("service: can't listen for clients: %w", err))
 		}
 		c.Listener = listener
 	}
@@ -86,9 +83,19 @@ func New(config *Config) (*Service, error) {
 	s := &Service{config: &c, logger: c.Server.Logger}
 	s.sessions.inUse = make(chan struct{}, ownSessionsMax)
 	if err := s.start(); err != nil {
-		return nil, errors.Join(err, c.Listener.Close())
+		return nil, c.closeListeners(err)
 	}
 	return s, nil
+}
+
+// closeListeners closes the listeners that [New] owns after it has failed, and returns the reason of that failure.
+func (c *Config) closeListeners(reason error) error {
+	for _, listener := range []net.Listener{c.Listener, c.Server.Listener} {
+		if listener != nil {
+			_ = listener.Close() // A failed server.New has closed its listener already.
+		}
+	}
+	return reason
 }
 
 // Ready blocks until the server is a member of a cluster and knows a leader. With [Config.Members], it blocks until the

@@ -66,9 +66,12 @@ func TestAServiceThatCantStartSaysWhyAndClosesItsListener(t *testing.T) {
 		{service.Config{Machine: kv.New(1)}, `Directory is ""`},
 	} {
 		listener := &closeRecorder{Listener: memnet.New().Listen(memhosts.Address(1))}
+		forPeers := &closeRecorder{Listener: memnet.New().Listen(memhosts.PeerAddress(1))}
 		c.config.Listener = listener
-		if expect.Outcome(t, expect.ErrOf(service.New(&c.config)), "", c.want); !listener.closed {
-			t.Errorf("after %q the listener is open", c.want)
+		c.config.Server.Listener = forPeers
+		expect.Outcome(t, expect.ErrOf(service.New(&c.config)), "", c.want)
+		if !listener.closed || !forPeers.closed {
+			t.Errorf("after %q: got the listeners closed: %t and %t, want both", c.want, listener.closed, forPeers.closed)
 		}
 	}
 }

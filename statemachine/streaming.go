@@ -51,11 +51,18 @@ type Streaming interface {
 // The result is meant for servers, which stream its snapshots. If you call its SnapshotBytes or Save method yourself,
 // each call writes a whole snapshot into memory. Its Load method reports any error from Restore as [WrongFormat], and
 // the state may have changed by then.
-func Adapt(m Streaming) Machine { return &adapted{m} }
+func Adapt(m Streaming) Machine { return &adapted{Streaming: m} }
 
 // adapted implements [Machine] for a [Streaming] state machine. The methods of Machine need a snapshot's length before
 // its bytes, so they buffer the snapshot in memory.
-type adapted struct{ Streaming }
+type adapted struct {
+	Streaming
+
+	restoreErr error
+}
+
+// RestoreError lets a server report why the last Load or LoadFrom has failed, since those return only a [Damage].
+func (a *adapted) RestoreError() error { return a.restoreErr }
 
 // Unwrap lets a server reach the [Streaming] state machine, to stream its snapshots and find its optional interfaces.
 func (a *adapted) Unwrap() Streaming { return a.Streaming }
@@ -86,7 +93,8 @@ func (a *adapted) Load(from []byte) Damage { return a.LoadFrom(bytes.NewReader(f
 
 // LoadFrom implements [StreamLoader].
 func (a *adapted) LoadFrom(from io.Reader) Damage {
-	if a.Restore(from) != nil {
+	a.restoreErr = a.Restore(from)
+	if a.restoreErr != nil {
 		return WrongFormat
 	}
 	if _, err := io.Copy(io.Discard, from); err != nil { // A decoder may stop before the end.

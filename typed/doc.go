@@ -14,7 +14,7 @@
 // This package suits a state of up to a few megabytes, because a server pauses while the state is encoded and copied
 // for a snapshot. The pause is about three times as long if the state includes a type that has a custom marshaller
 // and holds a pointer, slice or map, as big.Int does. For a larger state or a different encoding, implement
-// [statemachine.Machine] yourself.
+// [statemachine.Streaming] yourself.
 //
 // Stable: programs that use this package keep working in every later release.
 package typed

@@ -79,6 +79,15 @@ func (f Fingerprint) IsOf(saved io.Reader) bool {
 	return err == nil && f.Version != 0 && [16]byte(read.Sum(nil)) == f.Sum
 }
 
+// Resembles reads a saved state to its end, and reports whether it holds about as much data as the measured state.
+func (f Fingerprint) Resembles(saved io.Reader) bool {
+	var read counter
+	_, err := io.Copy(&read, saved)
+	other := f
+	other.Filled = read.filled
+	return err == nil && f.Version != 0 && !f.Exceeds(other) && !other.Exceeds(f)
+}
+
 // IsSameAs reports whether two states are known to be equal, because they were saved as the same bytes.
 func (f Fingerprint) IsSameAs(other Fingerprint) bool {
 	return f.Version != 0 && f.Sum == other.Sum && f.Digest == other.Digest

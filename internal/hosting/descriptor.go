@@ -60,6 +60,8 @@ type Descriptor struct {
 	// LoadStore replaces [Program.Load] for the store. If the state is a backup, first is the index at which the new
 	// cluster begins, and otherwise 0.
 	LoadStore func(from io.Reader, first raft.Index) statemachine.Damage
+	// RecoverBefore, unless it is 0, makes a disaster recovery leave out this entry and all later entries.
+	RecoverBefore raft.Index
 	// Classify reports whether a command is certainly the key-value store's, or certainly not. Both results may be
 	// false. It is nil for other state machines.
 	Classify func(command []byte) (isOwn, isForeign bool)
@@ -80,6 +82,12 @@ func (d *Descriptor) Recorded() RecordedSessions {
 		return recordedTable{d.Program.table}
 	}
 	return d.Sessions
+}
+
+// LoadWhole replaces the state of the sessions and of the inner state machine, from a snapshot that holds both. The
+// error is as for [Program.Load].
+func (d *Descriptor) LoadWhole(from io.Reader) (statemachine.Damage, error) {
+	return d.Program.explain(statemachine.LoadState(d.Machine, from))
 }
 
 // LoadProgram replaces the state of the inner state machine, which the sessions wrap.

@@ -30,6 +30,7 @@ type Program struct {
 	// ownDigest says that the digest is the user's, and not that of an adapter.
 	ownDigest bool
 	own       any              // own is the user's value, without the wrappers of this module.
+	restorer  restorer         // restorer is the result of [statemachine.Adapt], or nil.
 	table     *session.Machine // table is Machine if that is a session table, and otherwise nil.
 }
 
@@ -42,8 +43,9 @@ type Batcher interface {
 type (
 	digester   interface{ Digest() uint64 }
 	importer   interface{ StartsFromImport() bool }
-	adapted    interface{ Unwrap() statemachine.Streaming }
 	fsmAdapter interface{ AdaptedFSM() any }
+	adapted    interface{ Unwrap() statemachine.Streaming }
+	restorer   interface{ RestoreError() error }
 )
 
 // IgnoredForm is embedded by the machine of package typed, to tell [Program.VersionsWereIgnored] without a public name.
@@ -65,6 +67,7 @@ func programOf(m any) *Program {
 	}
 	p := &Program{own: m}
 	p.Machine, _ = m.(statemachine.Machine)
+	p.restorer, _ = m.(restorer)
 	if wrapper, is := m.(adapted); is {
 		p.own = wrapper.Unwrap()
 	}
@@ -138,7 +141,7 @@ func (p *Program) Needs(command []byte) uint32 {
 // Load replaces a machine's state by all of a stream. The error is the machine's own reason for the damage, if any.
 func (p *Program) Load(from io.Reader) (statemachine.Damage, error) {
 	if p.table != nil {
-		return p.table.LoadStream(from), nil
+		return p.explain(p.table.LoadStream(from))
 	}
 	if p.Streaming == nil {
 		return statemachine.LoadState(p.Machine, from), nil
@@ -150,4 +153,12 @@ func (p *Program) Load(from io.Reader) (statemachine.Damage, error) {
 		return statemachine.Truncated, err
 	}
 	return statemachine.Intact, nil
+}
+
+// explain adds the error of the application's Restore method to the result of a load through [Program.Machine].
+func (p *Program) explain(damage statemachine.Damage) (statemachine.Damage, error) {
+	if damage == statemachine.Intact || p.restorer == nil {
+		return damage, nil
+	}
+	return damage, p.restorer.RestoreError()
 }
