@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/driftless-raft/driftless/api"
+	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -187,12 +188,12 @@ var metrics = []metric{
 		},
 	},
 	{name: "driftless_disk_free_bytes", unit: "B", help: "Free space on the disk that holds the log.", read: func(r *scrape, e emitFunc) {
-		if free, _, known := diskSpace(r.config.Directory); known {
+		if free, _, known := environment.DiskSpace(r.config.Directory); known {
 			e(float64(free))
 		}
 	}},
 	{name: "driftless_disk_size_bytes", unit: "B", help: "Size of the disk that holds the log.", read: func(r *scrape, e emitFunc) {
-		if _, all, known := diskSpace(r.config.Directory); known {
+		if _, all, known := environment.DiskSpace(r.config.Directory); known {
 			e(float64(all))
 		}
 	}},

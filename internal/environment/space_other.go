@@ -2,5 +2,5 @@
 
 package environment
 
-// freeBytes reports that the free space is unknown on this system.
-func freeBytes(string) (uint64, bool) { return 0, false }
+// DiskSpace reports that the free space and the size of a disk are unknown on this system.
+func DiskSpace(string) (free, size uint64, known bool) { return 0, 0, false }

@@ -2,14 +2,13 @@ package environment
 
 import "golang.org/x/sys/windows"
 
-// freeBytes is how much can still be written to a directory's disk, or false if that is not
-// known.
-func freeBytes(directory string) (uint64, bool) {
+// DiskSpace returns how many bytes can still be written to a directory's disk and the disk's size, or false if they are
+// not known.
+func DiskSpace(directory string) (free, size uint64, known bool) {
 	name, err := windows.UTF16PtrFromString(directory)
 	if err != nil {
-		return 0, false
+		return 0, 0, false
 	}
-	var free uint64
-	err = windows.GetDiskFreeSpaceEx(name, &free, nil, nil)
-	return free, err == nil
+	err = windows.GetDiskFreeSpaceEx(name, &free, &size, nil)
+	return free, size, err == nil
 }

@@ -49,7 +49,10 @@ func (SystemFiles) SameFile(a, b fs.FileInfo) bool { return os.SameFile(a, b) }
 func (SystemFiles) EvalSymlinks(path string) (string, error) { return filepath.EvalSymlinks(path) }
 
 // FreeBytes implements [FileSystem].
-func (SystemFiles) FreeBytes(directory string) (uint64, bool) { return freeBytes(directory) }
+func (SystemFiles) FreeBytes(directory string) (uint64, bool) {
+	free, _, known := DiskSpace(directory)
+	return free, known
+}
 
 // SharedKind implements [FileSystem].
 func (SystemFiles) SharedKind(directory string) string { return platform.SharedFileSystem(directory) }
