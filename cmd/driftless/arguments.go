@@ -118,3 +118,25 @@ func refuseEmptyFlags(parsed *kong.Context, s cli.Streams) error {
 	}
 	return nil
 }
+
+// warnOfSurprises warns of a command line that probably does not mean what it seems to say. Released scripts may rely
+// on its actual meaning, so the command runs all the same.
+func warnOfSurprises(parsed *kong.Context, s cli.Streams) {
+	switch cli.CommandPath(parsed.Selected()) {
+	case "lock":
+		isAfterCommand := false
+		for _, step := range parsed.Path {
+			isAfterCommand = isAfterCommand || (step.Positional != nil && step.Positional.Name == "command")
+			if isAfterCommand && step.Flag != nil && !step.Resolved {
+				fmt.Fprintf(s.Err, "driftless: --%s applies to the lock, and is not passed to the command: %s\n",
+					step.Flag.Name, lockAdvice)
+			}
+		}
+	case "up":
+		if cli.GivenFlag(parsed, "nodes") == 0 {
+			fmt.Fprintln(s.Err, "driftless: --nodes 0 is ignored, so a new cluster gets the default number of nodes")
+		}
+	}
+}
+
+const lockAdvice = "put the lock's flags first and -- before the command, as in 'driftless lock NAME --ttl 30s -- ls -l'"

@@ -116,3 +116,11 @@ func TestABadNumberIsExplainedWithoutGoTypes(t *testing.T) {
 		checkUsageError(t, line, want)
 	}
 }
+
+func TestUpWarnsThatItIgnoresZeroNodes(t *testing.T) {
+	const want = "--nodes 0 is ignored"
+	// The directory can't be created, so no cluster starts.
+	if _, _, said := command(t, "up --nodes 0 --dir main.go/cluster"); !strings.Contains(said, want) {
+		t.Errorf("got %q, want %q", said, want)
+	}
+}

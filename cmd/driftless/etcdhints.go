@@ -12,7 +12,7 @@ var hints = []struct{ pattern, text string }{
 	{`^driftless( cluster)?: unexpected argument (member|endpoint)(,|$)`, "'driftless cluster status' shows the members and their health; 'driftless help cluster' lists how to change them."},
 	{`^driftless( cluster)?: unexpected argument move-leader(,|$)`, "'driftless cluster transfer' transfers leadership."},
 	{
-		`^driftless( (kv|cluster|context|bench).*)?: unknown flag --(endpoints|cacert|cert)(,|$)`,
+		`^driftless( (kv|cluster|context|bench).*)?: unknown flag --(endpoints?|address|servers?|host|cacert|cert)(,|$)`,
 		"'driftless context add NAME HOST:PORT --ca FILE --certificate FILE' saves addresses and certificates for all commands.",
 	},
 	{`^driftless kv (get|list): unknown flag --prefix(,|$)`, "'driftless kv list PREFIX' prints the keys that have a prefix."},
@@ -82,6 +82,7 @@ var hints = []struct{ pattern, text string }{
 		"Clients authenticate with certificates, and 'driftless serve --access FILE' sets their access rules (ACLs).",
 	},
 	{`: unknown flag (-w|--write-out)(,|$)`, "--json after the command prints JSON."},
+	{`^driftless lock: unknown flag`, "If the flag is meant for the command, " + lockAdvice + "."},
 	{`: unknown flag --data-dir(,|$)`, "'driftless serve --directory DIR' sets the data directory."},
 }
 

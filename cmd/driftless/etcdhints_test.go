@@ -21,6 +21,8 @@ func TestAHabitFromEtcdGetsAHint(t *testing.T) {
 		"--endpoints=a:1 get key":         "context add",
 		"status --cacert ca.pem":          "context add",
 		"get key --cert client.pem":       "context add",
+		"get key --address a:1":           "context add",
+		"lock a ls -l":                    "-- before the command",
 		"get --prefix a":                  "kv list PREFIX",
 		"kv put a b --lease=1234":         "--ttl",
 		"lease grant 10":                  "kv renew KEY",

@@ -151,6 +151,7 @@ func runParsed(parsed *kong.Context, s cli.Streams) error {
 	if err := refuseEmptyFlags(parsed, s); err != nil {
 		return s.Fail(cli.ExitUsage, err)
 	}
+	warnOfSurprises(parsed, s)
 	// These commands print nothing until they finish, so show that they are still running.
 	if command := cli.CommandPath(parsed.Selected()); command == "explain" || strings.HasPrefix(command, "check ") {
 		defer s.PrintDelayNotices(func() string { return "still working" })()

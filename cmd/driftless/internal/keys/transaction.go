@@ -176,11 +176,19 @@ func (r *renewCommand) Run(s cli.Streams) error {
 		if err != nil {
 			return err
 		}
-		message := "renewed"
+		result := writeResult{Key: r.Key, Done: renewed, Revision: r.Revision, message: "renewed"}
 		if !renewed {
-			message = r.whyNotRenewed()
+			result.message = r.whyNotRenewed()
 		}
-		return printWrite(s, r.JSON, &writeResult{Key: r.Key, Done: renewed, Revision: r.Revision, message: message})
+		// Renew does not return the key's revision. A failure to read it must not hide the outcome of the renewal.
+		if r.JSON && (!renewed || r.Revision == 0) {
+			item, _, err := c.Get(ctx, r.Key, client.Linearizable)
+			if err != nil {
+				fmt.Fprintf(s.Err, "driftless: the key's revision is unknown: %v\n", err)
+			}
+			result.Revision = item.Revision
+		}
+		return printWrite(s, r.JSON, &result)
 	})
 }
 
