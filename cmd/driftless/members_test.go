@@ -1,17 +1,22 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
 	"github.com/driftless-raft/driftless/internal/harness/scripted"
+	"github.com/driftless-raft/driftless/internal/protocol"
 )
 
 func TestAServerIsAddedOnlyToTheClusterThatWasChecked(t *testing.T) {
@@ -52,6 +57,32 @@ func TestARemovalIsOnlyForTheIncarnationThatWasSeen(t *testing.T) {
 	}
 	if got := leader.incarnation.Load(); got != 9 {
 		t.Errorf("the request was for incarnation %d", got)
+	}
+}
+
+// A refusingLeader hands over to server 2, which then refuses the removal.
+type refusingLeader struct{ scripted.Fixed }
+
+func (r *refusingLeader) Remove(context.Context, *api.RemoveRequest) (*api.RemoveResponse, error) {
+	later := proto.CloneOf(r.Answer.Load())
+	later.Id, later.Leader = 2, 2
+	r.Answer.Store(later)
+	refusal, err := status.New(codes.FailedPrecondition, "nothing was changed").WithDetails(
+		&errdetails.ErrorInfo{Reason: protocol.NoQuorum, Domain: protocol.ErrorDomain})
+	return nil, cmp.Or(err, refusal.Err())
+}
+
+func TestARefusedRemovalOfTheLeaderSaysThatTheLeadershipHasMoved(t *testing.T) {
+	t.Parallel()
+	u, leader := newUser(t), &refusingLeader{}
+	address := scripted.Serve(t, leader)
+	leader.Answer.Store(&api.StatusResponse{
+		Cluster: 7, Id: 1, Role: "leader", Leader: 1, Settled: true, Members: []*api.Member{{Id: 1, ClientAddress: address}, {Id: 2}},
+	})
+	u.mustRun("context add one " + address)
+	const want = "moved from server 1 to server 2"
+	if code, _, said := u.run("cluster remove 1"); code == cli.ExitOK || !strings.Contains(said, want) {
+		t.Errorf("got exit code %d and %q, want a failure and %q", code, said, want)
 	}
 }
 

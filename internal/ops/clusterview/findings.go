@@ -145,6 +145,9 @@ func checkStates(c *Status) (found []Finding) {
 		f := Finding{Level: about.level, Servers: ids}
 		f.Text = formatServers(ids) + " " + wording.Agree(len(ids), about.one, about.many) + "."
 		switch {
+		// The leader still counts a crashed server as heard for two election timeouts, so one poll can't tell the cause.
+		case about.state == Unreachable && len(c.idsOf(func(s *Server) bool { return s.State == Unreachable && s.keepsRestarting() })) > 0:
+			f = f.advise("", "A server that keeps restarting may just have crashed again, so repeat this check.", about.steps[0])
 		case about.state == Refusing:
 			refusing := c.Servers[slices.IndexFunc(c.Servers, func(s Server) bool { return s.ID == ids[0] })]
 			f.Advice = fmt.Sprintf("%s Server %d says: %s.", about.steps[0], refusing.ID, refusing.Problem)

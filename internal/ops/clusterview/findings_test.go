@@ -416,6 +416,14 @@ func TestAdviceFollowsFromTheProblem(t *testing.T) {
 			all.breakLink(1, 2)
 			all[2].Address = "elsewhere:1"
 		}, "Restart server 1 with --peers 2=elsewhere:1"},
+		"a peer that has lost its peer-address": {func(all answers) {
+			all.breakLink(1, 2)
+			all[2].Address = "127.0.0.1:7300"
+		}, "Set its peer-address"},
+		"a peer that has moved on the same machine": {func(all answers) {
+			all.breakLink(1, 2)
+			all[1].Address, all[2].Address = "127.0.0.1:7301", "127.0.0.1:7300"
+		}, "--peers 2=127.0.0.1:7300"},
 		"a member at a dead one's address": {func(all answers) {
 			all.each(func(a *api.StatusResponse) { a.Members[2].ClientAddress = "2" })
 			all[1].Members[2].Heard = new(false)

@@ -3,6 +3,7 @@ package clusterview
 import (
 	"fmt"
 	"math/bits"
+	"net/netip"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -87,7 +88,16 @@ func (c *Status) withAdvice(s *Server, p *api.Problem) *api.Problem {
 	advised := proto.CloneOf(p)
 	advised.Remedy = fmt.Sprintf("Server %d has moved. Restart server %d with --peers %d=%s as a flag.",
 		peer.ID, s.ID, peer.ID, peer.Answer.GetAddress())
+	if isLoopback(peer.Answer.GetAddress()) && !isLoopback(s.Answer.GetAddress()) {
+		advised.Remedy = fmt.Sprintf("Server %d listens for peers at %s, which other machines can't reach. "+
+			"Set its peer-address, and restart it.", peer.ID, peer.Answer.GetAddress())
+	}
 	return advised
+}
+
+func isLoopback(address string) bool {
+	parsed, err := netip.ParseAddrPort(address)
+	return err == nil && parsed.Addr().IsLoopback()
 }
 
 func addressKnownTo(s *Server, peer uint32) string {

@@ -141,22 +141,29 @@ func TestAProblemThatStallsServersKeepsItsRemedy(t *testing.T) {
 	}
 }
 
-func TestPortsAreBlamedOnlyForAServerThatDoesNotKeepRestarting(t *testing.T) {
-	for moment, situation := range map[string]func(answers){
-		"just after a crash": func(a answers) { delete(a, 3) },
-		"just after a start": func(a answers) { loseLeader(a[3]) },
-	} {
-		for restarts, want := range map[uint32]bool{1: true, 6: false} {
-			virtualtime.Test(t, func(t *testing.T) {
-				all := inOrder(3)
-				all[2].Members[2].Restarts = restarts
-				situation(all)
-				if got := all.printed(t, 1); strings.Contains(got, " ports") != want {
-					t.Errorf("%s, after %d restarts: got %q, want advice about ports: %t", moment, restarts, got, want)
-				}
-			})
-		}
+func TestPeerPortsAreBlamedOnlyForAServerThatDoesNotKeepRestarting(t *testing.T) {
+	for restarts, want := range map[uint32]bool{1: true, 6: false} {
+		virtualtime.Test(t, func(t *testing.T) {
+			all := inOrder(3)
+			all[2].Members[2].Restarts = restarts
+			loseLeader(all[3])
+			if got := all.printed(t, 1); strings.Contains(got, " ports") != want {
+				t.Errorf("after %d restarts: got %q, want advice about ports: %t", restarts, got, want)
+			}
+		})
 	}
+}
+
+func TestAServerThatTheLeaderHearsIsNotCalledDownBecauseOfItsRestarts(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		all := inOrder(3)
+		all[2].Members[2].Restarts = 6
+		delete(all, 3)
+		got := all.printed(t, 1)
+		if !strings.Contains(got, "client ports") || !strings.Contains(got, "crashed again") || strings.Contains(got, "One more failure") {
+			t.Errorf("got %q, want both possible causes, and no warning about the quorum", got)
+		}
+	})
 }
 
 func TestAFindingIsPrintedWithNumbersOnlyIfItHasSeveralSteps(t *testing.T) {

@@ -11,8 +11,7 @@ const crashLoopRestarts = 4
 
 func (s *Server) keepsRestarting() bool { return s.Restarts >= crashLoopRestarts }
 
-// noteRestarts records for each member the highest number of restarts that any peer has seen. A member that keeps
-// restarting and does not respond has probably crashed again, even if the leader heard from it a moment ago.
+// noteRestarts records for each member the highest number of restarts that any peer has seen.
 func (c *Status) noteRestarts() {
 	for i := range c.Servers {
 		for _, m := range c.Servers[i].Answer.GetMembers() {
@@ -20,11 +19,6 @@ func (c *Status) noteRestarts() {
 			if at := slices.IndexFunc(c.Servers, isIt); at >= 0 {
 				c.Servers[at].Restarts = max(c.Servers[at].Restarts, m.GetRestarts())
 			}
-		}
-	}
-	for i := range c.Servers {
-		if s := &c.Servers[i]; s.keepsRestarting() && s.State == Unreachable {
-			s.State = Silent
 		}
 	}
 }

@@ -14,7 +14,7 @@ var handshakeProblems = []struct {
 	{
 		regexp.MustCompile(`x509: certificate has expired.* is after ([\w:+-]+)`),
 		"the server's certificate or its CA expired at $1: renew it, as with 'driftless certificates --renew', and " +
-			"copy the new files to the server",
+			"copy the new files to the server; if the CA has expired, rotate the CA as in docs/operate/security.md",
 	},
 	{
 		regexp.MustCompile(`x509: certificate has expired.* is before ([\w:+-]+)`),

@@ -191,6 +191,7 @@ func (s *Session) remove(ctx context.Context, now *clusterview.Status, leaving c
 		return err
 	})
 	if err != nil {
+		s.warnOfHandover(ctx, now.Leader, id)
 		return nil, err
 	}
 	// Another command may have removed a member too, so refresh the list.
@@ -205,6 +206,17 @@ func (s *Session) remove(ctx context.Context, now *clusterview.Status, leaving c
 		done = "was removed, but a member has that ID again: keep its directory"
 	}
 	return &MembershipResult{Server: id, message: fmt.Sprintf("server %d %s; %s", id, done, membersLeft(now.Servers))}, nil
+}
+
+// warnOfHandover reports if a leader whose removal has failed no longer leads. A leader hands over before its removal is
+// decided, and its successor's refusal says that nothing was changed.
+func (s *Session) warnOfHandover(ctx context.Context, leader, leaving uint32) {
+	if leader != leaving {
+		return
+	}
+	if later, err := s.Status(ctx); err == nil && later.Leader != 0 && later.Leader != leader {
+		s.warnf("the leadership has moved from server %d to server %d", leader, later.Leader)
+	}
 }
 
 // membersLeft names the members of a cluster, and those that did not answer.

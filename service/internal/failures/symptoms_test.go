@@ -1,6 +1,7 @@
 package failures_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -117,6 +118,25 @@ func TestBrokenForwardingIsListedAfterOneWriteUntilTheLeaderCanBeReached(t *test
 			c.Error("got the problem at the new leader, want none")
 		}
 	})
+}
+
+func TestOneWriteThatGetsNoResponseIsAProblemOfForwardingUnlessTheLeaderRespondsToOthers(t *testing.T) {
+	for _, isCut := range []bool{true, false} {
+		fixtures.WithCluster(t, 2, nil, func(c *fixtures.Cluster) {
+			follower, leader := c.Follower(), c.Leader()
+			script := fixtures.AnsweringStatus(fixtures.StatusOfMember(leader, leader, 1, 2), nil, context.DeadlineExceeded)
+			member := fixtures.NewScriptedMember(c, leader, script)
+			fixtures.ExpectExchanges(c, follower, []fixtures.Exchange{{"PUT /v1/keys/k", "", 200, ""}}) // It opens the connection.
+			if isCut {
+				member.SetScript(fixtures.NeverAnswering)
+			}
+			fixtures.ServeHTTP(c.T, c.Services[follower], http.MethodPut, "/v1/keys/k", "value")
+			time.Sleep(time.Minute)
+			if got := slices.Contains(listedKinds(c, follower), "failing-forwarding"); got != isCut {
+				c.Errorf("got the problem: %t, want %t", got, isCut)
+			}
+		})
+	}
 }
 
 func TestTheCrashOfALeaderIsNoProblemOfForwarding(t *testing.T) {

@@ -136,6 +136,10 @@ func forward[Q, A any](ctx context.Context, f *Forwarder, leader string, request
 		return answer, nil
 	}
 	f.Connections.noteMisdirected(leader, err)
+	// An error without a reason is not the leader's response, so the open connection may have been cut.
+	if reason, _ := errorinfo.Reason(err); reason == "" {
+		f.Connections.doubt(leader)
+	}
 	if reason, _ := errorinfo.Reason(err); reason == "" && status.Code(err) == codes.Unimplemented {
 		return answer, apierror.New(protocol.NotUpgraded, "the leader's binary is too old for this request")
 	}

@@ -97,6 +97,13 @@ func TestEachRouteOfAServerWithoutAClusterSaysSo(t *testing.T) {
 	})
 }
 
+func TestAWriteWithoutAQuorumNamesThatCause(t *testing.T) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		fixtures.IsolateUntilLeaderless(c, 1)
+		fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{{"PUT /v1/keys/a", "", 503, "NO_LEADER|a majority of the servers"}})
+	})
+}
+
 // A leaderOfFirstRelease opens sessions with unencoded numbers.
 type leaderOfFirstRelease struct {
 	api.UnimplementedKeyValueServer

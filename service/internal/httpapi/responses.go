@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/status"
 
 	"github.com/driftless-raft/driftless/internal/errorinfo"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
 	"github.com/driftless-raft/driftless/service/internal/failures"
 )
@@ -32,6 +34,10 @@ func errorJSON(err error) (int, *errorResponse) {
 	response := &errorResponse{}
 	response.Error.Code, response.Error.Reason = r.Code.String(), r.Reason
 	response.Error.Message = status.Convert(err).Message()
+	// The server's refusal reads as if another server led. Command lines match its text, so only HTTP gets the cause.
+	if reason == protocol.NoLeader && strings.HasPrefix(response.Error.Message, "refused: not the leader") {
+		response.Error.Message += "; there is no leader, so check that a majority of the servers is running and connected"
+	}
 	response.Error.RetryAfterMs, response.Error.Metadata = r.RetryDelay.Milliseconds(), metadata
 	return r.HTTPStatus, response
 }
