@@ -72,6 +72,8 @@ func ReadKeyPair(certificateFile, keyFile string) (tls.Certificate, error) {
 		return pair, fmt.Errorf("the key in %s is encrypted: decrypt it with 'openssl pkey'", keyFile)
 	case !slices.ContainsFunc(blocksOf(key), isKey):
 		return pair, missingBlock(keyFile, key, "private key")
+	case certificates.Certificates[0].IsCA && len(certificates.Certificates) > 1:
+		return pair, fmt.Errorf("%s begins with a CA: put the certificate for the key in %s first: %w", certificateFile, keyFile, err)
 	}
 	return pair, fmt.Errorf("the key in %s can't be used for the certificate in %s: %w", keyFile, certificateFile, err)
 }
@@ -110,6 +112,8 @@ func isEncrypted(b *pem.Block) bool {
 func missingBlock(path string, text []byte, kind string) error {
 	cause := ""
 	switch {
+	case kind == "certificate" && bytes.Contains(text, []byte("BEGIN TRUSTED CERTIFICATE-----")):
+		cause = ", but a TRUSTED CERTIFICATE: convert it with 'openssl x509'"
 	case bytes.Contains(text, []byte(strings.ToUpper(kind)+"-----")):
 		cause = " that can be read: it is cut short, or its lines were indented, joined or changed"
 	case !utf8.Valid(text):

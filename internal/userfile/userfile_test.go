@@ -69,6 +69,11 @@ func TestEveryAuthorityOfABundleIsReadOrCounted(t *testing.T) {
 func TestTheErrorOfAKeyPairNamesTheFileAtFault(t *testing.T) {
 	certificate, key := newPair()
 	_, otherKey := newPair()
+	trusted := strings.ReplaceAll(certificate, "CERTIFICATE", "TRUSTED CERTIFICATE")
+	public, private, _ := ed25519.GenerateKey(nil)
+	template := &x509.Certificate{IsCA: true, BasicConstraintsValid: true}
+	signed := must(x509.CreateCertificate(rand.Reader, template, template, public, private))
+	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}))
 	encrypted := string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("ciphertext")}))
 	for name, c := range map[string]struct{ certificate, key, want string }{
 		"byte order marks": {certificate: mark + certificate, key: mark + key, want: "<nil>"},
@@ -76,6 +81,8 @@ func TestTheErrorOfAKeyPairNamesTheFileAtFault(t *testing.T) {
 		"a key cut short":  {certificate: certificate, key: key[:50], want: "own.key contains no PEM private key that can"},
 		"a binary key":     {certificate: certificate, key: "0\x82\x01", want: "own.key contains no PEM private key: if"},
 		"another key":      {certificate: certificate, key: otherKey, want: "own.key can't be used for the certificate"},
+		"the CA first":     {certificate: ca + certificate, key: key, want: "own.pem begins with a CA"},
+		"OpenSSL's format": {certificate: trusted, key: key, want: "TRUSTED CERTIFICATE: convert it"},
 		"swapped files":    {certificate: key, key: certificate, want: "own.pem contains no PEM certificate"},
 	} {
 		_, err := ReadKeyPair(save(t, "own.pem", c.certificate), save(t, "own.key", c.key))

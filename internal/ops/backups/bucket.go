@@ -40,7 +40,8 @@ func newBucket(location string) (*bucket, error) {
 		prefix += "/"
 	}
 	switch {
-	case s3utils.CheckValidBucketNameStrict(name) != nil:
+	// Google Cloud Storage allows underscores. The library's lax check would also take HOST:PORT for a bucket's name.
+	case s3utils.CheckValidBucketNameStrict(strings.ReplaceAll(name, "_", "-")) != nil:
 		return nil, errors.New("s3:// must be followed by a bucket's name, as in s3://backups/prod; set the service's address in AWS_ENDPOINT_URL")
 	case s3utils.CheckValidObjectName(prefix+file{suffix: unverifiedSuffix}.name()) != nil || strings.ContainsAny(prefix, "?#") || path.Clean("/"+prefix+"x") != "/"+prefix+"x":
 		return nil, errors.New("the prefix must be a plain path, as in s3://backups/prod")

@@ -2,13 +2,16 @@ package backups
 
 import (
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -119,6 +122,36 @@ func TestCredentialsInTheSharedFileCanBeRotated(t *testing.T) {
 	expectBackup(t, config.To, storeOf())
 }
 
+func TestACredentialProcessRunsAgainOnlyWhenItsCredentialsExpire(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the process is a shell script")
+	}
+	for lifetime, want := range map[time.Duration]int{time.Hour: 1, -time.Hour: 3} {
+		useEndpoint(t, "http://127.0.0.1:1")
+		t.Setenv("AWS_ACCESS_KEY_ID", "")
+		script := filepath.Join(t.TempDir(), "process")
+		text := fmt.Sprintf(`echo >>"$0.runs"; echo '{"Version":1,"AccessKeyId":"a","SecretAccessKey":"b","Expiration":%q}'`,
+			time.Now().Add(lifetime).Format(time.RFC3339))
+		err := errors.Join(os.WriteFile(script, []byte(text), 0o600),
+			os.WriteFile(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), []byte("[default]\ncredential_process = sh "+script), 0o600))
+		source := newCredentials()
+		for range 3 {
+			_, failed := source.GetWithContext(nil)
+			err = errors.Join(err, failed)
+		}
+		if runs, _ := os.ReadFile(script + ".runs"); err != nil || len(runs) != want {
+			t.Errorf("valid for %v: got %d runs and %v, want %d", lifetime, len(runs), err, want)
+		}
+	}
+}
+
+func TestABucketsNameMayHaveAnUnderscore(t *testing.T) {
+	useEndpoint(t, "http://127.0.0.1:1")
+	if _, err := ParseDestination("s3://shop_backups/prod"); err != nil {
+		t.Errorf("got %v, want no error", err)
+	}
+}
+
 // The providers are only chosen here, never asked.
 func TestARoleIsUsedOnlyOnRequest(t *testing.T) {
 	for setting, want := range map[string]bool{
@@ -143,6 +176,7 @@ func TestInvalidDestinationsAreRefusedWithoutRepeatingPasswords(t *testing.T) {
 		{"S3://backups", local},
 		{"gs://backups", local},
 		{"s3://key:hunter2@backups", local},
+		{"s3://storage:9000/backups", local},
 		{"s3://backups/a/../b", local},
 		{"s3://backups//a", local},
 		{"s3://backups/a?region=x", local},

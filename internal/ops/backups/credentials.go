@@ -11,7 +11,7 @@ import (
 
 // newCredentials returns credentials for S3, which are looked up when they are first needed.
 func newCredentials() *credentials.Credentials {
-	return credentials.New(requiredProvider{chooseProvider()})
+	return credentials.New(&requiredProvider{Provider: chooseProvider()})
 }
 
 // chooseProvider picks one source of credentials according to the environment variables that are set. The library's
@@ -32,13 +32,18 @@ func chooseProvider() credentials.Provider {
 
 // requiredProvider makes a provider fail instead of returning empty credentials. The error explains how to supply
 // credentials.
-type requiredProvider struct{ credentials.Provider }
+type requiredProvider struct {
+	credentials.Provider
+	// hasExpiry says that the last credentials had an expiry time, as those of a credential_process usually do.
+	hasExpiry bool
+}
 
 // RetrieveWithCredContext implements [credentials.Provider].
-func (r requiredProvider) RetrieveWithCredContext(ctx *credentials.CredContext) (credentials.Value, error) {
+func (r *requiredProvider) RetrieveWithCredContext(ctx *credentials.CredContext) (credentials.Value, error) {
 	value, err := r.Provider.RetrieveWithCredContext(ctx)
+	r.hasExpiry = err == nil && !value.Expiration.IsZero()
 	if err == nil && (value.AccessKeyID == "" || value.SecretAccessKey == "") {
-		err = errors.New("the key or its secret is empty")
+		err = errors.New("the key or its secret is empty, or a file does not name it in lower case")
 	}
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("there are no credentials (%w): set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "+
@@ -47,8 +52,9 @@ func (r requiredProvider) RetrieveWithCredContext(ctx *credentials.CredContext) 
 	return value, nil
 }
 
-// IsExpired implements [credentials.Provider]. The shared file is read for each request, so that keys can be rotated without a restart.
-func (r requiredProvider) IsExpired() bool {
+// IsExpired implements [credentials.Provider]. Keys in the shared file never expire, so they are read for each request,
+// and can be rotated without a restart.
+func (r *requiredProvider) IsExpired() bool {
 	_, fromFile := r.Provider.(*credentials.FileAWSCredentials)
-	return fromFile || r.Provider.IsExpired()
+	return (fromFile && !r.hasExpiry) || r.Provider.IsExpired()
 }
