@@ -316,6 +316,8 @@ spec:
   ordinals: {start: 1}
   # No server is ready without a majority, so they must start together.
   podManagementPolicy: Parallel
+  # If Kubernetes replaces the pods itself, clients get time to return to a server before the next one stops.
+  minReadySeconds: 6
   # Kubernetes' own update would delete a pod while another is missing: the Deployment beside this replaces them.
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1000}}
   selector:

@@ -2,7 +2,8 @@
 replicas: 5
 image: {repository: registry.example/driftless, tag: v1, pullSecrets: [{name: registry}]}
 settings: {election-timeout: 1s, lease-reads: true, log-level: debug, segment-bytes: 4MiB, quota-bytes: 200000000,
-  backup-to: /backups, backup-every: 30m, backup-keep: 48, backup-keep-for: 7d, journal-bytes: 1.5GiB, snapshot-rate: 10MB}
+  backup-to: /backups, backup-every: 30m, backup-keep: 48, backup-keep-for: 7d, journal-bytes: 1.5GiB, snapshot-rate: 10MB,
+  origins: ["https://a.example", "https://b.example"]}
 rollout: {keep: 2}
 tls: {source: cert-manager, issuer: {kind: ClusterIssuer, name: ours}}
 access: |
