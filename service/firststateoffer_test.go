@@ -296,6 +296,8 @@ func replacedDuringRestarts(t *testing.T, reopen func(file *ledgerFile, start in
 		for start := range 3 {
 			time.Sleep(15 * time.Second)
 			l.Kill(3)
+			_, err := l.ReadFile(3, memcluster.Path("first-state.restoring")) // Later releases must find this name.
+			expect.Success(l, err)
 			reopen(l.files[3], start)
 			l.Start(3)
 		}
