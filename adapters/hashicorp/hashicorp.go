@@ -56,7 +56,7 @@ type Config struct {
 	// hashicorp/raft. Set it unless your Persist method reads state that Apply modifies. It takes effect at feature
 	// level 3, which a cluster has once its upgrade to Driftless 0.8.0 or later is finalized.
 	//
-	// By default, commands are blocked while Persist runs, and a snapshot larger than 32 MiB is staged in a temporary
+	// By default, commands are blocked while Persist runs, and a snapshot larger than 4 MiB is staged in a temporary
 	// file.
 	BackgroundPersist bool
 }

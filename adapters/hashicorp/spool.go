@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-const spoolMemoryBytes = 32 << 20
+// spoolMemoryBytes is small, because a server takes several snapshots in a row when it starts with existing data.
+const spoolMemoryBytes = 4 << 20
 
 // A spool holds the bytes that Persist wrote until the server takes them. The state may not fit into memory twice, so a
 // large snapshot goes into a temporary file. A container may have no space for such a file, so whatever can't be
