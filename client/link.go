@@ -54,6 +54,7 @@ type socket struct {
 	openedAt    time.Time
 	link        *link
 	unanswered  atomic.Int64 // how many bytes were written since the last read
+	written     atomic.Int64 // how many bytes were written in all
 	isSilent    atomic.Bool  // An examination has heard nothing, and nothing has arrived since.
 	isClosed    atomic.Bool
 	hasTimedOut atomic.Bool // It was closed after a long wait for its first byte, and no redial has followed yet.
@@ -77,6 +78,7 @@ func (s *socket) Read(into []byte) (int, error) {
 // Write implements [net.Conn].
 func (s *socket) Write(data []byte) (int, error) {
 	s.unanswered.Add(int64(len(data)))
+	s.written.Add(int64(len(data)))
 	return s.Conn.Write(data)
 }
 

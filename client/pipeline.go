@@ -55,6 +55,7 @@ type call struct {
 	question *api.Question // nil: cancelled before it was sent
 	cluster  uint64        // of its session; 0: it has none
 	queuedAt int           // the tick at which it was queued
+	size     int           // in bytes, once it is sent
 	// running, unless nil, is closed when the server first says that it works on the query. It last did at runningAt.
 	running   chan struct{}
 	isRunning bool
@@ -343,6 +344,7 @@ func (p *pipeline) takeQuestions(cluster uint64) []*api.Question {
 				break
 			}
 			c.sent, c.unnamed = true, cluster == 0
+			c.size = size
 			p.owedBytes += size
 			questions = append(questions, c.question)
 		}

@@ -99,7 +99,8 @@ func (p *pipeline) restartStall() {
 	p.isOwed, p.owedAt, p.owedBytes = len(p.waiting) > 0, p.ticks, 0
 }
 
-// tick returns for how many ticks the server has owed a response, and how many bytes it was sent meanwhile.
+// tick returns for how many ticks the server has owed a response, and how many of the bytes that it was sent may still
+// be on their way. A response to one call says nothing about the calls behind it.
 func (p *pipeline) tick() (stalledTicks, sentBytes int) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -110,7 +111,10 @@ func (p *pipeline) tick() (stalledTicks, sentBytes int) {
 	if !p.isOwed || p.isSilenceExplained() {
 		p.restartStall()
 	}
-	return p.ticks - p.owedAt, p.owedBytes
+	for _, c := range p.waiting {
+		sentBytes += c.size
+	}
+	return p.ticks - p.owedAt, max(sentBytes, p.owedBytes)
 }
 
 // isSilenceExplained reports whether a healthy server might be silent too: if it works on all calls that wait, or if the

@@ -43,6 +43,7 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	to, via := s.over.to, s.over.via
+	requests := uploadOf(s)
 	others := leaderInquiry{answers: make(chan leaderAnswer)}
 	next := time.NewTimer(0)
 	defer next.Stop()
@@ -70,12 +71,15 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			message := to.address + " does not answer, and another server leads"
 			return &Error{Message: message, code: codes.Unavailable, leader: answer.newLeader}
 		}
+		if requests.isUnderWay() {
+			continue
+		}
 		facts := s.facts()
 		facts.otherHasLeader = otherHasLeader
 		if facts.hasBetterWay() {
 			return &Error{Message: to.address + " does not answer", code: codes.Unavailable, hasNewWay: true}
 		}
-		if facts.lasted >= facts.patience {
+		if min(facts.lasted, time.Since(requests.seenAt)) >= facts.patience {
 			via.server.streamsGivenUp.Add(1)
 			return &Error{Message: to.address + " does not answer", code: codes.Unavailable}
 		}
