@@ -62,12 +62,15 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			next.Reset(tickInterval)
 			if s.progress.advance(via) {
 				s.since, isArriving = time.Now(), true
-			} else if !isArriving || time.Since(s.since) > suspectAfterTicks*tickInterval {
+			} else if !isArriving || time.Since(s.since) > uselessTime {
 				isArriving = false
 				s.investigate(ctx, &others)
 			}
 		}
-		if s.needsLeader && answer.newLeader != "" && !isArriving {
+		if isArriving {
+			continue
+		}
+		if s.needsLeader && answer.newLeader != "" {
 			message := to.address + " does not answer, and another server leads"
 			return &Error{Message: message, code: codes.Unavailable, leader: answer.newLeader}
 		}
