@@ -93,7 +93,7 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 // stream to a server of its own and has served another stream meanwhile. The requests get their time to be sent.
 func (s stall) patience(hasServed bool) time.Duration {
 	via, patience := s.over.via.server, slowRequestTimeout
-	if via.isBalanced.Load() && hasServed {
+	if s.over.via.mayLeadElsewhere() && hasServed {
 		patience = streamPatience(via.streamsGivenUp.Load())
 	} else if !s.over.isDirect() {
 		patience = max(requestTimeout, streamPatience(via.streamsGivenUp.Load()))

@@ -21,3 +21,11 @@ func (p *pipeline) leaveIfRefused(err error) {
 		signal(p.begun) // The monitor closes the stream.
 	}
 }
+
+// mayLeadElsewhere reports whether a new stream to the link's address may reach another server than an old stream on the
+// link. A balancer that keeps to one server is never recognized, but its link is replaced once that server is frozen. A
+// proxy that hides the status understands gRPC, and so may be a balancer too.
+func (l *link) mayLeadElsewhere() bool {
+	named := l.socket.Load().identity.Load()
+	return l.server.isBalanced.Load() || l.isReplaced() || (named != nil && named.isHidden)
+}
