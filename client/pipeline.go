@@ -315,6 +315,9 @@ func (p *pipeline) next() (encoded, error) {
 	p.mutex.Lock()
 	questions, cancelled := p.takeQuestions(cluster), p.cancelled
 	p.cancelled = nil
+	if len(p.waiting) == 0 && p.owedBytes == 0 {
+		p.isOwed = false // All callers have given up before their requests were sent.
+	}
 	p.encoding.Lock() // before another goroutine can see that they are sent
 	defer p.encoding.Unlock()
 	p.mutex.Unlock()

@@ -64,6 +64,7 @@ type server struct {
 	// isBalanced says that several servers have answered on one socket: see streambalancer.go.
 	isBalanced     atomic.Bool
 	streamsGivenUp atomic.Int32
+	longStallAt    atomic.Pointer[time.Time] // see [server.noteStall]
 	isExamined     atomic.Bool
 	suspectedAt    atomic.Pointer[time.Time]
 

@@ -60,6 +60,7 @@ func (s stall) awaitBetterWay(ctx context.Context) *Error {
 			otherHasLeader = answer.hasLeader
 		case <-next.C:
 			next.Reset(tickInterval)
+			via.server.noteStall(time.Since(s.since))
 			if s.progress.advance(via) {
 				s.since, isArriving = time.Now(), true
 			} else if !isArriving || time.Since(s.since) > uselessTime {

@@ -6,7 +6,7 @@ import "time"
 // a balancer when statuses on one socket name different servers. Behind it, the status of one stream says nothing about
 // another, and a new stream is as good as a new connection.
 
-// streamPatience returns how long a stream may stall, after some were given up since the last quick change. If new
+// streamPatience returns how long a stream may stall, after some were given up during the present trouble. If new
 // streams do no better, the cluster is probably slow, and each repetition adds to its load.
 func streamPatience(givenUp int32) time.Duration {
 	const doublingsMax = 6

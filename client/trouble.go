@@ -62,3 +62,15 @@ func (s *server) noteQuickAnswer(isChange bool) {
 		s.streamsGivenUp.Store(0)
 	}
 }
+
+// noteStall takes in that a stream over the server's link has stalled for some time. The streams that were given up count
+// only while long stalls follow each other, because a client that changes nothing has no other sign that the cluster has
+// recovered.
+func (s *server) noteStall(lasted time.Duration) {
+	if lasted < firstStreamPatience-tickInterval {
+		return
+	}
+	if last := s.longStallAt.Swap(new(time.Now())); last != nil && time.Since(*last) > troubleGap {
+		s.streamsGivenUp.Store(0)
+	}
+}
