@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -18,6 +19,24 @@ type changeSearch struct {
 	forgotten []*server
 	asked     []*server // in this round, without such an answer
 	hasDoubt  bool      // One of those may still have it.
+}
+
+// awaitMembers asks the route's server for the members unless a status has listed them, so that a search knows whom to
+// ask. A client without a cluster chooses one as it would after a response, since it uses only its own cluster's list.
+func (r route) awaitMembers(ctx context.Context, watched uint64) {
+	all := r.to.servers
+	all.mutex.Lock()
+	isListed := all.members.byCluster[all.cluster.Load()] != nil
+	all.mutex.Unlock()
+	if isListed {
+		return
+	}
+	status, _ := r.probe(ctx) // Without a status, the search has only the configured addresses.
+	if watched == 0 {
+		_ = r.to.acceptCluster(ctx, status.GetCluster()) // The search asks the other servers in any case.
+	} else if watched == status.GetCluster() {
+		all.confirmCluster(watched)
+	}
 }
 
 // note takes in how an attempt has ended. isRunning says that its server may give a better answer soon.

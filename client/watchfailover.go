@@ -188,7 +188,8 @@ func (w *watch) streamFailed(ctx context.Context, s *watchStream, failure *Error
 		w.search = &changeSearch{begun: time.Now()}
 	}
 	if w.search != nil {
-		w.search.note(s.to, failure, s.to.isUsable())
+		// Without any connection, the client's own network may have failed, and no member could forward the watch.
+		w.search.note(s.to, failure, s.to.isUsable() || !w.client.servers.hasUsableLink())
 	} else if failure.permanent() && len(w.streams) == 0 && !w.bootstrap.pause(ctx, failure) {
 		return failure
 	}

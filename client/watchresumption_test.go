@@ -129,7 +129,7 @@ func TestAWatchEndsOnlyWhenEachServerHasForgottenItsNextChange(t *testing.T) {
 			f.scriptWatches("a b", forgotten, c.second, forgotten, forgotten)
 			_, err := collectEvents(f.clientWith(&Config{Servers: []string{"a", "b"}, Cluster: 7}).Watch(f.ctx, "", 5))
 			expectFailure(t, err, protocol.Forgotten, "forgotten")
-			if got := len(f.received()); got != c.streams {
+			if got := len(strings.Split(watchStartsOf(f.received()), ",")); got != c.streams {
 				t.Errorf("%d streams, want %d", got, c.streams)
 			}
 		})

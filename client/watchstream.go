@@ -75,7 +75,11 @@ func (w *watch) open(ctx context.Context, to *server) {
 			over = to.route(ctx)
 		}
 		s.via.Store(over.via)
-		s.report(ctx, watchNews{err: s.receive(ctx, over, request, &w.receivers)})
+		err := s.receive(ctx, over, request, &w.receivers)
+		if errorOf(err).Reason == protocol.Forgotten && !w.mayReadAgain {
+			over.awaitMembers(ctx, request.GetCluster())
+		}
+		s.report(ctx, watchNews{err: err})
 	})
 }
 
