@@ -320,3 +320,18 @@ func TestBehindABalancerOnlyARefusalThatAnotherServerMayNotGiveRetiresAPipeline(
 		}
 	}
 }
+
+func TestAnAbandonedCallStallsItsStreamOnlyIfItWasSent(t *testing.T) {
+	for _, wasSent := range []bool{false, true} {
+		p := manualPipeline(detachedServer())
+		abandoned := queueGet(p, "key")
+		if wasSent {
+			takeMessages(t, p)
+		}
+		p.cancel(abandoned)
+		takeMessages(t, p)
+		if stalledTicks, _ := p.tick(); (stalledTicks > 0) != wasSent {
+			t.Errorf("sent: %t: got a stall of %d ticks, want one only after a request", wasSent, stalledTicks)
+		}
+	}
+}

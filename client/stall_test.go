@@ -37,6 +37,25 @@ func TestOnlyAStreamThatIsServedAfterAResponseWasDueEndsTheWaitForIt(t *testing.
 	}
 }
 
+func TestBehindABalancerAClusterThatStaysSlowSoonGetsEachWriteOnlyOnce(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		f.ctx = f.withTimeout(time.Minute + 30*time.Second)
+		a, c := f.start("a"), f.client("a")
+		f.put(c)
+		a.script = succeedAfter(4 * time.Second)
+		f.serverOf(c, "a").isBalanced.Store(true)
+		f.put(c)
+		f.received()
+		const writes = 5
+		for range writes {
+			f.put(c)
+		}
+		if got := len(f.received()); got != writes {
+			t.Errorf("got %d requests, want %d", got, writes)
+		}
+	})
+}
+
 func TestTheSearchTakesOnlyTheFirstOfTwoNewWaysWithoutAPause(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
 		c := f.client("a")
@@ -65,4 +84,17 @@ func TestAfterAStallTheSearchReturnsToABalancerUnlessItsLinkIsSilent(t *testing.
 			}
 		})
 	}
+}
+
+func TestASlowLeaderBehindABalancerThatKeepsToItGetsAWriteOnlyOnce(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fakeCluster) {
+		a := f.start("balancer")
+		a.address = "a" // No member advertises the balancer's address.
+		c := f.client("balancer")
+		f.put(c)
+		f.received()
+		a.script = succeedAfter(8 * time.Second)
+		f.put(c)
+		f.expectRequests("0s a put")
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
@@ -50,15 +51,35 @@ var clientFaults = map[string]clientFault{
 		first := c.Leader()
 		return clientOfBalancer(c, func() raft.ID { return (first+raft.ID(turn.Add(1))+1)%3 + 1 }), func() { freeze(c, first) }
 	}},
-	"a server freezes behind a gRPC balancer": {within: 2 * failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
-		var ejected atomic.Uint32
-		startStreamBalancer(c, func(id raft.ID) bool { return uint32(id) != ejected.Load() })
-		return clientOfBalancer(c, func() raft.ID { return 9 }), func() {
-			frozen := c.Leader()
+	"a server freezes behind a gRPC balancer": behindStreamBalancer((*fixtures.Cluster).Leader, func(raft.ID) streamPolicy {
+		return inTurn()
+	}),
+	"the leader freezes behind a sticky balancer":              behindStreamBalancer((*fixtures.Cluster).Leader, stickingTo),
+	"a follower freezes behind a sticky balancer":              behindStreamBalancer((*fixtures.Cluster).Follower, stickingTo),
+	"a server freezes behind a balancer that hides the status": behindStreamBalancer((*fixtures.Cluster).Leader, hidingTheStatusOf),
+}
+
+// behindStreamBalancer freezes a server behind a balancer whose policy may depend on that server.
+func behindStreamBalancer(choose func(*fixtures.Cluster) raft.ID, policy func(frozen raft.ID) streamPolicy) clientFault {
+	return clientFault{within: 2 * failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
+		frozen := choose(c)
+		through, ejected := clientOfStreamBalancer(c, policy(frozen))
+		return through, func() {
 			silence(c, frozen)
 			time.AfterFunc(2*time.Second, func() { ejected.Store(uint32(frozen)) }) // The balancer's health check has failed.
 		}
-	}},
+	}}
+}
+
+func stickingTo(id raft.ID) streamPolicy { return func(string) raft.ID { return id } }
+
+func hidingTheStatusOf(id raft.ID) streamPolicy {
+	return func(method string) raft.ID {
+		if method == api.Cluster_Status_FullMethodName {
+			return 0
+		}
+		return id
+	}
 }
 
 func atMembers(strike func(*fixtures.Cluster)) clientFault {
@@ -106,6 +127,19 @@ var clientUses = map[string]func(*failoverCell){
 			}
 			time.Sleep(300 * time.Millisecond)
 		}
+	},
+	"a long-lived reader": func(c *failoverCell) {
+		cancelled, cancel := context.WithCancel(c.Context())
+		cancel()
+		for range 15 { // The context of an application's handler may have ended before the call.
+			for _, ctx := range []context.Context{c.Context(), cancelled} {
+				_, _, _ = c.through.Get(ctx, "a", client.Stale(0))
+			}
+			time.Sleep(4 * time.Second)
+		}
+		c.strike()
+		_, _, err := c.through.Get(fixtures.WithTimeout(c.Cluster, c.within), "a", client.Stale(0))
+		expect.Success(c, err)
 	},
 	"a watch": (*failoverCell).watch,
 	"a watch beside reads": func(c *failoverCell) {
@@ -201,6 +235,57 @@ func TestALargeValueCrossesAVeryNarrowLinkOnce(t *testing.T) {
 	}
 }
 
+func TestLargeValuesCrossAVeryNarrowLinkOnceOnEveryRoute(t *testing.T) {
+	const valueBytes, bytesPerSecond = 300_000, 16_000
+	for name, connect := range map[string]func(*fixtures.Cluster) *countedClient{
+		"a follower": func(c *fixtures.Cluster) *countedClient {
+			only := memhosts.Address(c.Follower())
+			return newCountedClient(c, []string{only}, func(address string) string { return map[string]string{only: only}[address] })
+		},
+		"a tunnel to a follower": func(c *fixtures.Cluster) *countedClient { return tunnelTo(c, c.Follower()) },
+		"a tunnel to the leader": func(c *fixtures.Cluster) *countedClient { return tunnelTo(c, c.Leader()) },
+	} {
+		for _, values := range []int{1, 3} {
+			t.Run(fmt.Sprint(values, " through ", name), func(t *testing.T) {
+				t.Parallel()
+				fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+					c.Network.BufferBytes = 1 << 20 // A tunnel takes all values at once.
+					through := connect(c)
+					change(c, through.Client)
+					narrowLinks(c, bytesPerSecond)
+					ctx, failures := fixtures.WithTimeout(c, 70*time.Second), make(chan error, values)
+					for range values {
+						go func() { failures <- expect.ErrOf(through.Put(ctx, "large", make([]byte, valueBytes))) }()
+					}
+					for range values {
+						expect.Success(c, <-failures)
+					}
+					if got, most := through.written.Load(), int64(values*valueBytes*11/10); got > most {
+						c.Errorf("got %d bytes, want at most %d", got, most)
+					}
+				})
+			})
+		}
+	}
+}
+
+func tunnelTo(c *fixtures.Cluster, id raft.ID) *countedClient {
+	return clientOfBalancer(c, func() raft.ID { return id })
+}
+
+// A large value that has arrived is allowed the time that it would take at 512 kbit/s, and no more.
+func TestALargeValueOnAFastLinkLeavesAFrozenServer(t *testing.T) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		leader := c.Leader()
+		through, ejected := clientOfStreamBalancer(c, func(string) raft.ID { return leader })
+		change(c, through.Client)
+		silence(c, leader)
+		ejected.Store(uint32(leader))
+		expect.Success(c, expect.ErrOf(through.Put(fixtures.WithTimeout(c, 16*time.Second+2*failoverBound), "a", make([]byte, 1<<20))))
+		c.Network.Heal()
+	})
+}
+
 // With a long election timeout, the server takes longer than the bound to end its watches itself.
 func TestReadsDoNotKeepAWatchAtAServerThatIsCutOff(t *testing.T) {
 	longTimeout := func(_ raft.ID, c *service.Config) { c.Server.ElectionTimeout = 2 * time.Second }
@@ -209,6 +294,24 @@ func TestReadsDoNotKeepAWatchAtAServerThatIsCutOff(t *testing.T) {
 		cell.within = 7 * time.Second
 		clientUses["a watch beside reads"](cell)
 		c.Network.Heal()
+	})
+}
+
+func TestEarlierFreezesDoNotSlowTheFailoverOfAClientThatOnlyReads(t *testing.T) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		through, ejected := clientOfStreamBalancer(c, inTurn())
+		for round := range 30 {
+			frozen := raft.ID(round%3 + 1)
+			silence(c, frozen)
+			time.AfterFunc(2*time.Second, func() { ejected.Store(uint32(frozen)) })
+			if _, _, err := through.Get(fixtures.WithTimeout(c, 2*failoverBound), "a", client.Stale(0)); err != nil {
+				c.Fatalf("freeze %d: got %v, want a response", round, err)
+			}
+			time.Sleep(3 * time.Second)
+			c.Network.Heal()
+			ejected.Store(0)
+			time.Sleep(5 * time.Second)
+		}
 	})
 }
 
@@ -255,4 +358,20 @@ func TestAWatchGetsAnErrorOnlyBeyondTheLimitOfAllServers(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The link delivers 16 KiB at a time, as a tunnel may.
+func TestALargeResponseThatArrivesInBurstsIsFetchedOnce(t *testing.T) {
+	const valueBytes, bytesPerSecond = 300_000, 16_000
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		leader := c.Leader()
+		through := clientOfBalancer(c, func() raft.ID { return leader })
+		expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "large", make([]byte, valueBytes))))
+		c.Network.BufferBytes = 32 << 10
+		narrowLinks(c, bytesPerSecond)
+		_, _, err := through.Get(fixtures.WithTimeout(c, time.Minute), "large", client.Linearizable)
+		if got := through.read.Load(); err != nil || got > valueBytes*11/10 {
+			c.Errorf("got %v after %d bytes, want the value once", err, got)
+		}
+	})
 }

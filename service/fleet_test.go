@@ -16,8 +16,10 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/driftless-raft/driftless/api"
@@ -306,10 +308,22 @@ func TestAWatchBehindABalancerLeavesAServerThatHasALeaderButFallsBehind(t *testi
 	})
 }
 
-// startStreamBalancer starts a balancer that understands gRPC, and gives each stream to the next server that is up.
-func startStreamBalancer(c *fixtures.Cluster, isUp func(raft.ID) bool) {
-	backends := map[raft.ID]*grpc.ClientConn{1: c.Dial(1), 2: c.Dial(2), 3: c.Dial(3)}
+// A streamPolicy names the server that a balancer prefers for a stream. With 0, the balancer refuses the method.
+type streamPolicy func(method string) raft.ID
+
+func inTurn() streamPolicy {
 	var turn atomic.Uint32
+	return func(string) raft.ID { return raft.ID(turn.Add(1)%3 + 1) }
+}
+
+// streamBalancer is the host of a balancer that understands gRPC.
+const streamBalancer = 9
+
+// clientOfStreamBalancer starts such a balancer, and returns a client that reaches nothing else. The balancer passes over
+// the server that is ejected, which stands for a failed health check.
+func clientOfStreamBalancer(c *fixtures.Cluster, prefer streamPolicy) (_ *countedClient, ejected *atomic.Uint32) {
+	backends := map[raft.ID]*grpc.ClientConn{1: c.Dial(1), 2: c.Dial(2), 3: c.Dial(3)}
+	ejected = new(atomic.Uint32)
 	relay := func(from interface{ RecvMsg(any) error }, to interface{ SendMsg(any) error }) error {
 		for {
 			message := new(emptypb.Empty) // It keeps all fields as unknown ones.
@@ -322,11 +336,17 @@ func startStreamBalancer(c *fixtures.Cluster, isUp func(raft.ID) bool) {
 		}
 	}
 	balancer := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, caller grpc.ServerStream) error {
-		id := raft.ID(turn.Add(1)%3 + 1)
-		for !isUp(id) {
+		method, _ := grpc.MethodFromServerStream(caller)
+		id := prefer(method)
+		if id == 0 {
+			return status.Error(codes.Unimplemented, "no route")
+		}
+		if uint32(id) == ejected.Load() {
 			id = id%3 + 1
 		}
-		method, _ := grpc.MethodFromServerStream(caller)
+		// Like HAProxy, the balancer is not silent although its server is.
+		time.Sleep(time.Millisecond)
+		_ = caller.SendHeader(nil)
 		ctx := caller.Context()
 		for _, member := range metadata.ValueFromIncomingContext(ctx, protocol.ForMetadata) {
 			ctx = fixtures.ForwardedTo(ctx, member)
@@ -341,15 +361,14 @@ func startStreamBalancer(c *fixtures.Cluster, isUp func(raft.ID) bool) {
 		}
 		return nil
 	}))
-	go func() { _ = balancer.Serve(c.Network.Listen(memhosts.Address(9))) }()
+	go func() { _ = balancer.Serve(c.Network.Listen(memhosts.Address(streamBalancer))) }()
 	c.Cleanup(balancer.Stop)
+	return clientOfBalancer(c, func() raft.ID { return streamBalancer }), ejected
 }
 
 func TestWatchesAndWritesLeaveAServerThatFailsBehindABalancerOfStreams(t *testing.T) {
 	fixtures.WithCluster(t, 3, fixtures.ShortLog, func(c *fixtures.Cluster) {
-		var ejected atomic.Uint32
-		startStreamBalancer(c, func(id raft.ID) bool { return uint32(id) != ejected.Load() })
-		through := clientOfBalancer(c, func() raft.ID { return 9 })
+		through, ejected := clientOfStreamBalancer(c, inTurn())
 		watched := []*follower{follow(c, through), follow(c, through), follow(c, through)}
 		for round := range 24 {
 			change(c, through.Client)
