@@ -96,7 +96,10 @@ var ErrClosed = errors.New("the client is closed")
 var errNoServers = errors.New("driftless: Config.Servers is empty: name at least one server")
 
 // New returns a client for the cluster that config describes. It does not connect until the first request, so it
-// succeeds even if no server is running. It returns an error if [Config.Servers] is empty or a setting is invalid.
+// succeeds even if no server is running. It returns an error if [Config.Servers] is empty or [Config.Proxy] is invalid.
+//
+// New does not check that each address has the form host:port. An address such as "http://10.0.0.1:7400" counts as a
+// server that can't be reached, so requests to it are retried until their context is done.
 func New(config *Config) (*Client, error) {
 	if len(config.Servers) == 0 {
 		return nil, errNoServers
@@ -130,17 +133,21 @@ func New(config *Config) (*Client, error) {
 //
 // A failed call of [Client.Lock] or [Client.TryLock] may have acquired its lock anyway. Close first tries for up to ten
 // seconds to release any such lock. If it can't, it returns an [*Error] whose Unknown field is true, and the lock may
-// stay taken until it expires.
+// stay taken until it expires. Closing a client again returns an error that wraps [ErrClosed].
 func (c *Client) Close() error {
+	wasClosed := c.servers.context.Err() != nil
 	defer time.AfterFunc(closingTime, c.cancel).Stop()
 	undone := c.acquisitions.end()
 	c.cancel()
-	err := c.servers.close()
+	c.servers.close()
 	c.tasks.Wait()
 	if !undone {
 		return &Error{Unknown: true, code: codes.Unavailable, Message: "a lock that was given up may stay taken until it expires"}
 	}
-	return err
+	if wasClosed {
+		return &Error{Message: "Close was called before", Err: ErrClosed, code: codes.Canceled}
+	}
+	return nil
 }
 
 // At returns a gRPC connection to the server with the given client address. Use it with the clients of package [api]

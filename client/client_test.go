@@ -75,7 +75,7 @@ func TestCloseEndsWaitingRequestsAndRefusesLaterOnes(t *testing.T) {
 		requests["Member"] = func() error { return errOf(c.Member("b")) }
 		callAll()
 		callers.Wait()
-		if err := c.Close(); status.Code(err) != codes.Canceled {
+		if err := c.Close(); status.Code(err) != codes.Canceled || !errors.Is(err, ErrClosed) {
 			t.Errorf("a second Close: %v", err)
 		}
 	})

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"google.golang.org/grpc/codes"
+
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/outcome"
 	"github.com/driftless-raft/driftless/internal/protocol"
@@ -158,6 +160,8 @@ func (w *lockWaiter) lose(ctx context.Context, failure *Error) error {
 	if ctx.Err() != nil {
 		if w.failedJoins == 0 {
 			failure = &Error{Message: "it was not this waiter's turn yet"}
+		} else if failure.withoutReason() && (failure.code == codes.DeadlineExceeded || failure.code == codes.Canceled) {
+			failure = &Error{Message: w.leader.address + " has not answered yet"} // gRPC only repeats the context's error.
 		}
 		return gaveUp(outcome.Cause(ctx), failure, false)
 	}

@@ -252,16 +252,11 @@ func (s *servers) start(task func()) bool {
 }
 
 // close ends all connections.
-func (s *servers) close() error {
+func (s *servers) close() {
 	s.mutex.Lock()
-	known, links := s.known, slices.Collect(maps.Keys(s.links))
+	links := slices.Collect(maps.Keys(s.links))
 	s.mutex.Unlock()
-	var first error
-	for _, one := range known {
-		first = cmp.Or(first, one.link().close())
-	}
 	for _, l := range links {
-		_ = l.close() // Links that are spare or replaced may be closing already.
+		_ = l.close() // It fails only if the link is closing already.
 	}
-	return first
 }

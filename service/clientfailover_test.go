@@ -5,7 +5,9 @@ package service_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -372,6 +374,18 @@ func TestALargeResponseThatArrivesInBurstsIsFetchedOnce(t *testing.T) {
 		_, _, err := through.Get(fixtures.WithTimeout(c, time.Minute), "large", client.Linearizable)
 		if got := through.read.Load(); err != nil || got > valueBytes*11/10 {
 			c.Errorf("got %v after %d bytes, want the value once", err, got)
+		}
+	})
+}
+
+func TestALockThatTimesOutAtFrozenServersNamesTheSilentOne(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		through := clientOfMembers(c)
+		change(c, through.Client)
+		defer hold(c, memhosts.Host(1), fleetHost)()
+		_, err := through.Lock(fixtures.WithTimeout(c, time.Second), "lock", nil, time.Minute)
+		if want := memhosts.Address(1); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), want) {
+			c.Errorf("got %v, want a timeout that names %s", err, want)
 		}
 	})
 }
