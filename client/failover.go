@@ -39,12 +39,14 @@ import (
 // search, on any of these proofs (stall.go):
 //
 //   - Another server names a different leader.
-//   - A spare link has replaced the pipeline's link.
+//   - A spare link has replaced the pipeline's link, which is silent or has failed the check.
 //   - The link has been silent for 1.5 s, while another server has a leader. That server then forwards the requests.
 //
 // A leader that is merely slow gives no such proof, so its callers wait, for up to a minute. The wait is shorter only
-// where a new stream may take another way: 3 s through a member that forwards, and 0.7 s behind a balancer of gRPC
-// streams that has served another stream meanwhile. These two waits double if new streams do no better.
+// where a new stream may take another way: 3 s through a member that forwards, and 0.7 s once the address has served
+// another stream, if the pipeline's link was replaced or may lead to a balancer of gRPC streams (streambalancer.go). These
+// two waits double if new streams do no better, until a write is quick or no stream has stalled for long during 6 s
+// (trouble.go). Each wait begins only when the requests have crossed the link (upload.go), and grows with their size.
 //
 // # A link
 //
