@@ -27,15 +27,18 @@ func Example() {
 	fmt.Println(revision, err)
 	item, found, err := c.Get(ctx, "name", client.Linearizable)
 	fmt.Println(string(item.Value), found, err)
+	page, err := c.Range(ctx, client.Range{Prefix: "na"})
+	fmt.Println(len(page.Items), err)
 	swapped, revision, err := c.CompareAndSwap(ctx, "name", item.Revision, []byte("Grace"))
 	fmt.Println(swapped, revision, err)
-	for event, err := range c.Watch(ctx, "na", item.Revision) { // what has happened since
+	for event, err := range c.WatchAfter(ctx, "na", page) { // what has happened since the list
 		fmt.Println(event.Key, string(event.Value), event.Revision, err)
 		break
 	}
 	// Output:
 	// 1 <nil>
 	// Ada true <nil>
+	// 1 <nil>
 	// true 2 <nil>
 	// name Grace 2 <nil>
 }

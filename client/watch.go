@@ -34,7 +34,7 @@ const Now = ^uint64(0)
 //
 // The iteration blocks while there is no change. Unless you leave the loop, it ends with an error: because ctx is done,
 // the client is closed, or the watch is rejected permanently. The reasons FORGOTTEN and TOO_SLOW mean that the servers
-// no longer have the next change. In that case, read the keys again, and pass the first page to [Client.WatchAfter]. If
+// no longer have the next change. In that case, list the keys again, and pass the first page to [Client.WatchAfter]. If
 // you need only the current state, [Client.Mirror] does this for you.
 func (c *Client) Watch(ctx context.Context, prefix string, after uint64) iter.Seq2[Event, error] {
 	return c.WatchAfter(ctx, prefix, Page{Revision: after})
