@@ -78,7 +78,7 @@ var plans = []plan{
 
 	{pattern: `^curl --cacert .*/v1/keys/(shop/\w+)$`, members: []int{1, 2}, secure: true, before: "kv put $1 1"},
 	{pattern: `^curl --cacert .*:7400/`, members: []int{1, 2}, secure: true},
-	{pattern: `^curl \S+/v1/keys/(hello)$`, members: []int{1}, before: "kv put $1 1"},
+	{pattern: `^curl \S+:7400/v1/keys/(hello)$`, members: []int{1}, before: "kv put $1 1"},
 	{pattern: `^curl .*/v1/watch`, members: []int{1}, lines: 1},
 	{pattern: `^curl .*(:7[45]00|ADMIN-ADDRESS)/`, members: []int{1}},
 	{pattern: `^(curl|\./queue) `, notRun: "they need a program that the reader has written"},
