@@ -8,8 +8,7 @@ import (
 )
 
 // A fullLog keeps a cluster going while logs are full, on this server or on its peers. A log counts as full when it has
-// no free entry or byte, or when it has refused a batch and no snapshot has made room since: the disk may lack space, or
-// the snapshot may fail, hang or be slow.
+// no free entry or byte, or when it has refused a batch and no snapshot will make room soon: see [fullLog.staysFull].
 //
 // Raft alone does not handle that. A leader with a full log refuses all commands, but its heartbeats keep the other
 // servers from replacing it. And a new leader must commit an entry before any log can be compacted. So a fullLog does
@@ -37,6 +36,7 @@ type fullLog struct {
 	// refusedCount and refusedBytes describe the last batch of commands for which the log had no room. They return to 0
 	// once such a batch would fit, or once compaction has done what it can, because the batch may exceed the whole log.
 	refusedCount, refusedBytes int
+	refusedSince               time.Time // when the first of those batches was refused
 
 	logged     bool      // The full log is on the list of problems.
 	transferAt time.Time // No leadership transfer starts before this time.
@@ -54,10 +54,20 @@ func (f *fullLog) update(full bool, now time.Time) {
 
 // noteRefused records a batch for which the log had no room.
 func (f *fullLog) noteRefused(entries []raft.Entry) {
+	if f.refusedCount == 0 {
+		f.refusedSince = time.Now()
+	}
 	f.refusedCount, f.refusedBytes = len(entries), 0
 	for i := range entries {
 		f.refusedBytes += len(entries[i].Data)
 	}
+}
+
+// staysFull reports whether a refused batch has no prospect of room. A snapshot that is merely running gets ten election
+// timeouts, because it is probably as slow on the other servers, so that a transfer would gain nothing.
+func (f *fullLog) staysFull(now time.Time) bool {
+	isLate := now.Sub(f.refusedSince) >= 10*f.config.ElectionTimeout
+	return f.refusedCount > 0 && (f.snapshot.cannotSave() || f.snapshot.lacksSpace() || isLate)
 }
 
 // transferIfFull reports a problem if the log stays full, as it does when the disk hangs or has no space. A leader then
@@ -69,7 +79,7 @@ func (f *fullLog) transferIfFull() {
 	if f.logTakes(f.refusedCount, f.refusedBytes) || !f.snapshot.isOutstanding() {
 		f.refusedCount, f.refusedBytes = 0, 0
 	}
-	f.update(f.isLogFull() || f.refusedCount > 0, now)
+	f.update(f.isLogFull() || f.staysFull(now), now)
 	f.netTimeFull = min(f.netTimeFull, 2*f.config.ElectionTimeout)
 	switch {
 	case f.netTimeFull == 0:

@@ -95,14 +95,35 @@ func TestAMajorityServesWhileTheLogsOfTheLeaderAndOthersAreFull(t *testing.T) {
 							m.trouble.Store(new(func() error { return trouble(v.Context().Done()) }))
 						}
 						for i := range 200 {
-							if err := v.proposeAnywhere(servers, make([]byte, 100), 5*time.Second, 100*time.Millisecond); err != nil {
-								v.Fatalf("write %d: got %v for five seconds, want success", i, err)
+							if err := v.proposeAnywhere(servers, make([]byte, 100), 30*time.Second, 100*time.Millisecond); err != nil {
+								v.Fatalf("write %d: got %v for half a minute, want success", i, err)
 							}
 						}
 					})
 				})
 			}
 		}
+	}
+}
+
+func TestALeaderStaysWhileAllServersWaitForSlowSnapshots(t *testing.T) {
+	for limit, configure := range logLimits {
+		t.Run(limit, func(t *testing.T) {
+			withVirtualServers(t, func(v virtualServers) {
+				v.configure = configure
+				servers, machines := v.startTallies(3)
+				for _, m := range machines {
+					m.trouble.Store(new(func() error { time.Sleep(4 * time.Second); return nil }))
+				}
+				want := v.statusOf(servers[0]).Term
+				for range 500 {
+					v.succeed(v.proposeAnywhere(servers, make([]byte, 100), 30*time.Second, 100*time.Millisecond))
+				}
+				if got := v.statusOf(servers[0]).Term; got != want {
+					v.Errorf("got term %d, want %d", got, want)
+				}
+			})
+		})
 	}
 }
 
