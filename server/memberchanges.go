@@ -38,7 +38,8 @@ import (
 //
 // The server is a learner until it has caught up with the log. AddVoter blocks until the server is a voter and that
 // change is committed, or until ctx ends. If the server is a member already, but does not respond at the address that
-// the leader knows, AddVoter corrects that address. So call it again after a member has moved.
+// the leader knows, a call on the leader corrects that address. So call it again after a member has moved. On a follower,
+// a call for a voter does nothing.
 //
 // If another incarnation has the same ID, such as the same server before it lost its disk, AddVoter replaces that
 // member. It first waits for three election timeouts, to be sure that the old member is silent.
@@ -54,10 +55,12 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 	return s.changeMembers(ctx, func(now *Status) (bool, error) {
 		at := now.indexOf(member.ID)
 		isMember := at >= 0 && now.Members[at].Member == member
+		// Followers don't hear each other, so only the leader can tell that a member is silent.
+		mayHaveMoved := isMember && mayCorrect && now.Role == raft.Leader && now.Members[at].Address != address
 		switch {
 		// A member that responds has told its own address, so the caller's address is wrong or only spelled differently.
 		// A member that has just moved still counts as heard, so only a response during this call is proof.
-		case isMember && mayCorrect && now.Members[at].Address != address && !s.hasHeardSince(ctx, member.ID, begun):
+		case mayHaveMoved && !s.hasHeardSince(ctx, member.ID, begun):
 			if now.Members[at].Heard {
 				return false, errNotYet
 			}

@@ -90,6 +90,16 @@ func TestAddVoterKeepsTheAddressOfAVoterThatAnswers(t *testing.T) {
 	})
 }
 
+func TestAddVoterOnAFollowerSucceedsForAVoterWithAnotherAddress(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		servers, _ := v.startTallies(3)
+		time.Sleep(10 * time.Second)
+		if err := servers[1].AddVoter(v.within(time.Second), memberWith(3), memhosts.PeerAddress(9)); err != nil {
+			v.Errorf("got %v, want success", err)
+		}
+	})
+}
+
 func TestAServerThatHasAskedTooEarlyJoinsLater(t *testing.T) {
 	withVirtualServers(t, func(v virtualServers) {
 		early := v.start(2, new(ledger.Ledger))
