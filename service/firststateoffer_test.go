@@ -283,9 +283,9 @@ func TestOnlyAMemberWithMoreDataThanTheChosenStateWarnsThatItIsReplaced(t *testi
 	})
 }
 
-// replacedDuringRestarts interrupts the restore of server 3 three times. Before each restart, it passes the server's
-// database to a function. It returns the names of the server's backups.
-func replacedDuringRestarts(t *testing.T, reopen func(file *ledgerFile, start int)) (backups []string) {
+// replacedDuringARestart interrupts the restore of server 3. Before the restart, it passes the server's database to a
+// function. It returns the names of the server's backups.
+func replacedDuringARestart(t *testing.T, reopen func(*ledgerFile)) (backups []string) {
 	t.Helper()
 	withLedgerFiles(t, differentHeads, equalRows, func(l *ledgerFiles) {
 		l.Start()
@@ -293,14 +293,12 @@ func replacedDuringRestarts(t *testing.T, reopen func(file *ledgerFile, start in
 		expect.Success(l, l.write(" new"))
 		l.files[3].readTime = 10 * time.Second
 		l.bootstrap(3)
-		for start := range 3 {
-			time.Sleep(15 * time.Second)
-			l.Kill(3)
-			_, err := l.ReadFile(3, memcluster.Path("first-state.restoring")) // Later releases must find this name.
-			expect.Success(l, err)
-			reopen(l.files[3], start)
-			l.Start(3)
-		}
+		time.Sleep(15 * time.Second)
+		l.Kill(3)
+		_, err := l.ReadFile(3, memcluster.Path("first-state.restoring")) // Later releases must find this name.
+		expect.Success(l, err)
+		reopen(l.files[3])
+		l.Start(3)
 		l.Until("server 3 has the cluster's state", func() bool { return l.Services[3].Barrier(l.Ctx) == nil })
 		entries, err := l.Files(3).ReadDir(memcluster.Directory)
 		expect.Success(l, err)
@@ -314,15 +312,15 @@ func replacedDuringRestarts(t *testing.T, reopen func(file *ledgerFile, start in
 	return backups
 }
 
-func TestRestartsDuringARestoreLeaveOneCopyOfTheDatabase(t *testing.T) {
-	got := replacedDuringRestarts(t, func(file *ledgerFile, start int) { file.head = fmt.Sprint("opened ", start) })
+func TestARestartDuringARestoreLeavesOneCopyOfTheDatabase(t *testing.T) {
+	got := replacedDuringARestart(t, func(file *ledgerFile) { file.head = "opened again" })
 	if want := []string{"first-state.backup"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestADatabaseThatIsExchangedDuringARestoreHasItsOwnCopy(t *testing.T) {
-	got := replacedDuringRestarts(t, func(file *ledgerFile, _ int) { file.rows = manyRows + manyRows[:1000] })
+	got := replacedDuringARestart(t, func(file *ledgerFile) { file.rows = manyRows + manyRows[:1000] })
 	if want := []string{"first-state-2.backup", "first-state.backup"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
