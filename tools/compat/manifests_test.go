@@ -17,7 +17,7 @@ func TestManifestsMayNotChangeWhatKubernetesRefusesOrOthersRelyOn(t *testing.T) 
 	}
 	for _, c := range []struct{ old, new, want string }{
 		{"replicas: 3", "replicas: 5", ""},
-		{"replicas: 3", "replicas: 3\n  minReadySeconds: 3", ""},
+		{"minReadySeconds: 6", "minReadySeconds: 3", ""},
 		{`image: "driftless:`, `image: "driftless-next:`, ""},
 		{"serviceName: driftless-peers", "serviceName: driftless-servers", "spec.serviceName was changed"},
 		{"podManagementPolicy: Parallel", "podManagementPolicy: OrderedReady", "spec.podManagementPolicy was changed"},
