@@ -21,21 +21,14 @@ type changeSearch struct {
 	hasDoubt  bool      // One of those may still have it.
 }
 
-// awaitMembers asks the route's server for the members unless a status has listed them, so that a search knows whom to
-// ask. A client without a cluster chooses one as it would after a response, since it uses only its own cluster's list.
+// awaitMembers asks the route's server for the present members, so that a search knows whom to ask. A client without a
+// cluster chooses one as it would after a response, since it uses only its own cluster's list.
 func (r route) awaitMembers(ctx context.Context, watched uint64) {
-	all := r.to.servers
-	all.mutex.Lock()
-	isListed := all.members.byCluster[all.cluster.Load()] != nil
-	all.mutex.Unlock()
-	if isListed {
-		return
-	}
-	status, _ := r.probe(ctx) // Without a status, the search has only the configured addresses.
+	status, _ := r.probe(ctx) // Without a status, the search has only the addresses that the client knows.
 	if watched == 0 {
 		_ = r.to.acceptCluster(ctx, status.GetCluster()) // The search asks the other servers in any case.
 	} else if watched == status.GetCluster() {
-		all.confirmCluster(watched)
+		r.to.servers.confirmCluster(watched)
 	}
 }
 

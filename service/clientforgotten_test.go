@@ -7,10 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/harness/memcluster"
+	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
@@ -75,6 +79,27 @@ func TestAChangeThatAllRunningMembersHaveForgottenEndsAWatchAtOnce(t *testing.T)
 					}
 				}
 			})
+		}
+	})
+}
+
+func TestAClientAsksAMemberThatHasJustJoinedForAForgottenChange(t *testing.T) {
+	longHistoryAt4 := func(id raft.ID, c *service.Config) {
+		if id != 4 {
+			c.Events = 4
+		}
+	}
+	fixtures.WithCluster(t, 3, longHistoryAt4, func(c *fixtures.Cluster) {
+		through := c.NewClient()
+		expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "a", nil)))
+		c.Start(4)
+		expect.Success(c, expect.ErrOf(fixtures.ClusterServerOf(c, 4).Join(c.Ctx, &api.JoinRequest{Id: 4, Through: memhosts.Address(1)})))
+		for range 20 {
+			expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "a", nil)))
+		}
+		for _, err := range through.Watch(c.Ctx, "a", 1) {
+			expect.Success(c, err)
+			break
 		}
 	})
 }
