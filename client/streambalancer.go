@@ -13,10 +13,11 @@ func streamPatience(givenUp int32) time.Duration {
 	return firstStreamPatience << min(max(0, givenUp+1-quickStreams), doublingsMax)
 }
 
-// leaveIfRefused leaves further calls to a new pipeline, if its server has refused a call and the balancer may choose a
-// better one.
+// leaveIfRefused leaves further calls to a new pipeline, if its server has refused a call and a balancer may choose a
+// better one. A balancer that keeps to one server is never recognized, so any address counts that no member advertises.
 func (p *pipeline) leaveIfRefused(err error) {
-	if err != nil && p.server.isBalanced.Load() && errorOf(err).blamesLink() {
+	mayBeBalanced := p.server.isBalanced.Load() || !p.server.allowForwarding.Load()
+	if err != nil && mayBeBalanced && errorOf(err).blamesLink() {
 		p.retireIf(true)
 		signal(p.begun) // The monitor closes the stream.
 	}

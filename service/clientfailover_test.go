@@ -389,3 +389,16 @@ func TestALockThatTimesOutAtFrozenServersNamesTheSilentOne(t *testing.T) {
 		}
 	})
 }
+
+func TestANewClientLeavesAnEmptyServerBehindAStickyBalancer(t *testing.T) {
+	fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
+		empty := c.Follower()
+		c.Kill(empty)
+		c.Disk(empty).Wipe()
+		c.Start(empty)
+		through, ejected := clientOfStreamBalancer(c, stickingTo(empty))
+		time.AfterFunc(2*time.Second, func() { ejected.Store(uint32(empty)) })
+		expect.Success(c, expect.ErrOf(through.Put(fixtures.WithTimeout(c, 2*failoverBound), "a", nil)))
+		c.Kill(empty)
+	})
+}
