@@ -197,21 +197,13 @@ func (c *connection) UnansweredProbes() int {
 	return 1 + int((time.Since(c.silentFrom)-c.probes.Idle)/c.probes.Interval)
 }
 
-// A Health is the true state of a connection, which its program may not know yet.
-type Health struct {
-	// IsEnded says that the other end has closed it, or that it has failed at this end.
-	IsEnded bool
-	// Works says that data passes in both directions.
-	Works bool
-}
-
-// HealthOf returns the true state of a connection, which must come from this package.
-func HealthOf(end net.Conn) Health {
+// IsEnded reports whether the other end has closed a connection, or the connection has failed at this end. Its program
+// may not know that yet. The connection must come from this package.
+func IsEnded(end net.Conn) bool {
 	c := end.(*connection) //nolint:errcheck // Any other type is a mistake of the test.
 	c.network.mutex.Lock()
 	defer c.network.mutex.Unlock()
-	isEnded := c.failure != nil || c.sawClose || c.other.closed && c.other.failure == nil
-	return Health{IsEnded: isEnded, Works: !isEnded && c.other.failure == nil && c.answered()}
+	return c.failure != nil || c.sawClose || (c.other.closed && c.other.failure == nil)
 }
 
 // Close implements [net.Conn].

@@ -114,7 +114,7 @@ func TestAPowerFailureUndoesOnlyACloseThatWasNotSeen(t *testing.T) {
 					near.Read(make([]byte, 1))
 				}
 				n.PowerOff("b")
-				if got := HealthOf(near).IsEnded; got != isSeen {
+				if got := IsEnded(near); got != isSeen {
 					t.Errorf("IsEnded is %t, want %t", got, isSeen)
 				}
 			})

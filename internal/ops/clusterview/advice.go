@@ -8,6 +8,8 @@ import (
 
 // A Finding is something wrong with a cluster, and its remedy.
 type Finding struct {
+	// Kind is one of the constants below, or the name of the problem that the finding restates.
+	Kind    string   `json:"-"`
 	Level   Level    `json:"level"`
 	Text    string   `json:"text"`
 	Servers []uint32 `json:"servers,omitempty"`
@@ -20,11 +22,32 @@ type Finding struct {
 	// Details are the problems that servers list because of the same cause.
 	Details []string `json:"details,omitempty"`
 
-	// If this finding restates a problem that servers list themselves, kind is the kind of that problem, and statedFor
-	// holds the servers whose problem it covers.
-	kind      string
+	// If this finding restates a problem that servers list themselves, statedFor holds the servers whose problem it covers.
 	statedFor []uint32
 }
+
+// The kinds of the findings that no server lists as a problem. A finding about servers in one [State] has that state as its
+// kind.
+const (
+	NotAMember        = "not-a-member"
+	NoMemberAnswers   = "no-member-answers"
+	NoLeader          = "no-leader"
+	NoMajority        = "no-majority"
+	MajorityEmptied   = "majority-emptied"
+	UnfinishedRestore = "unfinished-restore"
+	RestartLoop       = "restart-loop"
+	EmptyDirectory    = "empty-directory"
+	FormerDirectory   = "former-directory"
+	AddressTaken      = "address-taken"
+	UnfinishedJoin    = "unfinished-join"
+	SilentAddress     = "silent-address"
+	OtherCluster      = "other-cluster"
+	FormerMember      = "former-member"
+	StrayServer       = "stray-server"
+	NeedsSnapshot     = "needs-snapshot"
+	MissingVote       = "missing-vote"
+	UnequalSetting    = "unequal-setting"
+)
 
 // advise sets the steps of a finding, and the command of the last step.
 func (f Finding) advise(command string, steps ...string) Finding {

@@ -23,7 +23,7 @@ func checkBackups(c *Status) (found []Finding) {
 			found = append(found, Finding{
 				Level: Degraded, Text: fmt.Sprintf("Backups fail at server %d.", c.Servers[i].ID),
 				Advice: "The last attempt has ended with: " + problem + ".",
-				kind:   problems.FailedBackup.Name, statedFor: []uint32{c.Servers[i].ID},
+				Kind:   problems.FailedBackup.Name, statedFor: []uint32{c.Servers[i].ID},
 			})
 		}
 	}

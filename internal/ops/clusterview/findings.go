@@ -32,7 +32,7 @@ func checkOwnMembership(c *Status) []Finding {
 	switch own := c.from.Own; {
 	case own == nil:
 	case own.GetCluster() == 0:
-		f := Finding{Level: Failing, Text: "This server belongs to no cluster yet."}
+		f := Finding{Kind: NotAMember, Level: Failing, Text: "This server belongs to no cluster yet."}
 		return []Finding{f.advise("driftless cluster add ID=HOST:PORT",
 			"If it has lost its disk, check that the volume is mounted, and restart the server after you mount it.",
 			"If its data is gone, 'driftless cluster status' shows how to bring the server or its cluster back.",
@@ -40,7 +40,7 @@ func checkOwnMembership(c *Status) []Finding {
 		)}
 	case own.GetRemoved() || !c.lists(own):
 		return []Finding{{
-			Level: Failing, Text: "This server is not a member of the cluster.",
+			Kind: NotAMember, Level: Failing, Text: "This server is not a member of the cluster.",
 			Advice: "Unless it is joining, it was removed or replaced: stop it. To join again, it needs an empty data directory.",
 		}}
 	}
@@ -62,7 +62,7 @@ func checkData(c *Status) []Finding {
 	}
 	different = slices.Compact(different)
 	f := Finding{Level: Failing, Text: formatServers(different) + " do not all hold the same data."}
-	f.kind, f.statedFor = problems.DataDiffers.Name, different
+	f.Kind, f.statedFor = problems.DataDiffers.Name, different
 	return []Finding{f.advise("driftless cluster replace ID=HOST:PORT",
 		details.String()+"Find the server whose data is wrong: one that differs from a majority stops by itself.",
 		"If no majority agrees, stop the writers, and save each server's data with "+
@@ -77,7 +77,7 @@ func checkRestore(c *Status) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Level: Failing, Text: "The cluster refuses clients until its restore has ended.",
+		Kind: UnfinishedRestore, Level: Failing, Text: "The cluster refuses clients until its restore has ended.",
 		Advice: "If 'driftless cluster restore' or 'recover' was interrupted, run the same command again.",
 	}}
 }
@@ -142,7 +142,7 @@ func checkStates(c *Status) (found []Finding) {
 		if len(ids) == 0 {
 			continue
 		}
-		f := Finding{Level: about.level, Servers: ids}
+		f := Finding{Kind: string(about.state), Level: about.level, Servers: ids}
 		f.Text = formatServers(ids) + " " + wording.Agree(len(ids), about.one, about.many) + "."
 		switch {
 		// The leader still counts a crashed server as heard for two election timeouts, so one poll can't tell the cause.
@@ -170,16 +170,16 @@ func checkStates(c *Status) (found []Finding) {
 
 // checkAddresses finds the addresses that a caller has named, and at which no member answers.
 func checkAddresses(c *Status) (found []Finding) {
-	add := func(format string, arguments ...any) {
-		found = append(found, Finding{Level: Degraded, Text: fmt.Sprintf(format, arguments...)})
+	add := func(kind, format string, arguments ...any) {
+		found = append(found, Finding{Kind: kind, Level: Degraded, Text: fmt.Sprintf(format, arguments...)})
 	}
 	for _, r := range c.replies {
 		switch other := r.Answer.GetCluster(); {
 		case r.Answer == nil && len(c.Servers) == 0:
-			add("The server at %s does not answer, and may belong to a cluster: "+
+			add(SilentAddress, "The server at %s does not answer, and may belong to a cluster: "+
 				"start it, or check its network, before you create one.", r.Address)
 		case r.Given && other != 0 && other != c.Newest.GetCluster():
-			add("The server at %s belongs to another cluster, %s: clients that list both may write to either.",
+			add(OtherCluster, "The server at %s belongs to another cluster, %s: clients that list both may write to either.",
 				r.Address, wording.ClusterName(other))
 		}
 	}
@@ -190,9 +190,9 @@ func checkAddresses(c *Status) (found []Finding) {
 		switch {
 		case r.Answer == c.from.Own || c.unfinishedJoin(r.Answer) != "" || isAtMember && leads(c.Newest):
 		case isAtMember:
-			add("Server %d at %s says that it was removed or replaced.", r.Answer.GetId(), r.Address)
+			add(FormerMember, "Server %d at %s says that it was removed or replaced.", r.Answer.GetId(), r.Address)
 		default:
-			add("Server %d at %s was removed or replaced: unless it is just joining, stop it, "+
+			add(StrayServer, "Server %d at %s was removed or replaced: unless it is just joining, stop it, "+
 				"and name the members with 'driftless context add'.", r.Answer.GetId(), r.Address)
 		}
 	}
@@ -203,7 +203,7 @@ func checkSnapshots(c *Status) (found []Finding) {
 	for i := range c.Servers {
 		if s := &c.Servers[i]; s.Lag != "" {
 			found = append(found, Finding{
-				Level: Degraded, Text: fmt.Sprintf("Server %d is far behind.", s.ID), Advice: "It " + s.Lag + ".",
+				Kind: NeedsSnapshot, Level: Degraded, Text: fmt.Sprintf("Server %d is far behind.", s.ID), Advice: "It " + s.Lag + ".",
 			})
 		}
 	}
@@ -220,7 +220,7 @@ func checkQuota(c *Status) []Finding {
 	if percent >= fullPercent {
 		f = Finding{Level: Failing, Text: "The quota is used up: writes that exceed it are refused."}
 	}
-	f.kind, f.statedFor = problems.NearQuota.Name, []uint32{c.Newest.GetId()}
+	f.Kind, f.statedFor = problems.NearQuota.Name, []uint32{c.Newest.GetId()}
 	return []Finding{f.advise("",
 		fmt.Sprintf("The store holds %d%% of its quota. Give all servers more memory, and raise 'quota-bytes' if it is set.", percent),
 		"Or delete keys with 'driftless kv del --prefix PREFIX'.",

@@ -71,7 +71,7 @@ func checkImpairments(c *Status) (found []Finding) {
 				names = strings.ToLower(names)
 			}
 			f.Text = strings.NewReplacer("ID", names, "PEER", fmt.Sprint(peer), "TIME", longest[peer].String()).Replace(text)
-			f.Level, f.Servers, f.kind, f.statedFor = Degraded, ids, kind, ids
+			f.Level, f.Servers, f.Kind, f.statedFor = Degraded, ids, kind, ids
 			found = append(found, f)
 		}
 	}

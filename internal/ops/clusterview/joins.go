@@ -54,7 +54,7 @@ func (c *Status) isAtHome(member *api.StatusResponse, address string) bool {
 func checkSuccessors(c *Status) (found []Finding) {
 	for i := range c.Servers {
 		if s := &c.Servers[i]; c.standInOf(s) == otherMember {
-			f := Finding{Level: Degraded, Servers: []uint32{s.ID}}
+			f := Finding{Kind: AddressTaken, Level: Degraded, Servers: []uint32{s.ID}}
 			f.Text = fmt.Sprintf("Server %d does not answer, and server %d has its address.", s.ID, s.instead.GetId())
 			if c.canChangeMembers() {
 				f = f.advise(fmt.Sprintf("driftless cluster remove %d", s.ID),
@@ -74,8 +74,10 @@ func checkDirectories(c *Status) (found []Finding) {
 		f := Finding{Level: Degraded, Servers: []uint32{s.ID}}
 		switch c.standInOf(s) {
 		case emptyServer:
+			f.Kind = EmptyDirectory
 			f.Text = fmt.Sprintf("Server %d runs without its data.", s.ID)
 		case formerMember:
+			f.Kind = FormerDirectory
 			f.Text = fmt.Sprintf("Server %d runs with the directory of a server that was removed or replaced.", s.ID)
 			remedy = "restart it with an empty directory, and run:"
 		default:
@@ -127,7 +129,7 @@ func checkJoins(c *Status) (found []Finding) {
 			continue
 		}
 		named[id] = true
-		f := Finding{Level: Degraded, Text: fmt.Sprintf("A new server %d has begun to join.", id)}
+		f := Finding{Kind: UnfinishedJoin, Level: Degraded, Text: fmt.Sprintf("A new server %d has begun to join.", id)}
 		if c.canChangeMembers() {
 			f.Advice = "Unless that is still under way, check its network and its disk, and repeat its command. " +
 				"For a voter, that is:"
@@ -152,7 +154,7 @@ func checkLearners(c *Status) (found []Finding) {
 		if s.Part != "learner" {
 			continue
 		}
-		f := Finding{Level: Degraded, Text: fmt.Sprintf("Server %d has no vote.", s.ID)}
+		f := Finding{Kind: MissingVote, Level: Degraded, Text: fmt.Sprintf("Server %d has no vote.", s.ID)}
 		if c.canChangeMembers() && s.State.countsForQuorum() {
 			f.Advice = "So the cluster survives fewer failures than it could. " +
 				"Unless the server is just joining, or that is intended, run:"

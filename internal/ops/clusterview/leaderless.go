@@ -21,7 +21,7 @@ const (
 func checkLeader(c *Status) []Finding {
 	switch quorum := c.Quorum(); {
 	case c.Leader == 0 && c.from.Own == nil && c.unfinishedJoin(c.Newest) != "":
-		f := Finding{Level: Failing}
+		f := Finding{Kind: NoMemberAnswers, Level: Failing}
 		f.Text = "No member answers with its data. Only a server that has begun to join knows the cluster."
 		return []Finding{f.advise("driftless cluster restore --help",
 			"Ask the members themselves. If you did, start each silent server and check its network.",
@@ -33,12 +33,12 @@ func checkLeader(c *Status) []Finding {
 		return nil
 	case len(c.idsOf(func(s *Server) bool { return s.State == Refusing })) > 0 && quorum.Spare() >= 0:
 		return []Finding{{
-			Level: Failing, Text: "No server that reports its status knows a leader.",
+			Kind: NoLeader, Level: Failing, Text: "No server that reports its status knows a leader.",
 			Advice: "Start each silent server. Check the certificates of each server that refuses.",
 		}}
 	case c.from.Alone:
 		return []Finding{{
-			Level: Failing, Text: "This server knows no leader.",
+			Kind: NoLeader, Level: Failing, Text: "This server knows no leader.",
 			Advice: "Check that a majority of the voters runs, and that this server can reach them.",
 		}}
 	case quorum.Spare() < 0:
@@ -58,7 +58,7 @@ func (c *Status) EmptiedMajority() []uint32 {
 
 func (c *Status) noMajority(quorum Quorum) Finding {
 	left := quorum.Voters - len(quorum.Missing)
-	f := Finding{Level: Failing}
+	f := Finding{Kind: NoMajority, Level: Failing}
 	f.Text = fmt.Sprintf("No majority: no writes. Only %d of %s %s.",
 		left, wording.Plural(quorum.Voters, "voter"), wording.Agree(left, "answers", "answer"))
 	emptied := c.EmptiedMajority()
@@ -67,6 +67,7 @@ func (c *Status) noMajority(quorum Quorum) Finding {
 			"If all addresses have changed, restart the servers with --peers ID=HOST:PORT,… for the new ones.",
 			"Only if a majority is permanently lost, "+recoveryStep)...)
 	}
+	f.Kind = MajorityEmptied
 	var steps []string
 	// A newly created cluster has no term yet, or is in term 1 with nothing but a restored backup.
 	if c.Term <= 1 && c.Newest.GetLast() < max(1, c.Newest.GetFirst()) {
@@ -87,7 +88,7 @@ func stepsToBringBack(reason string, missing []uint32) []string {
 }
 
 func (c *Status) noElection(quorum Quorum) Finding {
-	f := Finding{Level: Failing, Text: "No leader: no writes, although a majority answers."}
+	f := Finding{Kind: NoLeader, Level: Failing, Text: "No leader: no writes, although a majority answers."}
 	if slices.ContainsFunc(c.Servers, func(s Server) bool { return hasSlowDisk(s.Answer) }) {
 		f.Advice = "Votes must be stored, so on slow disks an election takes several syncs."
 		return f

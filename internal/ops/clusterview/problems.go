@@ -91,7 +91,7 @@ func (c *Status) withProblems(found []Finding) (findings, notices []Finding) {
 	for i := range c.Servers {
 		s := &c.Servers[i]
 		for _, p := range problemsOf(s.Answer) {
-			states := func(f Finding) bool { return f.kind == p.GetKind() && slices.Contains(f.statedFor, s.ID) }
+			states := func(f Finding) bool { return f.Kind == p.GetKind() && slices.Contains(f.statedFor, s.ID) }
 			if !slices.ContainsFunc(found, states) && !c.isDisproved(s, p) {
 				at := slices.IndexFunc(found, func(f Finding) bool { return c.isCause(&f, s.ID, p) })
 				byFinding[at] = addListing(byFinding[at], s.ID, c.withAdvice(s, p))
@@ -104,7 +104,7 @@ func (c *Status) withProblems(found []Finding) (findings, notices []Finding) {
 		}
 	}
 	for _, l := range byFinding[unexplained] {
-		f := Finding{Level: Degraded, Text: l.sentence(), Servers: l.servers, Advice: l.GetRemedy()}
+		f := Finding{Kind: l.GetKind(), Level: Degraded, Text: l.sentence(), Servers: l.servers, Advice: l.GetRemedy()}
 		if l.GetNotice() {
 			f.Level = Healthy
 			notices = append(notices, f)
@@ -128,14 +128,14 @@ func (c *Status) isDisproved(s *Server, p *api.Problem) bool {
 func (c *Status) isCause(f *Finding, server uint32, p *api.Problem) bool {
 	kind := problems.Named(p.GetKind()) // The kind is nil if a later release has added it.
 	switch {
-	case f.kind == p.GetKind(), kind == problems.FailingRequests && f.Level == Failing:
+	case f.Kind == p.GetKind(), kind == problems.FailingRequests && f.Level == Failing:
 		return true
-	case f.kind == protocol.FullDisk:
+	case f.Kind == protocol.FullDisk:
 		return kind != nil && kind.FollowsFullDisk && slices.Contains(f.statedFor, server)
 	}
 	// A problem that becomes a detail loses its remedy. That is right if the peer is down, but not if the peer is
 	// stalled, because a stall is only a symptom.
 	isAway := func(s Server) bool { return s.ID == p.GetPeer() && s.State == Silent }
 	isAboutPeer := kind == problems.NoLink || kind == problems.StalledReplication
-	return isAboutPeer && slices.Contains(f.Servers, p.GetPeer()) && f.kind == "" && slices.ContainsFunc(c.Servers, isAway)
+	return isAboutPeer && slices.Contains(f.Servers, p.GetPeer()) && len(f.statedFor) == 0 && slices.ContainsFunc(c.Servers, isAway)
 }

@@ -28,7 +28,7 @@ func checkRestarts(c *Status) (found []Finding) {
 	for i := range c.Servers {
 		if s := &c.Servers[i]; s.keepsRestarting() {
 			found = append(found, Finding{
-				Level: Degraded, Servers: []uint32{s.ID}, Text: fmt.Sprintf("Server %d keeps restarting.", s.ID),
+				Kind: RestartLoop, Level: Degraded, Servers: []uint32{s.ID}, Text: fmt.Sprintf("Server %d keeps restarting.", s.ID),
 				Advice: fmt.Sprintf("It has done so %d times in ten minutes. Unless that was intended, read its log, "+
 					"and check the kernel log for out-of-memory kills.", s.Restarts),
 			})

@@ -33,7 +33,7 @@ func checkSettings(c *Status) (found []Finding) {
 		}
 		if len(servers) > 1 {
 			found = append(found, Finding{
-				Level: Degraded, Text: fmt.Sprintf("The setting %s differs between servers.", name),
+				Kind: UnequalSetting, Level: Degraded, Text: fmt.Sprintf("The setting %s differs between servers.", name),
 				Advice: "It is " + valuesAt(servers) + ". Use the same value everywhere, and restart the changed " +
 					"servers one at a time.",
 			})
@@ -66,7 +66,7 @@ func checkAccess(c *Status) (found []Finding) {
 		})
 	}
 	for i := range found {
-		found[i].kind = problems.OtherRules.Name
+		found[i].Kind = problems.OtherRules.Name
 	}
 	return found
 }

@@ -5,166 +5,181 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
+	"strconv"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
+	"github.com/driftless-raft/driftless/internal/problems"
+	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// The operator of a wreck reads the words that `cluster status` prints, so those are what is tested. Advice that leaves a
-// step out, or puts a drastic one first, is followed all the same.
+// The operator of a wreck has a runbook with the steps that `cluster status` advises for each kind of finding. So a run
+// tests that the status finds the right kind at the right servers, and that those steps are safe and enough.
 
 // patience is for how long the status must have said the same before the operator does something drastic.
 const patience = 4 * time.Second
 
-// An instruction is a phrase that the operator understands. Following it reports whether there was anything to do.
-type instruction struct {
-	phrase *regexp.Regexp
-	follow func(w *wreck, line string) bool
-}
+// A step reports whether there was anything to do.
+type step func(*wreck, *clusterview.Finding) bool
 
 var (
-	memberCommand = regexp.MustCompile(`driftless cluster (replace|add|promote|remove)`)
-	namedServers  = regexp.MustCompile(`[Ss]ervers? (\d+(?:(?:, | and )\d+)*)`)
-	// A quotedSymptom stands within the warning about a lost majority, whose steps are for other servers.
-	quotedSymptom = regexp.MustCompile(`\. [^.]*valid requests keep failing`)
-	// ofTheWorld are the warnings about a seed's own load and settings, and about what is over.
-	ofTheWorld = regexp.MustCompile(`^The (quota|setting|access rules) |keeps restarting|^The [^.]* (is|are) slow|` +
-		`^[^.]*(the store holds|keep failing with QUOTA_EXCEEDED)`)
-	// ofExpiredTenant is the warning about a tenant that keeps calling after its last certificate has expired.
-	ofExpiredTenant = regexp.MustCompile(`keeps refusing client certificates[^:]*: it has expired`)
+	memberCommand = regexp.MustCompile(`^driftless cluster (replace|add|promote|remove) (\d+)`)
 
-	instructions = []instruction{
-		{regexp.MustCompile(`[Ss]tart (each silent server|servers? \d|it,)`), (*wreck).startServers},
-		{regexp.MustCompile(`its network`), atNamedServers(mendNetwork)},
-		{regexp.MustCompile(`(peer|client) ports`), everywhere(mendNetwork)},
-		{regexp.MustCompile(`and its disk|Free space|Check the volume and`), atNamedServers(mendDisk)},
-		{regexp.MustCompile(`their disks hang`), everywhere(mendDisk)},
-		{regexp.MustCompile(`the volume is mounted|have their disks`), atNamedServers(mountVolume)},
-		{regexp.MustCompile(`start an empty server`), atNamedServers(installEmpty)},
-		{regexp.MustCompile(`with an empty directory`), (*wreck).emptyDirectory},
-		{regexp.MustCompile(`stop it`), (*wreck).stopServer},
-		{memberCommand, (*wreck).changeMember},
-		{regexp.MustCompile(`driftless cluster recover`), (*wreck).recoverAsAdvised},
-		{regexp.MustCompile(`driftless cluster finalize-upgrade`), (*wreck).finalizeUpgrade},
+	bringBack = []step{(*wreck).startServers, atNamed(mendNetwork), atNamed(mendDisk), atNamed(mountVolume)}
+	mendLinks = []step{everywhere(mendNetwork)}
+	mendDisks = []step{atNamed(mendDisk)}
+	mendBoth  = []step{atNamed(mendNetwork), atNamed(mendDisk)}
+
+	runbook = map[string][]step{
+		string(clusterview.Silent):      append(slices.Clip(bringBack), atNamed(installEmpty), (*wreck).changeMember),
+		string(clusterview.Stalled):     mendBoth,
+		string(clusterview.Behind):      mendBoth,
+		string(clusterview.CutOff):      mendLinks,
+		string(clusterview.Unreachable): mendLinks,
+		clusterview.NoMemberAnswers:     bringBack,
+		clusterview.NoLeader:            append(slices.Clip(bringBack), (*wreck).recoverAsAdvised),
+		clusterview.NoMajority:          append(slices.Clip(bringBack), (*wreck).recoverAsAdvised),
+		clusterview.MajorityEmptied:     {atNamed(mountVolume), (*wreck).recoverAsAdvised},
+		clusterview.EmptyDirectory:      {atNamed(mountVolume), atNamed(mendNetwork), (*wreck).changeMember},
+		clusterview.FormerDirectory:     {atNamed(mountVolume), atNamed(mendNetwork), (*wreck).emptyDirectory},
+		clusterview.AddressTaken:        {(*wreck).startServers, (*wreck).changeMember},
+		clusterview.UnfinishedJoin:      append(slices.Clip(mendBoth), (*wreck).changeMember),
+		clusterview.MissingVote:         {(*wreck).changeMember},
+		clusterview.SilentAddress:       bringBack[:2],
+		clusterview.StrayServer:         {(*wreck).stopStrays},
+
+		protocol.HungDisk:                mendDisks,
+		protocol.FullDisk:                mendDisks,
+		problems.FullLog.Name:            mendDisks,
+		problems.NoSpaceForSnapshot.Name: mendDisks,
+		problems.UnwrittenHistory.Name:   mendDisks,
+		problems.OverdueSnapshot.Name:    mendDisks,
+		problems.NoLink.Name:             mendLinks,
+		problems.FailingForwarding.Name:  mendLinks,
+		problems.Removed.Name:            {(*wreck).stopStrays},
+	}
+
+	// lingering are the kinds about a seed's own load and settings, and about what is over.
+	lingering = []string{
+		problems.NearQuota.Name, problems.OtherRules.Name, clusterview.UnequalSetting, clusterview.RestartLoop,
+		protocol.SlowDisk, protocol.SlowLink, protocol.SlowMachine,
 	}
 )
 
+// outlastsRepair reports whether a finding may remain in a cluster that has no defect.
+func (w *wreck) outlastsRepair(f clusterview.Finding) bool {
+	return slices.Contains(lingering, f.Kind) ||
+		(f.Kind == problems.FailingRequests.Name && w.clients.HasSmallQuota()) ||
+		(f.Kind == problems.RefusedCertificates.Name && w.clients.HasExpiredTenant())
+}
+
 // followAdvice does what the status says until that finds nothing wrong, and is right about it.
 func (w *wreck) followAdvice() {
-	w.Await(result.Advice, "the advice to end in a healthy cluster", func() error {
-		now, err := w.status()
-		if err != nil { // The runbook then says to look at each machine.
+	w.Await(result.Advice, "the advice to end in a healthy cluster", func() (err error) {
+		if w.now, err = w.status(); err != nil { // The manual then says to look at each machine.
 			w.said = ""
-			_ = w.startServers("") || w.do(mendNetwork, w.Machines) || w.do(mendDisk, w.Machines)
+			w.follow(bringBack[:3], &clusterview.Finding{})
 			return err
 		}
+		now := w.now
 		w.checkFigures(now)
-		warnings := slices.DeleteFunc(slices.Clone(now.Warnings), ofTheWorld.MatchString)
-		if w.clients.HasExpiredTenant() {
-			warnings = slices.DeleteFunc(warnings, ofExpiredTenant.MatchString)
-		}
+		found := slices.DeleteFunc(slices.Clone(now.Findings), w.outlastsRepair)
 		if _, summary := now.Health(); summary != w.said || w.Troubles > 1 {
 			w.said, w.since = summary, time.Now()
 		}
-		lines := append(slices.Clone(warnings), now.NextStep)
-		for i := range now.Servers {
-			if s := &now.Servers[i]; s.Problem != "" {
-				lines = append(lines, fmt.Sprintf("Server %d: %s", s.ID, s.Problem))
+		w.Logf("operator", "READS %q", now.Warnings)
+		if len(found) == 0 && now.Settled && !now.Outdated {
+			if len(now.Findings) > 0 {
+				w.Exempt(result.WarningLingers)
 			}
-		}
-		w.Logf("operator", "READS %q", lines)
-		if len(warnings) == 0 && now.Settled && !now.Outdated {
-			w.followLine(now.NextStep)
+			if now.NextStep != "" {
+				w.finalize()
+			}
 			return w.checkHealthy(now)
 		}
-		for _, i := range w.random.Perm(len(lines)) { // People do not always begin at the top.
-			if w.followLine(lines[i]) {
+		for _, i := range w.random.Perm(len(found)) { // People do not always begin at the top.
+			if w.follow(runbook[found[i].Kind], &found[i]) {
 				break
 			}
 		}
-		return fmt.Errorf("the status says %q", lines)
+		return fmt.Errorf("the status says %q", now.Warnings)
 	})
 }
 
-// followLine tries the steps of a line in their order, until there is something to do.
-func (w *wreck) followLine(line string) bool {
-	steps := slices.DeleteFunc(slices.Clone(instructions), func(i instruction) bool { return !i.phrase.MatchString(line) })
-	slices.SortFunc(steps, func(a, b instruction) int {
-		return a.phrase.FindStringIndex(line)[0] - b.phrase.FindStringIndex(line)[0]
-	})
-	return slices.ContainsFunc(steps, func(step instruction) bool { return step.follow(w, line) })
+// follow tries steps in their order, until there is something to do.
+func (w *wreck) follow(steps []step, f *clusterview.Finding) bool {
+	return slices.ContainsFunc(steps, func(do step) bool { return do(w, f) })
 }
 
-// machinesIn returns those that a line names first, by ID or else by address. A line without names is about all.
-func (w *wreck) machinesIn(line string) []*world.Machine {
-	var ids []string
-	if match := namedServers.FindStringSubmatch(quotedSymptom.ReplaceAllString(line, "")); match != nil {
-		ids = strings.Fields(strings.ReplaceAll(match[1], ",", ""))
-	} else if !strings.HasPrefix(line, "The server at ") {
-		return w.Members()
+// machinesOf returns those that a finding or its command names. A finding without names is about all.
+func (w *wreck) machinesOf(f *clusterview.Finding) []*world.Machine {
+	ids := f.Servers
+	if named := memberCommand.FindStringSubmatch(f.Command); named != nil && len(ids) == 0 {
+		ids = []uint32{uint32(world.Must(strconv.Atoi(named[2])))}
 	}
-	return slices.DeleteFunc(w.Members(), func(m *world.Machine) bool {
-		return !slices.Contains(ids, fmt.Sprint(m.ID)) && !strings.Contains(line, m.Address())
-	})
+	return slices.DeleteFunc(w.Members(), func(m *world.Machine) bool { return len(ids) > 0 && !slices.Contains(ids, m.ID) })
 }
 
-func atNamedServers(what chore) func(*wreck, string) bool {
-	return func(w *wreck, line string) bool { return w.do(what, w.machinesIn(line)) }
+func atNamed(what chore) step {
+	return func(w *wreck, f *clusterview.Finding) bool { return w.do(what, w.machinesOf(f)) }
 }
 
-func everywhere(what chore) func(*wreck, string) bool {
-	return func(w *wreck, _ string) bool { return w.do(what, w.Machines) }
+func everywhere(what chore) step {
+	return func(w *wreck, _ *clusterview.Finding) bool { return w.do(what, w.Machines) }
 }
 
 // startServers also mends a disk that keeps a server from starting, since its log says so.
-func (w *wreck) startServers(line string) bool {
+func (w *wreck) startServers(f *clusterview.Finding) bool {
 	runs := func(m *world.Machine) bool { return errorOf(m.Metrics()) == nil }
-	return w.do(start, w.machinesIn(line)) || w.do(mendDisk, slices.DeleteFunc(w.machinesIn(line), runs))
+	return w.do(start, w.machinesOf(f)) || w.do(mendDisk, slices.DeleteFunc(w.machinesOf(f), runs))
 }
 
-func (w *wreck) stopServer(line string) bool {
-	w.Result.Events["advice followed: the operator stops a server"]++
-	for _, m := range w.machinesIn(line) {
-		w.leave(m, start, m.Kill())
+// stopStrays stops the former members at whose addresses the cluster expects no server.
+func (w *wreck) stopStrays(*clusterview.Finding) (hasStopped bool) {
+	for _, m := range w.Members() {
+		isExpected := slices.ContainsFunc(w.now.Servers, func(s clusterview.Server) bool { return s.ClientAddress == m.Address() })
+		if slices.Contains(w.now.Removed, m.Address()) && !isExpected {
+			w.Result.Events["advice followed: the operator stops a server"]++
+			w.leave(m, start, m.Kill())
+			hasStopped = true
+		}
 	}
-	return true
+	return hasStopped
 }
 
-func (w *wreck) emptyDirectory(line string) bool {
+func (w *wreck) emptyDirectory(f *clusterview.Finding) bool {
+	if f.Command == "" { // The members can't be changed now.
+		return false
+	}
 	w.Result.Events["advice followed: the operator empties a directory"]++
-	for _, m := range w.machinesIn(line) {
+	for _, m := range w.machinesOf(f) {
 		if m.CatchUp() == nil {
-			w.Fail(result.Advice, "the advice gives up the data of %s, which is a member: %s", m.Name, line)
+			w.Fail(result.Advice, "the advice gives up the data of %s, which is a member: %s", m.Name, f.Line())
 		}
 		m.Wipe()
 	}
 	return true
 }
 
-func (w *wreck) finalizeUpgrade(string) bool {
-	w.finalize()
-	return true
-}
-
-// changeMember runs the command of a line, once a server runs for it.
-func (w *wreck) changeMember(line string) bool {
-	name, named := memberCommand.FindStringSubmatch(line)[1], w.machinesIn(line)
-	if len(named) == 0 {
+// changeMember runs the command of a finding, once a server runs for it.
+func (w *wreck) changeMember(f *clusterview.Finding) bool {
+	command, named := memberCommand.FindStringSubmatch(f.Command), w.machinesOf(f)
+	if command == nil || len(named) == 0 {
 		return false
 	}
-	m := named[0]
+	name, m := command[1], named[0]
 	own, err := m.Status()
 	isUnmounted := func(d defect) bool { return d.at == m && d.needs == mountVolume }
-	if err != nil || strings.Contains(line, "start an empty server") && (own.GetCluster() != 0 || w.has(isUnmounted)) {
-		return false // That is for a server that is lost for good.
+	if err != nil || (f.Kind == string(clusterview.Silent) && own.GetCluster() != 0) {
+		return false // The command for a silent server needs an empty one in its place.
 	}
 	if w.has(isUnmounted) {
-		w.Fail(result.Advice, "the advice gives up the data of %s, whose volume is just not mounted: %s", m.Name, line)
+		w.Fail(result.Advice, "the advice gives up the data of %s, whose volume is just not mounted: %s", m.Name, f.Line())
 	}
 	w.Result.Events["advice followed: the operator runs "+name]++
 	_ = w.command(name, func(ctx context.Context, s *operator.Session) error {
@@ -188,18 +203,12 @@ func (w *wreck) changeMember(line string) bool {
 func (w *wreck) has(is func(defect) bool) bool { return slices.ContainsFunc(w.defects, is) }
 
 // recoverAsAdvised makes a new cluster of the directories that are left.
-func (w *wreck) recoverAsAdvised(line string) bool {
-	if time.Since(w.since) < patience {
+func (w *wreck) recoverAsAdvised(f *clusterview.Finding) bool {
+	if f.Command == "" || time.Since(w.since) < patience {
 		return false
 	}
 	if 2*w.losses < len(w.Members()) {
-		w.Fail(result.Advice, "the advice gives up a cluster that has lost only %d of its members: %s", w.losses, line)
-	}
-	for _, m := range w.Members() {
-		own, _ := m.Status()
-		if own.GetCluster() != 0 && own.GetLast() == 0 && !strings.Contains(line, "every server") {
-			w.Fail(result.Advice, "%s is no survivor, and would block the recovery: %s", m.Name, line)
-		}
+		w.Fail(result.Advice, "the advice gives up a cluster that has lost only %d of its members: %s", w.losses, f.Line())
 	}
 	w.Result.Events["advice followed: the operator runs recover"]++
 	w.recoverFrom(func() *operator.Survivor {
@@ -208,9 +217,6 @@ func (w *wreck) recoverAsAdvised(line string) bool {
 			return errorOf(readSurvivor(m.Files(), 0)) != nil
 		}))
 		if lack != nil {
-			if !strings.Contains(line, "loses the writes") {
-				w.Fail(result.Advice, "%v, and the advice has not warned of that: %s", lack, line)
-			}
 			w.Exempt(result.LostWithDisks)
 		}
 		return best
@@ -246,7 +252,7 @@ func (w *wreck) checkFigures(now *clusterview.Status) {
 
 // checkHealthy returns an error unless the cluster takes a write, and all that a status lists get it.
 func (w *wreck) checkHealthy(now *clusterview.Status) error {
-	err := w.clients.Write(context.Background(), plan.GoClient, 0, failoverTime)
+	err := w.clients.Write(context.Background(), plan.GoClient, 0, workload.FailoverTime)
 	for _, m := range w.Members() {
 		if err == nil && slices.ContainsFunc(now.Servers, func(s clusterview.Server) bool { return s.ID == m.ID }) {
 			err = m.CatchUp()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
@@ -165,6 +166,9 @@ func (f *fault) loseCluster(save func() model.Origin) {
 		m.Retire()
 		m.Restore, m.ClockError = f.placeBackup(m), 0
 	}
+	if copies := f.Plan.Cluster.ExistingData; origin.Kind == model.Empty && copies != plan.NoCopies && copies != plan.OneCopy {
+		f.CopyExistingData()
+	}
 	if f.Plan.Cluster.Servers >= 3 && !f.Plan.Cluster.AutoJoin {
 		plan.OneOf(f.random, f.Machines...).ClockError = f.upTo(48*time.Hour) - 24*time.Hour
 	}
@@ -172,11 +176,16 @@ func (f *fault) loseCluster(save func() model.Origin) {
 	powerOn()
 }
 
-// recreate replaces the cluster by an empty one.
+// recreate replaces the cluster by a new one, which begins as the first did.
 func (f *fault) recreate() {
 	f.firstBackup = nil
 	f.loseCluster(func() model.Origin { return model.Origin{} })
 	f.Exempt(result.LostWithDisks)
+	var hardships sync.WaitGroup
+	defer hardships.Wait()
+	if len(f.Hardships) > 0 {
+		hardships.Go(f.newFault(f.Fault).endureCreation)
+	}
 	f.bootstrap()
 }
 

@@ -210,3 +210,18 @@ func (f *fault) spoil(files environment.FileSystem, path string) (how string, er
 	_, err = file.WriteAt([]byte{content[at] ^ 1}, int64(at))
 	return fmt.Sprint("CHANGED AT ", at), errors.Join(err, file.Close())
 }
+
+// removeFile is a cleanup job that takes a file from under a running server.
+func (f *fault) removeFile() {
+	m := f.servers[0]
+	files := m.Disk.Mount()
+	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
+	f.Logf(m.Name, "FILE %s REMOVED", name)
+	m.BadData, m.Spoilt = true, true
+	world.Must(0, files.RemoveAll(filepath.Join(world.Directory, name)))
+	f.clients.AwaitService()
+	time.Sleep(generationTime)
+	defer f.clients.Hush()()
+	f.testClaims()
+	f.replace(m)
+}

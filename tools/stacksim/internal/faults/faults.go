@@ -47,8 +47,8 @@ var kinds = map[plan.Kind]struct {
 	plan.Pause:       {(*fault).pause, withAll},
 	plan.ClockDrift:  {(*fault).driftClocks, withAll},
 	plan.Suspend:     {(*fault).suspend, withAll},
-	plan.Outage:      {(*fault).outage, alone},
-	plan.EarlyOutage: {(*fault).earlyOutage, withCreation},
+	plan.Hardships:   {(*fault).endure, alone},
+	plan.EarlyOutage: {(*fault).endureCreation, withCreation},
 	plan.Quiet:       {(*fault).quiet, alone},
 	plan.Death:       {(*fault).die, withOperator},
 	plan.Diverge:     {(*fault).diverge, alone},
@@ -73,12 +73,8 @@ var kinds = map[plan.Kind]struct {
 	plan.DeadLinks:   {(*fault).silenceLinks, withAll},
 	plan.ResetLinks:  {(*fault).resetLinks, withAll},
 
-	plan.LastingCut:     {(*fault).cutPair, alone},
-	plan.DeadConnection: {(*fault).forgetConnections, alone},
-	plan.SlowNames:      {(*fault).slowNames, alone},
-	plan.Renumber:       {(*fault).renumber, alone},
-	plan.LostFile:       {(*fault).removeFile, alone},
-	plan.SlowCall:       {(*fault).slowCalls, alone},
+	plan.LostFile: {(*fault).removeFile, alone},
+	plan.SlowCall: {(*fault).slowCalls, alone},
 
 	plan.SlowDisk:    {(*fault).slowDisks, withAll},
 	plan.HungDisk:    {(*fault).hangDisks, withAll},
@@ -153,7 +149,7 @@ func Run(w *world.World, clients *workload.Workload) {
 	for _, planned := range w.Plan.Faults {
 		if planned.AwaitsService {
 			in.running.Wait()
-			_ = clients.Write(context.Background(), plan.GoClient, 0, failoverTime) // A fault at a site may be under way.
+			_ = clients.Write(context.Background(), plan.GoClient, 0, workload.FailoverTime) // A fault at a site may be under way.
 		}
 		// By docs/reference/api.md, a client changes to a restored cluster only while most of its addresses answer.
 		// It must do so now if a drill will leave it idle, or if a fault may demand service with a server down.
@@ -229,7 +225,6 @@ func (in *injector) start(f *fault) {
 		f.run(kind.inject)
 		in.AwaitHealth()
 	case withCreation:
-		f.awaitMomentOfCreation()
 		f.run(kind.inject)
 	}
 }
@@ -244,6 +239,8 @@ type fault struct {
 	alsoHit     []string         // hosts that are as much affected as that
 	mishaps     int              // of its commands so far
 	powerCuts   int              // during them
+	moved       []*world.Machine // by its hardships, once for each move
+	relocating  sync.WaitGroup   // has the calls that tell the leader of those moves
 	overlap     overlap
 	isInCommand bool
 	hasCompany  bool // a second operator has begun another procedure beside its own
@@ -257,7 +254,7 @@ func (in *injector) newFault(planned plan.Fault) *fault {
 // run injects the fault into a burst of requests, and records it.
 func (f *fault) run(inject func(*fault)) {
 	hosts := f.resolveTarget()
-	if f.overlap != withCreation { // The moment would pass while requests pile up.
+	if f.overlap != withCreation { // The creation would be over before requests have piled up.
 		f.pileUp()
 	}
 	f.Logf("fault", "BEGINS %v: %v", f.Fault, hosts)
@@ -267,6 +264,7 @@ func (f *fault) run(inject func(*fault)) {
 	f.Troubles++
 	inject(f)
 	f.Troubles--
+	f.Disturb(0)
 	f.Result.Injections[at].Ended, f.Result.Injections[at].Hosts = f.Now(), append(hosts, f.alsoHit...)
 	f.Logf("fault", "ENDS %v", f.Fault)
 	f.clients.Burst()

@@ -2,169 +2,175 @@ package faults
 
 import (
 	"context"
-	"maps"
-	"path"
 	"slices"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/clientconn"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
-	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A hardship does not end after a time, so the product can't wait it out. It ends when all clients have been served under
-// it, and what the status claims has been tested.
+// stallTime is what docs/program/failover.md allows for a server that runs, but stores nothing.
+const stallTime = workload.FailoverTime + 10*time.Second
 
-// endure is the course of a hardship.
-func (f *fault) endure() {
-	f.clients.AwaitService()
-	defer f.clients.Hush()()
-	f.testClaims()
+// hardships has what each kind does to one machine, and the time that the manual allows for it.
+var hardships = map[plan.Kind]struct {
+	begin func(*fault, *world.Machine) (end func())
+	cost  time.Duration
+	// isOutage says that the machine does not count towards a quorum meanwhile.
+	isOutage bool
+}{
+	plan.Crash:            {onMachine((*world.Machine).Kill), workload.FailoverTime, true},
+	plan.PowerCut:         {onMachine((*world.Machine).PowerOff), workload.FailoverTime, true},
+	plan.Restart:          {onMachine(stopIfAble), workload.FailoverTime, true},
+	plan.Pause:            {onMachine(freeze), workload.FailoverTime, true},
+	plan.HungDisk:         {onMachine(hangDisk), stallTime, true},
+	plan.FullDisk:         {func(_ *fault, m *world.Machine) func() { return fillDisk(m, 0) }, stallTime, true},
+	plan.FailingSnapshots: {(*fault).failSnapshots, stallTime, true},
+	plan.CutLinks:         {(*fault).isolate, workload.FailoverTime, true},
+	plan.Renumber:         {(*fault).renumber, workload.FailoverTime, true},
+	plan.LastingCut:       {(*fault).cutPair, workload.FailoverTime, false},
+	plan.DeadConnection:   {(*fault).forgetConnections, 2 * workload.FailoverTime, false},
+	plan.ClosedPort:       {(*fault).closePort, workload.FailoverTime, false},
+	plan.SlowNames:        {(*fault).slowNames, stallTime, false},
 }
 
-// cutPair parts two parties, and no others: two servers, or a server and a client or the operator.
-func (f *fault) cutPair() {
-	other := plan.OneOf(f.random, f.Members()...)
-	for other.Host == f.host {
-		other = plan.OneOf(f.random, f.Members()...)
-	}
-	defer f.impair(bothWays([]direction{{f.host, other.Host}}), memnet.Impairment{Cut: true})()
-	f.clients.AwaitService()
-	f.endure()
+func onMachine(begin func(*world.Machine) (end func())) func(*fault, *world.Machine) func() {
+	return func(_ *fault, m *world.Machine) func() { return begin(m) }
 }
 
-// forgetConnections is a firewall that forgets those of a client or of the other servers to one server. New ones work at
-// once.
-func (f *fault) forgetConnections() {
-	f.clients.AwaitService()
-	if f.oneIn(2) {
-		f.forgetForwarding()
-		return
-	}
-	f.Network.Silence(workload.Hosts[0], f.host)
-	sockets, begun := f.clients.Sockets(), time.Now()
-	sockets.UnansweredMax = 0
-	err := f.clients.Write(context.Background(), plan.GoClient, 0, time.Minute)
-	// Other callers may have sent large values on the same connection, for which docs/program/failover.md allows time.
-	if took, within := time.Since(begun), failoverTime+clientconn.SendingTime(sockets.UnansweredMax); took > within {
-		f.Fail(result.Prompt, "one dead connection has held a write up for %v instead of %v: %v", took, within, err)
-	}
-	f.clients.AwaitService()
-}
-
-func (f *fault) forgetForwarding() {
-	f.inQuiet(func() {
-		f.clients.Round(workload.Demand{Within: promptTime}) // Some of it is forwarded.
-		for _, m := range without(f.Members(), f.servers[0]) {
-			f.Network.Silence(m.Host, f.host)
-		}
-		f.Disturb(silenceTime)
-		if f.oneIn(2) { // Requests keep going into the dead connections.
-			f.clients.Round(workload.Demand{Within: silenceTime + promptTime, Shaken: true})
-		}
-		time.Sleep(silenceTime)
-		f.AwaitHealth()
-		f.clients.Round(workload.Demand{Within: promptTime, Shaken: true})
+// raise adds one to some counters, until the returned function is called.
+func raise(counters ...*int) (lower func()) {
+	return doAll(counters, func(counter *int) func() {
+		*counter++
+		return func() { *counter-- }
 	})
+}
+
+// stopIfAble kills a server that an earlier hardship would keep from stopping in good order.
+func stopIfAble(m *world.Machine) (release func()) {
+	if m.Outages > 1 {
+		return m.Kill()
+	}
+	return m.Stop()
+}
+
+func freeze(m *world.Machine) (resume func()) {
+	p := m.Process
+	if p == nil {
+		return func() {}
+	}
+	p.Pause(time.Hour)
+	return func() {
+		p.Resume()
+		time.Sleep(time.Second) // All its goroutines have noticed by then.
+	}
+}
+
+func hangDisk(m *world.Machine) (resume func()) {
+	m.Disk.Hang()
+	return m.Disk.Resume
+}
+
+func (f *fault) failSnapshots(m *world.Machine) (repair func()) {
+	defer f.clients.FillLog()
+	return raise(&m.FailingSnapshots)
+}
+
+// cutPair parts two parties, and no others: two servers, or a server and a client.
+func (f *fault) cutPair(m *world.Machine) (repair func()) {
+	other := plan.OneOf(f.random, without(f.Members(), m)...)
+	far, forget := other.Host, func() { m.Unreachable = nil }
+	if f.Target == plan.Client {
+		far = plan.OneOf(f.random, slices.Concat(workload.ApplicationHosts, workload.Hosts)...)
+		m.Unreachable = append(m.Unreachable, far)
+	} else {
+		forget = raise(&m.Outages, &m.Partings, &other.Partings) // The other members can still all reach each other.
+	}
+	mend := f.impair(bothWays([]direction{{m.Host, far}}), memnet.Impairment{Cut: true})
+	return func() {
+		mend()
+		forget()
+	}
+}
+
+// forgetConnections is a firewall that forgets those of the clients, or of the other servers. New connections work.
+func (f *fault) forgetConnections(m *world.Machine) (repair func()) {
+	near, far := f.servers, hostsOf(without(f.Members(), m))
+	if f.Target == plan.Client {
+		near, far = f.Members(), slices.Concat(workload.ApplicationHosts, workload.Hosts)
+	}
+	for _, host := range far {
+		f.Network.Silence(host, world.BalancerHost)
+		for _, one := range near {
+			f.Network.Silence(host, one.Host)
+		}
+	}
+	return func() {}
+}
+
+// closePort is a wrong rule of a firewall, which also breaks the connections that there are.
+func (f *fault) closePort(m *world.Machine) (open func()) {
+	defer f.resetAll()
+	if f.oneIn(3) {
+		return raise(&m.ClosedPeerPort, &m.Outages)
+	}
+	return raise(&m.ClosedClientPort)
 }
 
 // slowNames has every party connect anew, while the first name server is down.
-func (f *fault) slowNames() {
+func (f *fault) slowNames(m *world.Machine) (repair func()) {
+	if m != f.servers[0] {
+		return func() {}
+	}
 	f.LookupTime = plan.OneOf(f.random, 5*time.Second, f.upTo(5*time.Second))
-	f.Logf("fault", "LOOKUPS take %v", f.LookupTime)
 	f.resetAll()
-	f.endure()
-	f.LookupTime = 0
+	return func() { f.LookupTime = 0 }
 }
 
-// renumber restarts servers at new addresses, at once or one by one, and later at their old ones again.
-func (f *fault) renumber() {
-	atOnce := f.oneIn(2)
-	move := func() {
-		size := 1
-		if atOnce {
-			size = len(f.servers)
-		}
-		for some := range slices.Chunk(f.servers, size) {
-			f.moveTogether(some)
-			time.Sleep(followTime)
+// renumber stops a server, which returns at another address. It may then know none of the others' addresses. So, as the
+// manual says, either it is given those, or its program has the leader add it again.
+func (f *fault) renumber(m *world.Machine) (start func()) {
+	if m.Outages > 1 { // The end of the earlier hardship needs the old address.
+		return func() {}
+	}
+	release := m.Stop()
+	m.Move()
+	f.moved = append(f.moved, m)
+	return func() {
+		m.IsToldPeers = !f.HasQuorum() || f.oneIn(3)
+		release()
+		if !m.IsToldPeers && !f.Plan.Cluster.AutoJoin {
+			f.relocating.Go(func() { f.addAgain(m) })
 		}
 	}
-	move()
-	if f.Plan.Entry == plan.Names || f.Plan.Entry == plan.Balancer || !atOnce && len(f.Members()) > 1 {
-		f.clients.AwaitService()
-	}
-	move()
 }
 
-// moveTogether tells several servers each other's new addresses, as the manual says.
-func (f *fault) moveTogether(servers []*world.Machine) {
-	start, peers := doAll(servers, plan.OneOf(f.random, (*world.Machine).Stop, (*world.Machine).Kill)), map[raft.ID]string{}
-	for _, m := range servers {
+// addAgain calls AddVoter on the leader, until that has succeeded once.
+func (f *fault) addAgain(m *world.Machine) {
+	for isAdded := false; !isAdded; time.Sleep(100 * time.Millisecond) {
+		if leader := f.Leader(); leader != nil {
+			leader.RunInProcess(2*time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
+				isAdded = s.Server().AddVoter(ctx, m.Self, m.PeerAddress()) == nil && f.Leader() == leader
+			})
+		}
+	}
+}
+
+// moveBack returns the servers to the addresses that the clients were given.
+func (f *fault) moveBack() {
+	f.AwaitHealth()
+	f.relocating.Wait()
+	start := doAll(f.moved, (*world.Machine).Stop)
+	for _, m := range f.moved {
 		m.Move()
-		peers[m.Self.ID] = m.PeerAddress()
-		if len(servers) > 1 && !f.Plan.Cluster.AutoJoin {
-			m.Misconfigure = func(c *service.Config) { c.Server.Peers = maps.Clone(peers) }
-			defer func() { m.Misconfigure = nil }()
-		}
+		m.IsToldPeers = true
 	}
 	start()
 	f.AwaitHealth()
-}
-
-// followTime is how long clients need to learn of a member's new address, by docs/reference/limits.md.
-const followTime = 7 * time.Second
-
-// removeFile is a cleanup job that takes a file from under a running server.
-func (f *fault) removeFile() {
-	m := f.servers[0]
-	files := m.Disk.Mount()
-	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
-	f.Logf(m.Name, "FILE %s REMOVED", name)
-	m.BadData, m.Spoilt = true, true
-	world.Must(0, files.RemoveAll(path.Join(world.Directory, name)))
-	f.clients.AwaitService()
-	time.Sleep(generationTime)
-	f.endure()
-	f.replace(m)
-}
-
-// slowCalls has one call each of some of a custom machine's methods take several election timeouts. The leader must stay.
-func (f *fault) slowCalls() {
-	f.inQuiet(func() {
-		term, delay := f.highestTerm(), 1500*time.Millisecond+f.upTo(time.Second)
-		slow := f.drawSlowCalls(delay)
-		for _, m := range f.servers {
-			m.SlowCalls = maps.Clone(slow)
-		}
-		f.Unsettle(time.Duration(len(slow)+3) * delay)
-		for range 2 {
-			f.clients.AwaitService()
-			f.clients.Ask(context.Background(), plan.GoClient, 0)
-			f.servers[0].Compact()
-			time.Sleep(delay)
-		}
-		for _, m := range f.servers {
-			m.SlowCalls = nil
-		}
-		time.Sleep(delay)
-		f.Evaluate(result.SlowStable)
-		if now := f.highestTerm(); now != term {
-			f.Fail(result.SlowStable, "the term has risen from %d to %d, with the slow calls %v", term, now, slow)
-		}
-	})
-}
-
-// drawSlowCalls chooses so few methods that they stay within the limit of one call together.
-func (f *fault) drawSlowCalls(delay time.Duration) map[string]time.Duration {
-	slow := map[string]time.Duration{}
-	for range 3 {
-		slow[plan.OneOf(f.random, world.Callbacks...)] = delay
+	for _, m := range f.moved {
+		m.IsToldPeers = false
 	}
-	return slow
 }

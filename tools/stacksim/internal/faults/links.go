@@ -16,7 +16,7 @@ type direction struct{ from, to string }
 // directions returns those from the target to the hosts from which the fault parts it.
 func (f *fault) directions() (outward []direction) {
 	peers := hostsOf(without(f.Machines, f.servers[0]))
-	everyone := slices.Concat(peers, workload.Hosts, []string{operatorHost})
+	everyone := slices.Concat(peers, workload.Hosts, workload.ApplicationHosts, []string{operatorHost})
 	near, far := []string{f.host}, peers
 	switch shape := f.random.IntN(6); {
 	case f.Target == plan.Client && shape < 4:
@@ -125,7 +125,7 @@ func (f *fault) resetLinks() {
 
 // resetAll breaks the connections of all servers and clients.
 func (f *fault) resetAll() {
-	hosts := slices.Concat(hostsOf(f.Machines), workload.Hosts)
+	hosts := slices.Concat(hostsOf(f.Machines), workload.Hosts, workload.ApplicationHosts, []string{world.BalancerHost})
 	for i, host := range hosts {
 		for _, other := range hosts[:i] {
 			f.Network.Reset(host, other)

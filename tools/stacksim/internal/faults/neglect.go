@@ -12,6 +12,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
@@ -42,9 +43,10 @@ type defect struct {
 type wreck struct {
 	*fault
 	defects []defect
-	losses  int     // members whose data or place is gone
-	before  figures // that all members had reached
-	said    string  // by the last status
+	losses  int                 // members whose data or place is gone
+	before  figures             // that all members had reached
+	now     *clusterview.Status // the last one
+	said    string              // by the last status
 	since   time.Time
 }
 

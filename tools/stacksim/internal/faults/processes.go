@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -184,4 +185,39 @@ func (f *fault) overload() {
 	}
 	f.Disturb(f.Lasts)
 	all.Wait()
+}
+
+// slowCalls has one call each of some of a custom machine's methods take several election timeouts. The leader must stay.
+func (f *fault) slowCalls() {
+	f.inQuiet(func() {
+		term, delay := f.highestTerm(), 1500*time.Millisecond+f.upTo(time.Second)
+		slow := f.drawSlowCalls(delay)
+		for _, m := range f.servers {
+			m.SlowCalls = maps.Clone(slow)
+		}
+		f.Unsettle(time.Duration(len(slow)+3) * delay)
+		for range 2 {
+			f.clients.AwaitService()
+			f.clients.Ask(context.Background(), plan.GoClient, 0)
+			f.servers[0].Compact()
+			time.Sleep(delay)
+		}
+		for _, m := range f.servers {
+			m.SlowCalls = nil
+		}
+		time.Sleep(delay)
+		f.Evaluate(result.SlowStable)
+		if now := f.highestTerm(); now != term {
+			f.Fail(result.SlowStable, "the term has risen from %d to %d, with the slow calls %v", term, now, slow)
+		}
+	})
+}
+
+// drawSlowCalls chooses so few methods that they stay within the limit of one call together.
+func (f *fault) drawSlowCalls(delay time.Duration) map[string]time.Duration {
+	slow := map[string]time.Duration{}
+	for range 3 {
+		slow[plan.OneOf(f.random, world.Callbacks...)] = delay
+	}
+	return slow
 }

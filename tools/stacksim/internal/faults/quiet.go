@@ -14,7 +14,6 @@ import (
 const (
 	promptTime   = time.Second
 	handOverTime = 2 * time.Second
-	failoverTime = 5 * time.Second
 	silenceTime  = 6 * time.Second
 	// successionTime is less than any election timer, and enough for a split vote.
 	successionTime = 350 * time.Millisecond
@@ -75,27 +74,9 @@ func (f *fault) quiet() {
 	}
 }
 
-// outage takes one server away until all clients and watchers are served without it. If the manual says how soon they
-// are, that is demanded.
-func (f *fault) outage() {
-	hang := func(m *world.Machine) (resume func()) {
-		f.Logf(m.Name, "DISK HANGS")
-		m.Disk.Hang()
-		return m.Disk.Resume
-	}
-	m := f.servers[0]
-	defer f.clients.MirrorEverywhere()()
-	if f.oneIn(3) || f.IsDrill {
-		defer plan.OneOf(f.random, (*world.Machine).PowerOff, f.isolate, hang)(m)()
-		f.endure()
-		return
-	}
-	f.inQuiet(func() { f.failOver(m) })
-}
-
 // failOver takes a server out of a quiet cluster, and demands that clients are served in time without it.
 func (f *fault) failOver(m *world.Machine) {
-	d, end := workload.Demand{Within: failoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
+	d, end := workload.Demand{Within: workload.FailoverTime, Shaken: true}, plan.OneOf(f.random, m.Kill, m.Stop)
 	if f.oneIn(3) {
 		d.Within, d.Silent, end = silenceTime, true, m.PowerOff
 	}
@@ -108,9 +89,6 @@ func (f *fault) failOver(m *world.Machine) {
 	f.Troubles++
 	defer end()()
 	f.Troubles--
-	if d.Silent && !f.oneIn(3) {
-		defer f.clients.OutrunWatchers(d.Within)()
-	}
 	for range 3 {
 		f.clients.Round(d)
 	}
@@ -149,7 +127,7 @@ func (f *fault) misleadMinority() {
 func (f *fault) askCostlyQuestions() {
 	cost, count, term := f.upTo(callTimeMax-time.Second), 1+f.random.IntN(3), f.highestTerm()
 	via := plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP)
-	before, within := f.CostlyQueries, time.Duration(count)*cost+failoverTime
+	before, within := f.CostlyQueries, time.Duration(count)*cost+workload.FailoverTime
 	if f.Plan.Cluster.Servers >= 3 && f.oneIn(3) {
 		cost, count, within = 2*callTimeMax, 1, callTimeMax+silenceTime
 	}

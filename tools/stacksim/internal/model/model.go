@@ -96,7 +96,7 @@ func (m *Model) Replace(origin Origin) {
 	m.clusters = append(m.clusters, c)
 }
 
-// BeginWith says that the machines of the first cluster hold some keys before its first entry.
+// BeginWith says that the machines of a new cluster hold some keys before its first entry.
 func (m *Model) BeginWith(keys Page) { m.present().begin(0, StoreOf(keys)) }
 
 func (m *Model) present() *cluster { return m.clusters[len(m.clusters)-1] }

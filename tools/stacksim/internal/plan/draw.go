@@ -28,7 +28,8 @@ var entries = []Entry{AllAddresses, Names, Balancer, AllAddresses, SomeAddresses
 // Draw returns the plan of a seed.
 func Draw(seed uint64) Plan {
 	p := drawBase(seed)
-	p.addEarlyOutage(rand.New(rand.NewPCG(seed, 4)))
+	p.addCreations(rand.New(rand.NewPCG(seed, 4)))
+	p.numberFaults()
 	return p
 }
 
@@ -53,6 +54,7 @@ func drawBase(seed uint64) Plan {
 	}
 	p.Cluster.drawPrograms(random)
 	p.Load = drawLoad(random, seed, &p.Cluster)
+	p.addApplications(random)
 	p.Timing = Timing{
 		Network:       time.Duration(OneOf(random, 200, 1000, 5000)) * time.Microsecond,
 		Sync:          time.Duration(OneOf(random, 200, 2000, 8000)) * time.Microsecond,
@@ -70,7 +72,7 @@ func drawBase(seed uint64) Plan {
 			Details: random.Uint64(),
 		})
 	}
-	p.addFailovers(random)
+	p.addFailover(random)
 	if seed%degradationEvery == 19 {
 		p.addDegradation(random)
 	} else {
@@ -82,11 +84,13 @@ func drawBase(seed uint64) Plan {
 		p.addNeglect(random)
 	}
 	p.addDrills(random)
+	p.addHardships(random)
 	p.OwnAddresses = OneOf(random, Reachable, Refused, Dropped, Foreign, Foreign)
 	if random.IntN(longOutageOneIn) == 0 && !p.Has(Degradation) {
 		p.addLongOutage(random)
 	}
 	p.Cluster.chooseInitialState(seed)
+	p.numberFaults()
 	return p
 }
 
@@ -103,33 +107,6 @@ func (c *Cluster) chooseInitialState(seed uint64) {
 	if c.ExistingData == OneCopy && (c.AutoJoin || c.Held != 0) {
 		c.ExistingData = EqualCopies
 	}
-}
-
-// addEarlyOutage begins a plan with the loss of a server during the creation of the cluster. Every plan whose servers
-// have to transfer the initial state gets this fault, and so does one in four of the other plans.
-func (p *Plan) addEarlyOutage(random *rand.Rand) {
-	transfersState := p.Cluster.VaryingBytes || p.Cluster.ExistingData == UnequalCopies
-	if random.IntN(4) > 0 && !transfersState {
-		return
-	}
-	p.Timing.FaultsAtOnce = true
-	p.Faults = slices.Insert(p.Faults, 0, Fault{
-		Kind: EarlyOutage, Target: OneOf(random, Leader, Leader, Follower),
-		Lasts: drawDuration(random, 200, 2000), Details: random.Uint64(),
-	})
-	p.numberFaults()
-}
-
-const longOutageOneIn = 4
-
-// addLongOutage ends a plan with most of a minute without a quorum. Other faults end before a client's backoff has
-// reached its limit. Watchers go on during a drill, and even an idle client asks for the members.
-func (p *Plan) addLongOutage(random *rand.Rand) {
-	f := OneOf(random, Fault{Kind: Pause, Target: All}, Fault{Kind: OneOf(random, Pause, Crash), Target: Followers})
-	f.AwaitsService, f.IsDrill, f.Details = true, true, random.Uint64()
-	f.Lasts = 45*time.Second + drawDuration(random, 15_000)
-	p.Faults = append(p.Faults, f)
-	p.numberFaults()
 }
 
 // DrawAdvice returns a shorter plan that always leaves damage to the operator.
@@ -161,7 +138,6 @@ func (p *Plan) addDrills(random *rand.Rand) {
 			count++
 		}
 	}
-	p.numberFaults()
 }
 
 // addNeglect puts lasting damage among the faults, so that those before and after it meet its repair.
@@ -200,19 +176,15 @@ func (p *Plan) drawAbilities(random *rand.Rand) {
 	}
 }
 
-// addFailovers adds faults that take a working server away for longer than an election takes. Those that overlap mostly
-// hit a cluster that is down already, and so has nothing to get wrong.
-func (p *Plan) addFailovers(random *rand.Rand) {
-	kinds := someOf(random, Crash, PowerCut, Restart, Pause, Pause, Suspend, CutLinks, CutLinks, OneWayLinks, FailingDisk)
-	for range 2 + random.IntN(4) {
-		at := OneOf(random, 0, len(p.Faults), random.IntN(len(p.Faults)))
-		p.Faults = slices.Insert(p.Faults, at, Fault{
-			Kind: OneOf(random, kinds...), Target: OneOf(random, Leader, Leader, Leader, Follower), AwaitsService: true,
-			After: drawDuration(random, 200), Lasts: 800*time.Millisecond + drawDuration(random, 700, 2500),
-			Details: random.Uint64(),
-		})
-	}
-	p.numberFaults()
+// addFailover adds a fault that takes a working server away for longer than an election takes. Faults that overlap
+// mostly hit a cluster that is down already, and so has nothing to get wrong.
+func (p *Plan) addFailover(random *rand.Rand) {
+	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{
+		Kind:   OneOf(random, Crash, PowerCut, Restart, Pause, Pause, Suspend, CutLinks, CutLinks, OneWayLinks, FailingDisk),
+		Target: OneOf(random, Leader, Leader, Leader, Follower), AwaitsService: true,
+		After: drawDuration(random, 200), Lasts: 800*time.Millisecond + drawDuration(random, 700, 2500),
+		Details: random.Uint64(),
+	})
 }
 
 func (p *Plan) numberFaults() {
@@ -226,9 +198,11 @@ func (p *Plan) numberFaults() {
 func (p *Plan) addDegradation(random *rand.Rand) {
 	p.Cluster.LogEntries, p.Cluster.QuotaBytes, p.Cluster.SnapshotEvery = 1<<14, -1, 0
 	p.Cluster.Access, p.Load.Crowd = false, 0
+	p.Cluster.LogBytes = 0
+	p.Load.Applications = nil
 	p.Load.Think = max(p.Load.Think, 2*time.Second)
 	p.Faults = append(p.Faults, Fault{
-		Number: len(p.Faults) + 1, Kind: Degradation, Target: OneOf(random, All, All, Leader, Follower),
+		Kind: Degradation, Target: OneOf(random, All, All, Leader, Follower),
 		Lasts: 5 * time.Second, Details: random.Uint64(),
 	})
 }

@@ -17,7 +17,6 @@ const (
 	Pause       Kind = "pause"
 	ClockDrift  Kind = "clock-drift"
 	Suspend     Kind = "suspend"
-	Outage      Kind = "outage"
 	EarlyOutage Kind = "early-outage"
 	Quiet       Kind = "quiet"
 	Death       Kind = "death"
@@ -26,6 +25,7 @@ const (
 	Clone       Kind = "clone"
 	Degradation Kind = "degradation"
 	SlowMachine Kind = "slow-machine"
+	SlowCall    Kind = "slow-call"
 	Overload    Kind = "overload"
 )
 
@@ -39,14 +39,15 @@ const (
 	ResetLinks  Kind = "reset-links"
 )
 
-// The hardships, which last until the cluster has shown that it serves under them.
+// Hardships is the kind of a fault that consists of up to three [Hardship] values. The next kinds occur only as such.
 const (
-	LastingCut     Kind = "lasting-cut"
-	DeadConnection Kind = "dead-connection"
-	SlowNames      Kind = "slow-names"
-	Renumber       Kind = "renumber"
-	LostFile       Kind = "lost-file"
-	SlowCall       Kind = "slow-call"
+	Hardships        Kind = "hardships"
+	LastingCut       Kind = "lasting-cut"
+	DeadConnection   Kind = "dead-connection"
+	ClosedPort       Kind = "closed-port"
+	SlowNames        Kind = "slow-names"
+	Renumber         Kind = "renumber"
+	FailingSnapshots Kind = "failing-snapshots"
 )
 
 // The faults of disks.
@@ -59,6 +60,7 @@ const (
 	OldDisk     Kind = "old-disk"
 	OldLog      Kind = "old-log"
 	DamagedFile Kind = "damaged-file"
+	LostFile    Kind = "lost-file"
 )
 
 // What an operator does.
@@ -119,7 +121,7 @@ var choices = []choice{
 	{Pause, 3, oneServer, nil},
 	{ClockDrift, 2, anyServers, nil},
 	{Suspend, 2, oneServer, nil},
-	{Outage, 5, oneServer, []need{spareVoter}},
+	{Hardships, 5, allServers, nil},
 	{Quiet, 3, allServers, nil},
 	{Death, 3, oneServer, []need{operated, spareVoter}},
 	{SlowMachine, 6, anyServers, []need{custom}},
@@ -134,10 +136,6 @@ var choices = []choice{
 	{DeadLinks, 3, anyHost, nil},
 	{ResetLinks, 5, anyHost, nil},
 
-	{LastingCut, 2, anyHost, []need{spareVoter}},
-	{DeadConnection, 1, oneServer, nil},
-	{SlowNames, 1, oneServer, nil},
-	{Renumber, 1, []Target{All, All, Leader, Followers}, nil},
 	{LostFile, 1, oneServer, []need{spareVoter}},
 	{SlowCall, 6, []Target{Leader, All}, []need{custom, untyped}},
 
@@ -170,13 +168,13 @@ var choices = []choice{
 
 // drills are the kinds for [Plan.addDrills]. Their number is prime, so that each meets all features.
 var drills = []Kind{
-	OldDisk, Restore, Outage, Misstep, AddKeys, Move, StaleLeader, Scheduled, LeftBehind, AddRemove, Recover, LastingCut,
+	OldDisk, Restore, Hardships, Misstep, AddKeys, Move, StaleLeader, Scheduled, LeftBehind, AddRemove, Recover, Hardships,
 	Backup, DamagedFile, Death, Rebootstrap, WipedDisk,
 }
 
 // successors are the kinds that cover those of earlier releases.
 var successors = map[string]Kind{
-	"cut-after-report": PowerCut, "wrong-time": Scheduled, "deadline": Outage,
+	"cut-after-report": PowerCut, "wrong-time": Scheduled, "deadline": Hardships, "outage": Hardships,
 	"overtaken-creation": Recreate, "overtaken-join": WipedDisk,
 }
 
@@ -186,7 +184,7 @@ const Access Kind = "access"
 // UnmarshalText implements [encoding.TextUnmarshaler].
 func (k *Kind) UnmarshalText(text []byte) error {
 	all := append([]Kind{EarlyOutage, Degradation, Neglect, Overload, Access}, diagnosisKinds...)
-	for _, c := range choices {
+	for _, c := range slices.Concat(choices, hardshipChoices) {
 		all = append(all, c.kind)
 	}
 	if *k = cmp.Or(successors[string(text)], Kind(text)); !slices.Contains(all, *k) {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 )
 
@@ -58,10 +59,12 @@ func ampleLimits() map[string]int {
 
 func (p *Plan) drawLimits(random *rand.Rand) {
 	percent := OneOf(random, 10, 50, 50, 80)
+	hasLongValues := p.Load.ValueBytes > 5000 || p.Has(FullDisk) || p.Cluster.LogBytes > 0 ||
+		slices.ContainsFunc(p.Load.Applications, func(a Application) bool { return a.Habit == LargeValues })
 	for _, l := range Limits {
 		// Long values in tiny pieces would take most of a run's time.
 		splits := strings.HasSuffix(l.Name, "hunkBytes") || strings.HasSuffix(l.Name, "PieceBytes")
-		if random.IntN(100) < percent && (!splits || p.Load.ValueBytes <= 5000 && !p.Has(FullDisk)) {
+		if random.IntN(100) < percent && (!splits || !hasLongValues) {
 			p.Limits[l.Name] = OneOf(random, l.Tiny...)
 		}
 	}

@@ -12,6 +12,8 @@ type Load struct {
 	Calls  []Call
 	Routes []Route
 
+	Applications []Application
+
 	Keys       int
 	ValueBytes int             // the most that a long value has
 	LongOneIn  int             // how rare those are, and odd ones

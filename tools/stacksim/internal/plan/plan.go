@@ -21,7 +21,7 @@ type Plan struct {
 	Schedule uint64
 	Cluster  Cluster
 	Entry    Entry
-	// OwnAddresses matters only with a [Balancer].
+	// OwnAddresses matters only behind a balancer or a tunnel.
 	OwnAddresses Reach
 	Load         Load
 	Timing       Timing
@@ -43,9 +43,21 @@ const (
 	SomeAddresses Entry = "some addresses"
 	Names         Entry = "names"      // one for each server, which follows it when it moves
 	Balancer      Entry = "a balancer" // one address, which leads to any server that is ready
+
+	// Only an [Application] takes these entries.
+	Tunnel               Entry = "a tunnel" // one address, which always leads to the same member
+	StickyBalancer       Entry = "a sticky balancer"
+	StreamBalancer       Entry = "a balancer of streams"
+	StickyStreamBalancer Entry = "a sticky balancer of streams"
 )
 
-// A Reach is where the members' own addresses lead for a Go client that is given a balancer.
+// IsBalancer reports whether the entry leads to any server that is ready.
+func (e Entry) IsBalancer() bool { return e == Balancer || e == StickyBalancer || e.SeesStreams() }
+
+// SeesStreams reports whether the entry chooses a server for each gRPC stream, and not for each connection.
+func (e Entry) SeesStreams() bool { return e == StreamBalancer || e == StickyStreamBalancer }
+
+// A Reach is where the members' own addresses lead for a Go client that is given a balancer or a tunnel.
 type Reach string
 
 // The reaches.
@@ -91,8 +103,11 @@ type Cluster struct {
 	Leases        bool
 	UnequalLeases bool // each start of a server has them or not
 	LogEntries    uint32
+	LogBytes      uint32 // 0: the default
 	Events        int
-	QuotaBytes    int64
+	// LongMemory is the ID of a server that keeps far more events than the others, or 0.
+	LongMemory uint32
+	QuotaBytes int64
 
 	SnapshotEvery uint32
 	ExistingData  Copies
@@ -149,11 +164,16 @@ type Fault struct {
 	AwaitsService bool
 	// IsDrill says that the callers are silent meanwhile, which makes it cheap.
 	IsDrill bool
+	// Hardships are what a fault of that kind, or a fault at the creation of a cluster, consists of.
+	Hardships []Hardship
 	// Details seeds the choices that are left to the fault, so that they stay the same when other faults are removed.
 	Details uint64
 }
 
 func (f Fault) String() string {
+	if len(f.Hardships) > 0 {
+		return fmt.Sprintf("fault %d: %s %v, for %v", f.Number, f.Kind, f.Hardships, f.Lasts)
+	}
 	return fmt.Sprintf("fault %d: %s, at %s, for %v", f.Number, f.Kind, f.Target, f.Lasts)
 }
 
@@ -175,7 +195,9 @@ func (p Plan) Numbers() (numbers []int) {
 
 // Has reports whether the plan has a fault of a kind.
 func (p Plan) Has(kind Kind) bool {
-	return kind == Access && p.Cluster.Access || slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
+	return (kind == Access && p.Cluster.Access) || slices.ContainsFunc(p.Faults, func(f Fault) bool {
+		return f.Kind == kind || slices.ContainsFunc(f.Hardships, func(h Hardship) bool { return h.Kind == kind })
+	})
 }
 
 // KeepsCluster reports whether only one cluster ever answers at the addresses.

@@ -41,7 +41,7 @@ const (
 	RefusalsTrue   Rule = "refusals-true"
 	Access         Rule = "access"
 	Prompt         Rule = "prompt"
-	KeepsHealthy   Rule = "keeps-healthy"
+	Served         Rule = "served"
 	DialBudget     Rule = "dial-budget"
 	Invariants     Rule = "invariants"
 	NoLeak         Rule = "no-leak"
@@ -55,13 +55,13 @@ var Rules = []Rule{
 	Linearizable, StaleBound, AppliedOnce, RefusedNever, WatchComplete, WatchTimely, ReplicasEqual, OneCluster,
 	BadDataRefused, ReportsTrue, KeepsRunning, Recovers, Advice, ClaimsHold, SlowServes, SlowStable, SlowCatchesUp,
 	RevisionsRise, AllOrNothing, NeverEarly, Expires, OneHolder, Fenced, Durable, Members, RefusalsTrue, Access,
-	ShowsSymptoms, Prompt, KeepsHealthy, DialBudget, Invariants, NoLeak, NoPanic, NoSpin, Deterministic,
+	ShowsSymptoms, Prompt, Served, DialBudget, Invariants, NoLeak, NoPanic, NoSpin, Deterministic,
 }
 
-// An Exemption is a limit of a guarantee. It names a row of the table "What may be lost" in docs/reference/limits.md.
+// An Exemption is a limit of a guarantee. It names a row of a table in docs/reference/limits.md.
 type Exemption string
 
-// The exemptions.
+// The exemptions of the table "What may be lost".
 const (
 	WatchForgotten Exemption = "A watcher falls behind"
 	BoundStretched Exemption = "A server's clock runs slow"
@@ -74,6 +74,19 @@ const (
 	PartlyRestored Exemption = "A backup is restored key by key"
 	CopyUncompared Exemption = "The initial members begin with different data"
 	StateUnsaved   Exemption = "A data directory is recovered before its first snapshot"
+)
+
+// The exemptions of the table "What may take longer".
+const (
+	FaultsGoOn     Exemption = "Faults follow each other"
+	WayBlocked     Exemption = "A client reaches no working server"
+	LeaderShielded Exemption = "Only the leader's client port is closed"
+	ValueResent    Exemption = "A large value crosses a slow link to a load balancer"
+	SearchWaits    Exemption = "Only a silent server has a watch's next change"
+	AttemptFails   Exemption = "A single attempt meets a fault"
+	AtLimit        Exemption = "The load reaches a limit"
+	NotFinalized   Exemption = "An upgrade is not finalized"
+	WarningLingers Exemption = "A warning outlasts the repair"
 )
 
 // A Guard is the line of a condition in the product, and how often that was false and true.

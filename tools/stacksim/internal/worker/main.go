@@ -22,7 +22,7 @@ import (
 )
 
 // collectEvery is the virtual time between two collections of garbage.
-const collectEvery = 4 * time.Second
+const collectEvery = 8 * time.Second
 
 func main() {
 	protobufSeed = 0
@@ -65,10 +65,12 @@ func run(w *world.World) {
 	}()
 	go w.MeasureService(ctx)
 	stopForeigner := w.StartForeignServer()
+	stopBalancers := w.StartStreamBalancers()
 	clients := workload.Start(w)
 
 	faults.Run(w, clients)
 	clients.Stop()
+	stopBalancers()
 	stopForeigner()
 	w.CheckIdle()
 	stopCollecting()

@@ -18,7 +18,7 @@ import (
 // A contender takes locks again and again, in a process of its own that is sometimes paused.
 type contender struct {
 	*host
-	own  *goClient
+	own  *client.Client
 	self seeded.Process
 }
 
@@ -50,7 +50,7 @@ func (c *contender) hold(ctx context.Context, wanted *claim) {
 		if rand.N(4) == 0 {
 			c.world.Result.Events["holders paused"]++
 			duration := rand.N(2 * wanted.ttl)
-			c.world.Hold(duration)
+			c.world.Unsettle(duration)
 			c.self.Pause(duration)
 		}
 	}

@@ -78,19 +78,8 @@ func (d *direct) send(ctx context.Context, r *request) (model.Outcome, error) {
 	if r.writes() && r.at == nil && !d.world.Quiet && rand.N(3) > 0 {
 		return d.sendInSession(ctx, to, r)
 	}
-	err = d.attempt(ctx, to, r)
+	err = d.transport.send(ctx, to, r)
 	return outcomeOf(err), err
-}
-
-// attempt sends a request to one server, and tells the world if that server refuses it.
-func (d *direct) attempt(ctx context.Context, to destination, r *request) error {
-	sent := d.world.Now()
-	err := d.transport.send(ctx, to, r)
-	if _, isRedirect := errors.AsType[redirectError](err); err != nil && !isRedirect {
-		defer seeded.Outside()()
-		d.world.Refused(to.address, reasonOf(err), sent)
-	}
-	return err
 }
 
 // sendInSession repeats a write at any server, while its earlier attempts may still be under way.
@@ -113,7 +102,7 @@ func (d *direct) sendInSession(ctx context.Context, to destination, r *request) 
 	to.session, outcome = &api.Session{Id: d.session, Sequence: d.sequence}, model.Refused
 	for attempts := 4; attempts > 0 && ctx.Err() == nil; attempts-- {
 		limited, cancel := context.WithTimeout(ctx, d.drawTimeout())
-		err = d.attempt(limited, to, r)
+		err = d.transport.send(limited, to, r)
 		cancel()
 		switch {
 		case outcomeOf(err) == model.Answered:

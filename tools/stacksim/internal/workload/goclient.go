@@ -31,17 +31,14 @@ func (h *host) viaNewClient(ctx context.Context, r *request) (model.Outcome, err
 	return h.sendWith(ctx, c, r)
 }
 
-func (h *host) sendWith(ctx context.Context, c *goClient, r *request) (model.Outcome, error) {
-	send, generation := readStore, h.world.Model.Generation()
+func (h *host) sendWith(ctx context.Context, c *client.Client, r *request) (model.Outcome, error) {
+	send := readStore
 	if h.custom() {
 		send = h.sendToMachine
 	} else if r.writes() {
 		send = writeStore
 	}
-	err := send(ctx, c.Client, r)
-	if err == nil && r.writes() {
-		c.sockets.Generation = generation
-	}
+	err := send(ctx, c, r)
 	if err == nil || errors.Is(err, client.ErrResponseTooLong) {
 		return model.Answered, err
 	}

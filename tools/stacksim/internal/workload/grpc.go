@@ -47,26 +47,8 @@ func (t grpcTransport) send(ctx context.Context, to destination, r *request) err
 	if r.writes() {
 		call = t.write
 	}
-	ctx = t.withMetadata(ctx, to)
-	err := call(ctx, to, r)
-	if reasonOf(err) == protocol.NoLeader && choosesMember(ctx) {
-		return redirectError{err}
-	}
-	return err
+	return call(t.withMetadata(ctx, to), to, r)
 }
-
-// choosesMember reports whether a call asks to be forwarded to one particular member.
-func choosesMember(ctx context.Context) bool {
-	sent, _ := metadata.FromOutgoingContext(ctx)
-	chosen := sent.Get(protocol.ForMetadata)
-	return len(chosen) > 0 && chosen[0] != protocol.ForLeader
-}
-
-// A redirectError tells a caller that has chosen a member to choose another. Servers don't count that as a failure.
-type redirectError struct{ error }
-
-// Unwrap returns the server's error.
-func (e redirectError) Unwrap() error { return e.error }
 
 func (t grpcTransport) write(ctx context.Context, to destination, r *request) error {
 	connection, c := t.connection(to.address), r.Command

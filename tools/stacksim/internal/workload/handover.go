@@ -91,7 +91,6 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	doomed := l.newHost(doomedHost, h.tls)
 	var failing seeded.Process
 	var program sync.WaitGroup
-	var own *goClient
 	defer doomed.close()
 	defer program.Wait()
 	defer doomed.network.Kill()
@@ -99,7 +98,7 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	defer cancel()
 	program.Go(func() {
 		failing.Enter()
-		own = doomed.newClient(l.entrances(), w.Cluster)
+		own := doomed.newClient(l.entrances(), w.Cluster)
 		defer own.Close() //nolint:errcheck // as in host.close
 		var calls sync.WaitGroup
 		for range 1 + waiters {
@@ -113,7 +112,6 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 		<-ctx.Done()
 	})
 	time.Sleep(2 * arrivalTime)
-	own.sockets.IsClosed, doomed.client.sockets.IsClosed = true, true // They run again only to be closed.
 	failing.Pause(time.Minute)
 	defer failing.Resume()
 	if losesPower {
@@ -172,7 +170,7 @@ func (h *host) oust(c *claim, within time.Duration) {
 		return h.perform(context.Background(), "an operator", h.viaClient, r, probeTimeout)
 	}
 	change := newWrite(model.Delete).with(c.key, nil, 0)
-	if rand.N(2) == 0 && !h.hasSmallQuota() && c.ttl > time.Minute {
+	if rand.N(2) == 0 && !h.HasSmallQuota() && c.ttl > time.Minute {
 		defer send(change) //nolint:errcheck // The next waiter fails if the lock stays taken.
 		change = h.newPut(c.key, 0)
 	}

@@ -28,14 +28,15 @@ import (
 // A host is a client's machine, with the connections that its callers share.
 type host struct {
 	*Workload
-	address string
-	network *memnet.Process
-	dial    memnet.Dialer
-	tls     *tls.Config
-	client  *goClient
-	served  bool                        // that has had an answer, and so has a cluster
-	grpc    map[string]*grpc.ClientConn // by address
-	http    *http.Client
+	address  string
+	network  *memnet.Process
+	dial     memnet.Dialer
+	byteTime time.Duration // is for how long a byte occupies the connections of its Go clients.
+	tls      *tls.Config
+	client   *client.Client
+	served   bool                        // that has had an answer, and so has a cluster
+	grpc     map[string]*grpc.ClientConn // by address
+	http     *http.Client
 }
 
 func (l *Workload) newHost(address string, settings *tls.Config) *host {
@@ -80,26 +81,14 @@ func (h *host) connection(address string) *grpc.ClientConn {
 	return h.grpc[address]
 }
 
-// A goClient is a Go client whose connections the world checks.
-type goClient struct {
-	*client.Client
-	sockets *world.ClientSockets
-}
-
-// Close is that of the Go client.
-func (c *goClient) Close() error {
-	c.sockets.IsClosed = true
-	return c.Client.Close()
-}
-
-func (h *host) newClient(servers []string, cluster uint64) *goClient {
-	sockets := h.world.NewClientSockets(h.world.ClientDialer(h.dial, servers))
+func (h *host) newClient(servers []string, cluster uint64) *client.Client {
 	config := &client.Config{
 		Servers: servers, Cluster: cluster, TLS: h.tls, Proxy: clientconn.NoProxy,
 		Tracing: h.world.Tracing(), TraceRate: 5,
 	}
-	environment.Set(config, environment.Environment{Dialer: sockets.Dial})
-	return &goClient{world.Must(client.New(config)), sockets}
+	dial := h.world.BudgetedDialer(h.world.ClientDialer(h.dial, servers))
+	environment.Set(config, environment.Environment{Dialer: narrowed(dial, h.byteTime)})
+	return world.Must(client.New(config))
 }
 
 // close ignores errors, since the world checks that no connection stays open.

@@ -20,11 +20,12 @@ type Demand struct {
 	Within time.Duration
 	// Shaken says that a server has just failed or handed over, so that an attempt may get no answer.
 	Shaken bool
-	// Silent says that a server has lost its power, so that a watch may wait for it.
+	// Silent says that a server has lost its power, so that a watch may wait for it. Applications check how long.
 	Silent bool
 }
 
-// Hush lets the callers finish their requests, and keeps them from sending more. Watchers go on.
+// Hush lets the callers finish their requests, and keeps them from sending more. Watchers go on, and applications
+// wake up for hardships.
 func (l *Workload) Hush() (resume func()) {
 	wasHushed := l.hushed
 	l.hushed = true
@@ -62,12 +63,8 @@ func (l *Workload) Round(d Demand) {
 	}
 	all.Wait()
 	revision := w.Model.Now().Revision
-	for err := l.checkWatchers(revision); err != nil; err = l.checkWatchers(revision) {
-		late := isLate()
-		if late && d.Silent {
-			err = l.checkLateWatchers(revision)
-		}
-		if late && err != nil {
+	for err := l.checkWatchers(revision); err != nil && !d.Silent; err = l.checkWatchers(revision) {
+		if isLate() {
 			w.Fail(result.WatchTimely, "%v within %v", err, d.Within)
 		}
 		time.Sleep(20 * time.Millisecond)
@@ -76,7 +73,7 @@ func (l *Workload) Round(d Demand) {
 
 // Flood writes many keys at once, which expire together. They have a prefix of their own, so most watchers stay idle.
 func (l *Workload) Flood() {
-	if l.custom() || !l.isInForce(newWrite(model.Transact)) || l.hasSmallQuota() {
+	if l.custom() || !l.isInForce(newWrite(model.Transact)) || l.HasSmallQuota() {
 		return
 	}
 	l.world.Result.Events["floods"]++
@@ -116,10 +113,14 @@ func (h *host) demand(d Demand) {
 	switch reason := reasonOf(err); {
 	case isLate():
 		w.Fail(result.Prompt, "%v has taken more than %v: %v", r, d.Within, err)
-	case err == nil || reason == protocol.QuotaExceeded:
+	case err == nil:
 	case reason == protocol.NotUpgraded && (!inForce || w.Plan.Load.Nulls):
-	case reason == protocol.Busy && (name == plan.GRPC || r.pageItems > 0), reason == protocol.LogFull && name == plan.GRPC:
-	case d.Shaken && (reason == protocol.SessionEnded || name == plan.HTTP && outcomeOf(err) == model.Unknown):
+		w.Exempt(result.NotFinalized)
+	case reason == protocol.QuotaExceeded, reason == protocol.Busy && (name == plan.GRPC || r.pageItems > 0),
+		reason == protocol.LogFull && name == plan.GRPC, reason == protocol.SessionEnded && d.Shaken:
+		w.Exempt(result.AtLimit)
+	case d.Shaken && name == plan.HTTP && outcomeOf(err) == model.Unknown:
+		w.Exempt(result.AttemptFails)
 	default:
 		w.Fail(result.Prompt, "%v has failed: %v", r, err)
 	}

@@ -34,7 +34,9 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 		return
 	}
 	w.Model.Return(&r.Request, outcome, err)
-	if reasonOf(err) != "" {
+	if slices.Contains(passingReasons, reasonOf(err)) {
+		w.Exempt(result.AttemptFails)
+	} else if reasonOf(err) != "" {
 		w.Evaluate(result.RefusalsTrue)
 	}
 	if err != nil && !l.mayFailWith(r, err) {
@@ -47,6 +49,12 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 	}
 }
 
+// passingReasons can be true of any single attempt. The rules served and prompt limit for how long they may be given.
+var passingReasons = []string{
+	protocol.NotLeader, protocol.NoLeader, protocol.LeaderChanged, protocol.Busy, protocol.LogFull, protocol.Stopped,
+	protocol.NoCluster, protocol.OutcomeUnknown, protocol.TimedOut, protocol.Cancelled, protocol.ChangePending,
+}
+
 // mayFailWith reports whether an error can be true of a valid request, by docs/reference/errors.md.
 func (l *Workload) mayFailWith(r *request, err error) bool {
 	w, reason := l.world, reasonOf(err)
@@ -54,10 +62,6 @@ func (l *Workload) mayFailWith(r *request, err error) bool {
 		return r.hasLongResponse() && (w.Plan.Cluster.ResponseBytes == 0 || w.Model.WasRepeated(r.Command))
 	}
 	switch reason {
-	case "", protocol.NotLeader, protocol.NoLeader, protocol.LeaderChanged, protocol.Busy, protocol.LogFull,
-		protocol.Stopped, protocol.NoCluster, protocol.OutcomeUnknown, protocol.TimedOut, protocol.Cancelled,
-		protocol.ChangePending:
-		return true
 	case protocol.NotUpgraded: // Sessions over HTTP need release 2.
 		return r.writes() && (l.needsUpgrade(r) || w.Plan.Load.Nulls || errors.As(err, new(*httpError)))
 	case protocol.BadRequest: // The body has not arrived in time.
@@ -70,12 +74,13 @@ func (l *Workload) mayFailWith(r *request, err error) bool {
 		return w.Model.HasEndedSessions()
 	case protocol.QuotaExceeded:
 		stores := func(c model.Change) bool { return !c.Delete }
-		return l.hasSmallQuota() && r.writes() && slices.ContainsFunc(r.Command.Then, stores)
+		return l.HasSmallQuota() && r.writes() && slices.ContainsFunc(r.Command.Then, stores)
 	}
-	return false
+	return reason == "" || slices.Contains(passingReasons, reason)
 }
 
-func (l *Workload) hasSmallQuota() bool {
+// HasSmallQuota reports whether the load may fill the store.
+func (l *Workload) HasSmallQuota() bool {
 	quota := l.world.Plan.Cluster.QuotaBytes
 	return quota > 0 && quota < 1<<30
 }

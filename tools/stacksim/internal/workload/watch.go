@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -19,9 +18,9 @@ import (
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
-	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
 // A watcher follows the changes of a prefix, or mirrors it.
@@ -31,8 +30,6 @@ type watcher struct {
 	// waiting says that it has a stream which it reads, as far as it can tell.
 	waiting bool
 	began   time.Duration
-	// forgottenAt is when the Go client has last ended its watch, since no server had the next change.
-	forgottenAt time.Duration
 }
 
 func (w *watcher) covers(revision uint64) bool { return w.present != nil && w.present.Covers(revision) }
@@ -113,9 +110,8 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 		}
 		for e, err := range h.client.WatchAfter(ctx, w.present.Prefix, after) {
 			if err != nil {
-				if reasonOf(err) == protocol.Forgotten {
-					w.forgottenAt = h.world.Now()
-					h.checkNoneRemembers(w, cluster)
+				if reasonOf(err) == protocol.Forgotten && h.world.Quiet && w.present.Latest == 0 {
+					h.checkNoneRemembers(w.present, cluster)
 				}
 				return err
 			}
@@ -129,27 +125,32 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 	return nil
 }
 
-// checkNoneRemembers asks each running server for the change that the Go client has given up. Under a fault, the client
-// may not have reached the one that has it.
-func (h *host) checkNoneRemembers(w *watcher, cluster uint64) {
-	if !h.world.Quiet || w.present.Latest != 0 {
-		return
+// checkNoneRemembers checks a watch that the Go client has given up while no fault kept the client from any server.
+func (h *host) checkNoneRemembers(w *model.Watch, cluster uint64) {
+	h.world.Evaluate(result.RefusalsTrue)
+	if m := h.findChange(w, cluster); m != nil {
+		h.world.Fail(result.RefusalsTrue, "%s has ended with FORGOTTEN, and %s has its next change", w.Name, m.Name)
 	}
-	wanted := &api.WatchRequest{Prefix: w.present.Prefix, After: new(w.present.Reached), Cluster: cluster}
+}
+
+// findChange returns a sound server that has the next change of a watch, or nil.
+func (h *host) findChange(w *model.Watch, cluster uint64) *world.Machine {
+	wanted := &api.WatchRequest{Prefix: w.Prefix, After: new(w.Reached), Cluster: cluster}
 	for _, m := range h.world.Members() {
-		if m.Process == nil {
+		if !m.IsSound(h.address) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
-		stream, err := api.NewKeyValueClient(h.connection(m.Address())).Watch(ctx, wanted)
-		if err == nil {
-			h.world.Evaluate(result.RefusalsTrue)
-			if response, _ := stream.Recv(); len(response.GetEvents()) > 0 {
-				h.world.Fail(result.RefusalsTrue, "%s has ended with FORGOTTEN, and %s has its next change", w.name, m.Name)
-			}
+		var response *api.WatchResponse
+		if stream, err := api.NewKeyValueClient(h.connection(m.Address())).Watch(ctx, wanted); err == nil {
+			response, _ = stream.Recv() // A refusal has no events.
 		}
 		cancel()
+		if len(response.GetEvents()) > 0 {
+			return m
+		}
 	}
+	return nil
 }
 
 func (l *Workload) deliver(w *watcher, e model.Event) {
@@ -218,78 +219,27 @@ func (h *host) startMirror(ctx context.Context, name string) {
 			if err != nil {
 				h.world.Fail(result.WatchComplete, "%s has ended: %v", name, err)
 			}
-			page := model.Page{Revision: now.Revision}
-			for _, key := range slices.Sorted(maps.Keys(now.Items)) {
-				page.Add(key, now.Items[key].Value, now.Items[key].Revision, 0)
-			}
-			h.world.Result.Events["states mirrored"]++
-			if w.present = h.world.Model.Mirrored(name, prefix, w.present, page); h.takesBreak() {
+			if w.present = h.checkMirror(name, prefix, w.present, now.Revision, now.Items); h.takesBreak() {
 				seeded.Sleep(ctx, rand.N(time.Second))
 			}
 		}
 	})
 }
 
-// MirrorEverywhere adds as many mirrors as there are servers, if the seed watches at all. A client takes the servers in
-// turn, so the failure of any server is likely to meet one.
-func (l *Workload) MirrorEverywhere() (stop func()) {
-	before := len(l.watchers)
-	if before == 0 {
-		return func() {}
+// checkMirror checks the copy that a mirror has after an earlier one, or nil. The result stands for the new copy.
+func (l *Workload) checkMirror(name, prefix string, before *model.Watch, revision uint64, items map[string]client.Item) *model.Watch {
+	page := model.Page{Revision: revision}
+	for _, key := range slices.Sorted(maps.Keys(items)) {
+		page.Add(key, items[key].Value, items[key].Revision, 0)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	h := seeded.OneOf(l.hosts...)
-	for n := range l.world.Members() {
-		h.startMirror(ctx, fmt.Sprint("added-mirror-", n+1))
-	}
-	l.AwaitService()
-	return func() {
-		cancel()
-		l.watchers = l.watchers[:before]
-	}
-}
-
-// shortHistoryMax is the most changes that are written before a client has left a silent server.
-const shortHistoryMax = 30
-
-// OutrunWatchers begins more writes than a short history keeps, so that the running servers forget where a watcher is
-// held up. They run beside the quiet rounds, whose deadlines must count from the fault.
-func (l *Workload) OutrunWatchers(timeout time.Duration) (wait func()) {
-	var writer sync.WaitGroup
-	if kept := l.world.Plan.Cluster.Events; len(l.watchers) > 0 && kept <= shortHistoryMax {
-		l.world.Result.Events["attempts to outrun watchers"]++
-		writer.Go(func() {
-			l.process.Enter()
-			for range kept + 1 {
-				_ = l.Write(context.Background(), plan.GoClient, 0, timeout) // The model has it.
-			}
-		})
-	}
-	return writer.Wait
+	l.world.Result.Events["states mirrored"]++
+	return l.world.Model.Mirrored(name, prefix, before, page)
 }
 
 // checkWatchers returns an error unless all have the changes up to a revision.
 func (l *Workload) checkWatchers(revision uint64) error {
 	for _, w := range l.watchers {
 		if !w.covers(revision) {
-			return w.errorBefore(revision)
-		}
-	}
-	return nil
-}
-
-// forgottenDelay is how much longer than a quiet round a watch may take to end, while a server is silent.
-const forgottenDelay = 13 * time.Second
-
-// checkLateWatchers waits, and returns an error unless each watcher that lacks a revision had the manual's reason: only
-// a silent server could still have its next change. Such a watch ends with FORGOTTEN. One that just continues was late.
-func (l *Workload) checkLateWatchers(revision uint64) error {
-	late := slices.DeleteFunc(slices.Clone(l.watchers), func(w *watcher) bool { return w.covers(revision) })
-	since := l.world.Now() - time.Second // One that has just ended may still be reading its keys.
-	time.Sleep(forgottenDelay)
-	l.world.Result.Events["watches that wait for a silent server"] += len(late)
-	for _, w := range late {
-		if w.forgottenAt < since || !w.covers(revision) {
 			return w.errorBefore(revision)
 		}
 	}

@@ -1,5 +1,6 @@
 // Package workload has the clients of a run. Callers read and write through the Go client, plain gRPC and HTTP, and
-// watchers follow the changes. They use the product as its manual says, and live through all faults.
+// watchers follow the changes. Applications must also be served in time. All use the product as its manual says, and
+// live through all faults.
 //
 // Invariants:
 //
@@ -38,15 +39,16 @@ const (
 
 // A Workload is all clients.
 type Workload struct {
-	world       *world.World
-	hosts       []*host
-	tenants     []*tenant
-	watchers    []*watcher
-	locks       locks
-	hushed      bool // callers begin nothing
-	busy        int  // callers that have begun something
-	values      int
-	lastCluster uint64 // the last one of which clients were told
+	world        *world.World
+	hosts        []*host
+	tenants      []*tenant
+	applications []*application
+	watchers     []*watcher
+	locks        locks
+	hushed       bool // callers begin nothing
+	busy         int  // callers that have begun something
+	values       int
+	lastCluster  uint64 // the last one of which clients were told
 
 	burstUntil time.Time
 	burst      chan struct{}         // closed when the next one begins
@@ -82,6 +84,7 @@ func Start(w *world.World) *Workload {
 	if w.Plan.Cluster.Access && !w.Plan.Diagnose { // Their refusals would be incidents.
 		l.startTenants(ctx)
 	}
+	l.startApplications(ctx)
 	if load.Crowd > 0 {
 		l.start(func() { l.sendCrowds(ctx) })
 	}
@@ -233,9 +236,6 @@ func (l *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, ti
 	return err
 }
 
-// Sockets returns those of the Go client that Write uses.
-func (l *Workload) Sockets() *world.ClientSockets { return l.hosts[0].client.sockets }
-
 // WriteAfresh writes through a new client that knows all members, and so depends on the servers alone.
 func (l *Workload) WriteAfresh() error {
 	var servers []string
@@ -281,5 +281,8 @@ func (l *Workload) Stop() {
 	}
 	for _, t := range l.tenants {
 		t.close()
+	}
+	for _, a := range l.applications {
+		a.close()
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/storage/wal"
@@ -37,8 +38,17 @@ func (p *Process) newConfig() *service.Config {
 			LeaseReads:   cluster.Leases && (!cluster.UnequalLeases || rand.N(2) == 0),
 			TrustVMClock: true, ElectionTimeout: cluster.ElectionTimeout,
 			SnapshotEvery: cluster.SnapshotEvery, Version: "simulated",
-			Storage: wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries},
+			Storage: wal.Options{SegmentBytes: SegmentBytes, Entries: cluster.LogEntries, Bytes: cluster.LogBytes},
 		},
+	}
+	if m.ID == cluster.LongMemory {
+		config.Events *= 100
+	}
+	if m.IsToldPeers && !cluster.AutoJoin {
+		config.Server.Peers = map[raft.ID]string{}
+		for _, peer := range w.Members() {
+			config.Server.Peers[raft.ID(peer.ID)] = peer.PeerAddress()
+		}
 	}
 	if cluster.Journal {
 		config.Server.JournalBytes = 128 << 10

@@ -156,7 +156,9 @@ func (m *durableMachine) Snapshot() (write func(io.Writer) error, release func()
 	state := m.stamped(m.store.Freeze())
 	write = func(to io.Writer) error {
 		var saved bytes.Buffer
-		Must(state.WriteTo(&saved))
+		if _, err := state.WriteTo(&saved); err != nil {
+			return err
+		}
 		_, err := to.Write(saved.Next(rand.N(saved.Len())))
 		m.enter("write")
 		if m.host.diskFaults > 0 && rand.N(4) == 0 {

@@ -34,10 +34,11 @@ func (m *Machine) existingData() *kv.Store {
 	return existing
 }
 
-// copyExistingData puts that on the disk of each first member. A later member, and one whose disk is lost, begins empty.
-func (w *World) copyExistingData() {
+// CopyExistingData puts that on the disk of each first member. A later member, and one whose disk is lost, begins empty.
+func (w *World) CopyExistingData() {
 	w.Model.BeginWith(PageOf(w.Machines[0].existingData().View()))
 	w.choosesCopy = w.Plan.Cluster.ExistingData == plan.UnequalCopies
+	w.copiedFor = w.Model.Generation()
 	for i, m := range w.Machines[:w.Plan.Cluster.Servers] {
 		if i > 0 && w.Plan.Cluster.ExistingData == plan.OneCopy {
 			break
@@ -62,7 +63,7 @@ func copyIn(keys model.Page) string {
 // ready. Any member's copy may become the cluster's, but from then on all servers must have that copy.
 func (p *Process) noteStateInUse() {
 	w := p.machine.world
-	if !w.choosesCopy || w.Model.Generation() > 0 {
+	if !w.choosesCopy || w.Model.Generation() != w.copiedFor {
 		return
 	}
 	w.choosesCopy = false

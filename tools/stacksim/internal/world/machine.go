@@ -26,6 +26,8 @@ const (
 
 // A Machine runs a server unless it is spare or held down.
 type Machine struct {
+	Plight
+
 	Name, Host string
 	Disk       *memfs.Disk
 	// ID is that of its member, or 0 if it is spare.
@@ -146,6 +148,7 @@ func (m *Machine) Wipe() {
 	m.world.Logf(m.Name, "DISK WIPED")
 	m.Disk.Wipe()
 	m.Spoilt = false
+	m.isVoter = false
 	m.world.disks++
 	m.BadData, m.Refusals, m.Held, m.disk, m.promised = false, nil, false, m.world.disks, promises{}
 }

@@ -108,6 +108,7 @@ func (o *observer) Turned(n *raft.Node, snapshot raft.Index) {
 	if configured <= n.Commit() && n.Commit() > 0 {
 		w.Model.Configured(configured, members)
 	}
+	m.noteMembers(n)
 	leads := n.Role() == raft.Leader
 	isElected := leads && (!o.leads || o.term != n.Term())
 	if isElected {
@@ -192,6 +193,7 @@ func (w *World) MeasureService(ctx context.Context) {
 			w.Model.Serve(interval)
 		}
 		before = now
+		w.noteProspect()
 	}
 }
 

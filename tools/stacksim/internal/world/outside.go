@@ -3,7 +3,9 @@ package world
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"syscall"
 
 	"google.golang.org/grpc"
@@ -19,15 +21,15 @@ import (
 // foreignAddress is that of the server to which the members' addresses lead with [plan.Foreign].
 var foreignAddress = memhosts.Address(210)
 
-// ClientDialer returns the dialer of a Go client that is given some addresses. A client that is given the balancer runs
+// ClientDialer returns the dialer of a Go client that is given some addresses. A client that is given a front runs
 // outside of the members' network, where their own addresses lead wherever the plan says.
 func (w *World) ClientDialer(inside memnet.Dialer, given []string) memnet.Dialer {
-	if given[0] != balancerAddress || w.Plan.OwnAddresses == plan.Reachable {
+	if !slices.Contains(slices.Collect(maps.Values(fronts)), given[0]) || w.Plan.OwnAddresses == plan.Reachable {
 		return inside
 	}
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		switch {
-		case address == balancerAddress:
+		case address == given[0]:
 			return inside(ctx, address)
 		case w.Plan.OwnAddresses == plan.Foreign:
 			return inside(ctx, foreignAddress)
@@ -42,13 +44,13 @@ func (w *World) ClientDialer(inside memnet.Dialer, given []string) memnet.Dialer
 // StartForeignServer starts the server of another cluster, if the plan has one. Any request but that for the status fails
 // the run, so the server needs no other method. Its certificate is valid for the addresses of all members.
 func (w *World) StartForeignServer() (stop func()) {
-	if w.Plan.Entry != plan.Balancer || w.Plan.OwnAddresses != plan.Foreign {
+	if w.Plan.OwnAddresses != plan.Foreign {
 		return func() {}
 	}
 	options := []grpc.ServerOption{grpc.UnknownServiceHandler(w.answerAsForeigner)}
 	var hosts []string
 	for _, m := range w.Machines {
-		hosts = append(hosts, m.Host, m.otherHost)
+		hosts = append(hosts, m.Hosts()...)
 	}
 	if settings := w.TLS(OperatorName, hosts...); settings != nil {
 		options = append(options, grpc.Creds(credentials.NewTLS(settings)))

@@ -41,8 +41,6 @@ type Process struct {
 	metDiskFault bool
 	isStopping   bool   // its service may ask clients to close their connections
 	rules        string // the line with which it has last logged that rules are in force
-
-	refusals refusals
 }
 
 // start starts a process if the machine should have one.

@@ -3,6 +3,7 @@ package world
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"io"
 	"math/rand/v2"
 
@@ -17,10 +18,13 @@ const stampBytes = 8
 type savedState struct {
 	stamp []byte
 	store statemachine.State
+	host  *Machine
 }
 
+var errSnapshotFails = errors.New("a bug of the program keeps it from saving its state")
+
 func (m *customMachine) stamped(store statemachine.State) savedState {
-	s := savedState{store: store}
+	s := savedState{store: store, host: m.host}
 	if m.host.world.Plan.Cluster.VaryingBytes {
 		s.stamp = binary.LittleEndian.AppendUint64(nil, rand.Uint64())
 	}
@@ -42,7 +46,7 @@ func (s savedState) SnapshotBytes() int { return len(s.stamp) + s.store.Snapshot
 
 // Save implements [statemachine.State].
 func (s savedState) Save(into []byte) int {
-	if len(into) < s.SnapshotBytes() {
+	if len(into) < s.SnapshotBytes() || s.host.FailingSnapshots > 0 {
 		return 0
 	}
 	return copy(into, s.stamp) + s.store.Save(into[len(s.stamp):])
@@ -50,6 +54,9 @@ func (s savedState) Save(into []byte) int {
 
 // WriteTo implements [io.WriterTo].
 func (s savedState) WriteTo(to io.Writer) (int64, error) {
+	if s.host.FailingSnapshots > 0 {
+		return 0, errSnapshotFails
+	}
 	stamped, err := bytes.NewReader(s.stamp).WriteTo(to)
 	if err != nil {
 		return stamped, err

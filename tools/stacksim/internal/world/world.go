@@ -32,6 +32,8 @@ import (
 
 // A World is all that one run has.
 type World struct {
+	Prospect
+
 	databases []databaseImage
 
 	Plan    plan.Plan
@@ -66,14 +68,15 @@ type World struct {
 
 	begun          time.Time
 	disturbedUntil time.Time
-	troubledAt     time.Duration // when a client last had a reason to suspect a connection
-	heldUntil      time.Duration // see [World.Hold]
+	troubledAt     time.Duration           // when a request last had a reason to fail
+	balancers      map[plan.Entry]*Machine // where each sticky balancer has last led
 	log            io.Writer
 	end            func(*result.Result)
 	authority      *certificate.Authority // nil without TLS
 	mustClose      []*memnet.Process
 	disks          int  // that have been wiped
 	choosesCopy    bool // It is still open whose existing data the cluster begins with.
+	copiedFor      int  // is the generation of the last cluster that was given the existing data.
 	ending         bool // the servers are being stopped for good
 }
 
@@ -81,6 +84,7 @@ type World struct {
 func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 	w := &World{Plan: p, Network: memnet.New(), begun: time.Now(), log: log, end: end}
 	w.Result.Events, w.Result.Exemptions, w.Result.Evaluations = result.Counts{}, result.Counts{}, result.Counts{}
+	w.balancers = map[plan.Entry]*Machine{}
 	w.Model = model.New(w, w.modelSettings())
 	w.AtSite = func(*Machine, *probe.Site, *probe.Outcome) {}
 	w.Network.MaxSilence = maxSilence
@@ -98,7 +102,7 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 		w.Machines[id].Held = p.Cluster.Held>>id&1 == 1
 	}
 	if p.Cluster.ExistingData != plan.NoCopies {
-		w.copyExistingData()
+		w.CopyExistingData()
 	}
 	if p.Cluster.Access {
 		w.installFirstRules()
@@ -202,7 +206,7 @@ func (w *World) Await(rule result.Rule, what string, attempt func() error) {
 		if err == nil {
 			return
 		}
-		if min(time.Since(begun), time.Since(w.disturbedUntil)) > RecoveryTime {
+		if min(time.Since(begun), time.Since(w.disturbedUntil), w.Now()-w.excusedAt) > RecoveryTime {
 			w.Fail(rule, "waited in vain for %s, since %v: %v", what, begun.Sub(w.begun), err)
 		}
 	}

@@ -1,0 +1,211 @@
+package faults
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/internal/ops/clusterview"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
+)
+
+// Hardships begin one after the other, and so overlap. The machines are then repaired in any order. Before each repair,
+// the applications must have been served, unless there is no quorum.
+
+// A burden is a machine with the ends of its hardships.
+type burden struct {
+	at   *world.Machine
+	ends []func()
+}
+
+// endure is the course of hardships in a healthy cluster.
+func (f *fault) endure() {
+	f.IsEnduring = true
+	f.clients.AwaitApplications()
+	burdens := f.beginHardships(func() { time.Sleep(f.upTo(time.Millisecond, 300*time.Millisecond, 3*time.Second)) })
+	if f.oneIn(3) {
+		f.addPassingFault()
+	}
+	if f.checkService(); len(f.Hardships) == 1 && f.HasQuorum() && f.isSimple() {
+		f.clients.AwaitService()
+		if f.IsDrill && f.oneIn(2) {
+			f.IsEnduring = false
+			f.testClaims()
+			f.Disturb(0)
+			f.IsEnduring = true
+		}
+	}
+	f.repairInTurn(burdens, f.clients.AwaitApplications)
+	if len(f.moved) > 0 {
+		f.moveBack()
+	}
+}
+
+// isSimple reports whether the only hardship leaves a way for every client, and shows in the status at once.
+func (f *fault) isSimple() bool {
+	return !slices.Contains([]plan.Kind{plan.Renumber, plan.ClosedPort, plan.FailingSnapshots, plan.FullDisk}, f.Hardships[0].Kind)
+}
+
+func (f *fault) beginHardships(pause func()) (burdens []burden) {
+	for i, h := range f.Hardships {
+		if i > 0 {
+			pause()
+		}
+		f.Target = h.Target
+		f.resolveTarget()
+		f.clients.Volley(f.servers[0])
+		f.Logf("fault", "HARDSHIP %s at %v", h.Kind, hostsOf(f.servers))
+		f.Result.Events["hardships: "+string(h.Kind)]++
+		kind := hardships[h.Kind]
+		f.Setback(kind.cost)
+		for _, m := range f.servers {
+			at := slices.IndexFunc(burdens, func(b burden) bool { return b.at == m })
+			if at < 0 {
+				at = len(burdens)
+				burdens = append(burdens, burden{at: m})
+			}
+			lower := func() {}
+			if kind.isOutage {
+				lower = raise(&m.Outages)
+			}
+			burdens[at].ends = append(burdens[at].ends, kind.begin(f, m), lower)
+		}
+		f.Setback(0)
+	}
+	return burdens
+}
+
+// addPassingFault has one of the ordinary faults meet the hardships.
+func (f *fault) addPassingFault() {
+	passing := f.newFault(plan.Fault{Target: plan.OneOf(f.random, plan.Leader, plan.Follower), Details: f.random.Uint64()})
+	passing.Lasts = f.upTo(200*time.Millisecond, 2*time.Second)
+	passing.resolveTarget()
+	chosen := f.random.IntN(6)
+	f.Logf("fault", "PASSING FAULT %d at %s for %v", chosen, passing.host, passing.Lasts)
+	defer raise(&f.Troubles)()
+	[]func(){passing.crash, passing.cutPower, passing.cutOneWay, passing.resetLinks, passing.slowLinks, passing.transfer}[chosen]()
+	f.Setback(hardships[plan.Crash].cost)
+}
+
+// checkService applies both general rules. Hardships that stop the cluster are kept for as long as the fault lasts.
+func (f *fault) checkService() {
+	f.clients.AwaitApplications()
+	isChecked := false
+	for end := time.Now().Add(f.Lasts); time.Now().Before(end) && (!f.HasQuorum() || f.ShieldsLeader()); time.Sleep(time.Second / 4) {
+		if !isChecked && f.clients.Failing() != "" {
+			isChecked = true
+			f.expectWarning()
+		}
+		f.Excuse()
+	}
+}
+
+func (f *fault) expectWarning() {
+	now, err := f.status()
+	if err != nil { // No server answers, which is no green status.
+		return
+	}
+	f.Evaluate(result.ShowsSymptoms)
+	if level, summary := now.Health(); level == clusterview.Healthy && f.clients.Failing() != "" {
+		f.Fail(result.ShowsSymptoms, "%s keeps failing, and the status says %q", f.clients.Failing(), summary)
+	}
+}
+
+// repairInTurn ends the hardships of one machine after another, and mostly demands service after each.
+func (f *fault) repairInTurn(burdens []burden, demandService func()) {
+	for turn, i := range f.random.Perm(len(burdens)) {
+		f.Logf(burdens[i].at.Name, "IS REPAIRED")
+		for _, end := range burdens[i].ends {
+			end()
+		}
+		f.Setback(0)
+		if turn == len(burdens)-1 || !f.oneIn(4) {
+			time.Sleep(time.Second) // A server counts once it has started.
+			demandService()
+		}
+	}
+	f.IsEnduring = false
+	f.Allowance = 0
+	f.Disturb(0)
+}
+
+// endureCreation is the course of hardships in a cluster that is being created. Its initial state is chosen and
+// transferred within milliseconds, so the hardships are timed by the servers' own steps.
+func (f *fault) endureCreation() {
+	for !f.HasLeader() { // If no server is ever elected, the creation reports that.
+		time.Sleep(time.Millisecond)
+	}
+	repairLinks := f.slowTransfers()
+	f.running.Go(func() { _ = f.clients.WriteAfresh() }) // The model has the error.
+	awaitWrites := func() {
+		running := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
+		if len(running) > 0 {
+			plan.OneOf(f.random, running...).AwaitDiskWrites(f.random.IntN(40), time.Second)
+		}
+	}
+	switch f.random.IntN(5) {
+	case 0:
+		awaitWrites()
+	case 1:
+		f.awaitFirstSuccess(plan.OneOf(f.random, (*world.Machine).Ready, (*world.Machine).CatchUp))
+	}
+	f.IsEnduring = true
+	f.Setback(creationTime)
+	burdens := f.beginHardships(awaitWrites)
+	repairLinks()
+	time.Sleep(f.Lasts)
+	f.awaitNewClient()
+	f.repairInTurn(burdens, f.awaitNewClient)
+}
+
+// creationTime is what docs/program/failover.md adds for a new cluster.
+const creationTime = 10 * time.Second
+
+// awaitNewClient demands that a client which starts now is served, and so are the applications.
+func (f *fault) awaitNewClient() {
+	for f.HasQuorum() {
+		began := f.Now()
+		err := f.clients.WriteAfresh()
+		if err == nil {
+			f.Result.Events["new clusters that served under hardships"]++
+			break
+		}
+		if began > f.ServesFrom()+f.Allowance {
+			f.Fail(result.Served, "a quorum of the new cluster does not serve: %v", err)
+		}
+		f.Excuse()
+		time.Sleep(100 * time.Millisecond)
+	}
+	f.clients.AwaitApplications()
+}
+
+// slowTransfers narrows the links between the members, so that the few kilobytes of existing data take as long to
+// transfer as a real database does on a good network.
+func (f *fault) slowTransfers() (repair func()) {
+	var links []direction
+	for _, m := range f.Members() {
+		links = append(links, fromOne(m.Host, hostsOf(without(f.Members(), m)))...)
+	}
+	return f.impair(links, memnet.Impairment{ByteTime: f.upTo(50 * time.Microsecond)})
+}
+
+// awaitFirstSuccess repeats a call for each member, and returns as soon as one of these calls has succeeded.
+func (f *fault) awaitFirstSuccess(call func(*world.Machine) error) {
+	waiting, end := context.WithTimeout(context.Background(), world.RecoveryTime)
+	defer end()
+	for _, m := range f.Members() {
+		f.running.Go(func() {
+			for seeded.Sleep(waiting, rand.N(5*time.Millisecond)) {
+				if call(m) == nil {
+					end()
+				}
+			}
+		})
+	}
+	<-waiting.Done()
+}

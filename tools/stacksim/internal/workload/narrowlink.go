@@ -1,0 +1,48 @@
+package workload
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+)
+
+// burstBytes is how much a narrow connection carries at a time.
+const burstBytes = 4 << 10
+
+// narrowed returns a dialer whose connections take some time for each byte. Unlike on an impaired link, the bytes of a
+// closed connection delay no other connection.
+func narrowed(dial memnet.Dialer, byteTime time.Duration) memnet.Dialer {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		connection, err := dial(ctx, address)
+		if err != nil || byteTime == 0 {
+			return connection, err
+		}
+		return narrowConnection{connection, byteTime}, nil
+	}
+}
+
+type narrowConnection struct {
+	net.Conn
+	byteTime time.Duration
+}
+
+// Read implements [net.Conn].
+func (c narrowConnection) Read(into []byte) (int, error) {
+	count, err := c.Conn.Read(into[:min(len(into), burstBytes)])
+	time.Sleep(time.Duration(count) * c.byteTime)
+	return count, err
+}
+
+// Write implements [net.Conn].
+func (c narrowConnection) Write(data []byte) (written int, err error) {
+	for written < len(data) && err == nil {
+		burst := data[written:min(len(data), written+burstBytes)]
+		time.Sleep(time.Duration(len(burst)) * c.byteTime)
+		var count int
+		count, err = c.Conn.Write(burst)
+		written += count
+	}
+	return written, err
+}
