@@ -45,9 +45,9 @@ var checkedBy = map[string][]result.Rule{
 	"Revisions never decrease":           {result.RevisionsRise},
 	"With access rules, a client":        {result.Access, result.RefusalsTrue},
 	"New access rules also apply":        {result.Access},
-	"The cluster is available":           {result.Recovers, result.KeepsRunning, result.Prompt},
+	"The cluster is available":           {result.Served, result.Recovers, result.KeepsRunning, result.Prompt},
 	"If that quorum is slow":             {result.SlowServes, result.SlowStable, result.SlowCatchesUp, result.ReportsTrue},
-	"A failed leader is replaced":        {result.Recovers},
+	"A failed leader is replaced":        {result.Served},
 	"If the leader's process exits":      {result.Prompt},
 	"With `lease-reads`, that pause":     {result.Prompt},
 	"If the leader just stops":           {result.Prompt},
@@ -104,9 +104,9 @@ func TestEachSentenceOfTheGuaranteesHasItsRules(t *testing.T) {
 	}
 }
 
-func TestEachRuleHasABugThatBreaksIt(t *testing.T) {
+func TestEachRuleHasOneBugThatBreaksIt(t *testing.T) {
 	diffs, _ := filepath.Glob("bugs/*.diff")
-	if got, want := matches(`bugs.([a-z-]+)`, strings.Join(diffs, " ")), declared(t, "Rule"); !slices.Equal(got, want) {
+	if got, want := matches(`bugs.(\S+)\.diff`, strings.Join(diffs, " ")), declared(t, "Rule"); !slices.Equal(got, want) {
 		t.Errorf("got bugs for %q, want %q", got, want)
 	}
 }
@@ -118,9 +118,11 @@ func TestEveryRuleIsCounted(t *testing.T) {
 }
 
 func TestTheManualStatesEachRuleAndExemption(t *testing.T) {
+	const limits = "../../docs/reference/limits.md"
+	exemptions := slices.Concat(firstCells(t, limits, "What may be lost"), firstCells(t, limits, "What may take longer"))
 	for ofType, got := range map[string][]string{
 		"Rule":      firstCells(t, "README.md", "Invariants"),
-		"Exemption": firstCells(t, "../../docs/reference/limits.md", "What may be lost"),
+		"Exemption": slices.Sorted(slices.Values(exemptions)),
 	} {
 		if want := declared(t, ofType); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", ofType, got, want)

@@ -62,8 +62,7 @@ func TestEachRuleFindsABugInTheProduct(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			rule, _, _ := strings.Cut(name, ".")
-			expectBroken(t, (&worker{program: program, timeout: time.Minute}).run, result.Rule(rule))
+			expectBroken(t, (&worker{program: program, timeout: time.Minute}).run, result.Rule(name))
 		})
 	}
 }
@@ -77,35 +76,20 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 		return p.Load.Contenders > 0
 	case result.WatchComplete, result.AllOrNothing:
 		return p.Load.Watchers > 0
-	case result.WatchTimely: // Only an outage keeps a server away for as long as a watcher stays there.
-		return p.Load.Watchers+p.Load.Mirrors > 0 && p.Has(plan.Outage)
+	case result.WatchTimely: // Only a hardship keeps a server away for as long as a watcher stays there.
+		return p.Load.Watchers+p.Load.Mirrors > 0 && p.Has(plan.CutLinks)
 	case result.SlowServes, result.SlowStable, result.SlowCatchesUp:
 		return p.Has(plan.Degradation)
 	case result.BadDataRefused, result.ReportsTrue:
 		return p.Has(plan.OldDisk)
-	case result.DialBudget: // Only a long outage uses up the budget.
-		return p.Faults[len(p.Faults)-1].Lasts > 30*time.Second
-	case result.ShowsSymptoms: // Only the survivor of a long outage refuses requests for long enough.
-		return mayBreak(p, result.DialBudget) && p.Faults[len(p.Faults)-1].Kind == plan.Crash
-	case result.ClaimsHold:
-		return p.Has(plan.SlowNames)
+	case result.DialBudget, result.ShowsSymptoms: // Both need a long outage.
+		return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Lasts > 30*time.Second })
 	case result.Access:
 		return p.Cluster.Access
 	case result.RevisionsRise:
 		return p.Has(plan.Restore)
 	}
 	return true
-}
-
-// withSteadyCallers keeps only a plan's last fault, and has callers ask the servers throughout that fault. The callers
-// of a drawn plan rest during a long outage, and rarely ask one server often enough to expect a symptom.
-func withSteadyCallers(p plan.Plan) plan.Plan {
-	outage := p.Faults[len(p.Faults)-1]
-	outage.IsDrill = false
-	p.Faults = []plan.Fault{outage}
-	p.Load.Routes, p.Load.Think = slices.Repeat([]plan.Route{plan.GRPC, plan.HTTP}, 8), 300*time.Millisecond
-	p.Load.Deadlines = []time.Duration{time.Second}
-	return p
 }
 
 func expectBroken(t *testing.T, runSeed runner, want result.Rule) {
@@ -119,9 +103,6 @@ func expectBroken(t *testing.T, runSeed runner, want result.Rule) {
 		p := (&options{Advice: want == result.Advice}).draw(seed)
 		if !mayBreak(p, want) {
 			continue
-		}
-		if want == result.ShowsSymptoms {
-			p = withSteadyCallers(p)
 		}
 		r, err := runSeed(t.Context(), p)
 		if runs++; err != nil {

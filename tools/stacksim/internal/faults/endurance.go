@@ -2,6 +2,7 @@ package faults
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/workload"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
@@ -31,7 +33,8 @@ func (f *fault) endure() {
 	if f.oneIn(3) {
 		f.addPassingFault()
 	}
-	if f.checkService(); len(f.Hardships) == 1 && f.HasQuorum() && f.isSimple() {
+	f.checkService()
+	if len(f.Hardships) == 1 && f.HasQuorum() && f.isSimple() {
 		f.clients.AwaitService()
 		if f.IsDrill && f.oneIn(2) {
 			f.IsEnduring = false
@@ -80,16 +83,24 @@ func (f *fault) beginHardships(pause func()) (burdens []burden) {
 	return burdens
 }
 
+// passingFaults end in time whatever the hardships have done to their server.
+var passingFaults = map[plan.Kind]func(*fault){
+	plan.Crash: (*fault).crash, plan.PowerCut: (*fault).cutPower, plan.OneWayLinks: (*fault).cutOneWay,
+	plan.ResetLinks: (*fault).resetLinks, plan.SlowLinks: (*fault).slowLinks, plan.Transfer: (*fault).transfer,
+}
+
 // addPassingFault has one of the ordinary faults meet the hardships.
 func (f *fault) addPassingFault() {
-	passing := f.newFault(plan.Fault{Target: plan.OneOf(f.random, plan.Leader, plan.Follower), Details: f.random.Uint64()})
-	passing.Lasts = f.upTo(200*time.Millisecond, 2*time.Second)
+	passing := f.newFault(plan.Fault{
+		Kind:   plan.OneOf(f.random, slices.Sorted(maps.Keys(passingFaults))...),
+		Target: plan.OneOf(f.random, plan.Leader, plan.Follower),
+		Lasts:  f.upTo(200*time.Millisecond, 2*time.Second), Details: f.random.Uint64(),
+	})
 	passing.resolveTarget()
-	chosen := f.random.IntN(6)
-	f.Logf("fault", "PASSING FAULT %d at %s for %v", chosen, passing.host, passing.Lasts)
+	f.Logf("fault", "STRIKES %s with %s, for %v", passing.host, passing.Kind, passing.Lasts)
 	defer raise(&f.Troubles)()
-	[]func(){passing.crash, passing.cutPower, passing.cutOneWay, passing.resetLinks, passing.slowLinks, passing.transfer}[chosen]()
-	f.Setback(hardships[plan.Crash].cost)
+	passingFaults[passing.Kind](passing)
+	f.Setback(workload.FailoverTime)
 }
 
 // checkService applies both general rules. Hardships that stop the cluster are kept for as long as the fault lasts.
