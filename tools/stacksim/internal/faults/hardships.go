@@ -133,13 +133,10 @@ func (f *fault) slowNames(m *world.Machine) (repair func()) {
 // renumber stops a server, which returns at another address. It may then know none of the others' addresses. So, as the
 // manual says, either it is given those, or its program has the leader add it again.
 func (f *fault) renumber(m *world.Machine) (start func()) {
-	if m.Outages > 1 { // The end of the earlier hardship needs the old address.
-		return func() {}
-	}
-	release := m.Stop()
-	m.Move()
-	f.moved = append(f.moved, m)
+	release := stopIfAble(m)
 	return func() {
+		m.Move()
+		f.moved = append(f.moved, m)
 		m.IsToldPeers = !f.HasQuorum() || f.oneIn(3)
 		release()
 		if !m.IsToldPeers && !f.Plan.Cluster.AutoJoin {

@@ -195,13 +195,14 @@ func (m *Machine) Kill() (release func()) {
 func (m *Machine) PowerOff() (powerOn func()) {
 	m.world.Logf(m.Name, "POWER OFF")
 	m.powerCuts++
-	m.world.Network.PowerOff(m.Host)
+	host := m.Host // The machine may move while it is off.
+	m.world.Network.PowerOff(host)
 	release := m.Kill()
 	m.Disk.PowerCut()
 	m.checkPromises()
 	return func() {
 		if m.powerCuts--; m.powerCuts == 0 {
-			m.world.Network.PowerOn(m.Host)
+			m.world.Network.PowerOn(host)
 		}
 		release()
 	}
