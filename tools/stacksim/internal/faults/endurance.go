@@ -153,25 +153,33 @@ func (f *fault) endureCreation() {
 	}
 	repairLinks := f.slowTransfers()
 	f.running.Go(func() { _ = f.clients.WriteAfresh() }) // The model has the error.
-	awaitWrites := func() {
-		running := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
-		if len(running) > 0 {
-			plan.OneOf(f.random, running...).AwaitDiskWrites(f.random.IntN(40), time.Second)
-		}
-	}
 	switch f.random.IntN(5) {
 	case 0:
-		awaitWrites()
+		f.awaitDiskStep()
 	case 1:
 		f.awaitFirstSuccess(plan.OneOf(f.random, (*world.Machine).Ready, (*world.Machine).CatchUp))
 	}
 	f.IsEnduring = true
 	f.Setback(creationTime)
-	burdens := f.beginHardships(awaitWrites)
+	burdens := f.beginHardships(f.awaitDiskStep)
 	repairLinks()
 	time.Sleep(f.Lasts)
 	f.awaitNewClient()
 	f.repairInTurn(burdens, f.awaitNewClient)
+}
+
+// awaitDiskStep returns between two writes of a working server, mostly while that server stores a snapshot.
+func (f *fault) awaitDiskStep() {
+	working := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
+	if len(working) == 0 {
+		return
+	}
+	m, writes := plan.OneOf(f.random, working...), f.random.IntN(40)
+	if !f.oneIn(4) {
+		m.AwaitSnapshot(2 * time.Second)
+		writes = f.random.IntN(10)
+	}
+	m.AwaitDiskWrites(writes, time.Second)
 }
 
 // creationTime is what docs/program/failover.md adds for a new cluster.

@@ -16,6 +16,8 @@ type Application struct {
 	Deadline time.Duration
 	// Cancels says that each call is followed by one whose context has ended already.
 	Cancels bool
+	// Restarts says that it gets a new client now and then, which has learned nothing from earlier faults.
+	Restarts bool
 	// ByteTime is how long a byte occupies its link, or 0.
 	ByteTime time.Duration
 }
@@ -51,7 +53,8 @@ func (p *Plan) addApplications(random *rand.Rand) {
 				StreamBalancer, StreamBalancer, StickyStreamBalancer, StickyStreamBalancer),
 			Pause:    OneOf(random, time.Second, 4*time.Second),
 			Deadline: OneOf(random, 700*time.Millisecond, longDeadline, longDeadline),
-			Cancels:  random.IntN(2) == 0,
+			Cancels:  random.IntN(3) > 0,
+			Restarts: random.IntN(2) == 0,
 			ByteTime: OneOf(random, 0, 0, 0, SlowestByteTime/4, SlowestByteTime),
 		}
 		switch a.Habit {

@@ -84,6 +84,9 @@ func (a *application) live(ctx context.Context) {
 			a.wait = wait{}
 			continue
 		}
+		if a.Restarts && a.since == 0 && rand.N(6) == 0 {
+			a.renewClient()
+		}
 		a.act(ctx, turn)
 		if a.Cancels {
 			ended, cancel := context.WithCancel(ctx)

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
@@ -76,6 +77,7 @@ type Machine struct {
 	powerCuts     int
 	diskFaults    int
 	diskWellSince time.Time
+	writtenPath   string        // is that of the last operation that changed the disk.
 	diskWrite     chan struct{} // closed before the next operation that changes the disk; or nil
 }
 
@@ -104,6 +106,7 @@ func (m *Machine) delayOf(o memfs.Operation) time.Duration {
 	if o.Kind == memfs.Read {
 		return 0
 	}
+	m.writtenPath = o.Path
 	if m.diskWrite != nil {
 		close(m.diskWrite)
 		m.diskWrite = nil
@@ -127,6 +130,13 @@ func (m *Machine) AwaitDiskWrites(count int, limit time.Duration) {
 		case <-late:
 			return
 		}
+	}
+}
+
+// AwaitSnapshot returns when the server writes to a snapshot's file, or after a time limit.
+func (m *Machine) AwaitSnapshot(limit time.Duration) {
+	for end := time.Now().Add(limit); time.Now().Before(end) && !strings.Contains(m.writtenPath, "/snapshot"); {
+		m.AwaitDiskWrites(1, time.Until(end))
 	}
 }
 
