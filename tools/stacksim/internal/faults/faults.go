@@ -274,8 +274,11 @@ func (f *fault) run(inject func(*fault)) {
 func (f *fault) resolveTarget() (hosts []string) {
 	leader, members := f.Leader(), f.Members()
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool {
-		if f.Target == plan.Previous {
+		switch f.Target {
+		case plan.Previous:
 			return m != f.previous
+		case plan.First:
+			return m != members[0]
 		}
 		return (m == leader) == (f.Target == plan.Follower || f.Target == plan.Followers)
 	})

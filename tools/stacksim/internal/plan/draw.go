@@ -21,6 +21,7 @@ const (
 	varyingEvery     = 19
 	tlsEvery         = 23
 	degradationEvery = 29
+	oddCopyEvery     = 31
 )
 
 var entries = []Entry{AllAddresses, Names, Balancer, AllAddresses, SomeAddresses, Names, Balancer, AllAddresses, Names}
@@ -103,6 +104,12 @@ func (c *Cluster) chooseInitialState(seed uint64) {
 	}
 	c.ExistingData = copies[seed%copiesEvery%uint64(len(copies))]
 	c.VaryingBytes = seed%varyingEvery < 13 // That is two seeds in three.
+	// With an odd copy, a quorum agrees on its state at once, and only one server needs a snapshot.
+	if seed%oddCopyEvery < 16 && c.ExistingData != OneCopy {
+		c.ExistingData = UnequalCopies
+		c.OddCopy = true
+		c.VaryingBytes = false
+	}
 	// A cluster of one begins with its server's versions, which a server with an older program could not join.
 	if c.ExistingData == OneCopy && (c.AutoJoin || c.Held != 0) {
 		c.ExistingData = EqualCopies

@@ -51,10 +51,13 @@ func drawHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 
 // drawLosses returns the hardships of a cluster that is being created. They take servers away at once, because the
 // creation is over within a second.
-func drawLosses(random *rand.Rand) (drawn []Hardship) {
+func drawLosses(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 	targets := []Target{Leader, Follower, Follower}
+	if cluster.OddCopy {
+		targets = []Target{Leader, First, First, First, First}
+	}
 	for range OneOf(random, 1, 2, 2, 2, 3) {
-		drawn = append(drawn, Hardship{OneOf(random, Crash, Crash, PowerCut, Restart, CutLinks), OneOf(random, targets...)})
+		drawn = append(drawn, Hardship{OneOf(random, Crash, Crash, PowerCut, PowerCut, Restart, CutLinks), OneOf(random, targets...)})
 		targets = []Target{Leader, Follower, All, All, All, All}
 	}
 	return drawn
@@ -81,7 +84,7 @@ func (p *Plan) addCreations(random *rand.Rand) {
 		return
 	}
 	draw := func(kind Kind) Fault {
-		return Fault{Kind: kind, Target: All, Hardships: drawLosses(random), Lasts: drawDuration(random, 200), Details: random.Uint64()}
+		return Fault{Kind: kind, Target: All, Hardships: drawLosses(random, &p.Cluster), Lasts: drawDuration(random, 200), Details: random.Uint64()}
 	}
 	p.Timing.FaultsAtOnce = true
 	p.Faults = slices.Insert(p.Faults, 0, draw(EarlyOutage))

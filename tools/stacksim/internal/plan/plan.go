@@ -111,6 +111,7 @@ type Cluster struct {
 
 	SnapshotEvery uint32
 	ExistingData  Copies
+	OddCopy       bool // of unequal copies, only that of the first server differs from the others
 	VaryingBytes  bool // a custom machine never saves a state as the same bytes twice
 	Batching      bool // a custom machine carries out batches of commands at once
 	Versioned     bool // a custom machine's transactions need its version 2
@@ -148,6 +149,7 @@ const (
 	Leader    Target = "the leader"
 	Follower  Target = "a follower"
 	Previous  Target = "the server that was hit last"
+	First     Target = "the first server"
 	Followers Target = "all followers"
 	All       Target = "all servers"
 	Client    Target = "a client"

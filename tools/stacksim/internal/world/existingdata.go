@@ -26,7 +26,7 @@ const (
 // existingData returns what the program held on a machine before it was replicated.
 func (m *Machine) existingData() *kv.Store {
 	row := "row"
-	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies {
+	if c := &m.world.Plan.Cluster; c.ExistingData == plan.UnequalCopies && (!c.OddCopy || m == m.world.Machines[0]) {
 		row = m.Name
 	}
 	existing := kv.New(1)
