@@ -28,6 +28,7 @@ type burden struct {
 // endure is the course of hardships in a healthy cluster.
 func (f *fault) endure() {
 	f.IsEnduring = true
+	f.clients.AwaitService() // A client learns the members when it is first served.
 	f.clients.AwaitApplications()
 	burdens := f.beginHardships(func() { time.Sleep(f.upTo(time.Millisecond, 300*time.Millisecond, 3*time.Second)) })
 	if f.oneIn(3) {

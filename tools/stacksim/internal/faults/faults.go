@@ -277,6 +277,8 @@ func (f *fault) resolveTarget() (hosts []string) {
 		switch f.Target {
 		case plan.Previous:
 			return m != f.previous
+		case plan.Favourite:
+			return m != f.LastChoice(plan.StickyStreamBalancer)
 		case plan.First:
 			return m != members[0]
 		}

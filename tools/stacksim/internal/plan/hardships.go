@@ -16,7 +16,7 @@ type Hardship struct {
 // hasSmallLog reports whether a few hundred writes fill the log.
 func hasSmallLog(c *Cluster) bool { return c.LogEntries <= 512 || c.LogBytes > 0 }
 
-var mostlyOne = []Target{Leader, Leader, Leader, Follower, Follower, Follower, Followers}
+var mostlyOne = []Target{Leader, Leader, Leader, Follower, Favourite, Favourite, Favourite, Followers}
 
 var hardshipChoices = []choice{
 	{Crash, 1, mostlyOne, nil},

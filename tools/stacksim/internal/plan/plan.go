@@ -150,6 +150,7 @@ const (
 	Follower  Target = "a follower"
 	Previous  Target = "the server that was hit last"
 	First     Target = "the first server"
+	Favourite Target = "the server of the sticky balancer of streams"
 	Followers Target = "all followers"
 	All       Target = "all servers"
 	Client    Target = "a client"

@@ -85,6 +85,9 @@ func (w *World) TunnelEnd() *Machine {
 	return members[w.Plan.Seed%uint64(max(1, len(members)-1))]
 }
 
+// LastChoice returns the machine to which a balancer has last led, or nil.
+func (w *World) LastChoice(entry plan.Entry) *Machine { return w.balancers[entry] }
+
 // healthCheckTime is within how long docs/program/failover.md expects a balancer's health check to fail.
 const healthCheckTime = 2 * time.Second
 
