@@ -68,6 +68,7 @@ func Start(w *world.World) *Workload {
 	for _, address := range Hosts {
 		l.hosts = append(l.hosts, l.newHost(address, w.TLS(world.ClientName)))
 	}
+	l.startApplications(ctx)
 	host := func(n int) *host { return l.hosts[n%len(l.hosts)] }
 	for n, via := range load.Routes {
 		l.start(func() { host(n).call(ctx, fmt.Sprint(via, "-", n+1), via) })
@@ -84,7 +85,6 @@ func Start(w *world.World) *Workload {
 	if w.Plan.Cluster.Access && !w.Plan.Diagnose { // Their refusals would be incidents.
 		l.startTenants(ctx)
 	}
-	l.startApplications(ctx)
 	if load.Crowd > 0 {
 		l.start(func() { l.sendCrowds(ctx) })
 	}

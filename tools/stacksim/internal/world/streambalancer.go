@@ -76,6 +76,9 @@ func relay(caller grpc.ServerStream, to *grpc.ClientConn) error {
 	sent, _ := metadata.FromIncomingContext(caller.Context())
 	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(caller.Context(), sent))
 	defer cancel()
+	// Like HAProxy, the balancer is not silent although its server is.
+	time.Sleep(time.Millisecond)
+	_ = caller.SendHeader(nil) // A caller that is gone ends the stream.
 	stream, err := to.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, method)
 	if err != nil {
 		return err
@@ -85,9 +88,6 @@ func relay(caller grpc.ServerStream, to *grpc.ClientConn) error {
 			_ = stream.CloseSend() // It never fails.
 		}
 	}()
-	if header, _ := stream.Header(); header != nil { // A failure shows when the first message is received.
-		_ = caller.SendHeader(header)
-	}
 	err = copyMessages(stream.RecvMsg, caller.SendMsg)
 	if errors.Is(err, io.EOF) {
 		return nil
