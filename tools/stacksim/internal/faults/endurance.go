@@ -29,7 +29,9 @@ type burden struct {
 func (f *fault) endure() {
 	f.IsEnduring = true
 	f.clients.AwaitService() // A client learns the members when it is first served.
-	f.clients.AwaitApplications()
+	if f.IsDrill {
+		f.clients.AwaitApplications()
+	}
 	burdens := f.beginHardships(func() { time.Sleep(f.upTo(time.Millisecond, 300*time.Millisecond, 3*time.Second)) })
 	if f.oneIn(3) {
 		f.addPassingFault()
@@ -106,7 +108,9 @@ func (f *fault) addPassingFault() {
 
 // checkService applies both general rules. Hardships that stop the cluster are kept for as long as the fault lasts.
 func (f *fault) checkService() {
-	f.clients.AwaitApplications()
+	for range 2 { // The first call of an application may have missed the damage by chance.
+		f.clients.AwaitApplications()
+	}
 	isChecked := false
 	for end := time.Now().Add(f.Lasts); time.Now().Before(end) && (!f.HasQuorum() || f.ShieldsLeader()); time.Sleep(time.Second / 4) {
 		if !isChecked && f.clients.Failing() != "" {

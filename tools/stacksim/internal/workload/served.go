@@ -136,13 +136,13 @@ func (a *application) exempt(exemption result.Exemption) {
 	}
 }
 
-// AwaitApplications waits until each application has been served after the last change, or the cluster owes it nothing.
+// AwaitApplications waits until each application has been served once more, or the cluster owes it nothing.
 // The rule served ends the run if that takes too long.
 func (l *Workload) AwaitApplications() {
-	w := l.world
+	w, began := l.world, l.world.Now()
 	isOwed := func(a *application) bool {
 		isIdle := a.since == 0 && (a.watched != nil || a.isHolding)
-		return a.restart != nil && a.servedAt <= w.ChangedAt() && !isIdle && a.excuse() == ""
+		return a.restart != nil && a.servedAt <= began && !isIdle && a.excuse() == ""
 	}
 	for w.HasQuorum() && slices.ContainsFunc(l.applications, isOwed) {
 		time.Sleep(judgeInterval)
