@@ -158,10 +158,11 @@ func (f *fault) endureCreation() {
 	}
 	repairLinks := f.slowTransfers()
 	f.running.Go(func() { _ = f.clients.WriteAfresh() }) // The model has the error.
-	switch f.random.IntN(5) {
-	case 0:
+	switch {
+	case len(f.Hardships) > 1: // The later hardships need the time that is left until the first snapshot.
+	case f.oneIn(2):
 		f.awaitDiskStep()
-	case 1:
+	default:
 		f.awaitFirstSuccess(plan.OneOf(f.random, (*world.Machine).Ready, (*world.Machine).CatchUp))
 	}
 	f.IsEnduring = true
@@ -173,16 +174,16 @@ func (f *fault) endureCreation() {
 	f.repairInTurn(burdens, f.awaitNewClient)
 }
 
-// awaitDiskStep returns between two writes of a working server, mostly while that server stores a snapshot.
+// awaitDiskStep returns between two writes of a working server, often while that server stores a snapshot.
 func (f *fault) awaitDiskStep() {
 	working := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
 	if len(working) == 0 {
 		return
 	}
-	m, writes := plan.OneOf(f.random, working...), f.random.IntN(40)
-	if !f.oneIn(4) {
+	m, writes := plan.OneOf(f.random, working...), f.random.IntN(50)
+	if f.oneIn(2) {
 		m.AwaitSnapshot(2 * time.Second)
-		writes = f.random.IntN(10)
+		writes = f.random.IntN(4)
 	}
 	m.AwaitDiskWrites(writes, time.Second)
 }
