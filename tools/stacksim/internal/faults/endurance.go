@@ -176,16 +176,17 @@ func (f *fault) endureCreation() {
 
 // awaitDiskStep returns between two writes of a working server, often while that server stores a snapshot.
 func (f *fault) awaitDiskStep() {
+	const limit = 6 * time.Second // A new leader waits a while for the state of an absent member.
 	working := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
 	if len(working) == 0 {
 		return
 	}
 	m, writes := plan.OneOf(f.random, working...), f.random.IntN(50)
 	if f.oneIn(2) {
-		m.AwaitSnapshot(2 * time.Second)
+		m.AwaitSnapshot(limit)
 		writes = f.random.IntN(4)
 	}
-	m.AwaitDiskWrites(writes, time.Second)
+	m.AwaitDiskWrites(writes, limit)
 }
 
 // creationTime is what docs/program/failover.md adds for a new cluster.
