@@ -184,6 +184,7 @@ func (f *fault) recreate() {
 	var hardships sync.WaitGroup
 	defer hardships.Wait()
 	if len(f.Hardships) > 0 {
+		f.mishaps = mishapsMax // The hardships are enough.
 		hardships.Go(f.newFault(f.Fault).endureCreation)
 	}
 	f.bootstrap()

@@ -134,13 +134,16 @@ func (f *fault) expectWarning() {
 
 // repairInTurn ends the hardships of one machine after another, and mostly demands service after each.
 func (f *fault) repairInTurn(burdens []burden, demandService func()) {
-	for turn, i := range f.random.Perm(len(burdens)) {
-		f.Logf(burdens[i].at.Name, "IS REPAIRED")
-		for _, end := range burdens[i].ends {
+	if f.oneIn(2) { // Otherwise the machine that has missed the most returns first.
+		f.random.Shuffle(len(burdens), func(i, j int) { burdens[i], burdens[j] = burdens[j], burdens[i] })
+	}
+	for turn, b := range burdens {
+		f.Logf(b.at.Name, "IS REPAIRED")
+		for _, end := range b.ends {
 			end()
 		}
 		f.Setback(0)
-		if turn == len(burdens)-1 || !f.oneIn(4) {
+		if turn == len(burdens)-1 || !f.oneIn(8) {
 			time.Sleep(time.Second) // A server counts once it has started.
 			demandService()
 		}
@@ -210,14 +213,21 @@ func (f *fault) awaitNewClient() {
 	f.clients.AwaitApplications()
 }
 
-// slowTransfers narrows the links between the members, so that the few kilobytes of existing data take as long to
-// transfer as a real database does on a good network.
+// slowTransfers narrows the links between the members, and slows the next snapshot of a database. The few kilobytes of
+// existing data then take as long to save and to transfer as a real database does.
 func (f *fault) slowTransfers() (repair func()) {
 	var links []direction
 	for _, m := range f.Members() {
 		links = append(links, fromOne(m.Host, hostsOf(without(f.Members(), m)))...)
+		m.SlowCalls = map[string]time.Duration{"write": f.upTo(2 * time.Second)}
 	}
-	return f.impair(links, memnet.Impairment{ByteTime: f.upTo(50 * time.Microsecond)})
+	repairLinks := f.impair(links, memnet.Impairment{ByteTime: f.upTo(50 * time.Microsecond)})
+	return func() {
+		repairLinks()
+		for _, m := range f.Machines {
+			m.SlowCalls = nil
+		}
+	}
 }
 
 // awaitFirstSuccess repeats a call for each member, and returns as soon as one of these calls has succeeded.

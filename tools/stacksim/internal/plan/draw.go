@@ -105,7 +105,7 @@ func (c *Cluster) chooseInitialState(seed uint64) {
 	c.ExistingData = copies[seed%copiesEvery%uint64(len(copies))]
 	c.VaryingBytes = seed%varyingEvery < 13 // That is two seeds in three.
 	// With an odd copy, a quorum agrees on its state at once, and only one server needs a snapshot.
-	if seed%oddCopyEvery < 16 && c.ExistingData != OneCopy {
+	if seed%oddCopyEvery < 20 && c.ExistingData != OneCopy {
 		c.ExistingData = UnequalCopies
 		c.OddCopy = true
 		c.VaryingBytes = false

@@ -56,18 +56,18 @@ func drawLosses(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 	if cluster.OddCopy {
 		targets = []Target{Leader, First, First, First, First}
 	}
-	for range OneOf(random, 1, 2, 2, 2, 3) {
+	for range OneOf(random, 1, 2, 2, 2, 2, 2, 3) {
 		drawn = append(drawn, Hardship{OneOf(random, Crash, Crash, PowerCut, PowerCut, Restart, CutLinks), OneOf(random, targets...)})
-		targets = []Target{Leader, Follower, All, All, All, All}
+		targets = []Target{Leader, Follower, All, All, All, All, All, All}
 	}
 	return drawn
 }
 
-// addHardships puts hardships among the faults, where they meet all callers. It chooses the parts of the others too.
+// addHardships puts hardships among the faults, where they meet all callers, and among the drills. It chooses the parts
+// of the plan's other hardships too.
 func (p *Plan) addHardships(random *rand.Rand) {
-	for range 2 {
-		p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{Kind: Hardships, Target: All, Details: random.Uint64()})
-	}
+	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{Kind: Hardships, Target: All, Details: random.Uint64()})
+	p.Faults = append(p.Faults, Fault{Kind: Hardships, Target: All, AwaitsService: true, IsDrill: true, Details: random.Uint64()})
 	for i := range p.Faults {
 		if f := &p.Faults[i]; f.Kind == Hardships {
 			f.Hardships = drawHardships(random, &p.Cluster)
