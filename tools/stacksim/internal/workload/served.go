@@ -72,6 +72,8 @@ func (a *application) excuse() result.Exemption {
 		return result.LeaderShielded
 	case a.Habit == plan.LargeValues && a.Entry.IsBalancer() && a.ByteTime > plan.SlowestByteTime/4:
 		return result.ValueResent
+	case a.Habit == plan.LargeValues && a.ByteTime > 0 && a.sessionsMax() <= tinySessionsMax: // Its session ends meanwhile.
+		return result.AtLimit
 	}
 	return ""
 }

@@ -45,14 +45,20 @@ func (l *Workload) Volley(at *world.Machine) {
 	}
 }
 
+// tinySessionsMax is the largest table of sessions that the callers fill within seconds.
+const tinySessionsMax = 16
+
+func (l *Workload) sessionsMax() int {
+	if l.custom() {
+		return l.world.Plan.Limits["CustomSessionsMax"]
+	}
+	return l.world.Plan.Limits["sessionsMax"]
+}
+
 // CrowdOutSessions opens so many at a server that all others end, if its table is tiny.
 func (l *Workload) CrowdOutSessions(at *world.Machine) {
-	const tinyMax = 16
-	count := l.world.Plan.Limits["sessionsMax"]
-	if l.custom() {
-		count = l.world.Plan.Limits["CustomSessionsMax"]
-	}
-	if p := at.Process; p != nil && p.Service != nil && count <= tinyMax {
+	count := l.sessionsMax()
+	if p := at.Process; p != nil && p.Service != nil && count <= tinySessionsMax {
 		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 		defer cancel()
 		for range count {
