@@ -84,7 +84,8 @@ func (p *Plan) addCreations(random *rand.Rand) {
 		return
 	}
 	draw := func(kind Kind) Fault {
-		return Fault{Kind: kind, Target: All, Hardships: drawLosses(random, &p.Cluster), Lasts: drawDuration(random, 200), Details: random.Uint64()}
+		losses := drawLosses(random, &p.Cluster)
+		return Fault{Kind: kind, Target: All, Hardships: losses, Lasts: drawDuration(random, 200), Details: random.Uint64()}
 	}
 	p.Timing.FaultsAtOnce = true
 	p.Faults = slices.Insert(p.Faults, 0, draw(EarlyOutage))
