@@ -81,9 +81,13 @@ func (w *wreck) outlastsRepair(f clusterview.Finding) bool {
 // followAdvice does what the status says until that finds nothing wrong, and is right about it.
 func (w *wreck) followAdvice() {
 	w.Await(result.Advice, "the advice to end in a healthy cluster", func() (err error) {
-		if w.now, err = w.status(); err != nil { // The manual then says to look at each machine.
+		w.now, err = w.status()
+		if err == nil && w.now.Newest.GetCluster() == 0 {
+			err = fmt.Errorf("only empty servers answer: %q", w.now.Warnings)
+		}
+		if err != nil { // The manual and the status then say to look at each machine.
 			w.said = ""
-			w.follow(bringBack[:3], &clusterview.Finding{})
+			w.follow(bringBack, &clusterview.Finding{})
 			return err
 		}
 		now := w.now
