@@ -147,22 +147,26 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 
 // postponeDial returns an error if the client can do without a dial for now. gRPC dials a failed address every second. So
 // all clients would greet a returning server with a handshake at once, and a client behind a balancer would dial the
-// members' own addresses for ever.
+// members' own addresses for ever. gRPC also dials a new link ten times in its first two seconds, which spare links
+// must not do if they are to stay within the limit of connection attempts.
 func (l *link) postponeDial() error {
 	s := l.server
 	isNeeded := s.isNeeded.Swap(false)
-	if !s.isLearned() {
-		if isNeeded || s.isLent.Load() || l.isReplaced() || !l.isLost() || !s.servers.hasUsableLink() {
+	if !s.isLearned() && !l.isReplaced() {
+		if isNeeded || s.isLent.Load() || !l.isLost() || !s.servers.hasUsableLink() {
 			return nil
 		}
 		return errNotReconnected
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if !isNeeded && time.Now().Before(l.redialAt) {
+	if (!isNeeded || !s.isLearned()) && time.Now().Before(l.redialAt) {
 		return cmp.Or(l.dialError, errNotReconnected)
 	}
-	l.redialAt = time.Now().Add(l.redials.next(unneededDialBackoff))
+	l.redialAt = time.Now().Add(lateTime)
+	if s.isLearned() {
+		l.redialAt = time.Now().Add(l.redials.next(unneededDialBackoff))
+	}
 	return nil
 }
 

@@ -557,3 +557,40 @@ func expectPingsOfAWatchForTheLeader(t *testing.T, entrance func(*fixtures.Clust
 		}
 	})
 }
+
+// The open connection is silent, so the client keeps adding spare connections, which are all refused.
+func TestABalancerThatRefusesIsDialledWithinTheLimitOverSeveralOutages(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		var isDown atomic.Bool
+		var refusals []time.Time
+		var mutex sync.Mutex
+		through := newCountedClient(c, []string{balancerAddress}, func(address string) string {
+			if address == balancerAddress && !isDown.Load() {
+				return memhosts.Address(1)
+			}
+			mutex.Lock()
+			defer mutex.Unlock()
+			if address == balancerAddress {
+				refusals = append(refusals, time.Now())
+			}
+			return ""
+		})
+		for range 12 {
+			change(c, through.Client)
+			c.Network.Cut(memhosts.Host(1), fleetHost)
+			isDown.Store(true)
+			_, _ = through.Put(fixtures.WithTimeout(c, 10*time.Second), "a", nil)
+			isDown.Store(false)
+			c.Network.Heal()
+		}
+		mutex.Lock()
+		defer mutex.Unlock()
+		for i, last := range refusals {
+			for j, first := range refusals[:i] {
+				if got, most := i-j+1, 40+4*last.Sub(first).Seconds(); float64(got) > most {
+					c.Fatalf("got %d dials in %v, want at most %.0f", got, last.Sub(first), most)
+				}
+			}
+		}
+	})
+}

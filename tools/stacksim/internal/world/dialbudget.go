@@ -19,8 +19,8 @@ var (
 	// seconds. That peaks just below the budget, and then falls to less than one handshake in four seconds. A client that
 	// dialled every two seconds would exceed the budget within 40 seconds.
 	handshakeBudget = budget{burst: 10, interval: 4 * time.Second}
-	// dialBudget also counts the dials that fail. Each of the first five spare connections has about eight quick redials,
-	// until its backoff has grown to about a second.
+	// dialBudget also counts the dials that fail. The present connection has about ten quick redials, and each spare
+	// connection three, until their backoff has grown to about a second.
 	dialBudget = budget{burst: 40, interval: 250 * time.Millisecond}
 )
 
