@@ -11,6 +11,7 @@ import (
 
 	"github.com/driftless-raft/driftless/client"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
@@ -26,7 +27,10 @@ func (h *host) contend(ctx context.Context) {
 	c := &contender{host: h, self: seeded.Process{AtSite: h.process.AtSite}}
 	c.self.Enter()
 	c.own = h.newClient(h.entrances(), 0)
-	defer c.own.Close() //nolint:errcheck // as in host.close
+	defer c.own.Close()                  //nolint:errcheck // as in host.close
+	if h.world.Plan.Has(plan.Stranger) { // Until a client has been served, it takes any cluster for its own.
+		_, _, _ = c.own.Get(ctx, lockKeys[0], client.Linearizable)
+	}
 	for h.think(ctx) {
 		h.busy++
 		ttl := time.Second + rand.N(seeded.OneOf(time.Second, 4*time.Second))
