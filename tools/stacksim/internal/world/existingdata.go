@@ -76,13 +76,17 @@ func (p *Process) noteStateInUse() {
 	}
 }
 
-// noteLink records that a peer has connected to a machine, if a line of that peer's log says so. Only the server that
-// dials presents its initial state.
-func (w *World) noteLink(line []byte) {
+// noteLink records that the process has shown its initial state to a peer, if a line of its log says so. Only the
+// server that dials presents its initial state, and a server that has started from a snapshot no longer has that state.
+func (p *Process) noteLink(line []byte) {
+	if bytes.Contains(line, []byte(`msg="opened the log"`)) {
+		p.hasOwnCopy = bytes.Contains(line, []byte(" snapshot=0 "))
+	}
 	_, peer, isLink := bytes.Cut(line, []byte(" msg=linked peer="))
-	if !isLink {
+	if !isLink || !p.hasOwnCopy {
 		return
 	}
+	w := p.machine.world
 	for _, m := range w.Machines {
 		if m.metPeerAt == 0 && bytes.HasPrefix(peer, fmt.Appendf(nil, "%d ", m.ID)) {
 			m.metPeerAt = w.Now()
@@ -90,8 +94,8 @@ func (w *World) noteLink(line []byte) {
 	}
 }
 
-// ShowsUncomparedCopy reports whether a stale read shows the copy of a member to which no peer had connected when the
-// read began. Such a member can't know that the copies differ.
+// ShowsUncomparedCopy reports whether a stale read shows the copy of a member to which no peer had shown its own copy
+// when the read began. Such a member can't know that the copies differ.
 func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
 	if w.Plan.Cluster.ExistingData != plan.UnequalCopies || r.Command != nil || r.Staleness != model.AnyAge {
 		return false

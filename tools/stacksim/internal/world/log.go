@@ -44,7 +44,7 @@ func (l processLog) Write(line []byte) (int, error) {
 		if bytes.Contains(line, []byte("access rules are in force")) {
 			l.rules = string(line)
 		}
-		w.noteLink(line)
+		l.noteLink(line)
 	}
 	return len(line), nil
 }

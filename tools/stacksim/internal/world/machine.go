@@ -72,7 +72,7 @@ type Machine struct {
 	settings      environment.FileSystem // has the rules; nil: there are none
 	disk          int                    // tells it from those that were wiped
 	promised      promises
-	metPeerAt     time.Duration // is when a peer first connected to its latest process, or 0.
+	metPeerAt     time.Duration // is when a peer first showed its copy to the latest process, or 0.
 	holds         int
 	powerCuts     int
 	diskFaults    int
