@@ -84,6 +84,8 @@ func mayBreak(p plan.Plan, rule result.Rule) bool {
 		return p.Has(plan.OldDisk)
 	case result.DialBudget, result.ShowsSymptoms: // Both need a long outage.
 		return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Lasts > 30*time.Second })
+	case result.Served:
+		return p.Has(plan.FailingSnapshots)
 	case result.Access:
 		return p.Cluster.Access
 	case result.RevisionsRise:
