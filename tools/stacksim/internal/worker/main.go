@@ -22,7 +22,7 @@ import (
 )
 
 // collectEvery is the virtual time between two collections of garbage.
-const collectEvery = 8 * time.Second
+const collectEvery = 24 * time.Second
 
 func main() {
 	protobufSeed = 0
