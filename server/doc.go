@@ -12,9 +12,14 @@
 //	…
 //	err = s.Close(ctx)
 //
-// A server with an empty data directory does not belong to a cluster yet. [Server.Bootstrap] makes it an initial
-// member of a new cluster. [Server.Join] makes it a new member of an existing cluster, in which it takes part once
-// that cluster has added it.
+// A server with an empty data directory does not belong to a cluster yet. Give each server its number in
+// [Config.JoinAs], call [Server.BootstrapAlone] on the first, and have that server add the others with [Server.Invite].
+// The same call replaces a server that has lost its disk, or tells the cluster that a server has moved:
+//
+//	err = first.BootstrapAlone(ctx, 1)
+//	err = first.Invite(ctx, 2, "10.0.0.2:7300")
+//
+// [Server.Bootstrap], [Server.Join] and [Server.AddVoter] are the single steps, for programs that need more control.
 //
 // Use [Server.Lead] to run work on the leader only, and [Server.Applied] to wait for changes. See
 // docs/reference/library.md for other common tasks.

@@ -35,6 +35,7 @@ import (
 
 // AddVoter adds a server to the cluster as a voter. Call it on the leader, after the new server has called
 // [Server.Join]. The member is the new server's ID and incarnation, and the address is where it listens for peers.
+// [Server.Invite] makes both calls for you.
 //
 // The server is a learner until it has caught up with the log. AddVoter blocks until the server is a voter and that
 // change is committed, or until ctx ends. If the server is a member already, but does not respond at the address that
@@ -81,8 +82,7 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 		case reached.IsZero():
 			reached = time.Now()
 			return false, cmp.Or[error](s.checkListens(ctx, address), errNotYet)
-		// Silence shows after two election timeouts, and a member that was just added needs some time to be heard.
-		case time.Since(reached) <= 3*s.config.ElectionTimeout:
+		case time.Since(reached) <= s.config.silenceBeforeReplacement():
 			return false, errNotYet
 		case now.Members[at].Heard:
 			return false, &Error{Code: raft.BadConfiguration, Err: errIDInUse}
@@ -92,6 +92,10 @@ func (s *Server) AddVoter(ctx context.Context, member raft.Member, address strin
 		return false, nil
 	})
 }
+
+// silenceBeforeReplacement returns how long a member is watched before it is replaced. Silence shows after two election
+// timeouts, and a member that was just added needs some time to be heard.
+func (c *Config) silenceBeforeReplacement() time.Duration { return 3 * c.ElectionTimeout }
 
 // hasHeardSince reports whether a member is this server, or has sent it a message after the given time.
 func (s *Server) hasHeardSince(ctx context.Context, id raft.ID, since time.Time) bool {

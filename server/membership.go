@@ -15,7 +15,7 @@ import (
 // Bootstrap makes an empty server an initial member of a new cluster. Call it once on each member of the initial
 // configuration, with the same configuration and the same random, nonzero cluster ID. Give each member a random
 // incarnation. Bootstrap returns when the identity is durable, and does not wait for a leader. The members find each
-// other through [Config.Peers] or [Server.Locate].
+// other through [Config.Peers] or [Server.Locate]. To begin with one member, [Server.BootstrapAlone] is simpler.
 //
 // Bootstrap is refused with [raft.NotEmpty] if the server already belongs to a cluster, and with
 // [raft.BadConfiguration] if the configuration is invalid or does not list identity.Self.

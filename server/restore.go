@@ -10,6 +10,7 @@ import (
 
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
+	"github.com/driftless-raft/driftless/internal/firststate"
 	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -23,9 +24,16 @@ import (
 //     discards the staged backup.
 //  2. BootstrapStaged gives the server its identity, its members and that snapshot in one atomic write.
 
+// restoredTerm is the term of the snapshot that a restore stores.
+const restoredTerm = 1
+
 // Restore is like [Server.Bootstrap], but the new cluster begins with the state in a backup, such as [Server.Backup]
 // writes. Call it on an empty server for each initial member, with the same backup, the same first index and the same
-// configuration. The cluster must have a new cluster ID.
+// configuration. The cluster must have a new cluster ID. The safest way is to restore a cluster of one, and to add
+// empty servers with [Server.Invite].
+//
+// Never give each server the backup of its own old directory. A server that meets a peer whose backup ends at another
+// entry stops, and [Server.Wait] returns the reason. If the backups differ only in their bytes, it logs a warning.
 //
 // The restored state gets the log index first, which must be above the backup's own index and below 2^52. Use the
 // current Unix time in microseconds. Then indexes never go back, however many entries the lost cluster applied after
@@ -189,10 +197,26 @@ func (s ownedServer) BootstrapStaged(
 				"the first index is %d, and must be above the backup's %d and below 2^52: check the clocks",
 				first, b.summary.Index)}
 		}
-		m.staged, b.snapshot.Index, b.snapshot.Term, b.snapshot.Configuration = nil, first, 1, *initial
+		m.staged = nil
+		b.snapshot.Index = first
+		b.snapshot.Term = restoredTerm
+		b.snapshot.Configuration = *initial
 		m.log.Bootstrap(identity, &b.snapshot)
 		return nil
 	})
+}
+
+// restoredBackup identifies the backup that is the log's snapshot, if that is a custom state machine's backup.
+func (r *replica) restoredBackup() firststate.Backup {
+	s := &r.stored.Snapshot
+	if s.Index == 0 || s.Term != restoredTerm {
+		return firststate.Backup{}
+	}
+	header, isBackup := backupfile.HeaderOf(r.log.Chunk(0, uint32(min(s.Size, backupfile.HeadBytes))))
+	if !isBackup {
+		return firststate.Backup{}
+	}
+	return firststate.Backup{Index: header.Index, Digest: s.Digest}
 }
 
 // A discardingStorage is an empty storage that ignores writes. It lets the core validate the members of a new cluster

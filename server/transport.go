@@ -55,14 +55,15 @@ type transport struct {
 }
 
 // present builds the handshake with which this server introduces itself to its peers from now on.
-func (t *transport) present(identity *raft.Identity, first firststate.Fingerprint) {
+func (t *transport) present(identity *raft.Identity, first firststate.Fingerprint, backup firststate.Backup) {
 	own := *identity
 	at := peers.Addresses{Peer: t.config.Advertise, Client: t.config.ClientAddress}
 	t.handshake = &peers.Handshake{
 		Oldest: peers.OldestProtocol, Newest: peers.NewestProtocol, Identity: own,
 		NewestClusterVersion: t.config.host.newestClusterVersion, Addresses: at,
 		Info: peers.Info{
-			Version: t.config.Version, MachineVersion: t.applier.NewestVersion(), FindsVersions: true, FirstState: first,
+			Version: t.config.Version, MachineVersion: t.applier.NewestVersion(), FindsVersions: true,
+			FirstState: first, Backup: backup,
 		},
 	}
 	t.addresses.handshakes[own.Self.ID], t.addresses.latest[own.Self.ID] = t.handshake, at

@@ -314,3 +314,11 @@ func TestInvalidMembersAreRefusedBeforeADirectoryIsMade(t *testing.T) {
 		}
 	}
 }
+
+func TestAServiceRefusesToWaitForInvitations(t *testing.T) {
+	t.Parallel()
+	_, err := service.New(&service.Config{Address: "127.0.0.1:0", Server: server.Config{Directory: t.TempDir(), JoinAs: 2}})
+	if got, is := errors.AsType[*server.ConfigError](err); !is || got.Field != "JoinAs" {
+		t.Errorf("got %v, want a ConfigError for JoinAs", err)
+	}
+}

@@ -229,7 +229,7 @@ var (
 	})
 	DoubtfulFirstState = add(Kind{
 		Name: "doubtful-first-state", Text: "it may have begun with other data than server {peer}", IsNotice: true,
-		Remedy: "Compare the two servers' data. If this server has loaded a snapshot, its own initial state is " +
+		Remedy: "Compare the two servers' data. If the cluster's state has replaced this server's own, a copy is " +
 			"in first-state.backup.",
 		Event: "this server's state machine may begin with other data than a peer's", Attributes: []string{"peer"},
 	})

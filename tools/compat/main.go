@@ -93,6 +93,7 @@ var checks = []check{
 	{"api", (*comparison).api, false},
 	{"manifests", (*comparison).manifests, true},
 	{"chart", (*comparison).chart, false},
+	{"invitations", (*comparison).invitations, false},
 	{"upgrade", (*comparison).upgrade, true},
 	{"finalize", (*comparison).finalize, true},
 	{testsCheck, (*comparison).oldTests, false},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -94,19 +95,30 @@ const callerSource = "internal/harness/clientprocess"
 // build builds the release's programs in a folder. The caller is always
 // today's source, and must compile against each release's client library.
 func (r *release) build(ctx context.Context, repository, folder string) error {
-	if r.source != repository {
-		own := filepath.Join(r.source, callerSource)
-		if err := errors.Join(os.RemoveAll(own), os.CopyFS(own, os.DirFS(filepath.Join(repository, callerSource)))); err != nil {
-			return err
-		}
-	}
 	program, caller := filepath.Join(folder, "driftless"), filepath.Join(folder, "caller")
-	for path, source := range map[string]string{program: "./cmd/driftless", caller: "./" + callerSource + "/program"} {
-		// No flags for the compiler: dependencies are those that this program was built with, and in the cache.
-		if _, err := output(ctx, r.source, withoutWorkspace, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", path, source); err != nil {
-			return err
-		}
+	if err := r.compile(ctx, "cmd/driftless", program); err != nil {
+		return err
+	}
+	if err := r.buildWithOwnLibrary(ctx, repository, callerSource, "program", caller); err != nil {
+		return err
 	}
 	r.program, r.caller = program, caller
 	return nil
+}
+
+// buildWithOwnLibrary copies a folder of today's source into the release, and builds the command in that folder.
+func (r *release) buildWithOwnLibrary(ctx context.Context, repository, source, command, program string) error {
+	if r.source != repository {
+		own := filepath.Join(r.source, source)
+		if err := errors.Join(os.RemoveAll(own), os.CopyFS(own, os.DirFS(filepath.Join(repository, source)))); err != nil {
+			return err
+		}
+	}
+	return r.compile(ctx, path.Join(source, command), program)
+}
+
+func (r *release) compile(ctx context.Context, source, program string) error {
+	// No flags for the compiler: dependencies are those that this program was built with, and in the cache.
+	_, err := output(ctx, r.source, withoutWorkspace, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", program, "./"+source)
+	return err
 }

@@ -17,7 +17,8 @@
 // confirms, on request, that it has read all earlier frames. Receipts let a link limit the bulk data in the network to
 // a window.
 //
-// handshake.go describes the bytes of the handshake, bulk.go those of receipts, and window.go how the window is sized.
+// handshake.go describes the bytes of the handshake, invitation.go those of invitations, bulk.go those of receipts, and
+// window.go how the window is sized.
 //
 // # Invariants
 //

@@ -22,6 +22,7 @@ import (
 //	…  1 if it recognizes all forms in which a state machine declares versions (1), since 0.9.0
 //	…  the fingerprint of an initial member's initial state (47), or a sign that the server can't save its state,
 //	   or nothing; 0.10.0 sends 46 bytes
+//	…  the backup from which the server was restored: index (8), digest (8); or nothing; since 0.13.0
 //	…  fields of newer releases
 //
 // A server sends its Info again when the generation has changed, at intervals while the index changes, and when its
@@ -38,6 +39,9 @@ type Info struct {
 	FindsVersions bool
 	// FirstState is the fingerprint of the server's initial state. It is sent only if FindsVersions is set.
 	FirstState firststate.Fingerprint
+	// Backup is zero unless the server's snapshot was the backup of a restore when the server started. It is sent only
+	// if FindsVersions is set.
+	Backup firststate.Backup
 	// Report holds the generation of the server's data directory, and the last committed entry that is durable there.
 	oldcopy.Report
 }
@@ -46,6 +50,12 @@ const (
 	peerInfoMagic   = 'D'
 	maxVersionBytes = 1<<8 - 1
 )
+
+// origins are the last fields of an Info that has a backup. A fingerprint of zeros is read like a missing fingerprint.
+type origins struct {
+	FirstState firststate.Fingerprint
+	Backup     firststate.Backup
+}
 
 // Encode returns the Info as a new frame.
 func (d *Info) Encode() []byte {
@@ -59,7 +69,11 @@ func (d *Info) Encode() []byte {
 	}
 	if d.FindsVersions {
 		into, _ = binary.Append(into, binary.LittleEndian, []bool{d.DiskFailed, true}) // Its size is fixed.
-		into = append(into, d.FirstState.Encode()...)
+		if d.Backup == (firststate.Backup{}) {
+			into = append(into, d.FirstState.Encode()...)
+		} else {
+			into, _ = binary.Append(into, binary.LittleEndian, origins{d.FirstState, d.Backup}) // Its size is fixed.
+		}
 	} else if d.DiskFailed {
 		into = append(into, 1)
 	}
@@ -90,7 +104,12 @@ func DecodeInfo(frame []byte) (d Info, err error) {
 		}
 		d.DiskFailed = len(rest) > 28 && rest[28] == 1
 		d.FindsVersions = len(rest) > 29 && rest[29] == 1
-		d.FirstState = firststate.Decode(rest[min(30, len(rest)):])
+		rest = rest[min(30, len(rest)):]
+		d.FirstState = firststate.Decode(rest)
+		var last origins
+		if _, tooShort := binary.Decode(rest, binary.LittleEndian, &last); tooShort == nil {
+			d.Backup = last.Backup
+		}
 	}
 	return d, nil
 }

@@ -1,0 +1,31 @@
+package firststate
+
+import "fmt"
+
+// A Backup identifies the backup with which a restored server begins. The zero value stands for none, or for a backup
+// that is not known.
+type Backup struct {
+	Index  uint64 // Index is the last entry of the earlier cluster that the backup includes, or 0 if it is not known.
+	Digest uint64 // Digest is a hash of the backup's bytes.
+}
+
+// CompareBackups returns the verdict about the backups of two servers. Different bytes prove nothing, because two
+// servers may save the same state differently. But backups that end at different entries have different histories.
+func CompareBackups(a, b Backup) Verdict {
+	switch {
+	case a == Backup{} || b == Backup{}:
+		return Unknown
+	case a == b:
+		return Same
+	case a.Index != b.Index:
+		return Different
+	}
+	return Doubtful
+}
+
+// BackupDifference returns the error of a server whose backup is [Different] from that of a peer.
+func BackupDifference(own Backup, peer string, theirs Backup) error {
+	return fmt.Errorf("this server and %s were restored from different backups, which end at the entries %d and %d: empty the "+
+		"directories of all restored servers, restore one server alone from the best backup, and then add the others",
+		peer, own.Index, theirs.Index)
+}

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/proccluster"
+	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server"
+	"github.com/driftless-raft/driftless/statemachine/register"
+)
+
+// memberSource is a program that runs a server of package server.
+const memberSource = "internal/harness/memberprocess"
+
+// invitations checks that today's Server.Invite works beside the servers of a release, which are real processes.
+func (t *comparison) invitations(ctx context.Context) error {
+	if slices.Contains([]string{"0.6.0", "0.7.0"}, t.old.name) {
+		return nil // A new cluster's feature level is too high for these releases.
+	}
+	t.logf("invitations")
+	c := &libraryCluster{folder: filepath.Join(t.folder, "invitations")}
+	c.program = filepath.Join(c.folder, "member")
+	if err := t.old.buildWithOwnLibrary(ctx, t.new.source, memberSource, ".", c.program); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer c.stop(ctx)
+	defer cancel() // No server waits to hand over its leadership.
+	first, err := c.startNew(1)
+	if err != nil {
+		return err
+	}
+	if err := first.BootstrapAlone(ctx, 1); err != nil {
+		return err
+	}
+	t.recordError("its empty server refuses an invitation in words", c.inviteOld(ctx, first))
+	t.recordError("an invited server works beside its member, and under it as the leader", c.inviteBesideOld(ctx, first))
+	return nil
+}
+
+// A libraryCluster has today's servers in this process, and a release's servers in processes of their own.
+type libraryCluster struct {
+	folder, program string
+	servers         []*server.Server
+	processes       []*exec.Cmd
+}
+
+func (c *libraryCluster) startNew(id raft.ID) (*server.Server, error) {
+	config := server.Config{Directory: filepath.Join(c.folder, fmt.Sprint("new", id)), Address: "127.0.0.1:0", JoinAs: id}
+	s, err := server.New(&config, new(register.Machine))
+	if err == nil {
+		c.servers = append(c.servers, s)
+	}
+	return s, err
+}
+
+// startOld starts a released server that joins a cluster, unless that is 0, and returns the server's address.
+func (c *libraryCluster) startOld(ctx context.Context, cluster uint64, id raft.ID) (address string, _ error) {
+	process := exec.CommandContext(ctx, c.program, filepath.Join(c.folder, fmt.Sprint("old", id)), fmt.Sprint(cluster), fmt.Sprint(id))
+	process.Stderr = os.Stderr
+	_, noInput := process.StdinPipe() // The process runs for as long as its input is open.
+	printed, noOutput := process.StdoutPipe()
+	if err := errors.Join(noInput, noOutput, process.Start()); err != nil {
+		return "", err
+	}
+	c.processes = append(c.processes, process)
+	_, err := fmt.Fscanln(printed, &address)
+	return address, err
+}
+
+// stop waits for all servers. Its context, which is also that of the processes, must have ended.
+func (c *libraryCluster) stop(ended context.Context) {
+	for _, s := range c.servers {
+		_ = s.Close(ended) // The checks have seen whether the server has worked.
+	}
+	for _, process := range c.processes {
+		_ = process.Wait() // The process was killed.
+	}
+}
+
+func (c *libraryCluster) inviteOld(ctx context.Context, leader *server.Server) error {
+	address, err := c.startOld(ctx, 0, 9)
+	if err != nil {
+		return err
+	}
+	err = leader.Invite(ctx, 9, address)
+	if refused, is := errors.AsType[*server.Error](err); !is || refused.Unknown || !strings.Contains(err.Error(), "takes no invitations") {
+		return fmt.Errorf("got %w, want a refusal which says that the server takes no invitations", err)
+	}
+	return nil
+}
+
+func (c *libraryCluster) inviteBesideOld(ctx context.Context, first *server.Server) error {
+	status, err := first.Status(ctx)
+	if err != nil {
+		return err
+	}
+	old := raft.Member{ID: 2, Incarnation: 1}
+	address, err := c.startOld(ctx, status.Identity.Cluster, old.ID)
+	if err != nil {
+		return err
+	}
+	invited, err := c.startNew(3)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(first.AddVoter(ctx, old, address), first.Invite(ctx, 3, invited.Address())); err != nil {
+		return err
+	}
+	err = proccluster.Until(ctx, "the released member does not take over", func(ctx context.Context) bool {
+		_ = first.Transfer(ctx, old) // It is refused once the transfer has begun.
+		now, err := invited.Status(ctx)
+		return err == nil && now.Leader == old
+	})
+	if err != nil {
+		return err
+	}
+	if err := invited.Invite(ctx, 1, first.Address()); !errors.Is(err, server.ErrNotLeader) {
+		return fmt.Errorf("an invitation under the released leader: got %w, want ErrNotLeader", err)
+	}
+	// Without the first server, the released leader needs the invited server for its quorum.
+	if err := first.Close(ctx); err != nil {
+		return err
+	}
+	return invited.Read(ctx, raft.Linearizable, nil)
+}
