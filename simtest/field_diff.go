@@ -18,9 +18,10 @@ import (
 // The optional twins are further state machines that should be in the same state as want. A field in which a twin
 // differs from want, such as a start time, is left out of the result.
 //
-// DifferingFields does not look inside the structs of other projects, because those may have goroutines of their own.
-// It also ignores functions and channels, and treats nil and empty containers as equal. No other goroutine may use the
-// state machines during the call.
+// DifferingFields looks through the adapters of this module, such as [statemachine.Adapt] and package typed. It does not
+// look inside the structs of other projects, because those may have goroutines of their own. It also ignores
+// functions and channels, and treats nil and empty containers as equal. No other goroutine may use the state machines
+// during the call.
 func DifferingFields(got, want any, twins ...any) []string {
 	have, wanted := leavesOf(got), leavesOf(want)
 	skipped := map[string]bool{}
@@ -73,6 +74,7 @@ type reference struct {
 }
 
 func leavesOf(machine any) map[string]string {
+	machine = usersValue(machine)
 	w := fieldCollector{leaves: map[string]string{}, entered: map[reference]bool{}}
 	if v := reflect.Indirect(reflect.ValueOf(machine)); v.IsValid() {
 		w.project = projectOf(v.Type())

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +12,9 @@ import (
 // fieldsMax is the most fields that a failure report names.
 const fieldsMax = 3
 
+// replaysMax is enough replays of a log to see that one command ranges over a small map, which mostly has the same order.
+const replaysMax = 40
+
 // failNamingFields ends the run because two state machines differ, and adds the fields that may be the cause to the
 // report.
 func (v *subjectRun) failNamingFields(rule, what string) {
@@ -19,7 +23,7 @@ func (v *subjectRun) failNamingFields(rule, what string) {
 	}
 }
 
-// suspectFields returns a sentence about the fields that Save and Load lose. If there are none, the sentence names the
+// suspectFields returns a sentence about the fields that a snapshot loses. If there are none, the sentence names the
 // fields that differ between two state machines with the same log. It replays the log on new state machines, because
 // every state machine of the run may already have loaded a snapshot.
 func (v *subjectRun) suspectFields() (sentence string) {
@@ -28,14 +32,25 @@ func (v *subjectRun) suspectFields() (sentence string) {
 	original, twin, restored := v.replayLog(), v.replayLog(), v.subject.New()
 	state := make([]byte, original.SnapshotBytes())
 	restored.Load(state[:original.Save(state)])
-	start, fields := " After Save and Load, ", DifferingFields(restored, original, twin)
+	start, fields := fmt.Sprintf(" After %s and %s, ", v.names.save, v.names.load), DifferingFields(restored, original, twin)
 	if len(fields) == 0 {
-		start, fields = " On a second machine with the same log, ", DifferingFields(twin, original)
+		start, fields = " On a second machine with the same log, ", v.varyingFields(original)
 	}
 	if len(fields) == 0 {
 		return ""
 	}
 	return start + strings.Join(fields[:min(len(fields), fieldsMax)], ", and ") + "."
+}
+
+// varyingFields returns the fields in which other state machines with the same log differ from original.
+func (v *subjectRun) varyingFields(original statemachine.Machine) []string {
+	for range replaysMax {
+		if fields := DifferingFields(v.replayLog(), original); len(fields) > 0 {
+			return fields
+		}
+	}
+	// All replays may have read the same time from a coarse clock. The shadow has applied the commands earlier.
+	return DifferingFields(v.shadow, original)
 }
 
 // replayLog returns a new state machine that has applied the run's commands.

@@ -20,7 +20,7 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 	}
 	state, digest := v.save(where, m), v.digest(where, m)
 	var frozen hosting.Frozen
-	v.catchPanic(where+": Freeze", func() { frozen = hosting.ProgramOf(m).Freeze() })
+	v.catchPanic(where+": "+v.names.freeze, func() { frozen = hosting.ProgramOf(m).Freeze() })
 	v.streamed = v.receiver(v.streamed)
 	twin := v.streamed
 	return func() {
@@ -31,7 +31,8 @@ func (v *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 		if loaded := v.save(where, twin); !v.failed && !bytes.Equal(state, loaded) {
 			v.checkSaveIsStable(where, twin)
 			v.fail(snapshotRule, fmt.Sprintf("%s: a frozen state, written after the command, is loaded as another: %s. "+
-				"Does Freeze share memory that Apply changes, or LoadFrom leave something out or keep earlier state?", where, difference(state, loaded)))
+				"Does %s share memory that Apply changes, or %s leave something out or keep earlier state?",
+				where, difference(state, loaded), v.names.freeze, v.names.loadFrom))
 		}
 		if loaded := v.digest(where, twin); !v.failed && loaded != digest {
 			v.fail(snapshotRule, fmt.Sprintf("%s: Digest is %x, and %x once the same state is saved and loaded, perhaps over an earlier one", where, digest, loaded))
@@ -56,12 +57,13 @@ func (v *subjectRun) loadFrozen(where string, m statemachine.Machine, frozen hos
 	case err != nil:
 		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state can't be written: %v", where, err))
 	case size != uint64(stream.Len()) && size != statemachine.UnknownLength:
-		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state says %d bytes, and wrote %d. Does Freeze share memory that Apply changes?", where, size, stream.Len()))
+		v.fail(snapshotRule, fmt.Sprintf("%s: the frozen state says %d bytes, and wrote %d. Does %s share memory that Apply changes?",
+			where, size, stream.Len(), v.names.freeze))
 	default:
 		damage := statemachine.Intact
-		v.catchPanic(where+": LoadFrom", func() { damage = statemachine.LoadState(m, &stream) })
+		v.catchPanic(where+": "+v.names.loadFrom, func() { damage = statemachine.LoadState(m, &stream) })
 		if !v.failed && damage != statemachine.Intact {
-			v.fail(snapshotRule, fmt.Sprintf("%s: the state machine refuses what its frozen state wrote: %v", where, damage))
+			v.fail(snapshotRule, fmt.Sprintf("%s: the state machine refuses what its frozen state wrote: %v", where, whyRefused(m, damage)))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/driftless-raft/driftless/internal/hosting"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/statemachine"
 )
@@ -57,22 +58,22 @@ func (r *replica) Query(question []byte) []byte {
 	v.asked = v.receiver(v.asked)
 	v.loadInto(where, v.asked, before)
 	if reloaded := v.query(where, v.asked, question); !v.failed && !bytes.Equal(answer, reloaded) {
-		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: the query %s returns %s, and %s after Save and Load: does "+
-			"Save leave something out, or Load, or does Load keep earlier state?",
-			where, quoteBytes(question), quoteBytes(answer), quoteBytes(reloaded)))
+		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: the query %s returns %s, and %s after %[5]s and %[6]s: does "+
+			"%[5]s leave something out, or %[6]s, or does %[6]s keep earlier state?",
+			where, quoteBytes(question), quoteBytes(answer), quoteBytes(reloaded), v.names.save, v.names.load))
 	}
 	return answer
 }
 
 // SnapshotBytes implements [statemachine.Machine].
 func (r *replica) SnapshotBytes() (size int) {
-	r.run.catchPanic("SnapshotBytes", func() { size = r.machine.SnapshotBytes() })
+	r.run.catchPanic(r.run.names.size, func() { size = r.machine.SnapshotBytes() })
 	return size
 }
 
 // Save implements [statemachine.Machine].
 func (r *replica) Save(into []byte) (size int) {
-	r.run.catchPanic("Save", func() { size = r.machine.Save(into) })
+	r.run.catchPanic(r.run.names.save, func() { size = r.machine.Save(into) })
 	return size
 }
 
@@ -170,7 +171,7 @@ func (v *subjectRun) poison(b []byte) {
 func (v *subjectRun) save(where string, m statemachine.Machine) []byte {
 	var state []byte
 	size, written := 0, 0
-	v.catchPanic(where+": Save", func() {
+	v.catchPanic(where+": "+v.names.save, func() {
 		size = m.SnapshotBytes()
 		state = make([]byte, max(size, 0))
 		written = m.Save(state)
@@ -178,17 +179,28 @@ func (v *subjectRun) save(where string, m statemachine.Machine) []byte {
 	switch {
 	case v.failed:
 	case size != written:
-		v.fail(snapshotRule, fmt.Sprintf("%s: SnapshotBytes says %d, and Save wrote %d%s", where, size, written, v.whyNotSaved(where, m)))
+		v.fail(snapshotRule, where+": "+v.describeWrongSize(where, m, size, written))
 	case size > v.subject.SnapshotBytes:
 		v.fail(sizeRule, fmt.Sprintf("%s: a state of %d bytes, but Subject.SnapshotBytes is %d: raise it", where, size, v.subject.SnapshotBytes))
 	}
 	return state
 }
 
+// describeWrongSize says why a state machine has announced one size, and has written another.
+func (v *subjectRun) describeWrongSize(where string, m statemachine.Machine, size, written int) string {
+	switch reason := v.whyNotSaved(where, m); {
+	case v.names == machineNames:
+		return fmt.Sprintf("SnapshotBytes says %d, and Save wrote %d%s", size, written, reason)
+	case reason != "":
+		return v.names.save + " has failed" + reason
+	}
+	return v.names.save + " wrote the same state with another length the second time. Does it write the time, or range over a map?"
+}
+
 // whyNotSaved returns the error with which a state machine's frozen state fails to be written, because Save can't
 // return an error.
 func (v *subjectRun) whyNotSaved(where string, m statemachine.Machine) (reason string) {
-	v.catchPanic(where+": Freeze", func() {
+	v.catchPanic(where+": "+v.names.freeze, func() {
 		if frozen, streams := statemachine.Freeze(m).(io.WriterTo); streams {
 			if _, err := frozen.WriteTo(io.Discard); err != nil {
 				reason = ": " + err.Error()
@@ -223,18 +235,27 @@ func (v *subjectRun) loadUnchecked(where string, m statemachine.Machine, saved [
 	}
 	damage := statemachine.Intact
 	borrowed := slices.Clone(saved)
-	v.catchPanic(where+": Load", func() { damage = m.Load(borrowed) })
+	v.catchPanic(where+": "+v.names.load, func() { damage = m.Load(borrowed) })
 	v.poison(borrowed)
 	if !v.failed && damage != statemachine.Intact {
-		v.fail(snapshotRule, fmt.Sprintf("%s: Load refuses what Save wrote: %v", where, damage))
+		v.fail(snapshotRule, fmt.Sprintf("%s: %s refuses what %s wrote: %v", where, v.names.load, v.names.save, whyRefused(m, damage)))
 	}
+}
+
+// whyRefused returns the error of the user's Restore method if there is one, because an adapter calls every error damage.
+func whyRefused(m statemachine.Machine, damage statemachine.Damage) any {
+	if _, err := hosting.ProgramOf(m).Explain(damage); err != nil {
+		return err
+	}
+	return damage
 }
 
 // checkLoaded compares the state that was saved with again, which is the state of m after Load.
 func (v *subjectRun) checkLoaded(where string, m statemachine.Machine, state, again []byte) {
 	if !v.failed && !bytes.Equal(state, again) {
 		v.checkSaveIsStable(where, m)
-		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: what was loaded is saved as other bytes: %s. Does Load leave something out, or keep earlier state or bytes that it was lent?", where, difference(state, again)))
+		v.failNamingFields(snapshotRule, fmt.Sprintf("%s: what was loaded is saved as other bytes: %s. "+
+			"Does %s leave something out, or keep earlier state or bytes that it was lent?", where, difference(state, again), v.names.load))
 	}
 }
 

@@ -27,10 +27,10 @@ func (v *subjectRun) compare(m statemachine.Machine, index raft.Index, command [
 		v.applyToOld(index, command, s)
 	case !bytes.Equal(first.response, s.response):
 		v.failNamingFields(replicaRule, fmt.Sprintf("the same log made server %d answer command %d with %s, and server %d with %s: %s",
-			first.server, index, quoteBytes(first.response), s.server, quoteBytes(s.response), advice))
+			first.server, index, quoteBytes(first.response), s.server, quoteBytes(s.response), v.advice()))
 	case differs:
 		v.failNamingFields(replicaRule, fmt.Sprintf("the same log up to command %d made other states on servers %d and %d: %s: %s",
-			index, first.server, s.server, difference(first.state, s.state), advice))
+			index, first.server, s.server, difference(first.state, s.state), v.advice()))
 	}
 }
 
@@ -50,19 +50,23 @@ func (v *subjectRun) checkSaveIsStable(where string, m statemachine.Machine) {
 // saveAgain checks that saving a state machine again gives the same bytes.
 func (v *subjectRun) saveAgain(where string, m statemachine.Machine, before []byte) {
 	if again := v.save(where, m); !v.failed && !bytes.Equal(before, again) {
-		v.fail(snapshotRule, fmt.Sprintf("%s: Save wrote the same state as other bytes the second time: %s. "+
-			"Does it range over a map?", where, difference(before, again)))
+		v.fail(snapshotRule, fmt.Sprintf("%s: %s wrote the same state as other bytes the second time: %s. "+
+			"Does it range over a map?", where, v.names.save, difference(before, again)))
 	}
 }
 
-const advice = "does Apply use a clock, randomness, the order of a map or bytes that it was lent, or does Save leave something out?"
+// advice asks about the usual reasons for which state machines with the same log differ.
+func (v *subjectRun) advice() string {
+	return "does Apply use a clock, randomness, the order of a map or bytes that it was lent, or does " + v.names.save +
+		" leave something out?"
+}
 
 // applyToShadow applies a new command to the shadow, and compares the outcome with the first server's. At the indexes
 // of the expensive checks, it then replaces the shadow with a state machine that has loaded the shadow's snapshot.
 func (v *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
-	rule, who, question := replicaRule, "by another state machine with the same log", advice
+	rule, who, question := replicaRule, "by another state machine with the same log", v.advice()
 	if v.loaded != 0 {
-		rule, question = snapshotRule, "does Save leave something out, or Load?"
+		rule, question = snapshotRule, fmt.Sprintf("does %s leave something out, or %s?", v.names.save, v.names.load)
 		who = fmt.Sprintf("by a state machine that was saved and loaded after command %d", v.loaded)
 	}
 	endSnapshot := func() {}
@@ -134,7 +138,7 @@ func (v *subjectRun) feedInvalidSnapshots(index raft.Index, state []byte) {
 	for _, garbage := range corruptions(uint64(index), state) {
 		where := fmt.Sprintf("an invalid snapshot, %s", quoteBytes(garbage))
 		damage := statemachine.Intact
-		v.catchPanic(where+": Load", func() { damage = m.Load(slices.Clone(garbage)) })
+		v.catchPanic(where+": "+v.names.load, func() { damage = m.Load(slices.Clone(garbage)) })
 		if v.failed {
 			return
 		}
@@ -142,7 +146,7 @@ func (v *subjectRun) feedInvalidSnapshots(index raft.Index, state []byte) {
 			m = v.load("a saved state", state)
 		} else if after := v.save(where, m); !v.failed && !bytes.Equal(state, after) {
 			v.checkSaveIsStable(where, m)
-			v.fail(snapshotRule, fmt.Sprintf("%s: Load refused it, and changed the state: %s", where, difference(state, after)))
+			v.fail(snapshotRule, fmt.Sprintf("%s: %s refused it, and changed the state: %s", where, v.names.load, difference(state, after)))
 		}
 	}
 }

@@ -68,7 +68,8 @@ type subjectRun struct {
 	// asked is the state machine that last loaded a snapshot in order to repeat a query.
 	asked statemachine.Machine
 	// old runs the application's previous version. It is nil without Subject.Old, and once the upgrade is finalized.
-	old statemachine.Machine
+	old   statemachine.Machine
+	names methodNames
 	// disk is nil unless the state machine has a database.
 	disk     *diskRun
 	warnings []string
@@ -124,6 +125,7 @@ func (v *subjectRun) Begin(host *sim.WorkloadRun) {
 		v.fail(panicRule, "New made no state machine")
 		return
 	}
+	v.names = methodNamesOf(v.shadow)
 	hosted := hosting.Describe(v.shadow)
 	if hosted.Program.Database != nil {
 		v.beginOnDisk()

@@ -21,13 +21,15 @@ const (
 	typedSavedSeedsMax = 4
 )
 
-// typedStateOf returns the state inside a state machine of package typed, or nil for any other state machine. It checks
-// the type's package path, because importing package typed would link gRPC into every test, and because a type that
-// embeds a typed state machine may save more than that state.
-func typedStateOf(m statemachine.Machine) any {
-	m = hosting.ProgramOf(m).Machine
-	machine, hasState := m.(interface{ State() any })
-	if t := reflect.TypeOf(m); hasState && t.Kind() == reflect.Pointer &&
+// typedStateOf returns the state inside a state machine of package typed, or nil for any other state machine.
+func typedStateOf(m statemachine.Machine) any { return stateInTyped(hosting.ProgramOf(m).Machine) }
+
+// stateInTyped is [typedStateOf] for a value without a wrapper. It checks the type's package path, because importing
+// package typed would link gRPC into every test, and because a type that embeds a typed state machine may save more than
+// that state.
+func stateInTyped(value any) any {
+	machine, hasState := value.(interface{ State() any })
+	if t := reflect.TypeOf(value); hasState && t.Kind() == reflect.Pointer &&
 		t.Elem().PkgPath() == "github.com/driftless-raft/driftless/typed" {
 		return machine.State()
 	}
@@ -46,7 +48,7 @@ func (v *subjectRun) stateOf(where string, m statemachine.Machine) (state []byte
 		return v.save(where, m)
 	}
 	var err error
-	v.catchPanic(where+": Save", func() {
+	v.catchPanic(where+": "+v.names.save, func() {
 		state, err = json.Marshal(typedStateOf(m))
 		state = binary.LittleEndian.AppendUint64(state, hosting.ProgramOf(m).Digest())
 	})

@@ -87,7 +87,7 @@ func (d *Descriptor) Recorded() RecordedSessions {
 // LoadWhole replaces the state of the sessions and of the inner state machine, from a snapshot that holds both. The
 // error is as for [Program.Load].
 func (d *Descriptor) LoadWhole(from io.Reader) (statemachine.Damage, error) {
-	return d.Program.explain(statemachine.LoadState(d.Machine, from))
+	return d.Program.Explain(statemachine.LoadState(d.Machine, from))
 }
 
 // LoadProgram replaces the state of the inner state machine, which the sessions wrap.

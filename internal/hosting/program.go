@@ -111,6 +111,9 @@ func declared(d *statemachine.Declared) *Program {
 	return p
 }
 
+// Own returns the value that the user has written, without the wrappers of this module.
+func (p *Program) Own() any { return p.own }
+
 // Digest returns the machine's digest of its state, or 0 if it keeps none.
 func (p *Program) Digest() uint64 {
 	if p.digest == nil {
@@ -141,7 +144,7 @@ func (p *Program) Needs(command []byte) uint32 {
 // Load replaces a machine's state by all of a stream. The error is the machine's own reason for the damage, if any.
 func (p *Program) Load(from io.Reader) (statemachine.Damage, error) {
 	if p.table != nil {
-		return p.explain(p.table.LoadStream(from))
+		return p.Explain(p.table.LoadStream(from))
 	}
 	if p.Streaming == nil {
 		return statemachine.LoadState(p.Machine, from), nil
@@ -155,8 +158,8 @@ func (p *Program) Load(from io.Reader) (statemachine.Damage, error) {
 	return statemachine.Intact, nil
 }
 
-// explain adds the error of the application's Restore method to the result of a load through [Program.Machine].
-func (p *Program) explain(damage statemachine.Damage) (statemachine.Damage, error) {
+// Explain adds the error of the application's Restore method to the result of a load through [Program.Machine].
+func (p *Program) Explain(damage statemachine.Damage) (statemachine.Damage, error) {
 	if damage == statemachine.Intact || p.restorer == nil {
 		return damage, nil
 	}

@@ -1,0 +1,42 @@
+package simtest
+
+import (
+	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/statemachine"
+)
+
+// methodNames are what a report calls the steps of a snapshot. The test calls the methods of [statemachine.Machine], but
+// behind an adapter the user has written other methods, or none.
+type methodNames struct{ size, save, load, freeze, loadFrom string }
+
+var (
+	machineNames   = methodNames{"SnapshotBytes", "Save", "Load", "Freeze", "LoadFrom"}
+	streamingNames = methodNames{"Snapshot", "Snapshot", "Restore", "Snapshot", "Restore"}
+	typedNames     = methodNames{"JSON encoding", "JSON encoding", "JSON decoding", "JSON encoding", "JSON decoding"}
+)
+
+func methodNamesOf(m statemachine.Machine) methodNames {
+	own := hosting.ProgramOf(m).Own()
+	_, isMachine := own.(statemachine.Machine)
+	_, isStreaming := own.(statemachine.Streaming)
+	switch {
+	case stateInTyped(own) != nil:
+		return typedNames
+	case isMachine && !isStreaming:
+		return machineNames
+	}
+	return streamingNames // An FSM of hashicorp/raft has these methods too.
+}
+
+// usersValue returns the value that the user has written, if machine is an adapter around it, and otherwise machine.
+func usersValue(machine any) any {
+	m, isMachine := machine.(statemachine.Machine)
+	if !isMachine {
+		return machine
+	}
+	own := hosting.ProgramOf(m).Own()
+	if state := stateInTyped(own); state != nil {
+		return state
+	}
+	return own
+}
