@@ -219,7 +219,7 @@ func (r *reader) object(of types.Type, prefix string) {
 			continue
 		}
 		name, option, tagged := strings.Cut(reflect.StructTag(s.Tag(i)).Get("json"), ",")
-		if name == "" {
+		if name == "" || name == "-" {
 			continue
 		}
 		missing := ""
