@@ -20,6 +20,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/hostcheck"
+	"github.com/driftless-raft/driftless/internal/loghints"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/server"
 )
@@ -106,6 +107,7 @@ func New(config *Config) (*Admin, error) {
 	if a.config.Logger == nil {
 		a.config.Logger = slog.New(slog.DiscardHandler)
 	}
+	a.config.Logger = loghints.Wrap(a.config.Logger)
 	if a.config.MaxClockErrorPPM == 0 {
 		a.config.MaxClockErrorPPM = defaultClockErrorPPM
 	}

@@ -10,6 +10,7 @@ import (
 	"go/parser"
 	"go/token"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/driftless-raft/driftless/admin"
 	"github.com/driftless-raft/driftless/internal/checks/surface"
+	"github.com/driftless-raft/driftless/internal/loghints"
 	"github.com/driftless-raft/driftless/internal/problems"
 )
 
@@ -149,6 +151,34 @@ func TestThePageOfLogsHoldsEveryEvent(t *testing.T) {
 		if !slices.Contains(inCode, line) {
 			t.Errorf("nothing logs, as %s", line)
 		}
+	}
+}
+
+// selfExplaining are the warnings and errors whose message or attributes already say what to do.
+var selfExplaining = []string{
+	"a setting needs attention", "the program reports a problem", "the data directory may be on a network file system",
+	problems.Removed.Event,
+}
+
+func TestEachWarningHasAHintWithWhichItsEntryInTheManualBegins(t *testing.T) {
+	page, err := os.ReadFile("../docs/reference/logs.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	unused := maps.Clone(loghints.Hints)
+	for _, e := range events(t) {
+		hint := loghints.Hints[e.message]
+		delete(unused, e.message)
+		_, entry, _ := strings.Cut(e.String(), ": ")
+		needsHint := (e.level == "warn" || e.level == "error") && !slices.Contains(selfExplaining, e.message)
+		if (hint != "") != needsHint {
+			t.Errorf("%s: got the hint %q, want one exactly for a warning or error that does not explain itself", e, hint)
+		} else if want := entry + ": " + quotedName.ReplaceAllString(hint, "`$1`"); needsHint && !bytes.Contains(page, []byte(want)) {
+			t.Errorf("docs/reference/logs.md should have\n%s", want)
+		}
+	}
+	if len(unused) > 0 {
+		t.Errorf("got hints for events that nothing logs: %q", slices.Sorted(maps.Keys(unused)))
 	}
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/backupfile"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/internal/hosting"
+	"github.com/driftless-raft/driftless/internal/loghints"
 	"github.com/driftless-raft/driftless/internal/ops/backups"
 	"github.com/driftless-raft/driftless/internal/ops/operator"
 	"github.com/driftless-raft/driftless/raft"
@@ -83,8 +84,9 @@ func NewSchedule(s *service.Service, c *Config) (*Schedule, error) {
 		return nil, errors.New("backup: Config.Every must be whole seconds, and no setting may be negative")
 	}
 	schedule := backups.New(&backups.Config{
-		Source: s.Cluster(), StatusAt: s.StatusAt, To: to, Verify: c.Verify, Logger: cmp.Or(c.Logger, slog.Default()),
-		Every: cmp.Or(c.Every, time.Hour), Keep: cmp.Or(c.Keep, 24), KeepFor: c.KeepFor,
+		Source: s.Cluster(), StatusAt: s.StatusAt, To: to, Verify: c.Verify,
+		Logger: loghints.Wrap(cmp.Or(c.Logger, slog.Default())),
+		Every:  cmp.Or(c.Every, time.Hour), Keep: cmp.Or(c.Keep, 24), KeepFor: c.KeepFor,
 		Spool: backups.SpoolOf(s.Cluster()),
 	})
 	return &Schedule{schedule, schedule}, nil

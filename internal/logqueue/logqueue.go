@@ -12,6 +12,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/driftless-raft/driftless/internal/loghints"
 )
 
 const (
@@ -20,12 +22,13 @@ const (
 	flushTimeout = time.Second
 )
 
-// Wrap returns a logger that writes to the given logger through a queue. A logger that is already wrapped is returned
-// as it is.
+// Wrap returns a logger that writes to the given logger through a queue, and adds the hints of package loghints. A
+// logger that is already wrapped is returned as it is.
 func Wrap(logger *slog.Logger) *slog.Logger {
 	if _, is := logger.Handler().(handler); is {
 		return logger
 	}
+	logger = loghints.Wrap(logger)
 	return slog.New(handler{logger.Handler(), &queue{logger: logger}})
 }
 

@@ -1,0 +1,127 @@
+package loghints
+
+// Hints has one sentence for each warning and error, by its message. A sentence says what has happened and what to do,
+// and quotes commands, settings and attributes. An event has no hint if its message or an attribute says as much.
+var Hints = map[string]string{
+	"this server can't join": "The server could not become a member, so fix the cause in 'error', and start it with an empty " +
+		"data directory if that belongs to a replaced member.",
+	"the data directory is an older copy": "The server stops because its directory was rolled back or cloned and may lack " +
+		"acknowledged writes, so start it with an empty directory and run 'driftless cluster replace'.",
+	"the disk has failed: this server stops, and must be started again": "A write or sync of the log has failed, so check the " +
+		"volume and the kernel log, and then restart the server.",
+	"this server can store nothing any more, and stops": "The data directory was deleted or emptied while the server was " +
+		"running, so start the server with an empty directory and run 'driftless cluster replace'.",
+	"the path no longer leads to the open data directory": "The data directory was renamed, deleted or hidden by a mount, so " +
+		"make the path lead to the server's data again before you restart the server.",
+	"the files of the log were removed": "The server can't start again without this file, so take a backup now, and then " +
+		"replace the server with 'driftless cluster replace'.",
+	"the program has panicked, and the server continues": "The application has panicked in a function that changes no state, " +
+		"so no data is affected, but you should fix the bug that 'stack' shows.",
+	"this server refuses to go on": "The server stops because its data is unreadable or contradicts its peers, so do what " +
+		"'error' says, or else keep a copy of the data directory and replace the server.",
+	"the data of a peer differs": "Two servers hold different data after applying the same log, so find out with 'driftless " +
+		"cluster status' which of them differs from the majority, and replace that server.",
+	"the state machine has not saved as many bytes as it said": "The application's state machine has failed to write a " +
+		"snapshot, so fix the cause in 'reason' before the log fills up.",
+	"a certificate is not valid": "New connections that need this certificate fail, so renew it now, and restart no server " +
+		"until then.",
+	"a backup may hold wrong data": "The servers' data differs, so older backups are kept until you have replaced the server " +
+		"whose data is wrong.",
+	"a backup is overdue": "The last good scheduled backup is two intervals old, so check that the destination responds.",
+	"a backup has failed": "A scheduled backup is tried again after the time in 'retry', so check the destination and the " +
+		"server's permission to write there.",
+	"the store is near its quota": "Writes that add data will soon fail with QUOTA_EXCEEDED, so delete keys or raise " +
+		"'quota-bytes'.",
+	"requests keep failing": "Valid requests to this server have been failing for a while, so run 'driftless cluster status' " +
+		"to find the cause.",
+	"requests can't be forwarded": "This server can't use the leader's client address, so check the firewall, the certificates " +
+		"and the leader's 'advertise' setting.",
+	"replication to a peer has stalled": "The peer responds to heartbeats but stores no entries, so check its disk, and that " +
+		"the link to it carries large packets.",
+	"a snapshot makes no progress": "A snapshot has been stuck for five minutes, so check the volume and the state machine's " +
+		"snapshot code before the log fills up.",
+	"this server waits for the end of an earlier lease": "The election timeout was shortened, so this server does not vote for " +
+		"the time in 'takes', which a restart would only prolong.",
+	"this server's state machine may begin with other data than a peer's": "The initial states or backups of the two servers " +
+		"are saved as different bytes, which is harmless if they hold the same data, so compare that data.",
+	"the cluster's state replaces the data that this server began with, of which a backup is kept": "This server's database " +
+		"held data that the cluster does not use, so check that the cluster has all you need before you delete the backup in " +
+		"'file'.",
+	"the cluster's initial state replaces this server's, which may hold more data": "The cluster has chosen another server's " +
+		"initial state, which is smaller, so check that the cluster has all of your data.",
+	"the database can't be saved, so the cluster's state replaces it without a backup": "The database looked empty and is " +
+		"overwritten with the cluster's state, so you need to act only if it held data.",
+	"the changed access rules can't be used": "The previous access rules stay in force, but the server can't start again until " +
+		"you correct the file.",
+	"the file of access rules is empty": "Every client except the operators is refused, so restore the rules unless you intend " +
+		"that.",
+	"the access rules were turned off": "Every client may now use all keys, so set 'access' again, or delete the file " +
+		"'had-access-rules' in the data directory if you intend that.",
+	"the access rules of a peer differ": "A request that this server refuses may be allowed by that peer, so give all servers " +
+		"the same file of access rules.",
+	"a request was not allowed": "The client whose certificate has the name in 'from' lacks a permission, so correct the " +
+		"client, the access rules or the 'operators' setting.",
+	"recent changes can't be saved for watchers": "After this server's restart, watchers may have to read their keys again, so " +
+		"check the disk if this happens at each shutdown.",
+	"the last snapshot may lack commands": "The server stops without a final snapshot and replays its log at the next start, " +
+		"so start a version of the application that applies those commands in the same way.",
+	"this server is impaired": "The disk, link or state machine that 'kind' names is slow or stuck, so run 'driftless cluster " +
+		"status' for the remedy.",
+	"a command was slow": "A write took longer than an election timeout to commit, so check the disks and the network if this " +
+		"keeps happening.",
+	"the end of the log was dropped": "The last write was incomplete, which is normal after a crash or a power failure, but " +
+		"otherwise means that you should check the disk.",
+	"an entry can't be read": "A log entry on this server's disk is damaged and is repaired from a peer, so keep the other " +
+		"servers running, and check the volume.",
+	"there is no space for a snapshot": "Without a snapshot the log can't be compacted, so free disk space before the log " +
+		"fills up.",
+	"nothing can be written here: the log is full, and no space becomes free": "This server accepts no more entries until it " +
+		"has taken a snapshot, so free disk space, or fix the hung disk or the failing snapshots.",
+	"somebody else is to lead, who can write": "This leader can't store new entries and hands the leadership to the server in " +
+		"'heir', so check this server's disk space and snapshots.",
+	"this leader withholds its data": "This server's data differed from the majority's and is not copied to peers, so start " +
+		"the other servers, one of which then takes over.",
+	"no link": "This server can't connect to the peer and keeps trying, so unless that peer is restarting, check that it runs, " +
+		"its peer port and the certificates.",
+	"a connection was ended": "A connection to this server's peer port has failed or was refused, so check the certificate, " +
+		"cluster and address of the host in 'from' if this keeps happening.",
+	"no connection can be taken": "This server can't accept connections from peers, so check its limit on open files.",
+	"no client can be served": "This server can't accept connections from clients, so look for a client that leaks " +
+		"connections, or raise the limit on open files.",
+	"a client was refused": "A connection to the client port has failed before its first request, so check the TLS settings of " +
+		"the host in 'from', unless that is a port scanner or a health check.",
+	"client certificates keep being refused": "The client with this name can't connect, so give it a valid certificate, or " +
+		"trust its CA again.",
+	"a renewed certificate can't be used": "The previous certificate stays in use, but the server can't start again until you " +
+		"correct the file.",
+	"a certificate expires soon": "Connections will fail once the certificate has expired, so renew it, for example with " +
+		"'driftless certificates --renew'.",
+	"no read is served by lease": "Lease reads still work, but contact a quorum like other linearizable reads until you remove " +
+		"the cause in 'error'.",
+	"the founders' addresses can't be read": "The file with the addresses of the cluster's initial members is unreadable, so " +
+		"set 'peers' if the cluster has not elected a leader yet.",
+	"the history of this directory can't be read": "The file with which the server detects a rolled-back disk is unreadable, " +
+		"so check the volume, and replace the server if it now stops.",
+	"the history of this directory can't be written": "The server can't update the file with which it detects a rolled-back " +
+		"disk, so free disk space, or correct the directory's permissions.",
+	"the result of comparing this server's data can't be stored": "After a restart, this server may serve reads from data that " +
+		"differs from the majority's, so check the disk, and replace the server if it has stopped.",
+	"the earlier backups are gone": "The destination of the scheduled backups has become empty, so check that it is still " +
+		"mounted.",
+	"the leader is lost again and again": "This server has lost its leader several times in a short while, so run 'driftless " +
+		"explain --cluster' to find the cause.",
+	"this process is paused again and again": "The operating system has not run this server for long stretches, so check for " +
+		"CPU limits and swapping.",
+	"the folder for backups is created": "The directory for scheduled backups did not exist, so check the mount if it belongs " +
+		"on a network share.",
+	"a backup can't be deleted": "An expired backup stays at the destination, so check the server's permission to delete files " +
+		"there.",
+	"nothing is recorded for now": "The flight recorder, which 'driftless explain' reads, can't write and keeps trying, so " +
+		"free disk space, or correct the directory's permissions.",
+	"an old journal remains": "The flight recorder can't delete one of its old files, which only wastes space, so check the " +
+		"data directory's permissions.",
+	"a part of the flight recorder could not be saved": "A download of the flight recorder's files is incomplete, so repeat it " +
+		"if you need the missing part.",
+	"metrics and health are no longer shown": "The admin port has failed, so probes and scrapes fail until you restart the " +
+		"server.",
+}
