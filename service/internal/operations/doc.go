@@ -10,7 +10,9 @@
 //  3. This package: add its type, and a case in [Of].
 //  4. service/internal/requests/unary.go: add its unary method. Register the new service in service/grpc.go.
 //  5. service/internal/guard/needs.go: declare the permissions that it needs.
-//  6. client/keyvalue.go: add its method. The code for retries, sessions and spans is shared.
+//  6. service/internal/forwarding/serve.go: add the new service's client to Member. If the operation only reads, list it
+//     in isRepeatable, or else a forwarded request is not retried after a lost response.
+//  7. client/keyvalue.go: add its method. The code for retries, sessions and spans is shared.
 //
 // HTTP and the command line only convert arguments and results. To offer the operation there, add a route to package
 // httpapi that calls the unary method, and a command to cmd/driftless/internal/keys that calls the client.
