@@ -165,7 +165,7 @@ func TestARefusedPeerAndTheServerBothLearnTheReason(t *testing.T) {
 		refused(foreign, "this server belongs to cluster 0000000000000007, not to 00000000000000ff", "server 2 was refused: REASON")
 		refused(newer, fmt.Sprintf("this server speaks the protocols 1 to %d, not 8 to 9", peers.NewestProtocol), "server 2 was refused: REASON")
 		s.acceptor.Identity.Store(nil)
-		refused(foreign, "this server belongs to no cluster yet: found one or join one", "EOF")
+		refused(foreign, "this server belongs to no cluster yet: it is new, or has lost its data", "EOF")
 		s.Equal("dialled by", s.acceptor.Refused.Recent(time.Now()), []string{"client-2"})
 	})
 }

@@ -64,7 +64,8 @@ type Tally struct {
 	CampaignsByTimeout, CampaignsByTransfer uint64
 	// Won is the number of elections that this server has won.
 	Won uint64
-	// Leaderless is the total time for which this server, as a member, has known no leader.
+	// Leaderless is the total time for which this server, as a member, has known no leader. A learner that is cut
+	// off keeps counting its last leader as known, so that time is not included.
 	Leaderless time.Duration
 	// Committed, Refused, Unknown, Abandoned and Superseded count the commands that were submitted to this server, by
 	// outcome:

@@ -143,7 +143,7 @@ func TestNothingIsAppliedAfterAClusterVersionThatIsTooNew(t *testing.T) {
 		s.follow("vvv")
 		s.commitEntries(raft.Entry{Data: applier.EncodeClusterVersion(2)}, commandEntry("before"),
 			raft.Entry{Data: applier.EncodeClusterVersion(3)}, commandEntry("after"))
-		s.ending().is("server: the cluster requires release 3, and this program supports releases up to 2: install a newer one")
+		s.ending().is("server: the cluster requires feature level 3, and this binary supports levels up to 2: install a newer one")
 		s.Equal("applied", s.machine.commands, []string{"before"})
 	})
 }

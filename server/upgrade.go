@@ -179,12 +179,12 @@ func (s *Status) finalClusterVersion() (uint32, error) {
 	for i := range s.Members {
 		switch m := &s.Members[i]; {
 		case !m.Heard || m.NewestRelease == 0:
-			return 0, fmt.Errorf("%w: server %d does not answer, and release %d needs the support of all members "+
-				"(that number is a feature level): start the server, or remove it from the cluster",
+			return 0, fmt.Errorf("%w: server %d does not answer, and feature level %d needs the support of all members: "+
+				"start the server, or remove it from the cluster",
 				ErrNotUpgraded, m.ID, newest)
 		case m.NewestRelease < newest:
-			return 0, fmt.Errorf("%w: the program of server %d supports releases up to %d, and others support %d "+
-				"(these numbers are feature levels): upgrade server %d first",
+			return 0, fmt.Errorf("%w: the binary of server %d supports feature levels up to %d, and others support %d: "+
+				"upgrade server %d first",
 				ErrNotUpgraded, m.ID, m.NewestRelease, newest, m.ID)
 		}
 	}

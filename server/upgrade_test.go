@@ -300,9 +300,9 @@ func TestTheFinalClusterVersionIsTheNewestOneIfAllMembersSupportIt(t *testing.T)
 	}{
 		{true, 3, 1, "3 <nil>"},
 		{false, 0, 3, "3 <nil>"},
-		{false, 3, 1, "0 the upgrade is not complete: server 2 does not answer, and release 3 needs"},
-		{true, 0, 1, "0 the upgrade is not complete: server 2 does not answer, and release 3 needs"},
-		{true, 2, 1, "0 the upgrade is not complete: the program of server 2 supports releases up to 2, and others support 3"},
+		{false, 3, 1, "0 the upgrade is not complete: server 2 does not answer, and feature level 3 needs"},
+		{true, 0, 1, "0 the upgrade is not complete: server 2 does not answer, and feature level 3 needs"},
+		{true, 2, 1, "0 the upgrade is not complete: the binary of server 2 supports feature levels up to 2, and others support 3"},
 	} {
 		status := Status{Release: c.inForce, Members: []MemberStatus{
 			{Member: firstIncarnation(1), Heard: true, NewestRelease: 3}, {Member: firstIncarnation(2), Heard: c.heard, NewestRelease: c.supports},

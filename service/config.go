@@ -101,8 +101,9 @@ type Config struct {
 	// example to forward a request to the leader. It is called for each connection, so that certificates can be
 	// rotated.
 	//
-	// If ForwardTLS is nil, these connections use TLS as well. TLS then needs RootCAs and, for mutual TLS, a
-	// certificate that is valid for both server and client authentication.
+	// If ForwardTLS is nil, these connections use the settings in [Config.TLS], and are not encrypted if that field is
+	// nil too. Config.TLS then needs RootCAs and, for mutual TLS, a certificate that is valid for both server and
+	// client authentication.
 	ForwardTLS func() *tls.Config
 	// Operators lists the common names or DNS names of the client certificates that may administer the cluster: change
 	// its members, transfer leadership, finalize upgrades, take snapshots, back up and restore. Other clients get the

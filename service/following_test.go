@@ -138,7 +138,7 @@ func TestWatchesMirrorsAndWaitersLeaveASilentServerWithinThreeSeconds(t *testing
 	}
 }
 
-// outrunHistory writes more changes than a server with shortLog keeps.
+// outrunHistory writes more changes than a server with a short history keeps.
 func outrunHistory(c *fixtures.Cluster, through *client.Client) {
 	for range 40 {
 		expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "other", nil)))

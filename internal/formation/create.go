@@ -99,8 +99,8 @@ func obstacleToCreating(seen Observations) Step {
 	}
 	// The servers may be a minority of a larger cluster, and a boot script comes sooner than their peers.
 	if early := seen.first(Observed.hasJustStarted); early != nil && !seen.hasListenedLongEnough() {
-		return wait("the server at %s has just started, and briefly waits whether or not it is new, "+
-			"in case an existing cluster contacts it as a member", early.Address)
+		return wait("the server at %s has just started: waiting a few seconds in case an existing cluster "+
+			"contacts it as a member", early.Address)
 	}
 	if seen.Rounds == 0 {
 		return confirm()

@@ -149,7 +149,7 @@ func TestTheFirstOfThreeEmptyMembersCreatesAClusterOncePeersCanHaveDialled(t *te
 		fixtures.NewScriptedMember(c, 2, fixtures.AnsweringStatus(&api.StatusResponse{}))
 		fixtures.NewScriptedMember(c, 3, fixtures.AnsweringStatus(&api.StatusResponse{}))
 		a := manualAutoJoin(c, 1, samples.AddressesUpTo(3))
-		expect.Outcome(c, a.Step(c.Ctx, &server.Status{JustStarted: true}), "", "waits whether") // they may be a minority of seven
+		expect.Outcome(c, a.Step(c.Ctx, &server.Status{JustStarted: true}), "", "has just started") // they may be a minority of seven
 		expect.Outcome(c, a.Step(c.Ctx, &server.Status{}), "", "no leader is known")
 		fixtures.ExpectMembers(c, 1, "1 voter")
 		if dials := c.Network.Dials(memhosts.Address(1)); dials != 0 {

@@ -57,7 +57,7 @@ func TestAConnectionThatArrivesDuringCloseIsClosed(t *testing.T) {
 	}
 }
 
-// A runningMux is a protocolMux in virtual time, and the listener that it accepts from.
+// A runningMux is a Mux in virtual time, and the listener that it accepts from.
 type runningMux struct {
 	*muxListener
 	mux      *Mux
