@@ -10,21 +10,21 @@ var Hints = map[string]string{
 	"the disk has failed: this server stops, and must be started again": "A write or sync of the log has failed, so check the " +
 		"volume and the kernel log, and then restart the server.",
 	"this server can store nothing any more, and stops": "The data directory was deleted or emptied while the server was " +
-		"running, so start the server with an empty directory and run 'driftless cluster replace'.",
-	"the path no longer leads to the open data directory": "The data directory was renamed, deleted or hidden by a mount, so " +
-		"make the path lead to the server's data again before you restart the server.",
-	"the files of the log were removed": "The server can't start again without this file, so take a backup now, and then " +
-		"replace the server with 'driftless cluster replace'.",
+		"running, so start the server empty and run 'driftless cluster replace', or restore a backup if no quorum is left.",
+	"the path no longer leads to the open data directory": "The data directory was renamed, hidden by a mount or deleted, so " +
+		"undo that before you restart the server, or take a backup now if you can't.",
+	"the files of the log were removed": "The server can't start again without this file, so don't restart it, take a backup " +
+		"now, and follow the steps that 'driftless cluster status' prints.",
 	"the program has panicked, and the server continues": "The application has panicked in a function that changes no state, " +
 		"so no data is affected, but you should fix the bug that 'stack' shows.",
-	"this server refuses to go on": "The server stops because its data is unreadable or contradicts its peers, so do what " +
-		"'error' says, or else keep a copy of the data directory and replace the server.",
-	"the data of a peer differs": "Two servers hold different data after applying the same log, so find out with 'driftless " +
-		"cluster status' which of them differs from the majority, and replace that server.",
+	"this server refuses to go on": "The server stops because its data is unreadable or contradicts its peers, so keep a copy " +
+		"of the data directory, and then do what 'error' says.",
+	"the data of a peer differs": "Two servers hold different data after applying the same log, so follow the steps that " +
+		"'driftless cluster status' prints, and keep every data directory until a server with the right data leads.",
 	"the state machine has not saved as many bytes as it said": "The application's state machine has failed to write a " +
 		"snapshot, so fix the cause in 'reason' before the log fills up.",
-	"a certificate is not valid": "New connections that need this certificate fail, so renew it now, and restart no server " +
-		"until then.",
+	"a certificate is not valid": "New connections that need this certificate fail, so fix the certificate, CA or clock that " +
+		"'problem' names, and restart no server until then.",
 	"a backup may hold wrong data": "The servers' data differs, so older backups are kept until you have replaced the server " +
 		"whose data is wrong.",
 	"a backup is overdue": "The last good scheduled backup is two intervals old, so check that the destination responds.",
@@ -63,16 +63,16 @@ var Hints = map[string]string{
 		"client, the access rules or the 'operators' setting.",
 	"recent changes can't be saved for watchers": "After this server's restart, watchers may have to read their keys again, so " +
 		"check the disk if this happens at each shutdown.",
-	"the last snapshot may lack commands": "The server stops without a final snapshot and replays its log at the next start, " +
-		"so start a version of the application that applies those commands in the same way.",
-	"this server is impaired": "The disk, link or state machine that 'kind' names is slow or stuck, so run 'driftless cluster " +
-		"status' for the remedy.",
+	"the last snapshot may lack commands": "Nothing is lost, but the next start replays the newest commands from the log, so " +
+		"if you are upgrading, the new version must apply them as this version does.",
+	"this server is impaired": "This server is slow, stuck, full or overloaded in the way that 'kind' names, so run 'driftless " +
+		"cluster status' for the remedy.",
 	"a command was slow": "A write took longer than an election timeout to commit, so check the disks and the network if this " +
 		"keeps happening.",
 	"the end of the log was dropped": "The last write was incomplete, which is normal after a crash or a power failure, but " +
 		"otherwise means that you should check the disk.",
-	"an entry can't be read": "A log entry on this server's disk is damaged and is repaired from a peer, so keep the other " +
-		"servers running, and check the volume.",
+	"an entry can't be read": "A log entry on this server's disk is damaged and can only be repaired from a peer, so check the " +
+		"volume, and keep any other servers running.",
 	"there is no space for a snapshot": "Without a snapshot the log can't be compacted, so free disk space before the log " +
 		"fills up.",
 	"nothing can be written here: the log is full, and no space becomes free": "This server accepts no more entries until it " +
@@ -90,18 +90,18 @@ var Hints = map[string]string{
 		"connections, or raise the limit on open files.",
 	"a client was refused": "A connection to the client port has failed before its first request, so check the TLS settings of " +
 		"the host in 'from', unless that is a port scanner or a health check.",
-	"client certificates keep being refused": "The client with this name can't connect, so give it a valid certificate, or " +
-		"trust its CA again.",
+	"client certificates keep being refused": "The client in 'name' is refused for the cause in 'reason', so give it a valid " +
+		"certificate, unless you meant to lock it out.",
 	"a renewed certificate can't be used": "The previous certificate stays in use, but the server can't start again until you " +
 		"correct the file.",
-	"a certificate expires soon": "Connections will fail once the certificate has expired, so renew it, for example with " +
-		"'driftless certificates --renew'.",
+	"a certificate expires soon": "Connections will fail once the certificate in 'problem' has expired, so install a new one, " +
+		"or rotate the CA if that is what expires.",
 	"no read is served by lease": "Lease reads still work, but contact a quorum like other linearizable reads until you remove " +
 		"the cause in 'error'.",
 	"the founders' addresses can't be read": "The file with the addresses of the cluster's initial members is unreadable, so " +
 		"set 'peers' if the cluster has not elected a leader yet.",
 	"the history of this directory can't be read": "The file with which the server detects a rolled-back disk is unreadable, " +
-		"so check the volume, and replace the server if it now stops.",
+		"so check the volume, and follow the advice in the log if the server now stops.",
 	"the history of this directory can't be written": "The server can't update the file with which it detects a rolled-back " +
 		"disk, so free disk space, or correct the directory's permissions.",
 	"the result of comparing this server's data can't be stored": "After a restart, this server may serve reads from data that " +

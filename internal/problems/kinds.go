@@ -167,8 +167,9 @@ const fixPermissions = "Correct the owner and the permissions of the data direct
 var (
 	MovedDirectory = add(Kind{
 		Name: "moved-directory", Text: "the path {directory} no longer leads to the data directory that it has open",
-		Remedy: "A volume was mounted over the directory, or it was renamed. " +
-			"Make sure that the path leads to the server's data, and then restart the server.",
+		Remedy: "A volume was mounted over the directory, or it was renamed or deleted. " +
+			"Make sure that the path leads to the server's data, and then restart the server. " +
+			"If the data is gone, back up now.",
 		Event: "the path no longer leads to the open data directory", LogLevel: slog.LevelError,
 		Attributes: []string{"directory"},
 	})
@@ -308,8 +309,9 @@ var (
 	})
 	RefusedCertificates = add(Kind{
 		Name: "refused-certificates", Text: "it keeps refusing client certificates, such as that of {name}: {reason}",
-		Remedy: "Give that client a valid certificate, or trust its CA again. The server's log has the client's address.",
-		Event:  "client certificates keep being refused", Attributes: []string{"name", "reason"},
+		Remedy: "Give that client a valid certificate, unless you meant to lock it out. " +
+			"The server's log has the client's address.",
+		Event: "client certificates keep being refused", Attributes: []string{"name", "reason"},
 	})
 	NoAdminPort = add(Kind{
 		Name: "no-admin-port", Text: "its admin port has failed: {error}", Remedy: "Restart the server.",
