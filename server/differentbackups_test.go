@@ -2,15 +2,13 @@ package server_test
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
-	"io"
 	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/driftless-raft/driftless/internal/backupfile"
+	"github.com/driftless-raft/driftless/internal/environment"
 
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
@@ -19,7 +17,7 @@ import (
 
 const firstRestoredIndex = 1 << 50
 
-// backupsAfter returns a backup of a counter after each of the given numbers of commands.
+// backupsAfter returns what Recover makes of a server's directory after each of the given numbers of commands.
 func (v virtualServers) backupsAfter(counts ...int) (backups [][]byte) {
 	v.Helper()
 	source, proposed := v.startCluster(21, 1)[0], 1
@@ -28,9 +26,15 @@ func (v virtualServers) backupsAfter(counts ...int) (backups [][]byte) {
 			_, err := source.Propose(v.within(time.Minute), []byte("add"))
 			v.succeed(err)
 		}
+		v.succeed(source.Close(v.Context()))
 		var file bytes.Buffer
-		v.succeed(source.Backup(v.within(time.Minute), &file))
+		config := &server.Config{Directory: "/data"}
+		environment.Set(config, v.Environment(source.host))
+		_, err := config.Recover(0, &file)
+		v.succeed(err)
 		backups = append(backups, file.Bytes())
+		source = v.startOn(source.host, source.id)
+		v.succeed(source.BootstrapAlone(v.within(time.Minute), source.id))
 	}
 	return backups
 }
@@ -82,7 +86,34 @@ func TestServersThatWereRestoredFromDifferentBackupsFormNoCluster(t *testing.T) 
 	})
 }
 
-func TestALateServerWithAnotherBackupStopsAloneEvenAfterTheOthersHaveRestarted(t *testing.T) {
+func TestALateServerWithAnotherBackupStopsAlone(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		backups := v.backupsAfter(5, 8)
+		pair := []*invitee{v.restoreOn(1, backups[1]), v.restoreOn(2, backups[1])}
+		time.Sleep(time.Minute)
+		late := v.restoreOn(3, backups[0])
+		time.Sleep(time.Minute)
+		v.wantStopForItsBackup(late)
+		for _, s := range pair {
+			s.wantValue(8)
+		}
+	})
+}
+
+func TestAServerThatRestartsBeforeItMeetsAPeerStillComparesItsBackup(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		backups := v.backupsAfter(5, 8)
+		early := v.restoreOn(1, backups[1])
+		time.Sleep(time.Minute)
+		early.crash()
+		pair := []*invitee{v.startOn(1, 1, knowsThreePeers), v.restoreOn(2, backups[0])}
+		time.Sleep(time.Minute)
+		v.wantStopForItsBackup(pair...)
+	})
+}
+
+// The others no longer know their backup, but they have compacted their logs.
+func TestALateServerWithAnotherBackupGetsTheStateOfRestartedPeers(t *testing.T) {
 	withVirtualServers(t, func(v virtualServers) {
 		backups := v.backupsAfter(5, 8)
 		pair := []*invitee{v.restoreOn(1, backups[1]), v.restoreOn(2, backups[1])}
@@ -93,31 +124,23 @@ func TestALateServerWithAnotherBackupStopsAloneEvenAfterTheOthersHaveRestarted(t
 		}
 		late := v.restoreOn(3, backups[0])
 		time.Sleep(time.Minute)
-		v.wantStopForItsBackup(late)
-		for _, s := range pair {
-			s.wantValue(8)
-		}
+		late.wantValue(8)
 	})
 }
 
 func TestServersWithTheSameBackupServeWithoutAWarning(t *testing.T) {
 	withVirtualServers(t, func(v virtualServers) {
-		if got := v.logOfRestoredPair(v.backupsAfter(5, 5)); strings.Contains(got, "other data") {
+		file := v.backupsAfter(5)[0]
+		if got := v.logOfRestoredPair([][]byte{file, file}); strings.Contains(got, "other data") {
 			v.Errorf("got the log\n%s\nwant no warning of other data", got)
 		}
 	})
 }
 
-// A program may convert its old data on each server, and save the same state as other bytes.
-func TestServersWhoseBackupsDifferOnlyInTheirBytesServeWithAWarning(t *testing.T) {
+// An election between the two backups has added an entry, but no command.
+func TestServersWithTwoBackupsOfAnIdleClusterServeWithAWarning(t *testing.T) {
 	withVirtualServers(t, func(v virtualServers) {
-		var files [2]bytes.Buffer
-		for i := range files {
-			v.succeed(backupfile.Write(&files[i], backupfile.Header{Cluster: uint64(i)}, func(to io.Writer) error {
-				return binary.Write(to, binary.LittleEndian, uint64(5))
-			}))
-		}
-		if got := v.logOfRestoredPair([][]byte{files[0].Bytes(), files[1].Bytes()}); !strings.Contains(got, "other data") {
+		if got := v.logOfRestoredPair(v.backupsAfter(5, 5)); !strings.Contains(got, "other data") {
 			v.Errorf("got the log\n%s\nwant a warning of other data", got)
 		}
 	})

@@ -32,8 +32,8 @@ const restoredTerm = 1
 // configuration. The cluster must have a new cluster ID. The safest way is to restore a cluster of one, and to add
 // empty servers with [Server.Invite].
 //
-// Never give each server the backup of its own old directory. A server that meets a peer whose backup ends at another
-// entry stops, and [Server.Wait] returns the reason. If the backups differ only in their bytes, it logs a warning.
+// Never give each server the backup of its own old directory. If two backups end at different entries and differ in
+// length, at least one of their servers stops, and [Server.Wait] returns the reason. Other differences cause a warning.
 //
 // The restored state gets the log index first, which must be above the backup's own index and below 2^52. Use the
 // current Unix time in microseconds. Then indexes never go back, however many entries the lost cluster applied after
@@ -216,7 +216,7 @@ func (r *replica) restoredBackup() firststate.Backup {
 	if !isBackup {
 		return firststate.Backup{}
 	}
-	return firststate.Backup{Index: header.Index, Digest: s.Digest}
+	return firststate.Backup{Index: header.Index, Bytes: s.Size, Digest: s.Digest}
 }
 
 // A discardingStorage is an empty storage that ignores writes. It lets the core validate the members of a new cluster

@@ -6,18 +6,20 @@ import "fmt"
 // that is not known.
 type Backup struct {
 	Index  uint64 // Index is the last entry of the earlier cluster that the backup includes, or 0 if it is not known.
+	Bytes  uint64
 	Digest uint64 // Digest is a hash of the backup's bytes.
 }
 
 // CompareBackups returns the verdict about the backups of two servers. Different bytes prove nothing, because two
-// servers may save the same state differently. But backups that end at different entries have different histories.
+// servers may save the same state differently. Neither do different indexes, because an election adds an entry to the log
+// of an idle cluster. Backups count as different only if one has both another index and another length.
 func CompareBackups(a, b Backup) Verdict {
 	switch {
 	case a == Backup{} || b == Backup{}:
 		return Unknown
 	case a == b:
 		return Same
-	case a.Index != b.Index:
+	case a.Index != b.Index && a.Bytes != b.Bytes:
 		return Different
 	}
 	return Doubtful

@@ -22,7 +22,7 @@ import (
 //	…  1 if it recognizes all forms in which a state machine declares versions (1), since 0.9.0
 //	…  the fingerprint of an initial member's initial state (47), or a sign that the server can't save its state,
 //	   or nothing; 0.10.0 sends 46 bytes
-//	…  the backup from which the server was restored: index (8), digest (8); or nothing; since 0.13.0
+//	…  the backup from which the server was restored: index (8), length (8), digest (8); or nothing; since 0.13.0
 //	…  fields of newer releases
 //
 // A server sends its Info again when the generation has changed, at intervals while the index changes, and when its
