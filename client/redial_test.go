@@ -59,6 +59,7 @@ func TestRefusedRedialsAfterOneTimeoutDoNotUseUpTheBudget(t *testing.T) {
 		}
 		for range want {
 			spare.dial(t.Context(), "a")
+			time.Sleep(lateTime) // A spare link spaces out its redials.
 		}
 		if got != want {
 			t.Errorf("got %d dials, want %d", got, want)

@@ -80,9 +80,9 @@ func TestOneSeedFindsTheMistakesOfATypedMachine(t *testing.T) {
 		"is random once":       "rule machine-",
 		"is infinite once":     "rule machine-snapshot",
 		"is too large once":    "rule machine-size",
-		"answers from a cache": "state.Cache is 0",
+		"answers from a cache": "tally.Cache is 0",
 		"changes when asked":   "rule machine-query",
-		"is asked for a cache": "after Save and Load",
+		"is asked for a cache": "after JSON encoding and JSON decoding",
 		panicsAtGarbage:        "an invalid command",
 	} {
 		t.Run(mistake, func(t *testing.T) {
