@@ -1,0 +1,31 @@
+package certificates
+
+import (
+	"crypto/x509"
+	"encoding/json"
+	"slices"
+	"testing"
+
+	"github.com/driftless-raft/driftless/internal/checks/released"
+)
+
+func releasedNames(t *testing.T, sample string) (found foundNames) {
+	t.Helper()
+	if err := json.Unmarshal(released.Read(t, sample), &found); err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+func TestAReleasedRecordOfExactNamesIsRead(t *testing.T) {
+	if got := releasedNames(t, "0.13.0/peer-names-exact"); !got.AllExact {
+		t.Errorf("got %+v, want that all names are exact", got)
+	}
+}
+
+func TestAReleasedRecordOfAWildcardIsRead(t *testing.T) {
+	got, err := x509.ParseCertificate(releasedNames(t, "0.13.0/peer-names-wildcard").Wildcards[2])
+	if want := []string{"*.apps.svc"}; err != nil || !slices.Equal(got.DNSNames, want) {
+		t.Errorf("got %v (%v), want a certificate for %q", got, err, want)
+	}
+}
