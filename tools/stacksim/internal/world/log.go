@@ -45,6 +45,7 @@ func (l processLog) Write(line []byte) (int, error) {
 			l.rules = string(line)
 		}
 		l.noteLink(line)
+		l.noteRoom(line)
 	}
 	return len(line), nil
 }
