@@ -47,7 +47,8 @@ func (f *fault) testClaims() {
 }
 
 func (f *fault) testSpareVoters(count int, summary string) {
-	stopped := f.Members()
+	// The claim is about further failures, and a paused server could not even be asked to stop.
+	stopped := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
 	f.random.Shuffle(len(stopped), func(i, j int) { stopped[i], stopped[j] = stopped[j], stopped[i] })
 	stopped = stopped[:count]
 	if leader := f.Leader(); leader != nil && !slices.Contains(stopped, leader) && f.oneIn(2) {
