@@ -88,7 +88,8 @@ var (
 	Linearizable = Freshness{}
 	// Lease reads see the same writes as linearizable reads, provided that the servers' clocks are reliable. The leader
 	// serves them from its read lease, without contacting the other servers. If the leader has no lease, for example
-	// because the servers have not enabled read leases, the read is linearizable.
+	// because the servers have not enabled read leases, the read is linearizable. So is a read that a follower
+	// receives, which happens until a write has led the client to the leader.
 	Lease = Freshness{mode: api.Freshness_LEASE}
 )
 

@@ -16,7 +16,7 @@ import (
 
 // freshnessFlags holds the flags that choose the kind of read.
 type freshnessFlags struct {
-	Lease bool           `xor:"freshness" help:"Use the leader's read lease, if it has one. The read is linearizable while clock drift stays within the server's --clock-error."`
+	Lease bool           `xor:"freshness" help:"Use the read lease, if the responding server is the leader and has one. The read is linearizable while clock drift stays within the server's --clock-error."`
 	Stale *time.Duration `xor:"freshness" placeholder:"TIME" help:"Allow a stale read from any server, with data up to TIME old, such as 5s. 0 accepts any age."`
 }
 
