@@ -34,8 +34,8 @@ var Hints = map[string]string{
 		"'quota-bytes'.",
 	"requests keep failing": "Valid requests to this server have been failing for a while, so run 'driftless cluster status' " +
 		"to find the cause.",
-	"requests can't be forwarded": "This server can't use the leader's client address, so check the firewall, the certificates " +
-		"and the leader's 'advertise' setting.",
+	"requests can't be forwarded": "This server can't use the leader's client address, so unless that leader has just " +
+		"stopped, check the firewall, the certificates and the leader's 'advertise' setting.",
 	"replication to a peer has stalled": "The peer responds to heartbeats but stores no entries, so check its disk, and that " +
 		"the link to it carries large packets.",
 	"a snapshot makes no progress": "A snapshot has been stuck for five minutes, so check the volume and the state machine's " +
