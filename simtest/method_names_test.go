@@ -13,10 +13,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/simtest"
 	"github.com/driftless-raft/driftless/statemachine"
-	"github.com/driftless-raft/driftless/typed"
 )
 
-// A queue is a state of package typed with one of several bugs.
+// A queue is a state with one of several bugs.
 type queue struct {
 	Bug     string
 	Workers map[string]bool
@@ -25,7 +24,7 @@ type queue struct {
 	Served  int `json:"-"`
 }
 
-func (q *queue) Apply(worker string) (served int, _ error) {
+func (q *queue) serve(worker string) (served int) {
 	q.Workers[worker] = true
 	switch q.Bug {
 	case "map order":
@@ -37,17 +36,14 @@ func (q *queue) Apply(worker string) (served int, _ error) {
 	case "omitted field":
 		q.Served++
 	}
-	return q.Served, nil
+	return q.Served
 }
 
-func (q *queue) Query(string) (string, error) { return "", nil }
-
-// A streamedQueue is the same state as a [statemachine.Streaming] state machine.
+// A streamedQueue is a [statemachine.Streaming] state machine that holds a queue.
 type streamedQueue struct{ state queue }
 
 func (s *streamedQueue) Apply(_ raft.Index, command []byte) []byte {
-	served, _ := s.state.Apply(fmt.Sprintf("%x", command))
-	return fmt.Append(nil, served)
+	return fmt.Append(nil, s.state.serve(fmt.Sprintf("%x", command)))
 }
 
 func (*streamedQueue) Query([]byte) []byte { return nil }
@@ -79,7 +75,6 @@ var queueAdapters = map[string]func(queue) statemachine.Machine{
 	"Declared": func(q queue) statemachine.Machine {
 		return statemachine.Declared{Machine: statemachine.Adapt(&streamedQueue{q})}
 	},
-	"typed": func(q queue) statemachine.Machine { return typed.New(&q) },
 }
 
 // reportOf returns what the test says of a queue with a bug behind an adapter.
@@ -97,9 +92,9 @@ func reportOf(adapter, bug string) string {
 var unwrittenMethods = regexp.MustCompile(`\b(Save|Load|Freeze|LoadFrom|SnapshotBytes)\b`)
 
 func TestBehindAnAdapterTheReportNamesTheUsersFieldAndNoMethodOfTheAdapter(t *testing.T) {
-	for adapter, path := range map[string]string{"Adapt": "streamedQueue.state", "Declared": "streamedQueue.state", "typed": "queue"} {
+	for adapter := range queueAdapters {
 		for bug, field := range map[string]string{"map order": "Chosen", "timestamp": "Stamp", "omitted field": "Served"} {
-			want := fmt.Sprintf(", %s.%s is ", path, field)
+			want := fmt.Sprintf(", streamedQueue.state.%s is ", field)
 			if got := reportOf(adapter, bug); !strings.Contains(got, want) || unwrittenMethods.MatchString(got) {
 				t.Errorf("%s, %s: got %s\nwant %q, and no method that the user has not written", adapter, bug, got, want)
 			}

@@ -225,6 +225,17 @@ func TestTheCoreImportsNothing(t *testing.T) {
 	}
 }
 
+// The command "go mod tidy" also reads the tests of the packages that a program imports. Beside an older library, such as
+// dragonboat, that command then finds gRPC's error details in two modules, and fails.
+func TestTheTestsOfAStateMachinesPackagesNeedNoGRPC(t *testing.T) {
+	for _, name := range []string{"./raft", "./statemachine", "./sim", "./simtest", "./linearizability"} {
+		deps := strings.Fields(string(goCommand(t, "list", "-deps", "-test", name)))
+		if slices.Contains(deps, "google.golang.org/grpc") {
+			t.Errorf("got gRPC among the dependencies of %s or its tests, want none", name)
+		}
+	}
+}
+
 func TestALayerViolationIsFoundByName(t *testing.T) {
 	const list = "top: server client sim helper wal/tool\nmiddle:\n\twal # a comment\ncore: raft\n"
 	complete := func() graph {
