@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 spec:
   podSelector:
     matchLabels:
@@ -36,7 +36,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 spec:
   podSelector:
     matchLabels:
@@ -54,7 +54,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 spec:
   maxUnavailable: 1
   selector:
@@ -71,7 +71,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 automountServiceAccountToken: false
 ---
 # Source: driftless/templates/rollout.yaml
@@ -82,7 +82,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 automountServiceAccountToken: false
 ---
 # Source: driftless/templates/settings.yaml
@@ -93,7 +93,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 data:
   # What all servers are told. What differs between them stands in the StatefulSet.
   driftless.yaml: |
@@ -124,7 +124,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 rules:
   - apiGroups:
     - apps
@@ -173,7 +173,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: driftless-rollout}
 subjects: [{kind: ServiceAccount, name: driftless-rollout}]
 ---
@@ -186,7 +186,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 spec:
   selector:
     app.kubernetes.io/name: driftless
@@ -204,7 +204,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
     app.kubernetes.io/component: server
 spec:
   clusterIP: None
@@ -229,7 +229,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 spec:
   replicas: 1
   progressDeadlineSeconds: 3600
@@ -248,7 +248,7 @@ spec:
       labels:
         app.kubernetes.io/name: driftless
         app.kubernetes.io/instance: driftless
-        app.kubernetes.io/version: "v0.13.0"
+        app.kubernetes.io/version: "v0.14.0-dev"
         app.kubernetes.io/component: operator
         driftless/task: rollout
     spec:
@@ -264,7 +264,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: rollout
-          image: "driftless:v0.13.0"
+          image: "driftless:v0.14.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -278,7 +278,7 @@ spec:
           env:
             - {name: XDG_STATE_HOME, value: /etc}
             # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
-            - {name: ROLLOUT, value: "ad51c075c0336df3-0.13.0"}
+            - {name: ROLLOUT, value: "ad51c075c0336df3-0.14.0-dev"}
           args: [cluster, rollout, driftless]
           readinessProbe:
             httpGet: {path: /, port: 7500}
@@ -303,9 +303,9 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
   annotations:
-    driftless/rollout: "ad51c075c0336df3-0.13.0"
+    driftless/rollout: "ad51c075c0336df3-0.14.0-dev"
     driftless/keep-first: "0"
     # The program of 0.7 would evict the same pod again and again. It expects a number here, so it logs this and waits.
     driftless/keep: see the log of the newest rollout pod; if that is of 0.7, too, set rollout.strategy=OnDelete
@@ -380,7 +380,7 @@ spec:
               app.kubernetes.io/component: server
       containers:
         - name: driftless
-          image: "driftless:v0.13.0"
+          image: "driftless:v0.14.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -455,7 +455,7 @@ metadata:
   labels:
     app.kubernetes.io/name: driftless
     app.kubernetes.io/instance: driftless
-    app.kubernetes.io/version: "v0.13.0"
+    app.kubernetes.io/version: "v0.14.0-dev"
 spec:
   backoffLimit: 10
   template:
@@ -463,7 +463,7 @@ spec:
       labels:
         app.kubernetes.io/name: driftless
         app.kubernetes.io/instance: driftless
-        app.kubernetes.io/version: "v0.13.0"
+        app.kubernetes.io/version: "v0.14.0-dev"
         app.kubernetes.io/component: operator
     spec:
       serviceAccountName: driftless
@@ -479,7 +479,7 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: bootstrap
-          image: "driftless:v0.13.0"
+          image: "driftless:v0.14.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
