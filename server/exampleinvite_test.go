@@ -66,7 +66,8 @@ func ExampleServer_Invite() {
 }
 
 // restoreAlone makes an empty server the only member of a new cluster, with the data of a stopped server's directory.
-func restoreAlone(ctx context.Context, s *server.Server, directory string) error {
+// The ID must be the server's Config.JoinAs.
+func restoreAlone(ctx context.Context, s *server.Server, id raft.ID, directory string) error {
 	var backup bytes.Buffer // Use a file if the state is large.
 	found, err := server.Recover(directory, 0, &backup)
 	if err != nil {
@@ -75,13 +76,13 @@ func restoreAlone(ctx context.Context, s *server.Server, directory string) error
 	if found.Damage != nil || found.Warning != nil {
 		return fmt.Errorf("the directory may be incomplete: %w", errors.Join(found.Damage, found.Warning))
 	}
-	self := raft.Member{ID: found.Identity.Self.ID, Incarnation: rand.Uint32()}
+	self := raft.Member{ID: id, Incarnation: rand.Uint32()}
 	identity := raft.Identity{Cluster: rand.Uint64() | 1, Self: self}
 	alone := raft.Configuration{Members: [raft.MaxMembers]raft.Member{self}, Voters: 1}
 	if err := s.Restore(ctx, &backup, raft.Index(time.Now().UnixMicro()), &identity, &alone); err != nil {
 		return err
 	}
-	return s.BootstrapAlone(ctx, self.ID) // This only waits until the server leads.
+	return s.BootstrapAlone(ctx, id) // This only waits until the server leads.
 }
 
 // A cluster has lost its majority. The best surviving directory is restored on one server, which invites the others.
@@ -98,7 +99,7 @@ func ExampleRecover() {
 	must(survivor.Close(ctx))
 
 	first, second := startNode(1), startNode(2)
-	must(restoreAlone(ctx, first.Server, survivor.directory))
+	must(restoreAlone(ctx, first.Server, 1, survivor.directory))
 	must(first.Invite(ctx, 2, second.Address()))
 	must(second.Read(ctx, raft.Linearizable, func() { fmt.Println("the new server 2 has", second.machine.value) }))
 

@@ -23,6 +23,8 @@ type leaders struct {
 	transferTerm raft.Term // This is the newest term that is known to have begun with a leadership transfer.
 	clockDrift   clockDrift
 	lostLeaders  repetitions
+
+	lastAtElection raft.Index // This was the log's last index just after this server last won an election.
 }
 
 // observe records a peer's message as contact with that peer. It also notes leadership transfers, and passes heartbeats
@@ -136,8 +138,9 @@ func (l *leaders) trackElection(before, now role) {
 		e.voted = l.now
 	case raft.Leader:
 		l.counters.Won++
+		l.lastAtElection = l.driver.Node().Last()
 		if l.config.Tracer != nil {
-			l.endSpan(e.span(now, l.driver.Node().Last(), l.now))
+			l.endSpan(e.span(now, l.lastAtElection, l.now))
 		}
 	}
 	if now.leader != 0 {

@@ -118,7 +118,8 @@ func (m *mainLoop) metrics() *Metrics {
 	f := &Metrics{Status: m.status(), Tally: m.counters}
 	f.WaitingCommands, f.WaitingReads = m.proposals.count(), m.reads.count()
 	f.Segments, f.SegmentBytes = m.log.Segments()
-	f.LogBytes, f.LogBytesMost = m.log.Bytes()
+	f.LogBytes = m.logSize().bytes
+	f.LogBytesMost = m.limits.usual.bytes
 	if !m.running {
 		return f
 	}

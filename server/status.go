@@ -45,8 +45,8 @@ type Status struct {
 	// Settled reports whether that configuration is committed and not joint, which means that no membership change is
 	// under way.
 	Settled bool
-	// DialledBy lists the client addresses of the servers that have dialled this server in the last 8 seconds. It is
-	// set only while this server belongs to no cluster. Those servers take it for a member of their cluster, so it has
+	// DialledBy lists the client addresses of the servers that have dialled or invited this server in the last 8 seconds.
+	// It is set only while this server belongs to no cluster. Those servers take it for a member of their cluster, so it has
 	// probably lost its disk, and must not be bootstrapped.
 	DialledBy []string
 	// JustStarted reports whether this server belongs to no cluster, and has listened too briefly to be sure that an

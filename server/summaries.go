@@ -320,7 +320,7 @@ func (s *summaries) lookAtDisk() {
 		s.add(recording.SlowDisk, 0, from, to, to.Sub(from).Milliseconds())
 	}
 	if s.health.diskIsFull() {
-		s.add(recording.FullDisk, 0, s.lookedAt.Add(-lookInterval), s.lookedAt, int64(s.log.Room().Bytes))
+		s.add(recording.FullDisk, 0, s.lookedAt.Add(-lookInterval), s.lookedAt, int64(s.room().Bytes))
 	}
 }
 

@@ -97,6 +97,7 @@ func TestAPeersLaterGenerationIsSavedWhileItsConnectionLasts(t *testing.T) {
 	}
 	defer directory.Close()
 	a := &Acceptor{History: history.NewKeeper(directory, time.Second, problems.New(slog.Default())), Tasks: new(sync.WaitGroup)}
+	a.Deliver = func(Arrival) {}
 	from, want := handshakeOf(2), oldcopy.Generation{BootID: 5, Count: 2}
 	err = errors.Join(
 		a.History.Start(0, handshakeOf(1).Identity, new(raft.Node), true),

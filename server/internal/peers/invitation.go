@@ -87,6 +87,9 @@ func (a *Acceptor) answerInvitation(from *Handshake, in io.Reader, out io.Writer
 	if err := binary.Read(in, binary.LittleEndian, &tail); err != nil {
 		return err
 	}
+	if a.Identity.Load() == nil {
+		a.Refused.Add(from.Addresses.Client) // An invitation is a dial too: a cluster is looking for this server.
+	}
 	own, err := a.Invited(Invitation{Cluster: from.Identity.Cluster, ID: tail.ID, MayJoin: tail.MayJoin})
 	if why, isDeclined := errors.AsType[DeclinedError](err); isDeclined {
 		_ = WriteHandshakeReply(out, 0, 0, declinedPrefix+string(why)) // The connection ends anyway.

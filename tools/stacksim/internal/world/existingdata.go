@@ -76,14 +76,11 @@ func (p *Process) noteStateInUse() {
 	}
 }
 
-// noteLink records that the process has shown its initial state to a peer, if a line of its log says so. Only the
-// server that dials presents its initial state, and a server that has started from a snapshot no longer has that state.
+// noteLink records that the process has introduced itself to a peer, if a line of its log says so. Only the server that
+// dials does that.
 func (p *Process) noteLink(line []byte) {
-	if bytes.Contains(line, []byte(`msg="opened the log"`)) {
-		p.hasOwnCopy = bytes.Contains(line, []byte(" snapshot=0 "))
-	}
 	_, peer, isLink := bytes.Cut(line, []byte(" msg=linked peer="))
-	if !isLink || !p.hasOwnCopy {
+	if !isLink {
 		return
 	}
 	w := p.machine.world
@@ -94,7 +91,7 @@ func (p *Process) noteLink(line []byte) {
 	}
 }
 
-// ShowsUncomparedCopy reports whether a stale read shows the copy of a member to which no peer had shown its own copy
+// ShowsUncomparedCopy reports whether a stale read shows the copy of a member that had met no peer
 // when the read began. Such a member can't know that the copies differ.
 func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
 	if w.Plan.Cluster.ExistingData != plan.UnequalCopies || r.Command != nil || r.Staleness != model.AnyAge {
