@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/environment"
-
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/server"
@@ -22,10 +21,8 @@ func (v virtualServers) backupsAfter(counts ...int) (backups [][]byte) {
 	v.Helper()
 	source, proposed := v.startCluster(21, 1)[0], 1
 	for _, count := range counts {
-		for ; proposed < count; proposed++ {
-			_, err := source.Propose(v.within(time.Minute), []byte("add"))
-			v.succeed(err)
-		}
+		source.add(count - proposed)
+		proposed = count
 		v.succeed(source.Close(v.Context()))
 		var file bytes.Buffer
 		config := &server.Config{Directory: "/data"}
@@ -37,6 +34,21 @@ func (v virtualServers) backupsAfter(counts ...int) (backups [][]byte) {
 		v.succeed(source.BootstrapAlone(v.within(time.Minute), source.id))
 	}
 	return backups
+}
+
+func (s *invitee) add(count int) {
+	s.v.Helper()
+	for range count {
+		_, err := s.Propose(s.v.within(time.Minute), []byte("add"))
+		s.v.succeed(err)
+	}
+}
+
+func (s *invitee) backup() []byte {
+	s.v.Helper()
+	var file bytes.Buffer
+	s.v.succeed(s.Backup(s.v.within(time.Minute), &file))
+	return file.Bytes()
 }
 
 // restoreOn starts a member of a new cluster of three from a backup.
@@ -82,6 +94,22 @@ func TestServersThatWereRestoredFromDifferentBackupsFormNoCluster(t *testing.T) 
 				v.Errorf("server %d: got a read, want none", s.id)
 			}
 		}
+		v.wantStopForItsBackup(pair...)
+	})
+}
+
+// The state has a fixed size, so only the indexes tell the backups apart.
+func TestBackupsOfEqualLengthThatLieFarApartStopAServer(t *testing.T) {
+	withVirtualServers(t, func(v virtualServers) {
+		source := v.startCluster(21, 1)[0]
+		earlier := source.backup()
+		source.add(100)
+		later := source.backup()
+		if len(later) != len(earlier) {
+			v.Fatalf("got a second backup of %d bytes, want %d", len(later), len(earlier))
+		}
+		pair := []*invitee{v.restoreOn(1, earlier), v.restoreOn(2, later)}
+		time.Sleep(time.Minute)
 		v.wantStopForItsBackup(pair...)
 	})
 }
@@ -137,10 +165,18 @@ func TestServersWithTheSameBackupServeWithoutAWarning(t *testing.T) {
 	})
 }
 
-// An election between the two backups has added an entry, but no command.
+// Elections between the two backups have added entries, but no command.
 func TestServersWithTwoBackupsOfAnIdleClusterServeWithAWarning(t *testing.T) {
 	withVirtualServers(t, func(v virtualServers) {
-		if got := v.logOfRestoredPair(v.backupsAfter(5, 5)); !strings.Contains(got, "other data") {
+		source := v.startCluster(21, 1)[0]
+		source.add(4)
+		earlier := source.backup()
+		for range raft.MaxMembers {
+			v.succeed(source.Close(v.Context()))
+			source = v.startOn(source.host, source.id)
+			v.succeed(source.BootstrapAlone(v.within(time.Minute), source.id))
+		}
+		if got := v.logOfRestoredPair([][]byte{earlier, source.backup()}); !strings.Contains(got, "other data") {
 			v.Errorf("got the log\n%s\nwant a warning of other data", got)
 		}
 	})

@@ -32,12 +32,13 @@ const restoredTerm = 1
 // configuration. The cluster must have a new cluster ID. The safest way is to restore a cluster of one, and to add
 // empty servers with [Server.Invite].
 //
-// Never give each server the backup of its own old directory. If two backups end at different entries and differ in
-// length, at least one of their servers stops, and [Server.Wait] returns the reason. Other differences cause a warning.
+// Never give each server the backup of its own old directory. If two backups end more than 32 entries apart, or end at
+// different entries and differ in length, at least one of their servers stops, and [Server.Wait] returns the reason.
+// Other differences cause a warning.
 //
 // The restored state gets the log index first, which must be above the backup's own index and below 2^52. Use the
 // current Unix time in microseconds. Then indexes never go back, however many entries the lost cluster applied after
-// the backup.
+// the backup. Read the clock only once, because servers that were given different indexes stop.
 //
 // Restore reads the backup to its end, and returns when the backup and the identity are durable. It fails if the backup
 // is damaged, or is known not to fit this state machine. It is refused with [raft.NotEmpty] if the server already

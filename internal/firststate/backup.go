@@ -1,6 +1,10 @@
 package firststate
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/driftless-raft/driftless/raft"
+)
 
 // A Backup identifies the backup with which a restored server begins. The zero value stands for none, or for a backup
 // that is not known.
@@ -10,16 +14,22 @@ type Backup struct {
 	Digest uint64 // Digest is a hash of the backup's bytes.
 }
 
+// maxIdleEntries is how far apart the backups of an idle cluster's servers may end. Each election adds an entry, and
+// restarting every member of the largest cluster causes at most two elections for each member.
+const maxIdleEntries = 2 * raft.MaxMembers
+
 // CompareBackups returns the verdict about the backups of two servers. Different bytes prove nothing, because two
-// servers may save the same state differently. Neither do different indexes, because an election adds an entry to the log
-// of an idle cluster. Backups count as different only if one has both another index and another length.
+// servers may save the same state differently. Neither do slightly different indexes, because of elections. So backups
+// count as different if they have both other indexes and other lengths, or if elections can't explain their indexes. The
+// second test is for states of a fixed size, and for databases, which grow by whole pages.
 func CompareBackups(a, b Backup) Verdict {
+	earlier, later := min(a.Index, b.Index), max(a.Index, b.Index)
 	switch {
 	case a == Backup{} || b == Backup{}:
 		return Unknown
 	case a == b:
 		return Same
-	case a.Index != b.Index && a.Bytes != b.Bytes:
+	case earlier != later && a.Bytes != b.Bytes, earlier != 0 && later-earlier > maxIdleEntries:
 		return Different
 	}
 	return Doubtful
@@ -27,7 +37,7 @@ func CompareBackups(a, b Backup) Verdict {
 
 // BackupDifference returns the error of a server whose backup is [Different] from that of a peer.
 func BackupDifference(own Backup, peer string, theirs Backup) error {
-	return fmt.Errorf("this server and %s were restored from different backups, which end at the entries %d and %d: empty the "+
-		"directories of all restored servers, restore one server alone from the best backup, and then add the others",
-		peer, own.Index, theirs.Index)
+	return fmt.Errorf("this server and %s were restored from different backups, which end at the entries %d and %d. If the other "+
+		"servers already serve, replace this server with an empty one. Otherwise start over with new directories: restore one "+
+		"server alone from the best backup, and then add the others", peer, own.Index, theirs.Index)
 }

@@ -93,12 +93,6 @@ func (f Fingerprint) IsSameAs(other Fingerprint) bool {
 	return f.Version != 0 && f.Sum == other.Sum && f.Digest == other.Digest
 }
 
-// DiffersFrom reports whether both states are known, and were saved as different bytes. Unlike [Compare], it also
-// judges the states of different versions, because the cluster replaces either with the other all the same.
-func (f Fingerprint) DiffersFrom(other Fingerprint) bool {
-	return f.Version != 0 && other.Version != 0 && !f.IsSameAs(other)
-}
-
 // Exceeds reports whether a state seems to hold more data than another. The guess only decides whether a difference is
 // worth a warning.
 func (f Fingerprint) Exceeds(other Fingerprint) bool {

@@ -16,11 +16,11 @@ type Source struct {
 func (s Source) IsHeldBy(member raft.Member, own Fingerprint, wasHeld bool) bool {
 	isDatabase := own.Kind == InDatabase
 	switch {
-	case member == s.Member, own.IsSameAs(s.State):
+	case own.IsSameAs(s.State):
 		return true
-	case wasHeld:
+	case wasHeld, member == s.Member:
 		// The bytes may change with a restart or a new version of the application, and that changes nothing. A database
-		// is only measured until it has applied an entry, so an obviously different one was put in place by hand.
+		// is only measured until it has applied an entry, so an obviously different one was emptied or replaced by hand.
 		return !isDatabase || Compare(own, s.State) != Different
 	case s.State.Version == 0:
 		// State machines that can't be saved can't exchange their states, so the application must start them alike.
