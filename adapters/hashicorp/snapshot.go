@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 	"math"
+	"time"
 
 	"github.com/driftless-raft/driftless/adapters/internal/fsmcall"
 	"github.com/driftless-raft/driftless/statemachine"
@@ -36,7 +37,7 @@ func (m *machine) Freeze() statemachine.State {
 	if err != nil {
 		return &snapshot{machine: m, err: err}
 	}
-	body, err := fsmcall.Persist(taken)
+	body, err := fsmcall.Persist(taken, time.Now())
 	if err != nil {
 		return &snapshot{machine: m, err: m.logged("FSMSnapshot.Persist", err)}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	hraft "github.com/hashicorp/raft"
 
@@ -29,7 +30,10 @@ func (m *machine) Snapshot() (write func(io.Writer) error, release func(), err e
 	if err != nil {
 		return nil, nil, err
 	}
-	persist := func(to io.Writer) error { return m.logged("FSMSnapshot.Persist", fsmcall.PersistTo(to, taken)) }
+	takenAt := time.Now()
+	persist := func(to io.Writer) error {
+		return m.logged("FSMSnapshot.Persist", fsmcall.PersistTo(to, taken, takenAt))
+	}
 	if m.config.BackgroundPersist {
 		m.persisting.Store(true)
 		return m.framed(persist), func() { m.releaseInBackground(taken) }, nil

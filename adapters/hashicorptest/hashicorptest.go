@@ -27,6 +27,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -104,7 +105,7 @@ func (s *Subject[M]) start(string) *harness.Machine {
 			if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 				return nil, harness.ErrDeclined
 			}
-			return func() ([]byte, error) { return fsmcall.Persist(snapshot) }, err
+			return func() ([]byte, error) { return fsmcall.Persist(snapshot, snapshotTime) }, err
 		},
 		Restore: func(_ uint64, snapshot []byte) error { return fsm.Restore(io.NopCloser(bytes.NewReader(snapshot))) },
 		Close: func() error {
@@ -115,6 +116,9 @@ func (s *Subject[M]) start(string) *harness.Machine {
 		},
 	}
 }
+
+// snapshotTime is the time in the ID of every snapshot. It is fixed, so that a seed reproduces its run.
+var snapshotTime = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // configuration is the content of every entry that is not a command. The template batchCode repeats the same value.
 var configuration = raft.Configuration{Servers: []raft.Server{{ID: "1", Address: "one:1"}}}

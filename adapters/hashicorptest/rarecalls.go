@@ -80,13 +80,13 @@ func (s *Subject[M]) makeRareCalls(begin func(step string)) error {
 
 func restoreBeside(open raft.FSMSnapshot, follower, leader raft.FSM) error {
 	// Persist may fail, because the restore makes the open snapshot outdated.
-	persist := sync.OnceFunc(func() { _, _ = fsmcall.Persist(open) })
+	persist := sync.OnceFunc(func() { _, _ = fsmcall.Persist(open, snapshotTime) })
 	defer persist()
 	taken, err := leader.Snapshot()
 	if err != nil {
 		return err
 	}
-	state, err := fsmcall.Persist(taken)
+	state, err := fsmcall.Persist(taken, snapshotTime)
 	if err != nil {
 		return err
 	}

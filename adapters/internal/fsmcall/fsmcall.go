@@ -5,7 +5,9 @@ package fsmcall
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -30,10 +32,10 @@ func Apply(fsm raft.FSM, logs []*raft.Log) []any {
 }
 
 // Persist writes a snapshot into memory, releases the snapshot, and returns its bytes.
-func Persist(snapshot raft.FSMSnapshot) ([]byte, error) {
+func Persist(snapshot raft.FSMSnapshot, takenAt time.Time) ([]byte, error) {
 	defer snapshot.Release()
 	var data bytes.Buffer
-	if err := PersistTo(&data, snapshot); err != nil {
+	if err := PersistTo(&data, snapshot, takenAt); err != nil {
 		return nil, err
 	}
 	return data.Bytes(), nil
@@ -41,8 +43,8 @@ func Persist(snapshot raft.FSMSnapshot) ([]byte, error) {
 
 // PersistTo writes a snapshot to a stream, and leaves releasing it to the caller. It also fails if the snapshot's
 // Persist method cancels the sink or writes after closing it, even if that method returns no error.
-func PersistTo(to io.Writer, snapshot raft.FSMSnapshot) error {
-	s := sink{data: to}
+func PersistTo(to io.Writer, snapshot raft.FSMSnapshot, takenAt time.Time) error {
+	s := sink{data: to, takenAt: takenAt}
 	if err := snapshot.Persist(&s); err != nil {
 		return err
 	}
@@ -60,6 +62,7 @@ func PersistTo(to io.Writer, snapshot raft.FSMSnapshot) error {
 // or Cancel counts.
 type sink struct {
 	data                           io.Writer
+	takenAt                        time.Time
 	closed, cancelled, writtenLate bool
 }
 
@@ -84,5 +87,6 @@ func (s *sink) Cancel() error {
 	return s.Close()
 }
 
-// ID implements [raft.SnapshotSink].
-func (*sink) ID() string { return "driftless" }
+// ID implements [raft.SnapshotSink]. Both snapshot stores of hashicorp/raft name a snapshot TERM-INDEX-MILLISECONDS, and
+// some FSMs read the time from that name. The index is always 1, because a state machine is not told a snapshot's index.
+func (s *sink) ID() string { return fmt.Sprintf("%d-1-%d", Term, s.takenAt.UnixMilli()) }
