@@ -94,7 +94,7 @@ func (m *mainLoop) updateHistory() {
 
 // errAlreadyRunning says that a peer has a link to another process with this server's ID.
 var errAlreadyRunning = errors.New("refused: the peer still has a link to another process with this ID. If that lasts, " +
-	"this server runs already, and this one was started from a copy of its data directory: stop this one")
+	"two servers run with this ID: stop the one that was replaced, or that was started from a copy of the other's data directory")
 
 // doubtLink has the link to a peer check its connection. It is called when that peer has dialled this server, because
 // the peer may have restarted.

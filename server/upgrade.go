@@ -132,7 +132,7 @@ func (c *clusterMetadata) checkVersions(needs versions) *Error {
 	case p.term != n.Term() || p.first.isOpen():
 		return &Error{Err: fmt.Errorf("%w: the leader does not know the versions of all members yet", ErrBusy)}
 	case release > max(c.state.ClusterVersion, p.first.inForce.release):
-		return notInForce(fmt.Sprint("release ", release))
+		return notInForce(fmt.Sprint("feature level ", release))
 	case version > max(c.state.MachineVersion, p.first.inForce.machine):
 		return notInForce(fmt.Sprintf("version %d of the state machine", version))
 	}
