@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/driftless-raft/driftless/raft"
+	"github.com/driftless-raft/driftless/server/internal/history"
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
@@ -19,30 +20,48 @@ import (
 //     need this follower for its quorum, and the follower may have no way to make room: its snapshots may fail, and a
 //     restarted database can't take a snapshot until it knows that all it has applied is committed.
 //
-// A leader gets no extra room for commands, so a log that stays full grows by only one entry for each election.
+// A leader gets no extra room for commands, so a log that stays full grows by only one entry for each election. A restart
+// adds no room either, unless the operator has lowered the limits.
 type logLimits struct {
 	usual   logSize
 	relaxed logSize // These limits apply to a follower whose leader has committed nothing yet.
+	// grownUnder is what the directory's history records for the next start.
+	grownUnder logSize
+
+	// isAnsweringHeartbeat hides the entry that always fits: see [replica.roomForCore].
+	isAnsweringHeartbeat bool
 }
 
-// A logSize is a number of entries, and the total size of their data.
-type logSize struct{ entries, bytes uint64 }
+type logSize = history.LogSize
 
 // defaultLogSize has the defaults that [wal.Options] documents.
-var defaultLogSize = logSize{entries: 1 << 20, bytes: 1 << 30}
+var defaultLogSize = logSize{Entries: 1 << 20, Bytes: 1 << 30}
 
-// newLogLimits returns the limits of a log that held so much when it was opened. A log may already be beyond its usual
-// limits then, so the relaxed limits count from what it holds.
-func newLogLimits(options *wal.Options, held logSize) logLimits {
-	usual := logSize{
-		entries: cmp.Or(uint64(options.Entries), defaultLogSize.entries),
-		bytes:   cmp.Or(uint64(options.Bytes), defaultLogSize.bytes),
+// newLogLimits returns the limits of a log that held so much when it was opened, and that has grown under earlier limits,
+// which are zero if they are not known.
+func newLogLimits(options *wal.Options, held, earlier logSize) logLimits {
+	configured := logSize{
+		Entries: cmp.Or(uint64(options.Entries), defaultLogSize.Entries),
+		Bytes:   cmp.Or(uint64(options.Bytes), defaultLogSize.Bytes),
 	}
-	relaxed := logSize{
-		entries: max(held.entries, usual.entries) + usual.entries,
-		bytes:   max(held.bytes, usual.bytes) + usual.bytes,
+	limits := logLimits{usual: configured, grownUnder: configured}
+	mayBeLowered := earlier == logSize{} || earlier.Exceeds(configured)
+	if mayBeLowered && held.Exceeds(configured) { // wal.Options promises room on top of what such a log holds.
+		limits.usual = logSize{Entries: usableLimit(configured.Entries, held.Entries), Bytes: usableLimit(configured.Bytes, held.Bytes)}
+		limits.grownUnder = earlier
 	}
-	return logLimits{usual: usual, relaxed: relaxed}
+	limits.relaxed = logSize{ // The exceptions may already have taken the log beyond its usual limits.
+		Entries: max(held.Entries, limits.usual.Entries) + configured.Entries,
+		Bytes:   max(held.Bytes, limits.usual.Bytes) + configured.Bytes,
+	}
+	return limits
+}
+
+func usableLimit(limit, held uint64) uint64 {
+	if held <= limit {
+		return limit
+	}
+	return held + limit
 }
 
 // withoutLimits returns options with which only the disk limits the size of a log.
@@ -57,14 +76,14 @@ func (r *replica) logSize() logSize {
 	var stored raft.Stored
 	r.log.Stored(&stored)
 	bytes, _ := r.log.Bytes()
-	return logSize{entries: uint64(stored.Last - stored.Base), bytes: bytes}
+	return logSize{Entries: uint64(stored.Last - stored.Base), Bytes: bytes}
 }
 
 // roomWithin returns the room that both the disk and the given limits leave.
 func (r *replica) roomWithin(limit logSize) raft.Room {
 	room, held := r.log.Room(), r.logSize()
-	freeEntries := limit.entries - min(limit.entries, held.entries)
-	freeBytes := limit.bytes - min(limit.bytes, held.bytes)
+	freeEntries := limit.Entries - min(limit.Entries, held.Entries)
+	freeBytes := limit.Bytes - min(limit.Bytes, held.Bytes)
 	room.Entries = uint32(min(uint64(room.Entries), max(freeEntries, 1)))
 	room.Bytes = uint32(min(uint64(room.Bytes), freeBytes))
 	return room
@@ -74,11 +93,18 @@ func (r *replica) roomWithin(limit logSize) raft.Room {
 func (r *replica) room() raft.Room { return r.roomWithin(r.limits.usual) }
 
 // roomForCore returns the room that the core may use now.
+//
+// The reply to a heartbeat tells the leader whether any entry fits, and the entry for an election must not count there. A
+// leader of 0.13.0 would otherwise hand over to this server even when no other server can store the new term's entry.
 func (r *replica) roomForCore() raft.Room {
-	if n := r.driver.Node(); n.Role() == raft.Follower && !r.hasCommittedInTerm() {
+	if r.driver.Node().Role() == raft.Follower && !r.hasCommittedInTerm() {
 		return r.roomWithin(r.limits.relaxed)
 	}
-	return r.room()
+	room := r.room()
+	if r.limits.isAnsweringHeartbeat && r.logSize().Entries >= r.limits.usual.Entries {
+		room.Entries = 0
+	}
+	return room
 }
 
 // isLogFull reports whether the log has no free byte, or no free entry besides the entry that always fits. A log that

@@ -118,8 +118,8 @@ func (m *mainLoop) metrics() *Metrics {
 	f := &Metrics{Status: m.status(), Tally: m.counters}
 	f.WaitingCommands, f.WaitingReads = m.proposals.count(), m.reads.count()
 	f.Segments, f.SegmentBytes = m.log.Segments()
-	f.LogBytes = m.logSize().bytes
-	f.LogBytesMost = m.limits.usual.bytes
+	f.LogBytes = m.logSize().Bytes
+	f.LogBytesMost = m.limits.usual.Bytes
 	if !m.running {
 		return f
 	}

@@ -6,29 +6,36 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A learnerState is what a leader knows about the state machine of a learner that is about to be promoted.
+// A peerState is what a server knows about a peer's state machine. A leader needs that to promote a learner.
 //
 // The core promotes a learner as soon as the learner's log has caught up. But the learner may still be loading a
 // snapshot, and it stops if that fails or gives the wrong data. As a voter it would then count against the quorum, and
 // a cluster of one that had just added it could commit nothing more, not even its removal. A server sends a digest only
 // of what it has applied, so the leader waits for a digest.
-type learnerState struct {
-	// digested is the highest index for which the learner has sent a digest.
-	digested raft.Index
-	// newestSnapshot is an index that no snapshot which was sent to the learner exceeds.
-	newestSnapshot raft.Index
-	// differs says that the learner's data differs from the leader's, and differsFor says for how long it has differed.
-	differs    bool
-	differsFor time.Duration
+type peerState struct {
+	digested      raft.Index // This is the highest index for which the peer has sent a digest, even if that was never compared.
+	sent          raft.Index // This is the index of the last snapshot that this server has begun to send to the peer.
+	awaited       raft.Index // The peer must have loaded the snapshot with this index, or a later one.
+	beganToDiffer time.Time  // The peer's data last began to differ from this server's at this time.
 }
 
-// isLoaded reports whether the learner has shown that it can use the cluster's state.
+// noteSnapshot takes in that a snapshot is being sent to the peer. If the peer is still busy with an earlier snapshot, then
+// loading that one is proof enough. Under steady writes, a peer with a slow Restore might never reach the newest snapshot.
+func (p *peerState) noteSnapshot(index raft.Index) {
+	if p.digested >= p.sent {
+		p.awaited = index
+	}
+	p.sent = index
+}
+
+// hasLoaded reports whether the peer has shown that it can use the cluster's state. The snapshots that earlier leaders may
+// have sent all end before the index electedAt.
 //
-// A learner whose data differs is about to stop, unless the difference is harmless or no quorum can settle it. Only the
-// learner can tell, so it must outlast the time in which the core would notice its silence.
-func (l learnerState) isLoaded(electionTimeout time.Duration) bool {
-	mayStop := l.differs && l.differsFor < 2*electionTimeout
-	return l.digested >= l.newestSnapshot && !mayStop
+// A peer whose data differs is about to stop, unless the difference is harmless or no quorum can settle it. Only the peer
+// can tell, so it must outlast the time in which the core would notice its silence.
+func (p *peerState) hasLoaded(electedAt raft.Index, now time.Time, electionTimeout time.Duration) bool {
+	mayStop := now.Sub(p.beganToDiffer) < 2*electionTimeout
+	return p.digested >= max(p.awaited, electedAt, 1) && !mayStop
 }
 
 // promotesTooEarly reports whether this server leads, and a configuration would give a vote to a learner that has not
@@ -41,20 +48,9 @@ func (m *mainLoop) promotesTooEarly(next *raft.Configuration) bool {
 	current, _ := n.Configuration()
 	for slot, member := range next.Members {
 		isPromoted := next.Voters>>slot&1 == 1 && current.Find(member)&current.Learners != 0
-		if isPromoted && !m.stateOfLearner(member).isLoaded(m.config.ElectionTimeout) {
+		if isPromoted && !m.comparison.stateOf(member).hasLoaded(m.leaders.lastAtElection, m.now, m.config.ElectionTimeout) {
 			return true
 		}
 	}
 	return false
-}
-
-// stateOfLearner gathers the facts about a learner. The snapshots of earlier leaders all end before this leader's term.
-func (m *mainLoop) stateOfLearner(learner raft.Member) learnerState {
-	digests := m.comparison.peers[learner]
-	return learnerState{
-		digested:       digests.newest,
-		newestSnapshot: max(m.snapshot.sent[learner], m.leaders.lastAtElection, 1),
-		differs:        m.comparison.check.ResultOf(learner).Differs != 0,
-		differsFor:     m.now.Sub(digests.differSince),
-	}
 }

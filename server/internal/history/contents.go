@@ -23,6 +23,20 @@ type Contents struct {
 	Disputed raft.Index
 	// LeaseTimeout is for how long a leader's lease may still count on the server after the server has stopped, or 0.
 	LeaseTimeout time.Duration
+	// LogLimit is the limit under which the log has grown, or zero if that is not known. It shows that a later boot has a
+	// lower limit.
+	LogLimit LogSize
+}
+
+// A LogSize is a number of entries, and the total size of their data.
+type LogSize struct {
+	Entries uint64 `json:"entries"`
+	Bytes   uint64 `json:"bytes"`
+}
+
+// Exceeds reports whether a size has more entries or more bytes than another.
+func (s LogSize) Exceeds(other LogSize) bool {
+	return s.Entries > other.Entries || s.Bytes > other.Bytes
 }
 
 // Read returns as much of a directory's history as can be read, and empty contents if there is no history. It reports
@@ -53,6 +67,7 @@ type storedHistory struct {
 	Peers       []storedPeer `json:"peers,omitempty"`
 
 	LeaseTimeout time.Duration `json:"lease_ns,omitempty"` // Releases before 0.10.0 ignore this field.
+	LogLimit     LogSize       `json:"log_limit,omitzero"` // Releases before 0.14.0 ignore this field.
 }
 
 type storedBoot struct {
@@ -85,7 +100,7 @@ func (s *storedHistory) contents() Contents {
 		},
 		Identity: raft.Identity{Cluster: s.Cluster, Self: raft.Member{ID: s.ID, Incarnation: s.Incarnation}},
 		Refusal:  s.Refused,
-		Disputed: s.Disputed, LeaseTimeout: s.LeaseTimeout,
+		Disputed: s.Disputed, LeaseTimeout: s.LeaseTimeout, LogLimit: s.LogLimit,
 	}
 	for _, boot := range s.Boots {
 		c.History.Boots = append(c.History.Boots, oldcopy.Boot{Number: boot.Number, From: boot.From})
@@ -107,7 +122,7 @@ func (c *Contents) stored() *storedHistory {
 	s := &storedHistory{
 		Cluster: c.Identity.Cluster, ID: c.Identity.Self.ID, Incarnation: c.Identity.Self.Incarnation,
 		Count: c.History.Count, Committed: c.Committed, Disputed: c.Disputed, Refused: c.Refusal,
-		LeaseTimeout: c.LeaseTimeout,
+		LeaseTimeout: c.LeaseTimeout, LogLimit: c.LogLimit,
 	}
 	for _, boot := range c.History.Boots {
 		one := storedBoot{Number: boot.Number, From: boot.From}

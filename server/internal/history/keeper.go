@@ -69,6 +69,7 @@ type Keeper struct {
 	// boot. If that was longer than the present election timeout, such a lease may last until earlierUntil.
 	leaseTimeout, earlierTimeout time.Duration
 	earlierUntil                 time.Time
+	logLimit                     LogSize
 	removed                      error
 }
 
@@ -85,6 +86,9 @@ func NewKeeper(directory *datadir.Directory, electionTimeout time.Duration, list
 // RecordLeases makes the history record for how long a leader's read lease may count on this server, so that a later
 // boot with a shorter election timeout can still honour the lease. It must be called before [Keeper.Start].
 func (k *Keeper) RecordLeases(timeout time.Duration) { k.leaseTimeout = timeout }
+
+// RecordLogLimit sets [Contents.LogLimit]. It must be called before [Keeper.Start].
+func (k *Keeper) RecordLogLimit(limit LogSize) { k.logLimit = limit }
 
 // EarlierLease returns for how much longer a leader's lease may count on the timeout of an earlier boot. It is 0 unless
 // that timeout was longer than the present election timeout.
@@ -176,6 +180,7 @@ func (k *Keeper) write(state func() oldcopy.State) error {
 	k.mutex.Lock()
 	contents := Contents{State: state(), Identity: k.identity, Refusal: k.refusal, Disputed: k.disputed}
 	k.mutex.Unlock()
+	contents.LogLimit = k.logLimit
 	contents.LeaseTimeout = k.leaseTimeout
 	if k.EarlierLease(time.Now()) > 0 {
 		contents.LeaseTimeout = k.earlierTimeout
