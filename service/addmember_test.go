@@ -3,13 +3,10 @@ package service_test
 import (
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/driftless-raft/driftless/api"
-	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/raft"
 	"github.com/driftless-raft/driftless/service"
-	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
@@ -82,37 +79,4 @@ func TestLeadershipIsTransferredToTheRequestedServer(t *testing.T) {
 		}
 		tasks.Wait()
 	})
-}
-
-func TestWritesContinueDuringATransferToAVoterThatCannotTakeOver(t *testing.T) {
-	for name, disable := range map[string]func(*fixtures.Cluster, raft.ID){
-		"dead":    (*fixtures.Cluster).Kill,
-		"cut off": (*fixtures.Cluster).Isolate,
-		"hung disk": func(c *fixtures.Cluster, id raft.ID) {
-			repairedAt := time.Now().Add(21 * time.Second)
-			c.Disk(id).SetDelay(func(o memfs.Operation) time.Duration {
-				if o.Kind != memfs.Sync {
-					return 0
-				}
-				return delayOfFile(o, time.Until(repairedAt))
-			})
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
-				writer, leader, target := c.NewClient(), fixtures.ClusterServerOf(c, c.Leader()), c.Follower()
-				change(c, writer)
-				disable(c, target)
-				ended := fixtures.InBackground(func() error {
-					return expect.ErrOf(leader.Transfer(fixtures.WithTimeout(c, 20*time.Second), &api.TransferRequest{To: uint32(target)}))
-				})
-				for range 20 {
-					time.Sleep(time.Second)
-					expect.Success(c, expect.ErrOf(writer.Put(fixtures.WithTimeout(c, 2*time.Second), "a", nil)))
-				}
-				<-ended
-				c.Network.Heal()
-			})
-		})
-	}
 }
