@@ -3,6 +3,8 @@ package loghints_test
 import (
 	"bytes"
 	"log/slog"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +18,24 @@ func TestAKnownEventGetsItsHintOnceAndAnyOtherGetsNone(t *testing.T) {
 		loghints.Wrap(inner.With("server", 1)).With("part", "a").Warn(message, "peer", 2)
 		if got := strings.Count(line.String(), " hint="); got != want {
 			t.Errorf("got %d hints in %s, want %d", got, &line, want)
+		}
+	}
+}
+
+// Before you list a hint here, check that its step is right at every place that logs the event, also if the same has
+// happened to most or all servers.
+var mayAdviseADestructiveStep = []string{
+	"the store is near its quota",      // The operator chooses the keys.
+	"the access rules were turned off", // The file only marks that there were rules.
+	"a backup can't be deleted",        // The server does the deleting.
+	"an old journal remains",           // The server does the deleting.
+}
+
+func TestNoHintAdvisesADestructiveStepUnlessItIsAlwaysRight(t *testing.T) {
+	step := regexp.MustCompile(`\b(delete|remove|wipe|unmount|undo|restore|replace|free disk space|(an|it|server) empty|empty (it|the))\b`)
+	for message, hint := range loghints.Hints {
+		if got := step.FindString(hint); got != "" && !slices.Contains(mayAdviseADestructiveStep, message) {
+			t.Errorf("the hint of %q says %q, want a reference to 'driftless cluster status'", message, got)
 		}
 	}
 }
