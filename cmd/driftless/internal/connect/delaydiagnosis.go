@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -81,7 +82,7 @@ func causeOfDelay(now *clusterview.Status, err error, newVoter uint32) string {
 	case now.Leader == 0 && len(now.Removed) > 0:
 		return "the server at " + strings.Join(now.Removed, ", ") + " was removed from the cluster"
 	case quorum.Spare() < 0:
-		return "the cluster has no quorum: no response from " + wording.Servers(quorum.Missing)
+		return "the cluster has no quorum: " + describeMissing(now, quorum.Missing)
 	case now.Leader == 0:
 		return "the cluster has no leader; see 'driftless cluster status'"
 	}
@@ -91,6 +92,15 @@ func causeOfDelay(now *clusterview.Status, err error, newVoter uint32) string {
 		}
 	}
 	return ""
+}
+
+// describeMissing says why some voters don't count towards the quorum. A voter with a full disk still responds.
+func describeMissing(now *clusterview.Status, missing []uint32) string {
+	responds := func(s clusterview.Server) bool { return s.Answer != nil && slices.Contains(missing, s.ID) }
+	if slices.ContainsFunc(now.Servers, responds) {
+		return "no writes are acknowledged by " + wording.Servers(missing) + "; see 'driftless cluster status'"
+	}
+	return "no response from " + wording.Servers(missing)
 }
 
 // diagnoseWhileWaiting prints notices while a command is slow. The returned function ends them, and returns the cause, if known.

@@ -28,6 +28,17 @@ func TestAnAdditionSaysThatTheLogIsCutBeforeTheNewServerCatchesUp(t *testing.T) 
 	}
 }
 
+func TestACommandDoesNotSayThatServersWithFullDisksDoNotRespond(t *testing.T) {
+	members := []*api.Member{{Id: 1, Part: api.Member_VOTER, Stalled: true}, {Id: 2, Part: api.Member_VOTER, Stalled: true}}
+	now, err := clusterview.Replies{
+		{Address: "a", Given: true, Answer: &api.StatusResponse{Cluster: 7, Id: 1, Term: 2, Role: "leader", Leader: 1, Members: members}},
+		{Address: "b", Answer: &api.StatusResponse{Cluster: 7, Id: 2, Term: 2, Role: "follower", Leader: 1}},
+	}.Status()
+	if got, want := causeOfDelay(now, err, 0), "no writes are acknowledged by servers 1, 2"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestACommandThatCreatesAClusterDoesNotReportEmptyServersAsAFault(t *testing.T) {
 	t.Parallel()
 	cause := causeOfDelay(&clusterview.Status{Cluster: wording.ClusterName(0)}, nil, 0)
