@@ -175,6 +175,26 @@ tests:
             exp_annotations:
               summary: "If one more server fails, nothing can be written."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessquorumatrisk
+  - name: DriftlessLearnerNotPromoted, also across a change of leader
+    interval: 1m
+    input_series:
+      - {series: 'driftless_spare_voters{job="c",instance="a"}', values: '0x9 stale'}
+      - {series: 'driftless_members{job="c",instance="a",kind="voter"}', values: '2x20'}
+      - {series: 'driftless_members{job="c",instance="a",kind="learner"}', values: '1x20'}
+      - {series: 'driftless_spare_voters{job="c",instance="b"}', values: '_x10 0x10'}
+      - {series: 'driftless_members{job="c",instance="b",kind="voter"}', values: '2x20'}
+      - {series: 'driftless_members{job="c",instance="b",kind="learner"}', values: '1x20'}
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: DriftlessLearnerNotPromoted
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: DriftlessLearnerNotPromoted
+        exp_alerts:
+          - exp_labels: {job: "c", severity: "warning"}
+            exp_annotations:
+              summary: "If one voter fails, nothing can be written, because a member is still a learner."
+              runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlesslearnernotpromoted
   - name: DriftlessFollowerLagging
     interval: 1m
     input_series:
@@ -227,7 +247,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: "c", instance: "a", severity: "warning"}
             exp_annotations:
-              summary: "The disk is nearly full, or will be within a day."
+              summary: "The disk has little room left for the next snapshot, or will be full within a day."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdiskfilling
   - name: DriftlessDiskFilling predicts the growth of other files, and not that of a log that is compacted
     interval: 5m
@@ -250,7 +270,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: "c", instance: "filling", severity: "warning"}
             exp_annotations:
-              summary: "The disk is nearly full, or will be within a day."
+              summary: "The disk has little room left for the next snapshot, or will be full within a day."
               runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdiskfilling
   - name: DriftlessQuotaFilling
     interval: 1m

@@ -63,6 +63,21 @@ groups:
         annotations:
           summary: "If one more server fails, nothing can be written."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessquorumatrisk
+      - alert: DriftlessLearnerNotPromoted
+        # An unfinished replacement looks like two voters with a deliberate learner. So this is only a warning, and has its
+        # own name, by which it can be silenced.
+        expr: |-
+          max by (job) (
+            driftless_spare_voters{job=~".+"} < 1
+            and ignoring (kind) driftless_members{job=~".+",kind="voter"} < 3
+            and sum without (kind) (driftless_members{job=~".+"}) > 2
+          )
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "If one voter fails, nothing can be written, because a member is still a learner."
+          runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlesslearnernotpromoted
       - alert: DriftlessImpaired
         expr: 'driftless_impaired{job=~".+"} == 1'
         for: 5m
@@ -97,16 +112,24 @@ groups:
           summary: "The disk takes {{ $value | humanizeDuration }} to make a write durable."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessfsyncslow
       - alert: DriftlessDiskFilling
-        # The log grows until it is compacted, so the prediction counts its space as free. A log that can't be compacted
-        # is caught by the first condition.
+        # Writes stop when the next snapshot does not fit, which is as large as the stored data. The size of a custom state
+        # machine is not known. The log grows until it is compacted, so only the first condition counts its space as used.
+        # The prediction must hold for longer than the two hours that it looks back, so that a single import or a new
+        # server's first snapshot is not taken for a trend.
         expr: |-
           driftless_disk_free_bytes{job=~".+"} / driftless_disk_size_bytes{job=~".+"} < 0.15
-          or predict_linear((driftless_disk_free_bytes{job=~".+"} + driftless_log_segment_bytes{job=~".+"})[6h:1m], 24 * 3600) < 0
+          or driftless_disk_free_bytes{job=~".+"} + driftless_log_segment_bytes{job=~".+"} < 2 * driftless_stored_bytes{job=~".+"}
+          or (
+            max_over_time(
+              predict_linear((driftless_disk_free_bytes{job=~".+"} + driftless_log_segment_bytes{job=~".+"})[2h:1m], 24 * 3600)[3h:5m]
+            ) < 0
+            and driftless_disk_free_bytes{job=~".+"} offset 3h
+          )
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "The disk is nearly full, or will be within a day."
+          summary: "The disk has little room left for the next snapshot, or will be full within a day."
           runbook_url: https://github.com/driftless-raft/driftless/blob/main/docs/recover/runbooks.md#driftlessdiskfilling
       - alert: DriftlessQuotaFilling
         expr: 'max by (job) (driftless_stored_bytes{job=~".+"} / (driftless_quota_bytes{job=~".+"} > 0)) > 0.8'
