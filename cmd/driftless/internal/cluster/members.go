@@ -76,7 +76,7 @@ func (r *removeCommand) Run(s cli.Streams) error {
 }
 
 type transferCommand struct {
-	To            uint32 `arg:"" optional:"" help:"ID of the new leader (default: the reachable voting follower with the longest log)."`
+	To            uint32 `arg:"" optional:"" help:"ID of the new leader (default: the reachable voting follower with the longest log). While that server is silent or lags, the command waits, and writes continue."`
 	connect.Flags `embed:""`
 }
 
