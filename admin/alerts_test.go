@@ -260,6 +260,7 @@ func TestAnAlertFiresLongBeforeASnapshotDoesNotFit(t *testing.T) {
 		"other files grow beside a small store": {stored: 1, others: 70, othersPerDay: 6, warning: 2 * day},
 		"the store grows":                       {stored: 30, storedPerDay: 4, warning: 2 * day},
 		"other files grow quickly":              {stored: 1, othersPerDay: 50, warning: 12 * time.Hour},
+		"other files fill it in three hours":    {stored: 1, othersPerDay: 800, warning: time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := record(t, 1, func(c *scrapedCluster) {
