@@ -47,6 +47,7 @@ func (s *Service) newGRPCServer(a *assembly) *grpc.Server {
 	counted, check := grpcFailures{s.failures}, forwarding.ClusterCheck{Requests: s.requests}
 	served := grpc.NewServer(append(port.GRPCOptions(a.owned.PathTo),
 		grpc.MaxRecvMsgSize(requests.MessageBytes+s.config.CommandBytes),
+		withSharingCodec(),
 		grpc.ChainUnaryInterceptor(counted.unary, port.UnaryPacing, a.traces.Unary, apierror.UnaryTrailers,
 			s.guard.Unary, check.Unary, s.forwarder.Unary),
 		grpc.ChainStreamInterceptor(counted.stream, port.StreamPacing, apierror.StreamTrailers,

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"sync/atomic"
 
@@ -35,5 +34,5 @@ func (l *jsonLines) End(err error) error { return l.end(err) }
 func (l *jsonLines) Send(response *api.WatchResponse) error { return l.send(response) }
 
 func NewJSONLines(w http.ResponseWriter) *jsonLines {
-	return &jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), progress: true}
+	return &jsonLines{to: w, controller: http.NewResponseController(w), progress: true}
 }

@@ -52,7 +52,7 @@ type Config struct {
 // it served at this server or at the leader, and converts the response. It is safe for concurrent use.
 //
 // The method for a route returns its error, and a JSON response if it has one, for the gateway to send. A route that
-// sends raw bytes or a stream writes its own response.
+// sends items, raw bytes or a stream writes its own response.
 type Gateway struct {
 	server    *server.Server
 	requests  *requests.Handler
@@ -157,13 +157,13 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request) error {
 	case r.URL.Path == "/v1/watch" && r.Method == http.MethodGet:
 		return g.watch(ctx, w, r, cluster)
 	case one && r.Method == http.MethodGet:
-		answer, err = g.get(ctx, w, r, key)
+		err = g.get(ctx, w, r, key)
 	case one && r.Method == http.MethodPut:
 		answer, err = g.put(ctx, w, r, key)
 	case one && r.Method == http.MethodDelete:
 		answer, err = g.delete(ctx, w, r, key)
 	case r.URL.Path == "/v1/keys" && r.Method == http.MethodGet:
-		answer, err = g.list(ctx, r)
+		err = g.list(ctx, w, r)
 	case r.URL.Path == "/v1/list" && r.Method == http.MethodGet:
 		err = g.listAll(ctx, w, r)
 	case r.URL.Path == "/v1/transact" && r.Method == http.MethodPost:

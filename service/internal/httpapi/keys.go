@@ -15,17 +15,17 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/forwarding"
 )
 
-// get serves GET /v1/keys/KEY. With ?raw, it sends the value itself, and returns nil instead of a JSON response.
-func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) (any, error) {
+// get serves GET /v1/keys/KEY. With ?raw, it sends the value itself instead of JSON.
+func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Request, key string) error {
 	request := &api.GetRequest{Key: key}
 	var err error
 	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	answer, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Get, forwarding.Member.Get)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	unapplied := g.unapplied(ctx, request.GetFreshness())
 	if !answer.GetFound() {
@@ -34,7 +34,7 @@ func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Reques
 			message += fmt.Sprintf(" in the applied entries; there is no leader, "+
 				"and the last %d entries of the log are not applied", unapplied)
 		}
-		return nil, apierror.New(protocol.NotFound, message)
+		return apierror.New(protocol.NotFound, message)
 	}
 	w.Header().Set("ETag", fmt.Sprintf(`"%d"`, answer.GetItem().GetRevision()))
 	if r.URL.Query().Has("raw") {
@@ -42,11 +42,12 @@ func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Reques
 			w.Header().Set("Driftless-Unapplied", strconv.FormatUint(unapplied, 10))
 		}
 		respondBytes(w, answer.GetItem().GetValue())
-		return nil, nil
+		return nil
 	}
-	return kvjson.Reading{
-		Item: kvjson.ItemOf(answer.GetItem(), true), Remaining: kvjson.FormatTTL(answer.GetRemainingMs()), Unapplied: unapplied,
-	}, nil
+	item, longValue := splitItem(answer.GetItem(), true)
+	reading := kvjson.Reading{Item: item, Remaining: kvjson.FormatTTL(answer.GetRemainingMs()), Unapplied: unapplied}
+	respondItems(w, func(out *itemWriter) { out.add(reading, longValue) })
+	return nil
 }
 
 // A changeResult is the response to a PUT or DELETE of a key, or to the renewal of its TTL.
@@ -129,33 +130,31 @@ type page struct {
 }
 
 // list serves GET /v1/keys, which returns one page of keys.
-func (g *Gateway) list(ctx context.Context, r *http.Request) (any, error) {
+func (g *Gateway) list(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	request := &api.RangeRequest{Prefix: query.Get("prefix"), After: query.Get("after"), KeysOnly: query.Has("keys")}
 	if limit := query.Get("limit"); limit != "" {
 		items, err := strconv.ParseUint(limit, 10, 32)
 		if err != nil || items == 0 {
-			return nil, apierror.New(protocol.BadRequest, fmt.Sprintf("limit is %q, but must be a number above 0", limit))
+			return apierror.New(protocol.BadRequest, fmt.Sprintf("limit is %q, but must be a number above 0", limit))
 		}
 		request.Limit = uint32(items)
 	}
 	var err error
 	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	answer, err := forwarding.Serve(ctx, g.forwarder, request, g.requests.Range, forwarding.Member.Range)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	result := page{
+	empty := page{
 		Items: []kvjson.Item{}, Revision: answer.GetRevision(), More: answer.GetMore(),
 		Unapplied: g.unapplied(ctx, request.GetFreshness()),
 	}
-	for _, i := range answer.GetItems() {
-		result.Items = append(result.Items, kvjson.ItemOf(i, !request.GetKeysOnly()))
-	}
-	return result, nil
+	respondItems(w, func(out *itemWriter) { out.addPage(empty, answer.GetItems(), !request.GetKeysOnly()) })
+	return nil
 }
 
 // unapplied returns how many entries of this server's log a stale read does not reflect because the server has no

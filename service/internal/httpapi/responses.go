@@ -66,6 +66,16 @@ func respondJSON(w http.ResponseWriter, status int, response any) {
 	_ = json.NewEncoder(w).Encode(response)
 }
 
+// respondItems sends the JSON that add gives to an [itemWriter], with status 200.
+func respondItems(w http.ResponseWriter, add func(*itemWriter)) {
+	w.Header().Set("Content-Type", "application/json")
+	out := newItemWriter(w)
+	add(out)
+	out.addLiteral("\n")
+	// The write fails only if the client is gone.
+	_ = out.flush()
+}
+
 // countFailure counts a failed request for the flight recorder. Health checks are not counted. Routes that are meant to
 // wait are counted without their duration, which says nothing about the server's speed.
 func (g *Gateway) countFailure(r *http.Request, err error, begun time.Time) {

@@ -5,13 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/internal/errorinfo"
-	"github.com/driftless-raft/driftless/internal/kvjson"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service/internal/apierror"
@@ -73,7 +73,7 @@ type progressLine struct {
 // a send that is in progress, and makes all later sends fail.
 type jsonLines struct {
 	mutex      sync.Mutex
-	encoder    *json.Encoder
+	to         io.Writer
 	controller *http.ResponseController
 	permit     *guard.Permit
 	// progress says that a response without changes is written as a [progressLine], instead of being left out.
@@ -94,7 +94,7 @@ func (e lastLineError) Unwrap() error { return e.error }
 func jsonLinesTo(w http.ResponseWriter, p *guard.Permit, progress bool) *jsonLines {
 	// Without this header, nginx would buffer the lines instead of passing them on.
 	w.Header().Set("X-Accel-Buffering", "no")
-	return &jsonLines{encoder: json.NewEncoder(w), controller: http.NewResponseController(w), permit: p, progress: progress}
+	return &jsonLines{to: w, controller: http.NewResponseController(w), permit: p, progress: progress}
 }
 
 // send writes and flushes the lines of one response. It fails if the stream has ended, or if the client's permit has
@@ -109,17 +109,21 @@ func (l *jsonLines) send(response *api.WatchResponse) error {
 		return err
 	}
 	l.begun = true
+	// Each response has its own writer, so that an idle watch keeps no buffer.
+	out := newItemWriter(l.to)
 	for _, event := range response.GetEvents() {
-		line := kvjson.ItemOf(event.GetItem(), !event.GetDeleted())
-		line.Deleted, line.More = event.GetDeleted(), event.GetMore()
-		if err := l.encoder.Encode(line); err != nil {
-			return err
-		}
+		line, longValue := splitItem(event.GetItem(), !event.GetDeleted())
+		line.Deleted = event.GetDeleted()
+		line.More = event.GetMore()
+		out.add(line, longValue)
+		out.addLiteral("\n")
 	}
 	if l.progress && len(response.GetEvents()) == 0 {
-		if err := l.encoder.Encode(progressLine{response.GetRevision(), true}); err != nil {
-			return err
-		}
+		out.add(progressLine{response.GetRevision(), true}, nil)
+		out.addLiteral("\n")
+	}
+	if err := out.flush(); err != nil {
+		return err
 	}
 	return l.controller.Flush()
 }
@@ -138,7 +142,7 @@ func (l *jsonLines) end(err error) error {
 	}
 	_, last := errorJSON(err)
 	// Encoding fails only if the client is gone.
-	_ = l.encoder.Encode(last)
+	_ = json.NewEncoder(l.to).Encode(last)
 	l.lastLine = lastLineError{err}
 	return nil
 }
