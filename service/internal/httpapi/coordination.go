@@ -93,8 +93,9 @@ func (g *Gateway) renew(ctx context.Context, w http.ResponseWriter, r *http.Requ
 // are longer than the prefix.
 func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Request) (err error) {
 	query := r.URL.Query()
-	request := &api.RangeRequest{Prefix: query.Get("prefix")}
-	isExact := query.Has("exact") && request.GetPrefix() != ""
+	prefix := query.Get("prefix")
+	request := &api.RangeRequest{Prefix: prefix}
+	isExact := isOn(query["exact"]) && prefix != ""
 	request.Freshness, request.StalenessMaxMs, err = freshnessOf(r)
 	if err != nil {
 		return err
@@ -102,6 +103,12 @@ func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Re
 	permitted := guard.PermitOf(ctx)
 	if err := permitted.Allow(request); err != nil {
 		return err
+	}
+	if isExact {
+		// These bounds contain only the key itself, so the longer keys are not even read.
+		request.Prefix = ""
+		request.From = prefix
+		request.To = prefix + "\x00"
 	}
 	var view kv.View
 	err = g.forwarder.Retry(ctx, false, func() (_ bool, err error) {
@@ -116,9 +123,7 @@ func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Re
 	err = g.store.SendPages(view, request, func(page *api.RangeResponse) error {
 		lines := &api.WatchResponse{}
 		for _, item := range page.GetItems() {
-			if !isExact || item.GetKey() == request.GetPrefix() {
-				lines.Events = append(lines.Events, &api.Event{Item: item})
-			}
+			lines.Events = append(lines.Events, &api.Event{Item: item})
 		}
 		if len(lines.GetEvents()) == 0 {
 			return nil
@@ -128,8 +133,8 @@ func (g *Gateway) listAll(ctx context.Context, w http.ResponseWriter, r *http.Re
 	if err == nil {
 		err = stream.send(&api.WatchResponse{Revision: revision})
 	}
-	if err == nil && query.Has("follow") {
-		watch := &api.WatchRequest{Prefix: request.GetPrefix(), Exact: isExact, After: &revision}
+	if err == nil && isOn(query["follow"]) {
+		watch := &api.WatchRequest{Prefix: prefix, Exact: isExact, After: &revision}
 		err = g.store.SendChanges(r.Context(), watch, true, stream.send)
 	}
 	if err := stream.end(err); err != nil || r.Context().Err() != nil {

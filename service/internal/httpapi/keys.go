@@ -37,7 +37,7 @@ func (g *Gateway) get(ctx context.Context, w http.ResponseWriter, r *http.Reques
 		return apierror.New(protocol.NotFound, message)
 	}
 	w.Header().Set("ETag", fmt.Sprintf(`"%d"`, answer.GetItem().GetRevision()))
-	if r.URL.Query().Has("raw") {
+	if isOn(r.URL.Query()["raw"]) {
 		if unapplied > 0 {
 			w.Header().Set("Driftless-Unapplied", strconv.FormatUint(unapplied, 10))
 		}
@@ -132,7 +132,7 @@ type page struct {
 // list serves GET /v1/keys, which returns one page of keys.
 func (g *Gateway) list(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
-	request := &api.RangeRequest{Prefix: query.Get("prefix"), After: query.Get("after"), KeysOnly: query.Has("keys")}
+	request := &api.RangeRequest{Prefix: query.Get("prefix"), After: query.Get("after"), KeysOnly: isOn(query["keys"])}
 	if limit := query.Get("limit"); limit != "" {
 		items, err := strconv.ParseUint(limit, 10, 32)
 		if err != nil || items == 0 {

@@ -42,6 +42,16 @@ func resemblesSafeguard(name string) bool {
 	return safeguardParameter.MatchString(strings.NewReplacer("-", "", "_", "").Replace(word))
 }
 
+// isOn reports whether a switch such as ?exact is on, given its values in the query. A switch needs no value, and is off
+// if its value means false, because libraries turn a boolean argument into exact=false, exact=False or exact=0.
+func isOn(values []string) bool {
+	if len(values) == 0 {
+		return false
+	}
+	isTrue, err := strconv.ParseBool(values[0])
+	return isTrue || err != nil
+}
+
 // checkParameters refuses a query string of which an important part would be ignored, so that a write is never made
 // without its condition. That is the case if the string can't be parsed, because [url.URL.Query] drops the invalid
 // parts, if a parameter has conflicting values, or if a request other than a GET has an unknown safeguard.
@@ -191,7 +201,7 @@ func watchStart(r *http.Request) (*uint64, error) {
 func freshnessOf(r *http.Request) (api.Freshness, uint32, error) {
 	query := r.URL.Query()
 	switch bound := query.Get("stale"); {
-	case query.Has("lease"):
+	case isOn(query["lease"]):
 		return api.Freshness_LEASE, 0, nil
 	case !query.Has("stale"):
 		return api.Freshness_LINEARIZABLE, 0, nil

@@ -131,10 +131,31 @@ func TestABodyThatAnotherHandlerHasReadIsNotStored(t *testing.T) {
 }
 
 func TestTheParametersOfAReadChooseHowFreshItMustBe(t *testing.T) {
-	for query, want := range map[string]string{"": "LINEARIZABLE 0", "lease": "LEASE 0", "stale": "STALE 0", "stale=5s": "STALE 5000"} {
+	for query, want := range map[string]string{
+		"": "LINEARIZABLE 0", "lease": "LEASE 0", "lease=false": "LINEARIZABLE 0", "stale": "STALE 0", "stale=5s": "STALE 5000",
+	} {
 		freshness, staleMs, err := httpapi.FreshnessOf(httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?"+query, nil))
 		if got := fmt.Sprint(freshness, " ", staleMs); got != want || err != nil {
 			t.Errorf("%q: got %s and %v, want %s", query, got, err, want)
 		}
 	}
+}
+
+func TestASwitchOfAReadIsOffOnlyIfItsValueMeansFalse(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		fixtures.PutKeys(c.T, c.Services[1], "a", "ab")
+		bodyOf := func(target string) string {
+			_, body := fixtures.ServeHTTP(c.T, c.Services[1], http.MethodGet, target, "")
+			return body
+		}
+		for target, name := range map[string]string{"/v1/list?prefix=a&": "exact", "/v1/keys?": "keys", "/v1/keys/a?": "raw"} {
+			off := bodyOf(target)
+			on := bodyOf(target + name)
+			for value, want := range map[string]string{"false": off, "False": off, "0": off, "": on, "1": on, "true": on, "yes": on} {
+				if got := bodyOf(target + name + "=" + value); got != want || on == off {
+					c.Errorf("%s%s=%s: got %q, want %q", target, name, value, got, want)
+				}
+			}
+		}
+	})
 }

@@ -25,7 +25,7 @@ import (
 // own context limits the watch.
 func (g *Gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Request, cluster uint64) error {
 	query := r.URL.Query()
-	request := &api.WatchRequest{Prefix: query.Get("prefix"), Exact: query.Has("exact"), Cluster: cluster}
+	request := &api.WatchRequest{Prefix: query.Get("prefix"), Exact: isOn(query["exact"]), Cluster: cluster}
 	if request.GetExact() && request.GetPrefix() == "" {
 		return apierror.New(protocol.BadKey, "the key to watch is empty: use ?prefix=KEY&exact")
 	}
@@ -49,7 +49,7 @@ func (g *Gateway) watch(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return permitted.Outcome(withReason(err))
 	}
 	request.After = &after
-	stream := jsonLinesTo(w, permitted, query.Has("progress"))
+	stream := jsonLinesTo(w, permitted, isOn(query["progress"]))
 	err = g.store.SendChanges(r.Context(), request, stream.progress, stream.send)
 	err = stream.end(err)
 	// If the context has ended although the permit was not revoked, the client has left, which is no failure.

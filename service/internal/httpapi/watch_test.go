@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -87,6 +88,39 @@ func TestAnExactListOverHTTPReadsAndThenWatchesAKeyThatIsOlderThanTheHistory(t *
 		if want := `{"key":"job/1","value":"","revision":1}` + "\n" + `{"key":"job/1","value":"","revision":8}` + "\n"; got != want {
 			c.Errorf("got %s, want %s", got, want)
 		}
+	})
+}
+
+func TestAnExactListDoesNotReadTheLongerKeys(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		const longerKeys = 2000
+		fixtures.PutKeys(c.T, c.Services[1], "job")
+		for i := range longerKeys {
+			fixtures.PutKeys(c.T, c.Services[1], fmt.Sprint("job/", i))
+		}
+		list := func() { fixtures.ServeHTTP(c.T, c.Services[1], http.MethodGet, "/v1/list?prefix=job&exact", "") }
+		if got := testing.AllocsPerRun(5, list); got >= longerKeys {
+			c.Errorf("got %v allocations, want fewer than the %d longer keys", got, longerKeys)
+		}
+	})
+}
+
+func TestAWatchWhoseSwitchesAreFalseHasLongerKeysAndNoProgress(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		w := recordLines(c, 1, "prefix=job/1&exact=false&progress=0")
+		fixtures.PutKeys(c.T, c.Services[1], "job/10")
+		synctest.Wait()
+		if want := `{"key":"job/10","value":"","revision":1}` + "\n"; w.Body.String() != want {
+			c.Errorf("got %s, want %s", w.Body, want)
+		}
+	})
+}
+
+func TestAListWhoseFollowIsFalseEnds(t *testing.T) {
+	fixtures.WithCluster(t, 1, nil, func(c *fixtures.Cluster) {
+		expect.Duration(c, 0, func() {
+			fixtures.ExpectExchanges(c, 1, []fixtures.Exchange{{"GET /v1/list?follow=false", "", 200, "progress"}})
+		})
 	})
 }
 
