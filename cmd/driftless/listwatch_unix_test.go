@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/cli"
+	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
 func TestCtrlCDuringAListAlsoEndsItsWatch(t *testing.T) {
@@ -34,5 +35,32 @@ func TestCtrlCDuringAListAlsoEndsItsWatch(t *testing.T) {
 	_, _ = io.Copy(io.Discard, out)
 	if got := list.Wait(); list.ProcessState.ExitCode() != cli.ExitInterrupted {
 		t.Errorf("got %v, want the exit code %d", got, cli.ExitInterrupted)
+	}
+}
+
+func TestAListWaitsForAReaderThatIsSlowerThanItsTimeout(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	// The values are more than the connection buffers, so the list is not complete when the reader pauses.
+	got := u.shell(`for key in $(seq 16); do printf %01000000d 0 | driftless put $key --timeout 1m >&2; done
+		driftless kv list --timeout 5s | { read -r first; sleep 6; wc -l; }`)
+	if want := "15"; got != want {
+		t.Errorf("got %s lines after the first, want %s", got, want)
+	}
+}
+
+func TestARevertWaitsForAReaderThatIsSlowerThanItsTimeout(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	u := newUser(t)
+	u.startSingleServer()
+	// The zeros fill the pipe, so that even the one line of the preview has to wait.
+	got := u.shell(`driftless put a old >&2; driftless cluster backup saved >&2; driftless put a new >&2
+		{ head -c 65536 /dev/zero; driftless kv revert saved --all --yes --timeout 5s; } | { sleep 7; cat >/dev/null; }
+		driftless get a`)
+	if want := "old"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

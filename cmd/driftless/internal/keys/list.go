@@ -21,17 +21,19 @@ import (
 
 type listCommand struct {
 	Prefix         string `arg:"" optional:"" help:"Key prefix (default: all keys)."`
-	Keys           bool   `help:"Print keys without values."`
+	Keys           bool   `help:"List keys without values. The changes that --watch prints still have values."`
 	Watch          bool   `help:"After listing, keep printing changes, as 'kv watch' does."`
 	freshnessFlags `embed:""`
-	connect.Flags  `embed:""`
+	connect.Flags  `embed:"" set:"timeout=Time to wait for each page of keys"`
 }
 
 // Run prints the keys and values, as of a single revision if possible.
 func (l *listCommand) Run(s cli.Streams) error {
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	l.Paged, l.Interrupted = true, interrupted
+	l.Paged = true
+	l.TimeoutPerStep = true
+	l.Interrupted = interrupted
 	var last client.Page
 	err := l.WithClient(s, func(ctx context.Context, c *client.Client, known *connect.Context) error {
 		question := client.Range{Prefix: l.Prefix, KeysOnly: l.Keys, Freshness: l.mode()}
@@ -40,7 +42,7 @@ func (l *listCommand) Run(s cli.Streams) error {
 			if err != nil {
 				return err
 			}
-			if err := printPage(s, l.JSON, page, !l.Keys); err != nil {
+			if err := l.Working(func() error { return printPage(s, l.JSON, page, !l.Keys) }); err != nil {
 				return err
 			}
 		}

@@ -140,7 +140,7 @@ func (d *diffCommand) show(s cli.Streams, wants func(*difference) bool, then fun
 					cli.Show(out, d.JSON, one)
 				}
 			})
-			if err := cmp.Or(cli.Flush(out), err); err != nil {
+			if err := cmp.Or(d.Working(func() error { return cli.Flush(out) }), err); err != nil {
 				return err
 			}
 			return then(ctx, c)
