@@ -40,6 +40,8 @@ func normalize(root *kong.Node, words []string) ([]string, error) {
 	case len(path) == 2 && path[0] == "kv":
 		words, err := separateValues(node, words)
 		return append(path, words...), err
+	case slices.Equal(path, []string{"lock"}):
+		return append(path, words...), refuseHelpAfterCommand(node, words)
 	}
 	return append(path, words...), nil
 }
@@ -79,9 +81,7 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 			flags = append(flags, word)
 		}
 	}
-	// Printing help exits with 0, which a script would mistake for the success of its command.
-	help := func(flag string) bool { return strings.HasPrefix(flag, "-h") || strings.HasPrefix(flag, "--help") }
-	if len(values) > 0 && slices.ContainsFunc(flags, help) {
+	if len(values) > 0 && slices.ContainsFunc(flags, isHelpFlag) {
 		return nil, fmt.Errorf("nothing was done, because an argument is the help flag: %s; 'driftless help %s' prints help",
 			dashAdvice, cli.CommandPath(command))
 	}
@@ -89,6 +89,29 @@ func separateValues(command *kong.Node, words []string) ([]string, error) {
 		return flags, nil
 	}
 	return slices.Concat(flags, []string{"--"}, values), nil
+}
+
+// isHelpFlag reports whether kong prints help for a word. Printing help exits with 0, which a script would mistake for the
+// success of its command.
+func isHelpFlag(word string) bool {
+	return strings.HasPrefix(word, "-h") || strings.HasPrefix(word, "--help")
+}
+
+// refuseHelpAfterCommand rejects a line such as 'lock NAME df -h', whose help flag is meant for the locked command.
+func refuseHelpAfterCommand(lock *kong.Node, words []string) error {
+	const nameAndCommand = 2
+	values := 0
+	for i := 0; i < len(words) && words[i] != "--"; i++ {
+		switch word := words[i]; {
+		case !flagLike.MatchString(word):
+			values++
+		case takesValue(lock, word):
+			i++
+		case isHelpFlag(word) && values >= nameAndCommand:
+			return fmt.Errorf("nothing was run, because %s would apply to the lock, and not to the command: %s", word, lockAdvice)
+		}
+	}
+	return nil
 }
 
 // takesValue reports whether word is one of the command's flags, and takes the next word as its value.

@@ -124,3 +124,17 @@ func TestUpWarnsThatItIgnoresZeroNodes(t *testing.T) {
 		t.Errorf("got %q, want %q", said, want)
 	}
 }
+
+func TestALockedCommandThatLacksItsSeparatorFailsWithAdvice(t *testing.T) {
+	for _, line := range []string{"df -h", "df --help", "df -hT", "psql -h db", "--ttl 5s df / -h", "grep -- x"} {
+		checkUsageError(t, "lock name "+line, "-- before the command")
+	}
+}
+
+func TestTheHelpFlagBeforeALockedCommandPrintsHelp(t *testing.T) {
+	for _, line := range []string{"lock -h", "lock name --help", "lock name --ttl 5s -h", "help lock name df"} {
+		if code, out, _ := command(t, line); code != cli.ExitOK || !strings.Contains(out, "Usage") {
+			t.Errorf("%s: got exit code %d and %q, want 0 and the help", line, code, out)
+		}
+	}
+}

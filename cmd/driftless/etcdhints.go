@@ -83,6 +83,7 @@ var hints = []struct{ pattern, text string }{
 	},
 	{`: unknown flag (-w|--write-out)(,|$)`, "--json after the command prints JSON."},
 	{`^driftless lock: unknown flag`, "If the flag is meant for the command, " + lockAdvice + "."},
+	{`^driftless lock: unexpected argument`, "To pass all arguments to the command, " + lockAdvice + "."},
 	{`: unknown flag --data-dir(,|$)`, "'driftless serve --directory DIR' sets the data directory."},
 }
 
