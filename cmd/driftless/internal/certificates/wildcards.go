@@ -25,13 +25,21 @@ import (
 //
 // An application could listen at the address of a stopped member, so the second exception ends permanently once a
 // server has found the exact name at all members. What a server has found is kept in its data directory, because the
-// same must hold after a restart, and because a member that has moved meanwhile can't be probed.
+// same must hold after a restart, and because a member that has moved meanwhile can't be probed. After a change of the
+// peer-name the exception applies again, because members may rely on a wildcard for the new name.
 
 // foundNames is what the probes have found, and the format of the file [datadir.PeerNames].
 type foundNames struct {
-	AllExact bool `json:"all_exact,omitempty"`
+	// Name is the peer-name that the probes have looked for. The files of 0.13.0 lack it, and count for any name.
+	Name     string `json:"name,omitempty"`
+	AllExact bool   `json:"all_exact,omitempty"`
 	// Wildcards holds the certificates, in DER, of the members that rely on a wildcard.
 	Wildcards map[raft.ID][]byte `json:"wildcards,omitempty"`
+}
+
+// isPeerName reports whether a DNS name is the peer-name, in any spelling.
+func (c *InUse) isPeerName(name string) bool {
+	return strings.EqualFold(strings.TrimSuffix(name, "."), strings.TrimSuffix(c.renewal.files.Name, "."))
 }
 
 // demandsExactName reports whether the certificates are for peers under access rules, with a peer-name that a wildcard
@@ -44,8 +52,7 @@ func (c *InUse) demandsExactName() bool {
 // reliesOnWildcard reports whether a certificate is valid for the peer-name without containing it, under access rules.
 func (c *InUse) reliesOnWildcard(one *x509.Certificate) bool {
 	name := strings.TrimSuffix(c.renewal.files.Name, ".")
-	isName := func(other string) bool { return strings.EqualFold(strings.TrimSuffix(other, "."), name) }
-	return c.demandsExactName() && one != nil && one.VerifyHostname(name) == nil && !slices.ContainsFunc(one.DNSNames, isName)
+	return c.demandsExactName() && one != nil && one.VerifyHostname(name) == nil && !slices.ContainsFunc(one.DNSNames, c.isPeerName)
 }
 
 func (c *InUse) foundNames() foundNames {
@@ -61,6 +68,9 @@ func (all Set) RecallNames(directory *datadir.Directory) {
 	for _, c := range all {
 		var found foundNames
 		if c.demandsExactName() && json.Unmarshal(saved, &found) == nil {
+			if found.Name != "" && !c.isPeerName(found.Name) {
+				found.AllExact = false
+			}
 			c.renewal.foundNames.Store(&found)
 			c.renewal.savedNames = saved
 		}
@@ -76,6 +86,7 @@ func (all Set) LearnNames(directory *datadir.Directory, others []server.MemberSt
 			continue
 		}
 		found := c.namesAfterProbes(others, isMember)
+		found.Name = c.renewal.files.Name
 		c.renewal.foundNames.Store(&found)
 		encoded, err := json.Marshal(found)
 		// The server itself reports a failing disk, and the next round tries again.
@@ -120,7 +131,8 @@ func (c *InUse) checkExactName(presented *x509.Certificate) error {
 		}
 	}
 	return fmt.Errorf("the certificate of %s is not accepted: under access rules it must contain the peer-name %s "+
-		"itself, and not only a wildcard", presented.Subject, c.renewal.files.Name)
+		"itself, and not only a wildcard (for members, see "+datadir.PeerNames+" in docs/operate/security.md)",
+		presented.Subject, c.renewal.files.Name)
 }
 
 // wildcardRisks warns of the exceptions that checkExactName makes.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/cmd/driftless/internal/clitest"
+	"github.com/driftless-raft/driftless/internal/checks/released"
 	"github.com/driftless-raft/driftless/internal/datadir"
 	"github.com/driftless-raft/driftless/internal/environment"
 	"github.com/driftless-raft/driftless/raft"
@@ -200,13 +201,19 @@ func newWildcardPKI(t *testing.T) *pki {
 // and so on, at whose addresses the given certificates are presented. An empty name stands for a member that is down.
 func (p *pki) restartAndProbe(presented ...string) protectedServer {
 	p.t.Helper()
+	return p.restartAndProbeWith(oneCA, presented...)
+}
+
+// restartAndProbeWith is restartAndProbe with other flags for the CAs and the peer-name.
+func (p *pki) restartAndProbeWith(flags string, presented ...string) protectedServer {
+	p.t.Helper()
 	others := make([]server.MemberStatus, len(presented))
 	for i, name := range presented {
 		others[i].ID = raft.ID(i + 2)
 		if name == "" {
 			continue
 		}
-		listener, err := tls.Listen("tcp", "127.0.0.1:0", p.load(name, oneCA+withRules).config.Server.TLS)
+		listener, err := tls.Listen("tcp", "127.0.0.1:0", p.load(name, flags+withRules).config.Server.TLS)
 		if err != nil {
 			p.t.Fatal(err)
 		}
@@ -220,7 +227,7 @@ func (p *pki) restartAndProbe(presented ...string) protectedServer {
 		}()
 		others[i].Address = listener.Addr().String()
 	}
-	s, directory := p.load("exact", oneCA+withRules), datadir.At(environment.Environment{}, ".")
+	s, directory := p.load("exact", flags+withRules), datadir.At(environment.Environment{}, ".")
 	s.certificates.RecallNames(directory)
 	s.certificates.RefusedMembers(p.t.Context(), others)
 	s.certificates.LearnNames(directory, others, true)
@@ -257,5 +264,27 @@ func TestWhatAServerHasFoundAtItsMembersDecidesAboutWildcardsAfterARestart(t *te
 				t.Errorf("got accepted: %t, want %t", got, row.want)
 			}
 		})
+	}
+}
+
+func TestOnlyAnotherPeerNameLetsAServerAcceptItsMembersWildcardsAgain(t *testing.T) {
+	for name, want := range map[string]bool{"raft.apps.svc": true, "PEERS.apps.svc.": false} {
+		t.Run(name, func(t *testing.T) {
+			p := newWildcardPKI(t)
+			p.issue("exact", "root", "peers.apps.svc", "raft.apps.svc")
+			p.restartAndProbe("exact")
+			s := p.restartAndProbeWith("--ca=root.crt --peer-ca=root.crt --peer-name="+name, "member")
+			if got := s.peerPortAccepts(p.chains["member"]); got != want {
+				t.Errorf("got accepted: %t, want %t", got, want)
+			}
+		})
+	}
+}
+
+func TestARecordOfExactNamesThatLacksThePeerNameStillRefusesWildcards(t *testing.T) {
+	p := newWildcardPKI(t)
+	clitest.WriteText(t, datadir.PeerNames, string(released.Read(t, "0.13.0/peer-names-exact")))
+	if p.restartAndProbe("shop").peerPortAccepts(p.chains["shop"]) {
+		t.Error("got the wildcard accepted, want it refused")
 	}
 }
