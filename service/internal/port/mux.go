@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -181,7 +182,10 @@ func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn
 		if err != nil {
 			if _, plaintext := errors.AsType[tls.RecordHeaderError](err); plaintext {
 				plainhttp.Reject(err, httpsAdvice)
-				err = errPlaintext
+				return nil, nil, errPlaintext
+			}
+			if secured.ConnectionState().Version == tls.VersionTLS13 && !errors.Is(err, os.ErrDeadlineExceeded) {
+				awaitHangUp(connection)
 			}
 			return nil, nil, err
 		}
@@ -208,6 +212,16 @@ func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn
 		to = m.grpc
 	}
 	return &peekedConnection{Conn: connection, peeked: first[:read]}, to, connection.SetDeadline(time.Time{})
+}
+
+// awaitHangUp discards what a client sends after a failed handshake, until the client hangs up or [CloseTimeout] has
+// passed. In TLS 1.3, a client begins to send before it learns that its certificate is refused. If the server closed the
+// connection at once, the client would report a broken pipe instead of the reason. The handshake's turn has ended
+// with the alert, so the wait holds up no other client.
+func awaitHangUp(connection net.Conn) {
+	if connection.SetReadDeadline(time.Now().Add(CloseTimeout)) == nil {
+		_, _ = io.Copy(io.Discard, connection) // The connection has failed already.
+	}
 }
 
 // A peekedConnection returns the bytes that detectProtocol has read, and then the rest.

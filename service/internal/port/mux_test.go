@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -16,10 +17,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
 	"github.com/driftless-raft/driftless/internal/problems"
 	"github.com/driftless-raft/driftless/internal/protocol"
 	"github.com/driftless-raft/driftless/internal/recording"
+	"github.com/driftless-raft/driftless/service/internal/expect"
 	"github.com/driftless-raft/driftless/service/internal/samples"
 )
 
@@ -301,4 +304,44 @@ func TestAHandshakeThatMerelyEndsIsNoRefusal(t *testing.T) {
 			t.Errorf("%v: got %q, want %q", err, got, want)
 		}
 	}
+}
+
+func TestAClientWhoseCertificateIsRefusedCanSendItsRequestBeforeItReadsTheReason(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		client := refusedClient(t)
+		time.Sleep(CloseTimeout / 2)
+		_, writeErr := client.Write(make([]byte, 1<<20))
+		_, readErr := client.Read(make([]byte, 1))
+		if writeErr != nil || !strings.Contains(fmt.Sprint(readErr), "certificate required") {
+			t.Errorf("got %v from the write and %v from the read, want nil and the missing certificate", writeErr, readErr)
+		}
+	})
+}
+
+func TestARefusedClientThatKeepsSendingIsDisconnectedWithinSeconds(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		client, begun := refusedClient(t), time.Now()
+		for err := error(nil); err == nil && time.Since(begun) < time.Hour; time.Sleep(100 * time.Millisecond) {
+			_, err = client.Write([]byte("more"))
+		}
+		if got := time.Since(begun); got > 2*time.Second {
+			t.Errorf("got a connection that lasts %v, want at most 2s", got)
+		}
+	})
+}
+
+// refusedClient returns a client without a certificate, after its part of the handshake with a port that demands one.
+func refusedClient(t *testing.T) *tls.Conn {
+	t.Helper()
+	settings := samples.SelfSignedTLS(t)
+	settings.ClientAuth = tls.RequireAnyClientCert
+	network := memnet.New()
+	m := New(&Config{Listener: network.Listen("server:1"), TLS: settings, Problems: problems.New(slog.New(slog.DiscardHandler))})
+	go m.Run(t.Context())
+	plain, err := network.Dialer("client")(t.Context(), "server:1")
+	expect.Success(t, err)
+	t.Cleanup(func() { _ = plain.Close() })
+	client := tls.Client(plain, &tls.Config{InsecureSkipVerify: true})
+	expect.Success(t, client.HandshakeContext(t.Context()))
+	return client
 }
