@@ -198,10 +198,7 @@ func (s *steppedServer) acceptConnections(failures int) func() (net.Conn, *fixtu
 	listener := &faultyListener{network.Listen("peer-1"), failures, make(chan *fixtures.FaultyConn)}
 	s.server.listener = listener
 	s.T.Cleanup(func() { _ = listener.Close() })
-	go func() {
-		s.acceptor.Accept(s.background.context, listener)
-		s.Note("the end of accept")
-	}()
+	go s.acceptor.Accept(s.background.context, listener)
 	return func() (net.Conn, *fixtures.FaultyConn) {
 		near, err := network.Dialer("peer-2")(s.T.Context(), "peer-1")
 		mustSucceed(s.T, err)
@@ -212,13 +209,23 @@ func (s *steppedServer) acceptConnections(failures int) func() (net.Conn, *fixtu
 	}
 }
 
-func TestAListenerIsTriedAgainUntilItIsClosed(t *testing.T) {
+func TestAListenerIsTriedAgainAfterAnError(t *testing.T) {
 	withSteppedServer(t, Config{}, func(s *steppedServer) {
 		s.Take("")
 		_, accepted := s.acceptConnections(2)()
 		s.Equal("served", accepted.Count("SetDeadline"), 1)
+		s.Expect("", `0s WARN msg="no connection can be taken" from="" error=injected`)
+	})
+}
+
+func TestAListenerThatIsClosedWhileTheServerRunsStaysAProblem(t *testing.T) {
+	withSteppedServer(t, Config{}, func(s *steppedServer) {
+		s.Take("")
+		s.acceptConnections(0)
 		_ = s.server.listener.Close()
-		s.Expect("", `0s WARN msg="no connection can be taken" from="" error=injected`, "100ms the end of accept")
+		time.Sleep(time.Hour)
+		s.Equal("the problems", len(s.acceptor.Config.Problems.Present()), 1)
+		s.Expect("", `0s WARN msg="no connection can be taken" from="" error="use of closed network connection"`)
 	})
 }
 

@@ -67,11 +67,14 @@ func TestRefusedPeersAreAddedAndListedConcurrently(t *testing.T) {
 type singleListener struct {
 	net.Listener
 	connection net.Conn
+	// closes is called when the listener is asked for a second connection.
+	closes func()
 }
 
 func (l *singleListener) Accept() (net.Conn, error) {
 	connection := l.connection
 	if l.connection = nil; connection == nil {
+		l.closes()
 		return nil, net.ErrClosed
 	}
 	return connection, nil
@@ -83,8 +86,7 @@ func TestAnAcceptorDoesNotWaitForASilentPeerWhenItEnds(t *testing.T) {
 		defer near.Close()
 		ctx, cancel := context.WithCancel(l.T.Context())
 		a := &Acceptor{Config: new(Config), Tasks: new(sync.WaitGroup)}
-		a.Accept(ctx, &singleListener{connection: far})
-		cancel()
+		a.Accept(ctx, &singleListener{connection: far, closes: cancel})
 		a.Tasks.Wait()
 		l.Equal("the virtual time until its goroutines have ended", time.Since(l.Begun), time.Duration(0))
 	})
