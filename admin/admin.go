@@ -57,8 +57,9 @@ type Config struct {
 	// "clients" or "peers", and becomes a label of the metric. A certificate that expires soon, or is not valid, is
 	// also reported as a problem in the server's status and log.
 	//
-	// GetCertificate and GetClientCertificate are called every two seconds, outside of any handshake, so their argument
-	// has no context and no connection. If such a call panics, its certificate is not monitored.
+	// GetCertificate and GetClientCertificate are called every two seconds, in a handshake within this process, so their
+	// argument has a context of two seconds, but no server name and no TCP connection. If such a call panics, its
+	// certificate is not monitored.
 	Certificates map[string]*tls.Config
 	// MaxClockErrorPPM is the clock drift that read leases tolerate, in parts per million. It is only exported as a
 	// metric, so set it to the same value as [server.Config.MaxClockErrorPPM]. The default is 500.

@@ -3,6 +3,7 @@ package admin_test
 import (
 	"context"
 	"crypto/tls"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -29,15 +30,21 @@ func TestTheAdminPortServesAlthoughACallbackPanics(t *testing.T) {
 	}
 }
 
-// panickingCallbacks returns settings in which one callback panics. The certificate callbacks do so only outside of a
-// real handshake.
+// panickingCallbacks returns settings in which one callback panics. The certificate callbacks do so only without a
+// real client.
 func panickingCallbacks(s *service.Service) map[string]admin.Config {
 	return map[string]admin.Config{
 		"GetCertificate": {Certificates: map[string]*tls.Config{"clients": {
-			GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, hello.Context().Err() },
+			GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+				_ = hello.Conn.RemoteAddr().(*net.TCPAddr)
+				return nil, nil
+			},
 		}}},
 		"GetClientCertificate": {Certificates: map[string]*tls.Config{"peers": {
-			GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) { return nil, r.Context().Err() },
+			GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+				_ = r.AcceptableCAs[0]
+				return nil, nil
+			},
 		}}},
 		"StatusAt": {StatusAt: func(context.Context, string) (*api.StatusResponse, error) { panic("a bug") }},
 		"StatusAt for others": {StatusAt: func(ctx context.Context, address string) (*api.StatusResponse, error) {
@@ -51,7 +58,7 @@ func panickingCallbacks(s *service.Service) map[string]admin.Config {
 	}
 }
 
-func TestAPanicOfACallbackIsReportedUnlessItLacksOnlyItsHandshake(t *testing.T) {
+func TestAPanicOfACallbackIsReportedUnlessItLacksOnlyARealClient(t *testing.T) {
 	for name, want := range map[string]float64{"StatusAt": 1, "GetCertificate": 0} {
 		s := startEmbedded(t, nil)
 		config := panickingCallbacks(s)[name]

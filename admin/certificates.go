@@ -1,8 +1,13 @@
 package admin
 
 import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"net"
+	"sync"
 	"time"
 
 	"github.com/driftless-raft/driftless/internal/hosting"
@@ -33,20 +38,20 @@ func (c *Config) reportCertificates() {
 }
 
 // presentedBy returns the certificate that is presented now, or nil if that is unknown. A callback may rightly rely on
-// the context and the connection of a real handshake, so its panic is not reported as a bug of the application.
+// the TCP connection and the server name of a real client, so its panic is not reported as a bug of the application.
 func presentedBy(settings *tls.Config) *x509.Certificate {
 	if settings == nil {
 		return nil
 	}
 	var shown *tls.Certificate
 	if settings.GetCertificate != nil {
-		_ = hosting.Shield("GetCertificate", func() { shown, _ = settings.GetCertificate(&tls.ClientHelloInfo{}) })
+		shakeHands(func(hello *tls.ClientHelloInfo) { shown, _ = settings.GetCertificate(hello) }, func(*tls.CertificateRequestInfo) {})
 	}
 	if shown == nil && len(settings.Certificates) > 0 {
 		shown = &settings.Certificates[0]
 	}
 	if shown == nil && settings.GetClientCertificate != nil { // settings for peers serve through GetConfigForClient
-		_ = hosting.Shield("GetClientCertificate", func() { shown, _ = settings.GetClientCertificate(&tls.CertificateRequestInfo{}) })
+		shakeHands(func(*tls.ClientHelloInfo) {}, func(r *tls.CertificateRequestInfo) { shown, _ = settings.GetClientCertificate(r) })
 	}
 	if shown == nil || len(shown.Certificate) == 0 {
 		return nil
@@ -54,3 +59,48 @@ func presentedBy(settings *tls.Config) *x509.Certificate {
 	leaf, _ := x509.ParseCertificate(shown.Certificate[0]) // It is nil after an error.
 	return leaf
 }
+
+// handshakeTimeout ends the context of a callback that waits, so that a scrape of the metrics does not time out.
+const handshakeTimeout = 2 * time.Second
+
+// shakeHands runs a TLS handshake within this process, and calls a function where each end chooses its certificate. Only
+// package tls can give their arguments a context. A callback that panicked for lack of one could leave its mutex locked or
+// its [sync.Once] used up, and then fail the handshakes of real clients.
+func shakeHands(atServer func(*tls.ClientHelloInfo), atClient func(*tls.CertificateRequestInfo)) {
+	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
+	defer cancel()
+	serverEnd, clientEnd := net.Pipe()
+	server := tls.Server(serverEnd, &tls.Config{
+		ClientAuth: tls.RequestClientCert, SessionTicketsDisabled: true,
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			_ = hosting.Shield("GetCertificate", func() { atServer(hello) })
+			return placeholderCertificate()
+		},
+	})
+	client := tls.Client(clientEnd, &tls.Config{
+		InsecureSkipVerify: true, //nolint:gosec // The server is the one above.
+		GetClientCertificate: func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			_ = hosting.Shield("GetClientCertificate", func() { atClient(request) })
+			return &tls.Certificate{}, nil
+		},
+	})
+	var ends sync.WaitGroup
+	for _, end := range []*tls.Conn{server, client} {
+		ends.Go(func() {
+			// Only the calls matter, and not the outcome. Closing the pipe ends the other end's handshake too.
+			_ = end.HandshakeContext(ctx)
+			_ = end.NetConn().Close()
+		})
+	}
+	ends.Wait()
+}
+
+// placeholderCertificate lets the handshake of [shakeHands] go on until the client is asked for its certificate.
+var placeholderCertificate = sync.OnceValues(func() (*tls.Certificate, error) {
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, public, private)
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, err
+})

@@ -87,6 +87,20 @@ func TestACollectorReportsTheValidityOfThePresentCertificate(t *testing.T) {
 	}
 }
 
+func TestACertificateCallbackMayUseItsContext(t *testing.T) {
+	s := startEmbedded(t, nil)
+	expiring := &selfSigned(t, 362*day, 3*day).Certificates[0]
+	for name, settings := range map[string]*tls.Config{
+		"server": {GetCertificate: func(h *tls.ClientHelloInfo) (*tls.Certificate, error) { return expiring, h.Context().Err() }},
+		"client": {GetClientCertificate: func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) { return expiring, r.Context().Err() }},
+	} {
+		config := &admin.Config{Server: s.Server(), Certificates: map[string]*tls.Config{name: settings}}
+		if got := scraped(t, config, "driftless_certificate_expiry_timestamp_seconds", name); got == 0 {
+			t.Errorf("%s: got no expiry, want that of the callback's certificate", name)
+		}
+	}
+}
+
 func TestTheStatusOfAnEmbeddedServerWarnsOfAnExpiringCertificateWithoutAScrape(t *testing.T) {
 	s := startEmbedded(t, nil)
 	startAdmin(t, &admin.Config{
