@@ -78,6 +78,8 @@ class Client:
                 self._fail_over(error, since, self.timeout)
 
     def put(self, key: str, value: bytes, **condition: int) -> int:
+        if len(value) > 1 << 20:  # A server would hang up during the upload, which looks like a reason to retry.
+            raise Refused({"reason": "VALUE_TOO_LONG", "message": f"the value has {len(value)} bytes, over 1 MiB"})
         return int(self.change("PUT", "/v1/keys/" + quote(key, safe=""), value, **condition)["revision"])
 
     def change(self, method: str, path: str, body: bytes = b"", **query: int) -> Any:

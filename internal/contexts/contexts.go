@@ -48,7 +48,10 @@ func StateDirectory() (string, error) {
 		return filepath.Join(state, "driftless"), err
 	}
 	home, err := os.UserHomeDir()
-	return filepath.Join(home, ".local", "state", "driftless"), err
+	if err != nil {
+		return "", fmt.Errorf("%w: set HOME or XDG_STATE_HOME to find the contexts, or User= in a systemd unit", err)
+	}
+	return filepath.Join(home, ".local", "state", "driftless"), nil
 }
 
 // Path returns the file of a context.

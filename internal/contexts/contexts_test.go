@@ -3,6 +3,7 @@ package contexts
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -21,5 +22,17 @@ func TestAContextWithAnUnknownFieldIsRefused(t *testing.T) {
 	}
 	if _, err := Load("misspelt"); err == nil || !strings.Contains(err.Error(), "cacert") {
 		t.Errorf("got %v, want an error that names the field cacert", err)
+	}
+}
+
+func TestAMissingHomeDirectoryIsReportedWithAdvice(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems keep the contexts elsewhere")
+	}
+	t.Setenv("XDG_STATE_HOME", "")
+	t.Setenv("HOME", "")
+	const want = "set HOME or XDG_STATE_HOME"
+	if _, err := StateDirectory(); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }

@@ -40,15 +40,20 @@ func ItemOf(from *api.Item, withValue bool) Item {
 	return item
 }
 
-// ownEntry reads a key that Driftless has written. A key that expires gets its whole time to live again.
+// ownEntry reads a key that Driftless has written. A key that expires gets its whole time to live again. It
+// returns nil for the progress line that ends the output of /v1/list.
 func ownEntry(text []byte) (*api.Change, error) {
 	var line struct {
 		Reading
-		Delete bool `json:"delete"` // The line may be a change of a transaction.
+		Delete   bool `json:"delete"` // The line may be a change of a transaction.
+		Progress bool `json:"progress"`
 	}
 	line.TTL = "forever"
 	if err := Decode(text, &line); err != nil {
 		return nil, err
+	}
+	if line.Progress && line.Key == "" {
+		return nil, nil
 	}
 	if line.Delete || line.Deleted {
 		return nil, fmt.Errorf("an import can't delete %q", line.Key)

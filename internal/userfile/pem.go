@@ -14,7 +14,8 @@ import (
 // Authorities are the CA certificates in a file.
 type Authorities struct {
 	Certificates []*x509.Certificate
-	// Unreadable counts the certificates that begin in the file, and can't be parsed.
+	// Unreadable counts the certificates that begin in the file, and can't be parsed. OpenSSL's TRUSTED
+	// CERTIFICATE is among them.
 	Unreadable int
 }
 
@@ -46,7 +47,8 @@ func parseAuthorities(text []byte) (found Authorities) {
 			found.Certificates = append(found.Certificates, one)
 		}
 	}
-	found.Unreadable = bytes.Count(text, []byte("BEGIN CERTIFICATE-")) - len(found.Certificates)
+	begun := bytes.Count(text, []byte("BEGIN CERTIFICATE-")) + bytes.Count(text, []byte("BEGIN TRUSTED CERTIFICATE-"))
+	found.Unreadable = begun - len(found.Certificates)
 	return found
 }
 

@@ -56,6 +56,7 @@ func TestEveryAuthorityOfABundleIsReadOrCounted(t *testing.T) {
 		"mixed encodings":       {text: must(utf16.String(one)) + one + must(utf16.String(one)), read: 3},
 		"a key among them":      {text: one + key + one, read: 2},
 		"one cut short":         {text: one + one[:100], read: 1, unreadable: 1},
+		"one in OpenSSL's form": {text: one + strings.ReplaceAll(one, " CERTIFICATE", " TRUSTED CERTIFICATE"), read: 1, unreadable: 1},
 		"one indented":          {text: "  " + one + one, read: 1, unreadable: 1},
 	} {
 		got, err := ReadAuthorities(save(t, "ca.pem", c.text))

@@ -116,6 +116,7 @@ c = Client(sys.argv[1:])
 for request in (
     lambda: c.get("shop/none"),
     lambda: c.put("shop/none", b"", revision=7),
+    lambda: c.put("shop/none", bytes(10 << 20)),
     lambda: c.change("DELETE", "/v1/keys/other"),
     lambda: c.list_keys("other"),
     lambda: next(c.watch("other", 0)),
@@ -137,7 +138,7 @@ func TestThePythonClientWritesAndSeesEachChangeOnce(t *testing.T) {
 	}
 	c := startWithRules(t, folder)
 	got, err := shell(t, folder, python+"refusals.py "+c.Services[c.Follower()].Address()).Output()
-	if want := "NOT_FOUND MISMATCH NOT_ALLOWED NOT_ALLOWED NOT_ALLOWED "; err != nil || string(got) != want {
+	if want := "NOT_FOUND MISMATCH VALUE_TOO_LONG NOT_ALLOWED NOT_ALLOWED NOT_ALLOWED "; err != nil || string(got) != want {
 		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
 	writeUnderFaults(t, c, folder, python+"put.py")

@@ -15,7 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/service/internal/fixtures"
 )
 
-func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
+func TestAPutWhoseValueNeverArrivesTimesOut(t *testing.T) {
 	fixtures.WithCluster(t, 1, fixtures.ShortLog, func(c *fixtures.Cluster) {
 		t := c.T
 		client, err := c.Network.Dialer("client")(c.Ctx, memhosts.Address(1))
@@ -27,8 +27,8 @@ func TestAPutWhoseValueNeverArrivesEnds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if response.StatusCode != http.StatusBadRequest {
-			t.Error(response.Status)
+		if response.StatusCode != http.StatusGatewayTimeout {
+			t.Errorf("got %s, want 504", response.Status)
 		}
 		_ = response.Body.Close()
 		_ = client.Close()

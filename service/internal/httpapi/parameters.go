@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -117,6 +119,8 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int) ([]byte, error)
 	case len(body) >= limit:
 		return nil, apierror.New(protocol.ValueTooLong,
 			fmt.Sprintf("the body is longer than %d bytes: split it over several keys or commands", limit))
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return nil, apierror.New(protocol.TimedOut, fmt.Sprintf("nothing was done: the body has not arrived within %v", gatewayTimeout))
 	}
 	return nil, apierror.New(protocol.BadRequest, err.Error())
 }

@@ -96,8 +96,8 @@ func (m *Mux) OpenConnections() int64 { return m.limit.open.Load() }
 // chooses for individual clients.
 func withProtocols(settings *tls.Config) *tls.Config {
 	settings = settings.Clone()
-	// The protocols are in order of preference.
-	settings.NextProtos = []string{"http/1.1", "h2"}
+	// The protocols are in order of preference. The handshake would fail for a client that offers none of them.
+	settings.NextProtos = []string{"http/1.1", "h2", "http/1.0"}
 	if choose := settings.GetConfigForClient; choose != nil {
 		settings.GetConfigForClient = func(client *tls.ClientHelloInfo) (*tls.Config, error) {
 			chosen, err := choose(client)
@@ -192,7 +192,7 @@ func (m *Mux) detectProtocol(ctx context.Context, connection net.Conn) (net.Conn
 		switch secured.ConnectionState().NegotiatedProtocol {
 		case "h2":
 			return secured, m.grpc, secured.SetDeadline(time.Time{})
-		case "http/1.1":
+		case "http/1.1", "http/1.0":
 			return secured, m.http, secured.SetDeadline(time.Time{})
 		}
 		// The client offers no protocol, so its first bytes have to tell.

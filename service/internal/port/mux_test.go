@@ -159,6 +159,7 @@ func TestAConnectionReachesTheServerOfItsProtocolWithAllItsBytes(t *testing.T) {
 		"plaintext HTTP":            {nil, nil, "PUT", "HTTP"},
 		"TLS with HTTP/2":           {plain, []string{"h2"}, "", "gRPC"},
 		"TLS with both":             {plain, []string{"h2", "http/1.1"}, "", "HTTP"},
+		"TLS with HTTP/1.0":         {plain, []string{"http/1.0"}, "", "HTTP"},
 		"TLS without an offer":      {plain, nil, http2Preface, "gRPC"},
 		"settings for this client":  {chosen, []string{"h2"}, "", "gRPC"},
 		"no settings for it itself": {declined, []string{"h2"}, "", "gRPC"},

@@ -71,7 +71,8 @@ func (c *InUse) problems(now time.Time) []certificateProblem {
 	}
 	if count := c.Reloader.UnreadableAuthorities(); count > 0 {
 		found = append(found, certificateProblem{severity: impaired, message: fmt.Sprintf(
-			"%s has %s that can't be read: copy the file again", c.AuthorityFile, wording.Plural(uint64(count), "certificate"))})
+			"%s has %s that can't be read: copy the file again, or convert a TRUSTED CERTIFICATE in it with 'openssl x509'",
+			c.AuthorityFile, wording.Plural(uint64(count), "certificate"))})
 	}
 	// While an authority is being replaced, the file holds the old one and the new one.
 	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
