@@ -134,6 +134,8 @@ func (e *pieceEncoder) fields(message proto.Message) {
 		}
 		e.standard(&api.PipelineResponse{Cluster: m.GetCluster(), Running: m.GetRunning()})
 	}
+	// A forwarded response may have fields of a newer release, which proto.Size has counted.
+	e.open = append(e.open, message.ProtoReflect().GetUnknown()...)
 }
 
 // standard leaves the fields of a message to the standard encoder.

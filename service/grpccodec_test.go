@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc/encoding"
 	grpcproto "google.golang.org/grpc/encoding/proto"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -17,6 +18,10 @@ import (
 // fill sets most fields of a message at random. It finds the fields by reflection, and so also sets those that the API
 // gains later.
 func fill(message protoreflect.Message, random *rand.Rand) {
+	if random.IntN(4) == 0 {
+		const newerField = 1000
+		message.SetUnknown(protowire.AppendVarint(protowire.AppendTag(nil, newerField, protowire.VarintType), random.Uint64()))
+	}
 	fields := message.Descriptor().Fields()
 	for _, i := range random.Perm(fields.Len()) { // The last field that is set wins a oneof.
 		field := fields.Get(i)
