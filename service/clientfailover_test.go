@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
+	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
@@ -29,6 +31,11 @@ type clientFault struct {
 	prepare    func(*fixtures.Cluster) (_ *countedClient, strike func())
 	within     time.Duration // after which the client is served again
 	valueBytes int
+
+	// These fields are set only if the cluster is slow.
+	syncTime time.Duration
+	lockTTL  time.Duration // A lock with this TTL must survive. The default is ten seconds.
+	resends  int64         // The client may resend the writes that are waiting so many times, however long the slowness lasts.
 }
 
 const failoverBound = 5 * time.Second
@@ -51,11 +58,13 @@ var clientFaults = map[string]clientFault{
 	"a server freezes behind a TCP balancer": {within: 2 * failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
 		var turn atomic.Uint32
 		first := c.Leader()
+		c.Network.BufferBytes = 4 << 20 // The balancer keeps reading from the client.
 		return clientOfBalancer(c, func() raft.ID { return (first+raft.ID(turn.Add(1))+1)%3 + 1 }), func() { freeze(c, first) }
 	}},
 	"a server freezes behind a gRPC balancer": behindStreamBalancer((*fixtures.Cluster).Leader, func(raft.ID) streamPolicy {
 		return inTurn()
 	}),
+	"the leader freezes behind an unlucky gRPC balancer":       behindStreamBalancer((*fixtures.Cluster).Leader, leadingRequestsTo),
 	"the leader freezes behind a sticky balancer":              behindStreamBalancer((*fixtures.Cluster).Leader, stickingTo),
 	"a follower freezes behind a sticky balancer":              behindStreamBalancer((*fixtures.Cluster).Follower, stickingTo),
 	"a server freezes behind a balancer that hides the status": behindStreamBalancer((*fixtures.Cluster).Leader, hidingTheStatusOf),
@@ -74,6 +83,17 @@ func behindStreamBalancer(choose func(*fixtures.Cluster) raft.ID, policy func(fr
 }
 
 func stickingTo(id raft.ID) streamPolicy { return func(string) raft.ID { return id } }
+
+// leadingRequestsTo takes the servers in turn, except that each stream of requests happens to go to one server.
+func leadingRequestsTo(id raft.ID) streamPolicy {
+	next := inTurn()
+	return func(method string) raft.ID {
+		if method == api.KeyValue_Pipeline_FullMethodName {
+			return id
+		}
+		return next(method)
+	}
+}
 
 func hidingTheStatusOf(id raft.ID) streamPolicy {
 	return func(method string) raft.ID {
@@ -102,105 +122,98 @@ func narrowLinks(c *fixtures.Cluster, bytesPerSecond time.Duration) {
 	}
 }
 
-// A failoverCell is one use of a client under one fault.
-type failoverCell struct {
-	*fixtures.Cluster
-	clientFault
-
-	through *countedClient
-	strike  func()
+// A clientRoute is a way in which a client reaches the cluster.
+type clientRoute struct {
+	connect   func(*fixtures.Cluster) *countedClient
+	mayResend bool // The route has a load balancer that understands gRPC, or a member that forwards.
 }
 
-// clientUses are the columns of the table.
-var clientUses = map[string]func(*failoverCell){
-	"a call with a long deadline": func(c *failoverCell) {
-		c.strike()
-		ctx := fixtures.WithTimeout(c.Cluster, c.within)
-		expect.Success(c, expect.ErrOf(c.through.Put(ctx, "a", make([]byte, c.valueBytes))))
-		_, _, err := c.through.Get(ctx, "a", client.Linearizable)
-		expect.Success(c, err)
-	},
-	"calls with a short deadline": func(c *failoverCell) {
-		c.strike()
-		end := time.Now().Add(c.within)
-		for err := c.read("a", client.Linearizable); err != nil; err = c.read("a", client.Linearizable) {
-			if time.Now().After(end) {
-				c.Fatalf("got %v, want a response within %v", err, c.within)
+var clientRoutes = map[string]clientRoute{
+	"at the members' addresses":               {connect: clientOfMembers},
+	"behind a TCP balancer, at the leader":    {connect: tunnelToLeader},
+	"behind a TCP balancer, at a follower":    {mayResend: true, connect: tunnelToFollower},
+	"behind a gRPC balancer":                  streamRoute((*fixtures.Cluster).Leader, func(raft.ID) streamPolicy { return inTurn() }),
+	"behind a sticky balancer, at the leader": streamRoute((*fixtures.Cluster).Leader, stickingTo),
+	"behind a sticky balancer, at a follower": streamRoute((*fixtures.Cluster).Follower, stickingTo),
+	"behind a balancer that hides the status": streamRoute((*fixtures.Cluster).Leader, hidingTheStatusOf),
+}
+
+func streamRoute(choose func(*fixtures.Cluster) raft.ID, policy func(raft.ID) streamPolicy) clientRoute {
+	return clientRoute{mayResend: true, connect: func(c *fixtures.Cluster) *countedClient {
+		through, _ := clientOfStreamBalancer(c, policy(choose(c)))
+		return through
+	}}
+}
+
+// These are the manual's limits on what a client resends until it has learned that a cluster is slow.
+const (
+	resendingTime = 15 * time.Second
+	maxResends    = 10
+)
+
+// slowClusters returns the rows in which no server fails, but every sync is slow. A write may wait for the sync before its
+// own, and a caller may need two writes in a row, such as for a new session.
+func slowClusters() map[string]clientFault {
+	rows := map[string]clientFault{}
+	for syncTime, lockTTL := range map[time.Duration]time.Duration{600 * time.Millisecond: 10 * time.Second, 2 * time.Second: time.Minute} {
+		for name, route := range clientRoutes {
+			row := clientFault{syncTime: syncTime, lockTTL: lockTTL, within: time.Second + 4*syncTime}
+			if route.mayResend {
+				row.within += resendingTime
+				row.resends = maxResends
 			}
-			time.Sleep(300 * time.Millisecond)
+			row.prepare = func(c *fixtures.Cluster) (*countedClient, func()) {
+				return route.connect(c), func() { slowSyncs(c, syncTime) }
+			}
+			rows[fmt.Sprint("syncs take ", syncTime, " ", name)] = row
 		}
-	},
-	"a long-lived reader": func(c *failoverCell) {
-		cancelled, cancel := context.WithCancel(c.Context())
-		cancel()
-		for range 15 { // The context of an application's handler may have ended before the call.
-			for _, ctx := range []context.Context{c.Context(), cancelled} {
-				_, _, _ = c.through.Get(ctx, "a", client.Stale(0))
-			}
-			time.Sleep(4 * time.Second)
-		}
-		c.strike()
-		_, _, err := c.through.Get(fixtures.WithTimeout(c.Cluster, c.within), "a", client.Stale(0))
-		expect.Success(c, err)
-	},
-	"a watch": (*failoverCell).watch,
-	"a watch beside reads": func(c *failoverCell) {
-		expect.Success(c, expect.ErrOf(c.through.Put(c.Ctx, "read", make([]byte, 5000))))
-		go func() {
-			for ; c.Context().Err() == nil; time.Sleep(100 * time.Millisecond) {
-				_ = c.read("read", client.Stale(0)) // Only the traffic matters.
-			}
-		}()
-		c.watch()
-	},
-	"a lock": func(c *failoverCell) {
-		lock, err := c.through.Lock(c.Context(), "lock", nil, 10*time.Second)
-		expect.Success(c, err)
-		time.Sleep(3900 * time.Millisecond) // The fault begins just before a renewal.
-		c.strike()
-		time.Sleep(20 * time.Second)
-		expect.Success(c, context.Cause(lock.Context()))
-	},
+	}
+	return rows
 }
 
-func (c *failoverCell) read(key string, freshness client.Freshness) error {
-	ctx, cancel := context.WithTimeout(c.Context(), 150*time.Millisecond)
-	defer cancel()
-	_, _, err := c.through.Get(ctx, key, freshness)
-	return err
-}
-
-// watch has three watches, so that one of them is at the server that fails.
-func (c *failoverCell) watch() {
-	watched := []*follower{follow(c.Cluster, c.through), follow(c.Cluster, c.through), follow(c.Cluster, c.through)}
-	c.strike()
-	end := time.Now().Add(c.within)
-	revision, err := c.NewClient().Put(c.Ctx, "a", make([]byte, c.valueBytes/len(watched)))
-	expect.Success(c, err)
-	time.Sleep(time.Until(end))
-	for _, f := range watched {
-		expect.Success(c, f.hasSeen(revision))
+func slowSyncs(c *fixtures.Cluster, syncTime time.Duration) {
+	for id := range c.Services {
+		c.Disk(id).SetDelay(func(o memfs.Operation) time.Duration {
+			if o.Kind != memfs.Sync {
+				return 0
+			}
+			return delayOfFile(o, syncTime)
+		})
 	}
 }
 
 func TestAClientFailsOverInTimeAndWithFewConnections(t *testing.T) {
-	for faultName, fault := range clientFaults {
+	rows := slowClusters()
+	maps.Copy(rows, clientFaults)
+	for faultName, fault := range rows {
 		for useName, use := range clientUses {
 			t.Run(faultName+"/"+useName, func(t *testing.T) {
 				t.Parallel()
-				fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
-					cell, begun := &failoverCell{Cluster: c, clientFault: fault}, time.Now()
-					cell.through, cell.strike = fault.prepare(c)
-					change(c, cell.through.Client)
-					change(c, cell.through.Client)
-					use(cell)
-					if got, most := cell.through.opened.Load(), 10+int64(time.Since(begun)/(4*time.Second)); got > most {
-						c.Errorf("got %d connections, want at most %d", got, most)
-					}
-					c.Network.Heal()
-				})
+				fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) { fault.meet(c, use) })
 			})
 		}
+	}
+}
+
+// meet runs one cell of the table, and checks what holds for every use of a client.
+func (f clientFault) meet(c *fixtures.Cluster, use func(*failoverCell)) {
+	cell, begun := &failoverCell{Cluster: c, clientFault: f}, time.Now()
+	defer func() {
+		c.Network.Heal()
+		if f.syncTime > 0 {
+			slowSyncs(c, 0)
+			time.Sleep(3 * f.syncTime)
+		}
+	}()
+	cell.through, cell.strike = f.prepare(c)
+	change(c, cell.through.Client)
+	change(c, cell.through.Client)
+	use(cell)
+	if got, most := cell.through.opened.Load(), 10+int64(time.Since(begun)/(4*time.Second)); got > most {
+		c.Errorf("got %d connections, want at most %d", got, most)
+	}
+	if got, most := cell.through.marks.Load(), cell.mostCopies(); f.syncTime > 0 && got > most {
+		c.Errorf("got %d copies of the writes, want at most %d", got, most)
 	}
 }
 
@@ -244,8 +257,8 @@ func TestLargeValuesCrossAVeryNarrowLinkOnceOnEveryRoute(t *testing.T) {
 			only := memhosts.Address(c.Follower())
 			return newCountedClient(c, []string{only}, func(address string) string { return map[string]string{only: only}[address] })
 		},
-		"a tunnel to a follower": func(c *fixtures.Cluster) *countedClient { return tunnelTo(c, c.Follower()) },
-		"a tunnel to the leader": func(c *fixtures.Cluster) *countedClient { return tunnelTo(c, c.Leader()) },
+		"a tunnel to a follower": tunnelToFollower,
+		"a tunnel to the leader": tunnelToLeader,
 	} {
 		for _, values := range []int{1, 3} {
 			t.Run(fmt.Sprint(values, " through ", name), func(t *testing.T) {
@@ -270,6 +283,9 @@ func TestLargeValuesCrossAVeryNarrowLinkOnceOnEveryRoute(t *testing.T) {
 		}
 	}
 }
+
+func tunnelToLeader(c *fixtures.Cluster) *countedClient   { return tunnelTo(c, c.Leader()) }
+func tunnelToFollower(c *fixtures.Cluster) *countedClient { return tunnelTo(c, c.Follower()) }
 
 func tunnelTo(c *fixtures.Cluster, id raft.ID) *countedClient {
 	return clientOfBalancer(c, func() raft.ID { return id })

@@ -43,7 +43,11 @@ const (
 type countedClient struct {
 	*client.Client
 	dials, opened, closed, written, read atomic.Int64
+	marks                                atomic.Int64 // This counts how often countedMark was written.
 }
+
+// countedMark is put into the values whose copies a test counts.
+var countedMark = []byte("<counted>")
 
 type countedConnection struct {
 	net.Conn
@@ -53,6 +57,7 @@ type countedConnection struct {
 
 func (c *countedConnection) Write(data []byte) (int, error) {
 	c.of.written.Add(int64(len(data)))
+	c.of.marks.Add(int64(bytes.Count(data, countedMark)))
 	return c.Conn.Write(data)
 }
 
