@@ -38,10 +38,11 @@ type pipeline struct {
 	waiting   map[uint64]*call // calls without an answer, by number
 	ticks     int              // since the pipeline was opened
 	// A stall belongs to the stream, and not to its callers, who may all give up before the stall is noticed.
-	isOwed    bool // The server has sent nothing since some request, whether or not its caller still waits.
-	owedAt    int  // the tick of that request or, if calls still wait, of the last response
-	owedBytes int  // that were sent since
-	askedAt   int  // the tick of the last request
+	isOwed    bool      // The server has sent nothing since some request, whether or not its caller still waits.
+	owedAt    int       // the tick of that request or, if calls still wait, of the last response
+	owedSince time.Time // the exact time of the same, so that the last response does not count as a sign of life after it
+	owedBytes int       // that were sent since
+	askedAt   int       // the tick of the last request
 	isRetired bool
 	broken    *Error // why the pipeline has ended; nil: it has not
 

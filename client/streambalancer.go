@@ -6,11 +6,12 @@ import "time"
 // a balancer when statuses on one socket name different servers. Behind it, the status of one stream says nothing about
 // another, and a new stream is as good as a new connection.
 
-// streamPatience returns how long a stream may stall, after some were given up during the present trouble. If new
-// streams do no better, the cluster is probably slow, and each repetition adds to its load.
-func streamPatience(givenUp int32) time.Duration {
+// streamPatience returns how long a stream may stall, after some were given up during the present trouble. The first
+// streams get the time that their route calls for. If new streams do no better, the cluster is probably slow, and each
+// repetition adds to its load, so the time doubles.
+func streamPatience(first time.Duration, givenUp int32) time.Duration {
 	const doublingsMax = 6
-	return firstStreamPatience << min(max(0, givenUp+1-quickStreams), doublingsMax)
+	return min(first<<min(max(0, givenUp+1-quickStreams), doublingsMax), slowRequestTimeout)
 }
 
 // leaveIfRefused leaves further calls to a new pipeline, if its server has refused a call and a balancer may choose a

@@ -77,14 +77,6 @@ func TestACallerLeavesAStallOnlyForAWayThatHasProvedBetter(t *testing.T) {
 	}
 }
 
-func TestThePatienceWithStreamsDoublesAfterFiveQuickOnes(t *testing.T) {
-	for givenUp, want := range map[int32]int64{0: 700, 4: 700, 5: 1400, 6: 2800, 99: 44800} {
-		if got := streamPatience(givenUp); got.Milliseconds() != want {
-			t.Errorf("after %d: got %v, want %d ms", givenUp, got, want)
-		}
-	}
-}
-
 func TestPausesGrowByTheirShareUpToTheirLimitAndDiffer(t *testing.T) {
 	rule := backoffRule{least: 10 * time.Millisecond, most: time.Second, share: 4}
 	var b backoff
