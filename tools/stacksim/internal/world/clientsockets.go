@@ -1,6 +1,7 @@
 package world
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -51,16 +52,23 @@ type clientSocket struct {
 	server *Process // nil for a balancer of streams, or a server of another cluster
 
 	isCounted, isClosed bool
-	isDismissed         bool // Its server was stopping when it last answered.
+	isDismissed         bool // Its server was stopping when it last answered, or has answered with a TLS alert.
 }
 
 // Read implements [net.Conn].
 func (s *clientSocket) Read(into []byte) (int, error) {
 	count, err := s.Conn.Read(into)
 	if count > 0 {
-		s.isDismissed = s.server != nil && s.server.isStopping
+		s.isDismissed = (s.server != nil && s.server.isStopping) || endsWithAlert(into[:count])
 	}
 	return count, err
+}
+
+// endsWithAlert reports whether the last record of some TLS 1.3 data is an alert, which ends the connection. The record is
+// encrypted, but no other record has only two bytes of content.
+func endsWithAlert(data []byte) bool {
+	const header, sealedBytes = "\x17\x03\x03\x00\x13", 0x13
+	return len(data) > sealedBytes && bytes.HasSuffix(data[:len(data)-sealedBytes], []byte(header))
 }
 
 // Write implements [net.Conn]. It counts a connection with its first write, since a dial that has lost a race costs the
