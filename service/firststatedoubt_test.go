@@ -13,7 +13,7 @@ import (
 )
 
 // The third member meets peers that have left their initial state, so it can know that its own copy is in doubt.
-func TestALateMemberShowsNoCopyOfItsOwnAfterItsPeersHaveRestarted(t *testing.T) {
+func TestALateMemberNeverServesItsOwnCopyOnceItHasMetRestartedPeers(t *testing.T) {
 	rows := strings.Repeat("r", 4<<20)
 	withLedgerFiles(t, [3]string{}, [3]string{rows + " ours", rows + " ours", rows + " mine"}, func(l *ledgerFiles) {
 		l.Start()

@@ -12,15 +12,15 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// A datedFSM learns the time of a snapshot from the sink's ID, which hashicorp/raft forms as TERM-INDEX-MILLISECONDS.
-type datedFSM struct{ milliseconds int64 }
+// An idReadingFSM learns the time of a snapshot from the sink's ID, which hashicorp/raft forms as TERM-INDEX-MILLISECONDS.
+type idReadingFSM struct{ milliseconds int64 }
 
-func (*datedFSM) Apply(*hraft.Log) any                   { return nil }
-func (f *datedFSM) Snapshot() (hraft.FSMSnapshot, error) { return f, nil }
-func (*datedFSM) Restore(io.ReadCloser) error            { return nil }
-func (*datedFSM) Release()                               {}
+func (*idReadingFSM) Apply(*hraft.Log) any                   { return nil }
+func (f *idReadingFSM) Snapshot() (hraft.FSMSnapshot, error) { return f, nil }
+func (*idReadingFSM) Restore(io.ReadCloser) error            { return nil }
+func (*idReadingFSM) Release()                               {}
 
-func (f *datedFSM) Persist(sink hraft.SnapshotSink) error {
+func (f *idReadingFSM) Persist(sink hraft.SnapshotSink) error {
 	var term, index uint64
 	if _, err := fmt.Sscanf(sink.ID(), "%d-%d-%d", &term, &index, &f.milliseconds); err != nil {
 		return fmt.Errorf("the snapshot's ID is %q: %w", sink.ID(), err)
@@ -30,7 +30,7 @@ func (f *datedFSM) Persist(sink hraft.SnapshotSink) error {
 
 func TestAnFSMCanReadTheTimeFromItsSnapshotsID(t *testing.T) {
 	for _, background := range []bool{false, true} {
-		fsm, before := new(datedFSM), time.Now().UnixMilli()
+		fsm, before := new(idReadingFSM), time.Now().UnixMilli()
 		machine := hashicorp.New(hashicorp.Config{FSM: fsm, BackgroundPersist: background})
 		err := statemachine.WriteState(statemachine.Freeze(machine), io.Discard)
 		if after := time.Now().UnixMilli(); err != nil || fsm.milliseconds < before || fsm.milliseconds > after {
