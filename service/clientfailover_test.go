@@ -15,7 +15,6 @@ import (
 
 	"github.com/driftless-raft/driftless/api"
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/harness/memfs"
 	"github.com/driftless-raft/driftless/internal/harness/memhosts"
 	"github.com/driftless-raft/driftless/internal/harness/memnet"
 	"github.com/driftless-raft/driftless/internal/harness/slow"
@@ -163,7 +162,7 @@ func slowClusters() map[string]clientFault {
 				row.resends = maxResends
 			}
 			row.prepare = func(c *fixtures.Cluster) (*countedClient, func()) {
-				return route.connect(c), func() { slowSyncs(c, syncTime) }
+				return route.connect(c), func() { slowAllSyncs(c, syncTime) }
 			}
 			rows[fmt.Sprint("syncs take ", syncTime, " ", name)] = row
 		}
@@ -171,14 +170,9 @@ func slowClusters() map[string]clientFault {
 	return rows
 }
 
-func slowSyncs(c *fixtures.Cluster, syncTime time.Duration) {
+func slowAllSyncs(c *fixtures.Cluster, syncTime time.Duration) {
 	for id := range c.Services {
-		c.Disk(id).SetDelay(func(o memfs.Operation) time.Duration {
-			if o.Kind != memfs.Sync {
-				return 0
-			}
-			return delayOfFile(o, syncTime)
-		})
+		slowSyncs(syncTime)(c, id)
 	}
 }
 
@@ -201,7 +195,7 @@ func (f clientFault) meet(c *fixtures.Cluster, use func(*failoverCell)) {
 	defer func() {
 		c.Network.Heal()
 		if f.syncTime > 0 {
-			slowSyncs(c, 0)
+			slowAllSyncs(c, 0)
 			time.Sleep(3 * f.syncTime)
 		}
 	}()

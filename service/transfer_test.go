@@ -178,14 +178,8 @@ func TestATransferSucceedsIfItsTargetIsOnlySlow(t *testing.T) {
 		return c.Network.Heal
 	}
 	allDisksSlow := func(c *fixtures.Cluster, _ raft.ID) func() {
-		for id := range c.Services {
-			slowSyncs(2*time.Second)(c, id)
-		}
-		return func() {
-			for id := range c.Services {
-				c.Disk(id).SetDelay(nil)
-			}
-		}
+		slowAllSyncs(c, 2*time.Second)
+		return func() { slowAllSyncs(c, 0) }
 	}
 	for name, slowDown := range map[string]voterFault{
 		"round trips of 300 ms": farAway, "syncs of two seconds": slowSyncs(2 * time.Second), "such syncs everywhere": allDisksSlow,
