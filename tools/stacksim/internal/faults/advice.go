@@ -72,10 +72,10 @@ var (
 )
 
 // outlastsRepair reports whether a finding may remain in a cluster that has no defect.
-func (w *wreck) outlastsRepair(f clusterview.Finding) bool {
+func (in *injector) outlastsRepair(f clusterview.Finding) bool {
 	return slices.Contains(lingering, f.Kind) ||
-		(f.Kind == problems.FailingRequests.Name && w.clients.HasSmallQuota()) ||
-		(f.Kind == problems.RefusedCertificates.Name && w.clients.HasExpiredTenant())
+		(f.Kind == problems.FailingRequests.Name && in.clients.HasSmallQuota()) ||
+		(f.Kind == problems.RefusedCertificates.Name && in.clients.HasExpiredTenant())
 }
 
 // followAdvice does what the status says until that finds nothing wrong, and is right about it.

@@ -32,6 +32,10 @@ func (f *fault) rejoin(m *world.Machine) {
 	if f.Plan.Cluster.AutoJoin {
 		return
 	}
+	if f.Plan.Cluster.Invites && f.oneIn(2) {
+		f.invite(m)
+		return
+	}
 	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasTakenPart() { // A second operator may have added it already.
 		f.forgetRules(m)
 	}
@@ -67,14 +71,71 @@ func (f *fault) forgetRules(m *world.Machine) {
 // admit repeats a command until it reports that a server has a part, and checks that.
 func (f *fault) admit(name string, m *world.Machine, part model.Part, do procedure) {
 	reported := f.Model.ChangeMembers(name)
+	f.failToLoad(m, func() { _ = f.command(name, do) })
 	f.twin(func(second *fault) error { return second.command(name, do) })
 	f.insist(name, do)
 	reported(m.Self, part, model.Voter)
 }
 
+// invite has a program call Invite, mostly at the leader, until that has succeeded.
+func (f *fault) invite(m *world.Machine) {
+	reported := f.Model.ChangeMembers("Invite")
+	attempt := func() error {
+		err := server.ErrClosed
+		anyone := plan.OneOf(f.random, f.Members()...)
+		at := plan.OneOf(f.random, cmp.Or(f.Leader(), anyone), anyone)
+		at.RunInProcess(5*time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
+			err = s.Server().Invite(ctx, raft.ID(m.ID), m.PeerAddress())
+			f.Logf(at.Name, "Invite HAS ENDED: %v", err)
+		})
+		return err
+	}
+	f.failToLoad(m, func() { _ = attempt() })
+	f.Await(result.Recovers, "the invitation of "+m.Name, attempt)
+	f.Result.Events["invitations"]++
+	time.Sleep(100 * time.Millisecond) // The model learns of a change when a server next turns its loop.
+	reported(m.Self, model.Voter)
+}
+
+// failToLoad sometimes makes a first attempt to add a new server, whose state machine can't load the cluster's snapshot. Such
+// a server must not get a vote, because it stops and then counts against the quorum.
+func (f *fault) failToLoad(m *world.Machine, attempt func()) {
+	c := &f.Plan.Cluster
+	if c.Machine == plan.Store || c.Machine == plan.Typed || m.HasState || f.Plan.Diagnose || f.oneIn(4) {
+		return
+	}
+	for _, other := range without(f.Members(), m) {
+		other.Compact()
+	}
+	time.Sleep(200 * time.Millisecond) // By then the logs are cut, so that the new server needs a snapshot.
+	m.FailsToLoad = true
+	endDiskFault := m.BeginDiskFault()
+	attempt()
+	if m.HasTakenPart() && !m.HasState {
+		f.Result.Events["new servers that fail to load the state"]++
+		f.Evaluate(result.Members)
+		if f.Model.IsVoter(m.Self) {
+			f.Fail(result.Members, "%s has become a voter without having loaded the state", m.Name)
+		}
+	}
+	m.FailsToLoad = false
+	endDiskFault()
+	f.Disturb(0)
+}
+
+// prepareToRetire precedes the permanent loss of an address. If that may be the only address that a client was given, the
+// client must first have learned the members, which takes it up to five seconds in a new cluster.
+func (f *fault) prepareToRetire() {
+	if f.Plan.Entry == plan.SomeAddresses {
+		f.clients.AwaitService()
+		time.Sleep(6 * time.Second)
+	}
+	f.awaitTwins()
+}
+
 // die has a server fail for good, often just after a write to its disk. The others must serve without it.
 func (f *fault) die() {
-	f.awaitTwins()
+	f.prepareToRetire()
 	dead, heir := f.servers[0], f.Spare()
 	dead.AwaitDiskWrites(f.random.IntN(8), time.Second)
 	id, release := dead.ID, dead.PowerOff()
@@ -97,6 +158,10 @@ func (f *fault) die() {
 }
 
 func (f *fault) add(m *world.Machine) {
+	if f.Plan.Cluster.Invites && f.oneIn(2) {
+		f.invite(m)
+		return
+	}
 	f.admit("add", m, model.Voter, func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Add(ctx, serversOf(m)[0], false))
 	})
@@ -145,7 +210,7 @@ func (f *fault) byProgram(name string, member raft.Member, part model.Part, do f
 // move puts a member on the spare machine. Either its disk moves with it, or it is replaced, and the old machine comes
 // back for a while as if nothing had happened.
 func (f *fault) move() {
-	f.awaitTwins()
+	f.prepareToRetire()
 	from, to := f.servers[0], f.Spare()
 	id, release := from.ID, plan.OneOf(f.random, from.Stop, from.PowerOff)()
 	from.ID = 0
@@ -166,7 +231,7 @@ func (f *fault) move() {
 
 // addAndRemove adds the spare machine, and then removes a member, which keeps running for a while.
 func (f *fault) addAndRemove() {
-	f.awaitTwins()
+	f.prepareToRetire()
 	added, learner := f.Spare(), f.oneIn(2)
 	added.Employ(uint32(len(f.Machines) + f.Number))
 	if !learner && f.oneIn(2) {

@@ -77,7 +77,6 @@ func (m *Model) CheckAllowed(what any, h *Holder, since time.Duration, revision 
 	if m.Generation() == 0 && at < len(steps) {
 		since = max(since, steps[at].at)
 	}
-	m.judge.Evaluate(result.Access)
 	if !m.MayAllow(h, since, needs...) {
 		m.judge.Fail(result.Access, "%v was answered, though %+v has not been allowed %+v since %v", what, *h, needs, since)
 	}

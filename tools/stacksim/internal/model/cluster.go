@@ -267,9 +267,12 @@ func (m *Model) TermOf(index uint64) uint64 {
 	return 0
 }
 
-// WasRepeated reports whether a session has kept a put from being applied again.
-func (m *Model) WasRepeated(put *Command) bool {
-	return slices.ContainsFunc(m.present().steps, func(s *step) bool {
-		return s.inSession && !s.executed && slices.Equal(s.command.Then, put.Then)
-	})
+// Repetitions returns how often a session has kept a put from being applied again.
+func (m *Model) Repetitions(put *Command) (count int) {
+	for _, s := range m.present().steps {
+		if s.inSession && !s.executed && s.reply[0] != sessionEnded && slices.Equal(s.command.Then, put.Then) {
+			count++
+		}
+	}
+	return count
 }

@@ -61,6 +61,12 @@ func partOf(c *raft.Configuration, member raft.Member) Part {
 	return Outsider
 }
 
+// IsVoter reports whether the latest committed configuration gives a member a vote.
+func (m *Model) IsVoter(member raft.Member) bool {
+	committed := m.present().configurations
+	return len(committed) > 0 && partOf(&committed[len(committed)-1], member) == Voter
+}
+
 // ChangeMembers records that an operator's command begins. The result checks its report that a server has one of some
 // parts.
 func (m *Model) ChangeMembers(command string) (reported func(raft.Member, ...Part)) {

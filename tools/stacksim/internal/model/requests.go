@@ -157,6 +157,9 @@ func (m *Model) balance(a *account) {
 
 // Return checks how a request has ended. One in a session may be answered again later.
 func (m *Model) Return(r *Request, outcome Outcome, err error) {
+	if !m.MayAllow(r.Holder, r.Began, r.Needs()...) { // Only a forbidden request puts the access rules to the test.
+		m.judge.Evaluate(result.Access)
+	}
 	if outcome == Answered || r.Page.More {
 		m.CheckAllowed(r, r.Holder, r.Began, r.Page.Revision, r.Needs()...)
 	}

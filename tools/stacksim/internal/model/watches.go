@@ -11,6 +11,8 @@ import (
 // A Watch follows the changes of a prefix.
 type Watch struct {
 	Name, Prefix string
+	// IsExact says that the prefix is a whole key, so that the watch leaves out longer keys.
+	IsExact bool
 	// Reached is the revision up to which the watcher has all changes.
 	Reached uint64
 	// Latest, unless 0, is the last revision after which the watch may have begun instead.
@@ -34,7 +36,7 @@ func (w *Watch) next() (next Event) {
 	events := w.cluster.events
 	from := sort.Search(len(events), func(i int) bool { return events[i].Revision > w.Reached })
 	for _, e := range events[from:] {
-		switch matches := strings.HasPrefix(e.Key, w.Prefix); {
+		switch matches := e.Key == w.Prefix || (!w.IsExact && strings.HasPrefix(e.Key, w.Prefix)); {
 		case matches && next.Revision != 0:
 			return next
 		case matches:

@@ -22,6 +22,8 @@ const (
 	tlsEvery         = 23
 	degradationEvery = 29
 	oddCopyEvery     = 31
+	lastingEvery     = 37
+	invitationsEvery = 41
 )
 
 var entries = []Entry{AllAddresses, Names, Balancer, AllAddresses, SomeAddresses, Names, Balancer, AllAddresses, Names}
@@ -90,6 +92,10 @@ func drawBase(seed uint64) Plan {
 	if random.IntN(longOutageOneIn) == 0 && !p.Has(Degradation) {
 		p.addLongOutage(random)
 	}
+	if seed%lastingEvery%7 == 1 && !p.Has(Degradation) {
+		p.addLastingHardships(random)
+	}
+	p.Cluster.Invites = seed%invitationsEvery%3 == 0 && !p.Cluster.AutoJoin
 	p.Cluster.chooseInitialState(seed)
 	p.numberFaults()
 	return p

@@ -34,17 +34,29 @@ var hardshipChoices = []choice{
 	{FailingSnapshots, 3, []Target{Leader, Leader, Follower}, []need{custom, untyped, hasSmallLog}},
 }
 
-// drawHardships returns up to three. Each is drawn without regard to the others.
-func drawHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
+// commonCauses hit all servers alike, so no server can relieve another.
+var commonCauses = []choice{
+	{SlowDisk, 5, allServers, nil},
+	{FailingSnapshots, 12, allServers, []need{custom, untyped, hasSmallLog}},
+	{FullDisk, 1, allServers, nil},
+	{HungDisk, 1, allServers, nil},
+}
+
+func drawHardship(random *rand.Rand, cluster *Cluster, among []choice) Hardship {
 	var mix []choice
-	for _, c := range hardshipChoices {
+	for _, c := range among {
 		if c.suits(cluster) {
 			mix = append(mix, slices.Repeat([]choice{c}, c.weight)...)
 		}
 	}
+	c := OneOf(random, mix...)
+	return Hardship{c.kind, OneOf(random, c.targets...)}
+}
+
+// drawHardships returns up to three. Each is drawn without regard to the others.
+func drawHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 	for range OneOf(random, 1, 1, 1, 2, 2, 3) {
-		c := OneOf(random, mix...)
-		drawn = append(drawn, Hardship{c.kind, OneOf(random, c.targets...)})
+		drawn = append(drawn, drawHardship(random, cluster, hardshipChoices))
 	}
 	return drawn
 }
@@ -106,5 +118,23 @@ func (p *Plan) addLongOutage(random *rand.Rand) {
 	p.Faults = append(p.Faults, Fault{
 		Kind: Hardships, Target: All, Hardships: []Hardship{cause}, AwaitsService: true, IsDrill: true,
 		Lasts: 45*time.Second + drawDuration(random, 15_000), Details: random.Uint64(),
+	})
+}
+
+// LastingTime is the shortest duration of hardships that a plan keeps unchanged in order to see what piles up.
+const LastingTime = 3 * time.Minute
+
+// addLastingHardships ends a plan with hardships that stay the same for minutes.
+func (p *Plan) addLastingHardships(random *rand.Rand) {
+	common := []Hardship{drawHardship(random, &p.Cluster, commonCauses)}
+	drawn := OneOf(random, common, common, drawHardships(random, &p.Cluster))
+	if drawn[0].Kind == SlowDisk { // The promises about slow disks count on the usual batches and logs, and on shared commits.
+		p.Limits = ampleLimits()
+		p.Cluster.LogEntries = 1 << 14
+		p.Cluster.CommitsEach = false
+	}
+	p.Faults = append(p.Faults, Fault{
+		Kind: Hardships, Target: All, Hardships: drawn,
+		AwaitsService: true, IsDrill: true, Lasts: LastingTime + drawDuration(random, 120_000), Details: random.Uint64(),
 	})
 }

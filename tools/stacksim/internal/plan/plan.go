@@ -96,6 +96,7 @@ type Cluster struct {
 	Servers       int
 	Machine       Machine
 	AutoJoin      bool // the servers create and join the cluster without an operator
+	Invites       bool // a program adds and moves servers with Server.Invite
 	TLS           bool
 	Access        bool // clients need certificates, and rules limit the tenants among them
 	Tracing       bool

@@ -42,6 +42,8 @@ type application struct {
 	generation int
 	restart    context.CancelFunc
 	watched    *model.Watch // It is nil unless the application follows the changes.
+	// needsNothing says that the application makes no call until something happens, as while it holds a lock.
+	needsNothing bool
 }
 
 func (l *Workload) startApplications(ctx context.Context) {
@@ -112,16 +114,13 @@ func (a *application) newTickRead() *request {
 }
 
 func (a *application) act(ctx context.Context, turn int) {
-	send := func(r *request) error {
-		return a.call(func() error { return a.perform(ctx, a.name, a.viaClient, r, a.Deadline) })
-	}
 	switch a.Habit { // Each call has noted its error.
 	case plan.Reads, plan.StaleReads:
-		_ = send(a.newTickRead())
+		_ = a.send(ctx, a.newTickRead())
 	case plan.LargeValues:
-		_ = send([]*request{a.newPut(largeKey, largeBytes), newRead(model.Range{Key: largeKey}), a.newPut(largeKey, 0)}[turn%3])
+		_ = a.send(ctx, []*request{a.newPut(largeKey, largeBytes), newRead(model.Range{Key: largeKey}), a.newPut(largeKey, 0)}[turn%3])
 	case plan.Watches:
-		if read := newRead(model.Range{Prefix: tickKey}); send(read) == nil {
+		if read := newRead(model.Range{Prefix: tickKey}); a.send(ctx, read) == nil {
 			_ = a.watch(ctx, read.Page.Cluster, read.Page.Revision)
 		}
 	case plan.Mirrors:
@@ -130,9 +129,25 @@ func (a *application) act(ctx context.Context, turn int) {
 		a.watchAfresh(ctx)
 	case plan.Locks:
 		a.holdLock(ctx)
+	case plan.WatchLoops:
+		a.writeInWatchLoop(ctx)
+	case plan.SteadyWrites:
+		a.writeSteadily(ctx)
 	default:
-		_ = send(a.newPut(tickKey, 0))
+		_ = a.send(ctx, a.newPut(tickKey, 0))
 	}
+}
+
+// deadline returns that of each call. An application on slow disks has to allow for them.
+func (a *application) deadline() time.Duration {
+	if a.world.HasSlowDisks() {
+		return plan.LongDeadline
+	}
+	return a.Deadline
+}
+
+func (a *application) send(ctx context.Context, r *request) error {
+	return a.call(func() error { return a.perform(ctx, a.name, a.viaClient, r, a.deadline()) })
 }
 
 // watch follows the ticks after a revision until the watch ends. A new watch takes only the first tick.
@@ -161,7 +176,7 @@ func (a *application) watchAfresh(ctx context.Context) {
 	a.renewClient()
 	cluster, after, began := w.Cluster, tick-1-rand.N(min(tick, 300)), w.Now()
 	err := a.watch(ctx, cluster, after)
-	if reasonOf(err) == protocol.Forgotten && w.Allowance == 0 && w.ServesFrom() < began && a.hasWay() {
+	if reasonOf(err) == protocol.Forgotten && w.Allowance == 0 && w.ServesFrom()+FailoverTime < began && a.hasWay() {
 		a.hosts[1].checkNoneRemembers(w.Model.Watch(a.name, tickKey, cluster, after), cluster)
 	}
 }
@@ -188,15 +203,15 @@ func (a *application) holdLock(ctx context.Context) {
 	}
 	began := w.Now()
 	if a.call(func() error {
-		_, err := a.claim(ctx, seeded.OneOf(a.client.Lock, a.client.TryLock), wanted, a.Deadline)
+		_, err := a.claim(ctx, seeded.OneOf(a.client.Lock, a.client.TryLock), wanted, a.deadline())
 		return err
 	}) != nil {
 		return
 	}
-	a.isHolding = true
+	a.needsNothing = true
 	isLost := !seeded.Sleep(wanted.lock.Context(), rand.N(lockTTL))
-	a.isHolding = false
-	if isLost && ctx.Err() == nil && w.ServesFrom()+a.limit() < began && a.excuse() == "" {
+	a.needsNothing = false
+	if isLost && ctx.Err() == nil && w.ServesFrom()+a.limit() < began && a.excuse() == "" && !w.HasSlowDisks() {
 		w.Fail(result.Served, "%s has lost its lock without a fault: %v", a.name, context.Cause(wanted.lock.Context()))
 	}
 	a.release(wanted)
@@ -205,9 +220,11 @@ func (a *application) holdLock(ctx context.Context) {
 // call makes one call, and notes whether the application was served. A limit that the load has reached is a response too.
 func (a *application) call(do func() error) error {
 	a.noteWaiting()
-	a.calledAt = a.world.Now()
+	calledAt := a.world.Now()
+	a.calledAt = calledAt
 	err := do()
-	a.triedAt, a.calledAt = max(a.triedAt, a.calledAt), 0
+	a.triedAt = max(a.triedAt, calledAt)
+	a.calledAt = 0
 	a.err = err
 	if slices.Contains([]string{protocol.QuotaExceeded, protocol.SessionEnded}, reasonOf(err)) {
 		a.world.Exempt(result.AtLimit)

@@ -37,6 +37,8 @@ type host struct {
 	served   bool                        // that has had an answer, and so has a cluster
 	grpc     map[string]*grpc.ClientConn // by address
 	http     *http.Client
+
+	rareKeysSent *int // It is nil except for a rare writer.
 }
 
 func (l *Workload) newHost(address string, settings *tls.Config) *host {
@@ -87,7 +89,7 @@ func (h *host) newClient(servers []string, cluster uint64) *client.Client {
 		Tracing: h.world.Tracing(), TraceRate: 5,
 	}
 	dial := h.world.BudgetedDialer(h.world.ClientDialer(h.dial, servers))
-	environment.Set(config, environment.Environment{Dialer: narrowed(dial, h.byteTime)})
+	environment.Set(config, environment.Environment{Dialer: narrowed(counting(dial, h.rareKeysSent), h.byteTime)})
 	return world.Must(client.New(config))
 }
 

@@ -59,7 +59,7 @@ var passingReasons = []string{
 func (l *Workload) mayFailWith(r *request, err error) bool {
 	w, reason := l.world, reasonOf(err)
 	if reason == protocol.ResponseTooLong || errors.Is(err, client.ErrResponseTooLong) {
-		return r.hasLongResponse() && (w.Plan.Cluster.ResponseBytes == 0 || w.Model.WasRepeated(r.Command))
+		return r.hasLongResponse() && (w.Plan.Cluster.ResponseBytes == 0 || w.Model.Repetitions(r.Command) > 0)
 	}
 	switch reason {
 	case protocol.NotUpgraded: // Sessions over HTTP need release 2.

@@ -48,6 +48,10 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 	h.start(func() {
 		for seeded.Sleep(ctx, rand.N(100*time.Millisecond)) {
 			read := newRead(model.Range{Prefix: h.drawPrefix(), Limit: 1, KeysOnly: true})
+			isExact := rand.N(3) == 0 && h.world.Plan.KeepsCluster() // WatchKey can't be told the cluster of its revision.
+			if isExact {
+				read.Range.Prefix = seeded.OneOf(h.drawKey(), "a", prefixes[0]) // Many other keys begin with the last two.
+			}
 			if h.perform(ctx, name, h.viaClient, read, probeTimeout) != nil {
 				continue
 			}
@@ -57,6 +61,7 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 				after -= min(after, rand.Uint64N(50))
 			}
 			w.present = h.world.Model.Watch(name, read.Range.Prefix, read.Page.Cluster, after)
+			w.present.IsExact = isExact
 			if rand.N(4) == 0 && h.world.Plan.KeepsCluster() { // It asks for the changes from now on.
 				w.present.Reached, w.present.Latest = h.world.Model.Now().Revision, math.MaxUint64
 			}
@@ -108,7 +113,11 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 		} else if h.world.Plan.KeepsCluster() {
 			after.Cluster = seeded.OneOf(cluster, 0)
 		}
-		for e, err := range h.client.WatchAfter(ctx, w.present.Prefix, after) {
+		changes := h.client.WatchAfter(ctx, w.present.Prefix, after)
+		if w.present.IsExact {
+			changes = h.client.WatchKey(ctx, w.present.Prefix, after.Revision)
+		}
+		for e, err := range changes {
 			if err != nil {
 				if reasonOf(err) == protocol.Forgotten && h.world.Quiet && w.present.Latest == 0 {
 					h.checkNoneRemembers(w.present, cluster)
@@ -135,7 +144,7 @@ func (h *host) checkNoneRemembers(w *model.Watch, cluster uint64) {
 
 // findChange returns a sound server that has the next change of a watch, or nil.
 func (h *host) findChange(w *model.Watch, cluster uint64) *world.Machine {
-	wanted := &api.WatchRequest{Prefix: w.Prefix, After: new(w.Reached), Cluster: cluster}
+	wanted := &api.WatchRequest{Prefix: w.Prefix, Exact: w.IsExact, After: new(w.Reached), Cluster: cluster}
 	for _, m := range h.world.Members() {
 		if !m.IsSound(h.address) {
 			continue
@@ -162,6 +171,7 @@ func (l *Workload) deliver(w *watcher, e model.Event) {
 func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (err error) {
 	for !isForgotten(err) && seeded.Sleep(ctx, rand.N(400*time.Millisecond)) {
 		query := url.Values{"prefix": {w.present.Prefix}, "after": {fmt.Sprint(w.present.Reached)}}
+		query.Set("exact", fmt.Sprint(w.present.IsExact))
 		if rand.N(2) == 0 {
 			query.Set("progress", "")
 		}

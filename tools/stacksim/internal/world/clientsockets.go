@@ -26,7 +26,9 @@ func (w *World) BudgetedDialer(dial memnet.Dialer) memnet.Dialer {
 			byAddress[address] = &dialled{client: name, address: address}
 		}
 		at := byAddress[address]
-		w.Evaluate(result.DialBudget)
+		if at.dials.fullAt > w.Now() { // A dial that finds the whole budget unspent can't exceed it.
+			w.Evaluate(result.DialBudget)
+		}
 		if !at.dials.spend(w.Now(), dialBudget) {
 			w.Fail(result.DialBudget, "%s has exceeded its dials of %s: %v", name, address, dialBudget)
 		}

@@ -59,6 +59,9 @@ func (p *Process) newConfig() *service.Config {
 	if cluster.AutoJoin && !m.stranger {
 		config.Members, config.Server.Address, config.Restore = w.Addresses(), "", m.Restore
 	}
+	if cluster.Invites {
+		config.Server.JoinAs = raft.ID(m.ID)
+	}
 	if cluster.TLS {
 		config.Server.TLS = m.tls.Clone()
 	}

@@ -29,6 +29,19 @@ func (m *Machine) existingData() *kv.Store {
 	if c := &m.world.Plan.Cluster; c.ExistingData == plan.UnequalCopies && (!c.OddCopy || m == m.world.Machines[0]) {
 		row = m.Name
 	}
+	return dataWith(row)
+}
+
+// dataAtStart returns the data that a program loads into a state machine in memory. The manual lets that data change once
+// the server has saved or loaded a state.
+func (m *Machine) dataAtStart() *kv.Store {
+	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies && m.promised.snapshot > 0 {
+		return dataWith("later")
+	}
+	return m.existingData()
+}
+
+func dataWith(row string) *kv.Store {
 	existing := kv.New(1)
 	existing.Apply(1, Must(kv.Put(existingKey, []byte(row+strings.Repeat(".", existingBytes)))))
 	return existing

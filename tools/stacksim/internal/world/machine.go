@@ -58,6 +58,9 @@ type Machine struct {
 	ApplyDelay time.Duration
 	// SlowCalls says how long the next call of some of a custom machine's methods takes.
 	SlowCalls map[string]time.Duration
+	// FailsToLoad says that a custom machine can't load a snapshot, and HasState that the server has ever applied an entry or
+	// loaded a snapshot with this disk.
+	FailsToLoad, HasState bool
 	// Spoilt says that a file of this disk was damaged or removed.
 	Spoilt bool
 	// BadData says that the server's data is wrong, so that it may end. Refusals are the errors with which it has.
@@ -158,6 +161,7 @@ func (m *Machine) Wipe() {
 	m.world.Logf(m.Name, "DISK WIPED")
 	m.Disk.Wipe()
 	m.Spoilt = false
+	m.HasState = false
 	m.isVoter = false
 	m.world.disks++
 	m.BadData, m.Refusals, m.Held, m.disk, m.promised = false, nil, false, m.world.disks, promises{}

@@ -17,6 +17,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
+// ElectionsWon is the name under which a result counts the elections that a server has won.
+const ElectionsWon = "elections won"
+
 // An observer shows the model what one process does. It implements [probe.Observer].
 type observer struct {
 	process *Process
@@ -65,6 +68,7 @@ func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
 	hosted, _ := r.Machine.(*hosting.Descriptor)
 	table, _ := hosted.Sessions.(sessionTable)
 	o.applied = r.Applied
+	p.machine.HasState = p.machine.HasState || r.Applied > 0
 	if p.Program.Machine == nil {
 		replica.Keys = keysOf(hosted.Program.Machine, loaded)
 		o.checkView(hosted.Program.Machine, replica.Keys)
@@ -113,7 +117,7 @@ func (o *observer) Turned(n *raft.Node, snapshot raft.Index) {
 	isElected := leads && (!o.leads || o.term != n.Term())
 	if isElected {
 		w.Model.Leads(n.Self(), n.Term())
-		w.Result.Events["elections won"]++
+		w.Result.Events[ElectionsWon]++
 	}
 
 	o.reach(plan.Started, !o.started)

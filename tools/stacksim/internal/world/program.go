@@ -41,7 +41,7 @@ func (m *Machine) newProgram(form plan.Machine) Program {
 	c := &customMachine{store: kv.New(1), host: m, held: m.Held}
 	p := Program{Machine: c, Keys: func(needed bool) *model.Page { return keysOf(c.store, needed) }, custom: c}
 	if form != plan.Durable && m.hasExistingData() {
-		c.store = m.existingData()
+		c.store = m.dataAtStart()
 	}
 	switch {
 	case form == plan.Durable:

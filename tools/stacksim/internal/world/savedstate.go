@@ -32,6 +32,9 @@ func (m *customMachine) stamped(store statemachine.State) savedState {
 }
 
 func (m *customMachine) load(from io.Reader) statemachine.Damage {
+	if m.host.FailsToLoad {
+		return statemachine.Truncated
+	}
 	if m.host.world.Plan.Cluster.VaryingBytes {
 		_, err := io.CopyN(io.Discard, from, stampBytes)
 		if err != nil {

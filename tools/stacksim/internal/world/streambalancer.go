@@ -44,7 +44,7 @@ func (w *World) StartStreamBalancers() (stop func()) {
 			backends[host+clientPort] = Must(grpc.NewClient("passthrough:///"+host+clientPort,
 				grpc.WithContextDialer(dial), grpc.WithTransportCredentials(toServers), grpc.WithStaticStreamWindowSize(1<<20),
 				grpc.WithConnectParams(grpc.ConnectParams{Backoff: redials, MinConnectTimeout: 6 * time.Second}),
-				grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: time.Second})))
+				grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second})))
 		}
 	}
 	var proxies []*grpc.Server

@@ -1,0 +1,76 @@
+package workload
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/driftless-raft/driftless/internal/harness/memnet"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/model"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
+	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
+)
+
+const (
+	rareKey   = "u/rare"
+	rarePause = 10 * time.Second
+)
+
+// WriteRarely has a client on each route write now and then, until the context ends. It is called while the faults stay
+// the same. A client may then repeat its first writes, but the repetitions must not grow with the duration.
+func (l *Workload) WriteRarely(ctx context.Context) {
+	var writers sync.WaitGroup
+	for _, entry := range plan.ApplicationEntries() {
+		writers.Go(func() { l.writeRarely(ctx, entry) })
+	}
+	writers.Wait()
+}
+
+func (l *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
+	l.process.Enter()
+	h := *l.hosts[0]
+	h.rareKeysSent = new(int)
+	c := h.newClient(l.world.Entrances(entry), l.world.Cluster)
+	defer c.Close() //nolint:errcheck // The world checks that no connection stays open.
+	via := func(ctx context.Context, r *request) (model.Outcome, error) { return h.sendWith(ctx, c, r) }
+	for repetitions := 0; seeded.Sleep(ctx, rarePause); {
+		put := l.newPut(rareKey, 0)
+		*h.rareKeysSent = 0
+		if l.perform(ctx, "a rare writer", via, put, plan.LongDeadline) != nil {
+			continue
+		}
+		copies := l.world.Model.Repetitions(put.Command)
+		if l.world.HasSlowDisks() { // No server refuses a write then, so even a copy that misses the log is needless.
+			copies = max(copies, *h.rareKeysSent-1)
+		}
+		repetitions += copies
+		if repetitions > resendsMax {
+			l.world.Fail(result.SlowStable, "a rare writer with %s has repeated its writes %d times", entry, repetitions)
+		}
+	}
+}
+
+// counting returns a dialer whose connections count how often they carry a rare writer's key. Under TLS they count nothing.
+func counting(dial memnet.Dialer, count *int) memnet.Dialer {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		connection, err := dial(ctx, address)
+		if err != nil || count == nil {
+			return connection, err
+		}
+		return countingConnection{connection, count}, nil
+	}
+}
+
+type countingConnection struct {
+	net.Conn
+	count *int
+}
+
+// Write implements [net.Conn].
+func (c countingConnection) Write(data []byte) (int, error) {
+	*c.count += bytes.Count(data, []byte(rareKey))
+	return c.Conn.Write(data)
+}
