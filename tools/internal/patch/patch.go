@@ -25,8 +25,35 @@ type filePatch struct {
 
 // A hunk replaces some lines. first is their line number when the diff was made.
 type hunk struct {
-	first    int
-	old, new []string
+	first int
+	edits []edit
+}
+
+// An edit is one line of a hunk. Its kind is the character with which the diff begins the line.
+type edit struct {
+	kind byte
+	text string
+}
+
+const (
+	kept    = ' '
+	removed = '-'
+	added   = '+'
+)
+
+// old returns the lines that the hunk replaces.
+func (h *hunk) old() []string { return h.linesWithout(added) }
+
+// new returns the lines that take their place.
+func (h *hunk) new() []string { return h.linesWithout(removed) }
+
+func (h *hunk) linesWithout(kind byte) (lines []string) {
+	for _, e := range h.edits {
+		if e.kind != kind {
+			lines = append(lines, e.text)
+		}
+	}
+	return lines
 }
 
 var hunkHead = regexp.MustCompile(`^@@ -(\d+)(?:,(\d+))? \+(\d+)(?:,(\d+))? @@`)
@@ -86,24 +113,20 @@ func parseHunk(lines []string) (hunk, int, error) {
 	h := hunk{first: number(head[1])}
 	before, after := number(head[2]), number(head[4])
 	at := 1
-	for ; at < len(lines) && (len(h.old) < before || len(h.new) < after); at++ {
+	for ; at < len(lines) && (len(h.old()) < before || len(h.new()) < after); at++ {
 		line := lines[at]
 		switch {
 		case line == "": // an editor has taken the space of an empty line
-			h.old, h.new = append(h.old, ""), append(h.new, "")
-		case line[0] == ' ':
-			h.old, h.new = append(h.old, line[1:]), append(h.new, line[1:])
-		case line[0] == '-':
-			h.old = append(h.old, line[1:])
-		case line[0] == '+':
-			h.new = append(h.new, line[1:])
+			h.edits = append(h.edits, edit{kept, ""})
+		case line[0] == kept, line[0] == removed, line[0] == added:
+			h.edits = append(h.edits, edit{line[0], line[1:]})
 		case line[0] == '\\': // no newline at the end of the file
 		default:
 			return h, 0, fmt.Errorf("%q is not a valid hunk line", line)
 		}
 	}
-	if len(h.old) != before || len(h.new) != after {
-		return h, 0, fmt.Errorf("the hunk %q has %d and %d lines", lines[0], len(h.old), len(h.new))
+	if len(h.old()) != before || len(h.new()) != after {
+		return h, 0, fmt.Errorf("the hunk %q has %d and %d lines", lines[0], len(h.old()), len(h.new()))
 	}
 	return h, at, nil
 }
@@ -164,13 +187,18 @@ func (f *filePatch) apply(root string, changed map[string][]byte) ([]byte, error
 	}
 	shift, from := 0, 0
 	for _, h := range f.hunks {
-		at, found := locate(lines, &h, from, h.first-1+shift)
-		if !found {
-			return nil, fmt.Errorf("it no longer applies to %s, near line %d", f.from, h.first)
+		first, guess := h.first, h.first-1+shift
+		at, found := locate(lines, &h, from, guess)
+		if !found && strings.HasSuffix(f.from, ".go") {
+			h, at, found = fitToComments(lines, &h, from, guess)
 		}
-		lines = slices.Replace(lines, at, at+len(h.old), h.new...)
-		shift += len(h.new) - len(h.old) + at - (h.first - 1 + shift)
-		from = at + len(h.new)
+		if !found {
+			return nil, fmt.Errorf("it no longer applies to %s, near line %d: its code must match, apart from comments", f.from, first)
+		}
+		before, after := h.old(), h.new()
+		lines = slices.Replace(lines, at, at+len(before), after...)
+		shift += len(after) - len(before) + at - guess
+		from = at + len(after)
 	}
 	if f.to == "" {
 		return nil, nil
@@ -180,12 +208,13 @@ func (f *filePatch) apply(root string, changed map[string][]byte) ([]byte, error
 
 // locate finds a hunk's old lines, at or after from, and as close to guess as possible.
 func locate(lines []string, h *hunk, from, guess int) (int, bool) {
-	if len(h.old) == 0 { // an insertion without context
+	old := h.old()
+	if len(old) == 0 { // an insertion without context
 		return min(max(guess+1, from, 0), len(lines)), true
 	}
 	best, found := 0, false
-	for at := from; at+len(h.old) <= len(lines); at++ {
-		if slices.Equal(lines[at:at+len(h.old)], h.old) && (!found || distance(at, guess) < distance(best, guess)) {
+	for at := from; at+len(old) <= len(lines); at++ {
+		if slices.Equal(lines[at:at+len(old)], old) && (!found || distance(at, guess) < distance(best, guess)) {
 			best, found = at, true
 		}
 	}
