@@ -201,6 +201,9 @@ func (a *application) holdLock(ctx context.Context) {
 		a.noteServed()
 		return
 	}
+	if w.HasSlowDisks() { // An application has to choose a TTL that suits its disks.
+		wanted.ttl = time.Minute
+	}
 	began := w.Now()
 	if a.call(func() error {
 		_, err := a.claim(ctx, seeded.OneOf(a.client.Lock, a.client.TryLock), wanted, a.deadline())
@@ -209,9 +212,9 @@ func (a *application) holdLock(ctx context.Context) {
 		return
 	}
 	a.needsNothing = true
-	isLost := !seeded.Sleep(wanted.lock.Context(), rand.N(lockTTL))
+	isLost := !seeded.Sleep(wanted.lock.Context(), rand.N(wanted.ttl))
 	a.needsNothing = false
-	if isLost && ctx.Err() == nil && w.ServesFrom()+a.limit() < began && a.excuse() == "" && !w.HasSlowDisks() {
+	if isLost && ctx.Err() == nil && w.ServesFrom()+a.limit() < began && a.excuse() == "" {
 		w.Fail(result.Served, "%s has lost its lock without a fault: %v", a.name, context.Cause(wanted.lock.Context()))
 	}
 	a.release(wanted)
