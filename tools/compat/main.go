@@ -91,6 +91,7 @@ var checks = []check{
 	{"manual", (*comparison).manual, true},
 	{"shapes", (*comparison).shapes, true},
 	{"api", (*comparison).api, false},
+	{"library", (*comparison).library, false},
 	{"manifests", (*comparison).manifests, true},
 	{"chart", (*comparison).chart, false},
 	{"invitations", (*comparison).invitations, false},

@@ -107,18 +107,19 @@ func (r *release) build(ctx context.Context, repository, folder string) error {
 }
 
 // buildWithOwnLibrary copies a folder of today's source into the release, and builds the command in that folder.
-func (r *release) buildWithOwnLibrary(ctx context.Context, repository, source, command, program string) error {
+func (r *release) buildWithOwnLibrary(ctx context.Context, repository, source, command, program string, tags ...string) error {
 	if r.source != repository {
 		own := filepath.Join(r.source, source)
 		if err := errors.Join(os.RemoveAll(own), os.CopyFS(own, os.DirFS(filepath.Join(repository, source)))); err != nil {
 			return err
 		}
 	}
-	return r.compile(ctx, path.Join(source, command), program)
+	return r.compile(ctx, path.Join(source, command), program, tags...)
 }
 
-func (r *release) compile(ctx context.Context, source, program string) error {
+func (r *release) compile(ctx context.Context, source, program string, tags ...string) error {
 	// No flags for the compiler: dependencies are those that this program was built with, and in the cache.
-	_, err := output(ctx, r.source, withoutWorkspace, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", program, "./"+source)
+	_, err := output(ctx, r.source, withoutWorkspace,
+		"go", "build", "-buildvcs=false", "-ldflags=-w", "-tags="+strings.Join(tags, ","), "-o", program, "./"+source)
 	return err
 }

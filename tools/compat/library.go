@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// librarySource is a program that prints the outcomes of exported calls of server, service and client.
+const librarySource = "tools/compat/librarycalls"
+
+//go:embed corrected.txt
+var corrected string
+
+// library builds one program with the release's library and with today's, and compares the outcomes of its calls.
+// Both builds have only the calls that the release has, like a program that was written for the release.
+func (t *comparison) library(ctx context.Context) error {
+	t.logf("calls of server, service and client")
+	all, err := releases(released)
+	if err != nil {
+		return err
+	}
+	var names, tags []string
+	for _, r := range all {
+		if slices.Contains(names, t.old.name) {
+			tags = append(tags, "before"+r.name)
+		}
+		names = append(names, r.name)
+	}
+	var was, is string
+	var oldFailure, newFailure error
+	var tasks sync.WaitGroup
+	tasks.Go(func() { was, oldFailure = t.callLibrary(ctx, t.old, tags) })
+	tasks.Go(func() { is, newFailure = t.callLibrary(ctx, t.new, tags) })
+	tasks.Wait()
+	if oldFailure != nil {
+		return t.baselineError(oldFailure)
+	}
+	changes := changedOutcomes(was, is)
+	what := fmt.Sprintf("%d of %d outcomes of library calls differ, which tools/compat/corrected.txt must explain",
+		len(changes), strings.Count(was, "\n")+1)
+	differences := unexplained(changes, correctionsOf(corrected, t.old.name, names))
+	if newFailure != nil {
+		differences = slices.Insert(differences, 0, newFailure.Error())
+	}
+	t.record(what, differences)
+	return nil
+}
+
+// callLibrary builds the program with a release's library, runs it, and returns what it has printed.
+func (t *comparison) callLibrary(ctx context.Context, r *release, tags []string) (_ string, err error) {
+	c, err := newCluster(filepath.Join(t.folder, "library", r.name))
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	program := filepath.Join(c.Folder, "librarycalls")
+	if err := r.buildWithOwnLibrary(ctx, t.new.source, librarySource, ".", program, tags...); err != nil {
+		return "", err
+	}
+	return output(ctx, c.Folder, nil, program, c.Folder, c.Subnet)
+}
+
+// changedOutcomes compares two outputs, whose lines have a call, a colon and the call's outcome.
+func changedOutcomes(was, is string) (changes []string) {
+	outcomes := map[string]string{}
+	for line := range strings.Lines(is) {
+		call, outcome, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		outcomes[call] = outcome
+	}
+	for line := range strings.Lines(was) {
+		call, before, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		if now := outcomes[call]; now != before {
+			changes = append(changes, fmt.Sprintf("%s: was %q, is %q", call, before, now))
+		}
+	}
+	return changes
+}
+
+// correctionsOf returns the part of a list that concerns one of the releases, in the form that [unexplained] reads. A
+// line of the list begins with a release, or with a range such as 0.6.0-0.9.0. A line that does not is kept whole, so
+// that it is reported.
+func correctionsOf(list, release string, releases []string) string {
+	var kept strings.Builder
+	at := slices.Index(releases, release)
+	for line := range strings.Lines(list) {
+		span, change, _ := strings.Cut(line, " ")
+		ends := strings.Split(span, "-")
+		first := slices.Index(releases, ends[0])
+		last := slices.Index(releases, ends[len(ends)-1])
+		switch {
+		case first < 0 || last < first:
+			kept.WriteString(line)
+		case first <= at && at <= last:
+			kept.WriteString(change)
+		}
+	}
+	return kept.String()
+}
