@@ -297,8 +297,39 @@ func newEquippedRepository(t *testing.T) *repository {
 	return r
 }
 
+// kept finds the stages that a plan does not leave out, because such a stage has the reason after its path.
+const kept = planned + `\S+$`
+
+func TestAChangeOfServersClientsAndTheirChecksLeavesTimeForPlatformsAndLanguages(t *testing.T) {
+	r := newEquippedRepository(t)
+	r.commit(0, "server/summaries.go", "service/service.go", "client/client.go", "admin/admin.go", "statemachine/kv/watch.go",
+		"deploy/helm/driftless/values.yaml", "tools/stacksim/main.go", "tools/compat/released.txt", "docs/operate/plan.md")
+	got := strings.Fields(r.ci(kept, "--plan"))
+	if !slices.Contains(got, "platforms") || !slices.Contains(got, "languages") {
+		t.Errorf("got the stages %q, want platforms and languages among them", got)
+	}
+}
+
+func TestTheDiagnosisAndTheOldestReleaseRunOnlyForTheirOwnSubjects(t *testing.T) {
+	for path, want := range map[string]string{
+		"client/client.go":                            "",
+		"server/server.go":                            "",
+		"tools/stacksim/main.go":                      "",
+		"internal/ops/incidents/faults.go":            "diagnosis",
+		"tools/stacksim/internal/faults/diagnosis.go": "diagnosis",
+		"storage/wal/record.go":                       "oldest",
+		"statemachine/kv/snapshot.go":                 "oldest",
+		"tools/compat/main.go":                        "oldest",
+	} {
+		t.Run(path, func(t *testing.T) {
+			r := newEquippedRepository(t)
+			r.commit(0, path)
+			expect(t, r.ci(`^(diagnosis|oldest) +\d+  \S+$`, "--plan"), want)
+		})
+	}
+}
+
 func TestAChangeOfTheCoreGetsItsOwnChecksHoweverLargeItIs(t *testing.T) {
-	const kept = planned + `\S+$` // A stage that is left out has the reason after its path.
 	everything := []string{"raft/commit.go"}
 	for _, line := range regexp.MustCompile(`(?m)^[ @].*`).FindAllString(read(t, ".ci/stages"), -1) {
 		for path := range strings.FieldsSeq(line) {
@@ -330,7 +361,7 @@ func goCommands(t *testing.T, stage string, flags ...string) string {
 }
 
 func TestOnlyANightComparesWithEveryRelease(t *testing.T) {
-	expect(t, goCommands(t, "compat"), "run ./tools/compat --release=oldest,newest\n")
+	expect(t, goCommands(t, "compat"), "run ./tools/compat --release=newest\n")
 	expect(t, goCommands(t, "compat", "--night"), "run ./tools/compat\n")
 }
 
