@@ -95,11 +95,13 @@ func (w *Watch) Covers(revision uint64) bool {
 // waiting at a healthy server.
 func (w *Watch) Forgotten(connected bool) {
 	c := w.cluster
+	ofPrefix := *w
+	ofPrefix.IsExact = false // A server keeps the place of a watch for one key as if that key were a prefix.
 	switch behind := c.machine.store.Revision - w.Reached; {
 	case c != c.present() || w.Reached < c.loaded:
 	case behind <= uint64(c.settings.Events):
 		c.judge.Fail(result.RefusalsTrue, "%s is told that the last %d changes are forgotten", w.Name, behind)
-	case connected && w.next().Revision == 0:
+	case connected && ofPrefix.next().Revision == 0:
 		c.judge.Fail(result.RefusalsTrue, "%s has ended, though no key with %q has changed", w.Name, w.Prefix)
 	}
 	c.judge.Exempt(result.WatchForgotten)
