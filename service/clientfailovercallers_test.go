@@ -39,6 +39,9 @@ var clientUses = map[string]func(*failoverCell){
 	"a lock":                      (*failoverCell).holdLock,
 }
 
+// countedMark is put into the values whose copies a countedClient counts.
+var countedMark = []byte("<counted>")
+
 // put writes a value of at least the given size. The value has the mark by which a countedClient counts its copies.
 func (c *failoverCell) put(timeout time.Duration, key string, size int) error {
 	ctx, cancel := context.WithTimeout(c.Context(), timeout)

@@ -46,9 +46,6 @@ type countedClient struct {
 	marks                                atomic.Int64 // This counts how often countedMark was written.
 }
 
-// countedMark is put into the values whose copies a test counts.
-var countedMark = []byte("<counted>")
-
 type countedConnection struct {
 	net.Conn
 	of      *countedClient
