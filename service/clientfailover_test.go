@@ -57,7 +57,7 @@ var clientFaults = map[string]clientFault{
 	"a server freezes behind a TCP balancer": {within: 2 * failoverBound, prepare: func(c *fixtures.Cluster) (*countedClient, func()) {
 		var turn atomic.Uint32
 		first := c.Leader()
-		c.Network.BufferBytes = 4 << 20 // The balancer keeps reading from the client.
+		c.Network.SetBufferBytes(4 << 20) // The balancer keeps reading from the client.
 		return clientOfBalancer(c, func() raft.ID { return (first+raft.ID(turn.Add(1))+1)%3 + 1 }), func() { freeze(c, first) }
 	}},
 	"a server freezes behind a gRPC balancer": behindStreamBalancer((*fixtures.Cluster).Leader, func(raft.ID) streamPolicy {
@@ -258,7 +258,7 @@ func TestLargeValuesCrossAVeryNarrowLinkOnceOnEveryRoute(t *testing.T) {
 			t.Run(fmt.Sprint(values, " through ", name), func(t *testing.T) {
 				t.Parallel()
 				fixtures.WithCluster(t, 3, nil, func(c *fixtures.Cluster) {
-					c.Network.BufferBytes = 1 << 20 // A tunnel takes all values at once.
+					c.Network.SetBufferBytes(1 << 20) // A tunnel takes all values at once.
 					through := connect(c)
 					change(c, through.Client)
 					narrowLinks(c, bytesPerSecond)
@@ -379,7 +379,7 @@ func TestALargeResponseThatArrivesInBurstsIsFetchedOnce(t *testing.T) {
 		leader := c.Leader()
 		through := clientOfBalancer(c, func() raft.ID { return leader })
 		expect.Success(c, expect.ErrOf(through.Put(c.Ctx, "large", make([]byte, valueBytes))))
-		c.Network.BufferBytes = 32 << 10
+		c.Network.SetBufferBytes(32 << 10)
 		narrowLinks(c, bytesPerSecond)
 		_, _, err := through.Get(fixtures.WithTimeout(c, time.Minute), "large", client.Linearizable)
 		if got := through.read.Load(); err != nil || got > valueBytes*11/10 {

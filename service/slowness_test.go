@@ -131,7 +131,7 @@ func TestASnapshotFillsALongLink(t *testing.T) {
 	}
 	fixtures.WithServices(t, 3, nil, func(c *fixtures.Cluster) {
 		const mebibytes, byteTime = 100, 80 * time.Nanosecond // 100 Mbit/s
-		c.Network.BufferBytes = 4 << 20                       // as Linux has it
+		c.Network.SetBufferBytes(4 << 20)                     // as Linux has it
 		c.Start()
 		c.Bootstrap(memcluster.ID)
 		leader, far, through := c.Leader(), c.Follower(), c.NewClient()

@@ -2,7 +2,6 @@ package memnet
 
 import (
 	"bytes"
-	"cmp"
 	"io"
 	"net"
 	"os"
@@ -13,8 +12,8 @@ import (
 )
 
 const (
-	// bufferBytes is how much may be unread before a write waits.
-	bufferBytes = 256 << 10
+	// defaultBufferBytes is how much may be unread before a write waits.
+	defaultBufferBytes = 256 << 10
 	// packetBytes is how much arrives at once, so that a long write trickles through a narrow link.
 	packetBytes = 16 << 10
 )
@@ -82,7 +81,7 @@ func (c *connection) Read(into []byte) (int, error) {
 
 // receive takes what has arrived.
 func (c *connection) receive(into []byte) (read int) {
-	if c.unread.Len() == cmp.Or(c.network.BufferBytes, bufferBytes) {
+	if c.unread.Len() >= c.network.bufferBytes {
 		c.changed.Broadcast()
 	}
 	for read < len(into) && len(c.packets) > 0 && passed(c.packets[0].arrivesAt) {
@@ -110,7 +109,8 @@ func (c *connection) Write(from []byte) (written int, err error) {
 			c.sawClose = true
 			return written, syscall.EPIPE
 		}
-		fits := min(len(from)-written, cmp.Or(c.network.BufferBytes, bufferBytes)-c.other.unread.Len())
+		room := max(0, c.network.bufferBytes-c.other.unread.Len())
+		fits := min(len(from)-written, room)
 		for data := range slices.Chunk(from[written:written+fits], packetBytes) {
 			c.send(data)
 		}

@@ -26,8 +26,6 @@ type Network struct {
 	Latency func(from, to string, data []byte) time.Duration
 	// MaxSilence returns after how long without an acknowledgement a host gives up its connection to an address.
 	MaxSilence func(remote string) time.Duration
-	// BufferBytes is how much may be under way or unread on a connection, by default 256 KiB.
-	BufferBytes int
 
 	mutex     sync.Mutex // mutex also guards all processes, listeners and connections.
 	changed   *sync.Cond // changed signals a change of a link or a host.
@@ -36,6 +34,8 @@ type Network struct {
 	off       map[string]bool // hosts without power
 	dials     map[string]int
 	open      []*connection // the oldest first
+
+	bufferBytes int // See SetBufferBytes.
 }
 
 // New returns a network without listeners.
@@ -43,9 +43,17 @@ func New() *Network {
 	n := &Network{
 		listeners: map[string]*Listener{}, links: map[[2]string]*link{},
 		off: map[string]bool{}, dials: map[string]int{},
+		bufferBytes: defaultBufferBytes,
 	}
 	n.changed = sync.NewCond(&n.mutex)
 	return n
+}
+
+// SetBufferBytes sets how much data may be under way or unread on each connection. The default is 256 KiB.
+func (n *Network) SetBufferBytes(bytes int) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.bufferBytes = bytes
 }
 
 // Listen is [Process.Listen] for a process that is never killed.

@@ -36,17 +36,17 @@ func TestAConnectionBuffersALimitedAmountAndDeliversItAfterClose(t *testing.T) {
 	n := New()
 	near, far := connected(t, n)
 	go func() {
-		near.Write(make([]byte, 3*bufferBytes))
+		near.Write(make([]byte, 3*defaultBufferBytes))
 		near.Close()
 	}()
-	if got, err := io.ReadAll(far); len(got) != 3*bufferBytes || err != nil || n.Open("a", "b:1") != 0 {
+	if got, err := io.ReadAll(far); len(got) != 3*defaultBufferBytes || err != nil || n.Open("a", "b:1") != 0 {
 		t.Errorf("%d bytes, %v, and %d open connections", len(got), err, n.Open("a", "b:1"))
 	}
 	_, err := far.Write([]byte{1})
 	expectError(t, err, syscall.EPIPE)
 	near, _ = connected(t, n)
 	near.SetWriteDeadline(time.Now().Add(time.Millisecond))
-	_, err = near.Write(make([]byte, bufferBytes+1))
+	_, err = near.Write(make([]byte, defaultBufferBytes+1))
 	expectError(t, err, os.ErrDeadlineExceeded)
 }
 
