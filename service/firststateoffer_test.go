@@ -32,8 +32,8 @@ func TestALeaderThatCannotSaveItsStateMakesWayForAnother(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withLedgerFiles(t, differentHeads, equalRows, func(l *ledgerFiles) {
-				l.Start()
 				l.Network.Latency = func(_, _ string, _ []byte) time.Duration { return 20 * time.Millisecond }
+				l.Start()
 				l.bootstrap(1, 2, 3)
 				first := l.firstLeader()
 				hinder(l, first)
