@@ -32,9 +32,9 @@ func previousReleaseSettings(now raft.Settings) raft.Settings {
 }
 
 // crashSteppingServer ends the process of the server that was about to make a step.
-func (w *Cluster) crashSteppingServer() {
-	if p := w.Acting; p != nil && p.Up {
-		w.Servers[p.Slot].Crash()
+func (c *Cluster) crashSteppingServer() {
+	if p := c.Acting; p != nil && p.Up {
+		c.Servers[p.Slot].Crash()
 	}
 }
 
@@ -78,56 +78,56 @@ type wipedMember struct {
 }
 
 // Reset prepares the servers for a run with its options.
-func (w *Cluster) Reset(o observer, u workload) {
-	w.observer, w.Workload = o, u
-	w.Sends, w.Messages = 0, 0
-	w.Network.Reset()
-	w.Wiped = w.Wiped[:0]
-	w.Unreplaced, w.AnyDead, w.Leader, w.Surviving, w.Custom = false, false, nil, 0, nil
-	w.Count = int(w.Options.Nodes) + int(w.Options.Spares)
-	w.Incarnations = uint8(w.Count)
-	for len(w.Servers) < w.Count {
-		w.Servers = append(w.Servers, &Server{})
+func (c *Cluster) Reset(o observer, u workload) {
+	c.observer, c.Workload = o, u
+	c.Sends, c.Messages = 0, 0
+	c.Network.Reset()
+	c.Wiped = c.Wiped[:0]
+	c.Unreplaced, c.AnyDead, c.Leader, c.Surviving, c.Custom = false, false, nil, 0, nil
+	c.Count = int(c.Options.Nodes) + int(c.Options.Spares)
+	c.Incarnations = uint8(c.Count)
+	for len(c.Servers) < c.Count {
+		c.Servers = append(c.Servers, &Server{})
 	}
-	for i := range w.Count {
-		w.resetServer(i)
+	for i := range c.Count {
+		c.resetServer(i)
 	}
 }
 
-func (w *Cluster) resetServer(i int) {
-	s := w.Servers[i]
-	s.Cluster, s.Slot, s.ID, s.Incarnation = w, uint8(i), raft.ID(i+1), uint8(i)
-	s.Member = raft.Member{ID: s.ID, Incarnation: uint32(w.Decisions.Between(1, 1<<30))}
+func (c *Cluster) resetServer(i int) {
+	s := c.Servers[i]
+	s.Cluster, s.Slot, s.ID, s.Incarnation = c, uint8(i), raft.ID(i+1), uint8(i)
+	s.Member = raft.Member{ID: s.ID, Incarnation: uint32(c.Decisions.Between(1, 1<<30))}
 	s.Up, s.Boot, s.Lag, s.CrashAfter, s.PausedUntil = false, 0, 0, -1, 0
-	s.Clock = clock.Clock{Time: &w.Now, Decisions: &w.Decisions, JitterOffset: uint64(i), Unfit: w.Decisions.Chance(w.Options.ClocksStopInPause)}
+	s.Clock = clock.Clock{Time: &c.Now, Decisions: &c.Decisions, JitterOffset: uint64(i), Unfit: c.Decisions.Chance(c.Options.ClocksStopInPause)}
 	s.DrawClockRate()
 	s.Custom, s.Earlier, s.Dead = nil, false, false
 	s.chooseTimeout()
 	s.OldCopyCheck.reset()
-	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &w.RunState, &s.Process, w.observer
-	s.Disk.Format(&w.Options)
-	w.Workload.DropRequests(s)
+	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &c.RunState, &s.Process, c.observer
+	s.Disk.Format(&c.Options)
+	c.Workload.DropRequests(s)
 	s.LastState, s.RareEventState = LastState{}, rareEventState{}
 }
 
 // Bootstrap creates the cluster and starts its servers.
-func (w *Cluster) Bootstrap() {
+func (c *Cluster) Bootstrap() {
 	var initial raft.Configuration
-	for i := range int(w.Options.Nodes) {
-		initial.Members[i] = w.Servers[i].Member
+	for i := range int(c.Options.Nodes) {
+		initial.Members[i] = c.Servers[i].Member
 		initial.Voters |= 1 << i
 	}
-	w.observer.Bootstrapped(&initial)
-	for i := range w.Count {
-		if s := w.Servers[i]; i < int(w.Options.Nodes) {
+	c.observer.Bootstrapped(&initial)
+	for i := range c.Count {
+		if s := c.Servers[i]; i < int(c.Options.Nodes) {
 			s.bootstrap(&initial)
-			s.OldCopyCheck.members = w.slotsOf(&initial)
+			s.OldCopyCheck.members = c.slotsOf(&initial)
 		} else {
 			s.join()
 		}
 	}
-	for i := range w.Count {
-		w.Servers[i].StartWithOldCopyCheck()
+	for i := range c.Count {
+		c.Servers[i].StartWithOldCopyCheck()
 	}
 }
 
@@ -138,7 +138,7 @@ const ClusterNumber = 0xd41f7
 const stepsMax = 10_000
 
 // Postpone moves an event of a paused server to the end of the pause.
-func (w *Cluster) Postpone(s *Server, e *events.Event) {
+func (c *Cluster) Postpone(s *Server, e *events.Event) {
 	if e.Kind == events.Wake {
 		if e.At != s.WakeAt {
 			return
@@ -146,47 +146,47 @@ func (w *Cluster) Postpone(s *Server, e *events.Event) {
 		s.WakeAt = s.PausedUntil
 	}
 	e.At = s.PausedUntil
-	w.Queue.Push(*e)
+	c.Queue.Push(*e)
 }
 
 // RecoverPanic turns a crash in the middle of a step into a crash of the server, and an
 // assertion of the core or a store into a failure of the run.
-func (w *Cluster) RecoverPanic() {
+func (c *Cluster) RecoverPanic() {
 	switch cause := recover().(type) {
 	case nil:
 	case *runstate.Process:
-		w.Coverage[coverage.CrashesInStep]++
-		w.Servers[cause.Slot].Crash()
+		c.Coverage[coverage.CrashesInStep]++
+		c.Servers[cause.Slot].Crash()
 	default:
-		if w.Options.BlackBoxOnly {
-			w.crashSteppingServer()
+		if c.Options.BlackBoxOnly {
+			c.crashSteppingServer()
 			return
 		}
-		w.Fail("assertion", "%v (%s)", cause, panics.Origin(string(debug.Stack()), 5, ""))
+		c.Fail("assertion", "%v (%s)", cause, panics.Origin(string(debug.Stack()), 5, ""))
 	}
 }
 
 // Find is the server with an id, or nil.
-func (w *Cluster) Find(id raft.ID) *Server {
-	if id == 0 || int(id) > w.Count {
+func (c *Cluster) Find(id raft.ID) *Server {
+	if id == 0 || int(id) > c.Count {
 		return nil
 	}
-	return w.Servers[id-1]
+	return c.Servers[id-1]
 }
 
 // DurableLog returns what a member has, or had, on its disk, and its incarnation number. The log
 // is nil for an unknown member.
-func (w *Cluster) DurableLog(m raft.Member) (*referencelog.Log, uint8) {
-	if s := w.Find(m.ID); s != nil && s.Member == m {
+func (c *Cluster) DurableLog(m raft.Member) (*referencelog.Log, uint8) {
+	if s := c.Find(m.ID); s != nil && s.Member == m {
 		return &s.Disk.DurableLog, s.Incarnation
 	}
-	for i := range w.Wiped {
-		if w.Wiped[i].Member == m {
-			return &w.Wiped[i].log, w.Wiped[i].incarnation
+	for i := range c.Wiped {
+		if c.Wiped[i].Member == m {
+			return &c.Wiped[i].log, c.Wiped[i].incarnation
 		}
 	}
 	return nil, 0
 }
 
 // AnyServer chooses one of the servers.
-func (w *Cluster) AnyServer() *Server { return w.Servers[w.Decisions.Draw(uint64(w.Count))] }
+func (c *Cluster) AnyServer() *Server { return c.Servers[c.Decisions.Draw(uint64(c.Count))] }

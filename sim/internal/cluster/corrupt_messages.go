@@ -9,10 +9,10 @@ import (
 
 // deliverCorrupted delivers a message with undetected corruption to a copy of a node. The copy is
 // discarded: the only requirement is that no message makes a node panic.
-func (w *Cluster) deliverCorrupted(s *Server, k *network.Packet) {
-	w.Coverage[coverage.GarbledMessages]++
-	w.copied = *s.Driver.Node()
-	in := &w.input
+func (c *Cluster) deliverCorrupted(s *Server, k *network.Packet) {
+	c.Coverage[coverage.GarbledMessages]++
+	c.copied = *s.Driver.Node()
+	in := &c.input
 	*in = raft.Input{Kind: raft.Receive, Message: k.Message, Room: s.Disk.Room()}
 	if m := &k.Message; m.Kind == raft.Append && m.Configured {
 		in.Configuration = k.Configuration
@@ -20,10 +20,10 @@ func (w *Cluster) deliverCorrupted(s *Server, k *network.Packet) {
 	if k.Payload.Snapshot != nil {
 		in.Snapshot = *k.Payload.Snapshot
 	}
-	for range 1 + w.Decisions.Draw(3) {
-		corruptField(&w.Decisions, &in.Message)
+	for range 1 + c.Decisions.Draw(3) {
+		corruptField(&c.Decisions, &in.Message)
 	}
-	w.copied.Step(s.Clock.Now(), in, &w.effects)
+	c.copied.Step(s.Clock.Now(), in, &c.effects)
 }
 
 // corruptField changes a field of a message.

@@ -28,9 +28,9 @@ func (s *Server) handleRefusedStore() bool {
 
 // PowerFailure cuts the power of all servers at once, which exposes any acknowledgement of data that is
 // not durable on a quorum.
-func (w *Cluster) PowerFailure() {
-	w.Coverage[coverage.PowerFailures]++
-	for _, s := range w.Servers[:w.Count] {
+func (c *Cluster) PowerFailure() {
+	c.Coverage[coverage.PowerFailures]++
+	for _, s := range c.Servers[:c.Count] {
 		if s.Up {
 			s.Crash()
 		}

@@ -26,14 +26,14 @@ import (
 
 // DiskLossPending reports whether a server has lost its disk, or is going to, and is not yet
 // replaced.
-func (w *Cluster) DiskLossPending() bool {
-	return w.Unreplaced || slices.ContainsFunc(w.Servers[:w.Count], func(s *Server) bool { return s.Disk.Unrecoverable || s.OldCopyCheck.restored != nil })
+func (c *Cluster) DiskLossPending() bool {
+	return c.Unreplaced || slices.ContainsFunc(c.Servers[:c.Count], func(s *Server) bool { return s.Disk.Unrecoverable || s.OldCopyCheck.restored != nil })
 }
 
 // CopiesRequired is how many other servers must have a body that one loses. Where one is enough
 // nothing else is damaged until the body is repaired.
-func (w *Cluster) CopiesRequired() int {
-	if w.Options.LoseAllButOneCopy {
+func (c *Cluster) CopiesRequired() int {
+	if c.Options.LoseAllButOneCopy {
 		return 1
 	}
 	return 2
@@ -42,14 +42,14 @@ func (w *Cluster) CopiesRequired() int {
 // ToleratesDamage reports whether one more server may lack entries. In every configuration in
 // use, fewer than half of the voters may lack some, and none may be joint. The others can then
 // elect a leader with a complete log.
-func (w *Cluster) ToleratesDamage() bool {
-	if w.DiskLossPending() || w.Leader == nil || w.Options.LoseAllButOneCopy && w.DamagedServers() > 0 {
+func (c *Cluster) ToleratesDamage() bool {
+	if c.DiskLossPending() || c.Leader == nil || c.Options.LoseAllButOneCopy && c.DamagedServers() > 0 {
 		return false
 	}
-	damaged := w.DamagedServers() + 1
-	for _, s := range w.Servers[:w.Count] {
-		c := &s.LastState.Configuration
-		if voters := len(membership.Voters(c)); c.Outgoing != 0 || voters > 0 && 2*(damaged+w.deadVoters(c)) >= voters {
+	damaged := c.DamagedServers() + 1
+	for _, s := range c.Servers[:c.Count] {
+		config := &s.LastState.Configuration
+		if voters := len(membership.Voters(config)); config.Outgoing != 0 || voters > 0 && 2*(damaged+c.deadVoters(config)) >= voters {
 			return false
 		}
 	}
@@ -59,9 +59,9 @@ func (w *Cluster) ToleratesDamage() bool {
 // ToleratesDiskLoss reports whether the cluster can lose any one disk (limit 3): fewer than half
 // of the voters would lack data, the leader has a settled configuration of at least three voters,
 // and no running server has a higher term.
-func (w *Cluster) ToleratesDiskLoss() bool {
-	leader := w.Leader
-	if !w.ToleratesDamage() || !leader.Up || w.Incarnations > 60 {
+func (c *Cluster) ToleratesDiskLoss() bool {
+	leader := c.Leader
+	if !c.ToleratesDamage() || !leader.Up || c.Incarnations > 60 {
 		return false
 	}
 	n := leader.Driver.Node()
@@ -71,7 +71,7 @@ func (w *Cluster) ToleratesDiskLoss() bool {
 		len(membership.Voters(configuration)) < 3 || log.At(n.Commit()).Term != n.Term() {
 		return false
 	}
-	for _, s := range w.Servers[:w.Count] {
+	for _, s := range c.Servers[:c.Count] {
 		if s.Up && s.Driver.Node().Term() > n.Term() {
 			return false
 		}
@@ -80,9 +80,9 @@ func (w *Cluster) ToleratesDiskLoss() bool {
 }
 
 // IntactCopies counts the other servers that can supply one of a server's entries.
-func (w *Cluster) IntactCopies(but *Server, index raft.Index) int {
+func (c *Cluster) IntactCopies(but *Server, index raft.Index) int {
 	count := 0
-	for _, s := range w.Servers[:w.Count] {
+	for _, s := range c.Servers[:c.Count] {
 		if but.CanFetchFrom(s, index) {
 			count++
 		}
@@ -99,9 +99,9 @@ func (s *Server) CanFetchFrom(other *Server, index raft.Index) bool {
 }
 
 // DamagedServers counts the servers that have lost a body.
-func (w *Cluster) DamagedServers() int {
+func (c *Cluster) DamagedServers() int {
 	count := 0
-	for _, s := range w.Servers[:w.Count] {
+	for _, s := range c.Servers[:c.Count] {
 		if len(s.Disk.LostBodies) > 0 {
 			count++
 		}
@@ -110,9 +110,9 @@ func (w *Cluster) DamagedServers() int {
 }
 
 // Survivors are all servers that have not ended for good.
-func (w *Cluster) Survivors() SurvivingQuorum {
+func (c *Cluster) Survivors() SurvivingQuorum {
 	var alive SurvivingQuorum
-	for _, s := range w.Servers[:w.Count] {
+	for _, s := range c.Servers[:c.Count] {
 		if !s.Dead {
 			alive |= 1 << s.Slot
 		}
@@ -122,19 +122,19 @@ func (w *Cluster) Survivors() SurvivingQuorum {
 
 // ConfigurationSettled reports whether there is a leader whose configuration is committed and not
 // joint.
-func (w *Cluster) ConfigurationSettled() bool {
-	if w.Leader == nil || !w.Leader.Up {
+func (c *Cluster) ConfigurationSettled() bool {
+	if c.Leader == nil || !c.Leader.Up {
 		return false
 	}
-	n := w.Leader.Driver.Node()
+	n := c.Leader.Driver.Node()
 	configuration, index := n.Configuration()
 	return n.Role() == raft.Leader && configuration.Outgoing == 0 && index <= n.Commit()
 }
 
 // deadVoters counts a configuration's voters that have ended for good.
-func (w *Cluster) deadVoters(c *raft.Configuration) int {
-	if !w.AnyDead {
+func (c *Cluster) deadVoters(config *raft.Configuration) int {
+	if !c.AnyDead {
 		return 0
 	}
-	return bits.OnesCount16(uint16(w.VotersOf(c, func(s *Server) bool { return s.Dead })))
+	return bits.OnesCount16(uint16(c.VotersOf(config, func(s *Server) bool { return s.Dead })))
 }

@@ -38,21 +38,21 @@ func (s *Server) ReleaseDisk() {
 }
 
 // Cut cuts a link, and loses what is under way on it.
-func (w *Cluster) Cut(from, to *Server) {
-	w.Network.Links[from.Slot][to.Slot].Cut = true
-	w.DropMessages(func(e *events.Event, m *raft.Message) bool { return e.Server == to.Slot && m.From.ID == from.ID })
+func (c *Cluster) Cut(from, to *Server) {
+	c.Network.Links[from.Slot][to.Slot].Cut = true
+	c.DropMessages(func(e *events.Event, m *raft.Message) bool { return e.Server == to.Slot && m.From.ID == from.ID })
 }
 
 // DropMessages drops the messages in flight that match.
-func (w *Cluster) DropMessages(which func(*events.Event, *raft.Message) bool) {
-	w.Queue.Heap = slices.DeleteFunc(w.Queue.Heap, func(e events.Event) bool {
-		lost := e.Kind == events.Deliver && which(&e, &w.Network.Packets.All[uint32(e.Value)].Message)
+func (c *Cluster) DropMessages(which func(*events.Event, *raft.Message) bool) {
+	c.Queue.Heap = slices.DeleteFunc(c.Queue.Heap, func(e events.Event) bool {
+		lost := e.Kind == events.Deliver && which(&e, &c.Network.Packets.All[uint32(e.Value)].Message)
 		if lost {
-			w.Network.Packets.Release(uint32(e.Value))
+			c.Network.Packets.Release(uint32(e.Value))
 		}
 		return lost
 	})
-	w.Queue.Restore()
+	c.Queue.Restore()
 }
 
 // IncarnationsMax bounds the incarnations of a run, because sets of them have 64 bits.

@@ -59,52 +59,52 @@ func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
 }
 
 // isDropped decides whether the network drops a message: by a partition, a filter, or random loss.
-func (w *Cluster) isDropped(l *network.Link, filtered, replaying bool) bool {
-	n := &w.Network
-	return l.Cut || l.Flapping.Down(w.Now) ||
+func (c *Cluster) isDropped(l *network.Link, filtered, replaying bool) bool {
+	n := &c.Network
+	return l.Cut || l.Flapping.Down(c.Now) ||
 		filtered && (!n.Filter.Hold || !replaying && n.Packets.InFlight() > network.HeldMax) ||
-		!w.Healed && w.Decisions.Chance(w.Options.Loss)
+		!c.Healed && c.Decisions.Chance(c.Options.Loss)
 }
 
 // pack makes a packet of a message.
-func (w *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
-	handle := w.Network.Packets.Copy(m, payload)
-	w.Network.Packets.All[handle].Number = w.Sends
-	if w.detectsOldDisks() {
-		w.Network.Packets.All[handle].Report = w.Find(m.From.ID).OldCopyCheck.report
+func (c *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
+	handle := c.Network.Packets.Copy(m, payload)
+	c.Network.Packets.All[handle].Number = c.Sends
+	if c.detectsOldDisks() {
+		c.Network.Packets.All[handle].Report = c.Find(m.From.ID).OldCopyCheck.report
 	}
 	return handle
 }
 
 // transmit puts a packet on a link, once or several times.
-func (w *Cluster) transmit(l *network.Link, to *Server, handle uint32, earliest uint64) {
-	o := &w.Options
-	packet := w.Network.Packets.All[handle]
+func (c *Cluster) transmit(l *network.Link, to *Server, handle uint32, earliest uint64) {
+	o := &c.Options
+	packet := c.Network.Packets.All[handle]
 	for {
 		packet.References++
-		e := events.Event{At: w.arrivalTime(l, to, earliest+packet.TransferTime(o)), Kind: events.Deliver, Server: to.Slot, Value: uint64(handle)}
-		if w.Degraded {
-			e.At = w.slowArrivalTime(l, to, &packet.Message)
+		e := events.Event{At: c.arrivalTime(l, to, earliest+packet.TransferTime(o)), Kind: events.Deliver, Server: to.Slot, Value: uint64(handle)}
+		if c.Degraded {
+			e.At = c.slowArrivalTime(l, to, &packet.Message)
 		}
-		if o.LinkCapacity > 0 && !w.Healed {
-			e.Value |= l.Buffer.Add(&w.Decisions, o.LinkCapacity) << network.TicketShift
+		if o.LinkCapacity > 0 && !c.Healed {
+			e.Value |= l.Buffer.Add(&c.Decisions, o.LinkCapacity) << network.TicketShift
 		}
-		w.Queue.Push(e)
-		if w.Healed || packet.References == 4 || !w.Decisions.Chance(o.Duplication) {
+		c.Queue.Push(e)
+		if c.Healed || packet.References == 4 || !c.Decisions.Chance(o.Duplication) {
 			return
 		}
-		w.Coverage[coverage.Duplicates]++
+		c.Coverage[coverage.Duplicates]++
 	}
 }
 
 // arrivalTime is when a message sent now over a link arrives.
-func (w *Cluster) arrivalTime(l *network.Link, to *Server, earliest uint64) uint64 {
-	o := &w.Options
-	if w.Healed {
-		return w.Now + w.Decisions.Between(o.DelayMin, o.DelayMin+o.ElectionTimeout/200)
+func (c *Cluster) arrivalTime(l *network.Link, to *Server, earliest uint64) uint64 {
+	o := &c.Options
+	if c.Healed {
+		return c.Now + c.Decisions.Between(o.DelayMin, o.DelayMin+o.ElectionTimeout/200)
 	}
-	delay := w.Decisions.Between(o.DelayMin, o.DelayMax)
-	for delay < 2*o.ElectionTimeout && w.Decisions.Chance(o.LongDelays) {
+	delay := c.Decisions.Between(o.DelayMin, o.DelayMax)
+	for delay < 2*o.ElectionTimeout && c.Decisions.Chance(o.LongDelays) {
 		delay *= 4
 	}
 	at := max(earliest, l.StalledUntil) + delay + to.Lag
@@ -116,54 +116,54 @@ func (w *Cluster) arrivalTime(l *network.Link, to *Server, earliest uint64) uint
 }
 
 // slowArrivalTime is arrivalTime for a degraded link, which carries one message after the other.
-func (w *Cluster) slowArrivalTime(l *network.Link, to *Server, m *raft.Message) uint64 {
+func (c *Cluster) slowArrivalTime(l *network.Link, to *Server, m *raft.Message) uint64 {
 	const headBytes = 64
-	a, b := w.Find(m.From.ID).Slowness, to.Slowness
-	earliest := w.Now + w.Options.DelayMin + max(a.Message, b.Message)
+	a, b := c.Find(m.From.ID).Slowness, to.Slowness
+	earliest := c.Now + c.Options.DelayMin + max(a.Message, b.Message)
 	l.Latest = max(earliest, l.Latest+1) + (headBytes+uint64(m.Bytes))*max(a.Byte, b.Byte)
 	return l.Latest
 }
 
 // Deliver hands a packet to its server, or loses it on the last stretch.
-func (w *Cluster) Deliver(s *Server, e *events.Event) {
+func (c *Cluster) Deliver(s *Server, e *events.Event) {
 	handle := uint32(e.Value)
-	k := w.Network.Packets.All[handle]
+	k := c.Network.Packets.All[handle]
 	m := &k.Message
 	switch {
-	case !w.Network.Links[m.From.ID-1][s.Slot].Buffer.Remove(e.Value >> network.TicketShift):
-		w.Coverage[coverage.LinkOverflows]++
+	case !c.Network.Links[m.From.ID-1][s.Slot].Buffer.Remove(e.Value >> network.TicketShift):
+		c.Coverage[coverage.LinkOverflows]++
 	case !s.Up:
-	case w.detectsOldDisks() && !s.acceptsReport(k):
-	case w.detectsOldDisks() && s.awaitsGeneration(k, e):
+	case c.detectsOldDisks() && !s.acceptsReport(k):
+	case c.detectsOldDisks() && s.awaitsGeneration(k, e):
 		return
-	case w.Healed:
-		w.receive(s, k)
-	case w.Decisions.Chance(w.Options.Corruption):
-		w.Coverage[coverage.Corruptions]++
-	case asksForVote(m) && s.Driver.Node().Leader() != (raft.Member{}) && w.Decisions.Chance(w.Options.RestartOnVote):
-		w.restartBefore(s, e)
+	case c.Healed:
+		c.receive(s, k)
+	case c.Decisions.Chance(c.Options.Corruption):
+		c.Coverage[coverage.Corruptions]++
+	case asksForVote(m) && s.Driver.Node().Leader() != (raft.Member{}) && c.Decisions.Chance(c.Options.RestartOnVote):
+		c.restartBefore(s, e)
 		return
 	default:
-		if w.Decisions.Chance(w.Options.UndetectedCorruption) && !w.Options.BlackBoxOnly {
-			w.deliverCorrupted(s, k)
+		if c.Decisions.Chance(c.Options.UndetectedCorruption) && !c.Options.BlackBoxOnly {
+			c.deliverCorrupted(s, k)
 		}
-		w.receive(s, k)
+		c.receive(s, k)
 	}
-	w.Network.Packets.Release(handle)
+	c.Network.Packets.Release(handle)
 }
 
 // receive gives a server a message.
-func (w *Cluster) receive(s *Server, k *network.Packet) {
+func (c *Cluster) receive(s *Server, k *network.Packet) {
 	m := &k.Message
-	w.Messages++
-	w.AddToHash(uint64(m.Kind)|uint64(s.Slot)<<8|uint64(m.Last)<<16, w.Now^uint64(m.Term)<<40)
-	if w.Emit != nil {
-		w.Traced.carried = k.Number
+	c.Messages++
+	c.AddToHash(uint64(m.Kind)|uint64(s.Slot)<<8|uint64(m.Last)<<16, c.Now^uint64(m.Term)<<40)
+	if c.Emit != nil {
+		c.Traced.carried = k.Number
 	}
-	if w.detectsOldDisks() {
+	if c.detectsOldDisks() {
 		s.OldCopyCheck.guard.BeforeReceive(m, s.Driver.Node())
 	}
-	if w.Options.ShorterTimeouts > 0 && w.Find(m.From.ID).Timeout < s.Timeout {
+	if c.Options.ShorterTimeouts > 0 && c.Find(m.From.ID).Timeout < s.Timeout {
 		s.timeoutChange.heardShorter = true
 	}
 	s.Driver.Receive(m, &k.Payload)
@@ -172,13 +172,13 @@ func (w *Cluster) receive(s *Server, k *network.Packet) {
 
 // restartBefore restarts a server and delivers the message right afterwards, when it has
 // forgotten its volatile promises.
-func (w *Cluster) restartBefore(s *Server, e *events.Event) {
-	w.Coverage[coverage.RestartsOnVote]++
-	w.Coverage[coverage.Crashes]++
-	pause := w.Decisions.Between(1, w.Options.Heartbeat/4)
+func (c *Cluster) restartBefore(s *Server, e *events.Event) {
+	c.Coverage[coverage.RestartsOnVote]++
+	c.Coverage[coverage.Crashes]++
+	pause := c.Decisions.Between(1, c.Options.Heartbeat/4)
 	s.restart(pause)
-	e.At = w.Now + pause + 1
-	w.Queue.Push(*e)
+	e.At = c.Now + pause + 1
+	c.Queue.Push(*e)
 }
 
 func asksForVote(m *raft.Message) bool { return m.Kind == raft.PreVote || m.Kind == raft.Vote }

@@ -46,10 +46,10 @@ const (
 )
 
 // detectsOldDisks reports whether servers keep old copies of their stores out.
-func (w *Cluster) detectsOldDisks() bool { return w.Options.OldDisks > 0 }
+func (c *Cluster) detectsOldDisks() bool { return c.Options.OldDisks > 0 }
 
 // reset prepares the check of an empty store.
-func (a *oldCopyCheck) reset() { *a = oldCopyCheck{answers: a.answers} }
+func (c *oldCopyCheck) reset() { *c = oldCopyCheck{answers: c.answers} }
 
 // startGuard begins a boot with what the disk holds.
 func (s *Server) startGuard(awaited raft.MemberSet) {
@@ -71,10 +71,10 @@ func (s *Server) startGuard(awaited raft.MemberSet) {
 	a.started, a.report = true, a.guard.Report(s.guardedLog())
 }
 
-func (a *oldCopyCheck) saveNextGeneration() {
-	a.stored = a.guard.NextGeneration()
-	if a.guard.Advanced().Save {
-		a.stored = a.guard.State()
+func (c *oldCopyCheck) saveNextGeneration() {
+	c.stored = c.guard.NextGeneration()
+	if c.guard.Advanced().Save {
+		c.stored = c.guard.State()
 	}
 }
 

@@ -51,16 +51,16 @@ func (s *Server) EmptyDiskCopy() *DiskCopy {
 }
 
 // slotsOf are the slots of the servers that are members of a configuration.
-func (w *Cluster) slotsOf(c *raft.Configuration) (set raft.MemberSet) {
-	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
-		set |= 1 << (c.Members[membership.FirstSlot(rest)].ID - 1)
+func (c *Cluster) slotsOf(config *raft.Configuration) (set raft.MemberSet) {
+	for rest := config.AllMembers(); rest != 0; rest &= rest - 1 {
+		set |= 1 << (config.Members[membership.FirstSlot(rest)].ID - 1)
 	}
 	return set
 }
 
 // outdatedBy reports whether a peer has heard from a newer state of the store.
-func (i *DiskCopy) outdatedBy(peer *Server) bool {
-	return peer.OldCopyCheck.guard.RecordOf(i.member).Generation.Count > i.history.History.Count
+func (d *DiskCopy) outdatedBy(peer *Server) bool {
+	return peer.OldCopyCheck.guard.RecordOf(d.member).Generation.Count > d.history.History.Count
 }
 
 // maybeCopyDisk has the operator copy a server's disk now and then, instead of the copy before.

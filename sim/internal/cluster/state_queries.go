@@ -9,24 +9,24 @@ import (
 
 // Quorum reports whether the members that satisfy holds are a majority of the voters and, in a
 // joint configuration, of the outgoing voters. It does not rely on the core's own counting.
-func (w *Cluster) Quorum(c *raft.Configuration, holds func(*referencelog.Log, uint8) bool) bool {
+func (c *Cluster) Quorum(config *raft.Configuration, holds func(*referencelog.Log, uint8) bool) bool {
 	var set raft.MemberSet
-	for rest := c.Voters | c.Outgoing; rest != 0; rest &= rest - 1 {
+	for rest := config.Voters | config.Outgoing; rest != 0; rest &= rest - 1 {
 		slot := membership.FirstSlot(rest)
-		if log, incarnation := w.DurableLog(c.Members[slot]); log != nil && holds(log, incarnation) {
+		if log, incarnation := c.DurableLog(config.Members[slot]); log != nil && holds(log, incarnation) {
 			set |= 1 << slot
 		}
 	}
-	return membership.IsQuorum(set, c)
+	return membership.IsQuorum(set, config)
 }
 
 // VotersOf returns the slots of a configuration's voters, outgoing ones included, that are
 // current incarnations and satisfy holds.
-func (w *Cluster) VotersOf(c *raft.Configuration, holds func(*Server) bool) raft.MemberSet {
+func (c *Cluster) VotersOf(config *raft.Configuration, holds func(*Server) bool) raft.MemberSet {
 	var set raft.MemberSet
-	for rest := c.Voters | c.Outgoing; rest != 0; rest &= rest - 1 {
+	for rest := config.Voters | config.Outgoing; rest != 0; rest &= rest - 1 {
 		slot := membership.FirstSlot(rest)
-		if s := w.Find(c.Members[slot].ID); s != nil && s.Member == c.Members[slot] && holds(s) {
+		if s := c.Find(config.Members[slot].ID); s != nil && s.Member == config.Members[slot] && holds(s) {
 			set |= 1 << slot
 		}
 	}
@@ -35,9 +35,9 @@ func (w *Cluster) VotersOf(c *raft.Configuration, holds func(*Server) bool) raft
 
 // EstablishedLeader returns the leader of the highest term if it has committed an entry of that
 // term, else nil.
-func (w *Cluster) EstablishedLeader() *Server {
-	s := w.Leader
-	if s == nil || !s.Up || !w.Survives(s) || s.LastState.Role != raft.Leader || s.LastState.Commit == 0 {
+func (c *Cluster) EstablishedLeader() *Server {
+	s := c.Leader
+	if s == nil || !s.Up || !c.Survives(s) || s.LastState.Role != raft.Leader || s.LastState.Commit == 0 {
 		return nil
 	}
 	if log := &s.Disk.WrittenLog; !log.Holds(s.LastState.Commit) || log.At(s.LastState.Commit).Term != s.LastState.Term {
@@ -53,7 +53,7 @@ func (s *Server) IsVoter() bool {
 }
 
 // SpareFollower chooses a voter that the leader does not need for a quorum; nil if there is none.
-func (w *Cluster) SpareFollower(leader *Server) *Server {
+func (c *Cluster) SpareFollower(leader *Server) *Server {
 	if leader == nil {
 		return nil
 	}
@@ -61,11 +61,11 @@ func (w *Cluster) SpareFollower(leader *Server) *Server {
 	if len(voters) < 3 {
 		return nil
 	}
-	s := w.Find(voters[w.Decisions.Draw(uint64(len(voters)))].ID)
+	s := c.Find(voters[c.Decisions.Draw(uint64(len(voters)))].ID)
 	if s == leader {
-		s = w.Find(voters[0].ID)
+		s = c.Find(voters[0].ID)
 		if s == leader {
-			s = w.Find(voters[1].ID)
+			s = c.Find(voters[1].ID)
 		}
 	}
 	return s
@@ -84,8 +84,8 @@ func (s *Server) MatchOf(m raft.Member) raft.Index {
 
 // IsLinearizable reports whether a read of a mode promises to see all that was acknowledged
 // before it began.
-func (w *Cluster) IsLinearizable(mode raft.ReadMode) bool {
-	return mode == raft.Linearizable || mode == raft.Lease && w.Options.ClocksWithinBound()
+func (c *Cluster) IsLinearizable(mode raft.ReadMode) bool {
+	return mode == raft.Linearizable || mode == raft.Lease && c.Options.ClocksWithinBound()
 }
 
 // rareEventState is what a server has done since its start, as far as rare events depend on it.

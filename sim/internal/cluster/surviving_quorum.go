@@ -11,15 +11,15 @@ import (
 type SurvivingQuorum uint16
 
 // Has reports whether a server is part of it.
-func (c SurvivingQuorum) Has(s *Server) bool { return c == 0 || c>>s.Slot&1 != 0 }
+func (q SurvivingQuorum) Has(s *Server) bool { return q == 0 || q>>s.Slot&1 != 0 }
 
 // Survives reports whether a server takes part in the liveness phase.
-func (w *Cluster) Survives(s *Server) bool { return w.Surviving.Has(s) }
+func (c *Cluster) Survives(s *Server) bool { return c.Surviving.Has(s) }
 
 // ClientsCanReach reports whether clients reach a server. Outside the surviving quorum they reach one
 // whose disk hangs: it may lead until it has to write.
-func (w *Cluster) ClientsCanReach(s *Server) bool {
-	return w.Survives(s) || s.Disk.HungUntil == events.Never
+func (c *Cluster) ClientsCanReach(s *Server) bool {
+	return c.Survives(s) || s.Disk.HungUntil == events.Never
 }
 
 // Intact reports whether a server has lost no data. Lost data might exist only on servers that
@@ -34,14 +34,14 @@ func (s *Server) DiskUsable() bool {
 // IsSurvivingQuorum reports whether a set of servers is a quorum of both halves of every
 // configuration that any of them uses, so that a majority can follow any of them as leader,
 // whatever it removes from their logs.
-func (w *Cluster) IsSurvivingQuorum(set SurvivingQuorum) bool {
+func (c *Cluster) IsSurvivingQuorum(set SurvivingQuorum) bool {
 	configured := false
-	for _, s := range w.Servers[:w.Count] {
-		c := &s.LastState.Configuration
-		if set>>s.Slot&1 == 0 || c.Voters == 0 {
+	for _, s := range c.Servers[:c.Count] {
+		config := &s.LastState.Configuration
+		if set>>s.Slot&1 == 0 || config.Voters == 0 {
 			continue
 		}
-		if !membership.IsQuorum(w.VotersOf(c, func(other *Server) bool { return set>>other.Slot&1 != 0 }), c) {
+		if !membership.IsQuorum(c.VotersOf(config, func(other *Server) bool { return set>>other.Slot&1 != 0 }), config) {
 			return false
 		}
 		configured = true

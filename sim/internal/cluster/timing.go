@@ -9,11 +9,11 @@ import (
 )
 
 // ClockError is by how much clocks err at most, in parts per million.
-func (w *Cluster) ClockError() int64 {
-	if w.Healed {
-		return int64(w.Options.ClockErrorPPM)
+func (c *Cluster) ClockError() int64 {
+	if c.Healed {
+		return int64(c.Options.ClockErrorPPM)
 	}
-	return int64(cmp.Or(w.Options.ClockSlewPPM, w.Options.ClockErrorPPM)) + int64(w.Options.ClockExcessPPM)
+	return int64(cmp.Or(c.Options.ClockSlewPPM, c.Options.ClockErrorPPM)) + int64(c.Options.ClockExcessPPM)
 }
 
 // DrawClockRate gives a server's clock a random rate within the error bound, most often an
@@ -56,12 +56,12 @@ type timeoutChange struct {
 }
 
 // ShortenTimeouts configures all servers with Options.ElectionTimeout, and restarts them at once, except for the leader.
-func (w *Cluster) ShortenTimeouts(leader *Server) {
-	for _, s := range w.Servers[:w.Count] {
+func (c *Cluster) ShortenTimeouts(leader *Server) {
+	for _, s := range c.Servers[:c.Count] {
 		s.timeoutChange.configured = true
 		if s != leader && s.Up {
-			w.Coverage[coverage.Crashes]++
-			s.restart(w.Decisions.Between(options.Millisecond, w.Options.Heartbeat))
+			c.Coverage[coverage.Crashes]++
+			s.restart(c.Decisions.Between(options.Millisecond, c.Options.Heartbeat))
 		}
 	}
 }

@@ -38,43 +38,43 @@ func (s *Server) StateOf() trace.State {
 }
 
 // traceState emits an event, with the server's state if it changed.
-func (w *Cluster) traceState(e *trace.Event, s *Server) {
+func (c *Cluster) traceState(e *trace.Event, s *Server) {
 	state := s.StateOf()
-	if e.Kind == trace.Start || state != w.Traced.states[s.Slot] {
-		w.Traced.states[s.Slot] = state
+	if e.Kind == trace.Start || state != c.Traced.states[s.Slot] {
+		c.Traced.states[s.Slot] = state
 		e.State = &state
 	}
 	if e.State != nil || e.Kind != trace.Apply {
-		w.Emit(e)
+		c.Emit(e)
 	}
 }
 
-func (w *Cluster) traceStep(s *Server, in *raft.Input, out *raft.Effects) {
-	e := trace.StepOf(in, out, w.Traced.carried)
-	e.At, e.Step, e.Server = w.Now, w.Events, uint32(s.ID)
-	w.traceState(&e, s)
+func (c *Cluster) traceStep(s *Server, in *raft.Input, out *raft.Effects) {
+	e := trace.StepOf(in, out, c.Traced.carried)
+	e.At, e.Step, e.Server = c.Now, c.Events, uint32(s.ID)
+	c.traceState(&e, s)
 }
 
-func (w *Cluster) traceSend(s *Server, m *raft.Message, lost bool) {
-	e := w.Event(trace.Send, &s.Process)
-	shown := trace.MessageOf(m, w.Sends)
+func (c *Cluster) traceSend(s *Server, m *raft.Message, lost bool) {
+	e := c.Event(trace.Send, &s.Process)
+	shown := trace.MessageOf(m, c.Sends)
 	shown.Lost = lost
 	e.Message = &shown
-	w.Emit(&e)
+	c.Emit(&e)
 }
 
 // TraceFault emits the faults counted since Traced.Coverage was saved. Crashes and pauses emit
 // their own events.
-func (w *Cluster) TraceFault() {
+func (c *Cluster) TraceFault() {
 	emitted := false
-	for i, count := range w.Coverage {
-		if count != w.Traced.Coverage[i] && i != coverage.Crashes && i != coverage.Pauses {
-			w.TraceNetwork(cmp.Or(faultTexts[i], coverage.Names[i]))
+	for i, count := range c.Coverage {
+		if count != c.Traced.Coverage[i] && i != coverage.Crashes && i != coverage.Pauses {
+			c.TraceNetwork(cmp.Or(faultTexts[i], coverage.Names[i]))
 			emitted = true
 		}
 	}
-	if !emitted && !slices.Equal(w.Traced.cut, w.Network.Cuts(w.Count)) {
-		w.TraceNetwork("links heal")
+	if !emitted && !slices.Equal(c.Traced.cut, c.Network.Cuts(c.Count)) {
+		c.TraceNetwork("links heal")
 	}
 }
 
@@ -89,33 +89,33 @@ var faultTexts = map[int]string{
 }
 
 // TraceNetwork emits a fault with the links that are cut now.
-func (w *Cluster) TraceNetwork(text string) {
-	e := w.Event(trace.Fault, nil)
-	e.Text, e.Cut = text, w.Network.Cuts(w.Count)
-	w.Traced.cut = e.Cut
-	w.Emit(&e)
+func (c *Cluster) TraceNetwork(text string) {
+	e := c.Event(trace.Fault, nil)
+	e.Text, e.Cut = text, c.Network.Cuts(c.Count)
+	c.Traced.cut = e.Cut
+	c.Emit(&e)
 }
 
 // TracePause emits a server's pause.
-func (w *Cluster) TracePause(s *Server) {
-	e := w.Event(trace.Fault, &s.Process)
+func (c *Cluster) TracePause(s *Server) {
+	e := c.Event(trace.Fault, &s.Process)
 	e.Text, e.Until = "is paused", s.PausedUntil
-	w.Emit(&e)
+	c.Emit(&e)
 }
 
 // TraceHealed emits the end of all faults.
-func (w *Cluster) TraceHealed() {
-	w.Traced.cut = nil
-	e := w.Event(trace.Fault, nil)
+func (c *Cluster) TraceHealed() {
+	c.Traced.cut = nil
+	e := c.Event(trace.Fault, nil)
 	e.Text = trace.Healed + ", and the cluster must recover"
-	if w.Surviving != 0 {
+	if c.Surviving != 0 {
 		var inside []uint32
-		for _, s := range w.Servers[:w.Count] {
-			if w.Survives(s) {
+		for _, s := range c.Servers[:c.Count] {
+			if c.Survives(s) {
 				inside = append(inside, uint32(s.ID))
 			}
 		}
 		e.Text = fmt.Sprintf("%s for servers %s, who must go on while the others stay broken for good", trace.Healed, strings.Trim(fmt.Sprint(inside), "[]"))
 	}
-	w.Emit(&e)
+	c.Emit(&e)
 }

@@ -12,56 +12,56 @@ import (
 // of such a run may be wrong where the core is, and only serves to choose faults.
 
 // trackStep records a step's elections and commits without checking them.
-func (l *Checker) trackStep(s *cluster.Server, in *raft.Input, out *raft.Effects) {
+func (c *Checker) trackStep(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	n := s.Driver.Node()
 	if in.Kind == raft.Receive && out.Count > 0 {
-		l.CheckReplyIndex(s, &in.Message, out) // which says what may be lost
+		c.CheckReplyIndex(s, &in.Message, out) // which says what may be lost
 	}
 	if n.Role() != raft.Leader {
 		return
 	}
 	if before := &s.LastState; before.Role != raft.Leader || before.Term != n.Term() {
-		l.Coverage[coverage.Elections]++
-		l.recordLeader(s, n.Term())
+		c.Coverage[coverage.Elections]++
+		c.recordLeader(s, n.Term())
 	}
 	log := &s.Disk.WrittenLog
-	for next := l.CommitIndex() + 1; next <= min(n.Commit(), log.Last) && log.Holds(next); next++ {
-		l.Committed = append(l.Committed, CommittedEntry{Entry: log.At(next), In: n.Term(), At: l.Now})
+	for next := c.CommitIndex() + 1; next <= min(n.Commit(), log.Last) && log.Holds(next); next++ {
+		c.Committed = append(c.Committed, CommittedEntry{Entry: log.At(next), In: n.Term(), At: c.Now})
 	}
 }
 
 // RecordAck records the machine's state after a command that was acknowledged to a client. Every
 // machine must reach that state at that index.
-func (l *Checker) RecordAck(s *cluster.Server, index raft.Index, state uint64) {
-	l.ackedResults = Grow(l.ackedResults, uint64(index))
+func (c *Checker) RecordAck(s *cluster.Server, index raft.Index, state uint64) {
+	c.ackedResults = Grow(c.ackedResults, uint64(index))
 	first := state
-	if uint64(index) < uint64(len(l.Results)) && l.Results[index] != 0 {
-		first = l.Results[index]
+	if uint64(index) < uint64(len(c.Results)) && c.Results[index] != 0 {
+		first = c.Results[index]
 	}
-	if before := l.ackedResults[index]; before != 0 {
+	if before := c.ackedResults[index]; before != 0 {
 		first = before
 	}
-	l.ackedResults[index] = state
+	c.ackedResults[index] = state
 	if first != state {
-		l.Fail("durability", "server %d told a client that its command is done at %d, where another server had done something else", s.ID, index)
+		c.Fail("durability", "server %d told a client that its command is done at %d, where another server had done something else", s.ID, index)
 	}
 }
 
 // checkDurability checks a machine against the result acknowledged at its index.
-func (l *Checker) checkDurability(s *cluster.Server) {
+func (c *Checker) checkDurability(s *cluster.Server) {
 	index := uint64(s.Machine.Index)
-	if index < uint64(len(l.ackedResults)) && l.ackedResults[index] != 0 && l.ackedResults[index] != s.Machine.Result() {
-		l.Fail("durability", "server %d has another state after entry %d than the one a client was told of: what was acknowledged is lost there", s.ID, index)
+	if index < uint64(len(c.ackedResults)) && c.ackedResults[index] != 0 && c.ackedResults[index] != s.Machine.Result() {
+		c.Fail("durability", "server %d has another state after entry %d than the one a client was told of: what was acknowledged is lost there", s.ID, index)
 	}
 }
 
 // CheckAgreement checks that servers with the same applied index have the same state.
-func (l *Checker) CheckAgreement() {
-	w := l.Cluster
+func (c *Checker) CheckAgreement() {
+	w := c.Cluster
 	for i, s := range w.Servers[:w.Count] {
 		for _, other := range w.Servers[:i] {
 			if s.Up && other.Up && s.Machine.Index == other.Machine.Index && s.Machine.Result() != other.Machine.Result() {
-				l.Fail("durability", "servers %d and %d have applied everything up to %d and hold different states", other.ID, s.ID, s.Machine.Index)
+				c.Fail("durability", "servers %d and %d have applied everything up to %d and hold different states", other.ID, s.ID, s.Machine.Index)
 			}
 		}
 	}

@@ -11,10 +11,10 @@ import (
 )
 
 // MayDamage implements [storage.Host].
-func (l *Checker) MayDamage() bool { return l.ToleratesDamage() && l.DamagedServers() == 0 }
+func (c *Checker) MayDamage() bool { return c.ToleratesDamage() && c.DamagedServers() == 0 }
 
 // MayLoseDisk implements [storage.Host].
-func (l *Checker) MayLoseDisk() bool { return l.ToleratesDiskLoss() }
+func (c *Checker) MayLoseDisk() bool { return c.ToleratesDiskLoss() }
 
 // A Checker holds what the invariants need to know about the cluster as a whole. They are
 // checked at every step, write and message, in constant time however long the logs are.
@@ -43,109 +43,109 @@ type CommittedEntry struct {
 }
 
 // Reset begins to watch a cluster.
-func (l *Checker) Reset(w *cluster.Cluster) {
-	l.Cluster, l.Refinement = w, nil
+func (c *Checker) Reset(w *cluster.Cluster) {
+	c.Cluster, c.Refinement = w, nil
 	if w.Options.Spec {
-		l.Refinement = &l.specification
-		l.Refinement.cluster = w
+		c.Refinement = &c.specification
+		c.Refinement.cluster = w
 	}
-	l.entries.reset()
-	l.Committed = append(l.Committed[:0], CommittedEntry{})
-	l.Results = append(l.Results[:0], machineStart)
-	l.ackedResults = l.ackedResults[:0]
-	l.snapshotDigests = l.snapshotDigests[:0]
-	l.Leaders = l.Leaders[:0]
-	l.Ballots.Reset()
-	l.Acked, l.Elected = 0, 0
+	c.entries.reset()
+	c.Committed = append(c.Committed[:0], CommittedEntry{})
+	c.Results = append(c.Results[:0], machineStart)
+	c.ackedResults = c.ackedResults[:0]
+	c.snapshotDigests = c.snapshotDigests[:0]
+	c.Leaders = c.Leaders[:0]
+	c.Ballots.Reset()
+	c.Acked, c.Elected = 0, 0
 }
 
 // machineStart stands for the empty state machine.
 const machineStart = 1
 
 // CommitIndex is the highest index known to be committed.
-func (l *Checker) CommitIndex() raft.Index { return raft.Index(len(l.Committed) - 1) }
+func (c *Checker) CommitIndex() raft.Index { return raft.Index(len(c.Committed) - 1) }
 
 // Stepped checks a step. s.LastState still holds the state before it.
-func (l *Checker) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) {
-	if l.Options.BlackBoxOnly {
-		l.trackStep(s, in, out)
+func (c *Checker) Stepped(s *cluster.Server, in *raft.Input, out *raft.Effects) {
+	if c.Options.BlackBoxOnly {
+		c.trackStep(s, in, out)
 	} else {
-		l.checkInvariants(s, in, out)
+		c.checkInvariants(s, in, out)
 	}
 }
 
 // Bootstrapped records the initial configuration.
-func (l *Checker) Bootstrapped(c *raft.Configuration) {
-	if l.Refinement != nil {
-		l.Refinement.bootstrapped(c)
+func (c *Checker) Bootstrapped(config *raft.Configuration) {
+	if c.Refinement != nil {
+		c.Refinement.bootstrapped(config)
 	}
 }
 
 // checkInvariants checks all invariants of a step.
-func (l *Checker) checkInvariants(s *cluster.Server, in *raft.Input, out *raft.Effects) {
-	l.setView(s, in, out)
-	l.checkStep()
+func (c *Checker) checkInvariants(s *cluster.Server, in *raft.Input, out *raft.Effects) {
+	c.setView(s, in, out)
+	c.checkStep()
 	n, before := s.Driver.Node(), &s.LastState
 	if n.Term() == before.Term && before.Vote != (raft.Member{}) && n.Vote() != before.Vote {
-		l.Fail("one-vote", "server %d changed its vote in term %d from server %d to server %d", s.ID, n.Term(), before.Vote.ID, n.Vote().ID)
+		c.Fail("one-vote", "server %d changed its vote in term %d from server %d to server %d", s.ID, n.Term(), before.Vote.ID, n.Vote().ID)
 	}
 	if out.Truncate != 0 {
-		l.CheckConflict(s, in, out.Truncate)
+		c.CheckConflict(s, in, out.Truncate)
 	}
 	if in.Kind == raft.Receive && out.Count > 0 {
-		l.CheckReplyIndex(s, &in.Message, out)
+		c.CheckReplyIndex(s, &in.Message, out)
 	}
 	if n.Role() == raft.Leader {
-		l.checkLeaderStep(s, in)
+		c.checkLeaderStep(s, in)
 		if in.Kind == raft.Propose && out.Refusal.Code == raft.OK {
-			l.CheckProposalLimits(s, in)
+			c.CheckProposalLimits(s, in)
 		}
 	}
-	l.countRareEventsInStep()
-	if l.Refinement != nil {
-		l.Evaluated[rules.AtRefinement]++
-		l.Refinement.Stepped(s, in, out)
+	c.countRareEventsInStep()
+	if c.Refinement != nil {
+		c.Evaluated[rules.AtRefinement]++
+		c.Refinement.Stepped(s, in, out)
 	}
 }
 
 // Started begins to watch a node that has just been rebuilt.
-func (l *Checker) Started(s *cluster.Server) {
-	l.Evaluated[rules.AtRestart]++
+func (c *Checker) Started(s *cluster.Server) {
+	c.Evaluated[rules.AtRestart]++
 	n := s.Driver.Node()
 	configuration, index := n.Configuration()
 	s.LastState = cluster.LastState{
 		Term: n.Term(), Vote: n.Vote(), Role: n.Role(), Commit: n.Commit(), Last: n.Last(),
 		Configuration: *configuration, Configured: index,
 	}
-	if l.Refinement != nil {
-		l.Refinement.Started(s)
+	if c.Refinement != nil {
+		c.Refinement.Started(s)
 	}
 	hard := &s.Disk.DurableLog.Hard
 	switch {
 	case n.Term() != hard.Term || n.Vote() != hard.Vote:
-		l.Fail("restart", "server %d came back in term %d with vote %v, but had stored %d and %v",
+		c.Fail("restart", "server %d came back in term %d with vote %v, but had stored %d and %v",
 			s.ID, n.Term(), n.Vote(), hard.Term, hard.Vote)
 	case n.Last() != s.Disk.DurableLog.Last || n.Commit() < hard.Commit:
-		l.Fail("restart", "server %d came back with last index %d and commit index %d, but had stored %d and %d",
+		c.Fail("restart", "server %d came back with last index %d and commit index %d, but had stored %d and %d",
 			s.ID, n.Last(), n.Commit(), s.Disk.DurableLog.Last, hard.Commit)
 	}
 }
 
 // Crashed is called when a server has lost its process and the writes that were not durable.
-func (l *Checker) Crashed(d *storage.Disk) {
-	if l.Refinement != nil {
-		l.Refinement.crashed(l.Servers[d.Owner.Slot])
+func (c *Checker) Crashed(d *storage.Disk) {
+	if c.Refinement != nil {
+		c.Refinement.crashed(c.Servers[d.Owner.Slot])
 	}
 }
 
 // Recovered checks that a store holds after a crash what was durable before.
-func (l *Checker) Recovered(s *cluster.Server) {
+func (c *Checker) Recovered(s *cluster.Server) {
 	var stored raft.Stored
 	s.Disk.Stored(&stored)
 	durable := &s.Disk.DurableLog
 	if stored.HardState != durable.Hard || stored.Base != durable.Base || stored.Last != durable.Last ||
 		stored.Snapshot.Index != durable.Snapshot {
-		l.Fail("store", "the store of server %d holds %+v, a snapshot at %d and the log from %d to %d, but %+v, one at %d and from %d to %d were durable",
+		c.Fail("store", "the store of server %d holds %+v, a snapshot at %d and the log from %d to %d, but %+v, one at %d and from %d to %d were durable",
 			s.ID, stored.HardState, stored.Snapshot.Index, stored.Base, stored.Last, durable.Hard, durable.Snapshot, durable.Base, durable.Last)
 		return
 	}

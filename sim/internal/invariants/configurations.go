@@ -11,17 +11,17 @@ import (
 // CheckConfigurationChange checks a leader's new configuration against the one before: one change
 // at a time, none before an entry of the leader's term is committed, and every
 // change of voters through a joint configuration (§4.3).
-func (l *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configuration) {
-	w := l.Cluster
+func (c *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configuration) {
+	w := c.Cluster
 	n := s.Driver.Node()
 	before := &s.LastState
 	old := &before.Configuration
 	w.Coverage[coverage.Changes]++
-	l.Evaluated[rules.AtChange]++
+	c.Evaluated[rules.AtChange]++
 	if next.Outgoing != 0 {
 		w.Coverage[coverage.JointChanges]++
 	}
-	l.countRareInChange(s, old, next)
+	c.countRareInChange(s, old, next)
 	var legal bool
 	switch {
 	case old.Outgoing != 0:
@@ -32,27 +32,27 @@ func (l *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configu
 		legal = membership.SameSlots(old, next, old.Voters, next.Voters)
 	}
 	if !legal {
-		l.Fail("configuration-safety", "leader %d of term %d goes from %s to %s in one step", s.ID, n.Term(), membership.Describe(old), membership.Describe(next))
+		c.Fail("configuration-safety", "leader %d of term %d goes from %s to %s in one step", s.ID, n.Term(), membership.Describe(old), membership.Describe(next))
 	}
-	l.checkPromotions(s, old, next)
+	c.checkPromotions(s, old, next)
 	if before.Configured > n.Commit() {
-		l.Fail("configuration-safety", "leader %d of term %d changes the configuration while that at %d is not committed",
+		c.Fail("configuration-safety", "leader %d of term %d changes the configuration while that at %d is not committed",
 			s.ID, n.Term(), before.Configured)
 	}
 	if commit := n.Commit(); s.Disk.WrittenLog.Holds(commit) && s.Disk.WrittenLog.At(commit).Term != n.Term() {
-		l.Fail("configuration-safety", "leader %d changes the configuration before it has committed anything in term %d", s.ID, n.Term())
+		c.Fail("configuration-safety", "leader %d changes the configuration before it has committed anything in term %d", s.ID, n.Term())
 	}
 }
 
 // checkPromotions checks that each new voter was a learner that has on its disk what
 // is committed, so that the cluster need not wait for it (§4.2.1).
-func (l *Checker) checkPromotions(s *cluster.Server, old, next *raft.Configuration) {
+func (c *Checker) checkPromotions(s *cluster.Server, old, next *raft.Configuration) {
 	for added := next.Voters &^ (old.Voters | old.Outgoing); added != 0; added &= added - 1 {
 		slot := membership.FirstSlot(added)
 		m := next.Members[slot]
-		durable, _ := l.DurableLog(m)
-		if old.Learners>>slot&1 == 0 || durable == nil || durable.Last < l.neededForVote(s) {
-			l.Fail("configuration-safety", "leader %d of term %d makes a voter of %v, who was no learner with all that is committed",
+		durable, _ := c.DurableLog(m)
+		if old.Learners>>slot&1 == 0 || durable == nil || durable.Last < c.neededForVote(s) {
+			c.Fail("configuration-safety", "leader %d of term %d makes a voter of %v, who was no learner with all that is committed",
 				s.ID, s.Driver.Node().Term(), m)
 		}
 	}
@@ -60,9 +60,9 @@ func (l *Checker) checkPromotions(s *cluster.Server, old, next *raft.Configurati
 
 // neededForVote returns the last entry that a learner must have. If the leader promotes by rounds, it may lack what was
 // committed in the present round and the one before. A third stall timeout allows for slow clocks.
-func (l *Checker) neededForVote(leader *cluster.Server) raft.Index {
-	index := min(leader.LastState.Commit, l.CommitIndex())
-	for l.Committed[index].In >= leader.LastState.Term && l.Now-l.Committed[index].At < 3*l.Options.StallTimeout {
+func (c *Checker) neededForVote(leader *cluster.Server) raft.Index {
+	index := min(leader.LastState.Commit, c.CommitIndex())
+	for c.Committed[index].In >= leader.LastState.Term && c.Now-c.Committed[index].At < 3*c.Options.StallTimeout {
 		index--
 	}
 	return index

@@ -25,27 +25,27 @@ type candidacy struct {
 }
 
 // Reset forgets all votes.
-func (b *sentVotes) Reset() { b.byTerm, b.candidates = b.byTerm[:0], b.candidates[:0] }
+func (v *sentVotes) Reset() { v.byTerm, v.candidates = v.byTerm[:0], v.candidates[:0] }
 
 // of is a member's candidacy in a term.
-func (b *sentVotes) of(term raft.Term, m raft.Member) *candidacy {
-	b.byTerm = Grow(b.byTerm, uint64(term))
-	for at := b.byTerm[term]; at != 0; at = b.candidates[at-1].next {
-		if b.candidates[at-1].member == m {
-			return &b.candidates[at-1]
+func (v *sentVotes) of(term raft.Term, m raft.Member) *candidacy {
+	v.byTerm = Grow(v.byTerm, uint64(term))
+	for at := v.byTerm[term]; at != 0; at = v.candidates[at-1].next {
+		if v.candidates[at-1].member == m {
+			return &v.candidates[at-1]
 		}
 	}
-	b.candidates = append(b.candidates, candidacy{member: m, next: b.byTerm[term]})
-	b.byTerm[term] = int32(len(b.candidates))
-	return &b.candidates[len(b.candidates)-1]
+	v.candidates = append(v.candidates, candidacy{member: m, next: v.byTerm[term]})
+	v.byTerm[term] = int32(len(v.candidates))
+	return &v.candidates[len(v.candidates)-1]
 }
 
 // Add records a vote. It returns false if the incarnation has already voted for another
 // candidate.
-func (b *sentVotes) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
-	b.of(term, m).voters |= 1 << incarnation
-	for at := b.byTerm[term]; at != 0; at = b.candidates[at-1].next {
-		if c := &b.candidates[at-1]; c.member != m && c.voters>>incarnation&1 != 0 {
+func (v *sentVotes) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
+	v.of(term, m).voters |= 1 << incarnation
+	for at := v.byTerm[term]; at != 0; at = v.candidates[at-1].next {
+		if c := &v.candidates[at-1]; c.member != m && c.voters>>incarnation&1 != 0 {
 			return false
 		}
 	}
@@ -53,99 +53,99 @@ func (b *sentVotes) Add(term raft.Term, m raft.Member, incarnation uint8) bool {
 }
 
 // Sent checks a message that leaves a server: what it says must be durable.
-func (l *Checker) Sent(s *cluster.Server, m *raft.Message) {
-	if to := l.Find(m.To.ID); to != nil {
-		l.CountRareInSent(s, m, to.Slot)
+func (c *Checker) Sent(s *cluster.Server, m *raft.Message) {
+	if to := c.Find(m.To.ID); to != nil {
+		c.CountRareInSent(s, m, to.Slot)
 	}
-	if l.Options.BlackBoxOnly {
+	if c.Options.BlackBoxOnly {
 		return
 	}
-	if l.Refinement != nil {
-		l.Refinement.Sent(s, m)
+	if c.Refinement != nil {
+		c.Refinement.Sent(s, m)
 	}
-	l.Evaluated[rules.AtSend]++
-	l.CheckMessageSize(s, m)
+	c.Evaluated[rules.AtSend]++
+	c.CheckMessageSize(s, m)
 	hard := &s.Disk.DurableLog.Hard
 	claims := m.Kind != raft.PreVote && (m.Kind != raft.PreVoteReply || m.Reject)
 	if claims && hard.Term < m.Term {
-		l.Fail("persist-before-send", "server %d sent %s, but has only term %d on its disk", s.ID, cluster.FormatMessage(m), hard.Term)
+		c.Fail("persist-before-send", "server %d sent %s, but has only term %d on its disk", s.ID, cluster.FormatMessage(m), hard.Term)
 		return
 	}
 	switch {
 	case m.Kind == raft.Vote:
-		l.CheckVote(s, m.Term, s.Member)
+		c.CheckVote(s, m.Term, s.Member)
 	case m.Kind == raft.VoteReply && !m.Reject:
-		l.CheckVote(s, m.Term, m.To)
+		c.CheckVote(s, m.Term, m.To)
 	case m.Kind == raft.AppendReply && !m.Reject && !m.Full:
-		l.checkAcknowledgement(s, m)
+		c.checkAcknowledgement(s, m)
 	}
 }
 
 // CheckVote checks that a vote being sent is durable, and the only one of its term.
-func (l *Checker) CheckVote(s *cluster.Server, term raft.Term, candidate raft.Member) {
-	l.Evaluated[rules.AtVote]++
+func (c *Checker) CheckVote(s *cluster.Server, term raft.Term, candidate raft.Member) {
+	c.Evaluated[rules.AtVote]++
 	hard := &s.Disk.DurableLog.Hard
 	if hard.Term == term && hard.Vote != candidate {
-		l.Fail("persist-before-send", "server %d tells of its vote for %v in term %d, but has %v on its disk",
+		c.Fail("persist-before-send", "server %d tells of its vote for %v in term %d, but has %v on its disk",
 			s.ID, candidate, term, hard.Vote)
 		return
 	}
-	if !l.Ballots.Add(term, candidate, s.Incarnation) {
-		l.Fail("one-vote", "server %d voted for %v in term %d, having voted for another", s.ID, candidate, term)
+	if !c.Ballots.Add(term, candidate, s.Incarnation) {
+		c.Fail("one-vote", "server %d voted for %v in term %d, having voted for another", s.ID, candidate, term)
 	}
 }
 
 // CheckElection checks an election: one leader a term, elected by a quorum of both halves
 // of its configuration, with everything committed before.
-func (l *Checker) CheckElection(s *cluster.Server) {
-	w := l.Cluster
+func (c *Checker) CheckElection(s *cluster.Server) {
+	w := c.Cluster
 	w.Coverage[coverage.Elections]++
-	l.Evaluated[rules.AtElection]++
+	c.Evaluated[rules.AtElection]++
 	n := s.Driver.Node()
 	term := n.Term()
-	l.Leaders = Grow(l.Leaders, uint64(term))
-	if other := l.Leaders[term]; other != (raft.Member{}) {
-		l.Fail("election-safety", "server %d leads in term %d, in which %v has led", s.ID, term, other)
+	c.Leaders = Grow(c.Leaders, uint64(term))
+	if other := c.Leaders[term]; other != (raft.Member{}) {
+		c.Fail("election-safety", "server %d leads in term %d, in which %v has led", s.ID, term, other)
 		return
 	}
-	l.countRareInElection(s, term)
-	l.Leaders[term] = s.Member
+	c.countRareInElection(s, term)
+	c.Leaders[term] = s.Member
 	if hard := &s.Disk.DurableLog.Hard; hard.Term == term && hard.Vote == s.Member {
-		l.CheckVote(s, term, s.Member)
+		c.CheckVote(s, term, s.Member)
 	}
-	if voters := l.Ballots.of(term, s.Member).voters; !w.Quorum(&s.LastState.Configuration, func(_ *referencelog.Log, incarnation uint8) bool {
+	if voters := c.Ballots.of(term, s.Member).voters; !w.Quorum(&s.LastState.Configuration, func(_ *referencelog.Log, incarnation uint8) bool {
 		return voters>>incarnation&1 != 0
 	}) {
-		l.Fail("vote-quorum", "server %d leads in term %d with %d votes, which are no quorum of %s",
+		c.Fail("vote-quorum", "server %d leads in term %d with %d votes, which are no quorum of %s",
 			s.ID, term, bits.OnesCount64(voters), membership.Describe(&s.LastState.Configuration))
 		return
 	}
-	l.checkLeaderCompleteness(s, term)
-	l.recordLeader(s, term)
+	c.checkLeaderCompleteness(s, term)
+	c.recordLeader(s, term)
 }
 
-func (l *Checker) recordLeader(s *cluster.Server, term raft.Term) {
-	if term > l.Elected { // an election may be won late
-		l.Elected = term
-		l.Leader = s
+func (c *Checker) recordLeader(s *cluster.Server, term raft.Term) {
+	if term > c.Elected { // an election may be won late
+		c.Elected = term
+		c.Leader = s
 	}
-	l.Workload.Elected(s)
+	c.Workload.Elected(s)
 }
 
 // checkLeaderCompleteness checks that a new leader has all that was committed in earlier terms
 // (Leader Completeness, §3.6.3). What was committed in later ones says nothing:
 // an election may be won late.
-func (l *Checker) checkLeaderCompleteness(s *cluster.Server, term raft.Term) {
-	index := l.CommitIndex()
-	for index > 0 && l.Committed[index].In >= term {
+func (c *Checker) checkLeaderCompleteness(s *cluster.Server, term raft.Term) {
+	index := c.CommitIndex()
+	for index > 0 && c.Committed[index].In >= term {
 		index--
 	}
 	log := &s.Disk.WrittenLog
 	if index <= log.Base {
 		return
 	}
-	if !log.Holds(index) || log.At(index).Hash != l.Committed[index].Hash {
-		l.Fail("leader-completeness", "server %d leads in term %d without entry %d of term %d, committed in term %d",
-			s.ID, term, index, l.Committed[index].Term, l.Committed[index].In)
+	if !log.Holds(index) || log.At(index).Hash != c.Committed[index].Hash {
+		c.Fail("leader-completeness", "server %d leads in term %d without entry %d of term %d, committed in term %d",
+			s.ID, term, index, c.Committed[index].Term, c.Committed[index].In)
 	}
 }

@@ -9,28 +9,28 @@ import (
 // CheckProposalLimits checks a proposal that a leader has accepted and not yet written. It must
 // not use the reserve, and the uncommitted entries of all terms must stay within
 // Settings.MaxUncommittedBytes.
-func (l *Checker) CheckProposalLimits(s *cluster.Server, in *raft.Input) {
-	l.Evaluated[rules.AtProposal]++
-	if room := in.Room.Entries; room < in.Count || room-in.Count < l.Options.Reserve {
-		l.Fail("flow-control", "leader %d took a proposal of %d entries into the reserve: there was room for %d", s.ID, in.Count, room)
+func (c *Checker) CheckProposalLimits(s *cluster.Server, in *raft.Input) {
+	c.Evaluated[rules.AtProposal]++
+	if room := in.Room.Entries; room < in.Count || room-in.Count < c.Options.Reserve {
+		c.Fail("flow-control", "leader %d took a proposal of %d entries into the reserve: there was room for %d", s.ID, in.Count, room)
 	}
-	bytes, most := uint64(in.Bytes), uint64(l.Options.MaxUncommitted)
+	bytes, most := uint64(in.Bytes), uint64(c.Options.MaxUncommitted)
 	for index := s.Disk.WrittenLog.Last; index > s.LastState.Commit && bytes <= most; index-- {
 		_, _, size, _ := s.Disk.Header(index)
 		bytes += uint64(size)
 	}
 	if bytes > most {
-		l.Fail("flow-control", "leader %d took a proposal of %d bytes; %d or more are uncommitted now, and %d may be",
+		c.Fail("flow-control", "leader %d took a proposal of %d bytes; %d or more are uncommitted now, and %d may be",
 			s.ID, in.Bytes, bytes, most)
 	}
 }
 
 // CheckMessageSize checks the size of a message that leaves a server.
-func (l *Checker) CheckMessageSize(s *cluster.Server, m *raft.Message) {
-	o := &l.Options
+func (c *Checker) CheckMessageSize(s *cluster.Server, m *raft.Message) {
+	o := &c.Options
 	switch {
 	case m.Kind == raft.Append && m.Bytes > o.MaxMessageBytes && m.Last > m.Index+1,
 		m.Kind == raft.SnapshotChunk && m.Bytes > o.ChunkBytes:
-		l.Fail("flow-control", "server %d sent too many bytes at once: %s", s.ID, cluster.FormatMessage(m))
+		c.Fail("flow-control", "server %d sent too many bytes at once: %s", s.ID, cluster.FormatMessage(m))
 	}
 }

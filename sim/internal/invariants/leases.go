@@ -10,20 +10,20 @@ import (
 
 // checkLeaseQuorum checks that no candidate could be elected while a leader uses its lease. A lease that is too long is
 // then found without the rare luck of an election just in time.
-func (l *Checker) checkLeaseQuorum(leader *cluster.Server) {
-	c, _ := leader.Driver.Node().Configuration()
-	if membership.IsQuorum(l.VotersOf(c, l.wouldVote), c) {
-		l.Fail("lease", "server %d serves a read by its lease, but a quorum would already vote for another server", leader.ID)
+func (c *Checker) checkLeaseQuorum(leader *cluster.Server) {
+	config, _ := leader.Driver.Node().Configuration()
+	if membership.IsQuorum(c.VotersOf(config, c.wouldVote), config) {
+		c.Fail("lease", "server %d serves a read by its lease, but a quorum would already vote for another server", leader.ID)
 	}
 }
 
 // wouldVote reports whether a server would grant a pre-vote to a candidate with the best possible log.
-func (l *Checker) wouldVote(s *cluster.Server) bool {
+func (c *Checker) wouldVote(s *cluster.Server) bool {
 	if !s.Up {
 		return false
 	}
 	n := s.Driver.Node()
-	_, out := l.DryRun(s, &raft.Message{
+	_, out := c.DryRun(s, &raft.Message{
 		Kind: raft.PreVote, Cluster: cluster.ClusterNumber, From: raft.Member{ID: s.ID + 1, Incarnation: 1}, To: s.Member,
 		Term: n.Term() + 1, LogTerm: n.Term(), Index: n.Last() + 1, // After a hint, an equal log may be refused.
 	})

@@ -38,59 +38,59 @@ func (t *entryTable) add(index raft.Index, k referencelog.Entry) bool {
 }
 
 // Wrote checks a write and applies it to the reference log.
-func (l *Checker) Wrote(d *storage.Disk, w *raft.Write, c *referencelog.Write) {
+func (c *Checker) Wrote(d *storage.Disk, w *raft.Write, pending *referencelog.Write) {
 	log := &d.WrittenLog
 	switch w.Kind {
 	case raft.WriteHardState:
-		l.checkHardState(d, w)
+		c.checkHardState(d, w)
 	case raft.WriteTruncate:
-		l.checkTruncation(d, w.Index)
+		c.checkTruncation(d, w.Index)
 	case raft.WriteEntries:
-		l.checkAppend(d, w)
+		c.checkAppend(d, w)
 		return
 	case raft.WriteInstall:
-		l.checkInstall(d, w.Snapshot, c)
+		c.checkInstall(d, w.Snapshot, pending)
 	case raft.WriteCompact:
-		l.Evaluated[rules.AtCompaction]++
-		if w.Index > l.CommitIndex() {
-			l.Fail("commit-safety", "server %d compacts its log up to %d, but only %d are committed", d.Owner.ID, w.Index, l.CommitIndex())
+		c.Evaluated[rules.AtCompaction]++
+		if w.Index > c.CommitIndex() {
+			c.Fail("commit-safety", "server %d compacts its log up to %d, but only %d are committed", d.Owner.ID, w.Index, c.CommitIndex())
 		}
 	case raft.WriteRepair:
-		l.checkRepair(d, &w.Entries[0])
-		c.Count = 0
+		c.checkRepair(d, &w.Entries[0])
+		pending.Count = 0
 	case raft.WriteInstallKeepLog:
-		l.Coverage[coverage.InstallsKeepingLog]++
+		c.Coverage[coverage.InstallsKeepingLog]++
 	case raft.WriteIdentity, raft.WriteSnapshot, raft.WriteChunk:
 	}
-	c.Apply(log, nil)
+	pending.Apply(log, nil)
 }
 
 // checkHardState checks that terms never fall, and votes never change in one.
-func (l *Checker) checkHardState(d *storage.Disk, w *raft.Write) {
-	l.Evaluated[rules.AtHardState]++
+func (c *Checker) checkHardState(d *storage.Disk, w *raft.Write) {
+	c.Evaluated[rules.AtHardState]++
 	old, hard := &d.WrittenLog.Hard, &w.HardState
 	switch {
 	case hard.Term < old.Term:
-		l.Fail("term-monotonic", "server %d saves term %d after %d", d.Owner.ID, hard.Term, old.Term)
+		c.Fail("term-monotonic", "server %d saves term %d after %d", d.Owner.ID, hard.Term, old.Term)
 	case hard.Term == old.Term && old.Vote != raft.Member{} && hard.Vote != old.Vote:
-		l.Fail("one-vote", "server %d saves a vote for %v after one for %v in term %d", d.Owner.ID, hard.Vote, old.Vote, hard.Term)
+		c.Fail("one-vote", "server %d saves a vote for %v after one for %v in term %d", d.Owner.ID, hard.Vote, old.Vote, hard.Term)
 	}
 }
 
 // checkTruncation checks a truncation: never of what is committed, never by a leader,
 // never of what the leader of the term counts on.
-func (l *Checker) checkTruncation(d *storage.Disk, index raft.Index) {
-	s := l.Servers[d.Owner.Slot]
-	l.Coverage[coverage.Truncations]++
-	l.Evaluated[rules.AtTruncation]++
-	l.CountRareInTruncation(s, index)
+func (c *Checker) checkTruncation(d *storage.Disk, index raft.Index) {
+	s := c.Servers[d.Owner.Slot]
+	c.Coverage[coverage.Truncations]++
+	c.Evaluated[rules.AtTruncation]++
+	c.CountRareInTruncation(s, index)
 	n := s.Driver.Node()
 	if n.Role() == raft.Leader {
-		l.Fail("leader-append-only", "server %d removes its log from %d on as leader of term %d", s.ID, index, n.Term())
+		c.Fail("leader-append-only", "server %d removes its log from %d on as leader of term %d", s.ID, index, n.Term())
 	}
-	if leader := l.Leader; leader != nil && leader.Up && leader.LastState.Role == raft.Leader && leader.LastState.Term == n.Term() {
+	if leader := c.Leader; leader != nil && leader.Up && leader.LastState.Role == raft.Leader && leader.LastState.Term == n.Term() {
 		if match := leader.MatchOf(s.Member); match >= index {
-			l.Fail("match-index", "server %d removes its log from %d on, but leader %d of term %d counts on it up to %d",
+			c.Fail("match-index", "server %d removes its log from %d on, but leader %d of term %d counts on it up to %d",
 				s.ID, index, leader.ID, n.Term(), match)
 		}
 	}
@@ -98,96 +98,96 @@ func (l *Checker) checkTruncation(d *storage.Disk, index raft.Index) {
 
 // CheckConflict checks, before a truncation, that the message that calls for it has
 // an entry of another term in that place (§3.5).
-func (l *Checker) CheckConflict(s *cluster.Server, in *raft.Input, index raft.Index) {
+func (c *Checker) CheckConflict(s *cluster.Server, in *raft.Input, index raft.Index) {
 	m, log := &in.Message, &s.Disk.WrittenLog
 	switch {
 	case index <= s.LastState.Commit:
-		l.Fail("commit-safety", "server %d removes its log from %d on, but knows that it is committed up to %d", s.ID, index, s.LastState.Commit)
+		c.Fail("commit-safety", "server %d removes its log from %d on, but knows that it is committed up to %d", s.ID, index, s.LastState.Commit)
 	case in.Kind != raft.Receive || m.Kind != raft.Append || index <= m.Index || index > m.Last:
-		l.Fail("truncate-on-conflict", "server %d removes its log from %d on, and no message calls for it", s.ID, index)
+		c.Fail("truncate-on-conflict", "server %d removes its log from %d on, and no message calls for it", s.ID, index)
 	case !log.Holds(index):
-		l.Fail("truncate-on-conflict", "server %d removes its log from %d on, but it ends at %d", s.ID, index, log.Last)
+		c.Fail("truncate-on-conflict", "server %d removes its log from %d on, but it ends at %d", s.ID, index, log.Last)
 	case log.At(index).Term == m.EntryTerm:
-		l.Fail("truncate-on-conflict", "server %d removes entry %d of term %d to put the same in its place", s.ID, index, m.EntryTerm)
+		c.Fail("truncate-on-conflict", "server %d removes entry %d of term %d to put the same in its place", s.ID, index, m.EntryTerm)
 	}
 }
 
 // checkAppend checks new entries against all that were ever written.
-func (l *Checker) checkAppend(d *storage.Disk, w *raft.Write) {
+func (c *Checker) checkAppend(d *storage.Disk, w *raft.Write) {
 	log := &d.WrittenLog
-	l.Evaluated[rules.AtEntry] += uint64(len(w.Entries))
+	c.Evaluated[rules.AtEntry] += uint64(len(w.Entries))
 	for i := range w.Entries {
 		e := &w.Entries[i]
 		if e.Term < log.At(log.Last).Term {
-			l.Fail("log-matching", "server %d has entry %d of term %d after one of term %d", d.Owner.ID, e.Index, e.Term, log.At(log.Last).Term)
+			c.Fail("log-matching", "server %d has entry %d of term %d after one of term %d", d.Owner.ID, e.Index, e.Term, log.At(log.Last).Term)
 		}
 		k := referencelog.Entry{Term: e.Term, Hash: referencelog.HashEntry(log.At(log.Last).Hash, e)}
-		if !l.entries.add(e.Index, k) {
-			l.Fail("log-matching", "server %d has another entry %d of term %d than was written before, or another log before it",
+		if !c.entries.add(e.Index, k) {
+			c.Fail("log-matching", "server %d has another entry %d of term %d than was written before, or another log before it",
 				d.Owner.ID, e.Index, e.Term)
 		}
 		log.Put(k)
 		d.PendingEntries.Push(k)
-		if l.Refinement != nil {
-			l.Refinement.Wrote(l.Servers[d.Owner.Slot], e, k.Hash)
+		if c.Refinement != nil {
+			c.Refinement.Wrote(c.Servers[d.Owner.Slot], e, k.Hash)
 		}
 	}
 }
 
 // checkInstall checks that a snapshot is one of what is committed.
-func (l *Checker) checkInstall(d *storage.Disk, s *raft.Snapshot, c *referencelog.Write) {
-	l.Coverage[coverage.Installs]++
-	l.Evaluated[rules.AtInstall]++
+func (c *Checker) checkInstall(d *storage.Disk, s *raft.Snapshot, pending *referencelog.Write) {
+	c.Coverage[coverage.Installs]++
+	c.Evaluated[rules.AtInstall]++
 	if d.WrittenLog.Last == 0 {
-		l.CountRare(coverage.SnapshotToJoiner)
+		c.CountRare(coverage.SnapshotToJoiner)
 	}
-	c.Index, c.Entry = s.Index, referencelog.Entry{Term: s.Term, Hash: s.Digest}
-	if s.Index > l.CommitIndex() || l.Committed[s.Index].Term != s.Term {
-		l.Fail("commit-safety", "server %d installs a snapshot at %d of term %d, which is not committed", d.Owner.ID, s.Index, s.Term)
+	pending.Index, pending.Entry = s.Index, referencelog.Entry{Term: s.Term, Hash: s.Digest}
+	if s.Index > c.CommitIndex() || c.Committed[s.Index].Term != s.Term {
+		c.Fail("commit-safety", "server %d installs a snapshot at %d of term %d, which is not committed", d.Owner.ID, s.Index, s.Term)
 		return
 	}
-	c.Entry = l.Committed[s.Index].Entry
+	pending.Entry = c.Committed[s.Index].Entry
 }
 
 // Persisted checks what has become durable.
-func (l *Checker) Persisted(d *storage.Disk, c *referencelog.Write) {
-	s := l.Servers[d.Owner.Slot]
-	if l.Refinement != nil {
-		l.Refinement.Persisted(s)
+func (c *Checker) Persisted(d *storage.Disk, pending *referencelog.Write) {
+	s := c.Servers[d.Owner.Slot]
+	if c.Refinement != nil {
+		c.Refinement.Persisted(s)
 	}
-	if l.Emit != nil {
-		l.TraceDurable(&s.Process, c.Number, c.Kind)
+	if c.Emit != nil {
+		c.TraceDurable(&s.Process, pending.Number, pending.Kind)
 	}
-	l.Evaluated[rules.AtPersist]++
+	c.Evaluated[rules.AtPersist]++
 	durable := &s.Disk.DurableLog
-	if c.Kind == raft.WriteHardState && durable.Hard.Commit > durable.Last {
-		l.Fail("durable-commit", "server %d has commit index %d on its disk, but the log only up to %d", s.ID, durable.Hard.Commit, durable.Last)
+	if pending.Kind == raft.WriteHardState && durable.Hard.Commit > durable.Last {
+		c.Fail("durable-commit", "server %d has commit index %d on its disk, but the log only up to %d", s.ID, durable.Hard.Commit, durable.Last)
 	}
 }
 
 // checkAcknowledgement checks that acknowledged entries are durable on the follower and match the
 // leader's.
-func (l *Checker) checkAcknowledgement(s *cluster.Server, m *raft.Message) {
-	l.Evaluated[rules.AtAcknowledgement]++
+func (c *Checker) checkAcknowledgement(s *cluster.Server, m *raft.Message) {
+	c.Evaluated[rules.AtAcknowledgement]++
 	durable := &s.Disk.DurableLog
 	if durable.Hard.Term != m.Term {
 		return // delayed from an earlier term; a later leader may have changed the log
 	}
 	if m.Index > durable.Last {
-		l.Fail("persist-before-send", "server %d acknowledges entries up to %d in term %d, but has only %d on its disk",
+		c.Fail("persist-before-send", "server %d acknowledges entries up to %d in term %d, but has only %d on its disk",
 			s.ID, m.Index, m.Term, durable.Last)
 		return
 	}
-	leader := l.Find(m.To.ID)
+	leader := c.Find(m.To.ID)
 	if leader == nil || !leader.Up || leader.LastState.Role != raft.Leader || leader.LastState.Term != m.Term {
 		return
 	}
-	l.checkReplica(leader, s.ID, durable, m.Index)
+	c.checkReplica(leader, s.ID, durable, m.Index)
 }
 
 // CheckReplyIndex checks that a follower acknowledges only the message's entries or committed
 // ones, not whatever else its log holds (§3.5).
-func (l *Checker) CheckReplyIndex(s *cluster.Server, m *raft.Message, out *raft.Effects) {
+func (c *Checker) CheckReplyIndex(s *cluster.Server, m *raft.Message, out *raft.Effects) {
 	most := s.Driver.Node().Commit()
 	switch m.Kind {
 	case raft.Append:
@@ -198,22 +198,22 @@ func (l *Checker) CheckReplyIndex(s *cluster.Server, m *raft.Message, out *raft.
 	for i := range out.Messages[:out.Count] {
 		reply := &out.Messages[i]
 		if refinement.Acknowledges(reply) {
-			l.checkNoLostBody(s, reply)
+			c.checkNoLostBody(s, reply)
 		}
 		if reply.Kind == raft.AppendReply && !reply.Reject && reply.Index > most {
-			l.Fail("match-index", "server %d acknowledges entries up to %d, but was told of those up to %d only", s.ID, reply.Index, most)
+			c.Fail("match-index", "server %d acknowledges entries up to %d, but was told of those up to %d only", s.ID, reply.Index, most)
 		}
 	}
 }
 
 // checkReplica checks that a follower has on its disk what a leader counts on.
-func (l *Checker) checkReplica(leader *cluster.Server, follower raft.ID, durable *referencelog.Log, index raft.Index) {
+func (c *Checker) checkReplica(leader *cluster.Server, follower raft.ID, durable *referencelog.Log, index raft.Index) {
 	log := &leader.Disk.WrittenLog
 	if !log.Holds(index) || index < durable.Base {
 		return
 	}
 	if index > durable.Last || durable.At(index).Hash != log.At(index).Hash {
-		l.Fail("match-index", "leader %d of term %d counts on server %d up to %d, which has not the same on its disk, or only up to %d",
+		c.Fail("match-index", "leader %d of term %d counts on server %d up to %d, which has not the same on its disk, or only up to %d",
 			leader.ID, leader.LastState.Term, follower, index, durable.Last)
 	}
 }

@@ -102,53 +102,53 @@ var inMessage = [raft.FetchEntryReply + 1][]rareEvent{
 }
 
 // CountRareEvents counts the rare events in a step.
-func (l *Checker) CountRareEvents(s *cluster.Server, in *raft.Input, out *raft.Effects) {
-	l.setView(s, in, out)
-	l.countRareEventsInStep()
+func (c *Checker) CountRareEvents(s *cluster.Server, in *raft.Input, out *raft.Effects) {
+	c.setView(s, in, out)
+	c.countRareEventsInStep()
 }
 
 // countRareEventsInStep counts the rare events in the present step.
-func (l *Checker) countRareEventsInStep() {
-	in, out := l.view.in, l.view.out
-	l.countIn(inAnyStep)
-	if l.view.before.Role != l.view.node.Role() {
-		l.rememberForced()
-		l.countIn(inRoleChange)
+func (c *Checker) countRareEventsInStep() {
+	in, out := c.view.in, c.view.out
+	c.countIn(inAnyStep)
+	if c.view.before.Role != c.view.node.Role() {
+		c.rememberForced()
+		c.countIn(inRoleChange)
 	}
 	switch in.Kind {
 	case raft.Receive:
 		if out.Refusal.Code == raft.WrongMember {
-			l.CountRare(coverage.EarlierIncarnation)
+			c.CountRare(coverage.EarlierIncarnation)
 		} else if int(in.Message.Kind) < len(inMessage) {
-			l.countIn(inMessage[in.Message.Kind])
+			c.countIn(inMessage[in.Message.Kind])
 		}
 	case raft.Propose:
-		l.Evaluated[rules.AtRequest]++
-		l.countIn(inProposal)
+		c.Evaluated[rules.AtRequest]++
+		c.countIn(inProposal)
 	case raft.Change:
-		l.Evaluated[rules.AtRequest]++
-		l.countIn(inChange)
+		c.Evaluated[rules.AtRequest]++
+		c.countIn(inChange)
 	case raft.Transfer, raft.Read:
-		l.Evaluated[rules.AtRequest]++
+		c.Evaluated[rules.AtRequest]++
 	case raft.Compact:
-		l.Evaluated[rules.AtRequest]++
-		l.countIn(inCompaction)
+		c.Evaluated[rules.AtRequest]++
+		c.countIn(inCompaction)
 	case raft.Tick, raft.Failed, raft.Persisted, raft.EntriesSent, raft.SnapshotChecked, raft.PeerLost:
 	}
 }
 
 // countIn counts those of some rare events that the present step shows.
-func (l *Checker) countIn(events []rareEvent) {
+func (c *Checker) countIn(events []rareEvent) {
 	for i := range events {
-		if events[i].occurs(&l.view) {
-			l.CountRare(events[i].event)
+		if events[i].occurs(&c.view) {
+			c.CountRare(events[i].event)
 		}
 	}
 }
 
 // rememberForced notes the term in which a server campaigns because it was told to.
-func (l *Checker) rememberForced() {
-	v := &l.view
+func (c *Checker) rememberForced() {
+	v := &c.view
 	if v.node.Role() != raft.Candidate {
 		return
 	}
@@ -213,16 +213,16 @@ func (v *stepView) backsUpOverTerms(m *raft.Message) bool {
 }
 
 // splitVote reports whether the votes of a term went to several and made no leader.
-func (l *Checker) splitVote(term raft.Term) bool {
-	if uint64(term) >= uint64(len(l.Ballots.byTerm)) || uint64(term) < uint64(len(l.Leaders)) && l.Leaders[term] != (raft.Member{}) {
+func (c *Checker) splitVote(term raft.Term) bool {
+	if uint64(term) >= uint64(len(c.Ballots.byTerm)) || uint64(term) < uint64(len(c.Leaders)) && c.Leaders[term] != (raft.Member{}) {
 		return false
 	}
-	first := l.Ballots.byTerm[term]
-	return first != 0 && l.Ballots.candidates[first-1].next != 0
+	first := c.Ballots.byTerm[term]
+	return first != 0 && c.Ballots.candidates[first-1].next != 0
 }
 
 // CountRareInSent looks at a message on its way to a server.
-func (l *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) {
+func (c *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) {
 	switch bit := uint16(1) << to; m.Kind {
 	case raft.Append:
 		s.RareEventState.Snapshotting &^= bit
@@ -235,7 +235,7 @@ func (l *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) 
 		s.RareEventState.Snapshotting |= bit
 		last := cluster.SentChunk{Index: m.Index, Offset: m.Offset}
 		if m.Offset > 0 && s.RareEventState.Chunks[to] == last {
-			l.CountRare(coverage.SnapshotResumed)
+			c.CountRare(coverage.SnapshotResumed)
 		}
 		s.RareEventState.Chunks[to] = last
 	case raft.TimeoutNow:
@@ -245,8 +245,8 @@ func (l *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) 
 }
 
 // countRareInElection looks at a new leader.
-func (l *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
-	w := l.Cluster
+func (c *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
+	w := c.Cluster
 	s.RareEventState.Pipelining, s.RareEventState.Snapshotting = 0, 0
 	if s.LastState.Configuration.Outgoing != 0 {
 		w.CountRare(coverage.LeaderOfJoint)
@@ -265,8 +265,8 @@ func (l *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
 }
 
 // countRareInChange looks at a leader's new configuration.
-func (l *Checker) countRareInChange(s *cluster.Server, old, next *raft.Configuration) {
-	w := l.Cluster
+func (c *Checker) countRareInChange(s *cluster.Server, old, next *raft.Configuration) {
+	w := c.Cluster
 	if old.Outgoing != 0 {
 		w.CountRare(coverage.JointLeave)
 		if log := &s.Disk.WrittenLog; log.Holds(s.LastState.Configured) && log.At(s.LastState.Configured).Term != s.Driver.Node().Term() {
@@ -296,49 +296,49 @@ func (l *Checker) countRareInChange(s *cluster.Server, old, next *raft.Configura
 // CountRareInTruncation looks for what was on the disks of a quorum and yet not
 // committed: an old term's entry, that only an entry of the leader's own term
 // would have made safe (§3.6.2, Figure 3.7).
-func (l *Checker) CountRareInTruncation(s *cluster.Server, index raft.Index) {
+func (c *Checker) CountRareInTruncation(s *cluster.Server, index raft.Index) {
 	log := &s.Disk.WrittenLog
 	if !log.Holds(index) {
 		return
 	}
 	k := log.At(index)
-	if l.Quorum(&s.LastState.Configuration, func(durable *referencelog.Log, _ uint8) bool {
+	if c.Quorum(&s.LastState.Configuration, func(durable *referencelog.Log, _ uint8) bool {
 		return durable.Holds(index) && durable.At(index).Hash == k.Hash
 	}) {
-		l.CountRare(coverage.OldTermOverwritten)
+		c.CountRare(coverage.OldTermOverwritten)
 	}
 }
 
 // CountRareInLease looks at a leader that holds no lease any more.
-func (l *Checker) CountRareInLease(s *cluster.Server) {
+func (c *Checker) CountRareInLease(s *cluster.Server) {
 	if s.LastState.Role != raft.Leader {
 		return
 	}
 	switch {
 	case s.RareEventState.TransferTerm == s.LastState.Term:
-		l.CountRare(coverage.LeaseHandedOver)
+		c.CountRare(coverage.LeaseHandedOver)
 	case s.RareEventState.LeaseTerm == s.LastState.Term:
-		l.CountRare(coverage.LeaseExpired)
+		c.CountRare(coverage.LeaseExpired)
 	}
 }
 
 // countRareInRead looks at a read that is served.
-func (l *Checker) countRareInRead(s *cluster.Server, point *raft.ReadPoint, floor raft.Index) {
-	w := l.Cluster
+func (c *Checker) countRareInRead(s *cluster.Server, point *raft.ReadPoint, floor raft.Index) {
+	w := c.Cluster
 	switch {
-	case point.Mode == raft.Stale && s.Machine.Index < l.Acked:
+	case point.Mode == raft.Stale && s.Machine.Index < c.Acked:
 		w.CountRare(coverage.ReadStale)
 	case point.Mode != raft.Linearizable:
 	case point.Asked:
 		w.CountRare(coverage.ReadByFollower)
-	case floor > 0 && floor <= l.CommitIndex() && l.Committed[floor].In < point.Term:
+	case floor > 0 && floor <= c.CommitIndex() && c.Committed[floor].In < point.Term:
 		w.CountRare(coverage.ReadAfterChange)
 	}
 }
 
 // CountRareInCrash looks at a server that goes down, before it does.
-func (l *Checker) CountRareInCrash(s *cluster.Server) {
-	w := l.Cluster
+func (c *Checker) CountRareInCrash(s *cluster.Server) {
+	w := c.Cluster
 	if len(s.Disk.Pending.Waiting()) > 0 {
 		w.CountRare(coverage.CrashWithWrites)
 	}

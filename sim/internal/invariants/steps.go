@@ -20,8 +20,8 @@ type stepView struct {
 }
 
 // setView makes a step the current one. s.LastState still holds the state before it.
-func (l *Checker) setView(s *cluster.Server, in *raft.Input, out *raft.Effects) {
-	l.view = stepView{Checker: l, server: s, node: s.Driver.Node(), before: &s.LastState, in: in, out: out}
+func (c *Checker) setView(s *cluster.Server, in *raft.Input, out *raft.Effects) {
+	c.view = stepView{Checker: c, server: s, node: s.Driver.Node(), before: &s.LastState, in: in, out: out}
 }
 
 // An invariant is a rule with a check of each step, which returns how the step breaks the rule, or an empty string.
@@ -44,10 +44,10 @@ func addStepInvariant(i invariant) {
 }
 
 // checkStep checks the invariants of steps.
-func (l *Checker) checkStep() {
+func (c *Checker) checkStep() {
 	for i := range stepInvariants {
-		if what := stepInvariants[i].broken(&l.view); what != "" {
-			l.Fail(stepInvariants[i].Name, "%s", what)
+		if what := stepInvariants[i].broken(&c.view); what != "" {
+			c.Fail(stepInvariants[i].Name, "%s", what)
 		}
 	}
 }

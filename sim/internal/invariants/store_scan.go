@@ -54,33 +54,33 @@ type scannedEntry struct {
 }
 
 // Due reports whether an event is followed by a scan.
-func (c *StoreScan) Due(event uint64) bool { return runhash.Mix(event, 0x7363616e)%scanEvery == 0 }
+func (s *StoreScan) Due(event uint64) bool { return runhash.Mix(event, 0x7363616e)%scanEvery == 0 }
 
 // Run reads all stores and checks what they hold, each by itself, against each
 // other, and against the nodes.
-func (c *StoreScan) Run(w *cluster.Cluster) {
-	c.cluster = w
-	c.Count++
+func (s *StoreScan) Run(w *cluster.Cluster) {
+	s.cluster = w
+	s.Count++
 	w.Evaluated[rules.AtScan]++
-	for len(c.Logs) < w.Count {
-		c.Logs = append(c.Logs, scannedLog{})
+	for len(s.Logs) < w.Count {
+		s.Logs = append(s.Logs, scannedLog{})
 	}
 	for i := range w.Count {
-		c.Logs[i].read(c, w.Servers[i])
+		s.Logs[i].read(s, w.Servers[i])
 	}
-	logs := c.Logs[:w.Count]
+	logs := s.Logs[:w.Count]
 	for i := range logs {
-		c.checkStore(&logs[i])
+		s.checkStore(&logs[i])
 		if logs[i].server.Up {
-			c.checkNode(&logs[i])
+			s.checkNode(&logs[i])
 		}
 		for j := range i {
-			c.checkLogMatching(&logs[j], &logs[i])
+			s.checkLogMatching(&logs[j], &logs[i])
 		}
 	}
-	c.checkCommitted(logs)
-	if c.Count%replayEvery == 0 {
-		c.Replay(&logs[runhash.Mix(w.Events, 0x7265706c6179)%uint64(w.Count)])
+	s.checkCommitted(logs)
+	if s.Count%replayEvery == 0 {
+		s.Replay(&logs[runhash.Mix(w.Events, 0x7265706c6179)%uint64(w.Count)])
 	}
 }
 
@@ -160,8 +160,8 @@ func (l *scannedLog) term(index raft.Index) (raft.Term, bool) {
 // checkStore checks what a store says about itself: terms never fall along the log and
 // none is above the server's (§3.5), a snapshot stands for what was removed, and
 // there is no more in it than fits.
-func (c *StoreScan) checkStore(l *scannedLog) {
-	w, o := c.cluster, &c.cluster.Options
+func (s *StoreScan) checkStore(l *scannedLog) {
+	w, o := s.cluster, &s.cluster.Options
 	before := l.stored.BaseTerm
 	for i := range l.entries {
 		if term := l.entries[i].term; term < before || term > l.stored.HardState.Term {
@@ -170,10 +170,10 @@ func (c *StoreScan) checkStore(l *scannedLog) {
 		}
 		before = l.entries[i].term
 	}
-	if s := &l.stored.Snapshot; l.stored.Base > s.Index || s.Index > l.stored.Last {
-		w.Fail("scan-snapshot", "server %d holds a snapshot at %d and the log from %d to %d", l.server.ID, s.Index, l.stored.Base, l.stored.Last)
-	} else if term, known := l.term(s.Index); known && term != s.Term {
-		w.Fail("scan-snapshot", "server %d holds a snapshot at %d of term %d and an entry there of term %d", l.server.ID, s.Index, s.Term, term)
+	if snapshot := &l.stored.Snapshot; l.stored.Base > snapshot.Index || snapshot.Index > l.stored.Last {
+		w.Fail("scan-snapshot", "server %d holds a snapshot at %d and the log from %d to %d", l.server.ID, snapshot.Index, l.stored.Base, l.stored.Last)
+	} else if term, known := l.term(snapshot.Index); known && term != snapshot.Term {
+		w.Fail("scan-snapshot", "server %d holds a snapshot at %d of term %d and an entry there of term %d", l.server.ID, snapshot.Index, snapshot.Term, term)
 	}
 	room := l.server.Disk.Room()
 	if uint64(len(l.entries))+uint64(room.Entries) > uint64(o.StoreEntries) || l.size+uint64(room.Bytes) > uint64(o.StoreBytes) {
@@ -184,8 +184,8 @@ func (c *StoreScan) checkStore(l *scannedLog) {
 
 // checkNode compares what a node believes with what its store holds: the hard state, the
 // ends of the log, and the configuration, which is the last one in the log (§4.1).
-func (c *StoreScan) checkNode(l *scannedLog) {
-	w, n := c.cluster, l.server.Driver.Node()
+func (s *StoreScan) checkNode(l *scannedLog) {
+	w, n := s.cluster, l.server.Driver.Node()
 	if n.Role() == raft.Stopped {
 		return
 	}
@@ -232,7 +232,7 @@ func snapshotConfiguration(logs []scannedLog, through raft.Index) (*raft.Configu
 
 // checkLogMatching checks Log Matching (§3.5): where two logs have an entry of the same index
 // and term, that entry and all before it are the same.
-func (c *StoreScan) checkLogMatching(a, b *scannedLog) {
+func (s *StoreScan) checkLogMatching(a, b *scannedLog) {
 	low, index := max(a.stored.Base, b.stored.Base), min(a.stored.Last, b.stored.Last)
 	for index > low && a.entry(index).term != b.entry(index).term {
 		index--
@@ -244,7 +244,7 @@ func (c *StoreScan) checkLogMatching(a, b *scannedLog) {
 	inB, _ := b.term(low)
 	x, y := a.entries[low-a.stored.Base:index-a.stored.Base], b.entries[low-b.stored.Base:index-b.stored.Base]
 	if differing := firstDifference(a, b, x, y); inA != inB || differing < len(x) {
-		c.cluster.Fail("scan-log-matching", "servers %d and %d have the same entry %d of term %d, but not the same entry %d before it, or one with another body",
+		s.cluster.Fail("scan-log-matching", "servers %d and %d have the same entry %d of term %d, but not the same entry %d before it, or one with another body",
 			a.server.ID, b.server.ID, index, a.entry(index).term, low+1+raft.Index(differing))
 	}
 }
@@ -274,7 +274,7 @@ func firstDifference(a, b *scannedLog, x, y []scannedEntry) int {
 
 // checkCommitted checks that the entry at the highest commit index of any server is held by a
 // quorum, and by the leader of the highest term (§3.6.3).
-func (c *StoreScan) checkCommitted(logs []scannedLog) {
+func (s *StoreScan) checkCommitted(logs []scannedLog) {
 	var far *scannedLog
 	highest := raft.Term(0)
 	for i := range logs {
@@ -298,7 +298,7 @@ func (c *StoreScan) checkCommitted(logs []scannedLog) {
 	for i := range logs {
 		l := &logs[i]
 		if n := l.server.Driver.Node(); l.server.Up && n.Role() == raft.Leader && n.Term() == highest && !l.has(far, commit) {
-			c.cluster.Fail("scan-leader-completeness", "server %d leads in term %d without entry %d, which server %d takes to be committed",
+			s.cluster.Fail("scan-leader-completeness", "server %d leads in term %d without entry %d, which server %d takes to be committed",
 				l.server.ID, highest, commit, far.server.ID)
 		}
 	}
@@ -307,7 +307,7 @@ func (c *StoreScan) checkCommitted(logs []scannedLog) {
 	// configuration needs the new half only.
 	if !membership.Majority(holders(logs, far, commit, configuration), configuration.Voters) ||
 		configuration.Outgoing != 0 && at >= far.stored.Base && !membership.Majority(holders(logs, far, at, configuration), configuration.Outgoing) {
-		c.cluster.Fail("scan-committed-quorum", "server %d takes entry %d to be committed, but those who hold it are no quorum of %s",
+		s.cluster.Fail("scan-committed-quorum", "server %d takes entry %d to be committed, but those who hold it are no quorum of %s",
 			far.server.ID, commit, membership.Describe(configuration))
 	}
 }
@@ -348,59 +348,59 @@ func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.MemberSet {
 // Replay builds the state machine of a server anew, from its snapshot and the log
 // after it, and compares it with the one that was brought about step by step (State
 // Machine Safety, §3.6.3); and with what others saved at the same index.
-func (c *StoreScan) Replay(l *scannedLog) {
-	s, w := l.server, c.cluster
-	if !s.Up || s.Custom != nil || !s.Disk.ReadsHaveNoSideEffects() || s.Machine.Index < l.stored.Snapshot.Index {
+func (s *StoreScan) Replay(l *scannedLog) {
+	server, w := l.server, s.cluster
+	if !server.Up || server.Custom != nil || !server.Disk.ReadsHaveNoSideEffects() || server.Machine.Index < l.stored.Snapshot.Index {
 		return
 	}
 	w.Evaluated[rules.AtReplay]++
-	c.replayed.Format(w.Options.Sessions)
+	s.replayed.Format(w.Options.Sessions)
 	if snapshot := &l.stored.Snapshot; snapshot.Index > 0 {
-		c.state = append(c.state[:0], s.Disk.Chunk(0, uint32(snapshot.Size))...)
-		if uint64(len(c.state)) != snapshot.Size {
+		s.state = append(s.state[:0], server.Disk.Chunk(0, uint32(snapshot.Size))...)
+		if uint64(len(s.state)) != snapshot.Size {
 			return // part of it is lost
 		}
-		if s.Disk.MayCorruptSnapshots() && corrupt(snapshot, c.state) {
+		if server.Disk.MayCorruptSnapshots() && corrupt(snapshot, s.state) {
 			return
 		}
-		if damage := c.replayed.Load(c.state); damage != statemachine.Intact || c.replayed.Index != snapshot.Index {
-			w.Fail("scan-snapshot", "server %d holds a snapshot at %d that is one at %d, and %v", s.ID, snapshot.Index, c.replayed.Index, damage)
+		if damage := s.replayed.Load(s.state); damage != statemachine.Intact || s.replayed.Index != snapshot.Index {
+			w.Fail("scan-snapshot", "server %d holds a snapshot at %d that is one at %d, and %v", server.ID, snapshot.Index, s.replayed.Index, damage)
 			return
 		}
 	}
-	for index := l.stored.Snapshot.Index + 1; index <= s.Machine.Index; index++ {
+	for index := l.stored.Snapshot.Index + 1; index <= server.Machine.Index; index++ {
 		e := l.entry(index)
 		if e == nil || e.lost {
 			return
 		}
-		c.replayed.Apply(&raft.Entry{Index: index, Term: e.term, Kind: e.kind, Data: l.bytes[e.from:e.to]})
+		s.replayed.Apply(&raft.Entry{Index: index, Term: e.term, Kind: e.kind, Data: l.bytes[e.from:e.to]})
 	}
-	c.replayed.Index = s.Machine.Index
-	c.state, c.other = c.replayed.Save(c.state[:0], 0), s.Machine.Save(c.other[:0], 0)
-	if !bytes.Equal(c.state, c.other) {
+	s.replayed.Index = server.Machine.Index
+	s.state, s.other = s.replayed.Save(s.state[:0], 0), server.Machine.Save(s.other[:0], 0)
+	if !bytes.Equal(s.state, s.other) {
 		w.Fail("scan-state-machine", "server %d has another state at %d than its snapshot at %d and its log make",
-			s.ID, s.Machine.Index, l.stored.Snapshot.Index)
+			server.ID, server.Machine.Index, l.stored.Snapshot.Index)
 	}
-	c.compareSnapshots(l)
+	s.compareSnapshots(l)
 }
 
 // compareSnapshots checks that snapshots of one index are equal, byte for byte on stores that
 // can't corrupt them.
-func (c *StoreScan) compareSnapshots(l *scannedLog) {
+func (s *StoreScan) compareSnapshots(l *scannedLog) {
 	mine := &l.stored.Snapshot
 	if mine.Index == 0 {
 		return
 	}
-	c.state = append(c.state[:0], l.server.Disk.Chunk(0, uint32(mine.Size))...)
-	for i := range c.cluster.Count {
-		other := &c.Logs[i]
+	s.state = append(s.state[:0], l.server.Disk.Chunk(0, uint32(mine.Size))...)
+	for i := range s.cluster.Count {
+		other := &s.Logs[i]
 		its := &other.stored.Snapshot
-		if other == l || !other.server.Disk.ReadsHaveNoSideEffects() || its.Index != mine.Index || uint64(len(c.state)) != mine.Size {
+		if other == l || !other.server.Disk.ReadsHaveNoSideEffects() || its.Index != mine.Index || uint64(len(s.state)) != mine.Size {
 			continue
 		}
-		c.other = append(c.other[:0], other.server.Disk.Chunk(0, uint32(its.Size))...)
-		if *its != *mine || !l.server.Disk.MayCorruptSnapshots() && uint64(len(c.other)) == its.Size && !bytes.Equal(c.state, c.other) {
-			c.cluster.Fail("scan-snapshot", "servers %d and %d have different snapshots at %d", l.server.ID, other.server.ID, mine.Index)
+		s.other = append(s.other[:0], other.server.Disk.Chunk(0, uint32(its.Size))...)
+		if *its != *mine || !l.server.Disk.MayCorruptSnapshots() && uint64(len(s.other)) == its.Size && !bytes.Equal(s.state, s.other) {
+			s.cluster.Fail("scan-snapshot", "servers %d and %d have different snapshots at %d", l.server.ID, other.server.ID, mine.Index)
 		}
 	}
 }

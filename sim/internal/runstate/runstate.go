@@ -51,8 +51,8 @@ type Process struct {
 type Slowness struct{ Sync, Message, Byte, Apply uint64 }
 
 // SlownessOf returns how slow a server is.
-func (e *RunState) SlownessOf(p *Process) Slowness {
-	if !e.Degraded {
+func (r *RunState) SlownessOf(p *Process) Slowness {
+	if !r.Degraded {
 		return Slowness{}
 	}
 	return p.Slowness
@@ -71,40 +71,40 @@ func (p *Process) CrashPoint() {
 }
 
 // Start prepares the state for a run.
-func (e *RunState) Start(o *options.Options, t decisions.Source) {
-	e.Options, e.Decisions, e.Now, e.Healed, e.Degraded = *o, t, 1, false, false
+func (r *RunState) Start(o *options.Options, t decisions.Source) {
+	r.Options, r.Decisions, r.Now, r.Healed, r.Degraded = *o, t, 1, false, false
 	if o.BlackBoxOnly {
-		e.Options.Spec, e.Options.ScanStores = false, false
+		r.Options.Spec, r.Options.ScanStores = false, false
 	}
-	e.Queue.Reset()
-	e.Events, e.Hash, e.Acting = 0, 0, nil
-	e.Coverage, e.Rare, e.Evaluated, e.Failure = coverage.Counts{}, [coverage.RareEventsMax]uint64{}, rules.Evaluations{}, nil
+	r.Queue.Reset()
+	r.Events, r.Hash, r.Acting = 0, 0, nil
+	r.Coverage, r.Rare, r.Evaluated, r.Failure = coverage.Counts{}, [coverage.RareEventsMax]uint64{}, rules.Evaluations{}, nil
 }
 
 // Fail records that a rule is broken. The first failure counts: others follow
 // from it. Where only outcomes count, an invariant may be broken.
-func (e *RunState) Fail(rule, format string, arguments ...any) {
-	if e.Failure != nil || e.Options.BlackBoxOnly && rules.Classes[rule] == rules.Invariant {
+func (r *RunState) Fail(rule, format string, arguments ...any) {
+	if r.Failure != nil || r.Options.BlackBoxOnly && rules.Classes[rule] == rules.Invariant {
 		return
 	}
-	e.Failure = &rules.Failure{Rule: rule, What: fmt.Sprintf(format, arguments...), At: e.Now}
-	if e.Emit != nil {
-		shown := e.Event(trace.Verdict, nil)
-		shown.Rule, shown.Text, shown.Why = rule, e.Failure.What, rules.Why(rule)
-		e.Emit(&shown)
+	r.Failure = &rules.Failure{Rule: rule, What: fmt.Sprintf(format, arguments...), At: r.Now}
+	if r.Emit != nil {
+		shown := r.Event(trace.Verdict, nil)
+		shown.Rule, shown.Text, shown.Why = rule, r.Failure.What, rules.Why(rule)
+		r.Emit(&shown)
 	}
 }
 
 // AddToHash adds an event to the run's hash.
-func (e *RunState) AddToHash(a, b uint64) { e.Hash = runhash.Mix(runhash.Mix(e.Hash, a), b) }
+func (r *RunState) AddToHash(a, b uint64) { r.Hash = runhash.Mix(runhash.Mix(r.Hash, a), b) }
 
 // CountRare counts a rare event.
-func (e *RunState) CountRare(r coverage.RareEvent) { e.Rare[r]++ }
+func (r *RunState) CountRare(event coverage.RareEvent) { r.Rare[event]++ }
 
 // Event returns a trace event for Emit. Callers check first that Emit is set, because tracing is
 // expensive.
-func (e *RunState) Event(kind trace.EventKind, p *Process) trace.Event {
-	shown := trace.Event{At: e.Now, Step: e.Events, Kind: kind}
+func (r *RunState) Event(kind trace.EventKind, p *Process) trace.Event {
+	shown := trace.Event{At: r.Now, Step: r.Events, Kind: kind}
 	if p != nil {
 		shown.Server = uint32(p.ID)
 	}
@@ -112,16 +112,16 @@ func (e *RunState) Event(kind trace.EventKind, p *Process) trace.Event {
 }
 
 // Tracef emits a fault event for a server, if the run is traced.
-func (e *RunState) Tracef(p *Process, format string, arguments ...any) {
-	if e.Emit == nil {
+func (r *RunState) Tracef(p *Process, format string, arguments ...any) {
+	if r.Emit == nil {
 		return
 	}
-	shown := e.Event(trace.Fault, p)
+	shown := r.Event(trace.Fault, p)
 	shown.Text = fmt.Sprintf(format, arguments...)
-	e.Emit(&shown)
+	r.Emit(&shown)
 }
 
 // FaultLength is how long a fault lasts.
-func (e *RunState) FaultLength() uint64 {
-	return e.Decisions.Between(e.Options.FaultLength/4, 2*e.Options.FaultLength)
+func (r *RunState) FaultLength() uint64 {
+	return r.Decisions.Between(r.Options.FaultLength/4, 2*r.Options.FaultLength)
 }

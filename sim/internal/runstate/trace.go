@@ -6,15 +6,15 @@ import (
 )
 
 // TraceWrite emits a write.
-func (e *RunState) TraceWrite(p *Process, wr *raft.Write) {
-	shown, write := e.Event(trace.Write, p), trace.WriteOf(wr)
+func (r *RunState) TraceWrite(p *Process, wr *raft.Write) {
+	shown, write := r.Event(trace.Write, p), trace.WriteOf(wr)
 	shown.Write = &write
-	e.Emit(&shown)
+	r.Emit(&shown)
 }
 
 // TraceDurable emits that a write is durable.
-func (e *RunState) TraceDurable(p *Process, number uint64, kind raft.WriteKind) {
-	shown, write := e.Event(trace.Durable, p), trace.WriteOf(&raft.Write{Number: number, Kind: kind})
+func (r *RunState) TraceDurable(p *Process, number uint64, kind raft.WriteKind) {
+	shown, write := r.Event(trace.Durable, p), trace.WriteOf(&raft.Write{Number: number, Kind: kind})
 	shown.Write = &write
-	e.Emit(&shown)
+	r.Emit(&shown)
 }

@@ -64,24 +64,24 @@ func (r *Recorder) dispatch(w *Simulation, e *events.Event) {
 }
 
 // isForInactiveProcess reports whether an event is for a process that has ended or is paused.
-func (w *Simulation) isForInactiveProcess(e *events.Event) bool {
+func (s *Simulation) isForInactiveProcess(e *events.Event) bool {
 	switch e.Kind {
 	case events.Client, events.Request, events.ReadAtDeposedLeader, events.Operator, events.AbortTransfer, events.Fault:
 		return false
 	}
-	s := w.Servers[e.Server]
-	return e.Kind != events.Deliver && e.Boot != s.Boot || s.Up && s.PausedUntil > w.Now
+	server := s.Servers[e.Server]
+	return e.Kind != events.Deliver && e.Boot != server.Boot || server.Up && server.PausedUntil > s.Now
 }
 
 // actionOf is an event as an action, without its choices.
-func (w *Simulation) actionOf(e *events.Event) trace.Action {
-	a := trace.Action{Kind: events.Names[e.Kind], Server: e.Server + 1, At: w.Now, Value: e.Value}
+func (s *Simulation) actionOf(e *events.Event) trace.Action {
+	a := trace.Action{Kind: events.Names[e.Kind], Server: e.Server + 1, At: s.Now, Value: e.Value}
 	switch e.Kind {
 	case events.Deliver:
-		describeDelivery(&a, w.Network.Packets.All[uint32(e.Value)])
+		describeDelivery(&a, s.Network.Packets.All[uint32(e.Value)])
 	case events.Client:
 		a.Server, a.Value = 0, 0
-		if w.Workload.Quiet {
+		if s.Workload.Quiet {
 			a.Value = 1
 		}
 	case events.Request, events.ReadAtDeposedLeader, events.Operator:

@@ -24,86 +24,86 @@ type actionReplay struct {
 }
 
 // push receives an event instead of the queue.
-func (g *actionReplay) push(e events.Event) {
+func (r *actionReplay) push(e events.Event) {
 	switch e.Kind {
 	case events.Deliver:
-		g.sent[e.Server] = append(g.sent[e.Server], e)
+		r.sent[e.Server] = append(r.sent[e.Server], e)
 	case events.Wake, events.Apply, events.Restart, events.Client, events.Request, events.ReadAtDeposedLeader, events.Operator, events.AbortTransfer, events.Fault:
 		// These happen whenever an action says so.
 	default:
-		g.pending = append(g.pending, e)
+		r.pending = append(r.pending, e)
 	}
 }
 
 // Perform runs a list of actions and returns those that could be performed, up to
 // where a rule was broken. That is then the run's failure.
-func (w *Simulation) Perform(o *options.Options, actions []trace.Action) []trace.Action {
-	w.replay = &actionReplay{simulation: w}
-	w.Queue.Divert = w.replay.push
-	defer func() { w.replay, w.Queue.Divert = nil, nil }()
+func (s *Simulation) Perform(o *options.Options, actions []trace.Action) []trace.Action {
+	s.replay = &actionReplay{simulation: s}
+	s.Queue.Divert = s.replay.push
+	defer func() { s.replay, s.Queue.Divert = nil, nil }()
 	var founding []uint64
 	if len(actions) > 0 && actions[0].Kind == BootstrapAction {
 		founding = actions[0].Choices
 	}
-	w.Reset(o, decisions.Recorded(founding))
-	w.Sent = w.Sent[:0]
+	s.Reset(o, decisions.Recorded(founding))
+	s.Sent = s.Sent[:0]
 	taken := make([]trace.Action, 0, len(actions))
-	defer w.RecoverPanic()
-	w.begin()
-	for i := 0; i < len(actions) && w.Failure == nil; i++ {
+	defer s.RecoverPanic()
+	s.begin()
+	for i := 0; i < len(actions) && s.Failure == nil; i++ {
 		a := actions[i]
-		if w.halt != nil && w.halt.reached(w, max(w.Now, a.At)) {
+		if s.halt != nil && s.halt.reached(s, max(s.Now, a.At)) {
 			break
 		}
-		w.Decisions = decisions.Recorded(a.Choices)
-		if w.performAction(&a) {
+		s.Decisions = decisions.Recorded(a.Choices)
+		if s.performAction(&a) {
 			taken = append(taken, a)
-			w.Sent = append(w.Sent, w.Sends)
+			s.Sent = append(s.Sent, s.Sends)
 		}
 	}
-	w.Decisions = decisions.Recorded(nil)
+	s.Decisions = decisions.Recorded(nil)
 	return taken
 }
 
 // performAction performs an action, and returns false if it is not possible now.
-func (w *Simulation) performAction(a *trace.Action) bool {
+func (s *Simulation) performAction(a *trace.Action) bool {
 	switch a.Kind {
 	case BootstrapAction:
-		return w.Events == 0
+		return s.Events == 0
 	case EndFaultsAction:
-		w.Now = max(w.Now, a.At)
-		w.endFaults()
+		s.Now = max(s.Now, a.At)
+		s.endFaults()
 		return true
 	case HealAction:
-		w.Now = max(w.Now, a.At)
-		w.replay.end()
-		w.checkLiveness()
+		s.Now = max(s.Now, a.At)
+		s.replay.end()
+		s.checkLiveness()
 		return true
 	case CheckAction:
-		w.Workload.CheckHistories()
+		s.Workload.CheckHistories()
 		return true
 	}
 	kind := slices.Index(events.Names[:], a.Kind)
-	if kind < 0 || int(a.Server) > w.Count || w.replay == nil {
+	if kind < 0 || int(a.Server) > s.Count || s.replay == nil {
 		return false
 	}
 	e := events.Event{Kind: events.Kind(kind), Value: a.Value}
-	var s *cluster.Server
+	var server *cluster.Server
 	if a.Server > 0 {
-		s = w.Servers[a.Server-1]
-		e.Server, e.Boot = s.Slot, s.Boot
+		server = s.Servers[a.Server-1]
+		e.Server, e.Boot = server.Slot, server.Boot
 	}
-	now := max(w.Now, a.At)
-	if s != nil && s.Up && s.PausedUntil > now && e.Kind != events.Fault {
+	now := max(s.Now, a.At)
+	if server != nil && server.Up && server.PausedUntil > now && e.Kind != events.Fault {
 		return false
 	}
-	w.Now = now
-	return w.replay.dispatch(a, &e, s)
+	s.Now = now
+	return s.replay.dispatch(a, &e, server)
 }
 
 // dispatch finds an action's event and dispatches it.
-func (g *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Server) bool {
-	w := g.simulation
+func (r *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Server) bool {
+	w := r.simulation
 	switch e.Kind {
 	case events.Client:
 		w.Workload.Quiet = a.Value == 1
@@ -117,7 +117,7 @@ func (g *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Ser
 		}
 	case events.ReadAtDeposedLeader, events.Operator:
 	default:
-		if s == nil || !g.ready(a, e, s) {
+		if s == nil || !r.ready(a, e, s) {
 			return false
 		}
 	}
@@ -132,12 +132,12 @@ func (g *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Ser
 }
 
 // ready reports whether what an action has a server do can be done now.
-func (g *actionReplay) ready(a *trace.Action, e *events.Event, s *cluster.Server) bool {
+func (r *actionReplay) ready(a *trace.Action, e *events.Event, s *cluster.Server) bool {
 	switch e.Kind {
 	case events.Deliver:
-		return s.Up && g.takeMessage(a, e, s)
+		return s.Up && r.takeMessage(a, e, s)
 	case events.Wake:
-		return g.simulation.advanceToTimer(s)
+		return r.simulation.advanceToTimer(s)
 	case events.Apply:
 		return s.Up && s.Applies
 	case events.Restart:
@@ -145,31 +145,31 @@ func (g *actionReplay) ready(a *trace.Action, e *events.Event, s *cluster.Server
 	case events.AbortTransfer:
 		return s.Up
 	}
-	return g.takePending(e)
+	return r.takePending(e)
 }
 
 // advanceToTimer lets time pass until a server's timer fires. It returns false if none will.
-func (w *Simulation) advanceToTimer(s *cluster.Server) bool {
-	if !s.Up {
+func (s *Simulation) advanceToTimer(server *cluster.Server) bool {
+	if !server.Up {
 		return false
 	}
-	deadline := s.Driver.Deadline()
+	deadline := server.Driver.Deadline()
 	if deadline == 1<<64-1 {
 		return false
 	}
-	w.Now = max(w.Now, s.Clock.TrueTime(deadline))
-	s.WakeAt = w.Now
+	s.Now = max(s.Now, server.Clock.TrueTime(deadline))
+	server.WakeAt = s.Now
 	return true
 }
 
 // takeMessage removes the sent message that best matches an action, and updates the action to it.
 // Numbers shift when earlier actions are omitted.
-func (g *actionReplay) takeMessage(a *trace.Action, e *events.Event, s *cluster.Server) bool {
+func (r *actionReplay) takeMessage(a *trace.Action, e *events.Event, s *cluster.Server) bool {
 	best, least := -1, ^uint64(0)
-	sent := g.sent[s.Slot]
+	sent := r.sent[s.Slot]
 	for i := range sent {
-		k := g.simulation.Network.Packets.All[uint32(sent[i].Value)]
-		if mismatch := g.mismatch(a, k); mismatch < least {
+		k := r.simulation.Network.Packets.All[uint32(sent[i].Value)]
+		if mismatch := r.mismatch(a, k); mismatch < least {
 			best, least = i, mismatch
 		}
 	}
@@ -177,21 +177,21 @@ func (g *actionReplay) takeMessage(a *trace.Action, e *events.Event, s *cluster.
 		return false
 	}
 	e.Value = sent[best].Value & (1<<network.TicketShift - 1)
-	k := g.simulation.Network.Packets.All[uint32(e.Value)]
-	g.shift = k.Number - a.Value
+	k := r.simulation.Network.Packets.All[uint32(e.Value)]
+	r.shift = k.Number - a.Value
 	describeDelivery(a, k)
-	g.sent[s.Slot] = slices.Delete(sent, best, best+1)
+	r.sent[s.Slot] = slices.Delete(sent, best, best+1)
 	return true
 }
 
 // mismatch is how badly a message fits an action: it should be of the same term, and
 // its number as far from the action's as was the one delivered before.
-func (g *actionReplay) mismatch(a *trace.Action, k *network.Packet) uint64 {
+func (r *actionReplay) mismatch(a *trace.Action, k *network.Packet) uint64 {
 	m := &k.Message
 	if uint8(m.From.ID) != a.From || trace.MessageOf(m, 0).Kind != a.Message {
 		return ^uint64(0)
 	}
-	distance := int64(k.Number - a.Value - g.shift)
+	distance := int64(k.Number - a.Value - r.shift)
 	unlikeness := uint64(max(distance, -distance))
 	if m.Term != raft.Term(a.Term) {
 		unlikeness |= 1 << 62
@@ -200,10 +200,10 @@ func (g *actionReplay) mismatch(a *trace.Action, k *network.Packet) uint64 {
 }
 
 // takePending removes the pending event that equals e, or else the first of its kind.
-func (g *actionReplay) takePending(e *events.Event) bool {
+func (r *actionReplay) takePending(e *events.Event) bool {
 	found := -1
-	for i := range g.pending {
-		p := &g.pending[i]
+	for i := range r.pending {
+		p := &r.pending[i]
 		if p.Kind != e.Kind || p.Server != e.Server || p.Boot != e.Boot {
 			continue
 		}
@@ -218,20 +218,20 @@ func (g *actionReplay) takePending(e *events.Event) bool {
 	if found < 0 {
 		return false
 	}
-	*e = g.pending[found]
-	g.pending = slices.Delete(g.pending, found, found+1)
+	*e = r.pending[found]
+	r.pending = slices.Delete(r.pending, found, found+1)
 	return true
 }
 
 // end returns to normal scheduling. Messages that are overdue are lost.
-func (g *actionReplay) end() {
-	w := g.simulation
+func (r *actionReplay) end() {
+	w := r.simulation
 	w.replay, w.Queue.Divert = nil, nil
-	for _, e := range g.pending {
+	for _, e := range r.pending {
 		e.At = max(e.At, w.Now)
 		w.Queue.Push(e)
 	}
-	for _, sent := range g.sent {
+	for _, sent := range r.sent {
 		for _, e := range sent {
 			if e.At > w.Now {
 				w.Queue.Push(e)

@@ -29,34 +29,34 @@ type degradation struct {
 }
 
 // degrade checks that slow is not down.
-func (w *Simulation) degrade() {
-	if w.Options.Degradation == 0 || !w.Decisions.Chance(w.Options.Degradation) {
+func (s *Simulation) degrade() {
+	if s.Options.Degradation == 0 || !s.Decisions.Chance(s.Options.Degradation) {
 		return
 	}
-	leader := w.EstablishedLeader()
-	follower := w.SpareFollower(leader)
+	leader := s.EstablishedLeader()
+	follower := s.SpareFollower(leader)
 	if follower == nil {
 		return
 	}
-	w.Evaluated[rules.AtDegradation]++
-	d := w.drawDegradation()
-	slow := [...]*cluster.Server{nil, nil, leader, follower}[w.Decisions.Draw(4)] // nil: all
-	for _, s := range w.Servers[:w.Count] {
-		s.Slowness = (runstate.Slowness{})
-		if slow == nil || s == slow {
-			s.Slowness = d.slowness
-			w.Tracef(&s.Process, "becomes slow for good: %+v", d.slowness)
+	s.Evaluated[rules.AtDegradation]++
+	d := s.drawDegradation()
+	slow := [...]*cluster.Server{nil, nil, leader, follower}[s.Decisions.Draw(4)] // nil: all
+	for _, server := range s.Servers[:s.Count] {
+		server.Slowness = (runstate.Slowness{})
+		if slow == nil || server == slow {
+			server.Slowness = d.slowness
+			s.Tracef(&server.Process, "becomes slow for good: %+v", d.slowness)
 		}
 	}
 	// The logs are small. The load is one with which the slowest server can keep up.
-	w.Degraded, w.Options.ClientEvery = true, d.unit*w.Options.ElectionTimeout/4
-	if dead := [...]*cluster.Server{nil, leader, w.SpareFollower(leader)}[w.Decisions.Draw(3)]; dead != nil {
-		for other := range w.Count {
-			w.Network.Links[dead.Slot][other].Cut, w.Network.Links[other][dead.Slot].Cut = true, true
+	s.Degraded, s.Options.ClientEvery = true, d.unit*s.Options.ElectionTimeout/4
+	if dead := [...]*cluster.Server{nil, leader, s.SpareFollower(leader)}[s.Decisions.Draw(3)]; dead != nil {
+		for other := range s.Count {
+			s.Network.Links[dead.Slot][other].Cut, s.Network.Links[other][dead.Slot].Cut = true, true
 		}
 	}
 	d.expectSteadyCommits()
-	w.Network.Heal()
+	s.Network.Heal()
 	d.expectCatchingUp()
 	d.expectRole(follower, false)
 	d.expectRole(follower, true)
@@ -64,15 +64,15 @@ func (w *Simulation) degrade() {
 
 // drawDegradation draws from the bounds of docs/reference/limits.md. At an election timeout of 500 ms they are syncs of 2 s, round
 // trips of 300 ms, and 2 Mbit/s.
-func (w *Simulation) drawDegradation() degradation {
-	timeout := w.Options.ElectionTimeout
+func (s *Simulation) drawDegradation() degradation {
+	timeout := s.Options.ElectionTimeout
 	upTo := func(most uint64) uint64 {
-		return [...]uint64{0, w.Decisions.Between(0, most), most}[w.Decisions.Draw(3)]
+		return [...]uint64{0, s.Decisions.Between(0, most), most}[s.Decisions.Draw(3)]
 	}
-	s := runstate.Slowness{
+	slowness := runstate.Slowness{
 		Sync: upTo(4 * timeout), Message: upTo(3 * timeout / 10), Byte: upTo(timeout / 125_000), Apply: upTo(timeout),
 	}
-	return degradation{w, s, 1 + (2*s.Sync+2*s.Message+s.Apply+timeout-1)/timeout}
+	return degradation{s, slowness, 1 + (2*slowness.Sync+2*slowness.Message+slowness.Apply+timeout-1)/timeout}
 }
 
 func (d *degradation) expect(rule string, units uint64, what string, holds func() bool) {

@@ -15,9 +15,9 @@ func (s *Summary) SometimesMissing() []string { return s.MissingRareEvents() }
 // Flights is the name of [InteractiveRun.InFlight] in release 0.6.0.
 //
 // Deprecated: use InFlight.
-func (s *InteractiveRun) Flights(list []InFlightMessage) []InFlightMessage { return s.InFlight(list) }
+func (r *InteractiveRun) Flights(list []InFlightMessage) []InFlightMessage { return r.InFlight(list) }
 
 // Patience is the name of [InteractiveRun.ElectionDeadline] in release 0.6.0.
 //
 // Deprecated: use ElectionDeadline.
-func (s *InteractiveRun) Patience(server int) uint64 { return s.ElectionDeadline(server) }
+func (r *InteractiveRun) Patience(server int) uint64 { return r.ElectionDeadline(server) }

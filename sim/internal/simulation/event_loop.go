@@ -6,95 +6,95 @@ import (
 )
 
 // Until lets events happen up to a time, or until a rule is broken.
-func (w *Simulation) Until(time uint64) {
-	for w.Failure == nil && len(w.Queue.Heap) > 0 && w.Queue.Heap[0].At <= time {
-		if w.halt != nil && w.halt.reached(w, w.Queue.Heap[0].At) || !w.Step() {
+func (s *Simulation) Until(time uint64) {
+	for s.Failure == nil && len(s.Queue.Heap) > 0 && s.Queue.Heap[0].At <= time {
+		if s.halt != nil && s.halt.reached(s, s.Queue.Heap[0].At) || !s.Step() {
 			return
 		}
 	}
-	w.Now = max(w.Now, time)
+	s.Now = max(s.Now, time)
 }
 
 // Step lets the next event happen. It returns false if time stands still.
-func (w *Simulation) Step() bool {
-	e := w.Queue.Take(&w.Decisions)
-	if e.At > w.Now {
-		w.Now, w.instant = e.At, w.Events
+func (s *Simulation) Step() bool {
+	e := s.Queue.Take(&s.Decisions)
+	if e.At > s.Now {
+		s.Now, s.instant = e.At, s.Events
 	}
-	w.Events++
-	w.Steps = 0
-	if w.Events-w.instant > eventsMax {
-		w.Fail("busy-loop", "time stands still: the last event was of kind %d for server %d (%s)", e.Kind, e.Server+1, w.status())
+	s.Events++
+	s.Steps = 0
+	if s.Events-s.instant > eventsMax {
+		s.Fail("busy-loop", "time stands still: the last event was of kind %d for server %d (%s)", e.Kind, e.Server+1, s.status())
 		return false
 	}
-	if w.Recorder != nil {
-		w.Recorder.dispatch(w, &e)
+	if s.Recorder != nil {
+		s.Recorder.dispatch(s, &e)
 	} else {
-		w.dispatch(&e)
+		s.dispatch(&e)
 	}
-	if w.Options.ScanStores && w.scan.Due(w.Events) && w.Failure == nil {
-		w.scan.Run(&w.Cluster)
+	if s.Options.ScanStores && s.scan.Due(s.Events) && s.Failure == nil {
+		s.scan.Run(&s.Cluster)
 	}
-	if w.Options.CollectStates && w.Events%sampleEvery == 0 {
-		w.samples.take(w)
+	if s.Options.CollectStates && s.Events%sampleEvery == 0 {
+		s.samples.take(s)
 	}
 	return true
 }
 
 // dispatch lets one event happen.
-func (w *Simulation) dispatch(e *events.Event) {
-	defer w.RecoverPanic()
+func (s *Simulation) dispatch(e *events.Event) {
+	defer s.RecoverPanic()
 	switch e.Kind {
 	case events.Client:
-		w.Workload.ClientsAct()
+		s.Workload.ClientsAct()
 		return
 	case events.Request:
-		w.Workload.Late[e.Value].Arrive(&w.Workload)
+		s.Workload.Late[e.Value].Arrive(&s.Workload)
 		return
 	case events.ReadAtDeposedLeader:
-		w.Workload.ReadAtDeposedLeader()
+		s.Workload.ReadAtDeposedLeader()
 		return
 	case events.Operator:
-		w.Workload.OperatorActs()
+		s.Workload.OperatorActs()
 		return
 	case events.AbortTransfer:
-		w.Workload.AbortTransfer(w.Servers[e.Server], e.Boot)
+		s.Workload.AbortTransfer(s.Servers[e.Server], e.Boot)
 		return
 	case events.Fault:
-		if w.Emit != nil {
-			w.Traced.Coverage = w.Coverage
-			defer w.TraceFault()
+		if s.Emit != nil {
+			s.Traced.Coverage = s.Coverage
+			defer s.TraceFault()
 		}
-		w.faults.Handle(e)
+		s.faults.Handle(e)
 		return
 	}
-	s := w.Servers[e.Server]
-	if e.Kind != events.Deliver && e.Boot != s.Boot {
+	server := s.Servers[e.Server]
+	if e.Kind != events.Deliver && e.Boot != server.Boot {
 		return // meant for a process that has ended
 	}
-	if s.Up && s.PausedUntil > w.Now {
-		w.Postpone(s, e)
+	if server.Up && server.PausedUntil > s.Now {
+		s.Postpone(server, e)
 		return
 	}
 	switch e.Kind {
 	case events.Deliver:
-		w.Deliver(s, e)
+		s.Deliver(server, e)
 	case events.Wake:
-		s.Wake(e.At)
+		server.Wake(e.At)
 	case events.DiskComplete:
-		s.Completed(e.Value)
+		server.Completed(e.Value)
 	case events.EndMarker:
-		s.Disk.Wal.MarkLogEnd()
+		server.Disk.Wal.MarkLogEnd()
 	case events.Apply:
-		s.Apply()
-		s.AfterDriverCall()
+		server.Apply()
+		server.AfterDriverCall()
 	case events.Restart:
-		w.Coverage[coverage.Restarts]++
-		s.StartWithOldCopyCheck()
+		s.Coverage[coverage.Restarts]++
+		server.StartWithOldCopyCheck()
 	case events.Hint:
-		s.ReceiveHint(w.Servers[e.Value])
-		w.Workload.ReadAtSuspectedLeader(w.Servers[e.Value])
+		server.ReceiveHint(s.Servers[e.Value])
+		s.Workload.ReadAtSuspectedLeader(s.Servers[e.Value])
 	case events.OldCopyCheck:
-		s.HandleOldCopyCheckEvent(e.Value)
+		server.HandleOldCopyCheckEvent(e.Value)
 	}
 }

@@ -28,8 +28,8 @@ func Idle(seconds uint64) Result {
 	return r
 }
 
-func (w *Simulation) idle(length uint64) {
-	defer w.RecoverPanic()
-	w.Bootstrap()
-	w.Until(length)
+func (s *Simulation) idle(length uint64) {
+	defer s.RecoverPanic()
+	s.Bootstrap()
+	s.Until(length)
 }

@@ -35,23 +35,23 @@ func Play(seed uint64, options options.Options, emit func(*trace.Event)) *Intera
 }
 
 // Events is how many events and moves there have been.
-func (s *InteractiveRun) Events() uint64 { return s.Simulation.Events }
+func (r *InteractiveRun) Events() uint64 { return r.Simulation.Events }
 
 // Now is the true time since the start, in nanoseconds.
-func (s *InteractiveRun) Now() uint64 { return s.Simulation.Now }
+func (r *InteractiveRun) Now() uint64 { return r.Simulation.Now }
 
 // Due is when the next event happens. There is always one, unless a rule is broken.
-func (s *InteractiveRun) Due() uint64 { return s.Simulation.Queue.Heap[0].At }
+func (r *InteractiveRun) Due() uint64 { return r.Simulation.Queue.Heap[0].At }
 
 // Failure is the rule that is broken, or nil. Nothing happens any more then.
-func (s *InteractiveRun) Failure() *rules.Failure { return s.Simulation.Failure }
+func (r *InteractiveRun) Failure() *rules.Failure { return r.Simulation.Failure }
 
 // Wait lets the next event happen.
-func (s *InteractiveRun) Wait() { s.choose(waitMove) }
+func (r *InteractiveRun) Wait() { r.choose(waitMove) }
 
 // choose has a move come next; the first choices drawn in it are these.
-func (s *InteractiveRun) choose(choices ...uint64) {
-	w := &s.Simulation
+func (r *InteractiveRun) choose(choices ...uint64) {
+	w := &r.Simulation
 	if w.Failure != nil {
 		return
 	}
@@ -76,36 +76,36 @@ func (s *InteractiveRun) choose(choices ...uint64) {
 //	members                                for each server: 0 no member, 1 voter, 2 learner
 //	transfer                               the server that is to lead
 //	snapshot                               server; two zeros to compact the whole log
-func (s *InteractiveRun) Do(at uint64, name string, choices ...uint64) error {
+func (r *InteractiveRun) Do(at uint64, name string, choices ...uint64) error {
 	number := slices.IndexFunc(moves, func(m move) bool { return m.name == name })
 	if number < firstPlayerMove {
 		return fmt.Errorf("there is no move called %q", name)
 	}
-	after := max(at, s.Simulation.Now) - s.Simulation.Now
-	s.choose(slices.Concat([]uint64{uint64(number), after}, choices)...)
+	after := max(at, r.Simulation.Now) - r.Simulation.Now
+	r.choose(slices.Concat([]uint64{uint64(number), after}, choices)...)
 	return nil
 }
 
 // Result returns the result that the session would have if it ended now. The session can
 // continue.
-func (s *InteractiveRun) Result() Result {
-	w := &s.Simulation
+func (r *InteractiveRun) Result() Result {
+	w := &r.Simulation
 	tape, hash := w.Decisions, w.Hash
 	if w.Failure == nil {
 		w.Decisions.Overrides = []uint64{endMove}
 		w.nextMove()
 	}
-	r := w.result()
+	result := w.result()
 	w.Decisions, w.Hash = tape, hash
-	r.Seed, r.Options = s.seed, s.options.Released()
-	return r
+	result.Seed, result.Options = r.seed, r.options.Released()
+	return result
 }
 
 // Tape is the recording of all that has happened.
-func (s *InteractiveRun) Tape() *trace.Tape {
-	r := s.Result()
-	t := r.Tape()
-	t.Choices = slices.Clone(s.Simulation.Decisions.Choices)
+func (r *InteractiveRun) Tape() *trace.Tape {
+	result := r.Result()
+	t := result.Tape()
+	t.Choices = slices.Clone(r.Simulation.Decisions.Choices)
 	return &t
 }
 
@@ -117,8 +117,8 @@ type InFlightMessage struct {
 
 // InFlight appends the messages in flight, once for each duplicate. It omits those that wait at a
 // paused server.
-func (s *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
-	w := &s.Simulation
+func (r *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
+	w := &r.Simulation
 	for i := range w.Queue.Heap {
 		if e := &w.Queue.Heap[i]; e.Kind == events.Deliver && e.At < events.Never {
 			list = append(list, InFlightMessage{w.Network.Packets.All[uint32(e.Value)].Number, e.At})
@@ -128,8 +128,8 @@ func (s *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
 }
 
 // ElectionDeadline returns a server's election deadline in nanoseconds of true time, or 0 if it has none.
-func (s *InteractiveRun) ElectionDeadline(server int) uint64 {
-	one := s.Simulation.Servers[server-1]
+func (r *InteractiveRun) ElectionDeadline(server int) uint64 {
+	one := r.Simulation.Servers[server-1]
 	if !one.Up || one.LastState.Role == raft.Leader {
 		return 0
 	}

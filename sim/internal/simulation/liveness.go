@@ -20,189 +20,189 @@ const (
 
 // checkLiveness ends all faults, or only those within a surviving quorum, and checks that the healed
 // servers recover for good.
-func (w *Simulation) checkLiveness() {
-	if w.Recorder != nil {
-		w.Recorder.beginHealing(w)
+func (s *Simulation) checkLiveness() {
+	if s.Recorder != nil {
+		s.Recorder.beginHealing(s)
 	}
-	if w.AnyDead {
-		w.expectQuorumRecovers(w.Survivors())
+	if s.AnyDead {
+		s.expectQuorumRecovers(s.Survivors())
 		return
 	}
-	if w.Options.LoseAllButOneCopy {
-		w.faults.CorruptCompacted()
+	if s.Options.LoseAllButOneCopy {
+		s.faults.CorruptCompacted()
 	}
-	if w.Decisions.Chance(w.Options.HealQuorumOnly) {
-		if inside := w.chooseSurvivors(); inside != 0 {
-			w.expectQuorumRecovers(inside)
+	if s.Decisions.Chance(s.Options.HealQuorumOnly) {
+		if inside := s.chooseSurvivors(); inside != 0 {
+			s.expectQuorumRecovers(inside)
 			return
 		}
-		w.Coverage[coverage.NoSurvivingQuorum]++
+		s.Coverage[coverage.NoSurvivingQuorum]++
 	}
-	w.endFaults()
+	s.endFaults()
 	steps := []func(*Simulation){
 		(*Simulation).expectLeader, (*Simulation).expectMembership, (*Simulation).expectAnswers, (*Simulation).expectConvergence,
 		(*Simulation).expectStableLeader, (*Simulation).isolateFollower, (*Simulation).cutLeaderToFollower,
 		(*Simulation).expectConvergence, (*Simulation).cutCandidate, (*Simulation).degrade,
 	}
-	if w.Workload.Custom != nil {
+	if s.Workload.Custom != nil {
 		steps = steps[:4] // the others concern Raft alone
 	}
 	for _, step := range steps {
-		if w.Failure != nil || w.wasExempted() {
+		if s.Failure != nil || s.wasExempted() {
 			return
 		}
-		step(w)
+		step(s)
 	}
 }
 
 // endFaults heals all servers, or those of the surviving quorum.
-func (w *Simulation) endFaults() {
-	if w.Recorder != nil {
-		defer w.Recorder.beginEndOfFaults(w)()
+func (s *Simulation) endFaults() {
+	if s.Recorder != nil {
+		defer s.Recorder.beginEndOfFaults(s)()
 	}
-	if w.Emit != nil {
-		w.TraceHealed()
+	if s.Emit != nil {
+		s.TraceHealed()
 	}
-	w.Healed = true
-	w.Network.EndFaults()
-	w.faults.QuietUntil = 0
-	w.Options.ClientEvery = w.Options.ElectionTimeout / 10
-	w.Options.OperatorEvery = w.Options.ElectionTimeout / 2
-	w.Options.BatchMax = min(w.Options.BatchMax, 2) // or a small log fills faster than a snapshot gets across
-	for i := range w.Count {
-		if s := w.Servers[i]; w.Survives(s) {
-			w.healServer(s)
+	s.Healed = true
+	s.Network.EndFaults()
+	s.faults.QuietUntil = 0
+	s.Options.ClientEvery = s.Options.ElectionTimeout / 10
+	s.Options.OperatorEvery = s.Options.ElectionTimeout / 2
+	s.Options.BatchMax = min(s.Options.BatchMax, 2) // or a small log fills faster than a snapshot gets across
+	for i := range s.Count {
+		if server := s.Servers[i]; s.Survives(server) {
+			s.healServer(server)
 		} else {
-			s.Lag, s.CrashAfter = 0, -1
+			server.Lag, server.CrashAfter = 0, -1
 		}
 	}
 }
 
-func (w *Simulation) healServer(s *cluster.Server) {
-	defer w.RecoverPanic()
-	s.Lag, s.CrashAfter = 0, -1
-	s.Disk.EndFaults()
-	s.PausedUntil = min(s.PausedUntil, w.Now+w.Options.ElectionTimeout)
-	s.Clock.Since = min(s.Clock.Since, max(s.PausedUntil, w.Now))
-	s.DrawClockRate()
+func (s *Simulation) healServer(server *cluster.Server) {
+	defer s.RecoverPanic()
+	server.Lag, server.CrashAfter = 0, -1
+	server.Disk.EndFaults()
+	server.PausedUntil = min(server.PausedUntil, s.Now+s.Options.ElectionTimeout)
+	server.Clock.Since = min(server.Clock.Since, max(server.PausedUntil, s.Now))
+	server.DrawClockRate()
 	switch {
-	case !s.Up:
-		w.Coverage[coverage.Restarts]++
-		s.StartWithOldCopyCheck()
-	case s.Disk.Unrecoverable:
-		s.Crash() // the operator restarts it to find out
+	case !server.Up:
+		s.Coverage[coverage.Restarts]++
+		server.StartWithOldCopyCheck()
+	case server.Disk.Unrecoverable:
+		server.Crash() // the operator restarts it to find out
 	}
 }
 
 // await lets time pass until a condition holds, for at most a number of
 // election timeouts. It returns false if it never does.
-func (w *Simulation) await(timeouts uint64, holds func() bool) bool {
-	deadline := w.Now + timeouts*w.Options.ElectionTimeout
-	for w.Failure == nil && !holds() {
-		if w.Now >= deadline {
+func (s *Simulation) await(timeouts uint64, holds func() bool) bool {
+	deadline := s.Now + timeouts*s.Options.ElectionTimeout
+	for s.Failure == nil && !holds() {
+		if s.Now >= deadline {
 			return false
 		}
-		w.Until(w.Now + w.Options.ElectionTimeout/8)
+		s.Until(s.Now + s.Options.ElectionTimeout/8)
 	}
 	return true
 }
 
 // expectLeader waits for a leader that commits something proposed after the
 // faults have ended.
-func (w *Simulation) expectLeader() {
-	w.Evaluated[rules.AtLeaderAwaited]++
-	before := w.Invariants.Acked
-	bound := leaderBound + w.repairBound()
-	if !w.await(bound, func() bool { return w.EstablishedLeader() != nil && w.Invariants.Acked > before }) {
-		if w.isExemptFromLiveness() {
+func (s *Simulation) expectLeader() {
+	s.Evaluated[rules.AtLeaderAwaited]++
+	before := s.Invariants.Acked
+	bound := leaderBound + s.repairBound()
+	if !s.await(bound, func() bool { return s.EstablishedLeader() != nil && s.Invariants.Acked > before }) {
+		if s.isExemptFromLiveness() {
 			return
 		}
-		w.Fail("liveness-leader", "%d election timeouts after all was healed no server leads and commits proposals (%s)",
-			bound, w.status())
+		s.Fail("liveness-leader", "%d election timeouts after all was healed no server leads and commits proposals (%s)",
+			bound, s.status())
 	}
 }
 
 // repairBound is the extra time to elect a server that lacks bodies. Without a leader it fetches
 // one body per election, from a random member, and only one member may have it.
-func (w *Simulation) repairBound() uint64 {
+func (s *Simulation) repairBound() uint64 {
 	bodies := uint64(0)
-	for _, s := range w.Servers[:w.Count] {
-		if w.Options.LoseAllButOneCopy && w.Survives(s) {
-			bodies += uint64(len(s.Disk.LostBodies))
+	for _, server := range s.Servers[:s.Count] {
+		if s.Options.LoseAllButOneCopy && s.Survives(server) {
+			bodies += uint64(len(server.Disk.LostBodies))
 		}
 	}
 	return 30 * bodies
 }
 
 // expectMembership waits until the membership is one that can stay.
-func (w *Simulation) expectMembership() {
-	w.Evaluated[rules.AtMembershipAwaited]++
-	if !w.await(membershipBound, func() bool {
-		s := w.EstablishedLeader()
-		return s != nil && !w.Unreplaced && s.IsVoter() && s.LastState.Configuration.Outgoing == 0 && s.LastState.Configured <= s.LastState.Commit &&
-			(s.LastState.Configuration.Learners == 0 || len(membership.Voters(&s.LastState.Configuration)) >= 3)
+func (s *Simulation) expectMembership() {
+	s.Evaluated[rules.AtMembershipAwaited]++
+	if !s.await(membershipBound, func() bool {
+		server := s.EstablishedLeader()
+		return server != nil && !s.Unreplaced && server.IsVoter() && server.LastState.Configuration.Outgoing == 0 && server.LastState.Configured <= server.LastState.Commit &&
+			(server.LastState.Configuration.Learners == 0 || len(membership.Voters(&server.LastState.Configuration)) >= 3)
 	}) {
-		w.Fail("liveness-membership", "%d election timeouts after all was healed the membership has not settled (%s)",
-			membershipBound, w.status())
+		s.Fail("liveness-membership", "%d election timeouts after all was healed the membership has not settled (%s)",
+			membershipBound, s.status())
 	}
 }
 
 // expectConvergence waits, without proposals, until nothing is pending and
 // all members have the same log and state.
-func (w *Simulation) expectConvergence() {
-	w.Evaluated[rules.AtConvergenceAwaited]++
-	w.Workload.Quiet = true
-	if !w.await(convergenceBound, w.converged) {
-		w.Invariants.CheckAgreement()
-		w.Fail("liveness-convergence", "%d election timeouts after the last proposal members differ (%s)",
-			convergenceBound, w.status())
+func (s *Simulation) expectConvergence() {
+	s.Evaluated[rules.AtConvergenceAwaited]++
+	s.Workload.Quiet = true
+	if !s.await(convergenceBound, s.converged) {
+		s.Invariants.CheckAgreement()
+		s.Fail("liveness-convergence", "%d election timeouts after the last proposal members differ (%s)",
+			convergenceBound, s.status())
 	}
-	w.Workload.Quiet = false
+	s.Workload.Quiet = false
 }
 
 // expectAnswers waits until every client knows the outcome of its proposals. That needs further
 // proposals: a lost one may have an index far beyond the end of the log, if an isolated leader
 // kept accepting them.
-func (w *Simulation) expectAnswers() {
-	w.Evaluated[rules.AtAnswersAwaited]++
-	before := w.Now
+func (s *Simulation) expectAnswers() {
+	s.Evaluated[rules.AtAnswersAwaited]++
+	before := s.Now
 	// Clients propose more than two entries in an election timeout, one client after the other.
-	bound := answersBound + w.entriesLeftToCommit()/2 + uint64(len(w.Workload.Clients))
-	if !w.await(bound, func() bool { return !w.pending(before) }) {
-		w.Fail("liveness-pending", "%d election timeouts after all was well a client still waits for an answer (%s)",
-			bound, w.status())
+	bound := answersBound + s.entriesLeftToCommit()/2 + uint64(len(s.Workload.Clients))
+	if !s.await(bound, func() bool { return !s.pending(before) }) {
+		s.Fail("liveness-pending", "%d election timeouts after all was well a client still waits for an answer (%s)",
+			bound, s.status())
 	}
 }
 
 // entriesLeftToCommit is how many entries lie between the end of what is committed and the
 // last proposal that a client waits for.
-func (w *Simulation) entriesLeftToCommit() uint64 {
-	farthest := w.Invariants.CommitIndex()
-	for i := range w.Count {
-		s := w.Servers[i]
-		if waiting := w.Workload.Requests[s.Slot].Proposals.Waiting(); len(waiting) > 0 {
+func (s *Simulation) entriesLeftToCommit() uint64 {
+	farthest := s.Invariants.CommitIndex()
+	for i := range s.Count {
+		server := s.Servers[i]
+		if waiting := s.Workload.Requests[server.Slot].Proposals.Waiting(); len(waiting) > 0 {
 			farthest = max(farthest, waiting[len(waiting)-1].Index)
 		}
-		for _, p := range w.Workload.Requests[s.Slot].StaleTerm {
+		for _, p := range s.Workload.Requests[server.Slot].StaleTerm {
 			farthest = max(farthest, p.Index)
 		}
 	}
-	return uint64(farthest - w.Invariants.CommitIndex())
+	return uint64(farthest - s.Invariants.CommitIndex())
 }
 
 // pending reports whether a client of a member still waits for what it proposed or
 // read before a time.
-func (w *Simulation) pending(before uint64) bool {
-	leader := w.EstablishedLeader()
+func (s *Simulation) pending(before uint64) bool {
+	leader := s.EstablishedLeader()
 	if leader == nil {
 		return true
 	}
-	for i := range w.Count {
-		s := w.Servers[i]
-		if leader.LastState.Configuration.Find(s.Member) == 0 || !w.Survives(s) {
+	for i := range s.Count {
+		server := s.Servers[i]
+		if leader.LastState.Configuration.Find(server.Member) == 0 || !s.Survives(server) {
 			continue // it receives no more entries
 		}
-		r := &w.Workload.Requests[s.Slot]
+		r := &s.Workload.Requests[server.Slot]
 		if waiting := r.Proposals.Waiting(); len(waiting) > 0 && waiting[0].At < before {
 			return true
 		}
@@ -213,23 +213,23 @@ func (w *Simulation) pending(before uint64) bool {
 			return true
 		}
 	}
-	return w.Workload.WaitingClient(before) != nil
+	return s.Workload.WaitingClient(before) != nil
 }
 
-func (w *Simulation) converged() bool {
-	leader := w.EstablishedLeader()
+func (s *Simulation) converged() bool {
+	leader := s.EstablishedLeader()
 	if leader == nil || leader.LastState.Commit != leader.LastState.Last {
 		return false
 	}
 	c := &leader.LastState.Configuration
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
-		s := w.Find(c.Members[membership.FirstSlot(rest)].ID)
-		if s != nil && (!w.Survives(s) || s.Member != c.Members[membership.FirstSlot(rest)] && w.Surviving != 0) {
+		server := s.Find(c.Members[membership.FirstSlot(rest)].ID)
+		if server != nil && (!s.Survives(server) || server.Member != c.Members[membership.FirstSlot(rest)] && s.Surviving != 0) {
 			continue
 		}
-		if s == nil || !s.Up || s.LastState.Term != leader.LastState.Term || s.LastState.Commit != leader.LastState.Commit ||
-			s.LastState.Last != leader.LastState.Last || s.Machine.Index != leader.LastState.Commit ||
-			s.Machine.Result() != leader.Machine.Result() {
+		if server == nil || !server.Up || server.LastState.Term != leader.LastState.Term || server.LastState.Commit != leader.LastState.Commit ||
+			server.LastState.Last != leader.LastState.Last || server.Machine.Index != leader.LastState.Commit ||
+			server.Machine.Result() != leader.Machine.Result() {
 			return false
 		}
 	}
@@ -238,105 +238,105 @@ func (w *Simulation) converged() bool {
 
 // expectStableLeader checks that a leader connected to all servers stays, once all delayed messages
 // and writes have completed.
-func (w *Simulation) expectStableLeader() {
-	w.Until(max(w.Now, w.Options.FaultPhase+4*w.Options.FaultLength))
-	leader, term := w.EstablishedLeader(), w.highestTerm()
+func (s *Simulation) expectStableLeader() {
+	s.Until(max(s.Now, s.Options.FaultPhase+4*s.Options.FaultLength))
+	leader, term := s.EstablishedLeader(), s.highestTerm()
 	if leader == nil {
-		w.Fail("stability", "the leader was lost although all is well (%s)", w.status())
+		s.Fail("stability", "the leader was lost although all is well (%s)", s.status())
 		return
 	}
-	w.pass(steadyLength)
-	w.expectSame(leader, term, "although all was well")
+	s.pass(steadyLength)
+	s.expectSame(leader, term, "although all was well")
 }
 
 // isolateFollower cuts a voter off for several election timeouts. When it comes
 // back it must not disturb the cluster (PreVote, §9.6).
-func (w *Simulation) isolateFollower() {
-	leader, term := w.EstablishedLeader(), w.highestTerm()
-	follower := w.SpareFollower(leader)
+func (s *Simulation) isolateFollower() {
+	leader, term := s.EstablishedLeader(), s.highestTerm()
+	follower := s.SpareFollower(leader)
 	if follower == nil {
 		return
 	}
-	w.Coverage[coverage.Isolations]++
-	w.Workload.Quiet = w.Decisions.Draw(2) == 1
-	for other := range w.Count {
-		w.Network.Links[follower.Slot][other].Cut = true
-		w.Network.Links[other][follower.Slot].Cut = true
+	s.Coverage[coverage.Isolations]++
+	s.Workload.Quiet = s.Decisions.Draw(2) == 1
+	for other := range s.Count {
+		s.Network.Links[follower.Slot][other].Cut = true
+		s.Network.Links[other][follower.Slot].Cut = true
 	}
-	w.pass(w.Decisions.Between(4, 8))
-	w.expectSame(leader, term, "when a follower was cut off")
-	w.Network.Heal()
-	w.pass(3)
-	w.Workload.Quiet = false
-	w.expectSame(leader, term, "when a follower that was cut off came back")
+	s.pass(s.Decisions.Between(4, 8))
+	s.expectSame(leader, term, "when a follower was cut off")
+	s.Network.Heal()
+	s.pass(3)
+	s.Workload.Quiet = false
+	s.expectSame(leader, term, "when a follower that was cut off came back")
 }
 
 // cutLeaderToFollower cuts the leader's messages to one voter, without
 // proposals, so that its log stays as good as any. It will campaign; but the
 // others hear the leader and must not help (leader stickiness, §4.2.3).
-func (w *Simulation) cutLeaderToFollower() {
-	leader, term := w.EstablishedLeader(), w.highestTerm()
-	follower := w.SpareFollower(leader)
+func (s *Simulation) cutLeaderToFollower() {
+	leader, term := s.EstablishedLeader(), s.highestTerm()
+	follower := s.SpareFollower(leader)
 	if follower == nil {
 		return
 	}
-	w.Coverage[coverage.OneWayFollowerCuts]++
-	w.Workload.Quiet = true
-	if !w.await(convergenceBound, w.converged) {
-		w.Fail("liveness-convergence", "members differ although no client proposes (%s)", w.status())
+	s.Coverage[coverage.OneWayFollowerCuts]++
+	s.Workload.Quiet = true
+	if !s.await(convergenceBound, s.converged) {
+		s.Fail("liveness-convergence", "members differ although no client proposes (%s)", s.status())
 		return
 	}
-	w.Network.Links[leader.Slot][follower.Slot].Cut = true
-	w.pass(w.Decisions.Between(4, 8))
-	w.expectSame(leader, term, "when a follower did not hear it, but the others did")
-	w.Network.Heal()
-	w.pass(3)
-	w.Workload.Quiet = false
-	w.expectSame(leader, term, "when a follower heard it again")
+	s.Network.Links[leader.Slot][follower.Slot].Cut = true
+	s.pass(s.Decisions.Between(4, 8))
+	s.expectSame(leader, term, "when a follower did not hear it, but the others did")
+	s.Network.Heal()
+	s.pass(3)
+	s.Workload.Quiet = false
+	s.expectSame(leader, term, "when a follower heard it again")
 }
 
 // cutCandidate, in one of eight runs, cuts a voter's messages while it campaigns for a transfer (§3.10). It comes
 // back in a higher term than the leader's, and its pre-votes depose no leader: the cluster must converge all the same.
-func (w *Simulation) cutCandidate() {
-	if w.Decisions.Draw(8) != 7 {
+func (s *Simulation) cutCandidate() {
+	if s.Decisions.Draw(8) != 7 {
 		return
 	}
-	leader := w.EstablishedLeader()
-	follower := w.SpareFollower(leader)
+	leader := s.EstablishedLeader()
+	follower := s.SpareFollower(leader)
 	if follower == nil {
 		return
 	}
-	for other := range w.Count {
-		w.Network.Links[follower.Slot][other].Cut = true
+	for other := range s.Count {
+		s.Network.Links[follower.Slot][other].Cut = true
 	}
-	w.Workload.Quiet = true
-	w.Workload.Transfer(leader, follower.Member)
-	w.pass(2)
-	w.Network.Heal()
-	w.expectConvergence()
+	s.Workload.Quiet = true
+	s.Workload.Transfer(leader, follower.Member)
+	s.pass(2)
+	s.Network.Heal()
+	s.expectConvergence()
 }
 
 // pass lets a number of election timeouts pass.
-func (w *Simulation) pass(timeouts uint64) { w.Until(w.Now + timeouts*w.Options.ElectionTimeout) }
+func (s *Simulation) pass(timeouts uint64) { s.Until(s.Now + timeouts*s.Options.ElectionTimeout) }
 
 // expectSame checks that the leader still leads and that no member's term grew.
-func (w *Simulation) expectSame(leader *cluster.Server, term raft.Term, when string) {
-	w.Evaluated[rules.AtStableLeader]++
-	if w.Failure == nil && (leader == nil || w.EstablishedLeader() != leader || w.highestTerm() != term) {
-		w.Fail("stability", "the leader of term %d was deposed or the term grew %s (%s)", term, when, w.status())
+func (s *Simulation) expectSame(leader *cluster.Server, term raft.Term, when string) {
+	s.Evaluated[rules.AtStableLeader]++
+	if s.Failure == nil && (leader == nil || s.EstablishedLeader() != leader || s.highestTerm() != term) {
+		s.Fail("stability", "the leader of term %d was deposed or the term grew %s (%s)", term, when, s.status())
 	}
 }
 
 // highestTerm is the highest term of a member.
-func (w *Simulation) highestTerm() raft.Term {
+func (s *Simulation) highestTerm() raft.Term {
 	highest := raft.Term(0)
-	if w.Leader == nil {
+	if s.Leader == nil {
 		return 0
 	}
-	c := &w.Leader.LastState.Configuration
+	c := &s.Leader.LastState.Configuration
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
-		if s := w.Find(c.Members[membership.FirstSlot(rest)].ID); s != nil && s.Up && w.Survives(s) {
-			highest = max(highest, s.LastState.Term)
+		if server := s.Find(c.Members[membership.FirstSlot(rest)].ID); server != nil && server.Up && s.Survives(server) {
+			highest = max(highest, server.LastState.Term)
 		}
 	}
 	return highest

@@ -13,14 +13,14 @@ import (
 
 // isExemptFromLiveness reports whether no server can commit anything any more. The surviving quorum may have
 // received, from a leader outside of it, a configuration of which it is no quorum.
-func (w *Simulation) isExemptFromLiveness() bool {
+func (s *Simulation) isExemptFromLiveness() bool {
 	switch {
-	case w.logsFull():
-		w.Coverage[coverage.ExemptFullLogs]++
-	case w.noneElectable():
-		w.Coverage[coverage.ExemptNoneElectable]++
-	case w.Surviving != 0 && !w.AnyDead && !w.IsSurvivingQuorum(w.Surviving):
-		w.Coverage[coverage.ExemptQuorumReplaced]++
+	case s.logsFull():
+		s.Coverage[coverage.ExemptFullLogs]++
+	case s.noneElectable():
+		s.Coverage[coverage.ExemptNoneElectable]++
+	case s.Surviving != 0 && !s.AnyDead && !s.IsSurvivingQuorum(s.Surviving):
+		s.Coverage[coverage.ExemptQuorumReplaced]++
 	default:
 		return false
 	}
@@ -28,19 +28,19 @@ func (w *Simulation) isExemptFromLiveness() bool {
 }
 
 // wasExempted reports whether an exemption has ended the liveness checks.
-func (w *Simulation) wasExempted() bool {
-	return w.Coverage[coverage.ExemptFullLogs]+w.Coverage[coverage.ExemptNoneElectable]+w.Coverage[coverage.ExemptQuorumReplaced] != 0
+func (s *Simulation) wasExempted() bool {
+	return s.Coverage[coverage.ExemptFullLogs]+s.Coverage[coverage.ExemptNoneElectable]+s.Coverage[coverage.ExemptQuorumReplaced] != 0
 }
 
 // logsFull reports whether so many voters have full logs that the other survivors are no quorum.
 // Every leader since the last commit has left a no-op; Settings.Reserve bounds how many fit.
-func (w *Simulation) logsFull() bool {
-	if w.Leader == nil {
+func (s *Simulation) logsFull() bool {
+	if s.Leader == nil {
 		return false
 	}
-	c := &w.Leader.LastState.Configuration
-	all := w.VotersOf(c, w.Survives)
-	able := w.VotersOf(c, func(s *cluster.Server) bool { return w.Survives(s) && !w.logIsFull(s) })
+	c := &s.Leader.LastState.Configuration
+	all := s.VotersOf(c, s.Survives)
+	able := s.VotersOf(c, func(server *cluster.Server) bool { return s.Survives(server) && !s.logIsFull(server) })
 	return able != all && !membership.IsQuorum(able, c)
 }
 
@@ -48,17 +48,17 @@ func (w *Simulation) logsFull() bool {
 // entries none of which it knows to be committed, so that nothing can be compacted.
 // Normally the core's own entries fill the reserve. If a former leader is excluded, its followers
 // may also be full of entries that it committed without telling them.
-func (w *Simulation) logIsFull(s *cluster.Server) bool {
-	log := &s.Disk.WrittenLog
-	full := s.Up && s.Disk.Room().Entries == 0 && log.Base == s.LastState.Commit && s.LastState.Commit < log.Last
-	return full && (w.countNonCommands(s) >= min(options.ReserveMin, w.Options.Reserve) || w.Unreplaced || w.DamagedServers() > 0 || w.Coverage[coverage.SurvivingQuorums] > 0)
+func (s *Simulation) logIsFull(server *cluster.Server) bool {
+	log := &server.Disk.WrittenLog
+	full := server.Up && server.Disk.Room().Entries == 0 && log.Base == server.LastState.Commit && server.LastState.Commit < log.Last
+	return full && (s.countNonCommands(server) >= min(options.ReserveMin, s.Options.Reserve) || s.Unreplaced || s.DamagedServers() > 0 || s.Coverage[coverage.SurvivingQuorums] > 0)
 }
 
 // countNonCommands counts the entries in a log that are not commands.
-func (w *Simulation) countNonCommands(s *cluster.Server) uint32 {
+func (s *Simulation) countNonCommands(server *cluster.Server) uint32 {
 	count := uint32(0)
-	for index := s.Disk.WrittenLog.Base + 1; index <= s.Disk.WrittenLog.Last; index++ {
-		if _, kind, _, ok := s.Disk.Header(index); ok && kind != raft.Command {
+	for index := server.Disk.WrittenLog.Base + 1; index <= server.Disk.WrittenLog.Last; index++ {
+		if _, kind, _, ok := server.Disk.Header(index); ok && kind != raft.Command {
 			count++
 		}
 	}
@@ -67,14 +67,14 @@ func (w *Simulation) countNonCommands(s *cluster.Server) uint32 {
 
 // noneElectable reports whether every server that could lead (it has log space and no unrecoverable
 // entry) has an older log than a quorum (§3.6.1).
-func (w *Simulation) noneElectable() bool {
+func (s *Simulation) noneElectable() bool {
 	hindered := false
-	for _, s := range w.Servers[:w.Count] {
+	for _, server := range s.Servers[:s.Count] {
 		switch {
-		case !s.Up || !w.Survives(s):
-		case w.logIsFull(s) || w.lostForGood(s):
+		case !server.Up || !s.Survives(server):
+		case s.logIsFull(server) || s.lostForGood(server):
 			hindered = true
-		case w.electable(s):
+		case s.electable(server):
 			return false
 		}
 	}
@@ -82,18 +82,18 @@ func (w *Simulation) noneElectable() bool {
 }
 
 // lostForGood reports whether a server lacks an entry's body that no survivor can supply.
-func (w *Simulation) lostForGood(s *cluster.Server) bool {
-	index := s.Disk.Room().Damaged
-	if index == 0 || !s.Disk.WrittenLog.Holds(index) {
+func (s *Simulation) lostForGood(server *cluster.Server) bool {
+	index := server.Disk.Room().Damaged
+	if index == 0 || !server.Disk.WrittenLog.Holds(index) {
 		return false
 	}
-	for _, other := range w.Servers[:w.Count] {
+	for _, other := range s.Servers[:s.Count] {
 		log := &other.Disk.WrittenLog
 		switch {
-		case other == s || !other.Up || !w.Survives(other) || index > log.Last:
+		case other == server || !other.Up || !s.Survives(other) || index > log.Last:
 		case index <= log.Base:
 			return false // its snapshot stands for it
-		case log.At(index).Hash == s.Disk.WrittenLog.At(index).Hash && other.Disk.Room().Damaged != index:
+		case log.At(index).Hash == server.Disk.WrittenLog.At(index).Hash && other.Disk.Room().Damaged != index:
 			return false
 		}
 	}
@@ -101,10 +101,10 @@ func (w *Simulation) lostForGood(s *cluster.Server) bool {
 }
 
 // electable reports whether a quorum of a server's configuration could vote for it.
-func (w *Simulation) electable(s *cluster.Server) bool {
-	c := &s.LastState.Configuration
-	return membership.IsQuorum(w.VotersOf(c, func(other *cluster.Server) bool {
-		mine, its := s.LastTerm(), other.LastTerm()
-		return other.Up && w.Survives(other) && (mine > its || mine == its && s.Disk.WrittenLog.Last >= other.Disk.WrittenLog.Last)
+func (s *Simulation) electable(server *cluster.Server) bool {
+	c := &server.LastState.Configuration
+	return membership.IsQuorum(s.VotersOf(c, func(other *cluster.Server) bool {
+		mine, its := server.LastTerm(), other.LastTerm()
+		return other.Up && s.Survives(other) && (mine > its || mine == its && server.Disk.WrittenLog.Last >= other.Disk.WrittenLog.Last)
 	}), c)
 }

@@ -85,21 +85,21 @@ func Heading(t *trace.Tape, tool string) trace.Heading {
 }
 
 // RunActions is like Perform, and returns a result.
-func (w *Simulation) RunActions(seed uint64, o *options.Options, actions []trace.Action) Result {
-	w.Perform(o, actions)
-	hash := w.Hash
-	r := w.result()
+func (s *Simulation) RunActions(seed uint64, o *options.Options, actions []trace.Action) Result {
+	s.Perform(o, actions)
+	hash := s.Hash
+	r := s.result()
 	r.Seed, r.Options, r.Hash = seed, o.Released(), hash
 	return r
 }
 
 // replayedServers are the servers as they are now.
-func (w *Simulation) replayedServers() []ReplayedServer {
+func (s *Simulation) replayedServers() []ReplayedServer {
 	var all []ReplayedServer
-	for _, s := range w.Servers[:w.Count] {
-		o := ReplayedServer{ID: s.ID, Up: s.Up}
-		if s.Up {
-			o.State = s.StateOf()
+	for _, server := range s.Servers[:s.Count] {
+		o := ReplayedServer{ID: server.ID, Up: server.Up}
+		if server.Up {
+			o.State = server.StateOf()
 		}
 		all = append(all, o)
 	}
@@ -113,10 +113,10 @@ type stopReplay struct {
 }
 
 // reached ends the run at its limit. It sets a failure, because that stops every loop.
-func (h *stopReplay) reached(w *Simulation, next uint64) bool {
-	if h.UntilEvent > 0 && w.Events >= h.UntilEvent || h.UntilTime > 0 && next > h.UntilTime {
-		h.over = true
+func (r *stopReplay) reached(w *Simulation, next uint64) bool {
+	if r.UntilEvent > 0 && w.Events >= r.UntilEvent || r.UntilTime > 0 && next > r.UntilTime {
+		r.over = true
 		w.Failure = &rules.Failure{Rule: "halted", What: "the replay ends here", At: w.Now}
 	}
-	return h.over
+	return r.over
 }

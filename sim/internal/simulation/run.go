@@ -42,51 +42,51 @@ func Run(seed uint64, options options.Options) Result {
 }
 
 // Run runs one seed, or recording, from the beginning to the end.
-func (w *Simulation) Run(seed uint64, options *options.Options, t decisions.Source) Result {
-	w.Reset(options, t)
-	return w.finish(seed, options)
+func (s *Simulation) Run(seed uint64, options *options.Options, t decisions.Source) Result {
+	s.Reset(options, t)
+	return s.finish(seed, options)
 }
 
 // finish runs what reset has prepared.
-func (w *Simulation) finish(seed uint64, options *options.Options) Result {
-	w.runPhases()
-	r := w.result()
+func (s *Simulation) finish(seed uint64, options *options.Options) Result {
+	s.runPhases()
+	r := s.result()
 	r.Seed, r.Options = seed, options.Released()
 	return r
 }
 
-func (w *Simulation) result() Result {
-	w.AddToHash(w.Decisions.Hash, w.Now)
+func (s *Simulation) result() Result {
+	s.AddToHash(s.Decisions.Hash, s.Now)
 	return Result{
-		Failure: w.Failure, Hash: w.Hash,
-		Messages: w.Messages, Events: w.Events, Simulated: w.Now,
-		Searches: w.Workload.Searches, Undecided: w.Workload.Undecided, Scans: w.scan.Count, Coverage: w.Coverage, rare: w.Rare, states: w.samples.listed, evaluated: w.Evaluated,
+		Failure: s.Failure, Hash: s.Hash,
+		Messages: s.Messages, Events: s.Events, Simulated: s.Now,
+		Searches: s.Workload.Searches, Undecided: s.Workload.Undecided, Scans: s.scan.Count, Coverage: s.Coverage, rare: s.Rare, states: s.samples.listed, evaluated: s.Evaluated,
 	}
 }
 
 // runPhases runs from bootstrap to the last check. Nothing that a broken core does may end more
 // than this run.
-func (w *Simulation) runPhases() {
-	defer w.RecoverPanic()
-	w.Evaluated[rules.AtRun]++
-	w.begin()
-	if w.Recorder != nil {
-		w.Recorder.bootstrapped(w)
+func (s *Simulation) runPhases() {
+	defer s.RecoverPanic()
+	s.Evaluated[rules.AtRun]++
+	s.begin()
+	if s.Recorder != nil {
+		s.Recorder.bootstrapped(s)
 	}
-	if w.Options.Interactive {
-		w.play()
+	if s.Options.Interactive {
+		s.play()
 		return
 	}
-	w.Until(w.Options.FaultPhase)
-	if w.Failure == nil && !w.Options.UnsurvivableDamage {
-		w.checkLiveness()
+	s.Until(s.Options.FaultPhase)
+	if s.Failure == nil && !s.Options.UnsurvivableDamage {
+		s.checkLiveness()
 	}
 	switch {
-	case w.Failure != nil:
-	case w.Workload.Custom != nil:
-		w.Workload.Custom.End()
-	case w.Options.CheckHistories:
-		w.Workload.CheckHistories()
+	case s.Failure != nil:
+	case s.Workload.Custom != nil:
+		s.Workload.Custom.End()
+	case s.Options.CheckHistories:
+		s.Workload.CheckHistories()
 	}
 }
 
@@ -115,20 +115,20 @@ func (r *Result) Replay(nodes int) string {
 }
 
 // status shows all servers, for a failure's sentence.
-func (w *Simulation) status() string {
+func (s *Simulation) status() string {
 	var b strings.Builder
-	for i := range w.Count {
-		s := w.Servers[i]
+	for i := range s.Count {
+		server := s.Servers[i]
 		if i > 0 {
 			b.WriteString("; ")
 		}
-		if !s.Up {
-			fmt.Fprintf(&b, "server %d down", s.ID)
+		if !server.Up {
+			fmt.Fprintf(&b, "server %d down", server.ID)
 			continue
 		}
-		fmt.Fprintf(&b, "server %d %v term %d commit %d last %d applied %d %s", s.ID, s.LastState.Role, s.LastState.Term,
-			s.LastState.Commit, s.LastState.Last, s.Machine.Index, membership.Describe(&s.LastState.Configuration))
-		r := &w.Workload.Requests[s.Slot]
+		fmt.Fprintf(&b, "server %d %v term %d commit %d last %d applied %d %s", server.ID, server.LastState.Role, server.LastState.Term,
+			server.LastState.Commit, server.LastState.Last, server.Machine.Index, membership.Describe(&server.LastState.Configuration))
+		r := &s.Workload.Requests[server.Slot]
 		if waiting := r.Proposals.Waiting(); len(waiting) > 0 {
 			fmt.Fprintf(&b, ", %d proposals wait, the first at %d of term %d", len(waiting), waiting[0].Index, waiting[0].Term)
 		}
@@ -139,7 +139,7 @@ func (w *Simulation) status() string {
 			fmt.Fprintf(&b, ", %d reads wait, the first at %+v", len(r.Queries), r.Queries[0].Point)
 		}
 	}
-	if c := w.Workload.WaitingClient(w.Now); c != nil {
+	if c := s.Workload.WaitingClient(s.Now); c != nil {
 		fmt.Fprintf(&b, "; client %d waits since %d for command %d of session %d", c.Number, c.Since, c.Sequence, c.Session)
 	}
 	return b.String()

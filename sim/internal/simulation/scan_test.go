@@ -19,35 +19,35 @@ type lyingStore struct {
 	chunk  func([]byte)
 }
 
-func (l *lyingStore) Stored(into *raft.Stored) {
-	l.Storage.Stored(into)
-	if l.stored != nil {
-		l.stored(into)
+func (s *lyingStore) Stored(into *raft.Stored) {
+	s.Storage.Stored(into)
+	if s.stored != nil {
+		s.stored(into)
 	}
 }
 
-func (l *lyingStore) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
-	count := l.Storage.Entries(first, last, maxBytes, into)
+func (s *lyingStore) Entries(first, last raft.Index, maxBytes uint32, into []raft.Entry) int {
+	count := s.Storage.Entries(first, last, maxBytes, into)
 	for i := range into[:count] {
-		if l.entry != nil {
-			l.entry(&into[i])
+		if s.entry != nil {
+			s.entry(&into[i])
 		}
 	}
 	return count
 }
 
-func (l *lyingStore) Room() raft.Room {
-	room := l.Storage.Room()
-	if l.room != nil {
-		l.room(&room)
+func (s *lyingStore) Room() raft.Room {
+	room := s.Storage.Room()
+	if s.room != nil {
+		s.room(&room)
 	}
 	return room
 }
 
-func (l *lyingStore) Chunk(offset uint64, length uint32) []byte {
-	chunk := slices.Clone(l.Storage.Chunk(offset, length))
-	if l.chunk != nil {
-		l.chunk(chunk)
+func (s *lyingStore) Chunk(offset uint64, length uint32) []byte {
+	chunk := slices.Clone(s.Storage.Chunk(offset, length))
+	if s.chunk != nil {
+		s.chunk(chunk)
 	}
 	return chunk
 }

@@ -31,22 +31,22 @@ type Simulation struct {
 }
 
 // Reset prepares a run.
-func (w *Simulation) Reset(o *options.Options, t decisions.Source) {
-	w.Start(o, t)
-	w.Invariants.Reset(&w.Cluster)
-	w.faults = faults.Faults{Cluster: &w.Cluster, Invariants: &w.Invariants}
-	w.Workload.Reset(&w.Cluster, &w.faults, &w.Invariants)
-	w.scan.Count, w.instant = 0, 0
-	w.samples.reset()
-	w.Cluster.Reset(&w.Invariants, &w.Workload)
+func (s *Simulation) Reset(o *options.Options, t decisions.Source) {
+	s.Start(o, t)
+	s.Invariants.Reset(&s.Cluster)
+	s.faults = faults.Faults{Cluster: &s.Cluster, Invariants: &s.Invariants}
+	s.Workload.Reset(&s.Cluster, &s.faults, &s.Invariants)
+	s.scan.Count, s.instant = 0, 0
+	s.samples.reset()
+	s.Cluster.Reset(&s.Invariants, &s.Workload)
 }
 
 // begin bootstraps the cluster and starts clients, operators and faults.
-func (w *Simulation) begin() {
-	defer w.RecoverPanic()
-	w.Bootstrap()
-	o := &w.Options
-	w.Queue.Push(events.Event{At: o.ClientEvery, Kind: events.Client})
-	w.Queue.Push(events.Event{At: o.OperatorEvery, Kind: events.Operator})
-	w.Queue.Push(events.Event{At: 2 * o.ElectionTimeout, Kind: events.Fault})
+func (s *Simulation) begin() {
+	defer s.RecoverPanic()
+	s.Bootstrap()
+	o := &s.Options
+	s.Queue.Push(events.Event{At: o.ClientEvery, Kind: events.Client})
+	s.Queue.Push(events.Event{At: o.OperatorEvery, Kind: events.Operator})
+	s.Queue.Push(events.Event{At: 2 * o.ElectionTimeout, Kind: events.Fault})
 }

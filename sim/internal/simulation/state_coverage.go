@@ -22,45 +22,45 @@ type StateCoverage struct {
 }
 
 // Add adds the states of a run whose options ask for States.
-func (s *StateCoverage) Add(r *Result) {
+func (c *StateCoverage) Add(r *Result) {
 	for _, state := range r.states {
-		s.put(state)
+		c.put(state)
 	}
 }
 
 // States is how many there are.
-func (s *StateCoverage) States() int { return s.count }
+func (c *StateCoverage) States() int { return c.count }
 
 // Full reports whether there were more than it keeps.
-func (s *StateCoverage) Full() bool { return s.full }
+func (c *StateCoverage) Full() bool { return c.full }
 
-func (s *StateCoverage) put(state uint64) {
-	if 4*(s.count+1) > 3*len(s.slots) {
-		if len(s.slots) == statesMax {
-			s.full = true
+func (c *StateCoverage) put(state uint64) {
+	if 4*(c.count+1) > 3*len(c.slots) {
+		if len(c.slots) == statesMax {
+			c.full = true
 			return
 		}
-		s.grow()
+		c.grow()
 	}
 	for at := state; ; at++ {
-		slot := &s.slots[at&uint64(len(s.slots)-1)]
+		slot := &c.slots[at&uint64(len(c.slots)-1)]
 		if *slot == state {
 			return
 		}
 		if *slot == 0 {
 			*slot = state
-			s.count++
+			c.count++
 			return
 		}
 	}
 }
 
-func (s *StateCoverage) grow() {
-	before := s.slots
-	s.slots, s.count = make([]uint64, max(1<<12, 2*len(before))), 0
+func (c *StateCoverage) grow() {
+	before := c.slots
+	c.slots, c.count = make([]uint64, max(1<<12, 2*len(before))), 0
 	for _, state := range before {
 		if state != 0 {
-			s.put(state)
+			c.put(state)
 		}
 	}
 }
@@ -75,46 +75,46 @@ type abstractStates struct {
 	recent [recentStates]uint64
 }
 
-func (p *abstractStates) reset() { p.listed, p.recent = nil, [recentStates]uint64{} }
+func (a *abstractStates) reset() { a.listed, a.recent = nil, [recentStates]uint64{} }
 
 // take lists the present state, unless it was listed lately.
-func (p *abstractStates) take(w *Simulation) {
+func (a *abstractStates) take(w *Simulation) {
 	state := w.abstractStateHash()
-	if place := &p.recent[state%recentStates]; *place != state {
+	if place := &a.recent[state%recentStates]; *place != state {
 		*place = state
-		p.listed = append(p.listed, state)
+		a.listed = append(a.listed, state)
 	}
 }
 
 // abstractStateHash is the present state, folded: a sum over the servers, so that their order
 // does not matter, of each one's role and how its term and its log stand to the
 // others'.
-func (w *Simulation) abstractStateHash() uint64 {
+func (s *Simulation) abstractStateHash() uint64 {
 	sum := uint64(1)
-	for _, s := range w.Servers[:w.Count] {
-		sum += w.abstractServer(s, w.Servers[:w.Count])
+	for _, server := range s.Servers[:s.Count] {
+		sum += s.abstractServer(server, s.Servers[:s.Count])
 	}
 	return max(sum, 1)
 }
 
-func (w *Simulation) abstractServer(s *cluster.Server, all []*cluster.Server) uint64 {
+func (s *Simulation) abstractServer(server *cluster.Server, all []*cluster.Server) uint64 {
 	var terms, logs, lasts uint64 // how many servers' are lower
-	mine := s.LastTerm()
+	mine := server.LastTerm()
 	for _, other := range all {
-		if other.LastState.Term < s.LastState.Term {
+		if other.LastState.Term < server.LastState.Term {
 			terms++
 		}
 		its := other.LastTerm()
 		if its < mine {
 			logs++
 		}
-		if its == mine && other.LastState.Last < s.LastState.Last {
+		if its == mine && other.LastState.Last < server.LastState.Last {
 			lasts++
 		}
 	}
-	shape := terms | logs<<4 | lasts<<8 | uint64(s.LastState.Role)<<12
+	shape := terms | logs<<4 | lasts<<8 | uint64(server.LastState.Role)<<12
 	for i, holds := range [...]bool{
-		s.Up, s.LastState.Commit == s.LastState.Last, mine == s.LastState.Term, s.LastState.Configuration.Outgoing != 0, s.IsVoter(),
+		server.Up, server.LastState.Commit == server.LastState.Last, mine == server.LastState.Term, server.LastState.Configuration.Outgoing != 0, server.IsVoter(),
 	} {
 		if holds {
 			shape |= 1 << (16 + i)

@@ -10,20 +10,20 @@ import (
 
 // chooseSurvivors chooses a surviving quorum at random: all intact servers, less some of them.
 // It returns zero if there is none, because too much is broken.
-func (w *Simulation) chooseSurvivors() cluster.SurvivingQuorum {
+func (s *Simulation) chooseSurvivors() cluster.SurvivingQuorum {
 	var chosen cluster.SurvivingQuorum
-	for _, s := range w.Servers[:w.Count] {
-		if (s.Intact() || w.Options.LoseAllButOneCopy && s.DiskUsable()) && w.isMember(s) {
-			chosen |= 1 << s.Slot
+	for _, server := range s.Servers[:s.Count] {
+		if (server.Intact() || s.Options.LoseAllButOneCopy && server.DiskUsable()) && s.isMember(server) {
+			chosen |= 1 << server.Slot
 		}
 	}
-	if chosen == 0 || !w.IsSurvivingQuorum(chosen) || !w.canRepair(chosen) {
+	if chosen == 0 || !s.IsSurvivingQuorum(chosen) || !s.canRepair(chosen) {
 		return 0
 	}
-	first := int(w.Decisions.Draw(uint64(w.Count)))
-	for i := range w.Count {
-		without := chosen &^ (1 << ((first + i) % w.Count))
-		if without != chosen && without != 0 && w.Decisions.Draw(4) != 3 && w.IsSurvivingQuorum(without) && w.canRepair(without) {
+	first := int(s.Decisions.Draw(uint64(s.Count)))
+	for i := range s.Count {
+		without := chosen &^ (1 << ((first + i) % s.Count))
+		if without != chosen && without != 0 && s.Decisions.Draw(4) != 3 && s.IsSurvivingQuorum(without) && s.canRepair(without) {
 			chosen = without
 		}
 	}
@@ -31,11 +31,11 @@ func (w *Simulation) chooseSurvivors() cluster.SurvivingQuorum {
 }
 
 // canRepair reports whether a set of servers has a copy of every body that one of them has lost.
-func (w *Simulation) canRepair(set cluster.SurvivingQuorum) bool {
-	for _, s := range w.Servers[:w.Count] {
-		for _, index := range s.Disk.LostBodies {
-			if set>>s.Slot&1 != 0 && !slices.ContainsFunc(w.Servers[:w.Count], func(other *cluster.Server) bool {
-				return set>>other.Slot&1 != 0 && s.CanFetchFrom(other, index)
+func (s *Simulation) canRepair(set cluster.SurvivingQuorum) bool {
+	for _, server := range s.Servers[:s.Count] {
+		for _, index := range server.Disk.LostBodies {
+			if set>>server.Slot&1 != 0 && !slices.ContainsFunc(s.Servers[:s.Count], func(other *cluster.Server) bool {
+				return set>>other.Slot&1 != 0 && server.CanFetchFrom(other, index)
 			}) {
 				return false
 			}
@@ -45,9 +45,9 @@ func (w *Simulation) canRepair(set cluster.SurvivingQuorum) bool {
 }
 
 // isMember reports whether some server's configuration has a server as a member.
-func (w *Simulation) isMember(s *cluster.Server) bool {
-	for _, other := range w.Servers[:w.Count] {
-		if other.LastState.Configuration.Find(s.Member) != 0 {
+func (s *Simulation) isMember(server *cluster.Server) bool {
+	for _, other := range s.Servers[:s.Count] {
+		if other.LastState.Configuration.Find(server.Member) != 0 {
 			return true
 		}
 	}
@@ -67,74 +67,74 @@ const (
 
 // healOnly ends all faults within the surviving quorum, and leaves the other servers broken for
 // good, each in a way that keeps it from leading.
-func (w *Simulation) healOnly(inside cluster.SurvivingQuorum) {
-	before := w.Network.Links
-	w.Surviving = inside
-	w.faults.Cuts++ // nothing heals what is cut now
-	w.endFaults()
-	defer w.RecoverPanic()
-	for from := range w.Count {
-		for to := range w.Count {
+func (s *Simulation) healOnly(inside cluster.SurvivingQuorum) {
+	before := s.Network.Links
+	s.Surviving = inside
+	s.faults.Cuts++ // nothing heals what is cut now
+	s.endFaults()
+	defer s.RecoverPanic()
+	for from := range s.Count {
+		for to := range s.Count {
 			if inside>>from&1 == 0 || inside>>to&1 == 0 {
-				w.Network.Links[from][to].Cut = before[from][to].Cut || before[from][to].Flapping.Down(w.Now)
+				s.Network.Links[from][to].Cut = before[from][to].Cut || before[from][to].Flapping.Down(s.Now)
 			}
 		}
 	}
-	for _, s := range w.Servers[:w.Count] {
-		if !inside.Has(s) {
-			w.breakForGood(s)
+	for _, server := range s.Servers[:s.Count] {
+		if !inside.Has(server) {
+			s.breakForGood(server)
 		}
 	}
 }
 
 // breakForGood leaves a server as broken as it is, or breaks it.
-func (w *Simulation) breakForGood(s *cluster.Server) {
-	w.Coverage[coverage.PermanentlyBroken]++
-	kind := w.Decisions.Draw(brokenKinds)
+func (s *Simulation) breakForGood(server *cluster.Server) {
+	s.Coverage[coverage.PermanentlyBroken]++
+	kind := s.Decisions.Draw(brokenKinds)
 	switch {
-	case !s.Up:
+	case !server.Up:
 		kind = goneForGood
-	case s.PausedUntil > w.Now:
+	case server.PausedUntil > s.Now:
 		kind = pausedForGood
-	case s.Disk.HungUntil > w.Now:
+	case server.Disk.HungUntil > s.Now:
 		kind = hungForGood
 	}
-	if kind == hungForGood && (s.Disk.Blocks != nil || s.Disk.Flash != nil) {
+	if kind == hungForGood && (server.Disk.Blocks != nil || server.Disk.Flash != nil) {
 		kind = isolatedForGood // its writes are durable at once
 	}
 	switch kind {
 	case goneForGood:
-		if s.Up {
-			s.EndProcess()
-			s.Disk.Crash()
+		if server.Up {
+			server.EndProcess()
+			server.Disk.Crash()
 		}
-		s.Boot++ // it is never restarted
+		server.Boot++ // it is never restarted
 	case pausedForGood:
-		s.PausedUntil = events.Never
-		w.cutFromSurvivors(s, true, true) // messages to it are lost
+		server.PausedUntil = events.Never
+		s.cutFromSurvivors(server, true, true) // messages to it are lost
 	case isolatedForGood:
-		w.cutFromSurvivors(s, true, true)
+		s.cutFromSurvivors(server, true, true)
 	case receivesNothingForGood:
-		w.cutFromSurvivors(s, true, false)
+		s.cutFromSurvivors(server, true, false)
 	case sendsNothingForGood:
-		w.cutFromSurvivors(s, false, true)
+		s.cutFromSurvivors(server, false, true)
 	case hungForGood:
-		s.Disk.HungUntil = events.Never
-		for i := range w.Queue.Heap {
-			if e := &w.Queue.Heap[i]; e.Kind == events.DiskComplete && e.Server == s.Slot {
+		server.Disk.HungUntil = events.Never
+		for i := range s.Queue.Heap {
+			if e := &s.Queue.Heap[i]; e.Kind == events.DiskComplete && e.Server == server.Slot {
 				e.At = events.Never
 			}
 		}
-		w.Queue.Restore()
+		s.Queue.Restore()
 	}
 }
 
 // cutFromSurvivors cuts a server off from the surviving quorum: what comes in, what goes out, or both.
-func (w *Simulation) cutFromSurvivors(s *cluster.Server, in, out bool) {
-	for slot := range w.Count {
-		if w.Surviving>>slot&1 != 0 {
-			w.Network.Links[slot][s.Slot].Cut = w.Network.Links[slot][s.Slot].Cut || in
-			w.Network.Links[s.Slot][slot].Cut = w.Network.Links[s.Slot][slot].Cut || out
+func (s *Simulation) cutFromSurvivors(server *cluster.Server, in, out bool) {
+	for slot := range s.Count {
+		if s.Surviving>>slot&1 != 0 {
+			s.Network.Links[slot][server.Slot].Cut = s.Network.Links[slot][server.Slot].Cut || in
+			s.Network.Links[server.Slot][slot].Cut = s.Network.Links[server.Slot][slot].Cut || out
 		}
 	}
 }
@@ -142,16 +142,16 @@ func (w *Simulation) cutFromSurvivors(s *cluster.Server, in, out bool) {
 // expectQuorumRecovers checks that the surviving quorum recovers whatever the other servers do:
 // it elects a leader, answers what is pending at its members, comes to one log, and then keeps
 // the leader and the term although some other servers still send messages to it.
-func (w *Simulation) expectQuorumRecovers(inside cluster.SurvivingQuorum) {
-	w.Coverage[coverage.SurvivingQuorums]++
-	w.healOnly(inside)
+func (s *Simulation) expectQuorumRecovers(inside cluster.SurvivingQuorum) {
+	s.Coverage[coverage.SurvivingQuorums]++
+	s.healOnly(inside)
 	steps := [...]func(*Simulation){
 		(*Simulation).expectLeader, (*Simulation).expectAnswers, (*Simulation).expectConvergence, (*Simulation).expectStableLeader, (*Simulation).expectConvergence,
 	}
 	for _, step := range steps {
-		if w.Failure != nil || w.wasExempted() {
+		if s.Failure != nil || s.wasExempted() {
 			return
 		}
-		step(w)
+		step(s)
 	}
 }
