@@ -104,38 +104,38 @@ type RareCount struct {
 	First uint64 // the lowest such seed, if Seeds is not 0
 }
 
-func (m *RareCount) add(seed, count uint64) {
+func (c *RareCount) add(seed, count uint64) {
 	if count == 0 {
 		return
 	}
-	if m.Seeds == 0 {
-		m.First = seed
+	if c.Seeds == 0 {
+		c.First = seed
 	}
-	m.Count += count
-	m.Seeds++
+	c.Count += count
+	c.Seeds++
 }
 
 // RareTotals are a sweep's counts of all rare events: first those of type [RareEvent], then [Counted].
 type RareTotals [RareEventsMax + len(Counted)]RareCount
 
 // Add adds the counts of one seed.
-func (m *RareTotals) Add(seed uint64, rare *[RareEventsMax]uint64, c *Counts) {
+func (t *RareTotals) Add(seed uint64, rare *[RareEventsMax]uint64, c *Counts) {
 	for i, count := range rare {
-		m[i].add(seed, count)
+		t[i].add(seed, count)
 	}
 	for i := range Counted {
-		m[RareEventsMax+i].add(seed, c[Counted[i].kind])
+		t[RareEventsMax+i].add(seed, c[Counted[i].kind])
 	}
 }
 
 // ByName lists them by their names.
-func (m *RareTotals) ByName() map[string]RareCount {
-	all := make(map[string]RareCount, len(m))
+func (t *RareTotals) ByName() map[string]RareCount {
+	all := make(map[string]RareCount, len(t))
 	for i, name := range RareNames {
-		all[name] = m[i]
+		all[name] = t[i]
 	}
 	for i := range Counted {
-		all[Counted[i].name] = m[RareEventsMax+i]
+		all[Counted[i].name] = t[RareEventsMax+i]
 	}
 	return all
 }

@@ -13,41 +13,41 @@ import (
 
 // MayLoseBody reports whether a server's disk may lose the body of an entry (damage limit 2). A
 // log engine notices damage late, so it loses only committed entries.
-func (w *Faults) MayLoseBody(s *cluster.Server, index raft.Index) bool {
+func (f *Faults) MayLoseBody(s *cluster.Server, index raft.Index) bool {
 	d := &s.Disk
 	_, kind, size, ok := d.Header(index)
 	switch {
 	case !ok || kind != raft.Command || size == 0 || slices.Contains(d.LostBodies, index) || index <= d.DurableLog.Base || index > d.DurableLog.Last:
 		return false
-	case index > w.Invariants.CommitIndex():
+	case index > f.Invariants.CommitIndex():
 		return d.Wal == nil && index > d.Acknowledged
 	}
-	return d.DurableLog.At(index).Hash == w.Invariants.Committed[index].Hash && w.IntactCopies(s, index) >= w.CopiesRequired()
+	return d.DurableLog.At(index).Hash == f.Invariants.Committed[index].Hash && f.IntactCopies(s, index) >= f.CopiesRequired()
 }
 
 // corruptBody destroys the body of an entry on a server's disk.
-func (w *Faults) corruptBody() {
-	s := w.AnyServer()
+func (f *Faults) corruptBody() {
+	s := f.AnyServer()
 	d := &s.Disk
-	if s.Dead || !w.Options.UnsurvivableDamage && (!w.ToleratesDamage() || len(d.LostBodies) > 1) || d.DurableLog.Last <= d.DurableLog.Base {
+	if s.Dead || !f.Options.UnsurvivableDamage && (!f.ToleratesDamage() || len(d.LostBodies) > 1) || d.DurableLog.Last <= d.DurableLog.Base {
 		return
 	}
-	index := d.DurableLog.Base + 1 + raft.Index(w.Decisions.Draw(uint64(d.DurableLog.Last-d.DurableLog.Base)))
-	if d.Wal == nil && index <= w.Invariants.CommitIndex() && w.Decisions.Draw(2) == 1 { // rather what is new
+	index := d.DurableLog.Base + 1 + raft.Index(f.Decisions.Draw(uint64(d.DurableLog.Last-d.DurableLog.Base)))
+	if d.Wal == nil && index <= f.Invariants.CommitIndex() && f.Decisions.Draw(2) == 1 { // rather what is new
 		index = d.DurableLog.Last
 	}
-	w.corruptBodyAt(s, index)
+	f.corruptBodyAt(s, index)
 }
 
 // corruptBodyAt destroys the body of an entry, if it may be lost.
-func (w *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
+func (f *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
 	d := &s.Disk
 	switch {
 	case d.Wal != nil:
-		if !d.Wal.CorruptBody(index, func(index raft.Index) bool { return w.MayLoseBody(s, index) }) {
+		if !d.Wal.CorruptBody(index, func(index raft.Index) bool { return f.MayLoseBody(s, index) }) {
 			return false
 		}
-	case w.MayLoseBody(s, index):
+	case f.MayLoseBody(s, index):
 		d.MarkBodyLost(index)
 		if d.Flash != nil {
 			d.Flash.CorruptBody(d, index)
@@ -55,30 +55,30 @@ func (w *Faults) corruptBodyAt(s *cluster.Server, index raft.Index) bool {
 	default:
 		return false
 	}
-	w.Coverage[coverage.CorruptEntries]++
+	f.Coverage[coverage.CorruptEntries]++
 	return true
 }
 
 // CorruptCompacted destroys a body that another server has in a snapshot only, on the server with
 // the longest log for which there is one: of the two, only the damaged one could win an election.
-func (w *Faults) CorruptCompacted() {
+func (f *Faults) CorruptCompacted() {
 	var longest *cluster.Server
 	var lost raft.Index
-	for _, s := range w.Servers[:w.Count] {
+	for _, s := range f.Servers[:f.Count] {
 		log := &s.Disk.DurableLog
-		for _, other := range w.Servers[:w.Count] {
+		for _, other := range f.Servers[:f.Count] {
 			if !s.Dead && !other.Dead && other.Disk.DurableLog.Base > log.Base && (longest == nil || log.Last > longest.Disk.DurableLog.Last) {
 				longest, lost = s, min(other.Disk.DurableLog.Base, log.Last)
 			}
 		}
 	}
-	if longest == nil || !w.ToleratesDamage() {
+	if longest == nil || !f.ToleratesDamage() {
 		return
 	}
 	for ; lost > longest.Disk.DurableLog.Base; lost-- {
-		if w.corruptBodyAt(longest, lost) {
-			w.CountRare(coverage.LastCopyInSnapshot)
-			w.PowerFailure() // so that one must be elected
+		if f.corruptBodyAt(longest, lost) {
+			f.CountRare(coverage.LastCopyInSnapshot)
+			f.PowerFailure() // so that one must be elected
 			return
 		}
 	}
@@ -86,8 +86,8 @@ func (w *Faults) CorruptCompacted() {
 
 // corruptMetadata damages anything in a log but bodies: data that the engine repairs itself
 // (damage limit 1), or whose loss costs the server its disk (limit 3).
-func (w *Faults) corruptMetadata() {
-	s := w.AnyServer()
+func (f *Faults) corruptMetadata() {
+	s := f.AnyServer()
 	l := s.Disk.Wal
 	if l == nil || l.Refusal != nil || s.Dead {
 		return
@@ -97,12 +97,12 @@ func (w *Faults) corruptMetadata() {
 		l.CorruptIdentityFile()
 	case 1, 2:
 		if b := l.ChooseProvenBatch(); b != nil {
-			w.Coverage[coverage.CorruptHeaders]++
+			f.Coverage[coverage.CorruptHeaders]++
 			l.Corrupt(b.File, b.RedundantHeader()+l.Draw(b.HeaderBytes))
 		}
 	case 3:
 		if place := l.ChooseUnusedByte(); place != nil {
-			w.Coverage[coverage.CorruptUnusedSpace]++
+			f.Coverage[coverage.CorruptUnusedSpace]++
 			l.Device.FlipBits(place.File, place.Offset, byte(1+l.Draw(255)))
 			l.Touched = true
 		}
@@ -115,8 +115,8 @@ func (w *Faults) corruptMetadata() {
 
 // victimLog chooses a server with a log engine that is up, above all one that has writes
 // pending; nil if it finds none.
-func (w *Faults) victimLog() *storage.LogStore {
-	s := w.victim()
+func (f *Faults) victimLog() *storage.LogStore {
+	s := f.victim()
 	if !s.Up || s.Disk.Wal == nil {
 		return nil
 	}
@@ -125,62 +125,62 @@ func (w *Faults) victimLog() *storage.LogStore {
 
 // failSync has a server's next sync fail: some of what was written is durable, and the
 // cache shows all of it.
-func (w *Faults) failSync() {
-	if l := w.victimLog(); l != nil {
+func (f *Faults) failSync() {
+	if l := f.victimLog(); l != nil {
 		l.Device.Fail(wal.Sync)
 	}
 }
 
 // failWrite has a server's next operation of another kind fail, most often a write.
-func (w *Faults) failWrite() {
-	if l := w.victimLog(); l != nil {
+func (f *Faults) failWrite() {
+	if l := f.victimLog(); l != nil {
 		kinds := [...]wal.OperationKind{wal.Write, wal.Write, wal.Write, wal.Create, wal.Allocate, wal.Rename, wal.Remove}
 		l.Device.Fail(kinds[l.Draw(uint64(len(kinds)))])
 	}
 }
 
 // fillDisk leaves a server little space, or none, for a while.
-func (w *Faults) fillDisk() {
-	s := w.victim()
+func (f *Faults) fillDisk() {
+	s := f.victim()
 	l := s.Disk.Wal
 	if l == nil {
 		return
 	}
-	w.Coverage[coverage.FullDisks]++
+	f.Coverage[coverage.FullDisks]++
 	l.Device.Limit(l.Device.Used() + l.Draw(2)*l.Draw(2*uint64(l.Options.SegmentBytes)) + 1)
-	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Fault, Value: EndFullDisk, Server: s.Slot})
+	f.Queue.Push(events.Event{At: f.Now + f.FaultLength(), Kind: events.Fault, Value: EndFullDisk, Server: s.Slot})
 }
 
 // slowDisk has whatever a server's disk does take longer for a while.
-func (w *Faults) slowDisk() {
-	if l := w.victimLog(); l != nil {
-		w.Coverage[coverage.SlowDisks]++
-		l.Slowness, l.SlowUntil = 2+l.Draw(9), w.Now+w.FaultLength()
+func (f *Faults) slowDisk() {
+	if l := f.victimLog(); l != nil {
+		f.Coverage[coverage.SlowDisks]++
+		l.Slowness, l.SlowUntil = 2+l.Draw(9), f.Now+f.FaultLength()
 	}
 }
 
 // misdirectWrite misdirects or drops a sector of a server's next batch.
-func (w *Faults) misdirectWrite() {
-	if l := w.victimLog(); l != nil {
+func (f *Faults) misdirectWrite() {
+	if l := f.victimLog(); l != nil {
 		l.MisdirectNext = true
 	}
 }
 
 // failDisk has a server's disk fail: nothing pending can be believed.
-func (w *Faults) failDisk() {
-	s := w.victim()
-	if !s.Up || s.Disk.Queue == nil || s.PausedUntil > w.Now {
+func (f *Faults) failDisk() {
+	s := f.victim()
+	if !s.Up || s.Disk.Queue == nil || s.PausedUntil > f.Now {
 		return
 	}
-	w.Coverage[coverage.DiskFailures]++
+	f.Coverage[coverage.DiskFailures]++
 	s.Disk.Queue.Fail(raft.StorageFailed)
 	s.Driver.Wake()
 	s.AfterDriverCall()
 }
 
 // hangDisk lets nothing become durable for a while.
-func (w *Faults) hangDisk() {
-	s := w.victim()
-	w.Coverage[coverage.HungDisks]++
-	s.Disk.HungUntil = w.Now + w.FaultLength()
+func (f *Faults) hangDisk() {
+	s := f.victim()
+	f.Coverage[coverage.HungDisks]++
+	s.Disk.HungUntil = f.Now + f.FaultLength()
 }

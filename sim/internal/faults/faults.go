@@ -35,62 +35,62 @@ const (
 )
 
 // Handle handles an event that begins or ends a fault.
-func (w *Faults) Handle(e *events.Event) {
+func (f *Faults) Handle(e *events.Event) {
 	switch e.Value & 0xff {
 	case healPartition:
-		if e.Value>>8 == w.Cuts {
-			w.Network.Heal()
+		if e.Value>>8 == f.Cuts {
+			f.Network.Heal()
 		}
 		return
 	case EndSlowServer:
-		w.Servers[e.Server].Lag = 0
+		f.Servers[e.Server].Lag = 0
 		return
 	case EndFullDisk:
-		w.Servers[e.Server].Disk.Wal.Device.Limit(0)
+		f.Servers[e.Server].Disk.Wal.Device.Limit(0)
 		return
 	}
-	if w.Healed {
+	if f.Healed {
 		return
 	}
 	switch e.Value & 0xff {
 	case StallServer:
-		w.stallAround(e.Server, e.Value>>8)
+		f.stallAround(e.Server, e.Value>>8)
 		return
 	case cutLeaderOneWay:
-		w.cutLeaderLinks(e.Value >> 8)
+		f.cutLeaderLinks(e.Value >> 8)
 		return
 	case powerFails:
-		w.PowerFailure()
+		f.PowerFailure()
 		return
 	case nextFault:
-		o := &w.Options
-		w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.FaultEvery/2, 2*o.FaultEvery), Kind: events.Fault})
-		if w.Now < w.calmUntil {
+		o := &f.Options
+		f.Queue.Push(events.Event{At: f.Now + f.Decisions.Between(o.FaultEvery/2, 2*o.FaultEvery), Kind: events.Fault})
+		if f.Now < f.calmUntil {
 			return
 		}
 	}
-	w.beginFault()
+	f.beginFault()
 }
 
 // FaultOnEvent may schedule a fault right after an election, transfer or membership change: a
 // random one, or the given cut around the leader.
-func (w *Faults) FaultOnEvent(cut uint64) {
-	if w.Healed || !w.Decisions.Chance(w.Options.FaultOnEvent) {
+func (f *Faults) FaultOnEvent(cut uint64) {
+	if f.Healed || !f.Decisions.Chance(f.Options.FaultOnEvent) {
 		return
 	}
-	e := events.Event{At: w.Soon(), Kind: events.Fault, Value: extraFault}
-	if w.Options.OneWayLeaderCuts > 0 && w.Decisions.Draw(2) == 1 {
+	e := events.Event{At: f.Soon(), Kind: events.Fault, Value: extraFault}
+	if f.Options.OneWayLeaderCuts > 0 && f.Decisions.Draw(2) == 1 {
 		e.Value = cutLeaderOneWay | cut<<8
 	}
-	w.Queue.Push(e)
+	f.Queue.Push(e)
 }
 
 // Soon is a time within a heartbeat, most often within a message's delay.
-func (w *Faults) Soon() uint64 {
-	if w.Decisions.Draw(4) == 3 {
-		return w.Now + w.Decisions.Between(0, w.Options.Heartbeat)
+func (f *Faults) Soon() uint64 {
+	if f.Decisions.Draw(4) == 3 {
+		return f.Now + f.Decisions.Between(0, f.Options.Heartbeat)
 	}
-	return w.Now + w.Decisions.Between(0, w.Options.DelayMin)
+	return f.Now + f.Decisions.Between(0, f.Options.DelayMin)
 }
 
 // A fault is one that beginFault may choose.
@@ -132,19 +132,19 @@ var faultTable = []fault{
 }
 
 // beginFault chooses a fault.
-func (w *Faults) beginFault() {
+func (f *Faults) beginFault() {
 	total := uint32(0)
 	for i := range faultTable {
-		total += faultTable[i].weight(&w.Options)
+		total += faultTable[i].weight(&f.Options)
 	}
 	if total == 0 {
 		return
 	}
-	choice := uint32(w.Decisions.Draw(uint64(total)))
+	choice := uint32(f.Decisions.Draw(uint64(total)))
 	for i := range faultTable {
-		weight := faultTable[i].weight(&w.Options)
+		weight := faultTable[i].weight(&f.Options)
 		if choice < weight {
-			faultTable[i].begin(w)
+			faultTable[i].begin(f)
 			return
 		}
 		choice -= weight
@@ -153,23 +153,23 @@ func (w *Faults) beginFault() {
 
 // pauseWorkload lets clients and operators do nothing for a while, so that logs stay equal whatever
 // happens to the network.
-func (w *Faults) pauseWorkload() {
-	w.Coverage[coverage.IdlePeriods]++
-	w.QuietUntil = w.Now + 2*w.Options.ElectionTimeout + w.FaultLength()
+func (f *Faults) pauseWorkload() {
+	f.Coverage[coverage.IdlePeriods]++
+	f.QuietUntil = f.Now + 2*f.Options.ElectionTimeout + f.FaultLength()
 }
 
 // victim chooses a server that is up, above all one that has writes pending or
 // leads.
-func (w *Faults) victim() *cluster.Server {
-	best := w.AnyServer()
+func (f *Faults) victim() *cluster.Server {
+	best := f.AnyServer()
 	for range 3 {
-		s := w.AnyServer()
+		s := f.AnyServer()
 		if !best.Up || s.Up && len(s.Disk.Pending.Waiting()) > len(best.Disk.Pending.Waiting()) {
 			best = s
 		}
 	}
-	if w.Leader != nil && w.Decisions.Draw(4) == 3 {
-		best = w.Leader
+	if f.Leader != nil && f.Decisions.Draw(4) == 3 {
+		best = f.Leader
 	}
 	return best
 }

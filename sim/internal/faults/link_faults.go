@@ -22,35 +22,35 @@ var filterKinds = [...]uint32{
 
 // filterMessages begins a filter, which takes the place of the one before: of kinds
 // that belong together or of any, on all links or on those to or from one server.
-func (w *Faults) filterMessages() {
-	w.Coverage[coverage.MessageFilters]++
-	f := &w.Network.Filter
-	*f = network.Filter{From: 1<<options.ServersMax - 1, To: 1<<options.ServersMax - 1, Until: w.Now + w.FaultLength(), Hold: w.Decisions.Draw(2) == 1}
-	if choice := w.Decisions.Draw(uint64(len(filterKinds)) + 2); choice < uint64(len(filterKinds)) {
-		f.Kinds = filterKinds[choice]
+func (f *Faults) filterMessages() {
+	f.Coverage[coverage.MessageFilters]++
+	filter := &f.Network.Filter
+	*filter = network.Filter{From: 1<<options.ServersMax - 1, To: 1<<options.ServersMax - 1, Until: f.Now + f.FaultLength(), Hold: f.Decisions.Draw(2) == 1}
+	if choice := f.Decisions.Draw(uint64(len(filterKinds)) + 2); choice < uint64(len(filterKinds)) {
+		filter.Kinds = filterKinds[choice]
 	} else {
-		f.Kinds = uint32(w.Decisions.Draw(1 << (raft.ReadIndexReply + 1)))
+		filter.Kinds = uint32(f.Decisions.Draw(1 << (raft.ReadIndexReply + 1)))
 	}
-	switch w.Decisions.Draw(3) {
+	switch f.Decisions.Draw(3) {
 	case 1:
-		f.From = 1 << w.AnyServer().Slot
+		filter.From = 1 << f.AnyServer().Slot
 	case 2:
-		f.To = 1 << w.AnyServer().Slot
+		filter.To = 1 << f.AnyServer().Slot
 	}
 }
 
 // flapLinks makes links come and go: one, or all of one server.
-func (w *Faults) flapLinks() {
-	w.Coverage[coverage.FlappingLinks]++
-	length := w.FaultLength()
-	f := network.Flapping{Until: w.Now + length, Period: w.Decisions.Between(length/16, length/3) + 1}
-	one, other := w.AnyServer().Slot, w.AnyServer().Slot
-	all, oneWay := w.Decisions.Draw(2) == 1, w.Decisions.Chance(w.Options.OneWay)
-	for to := range uint8(w.Count) {
+func (f *Faults) flapLinks() {
+	f.Coverage[coverage.FlappingLinks]++
+	length := f.FaultLength()
+	flapping := network.Flapping{Until: f.Now + length, Period: f.Decisions.Between(length/16, length/3) + 1}
+	one, other := f.AnyServer().Slot, f.AnyServer().Slot
+	all, oneWay := f.Decisions.Draw(2) == 1, f.Decisions.Chance(f.Options.OneWay)
+	for to := range uint8(f.Count) {
 		if to != one && (all || to == other) {
-			w.Network.Links[one][to].Flapping = f
+			f.Network.Links[one][to].Flapping = flapping
 			if !oneWay {
-				w.Network.Links[to][one].Flapping = f
+				f.Network.Links[to][one].Flapping = flapping
 			}
 		}
 	}
@@ -58,24 +58,24 @@ func (w *Faults) flapLinks() {
 
 // staggerStalls stalls the links of a random set of servers one by one, and frees them in another
 // order.
-func (w *Faults) staggerStalls() {
-	w.Coverage[coverage.StaggeredStalls]++
-	length := w.FaultLength()
-	for slot := range uint8(w.Count) {
-		if w.Decisions.Draw(2) == 1 {
+func (f *Faults) staggerStalls() {
+	f.Coverage[coverage.StaggeredStalls]++
+	length := f.FaultLength()
+	for slot := range uint8(f.Count) {
+		if f.Decisions.Draw(2) == 1 {
 			continue
 		}
-		until := w.Now + length + w.Decisions.Draw(length+1)
-		w.Queue.Push(events.Event{
-			At: w.Now + w.Decisions.Draw(length+1), Kind: events.Fault, Server: slot, Value: StallServer | until<<8,
+		until := f.Now + length + f.Decisions.Draw(length+1)
+		f.Queue.Push(events.Event{
+			At: f.Now + f.Decisions.Draw(length+1), Kind: events.Fault, Server: slot, Value: StallServer | until<<8,
 		})
 	}
 }
 
 // stallAround holds up everything to and from a server until a time.
-func (w *Faults) stallAround(slot uint8, until uint64) {
-	for other := range w.Count {
-		for _, l := range [...]*network.Link{&w.Network.Links[slot][other], &w.Network.Links[other][slot]} {
+func (f *Faults) stallAround(slot uint8, until uint64) {
+	for other := range f.Count {
+		for _, l := range [...]*network.Link{&f.Network.Links[slot][other], &f.Network.Links[other][slot]} {
 			l.StalledUntil = max(l.StalledUntil, until)
 		}
 	}
@@ -83,47 +83,47 @@ func (w *Faults) stallAround(slot uint8, until uint64) {
 
 // partition cuts links: around one server, between two halves, or anywhere; in
 // both directions or in one. A partition replaces the one before.
-func (w *Faults) partition() {
-	w.Coverage[coverage.Partitions]++
-	w.Network.Heal()
-	w.Cuts++
-	oneWay := w.Decisions.Chance(w.Options.OneWay)
+func (f *Faults) partition() {
+	f.Coverage[coverage.Partitions]++
+	f.Network.Heal()
+	f.Cuts++
+	oneWay := f.Decisions.Chance(f.Options.OneWay)
 	var side uint64
-	switch w.Decisions.Draw(4) {
+	switch f.Decisions.Draw(4) {
 	case 0: // one, preferably the leader
-		s := w.Leader
-		if s == nil || w.Decisions.Draw(2) == 1 {
-			s = w.AnyServer()
+		s := f.Leader
+		if s == nil || f.Decisions.Draw(2) == 1 {
+			s = f.AnyServer()
 		}
 		side = 1 << s.Slot
 	case 1: // two sides
-		side = w.Decisions.Draw(1 << w.Count)
+		side = f.Decisions.Draw(1 << f.Count)
 	case 2: // single links
-		for from := range w.Count {
-			for to := range w.Count {
-				w.Network.Links[from][to].Cut = w.Decisions.Draw(4) == 3
+		for from := range f.Count {
+			for to := range f.Count {
+				f.Network.Links[from][to].Cut = f.Decisions.Draw(4) == 3
 			}
 		}
 	case 3: // one server does not hear one other
-		w.Network.Links[w.Decisions.Draw(uint64(w.Count))][w.Decisions.Draw(uint64(w.Count))].Cut = true
+		f.Network.Links[f.Decisions.Draw(uint64(f.Count))][f.Decisions.Draw(uint64(f.Count))].Cut = true
 	}
-	for from := range w.Count {
-		for to := range w.Count {
+	for from := range f.Count {
+		for to := range f.Count {
 			if inside, outside := side>>from&1 != 0, side>>to&1 == 0; inside && outside {
-				w.Network.Links[from][to].Cut = true
-				w.Network.Links[to][from].Cut = !oneWay
+				f.Network.Links[from][to].Cut = true
+				f.Network.Links[to][from].Cut = !oneWay
 			}
 		}
 	}
-	if oneWay && w.Decisions.Draw(2) == 1 { // the other way
-		links := &w.Network.Links
-		for from := range w.Count {
+	if oneWay && f.Decisions.Draw(2) == 1 { // the other way
+		links := &f.Network.Links
+		for from := range f.Count {
 			for to := range from {
 				links[from][to].Cut, links[to][from].Cut = links[to][from].Cut, links[from][to].Cut
 			}
 		}
 	}
-	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Fault, Value: healPartition | w.Cuts<<8})
+	f.Queue.Push(events.Event{At: f.Now + f.FaultLength(), Kind: events.Fault, Value: healPartition | f.Cuts<<8})
 }
 
 // Which links around the leader are cut. All others work.
@@ -138,28 +138,28 @@ const (
 // cutLeaderSoon cuts some links around the leader within a heartbeat; most often
 // clients have stopped proposing by then, so that all logs are equal, and a server that
 // hears nothing of the leader could be elected.
-func (w *Faults) cutLeaderSoon() {
-	if w.Decisions.Draw(4) != 3 {
-		w.pauseWorkload()
+func (f *Faults) cutLeaderSoon() {
+	if f.Decisions.Draw(4) != 3 {
+		f.pauseWorkload()
 	}
-	w.Queue.Push(events.Event{
-		At: w.Now + w.Decisions.Between(0, w.Options.Heartbeat), Kind: events.Fault, Value: cutLeaderOneWay | w.Decisions.Draw(OneWayKinds)<<8,
+	f.Queue.Push(events.Event{
+		At: f.Now + f.Decisions.Between(0, f.Options.Heartbeat), Kind: events.Fault, Value: cutLeaderOneWay | f.Decisions.Draw(OneWayKinds)<<8,
 	})
 }
 
 // cutLeaderLinks cuts some links around the leader, for longer than an election timeout.
-func (w *Faults) cutLeaderLinks(kind uint64) {
-	s := w.Leader
-	other := w.SpareFollower(s)
+func (f *Faults) cutLeaderLinks(kind uint64) {
+	s := f.Leader
+	other := f.SpareFollower(s)
 	if other == nil {
 		return
 	}
-	w.Coverage[coverage.OneWayLeaderCuts]++
-	w.Network.Heal()
-	w.Cuts++
-	oneWay := w.Decisions.Chance(w.Options.OneWay)
-	for slot := range w.Count {
-		in, out := &w.Network.Links[slot][s.Slot], &w.Network.Links[s.Slot][slot]
+	f.Coverage[coverage.OneWayLeaderCuts]++
+	f.Network.Heal()
+	f.Cuts++
+	oneWay := f.Decisions.Chance(f.Options.OneWay)
+	for slot := range f.Count {
+		in, out := &f.Network.Links[slot][s.Slot], &f.Network.Links[s.Slot][slot]
 		switch {
 		case kind == LeaderReceivesNothing:
 			in.Cut = true
@@ -171,28 +171,28 @@ func (w *Faults) cutLeaderLinks(kind uint64) {
 			out.Cut, in.Cut = true, !oneWay
 		}
 	}
-	end := w.Now + 2*w.Options.ElectionTimeout + w.FaultLength()
-	w.Queue.Push(events.Event{At: end, Kind: events.Fault, Value: healPartition | w.Cuts<<8})
-	if w.Decisions.Draw(2) == 1 {
-		w.calmUntil = end // or something else would soon take its place
+	end := f.Now + 2*f.Options.ElectionTimeout + f.FaultLength()
+	f.Queue.Push(events.Event{At: end, Kind: events.Fault, Value: healPartition | f.Cuts<<8})
+	if f.Decisions.Draw(2) == 1 {
+		f.calmUntil = end // or something else would soon take its place
 	}
 }
 
 // stallLinks holds up everything to, from or between servers.
-func (w *Faults) stallLinks() {
-	w.Coverage[coverage.LinkStalls]++
-	until := w.Now + w.FaultLength()
-	one := w.AnyServer().Slot
-	kind := w.Decisions.Draw(3)
-	for other := range w.Count {
+func (f *Faults) stallLinks() {
+	f.Coverage[coverage.LinkStalls]++
+	until := f.Now + f.FaultLength()
+	one := f.AnyServer().Slot
+	kind := f.Decisions.Draw(3)
+	for other := range f.Count {
 		switch kind {
 		case 0:
-			w.Network.Links[one][other].StalledUntil = until
+			f.Network.Links[one][other].StalledUntil = until
 		case 1:
-			w.Network.Links[other][one].StalledUntil = until
+			f.Network.Links[other][one].StalledUntil = until
 		case 2:
-			if w.Decisions.Draw(4) == 3 {
-				w.Network.Links[one][other].StalledUntil = until
+			if f.Decisions.Draw(4) == 3 {
+				f.Network.Links[one][other].StalledUntil = until
 			}
 		}
 	}

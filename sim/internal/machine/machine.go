@@ -44,9 +44,9 @@ type trackedRegisters struct {
 }
 
 // Apply implements [statemachine.Machine].
-func (m *trackedRegisters) Apply(index raft.Index, command []byte) []byte {
-	m.Ran = true
-	return m.Machine.Apply(index, command)
+func (r *trackedRegisters) Apply(index raft.Index, command []byte) []byte {
+	r.Ran = true
+	return r.Machine.Apply(index, command)
 }
 
 // Format makes the machine an empty one with room for a number of sessions.

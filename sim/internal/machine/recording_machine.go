@@ -16,36 +16,36 @@ type RecordingMachine struct {
 }
 
 // Apply takes the next committed entry.
-func (b *RecordingMachine) Apply(e *raft.Entry) {
+func (m *RecordingMachine) Apply(e *raft.Entry) {
 	a := contract.Applied{Index: uint64(e.Index)}
 	if e.Kind == raft.Command {
 		a.Command = slices.Clone(e.Data)
-		a.Response = slices.Clone(b.Machine.Apply(e.Index, e.Data))
+		a.Response = slices.Clone(m.Machine.Apply(e.Index, e.Data))
 	}
-	b.Entries = append(b.Entries, a)
+	m.Entries = append(m.Entries, a)
 }
 
 // Save appends the state to a snapshot.
-func (b *RecordingMachine) Save(state []byte) []byte {
+func (m *RecordingMachine) Save(state []byte) []byte {
 	size := len(state)
-	state = slices.Grow(state, b.Machine.SnapshotBytes())
-	return state[:size+b.Machine.Save(state[size:cap(state)])]
+	state = slices.Grow(state, m.Machine.SnapshotBytes())
+	return state[:size+m.Machine.Save(state[size:cap(state)])]
 }
 
 // Load replaces the state by a snapshot's, which stands behind that of the server's
 // own machine.
-func (b *RecordingMachine) Load(state []byte) statemachine.Damage {
-	b.Entries = b.Entries[:0]
-	return b.Machine.Load(state[snapshotBytes(state):])
+func (m *RecordingMachine) Load(state []byte) statemachine.Damage {
+	m.Entries = m.Entries[:0]
+	return m.Machine.Load(state[snapshotBytes(state):])
 }
 
 // At is what was applied at an index, or nil.
-func (b *RecordingMachine) At(index raft.Index) *contract.Applied {
-	if len(b.Entries) == 0 || uint64(index) < b.Entries[0].Index {
+func (m *RecordingMachine) At(index raft.Index) *contract.Applied {
+	if len(m.Entries) == 0 || uint64(index) < m.Entries[0].Index {
 		return nil
 	}
-	if i := uint64(index) - b.Entries[0].Index; i < uint64(len(b.Entries)) {
-		return &b.Entries[i]
+	if i := uint64(index) - m.Entries[0].Index; i < uint64(len(m.Entries)) {
+		return &m.Entries[i]
 	}
 	return nil
 }

@@ -30,36 +30,36 @@ func List(c *raft.Configuration) MemberList {
 }
 
 // AddVoter adds a voter at the end.
-func (r *MemberList) AddVoter(m raft.Member) { r.Voters[r.V] = m; r.V++ }
+func (l *MemberList) AddVoter(m raft.Member) { l.Voters[l.V] = m; l.V++ }
 
 // AddLearner adds a learner at the end.
-func (r *MemberList) AddLearner(m raft.Member) { r.Learners[r.L] = m; r.L++ }
+func (l *MemberList) AddLearner(m raft.Member) { l.Learners[l.L] = m; l.L++ }
 
 // DropVoter removes a voter by its place.
-func (r *MemberList) DropVoter(i int) raft.Member {
-	m := r.Voters[i]
-	copy(r.Voters[i:], r.Voters[i+1:r.V])
-	r.V--
+func (l *MemberList) DropVoter(i int) raft.Member {
+	m := l.Voters[i]
+	copy(l.Voters[i:], l.Voters[i+1:l.V])
+	l.V--
 	return m
 }
 
 // DropLearner removes a learner by its place.
-func (r *MemberList) DropLearner(i int) raft.Member {
-	m := r.Learners[i]
-	copy(r.Learners[i:], r.Learners[i+1:r.L])
-	r.L--
+func (l *MemberList) DropLearner(i int) raft.Member {
+	m := l.Learners[i]
+	copy(l.Learners[i:], l.Learners[i+1:l.L])
+	l.L--
 	return m
 }
 
 // Has reports whether any incarnation of a server is listed.
-func (r *MemberList) Has(id raft.ID) bool {
-	for i := range r.V {
-		if r.Voters[i].ID == id {
+func (l *MemberList) Has(id raft.ID) bool {
+	for i := range l.V {
+		if l.Voters[i].ID == id {
 			return true
 		}
 	}
-	for i := range r.L {
-		if r.Learners[i].ID == id {
+	for i := range l.L {
+		if l.Learners[i].ID == id {
 			return true
 		}
 	}
@@ -67,15 +67,15 @@ func (r *MemberList) Has(id raft.ID) bool {
 }
 
 // Configuration is the configuration to ask a leader for.
-func (r *MemberList) Configuration() raft.Configuration {
+func (l *MemberList) Configuration() raft.Configuration {
 	var c raft.Configuration
-	for i := range r.V {
-		c.Members[i] = r.Voters[i]
+	for i := range l.V {
+		c.Members[i] = l.Voters[i]
 		c.Voters |= 1 << i
 	}
-	for i := range r.L {
-		c.Members[r.V+i] = r.Learners[i]
-		c.Learners |= 1 << (r.V + i)
+	for i := range l.L {
+		c.Members[l.V+i] = l.Learners[i]
+		c.Learners |= 1 << (l.V + i)
 	}
 	return c
 }

@@ -62,50 +62,50 @@ func (p *packets) Release(handle uint32) {
 }
 
 // fill copies a payload, so that the packet shares no memory.
-func (k *Packet) fill(payload *raft.Payload) {
-	k.Payload = raft.Payload{}
-	k.entries, k.bytes = k.entries[:0], k.bytes[:0]
+func (p *Packet) fill(payload *raft.Payload) {
+	p.Payload = raft.Payload{}
+	p.entries, p.bytes = p.entries[:0], p.bytes[:0]
 	if payload == nil {
 		return
 	}
 	if len(payload.Entries) > 0 {
-		k.fillEntries(payload.Entries)
+		p.fillEntries(payload.Entries)
 	}
 	if payload.Snapshot != nil {
-		k.snapshot = *payload.Snapshot
-		k.Payload.Snapshot = &k.snapshot
-		k.bytes = append(k.bytes, payload.Chunk...)
-		k.Payload.Chunk = k.bytes
+		p.snapshot = *payload.Snapshot
+		p.Payload.Snapshot = &p.snapshot
+		p.bytes = append(p.bytes, payload.Chunk...)
+		p.Payload.Chunk = p.bytes
 	}
 }
 
-func (k *Packet) fillEntries(entries []raft.Entry) {
+func (p *Packet) fillEntries(entries []raft.Entry) {
 	size := 0
 	for i := range entries {
 		size += len(entries[i].Data)
 	}
-	if cap(k.bytes) < size {
-		k.bytes = make([]byte, 0, 2*size)
+	if cap(p.bytes) < size {
+		p.bytes = make([]byte, 0, 2*size)
 	}
 	for i := range entries {
 		e := entries[i]
-		start := len(k.bytes)
-		k.bytes = append(k.bytes, e.Data...)
-		e.Data = k.bytes[start:len(k.bytes):len(k.bytes)]
+		start := len(p.bytes)
+		p.bytes = append(p.bytes, e.Data...)
+		e.Data = p.bytes[start:len(p.bytes):len(p.bytes)]
 		if e.Configuration != nil {
-			k.Configuration = *e.Configuration // only the last of an Append is one
-			e.Configuration = &k.Configuration
+			p.Configuration = *e.Configuration // only the last of an Append is one
+			e.Configuration = &p.Configuration
 		}
-		k.entries = append(k.entries, e)
+		p.entries = append(p.entries, e)
 	}
-	k.Payload.Entries = k.entries
+	p.Payload.Entries = p.entries
 }
 
 // TransferTime is how long a message takes on a link for its size alone.
-func (k *Packet) TransferTime(o *options.Options) uint64 {
+func (p *Packet) TransferTime(o *options.Options) uint64 {
 	if o.LinkBandwidth == 0 {
 		return 0
 	}
 	const head = 64
-	return (head + uint64(len(k.bytes))) * options.Millisecond / uint64(o.LinkBandwidth)
+	return (head + uint64(len(p.bytes))) * options.Millisecond / uint64(o.LinkBandwidth)
 }

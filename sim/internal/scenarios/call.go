@@ -22,7 +22,7 @@ type call struct {
 }
 
 // Reply implements [contract.Call].
-func (k *call) Reply() contract.Reply { return k.reply }
+func (c *call) Reply() contract.Reply { return c.reply }
 
 // Ask implements [contract.Cluster].
 func (c *scenarioCluster) Ask(number int, request contract.Request) contract.Call {
@@ -47,36 +47,36 @@ func (c *scenarioCluster) Ask(number int, request contract.Request) contract.Cal
 }
 
 // start passes the request to the driver.
-func (k *call) start() {
-	s := k.server
-	switch k.request.Kind {
+func (c *call) start() {
+	s := c.server
+	switch c.request.Kind {
 	case contract.Propose:
-		k.propose()
+		c.propose()
 	case contract.Read:
-		k.read()
+		c.read()
 	case contract.Change:
-		configuration := k.configuration()
+		configuration := c.configuration()
 		_, refusal := s.Driver.Change(&configuration)
-		k.replyWith(refusal)
+		c.replyWith(refusal)
 	case contract.Transfer:
-		k.replyWith(s.Driver.Transfer(k.member(k.request.Target)))
+		c.replyWith(s.Driver.Transfer(c.member(c.request.Target)))
 	case contract.Compact:
-		k.compact()
+		c.compact()
 	}
 }
 
-func (k *call) refuse(reason contract.Reason, text string) {
-	k.reply = contract.Reply{Outcome: contract.Refused, Reason: reason, Text: text}
+func (c *call) refuse(reason contract.Reason, text string) {
+	c.reply = contract.Reply{Outcome: contract.Refused, Reason: reason, Text: text}
 }
 
 // replyWith answers a request that is done once it has begun.
-func (k *call) replyWith(refusal raft.Refusal) {
+func (c *call) replyWith(refusal raft.Refusal) {
 	if refusal.Code == raft.OK {
-		k.reply = contract.Reply{Outcome: contract.Done}
+		c.reply = contract.Reply{Outcome: contract.Done}
 		return
 	}
-	k.refuse(reasons[refusal.Code], refusal.Code.String())
-	k.reply.Leader = int(k.server.Driver.Node().Leader().ID)
+	c.refuse(reasons[refusal.Code], refusal.Code.String())
+	c.reply.Leader = int(c.server.Driver.Node().Leader().ID)
 }
 
 // reasons are the codes' meanings to a scenario; the rest are contract.Other.
@@ -88,43 +88,43 @@ var reasons = map[raft.Code]contract.Reason{
 	raft.NoLease: contract.NoLease, raft.NoQuorum: contract.Busy,
 }
 
-func (k *call) propose() {
-	w := &k.cluster.simulation
-	w.Workload.Batch[0] = raft.Entry{Data: k.request.Body}
-	index, term, refusal := k.server.Driver.Propose(w.Workload.Batch[:1])
+func (c *call) propose() {
+	w := &c.cluster.simulation
+	w.Workload.Batch[0] = raft.Entry{Data: c.request.Body}
+	index, term, refusal := c.server.Driver.Propose(w.Workload.Batch[:1])
 	if refusal.Code != raft.OK {
-		k.replyWith(refusal)
+		c.replyWith(refusal)
 		return
 	}
-	k.proposal = workload.Proposal{Index: index, Term: term, At: w.Now}
+	c.proposal = workload.Proposal{Index: index, Term: term, At: w.Now}
 }
 
-func (k *call) read() {
-	w := &k.cluster.simulation
-	mode := [...]raft.ReadMode{raft.Linearizable, raft.Lease, raft.Stale}[k.request.Mode]
-	point, refusal := k.server.Driver.Read(mode)
+func (c *call) read() {
+	w := &c.cluster.simulation
+	mode := [...]raft.ReadMode{raft.Linearizable, raft.Lease, raft.Stale}[c.request.Mode]
+	point, refusal := c.server.Driver.Read(mode)
 	if refusal.Code != raft.OK {
-		k.replyWith(refusal)
+		c.replyWith(refusal)
 		return
 	}
-	k.query = workload.Query{Point: point, At: w.Now}
+	c.query = workload.Query{Point: point, At: w.Now}
 	switch mode {
 	case raft.Lease:
-		w.Invariants.CheckLease(k.server)
+		w.Invariants.CheckLease(c.server)
 		fallthrough
 	case raft.Linearizable:
-		k.query.Floor = w.Invariants.Acked
+		c.query.Floor = w.Invariants.Acked
 	case raft.Stale:
 	}
 }
 
 // compact takes a snapshot and cuts the log at it.
-func (k *call) compact() {
-	s, w := k.server, &k.cluster.simulation
+func (c *call) compact() {
+	s, w := c.server, &c.cluster.simulation
 	var stored raft.Stored
 	s.Disk.Stored(&stored)
 	if stored.Snapshot.Index == s.Machine.Index {
-		k.refuse(contract.NothingToDo, "nothing new to compact")
+		c.refuse(contract.NothingToDo, "nothing new to compact")
 		return
 	}
 	var taken raft.Snapshot
@@ -136,25 +136,25 @@ func (k *call) compact() {
 	if s.Disk.Wal != nil {
 		s.Disk.Drain() // a server waits for it
 	}
-	k.replyWith(s.Driver.Compact(&taken, taken.Index))
+	c.replyWith(s.Driver.Compact(&taken, taken.Index))
 }
 
 // member is a member as the core names it; the zero member, if it is none.
-func (k *call) member(m contract.Member) raft.Member {
+func (c *call) member(m contract.Member) raft.Member {
 	if m.Server == 0 {
 		return raft.Member{}
 	}
-	return k.cluster.incarnations[m.Server-1][m.Life]
+	return c.cluster.incarnations[m.Server-1][m.Life]
 }
 
 // configuration is the one asked for.
-func (k *call) configuration() raft.Configuration {
+func (c *call) configuration() raft.Configuration {
 	var r membership.MemberList
-	for _, m := range k.request.Voters {
-		r.AddVoter(k.member(m))
+	for _, m := range c.request.Voters {
+		r.AddVoter(c.member(m))
 	}
-	for _, m := range k.request.Learners {
-		r.AddLearner(k.member(m))
+	for _, m := range c.request.Learners {
+		r.AddLearner(c.member(m))
 	}
 	return r.Configuration()
 }
@@ -167,46 +167,46 @@ func (c *scenarioCluster) poll() {
 	c.open = slices.DeleteFunc(c.open, func(k *call) bool { return k.reply.Outcome != contract.Pending })
 }
 
-func (k *call) poll() {
-	s := k.server
+func (c *call) poll() {
+	s := c.server
 	switch {
-	case k.reply.Outcome != contract.Pending:
-	case !s.Up || s.Boot != k.boot:
-		k.reply = contract.Reply{Outcome: contract.Unknown, Text: "the server went down"}
-	case s.PausedUntil > k.cluster.simulation.Now:
-	case k.request.Kind == contract.Propose:
-		k.pollProposal()
-	case k.request.Kind == contract.Read:
-		k.pollRead()
+	case c.reply.Outcome != contract.Pending:
+	case !s.Up || s.Boot != c.boot:
+		c.reply = contract.Reply{Outcome: contract.Unknown, Text: "the server went down"}
+	case s.PausedUntil > c.cluster.simulation.Now:
+	case c.request.Kind == contract.Propose:
+		c.pollProposal()
+	case c.request.Kind == contract.Read:
+		c.pollRead()
 	}
 }
 
-func (k *call) pollProposal() {
-	s, p := k.server, &k.proposal
+func (c *call) pollProposal() {
+	s, p := c.server, &c.proposal
 	fate := s.Driver.Node().Fate(p.Index, p.Term)
 	if fate == raft.Pending || fate == raft.Committed && s.Machine.Index < p.Index {
 		return
 	}
-	k.cluster.simulation.Invariants.CheckFate(s, p.Index, p.Term, fate)
+	c.cluster.simulation.Invariants.CheckFate(s, p.Index, p.Term, fate)
 	applied := s.Custom.At(p.Index)
 	switch {
 	case fate == raft.Superseded:
-		k.refuse(contract.Superseded, "another entry was committed in its place")
+		c.refuse(contract.Superseded, "another entry was committed in its place")
 	case fate == raft.Committed && applied != nil:
-		k.reply = contract.Reply{Outcome: contract.Done, Body: applied.Response}
+		c.reply = contract.Reply{Outcome: contract.Done, Body: applied.Response}
 	default:
-		k.reply = contract.Reply{Outcome: contract.Unknown, Text: "the log no longer tells"}
+		c.reply = contract.Reply{Outcome: contract.Unknown, Text: "the log no longer tells"}
 	}
 }
 
-func (k *call) pollRead() {
-	s := k.server
-	switch s.Driver.Resolve(&k.query.Point) {
+func (c *call) pollRead() {
+	s := c.server
+	switch s.Driver.Resolve(&c.query.Point) {
 	case raft.ReadPending:
 	case raft.ReadLost:
-		k.refuse(contract.NotLeader, "the server does not lead any more, or another does")
+		c.refuse(contract.NotLeader, "the server does not lead any more, or another does")
 	case raft.ReadReady:
-		k.cluster.simulation.Invariants.CheckRead(s, &k.query.Point, k.query.Floor)
-		k.reply = contract.Reply{Outcome: contract.Done, Body: slices.Clone(s.Custom.Machine.Query(k.request.Body))}
+		c.cluster.simulation.Invariants.CheckRead(s, &c.query.Point, c.query.Floor)
+		c.reply = contract.Reply{Outcome: contract.Done, Body: slices.Clone(s.Custom.Machine.Query(c.request.Body))}
 	}
 }

@@ -19,31 +19,31 @@ type storyWriter struct {
 	verdict   *trace.Event
 }
 
-func (t *storyWriter) add(e *trace.Event) {
-	t.describer.Describe(e)
+func (w *storyWriter) add(e *trace.Event) {
+	w.describer.Describe(e)
 	switch {
 	case e.Kind == trace.Verdict:
 		verdict := *e
-		t.verdict = &verdict
+		w.verdict = &verdict
 	case e.Story == "":
-	case e.Step == t.step && len(t.lines) > 0:
-		t.lines[len(t.lines)-1] += "; " + e.Story
+	case e.Step == w.step && len(w.lines) > 0:
+		w.lines[len(w.lines)-1] += "; " + e.Story
 	default:
-		t.step = e.Step
-		t.lines = append(t.lines, fmt.Sprintf("%4d  %s", e.Step, e.Story))
+		w.step = e.Step
+		w.lines = append(w.lines, fmt.Sprintf("%4d  %s", e.Step, e.Story))
 	}
 }
 
 // story returns the lines and the verdict.
-func (t *storyWriter) story() string {
-	lines := t.lines
+func (w *storyWriter) story() string {
+	lines := w.lines
 	if len(lines) > storyMax {
 		left := len(lines) - storyMax
 		lines = slices.Concat(lines[:storyMax/4], []string{fmt.Sprintf("      … %d more …", left)}, lines[len(lines)-storyMax*3/4:])
 	}
 	text := strings.Join(lines, "\n") + "\n"
-	if t.verdict != nil {
-		text += fmt.Sprintf("\nThat breaks %s: %s.\n%s\n", t.verdict.Rule, t.verdict.Text, t.verdict.Why)
+	if w.verdict != nil {
+		text += fmt.Sprintf("\nThat breaks %s: %s.\n%s\n", w.verdict.Rule, w.verdict.Text, w.verdict.Why)
 	}
 	return text
 }

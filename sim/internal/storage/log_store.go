@@ -57,22 +57,22 @@ func segmentBytes(o *options.Options) uint32 {
 }
 
 // Draw implements [device.Choices].
-func (l *LogStore) Draw(bound uint64) uint64 { return l.run.Decisions.Draw(bound) }
+func (s *LogStore) Draw(bound uint64) uint64 { return s.run.Decisions.Draw(bound) }
 
 // format begins an empty store on an empty device.
-func (l *LogStore) format() {
-	o := &l.run.Options
-	l.Options = wal.Options{
+func (s *LogStore) format() {
+	o := &s.run.Options
+	s.Options = wal.Options{
 		Entries: o.StoreEntries, Bytes: o.StoreBytes, SegmentBytes: segmentBytes(o), BlockBytes: logBlockBytes,
-		CacheBytes: o.LogCacheBytes, Salt: l.Draw(1 << 62),
+		CacheBytes: o.LogCacheBytes, Salt: s.Draw(1 << 62),
 	}
-	if l.Device == nil {
-		l.Device = device.New(device.Options{}, l)
+	if s.Device == nil {
+		s.Device = device.New(device.Options{}, s)
 	}
-	l.Layout.reset()
-	l.SlowUntil, l.Misdirected, l.Stale = 0, device.Location{}, device.Location{}
-	l.Device.Reset(device.Options{SectorBytes: logBlockBytes, Fates: fates(o)})
-	l.open()
+	s.Layout.reset()
+	s.SlowUntil, s.Misdirected, s.Stale = 0, device.Location{}, device.Location{}
+	s.Device.Reset(device.Options{SectorBytes: logBlockBytes, Fates: fates(o)})
+	s.open()
 }
 
 // logBlockBytes is what the device writes at once.
@@ -94,152 +94,152 @@ func fates(o *options.Options) (fates device.Fate) {
 
 // open opens what is on the device, and updates the reference logs to what was kept.
 // A log that can't be opened says why.
-func (l *LogStore) open() {
-	d, w := l.disk, l.run
-	l.endMarkerDue, l.Taking, l.Tears, l.MisdirectNext, l.Touched, l.Refusal = false, false, false, false, false, nil
-	l.Layout.Syncing = 0 // operations are numbered anew
+func (s *LogStore) open() {
+	d, w := s.disk, s.run
+	s.endMarkerDue, s.Taking, s.Tears, s.MisdirectNext, s.Touched, s.Refusal = false, false, false, false, false, nil
+	s.Layout.Syncing = 0 // operations are numbered anew
 	var report *wal.Report
 	for failures := 0; ; failures++ {
-		log, found, err := wal.Open(l.Options, l.Device, l)
+		log, found, err := wal.Open(s.Options, s.Device, s)
 		if err == nil {
-			l.Log, report = log, found
+			s.Log, report = log, found
 			break
 		}
-		if errors.As(err, &l.Refusal) {
+		if errors.As(err, &s.Refusal) {
 			return
 		}
 		if failures == 3 {
-			w.Fail("store", "the log of server %d can't be opened: %v", l.owner.ID, err)
+			w.Fail("store", "the log of server %d can't be opened: %v", s.owner.ID, err)
 			return
 		}
 		w.Coverage[coverage.FailedSyncs]++
-		l.Device.CrashProcess() // the operator restarts the server
+		s.Device.CrashProcess() // the operator restarts the server
 	}
 	if report.TornBytes > 0 {
 		w.Coverage[coverage.TornBatches]++
-		w.Tracef(l.owner, "has half a write at the end of its log, and leaves it out")
+		w.Tracef(s.owner, "has half a write at the end of its log, and leaves it out")
 	}
 	w.Coverage[coverage.RepairedHeaders] += report.Copies
-	d.Storage, d.Unrecoverable = l.Log, false
+	d.Storage, d.Unrecoverable = s.Log, false
 	d.advance()
-	l.checkRecovery(d, report)
+	s.checkRecovery(d, report)
 }
 
 // checkRecovery checks that as many writes are left as were durable, and no more than there
 // were; and that no body is lost but those that were damaged.
-func (l *LogStore) checkRecovery(d *Disk, report *wal.Report) {
-	w := l.run
-	if number, _ := l.Log.Durable(); number != d.Number {
-		w.Fail("store", "the store of server %d has kept %d writes, of which %d were durable", l.owner.ID, number, d.Number)
+func (s *LogStore) checkRecovery(d *Disk, report *wal.Report) {
+	w := s.run
+	if number, _ := s.Log.Durable(); number != d.Number {
+		w.Fail("store", "the store of server %d has kept %d writes, of which %d were durable", s.owner.ID, number, d.Number)
 	}
 	for _, index := range report.Damaged {
-		file, offset, size, _ := l.Log.Body(index)
-		stale := l.Stale.File == file && l.Stale.Offset < offset+uint64(size) && offset < l.Stale.Offset+logBlockBytes
-		if !stale && !slices.Contains(d.LostBodies, index) && !l.Device.IsCorrupt(file, offset, uint64(size)) {
-			w.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", l.owner.ID, index)
+		file, offset, size, _ := s.Log.Body(index)
+		stale := s.Stale.File == file && s.Stale.Offset < offset+uint64(size) && offset < s.Stale.Offset+logBlockBytes
+		if !stale && !slices.Contains(d.LostBodies, index) && !s.Device.IsCorrupt(file, offset, uint64(size)) {
+			w.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", s.owner.ID, index)
 		}
 	}
 	d.LostBodies = append(d.LostBodies[:0], report.Damaged...)
-	l.Stale = device.Location{}
+	s.Stale = device.Location{}
 }
 
 // crash crashes the process or the whole machine, and reopens the log.
-func (l *LogStore) crash() {
-	w := l.run
-	l.spareLastBatch()
-	before := l.Device.Losses()
+func (s *LogStore) crash() {
+	w := s.run
+	s.spareLastBatch()
+	before := s.Device.Losses()
 	switch {
-	case l.Tears:
-		l.Device.CrashMidWrite()
-	case l.Draw(2) == 0:
-		l.Device.CrashProcess()
-		if w.Options.FailedSyncs > 0 && !w.Healed && l.Draw(8) == 7 {
-			l.Device.Fail(wal.Sync) // the first after the restart
+	case s.Tears:
+		s.Device.CrashMidWrite()
+	case s.Draw(2) == 0:
+		s.Device.CrashProcess()
+		if w.Options.FailedSyncs > 0 && !w.Healed && s.Draw(8) == 7 {
+			s.Device.Fail(wal.Sync) // the first after the restart
 		}
 	default:
-		l.Device.Crash()
+		s.Device.Crash()
 	}
-	after := l.Device.Losses()
+	after := s.Device.Losses()
 	w.Coverage[coverage.LostSectors] += after.Lost - before.Lost
 	w.Coverage[coverage.TornSectors] += after.Torn - before.Torn
 	w.Coverage[coverage.GarbageSectors] += after.Garbage - before.Garbage
-	l.open()
+	s.open()
 }
 
 // CanStart reports whether the server can start: on what a crash has left, or, if that
 // was damaged beyond use, with an empty disk.
-func (l *LogStore) CanStart() bool {
-	if l.Touched {
-		l.Device.CrashProcess()
-		l.open()
+func (s *LogStore) CanStart() bool {
+	if s.Touched {
+		s.Device.CrashProcess()
+		s.open()
 	}
-	return l.Refusal == nil
+	return s.Refusal == nil
 }
 
 // SchedulePending schedules the operations that the log submitted while its server was down.
-func (l *LogStore) SchedulePending() {
-	for _, o := range l.Device.Waiting() {
-		l.schedule(&o)
+func (s *LogStore) SchedulePending() {
+	for _, o := range s.Device.Waiting() {
+		s.schedule(&o)
 	}
-	l.wroteAt = l.run.Now
-	l.markEndSoon()
+	s.wroteAt = s.run.Now
+	s.markEndSoon()
 }
 
 // Submit implements [wal.Executor]. While a server is down nothing happens.
-func (l *LogStore) Submit(o wal.Operation) {
-	l.Device.Submit(o)
-	l.Layout.submitted(&o)
-	if l.owner.Up {
-		l.schedule(&o)
+func (s *LogStore) Submit(o wal.Operation) {
+	s.Device.Submit(o)
+	s.Layout.submitted(&o)
+	if s.owner.Up {
+		s.schedule(&o)
 	}
 }
 
 // schedule has an operation be complete some time later. A sync takes the longest.
-func (l *LogStore) schedule(o *wal.Operation) {
-	w, s := l.run, l.owner
+func (s *LogStore) schedule(o *wal.Operation) {
+	w, server := s.run, s.owner
 	delay := w.Options.DiskDelayMin / 4
 	if o.Kind == wal.Sync || o.Kind == wal.SyncDirectory {
-		delay = w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax) + w.SlownessOf(s).Sync
+		delay = w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax) + w.SlownessOf(server).Sync
 	}
-	if w.Now < l.SlowUntil {
-		delay *= l.Slowness
+	if w.Now < s.SlowUntil {
+		delay *= s.Slowness
 	}
-	at := max(w.Now, l.disk.HungUntil) + delay
-	w.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: s.Slot, Boot: s.Boot, Value: o.Number})
+	at := max(w.Now, s.disk.HungUntil) + delay
+	w.Queue.Push(events.Event{At: at, Kind: events.DiskComplete, Server: server.Slot, Boot: server.Boot, Value: o.Number})
 }
 
 // complete performs an operation, after earlier ones on the same file, and reports whether the
 // driver must be woken.
-func (l *LogStore) complete(number uint64) bool {
-	durable, _ := l.Log.Durable()
+func (s *LogStore) complete(number uint64) bool {
+	durable, _ := s.Log.Durable()
 	for done := false; !done; {
-		first := l.firstBefore(number)
+		first := s.firstBefore(number)
 		if first == nil {
 			return false
 		}
 		o := *first
 		done = o.Number == number
-		if l.Tears && o.Kind == wal.Sync {
-			panic(l.owner) // as CrashPoint does
+		if s.Tears && o.Kind == wal.Sync {
+			panic(s.owner) // as CrashPoint does
 		}
-		_, err := l.perform(o)
-		l.countFailure(&o, err)
+		_, err := s.perform(o)
+		s.countFailure(&o, err)
 		if err == nil {
-			l.Layout.synced(o.Number)
+			s.Layout.synced(o.Number)
 		}
-		l.Log.Complete(o.Number, err)
+		s.Log.Complete(o.Number, err)
 	}
-	if l.Log.Room().Entries == 0 && !l.endMarkerDue {
-		l.markEndSoon() // which asks again for space
+	if s.Log.Room().Entries == 0 && !s.endMarkerDue {
+		s.markEndSoon() // which asks again for space
 	}
-	now, code := l.Log.Durable()
+	now, code := s.Log.Durable()
 	return now > durable || code != raft.OK
 }
 
 // firstBefore is the first operation that waits on the file of another, or that one;
 // nil if that one does not wait.
-func (l *LogStore) firstBefore(number uint64) *wal.Operation {
-	waiting := l.Device.Waiting()
+func (s *LogStore) firstBefore(number uint64) *wal.Operation {
+	waiting := s.Device.Waiting()
 	for i := range waiting {
 		if waiting[i].Number != number {
 			continue
@@ -255,67 +255,67 @@ func (l *LogStore) firstBefore(number uint64) *wal.Operation {
 }
 
 // drain carries everything out at once.
-func (l *LogStore) drain() {
-	l.Log.Flush()
-	for len(l.Device.Waiting()) > 0 {
-		l.complete(l.Device.Waiting()[0].Number)
+func (s *LogStore) drain() {
+	s.Log.Flush()
+	for len(s.Device.Waiting()) > 0 {
+		s.complete(s.Device.Waiting()[0].Number)
 	}
 }
 
 // wrote notes that something was written, after which the log needs an end marker.
-func (l *LogStore) wrote() {
-	l.wroteAt = l.run.Now
-	if !l.endMarkerDue && l.owner.Up {
-		l.markEndSoon()
+func (s *LogStore) wrote() {
+	s.wroteAt = s.run.Now
+	if !s.endMarkerDue && s.owner.Up {
+		s.markEndSoon()
 	}
 }
 
-func (l *LogStore) markEndSoon() {
-	l.endMarkerDue = true
-	w, s := l.run, l.owner
-	w.Queue.Push(events.Event{At: max(w.Now+options.Millisecond, l.wroteAt+endMarkerAfter), Kind: events.EndMarker, Server: s.Slot, Boot: s.Boot})
+func (s *LogStore) markEndSoon() {
+	s.endMarkerDue = true
+	w, server := s.run, s.owner
+	w.Queue.Push(events.Event{At: max(w.Now+options.Millisecond, s.wroteAt+endMarkerAfter), Kind: events.EndMarker, Server: server.Slot, Boot: server.Boot})
 }
 
 // MarkLogEnd writes an end marker, if nothing was written for a while. It also
 // asks for space again if there was none.
-func (l *LogStore) MarkLogEnd() {
-	w := l.run
-	l.endMarkerDue = false
-	if w.Now >= l.wroteAt+endMarkerAfter {
-		if l.Log.NeedsEndMarker() {
+func (s *LogStore) MarkLogEnd() {
+	w := s.run
+	s.endMarkerDue = false
+	if w.Now >= s.wroteAt+endMarkerAfter {
+		if s.Log.NeedsEndMarker() {
 			w.Coverage[coverage.EndMarkers]++
 		}
-		l.Log.WriteEndMarker()
-		l.wroteAt = w.Now
+		s.Log.WriteEndMarker()
+		s.wroteAt = w.Now
 	}
 	var stored raft.Stored
-	l.Log.Stored(&stored)
-	if durable, _ := l.Log.Durable(); durable < stored.Written || l.Log.NeedsEndMarker() || l.Log.Room().Entries == 0 {
-		l.markEndSoon()
+	s.Log.Stored(&stored)
+	if durable, _ := s.Log.Durable(); durable < stored.Written || s.Log.NeedsEndMarker() || s.Log.Room().Entries == 0 {
+		s.markEndSoon()
 	}
 }
 
 // AwaitSnapshot keeps a snapshot until it is durable and can be passed to the driver.
-func (l *LogStore) AwaitSnapshot(taken *raft.Snapshot, through raft.Index) {
-	l.Taking, l.Taken, l.Through, l.Since = true, *taken, through, l.run.Now
+func (s *LogStore) AwaitSnapshot(taken *raft.Snapshot, through raft.Index) {
+	s.Taking, s.Taken, s.Through, s.Since = true, *taken, through, s.run.Now
 }
 
 // VerifyEntries checks that all entries read back as written, except those whose bodies are known
 // to be lost.
-func (l *LogStore) VerifyEntries(d *Disk) {
-	w := l.run
+func (s *LogStore) VerifyEntries(d *Disk) {
+	w := s.run
 	for index := d.DurableLog.Base + 1; index <= d.DurableLog.Last; {
-		count := l.Log.Entries(index, d.DurableLog.Last, 1<<30, w.Scratch[:])
+		count := s.Log.Entries(index, d.DurableLog.Last, 1<<30, w.Scratch[:])
 		for i := range w.Scratch[:count] {
 			e := &w.Scratch[i]
 			if referencelog.HashEntry(d.DurableLog.At(e.Index-1).Hash, e) != d.DurableLog.At(e.Index).Hash || e.Term != d.DurableLog.At(e.Index).Term {
-				w.Fail("store", "the store of server %d gives another entry %d than was written", l.owner.ID, e.Index)
+				w.Fail("store", "the store of server %d gives another entry %d than was written", s.owner.ID, e.Index)
 				return
 			}
 		}
 		if count == 0 {
 			if !slices.Contains(d.LostBodies, index) {
-				w.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", l.owner.ID, index)
+				w.Fail("store", "the store of server %d has lost the body of entry %d, although nothing happened to it", s.owner.ID, index)
 				return
 			}
 			count = 1

@@ -38,13 +38,13 @@ type Run struct{ Workload *Workload }
 
 // Draw is a choice below a bound, which must not be zero, from the run's decisions. Zero
 // should be the quiet choice.
-func (h *Run) Draw(bound uint64) uint64 { return h.Workload.Decisions.Draw(bound) }
+func (r *Run) Draw(bound uint64) uint64 { return r.Workload.Decisions.Draw(bound) }
 
 // Now is the true time since the start, in nanoseconds.
-func (h *Run) Now() uint64 { return h.Workload.Now }
+func (r *Run) Now() uint64 { return r.Workload.Now }
 
 // Fail ends the run: a rule is broken. The first failure counts.
-func (h *Run) Fail(rule, what string) { h.Workload.Fail(rule, "%s", what) }
+func (r *Run) Fail(rule, what string) { r.Workload.Fail(rule, "%s", what) }
 
 // customLostEvery is the minimum number of answers between two abandoned commands. Only one may
 // be open at a time, because each doubles the linearizability search.
