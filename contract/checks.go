@@ -192,17 +192,17 @@ func (s *scenarioRun) replay(machine statemachine.Machine) map[commandID]firstAp
 
 // verifyCommand checks that an acknowledged command was applied, with the answer that the client
 // saw, and that a refused one was not.
-func (s *scenarioRun) verifyCommand(a *operation, effects map[commandID]firstApplication) {
-	e, happened := effects[a.command.commandID]
+func (s *scenarioRun) verifyCommand(o *operation, effects map[commandID]firstApplication) {
+	e, happened := effects[o.command.commandID]
 	switch {
-	case a.done && !happened:
-		s.fail("%v was acknowledged, but is in no log", &a.command)
-	case a.done && a.answer != e.answer:
-		s.fail("%v was answered %+v, but resulted in %+v at index %d", &a.command, a.answer, e.answer, e.index)
-	case a.refused && happened:
-		s.fail("%v was refused, but is applied at index %d", &a.command, e.index)
-	case !a.sent && happened:
-		s.fail("%v is applied at index %d, but was never sent", &a.command, e.index)
+	case o.done && !happened:
+		s.fail("%v was acknowledged, but is in no log", &o.command)
+	case o.done && o.answer != e.answer:
+		s.fail("%v was answered %+v, but resulted in %+v at index %d", &o.command, o.answer, e.answer, e.index)
+	case o.refused && happened:
+		s.fail("%v was refused, but is applied at index %d", &o.command, e.index)
+	case !o.sent && happened:
+		s.fail("%v is applied at index %d, but was never sent", &o.command, e.index)
 	}
 }
 

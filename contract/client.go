@@ -57,26 +57,26 @@ type pendingCommand struct {
 }
 
 // send sends the command, once more if it has been sent before.
-func (o *pendingCommand) send(server int) {
-	o.op.sent, o.op.refused = true, false
-	o.calls = append(o.calls, o.client.run.cluster.Ask(server, Request{Kind: Propose, Body: o.op.command.encode()}))
+func (p *pendingCommand) send(server int) {
+	p.op.sent, p.op.refused = true, false
+	p.calls = append(p.calls, p.client.run.cluster.Ask(server, Request{Kind: Propose, Body: p.op.command.encode()}))
 }
 
 // poll returns the command's outcome so far: Done if any call is done, Refused if all are
 // refused, and Unknown if it may have been applied but no reply will come.
-func (o *pendingCommand) poll() Reply {
-	if o.op.done {
+func (p *pendingCommand) poll() Reply {
+	if p.op.done {
 		return Reply{Outcome: Done}
 	}
 	result, pending := Reply{Outcome: Refused}, false
-	for _, call := range o.calls {
+	for _, call := range p.calls {
 		switch reply := call.Reply(); reply.Outcome {
 		case Done:
 			result, ok := parseResponse(reply.Body)
 			if !ok {
-				o.client.run.fail("%v was answered by % x", &o.op.command, reply.Body)
+				p.client.run.fail("%v was answered by % x", &p.op.command, reply.Body)
 			}
-			o.client.run.history.finish(o.op, result)
+			p.client.run.history.finish(p.op, result)
 			return reply
 		case Pending:
 			pending = true
@@ -91,37 +91,37 @@ func (o *pendingCommand) poll() Reply {
 	if pending {
 		return Reply{}
 	}
-	o.op.refused = result.Outcome == Refused
+	p.op.refused = result.Outcome == Refused
 	return result
 }
 
 // finish retries the command on one server after another until it is done.
-func (o *pendingCommand) finish() answer {
-	c := o.client
+func (p *pendingCommand) finish() answer {
+	c := p.client
 	s := c.run
 	last := Reply{}
 	for deadline := s.now + 60*ElectionTimeout; s.now < deadline; s.advanceTime(1) {
-		o.send(c.target)
-		last = o.wait()
+		p.send(c.target)
+		last = p.wait()
 		if last.Outcome == Done {
-			return o.op.answer
+			return p.op.answer
 		}
 		c.nextTarget(last)
 	}
-	s.fail("in 60 election timeouts no server has acknowledged %v: %s", &o.op.command, last.Text)
+	s.fail("in 60 election timeouts no server has acknowledged %v: %s", &p.op.command, last.Text)
 	return answer{}
 }
 
 // wait waits until the command is done, the latest call has ended, or requestTimeout has passed.
-func (o *pendingCommand) wait() Reply {
+func (p *pendingCommand) wait() Reply {
 	for range requestTimeout {
-		if reply := o.poll(); reply.Outcome == Done {
+		if reply := p.poll(); reply.Outcome == Done {
 			return reply
 		}
-		if last := o.calls[len(o.calls)-1].Reply(); last.Outcome != Pending {
+		if last := p.calls[len(p.calls)-1].Reply(); last.Outcome != Pending {
 			return last
 		}
-		o.client.run.advanceTime(1)
+		p.client.run.advanceTime(1)
 	}
 	return Reply{Outcome: Unknown, Text: "no answer"}
 }

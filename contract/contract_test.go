@@ -56,10 +56,10 @@ type lyingCall struct {
 	request contract.Request
 }
 
-func (k *lyingCall) Reply() contract.Reply {
-	r := k.Call.Reply()
-	if k.liar.reply != nil {
-		k.liar.reply(k.server, &k.request, &r)
+func (c *lyingCall) Reply() contract.Reply {
+	r := c.Call.Reply()
+	if c.liar.reply != nil {
+		c.liar.reply(c.server, &c.request, &r)
 	}
 	return r
 }

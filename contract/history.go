@@ -25,16 +25,16 @@ type history struct {
 	tick int
 }
 
-func (h *history) invoke(a operation) *operation {
+func (h *history) invoke(o operation) *operation {
 	h.tick++
-	a.invoked, a.returned = h.tick, math.MaxInt
-	h.ops = append(h.ops, &a)
-	return &a
+	o.invoked, o.returned = h.tick, math.MaxInt
+	h.ops = append(h.ops, &o)
+	return &o
 }
 
-func (h *history) finish(a *operation, result answer) {
+func (h *history) finish(o *operation, result answer) {
 	h.tick++
-	a.done, a.returned, a.answer = true, h.tick, result
+	o.done, o.returned, o.answer = true, h.tick, result
 }
 
 // linearizable reports whether the operations on one register are linearizable (Herlihy and Wing
@@ -108,21 +108,21 @@ func (s *linearizationSearch) candidates() []int {
 
 // apply returns the register's value after the operation, and whether the recorded answer is
 // consistent with the value before it.
-func (a *operation) apply(value uint64) (uint64, bool) {
-	if a.read {
-		return value, a.answer.value == value
+func (o *operation) apply(value uint64) (uint64, bool) {
+	if o.read {
+		return value, o.answer.value == value
 	}
 	next, refused := value, false
-	switch a.command.opcode {
+	switch o.command.opcode {
 	case write:
-		next = a.command.value
+		next = o.command.value
 	case add:
-		next += a.command.value
+		next += o.command.value
 	case compareAndSwap:
-		refused = value != a.command.old
+		refused = value != o.command.old
 		if !refused {
-			next = a.command.value
+			next = o.command.value
 		}
 	}
-	return next, !a.done || a.answer == answer{value: next, refused: refused}
+	return next, !o.done || o.answer == answer{value: next, refused: refused}
 }

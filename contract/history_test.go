@@ -8,11 +8,11 @@ import (
 // wrote and saw create operations with the given invocation and return times. A return time of 0
 // means no answer.
 func wrote(from, to int, value uint64) *operation {
-	a := &operation{command: command{opcode: write, value: value}, invoked: from, returned: to, done: true, answer: answer{value: value}}
+	o := &operation{command: command{opcode: write, value: value}, invoked: from, returned: to, done: true, answer: answer{value: value}}
 	if to == 0 {
-		a.done, a.returned = false, math.MaxInt
+		o.done, o.returned = false, math.MaxInt
 	}
-	return a
+	return o
 }
 
 func saw(from, to int, value uint64) *operation {

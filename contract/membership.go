@@ -168,15 +168,15 @@ func (s *scenarioRun) changeNeedsNewMajority() {
 
 // expectChangeBlocked checks that a leader whose change can't be committed neither leaves the
 // joint configuration nor commits a command, and that it does both once the network heals.
-func (s *scenarioRun) expectChangeBlocked(leader int, o *pendingCommand) {
-	o.send(leader)
+func (s *scenarioRun) expectChangeBlocked(leader int, p *pendingCommand) {
+	p.send(leader)
 	s.expectNever("a majority of one half suffices", 4*ElectionTimeout, func() bool {
 		status, _ := s.status(leader)
 		over := len(status.Outgoing) == 0 && sameMembers(status.Voters, s.members(leader, 4, 5, 6))
-		return over || o.poll().Outcome == Done
+		return over || p.poll().Outcome == Done
 	})
 	s.heal()
-	o.finish()
+	p.finish()
 	s.awaitSettled()
 }
 

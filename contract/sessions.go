@@ -25,15 +25,15 @@ func (s *scenarioRun) onceAcrossLeaders() {
 }
 
 // resend retries a command that is already done, and reports whether it was answered.
-func (o *pendingCommand) resend() bool {
-	s := o.client.run
-	reply := s.ask(o.client.target, Request{Kind: Propose, Body: o.op.command.encode()})
+func (p *pendingCommand) resend() bool {
+	s := p.client.run
+	reply := s.ask(p.client.target, Request{Kind: Propose, Body: p.op.command.encode()})
 	if reply.Outcome != Done {
-		o.client.nextTarget(reply)
+		p.client.nextTarget(reply)
 		return false
 	}
-	if result, ok := parseResponse(reply.Body); !ok || result != o.op.answer {
-		s.fail("%v was answered %+v, and when sent again % x", &o.op.command, o.op.answer, reply.Body)
+	if result, ok := parseResponse(reply.Body); !ok || result != p.op.answer {
+		s.fail("%v was answered %+v, and when sent again % x", &p.op.command, p.op.answer, reply.Body)
 	}
 	return true
 }

@@ -29,17 +29,17 @@ type diskMachine struct {
 }
 
 // adopt wraps a state machine and registers it with the run, which closes it at the end.
-func (v *subjectRun) adopt(name string, machine statemachine.Machine) *diskMachine {
-	m := &diskMachine{run: v, name: name, machine: machine, program: hosting.ProgramOf(machine), shared: map[raft.Index]bool{}}
-	v.disk.open = append(v.disk.open, m)
+func (r *subjectRun) adopt(name string, machine statemachine.Machine) *diskMachine {
+	m := &diskMachine{run: r, name: name, machine: machine, program: hosting.ProgramOf(machine), shared: map[raft.Index]bool{}}
+	r.disk.open = append(r.disk.open, m)
 	return m
 }
 
 // open creates a state machine with an empty database, and adopts it.
-func (v *subjectRun) open(name string) *diskMachine {
+func (r *subjectRun) open(name string) *diskMachine {
 	var machine statemachine.Machine
-	v.catchPanic("New", func() { machine = v.subject.New() })
-	return v.adopt(name, machine)
+	r.catchPanic("New", func() { machine = r.subject.New() })
+	return r.adopt(name, machine)
 }
 
 // close closes the state machine's database. After a panic it leaves the database open, because the state machine that

@@ -24,32 +24,32 @@ type diskReplica struct {
 	transaction hosting.Transaction
 }
 
-func (v *subjectRun) newDiskReplica(server int) *diskReplica {
-	if before := v.disk.replicas[server]; before != nil {
+func (r *subjectRun) newDiskReplica(server int) *diskReplica {
+	if before := r.disk.replicas[server]; before != nil {
 		before.close()
 	}
-	r := &diskReplica{server: server, random: rand.New(rand.NewPCG(v.host.Now()+v.seed, uint64(server)))}
-	r.diskMachine, r.commitOneIn = v.open(fmt.Sprint("server ", server)), 2<<r.random.IntN(4)
-	r.transaction = hosting.Transaction{Program: r.program, Commit: func() error {
-		r.commitAndCompare() // It reports a failure itself.
+	created := &diskReplica{server: server, random: rand.New(rand.NewPCG(r.host.Now()+r.seed, uint64(server)))}
+	created.diskMachine, created.commitOneIn = r.open(fmt.Sprint("server ", server)), 2<<created.random.IntN(4)
+	created.transaction = hosting.Transaction{Program: created.program, Commit: func() error {
+		created.commitAndCompare() // It reports a failure itself.
 		return nil
 	}}
-	v.disk.replicas[server] = r
-	return r
+	r.disk.replicas[server] = created
+	return created
 }
 
 // Apply implements [statemachine.Machine].
 func (r *diskReplica) Apply(index raft.Index, command []byte) []byte {
-	v := r.run
-	if first := v.stepAt(index); first.server == 0 && !v.failed {
+	run := r.run
+	if first := run.stepAt(index); first.server == 0 && !run.failed {
 		first.server, first.command = r.server, slices.Clone(command)
-		v.advanceReference(index, first)
+		run.advanceReference(index, first)
 	}
 	var response []byte
 	_ = r.transaction.Apply(command, false, func() {
 		response = r.apply(index, command)
-		if want := v.applied[index].response; !v.failed && !bytes.Equal(response, want) {
-			v.explainDifference(r.diskMachine,
+		if want := run.applied[index].response; !run.failed && !bytes.Equal(response, want) {
+			run.explainDifference(r.diskMachine,
 				fmt.Sprintf("the response is %s instead of %s", quoteBytes(response), quoteBytes(want)))
 		}
 	})
@@ -86,16 +86,16 @@ func (r *diskReplica) Save(into []byte) int {
 // Load implements [statemachine.Machine]. As in a recovery, it restores an earlier snapshot of the reference, and then
 // applies the remaining commands.
 func (r *diskReplica) Load(from []byte) statemachine.Damage {
-	v, last := r.run, raft.Index(binary.LittleEndian.Uint64(from))
-	v.recent.add(v.host, r.server, loaded, nil)
+	run, last := r.run, raft.Index(binary.LittleEndian.Uint64(from))
+	run.recent.add(run.host, r.server, loaded, nil)
 	r.commitAndCompare()
-	for index := last; index > 0 && !v.failed; index-- {
-		if v.applied[index].state != nil {
-			v.restoreAndCompare(r.diskMachine, index)
+	for index := last; index > 0 && !run.failed; index-- {
+		if run.applied[index].state != nil {
+			run.restoreAndCompare(r.diskMachine, index)
 			break
 		}
 	}
-	for index, s := range v.commandsBetween(r.applied, last) {
+	for index, s := range run.commandsBetween(r.applied, last) {
 		r.Apply(index, s.command)
 	}
 	return statemachine.Intact

@@ -36,30 +36,30 @@ const (
 	answered
 )
 
-func (s *eventLog) add(host *sim.WorkloadRun, server int, kind eventKind, what *Operation) {
-	h := &s.events[s.count%eventsMax]
+func (l *eventLog) add(host *sim.WorkloadRun, server int, kind eventKind, what *Operation) {
+	h := &l.events[l.count%eventsMax]
 	*h = event{at: host.Now(), server: server, kind: kind}
 	if what != nil {
 		h.what = *what
 	}
-	s.count++
+	l.count++
 }
 
 // replaceWith replaces the events by the last operations of a history.
-func (s *eventLog) replaceWith(history []Operation) {
-	s.count = 0
+func (l *eventLog) replaceWith(history []Operation) {
+	l.count = 0
 	for i := max(len(history)-eventsMax, 0); i < len(history); i++ {
 		o := &history[i]
-		s.events[s.count] = event{at: o.at, kind: answered, what: *o}
-		s.count++
+		l.events[l.count] = event{at: o.at, kind: answered, what: *o}
+		l.count++
 	}
 }
 
 // formatEvents formats the event log, one event a line.
-func (v *subjectRun) formatEvents() string {
+func (r *subjectRun) formatEvents() string {
 	var b strings.Builder
-	for i := max(v.recent.count-eventsMax, 0); i < v.recent.count; i++ {
-		h := &v.recent.events[i%eventsMax]
+	for i := max(r.recent.count-eventsMax, 0); i < r.recent.count; i++ {
+		h := &r.recent.events[i%eventsMax]
 		fmt.Fprintf(&b, "  %10.3f ms  ", float64(h.at)/1e6)
 		switch h.kind {
 		case started:
@@ -67,9 +67,9 @@ func (v *subjectRun) formatEvents() string {
 		case loaded:
 			fmt.Fprintf(&b, "server %d loads a snapshot\n", h.server)
 		case applied:
-			fmt.Fprintf(&b, "server %d is the first to apply: client %d %s\n", h.server, h.what.Client, v.describe(&h.what))
+			fmt.Fprintf(&b, "server %d is the first to apply: client %d %s\n", h.server, h.what.Client, r.describe(&h.what))
 		case answered:
-			fmt.Fprintf(&b, "client %d %s\n", h.what.Client, v.describe(&h.what))
+			fmt.Fprintf(&b, "client %d %s\n", h.what.Client, r.describe(&h.what))
 		}
 	}
 	return b.String()

@@ -75,13 +75,13 @@ type reference struct {
 
 func leavesOf(machine any) map[string]string {
 	machine = usersValue(machine)
-	w := fieldCollector{leaves: map[string]string{}, entered: map[reference]bool{}}
+	c := fieldCollector{leaves: map[string]string{}, entered: map[reference]bool{}}
 	if v := reflect.Indirect(reflect.ValueOf(machine)); v.IsValid() {
-		w.project = projectOf(v.Type())
+		c.project = projectOf(v.Type())
 		name, _, _ := strings.Cut(v.Type().Name(), "[")
-		w.walk(cmp.Or(name, "machine"), reflect.ValueOf(machine))
+		c.walk(cmp.Or(name, "machine"), reflect.ValueOf(machine))
 	}
-	return w.leaves
+	return c.leaves
 }
 
 // projectOf returns the project that a type belongs to, which is the start of its import path: the host and the owner,
@@ -94,37 +94,37 @@ func projectOf(t reflect.Type) string {
 	return parts[0]
 }
 
-func (w *fieldCollector) walk(path string, v reflect.Value) {
+func (c *fieldCollector) walk(path string, v reflect.Value) {
 	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
 		r := reference{v.Pointer(), v.Type()}
-		if w.entered[r] {
+		if c.entered[r] {
 			// This is a cycle, or a second path to the same value.
 			return
 		}
-		w.entered[r] = true
+		c.entered[r] = true
 		if kind != reflect.Pointer {
 			// Another slice of the same array may have a different length, and must be walked too.
-			defer delete(w.entered, r)
+			defer delete(c.entered, r)
 		}
 	}
 	switch v.Kind() {
 	case reflect.Invalid, reflect.Func, reflect.Chan, reflect.UnsafePointer, reflect.Uintptr:
 	case reflect.Pointer, reflect.Interface:
-		w.walk(path, v.Elem())
+		c.walk(path, v.Elem())
 	case reflect.Struct:
-		w.walkStruct(path, v)
+		c.walkStruct(path, v)
 	case reflect.Map:
 		keys := map[string]reflect.Value{}
 		for key, value := range v.Seq2() {
 			keys[keyText(key)] = value
 		}
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			w.walk(path+"["+key+"]", keys[key])
+			c.walk(path+"["+key+"]", keys[key])
 		}
 	case reflect.Slice, reflect.Array:
-		w.walkList(path, v)
+		c.walkList(path, v)
 	default:
-		w.leaves[path] = keyText(v)
+		c.leaves[path] = keyText(v)
 	}
 }
 
@@ -135,30 +135,30 @@ func keyText(v reflect.Value) string {
 	return fmt.Sprint(v)
 }
 
-func (w *fieldCollector) walkList(path string, v reflect.Value) {
+func (c *fieldCollector) walkList(path string, v reflect.Value) {
 	if v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && v.Len() > 0 {
-		w.leaves[path] = strconv.Quote(string(v.Bytes()))
+		c.leaves[path] = strconv.Quote(string(v.Bytes()))
 		return
 	}
 	for i := range v.Len() {
-		w.walk(fmt.Sprintf("%s[%d]", path, i), v.Index(i))
+		c.walk(fmt.Sprintf("%s[%d]", path, i), v.Index(i))
 	}
 }
 
-func (w *fieldCollector) walkStruct(path string, v reflect.Value) {
+func (c *fieldCollector) walkStruct(path string, v reflect.Value) {
 	t := v.Type()
 	switch {
 	case t == reflect.TypeFor[time.Time]():
 		at, _ := reflect.TypeAssert[time.Time](v)
-		w.leaves[path] = at.UTC().Format(time.RFC3339Nano)
+		c.leaves[path] = at.UTC().Format(time.RFC3339Nano)
 	case t.NumField() == 0:
 		// An empty struct marks a member of a set.
-		w.leaves[path] = "present"
+		c.leaves[path] = "present"
 	case t.PkgPath() == "sync/atomic":
-		w.walk(path, readable(v, t.NumField()-1))
-	case t.PkgPath() == "" || projectOf(t) == w.project:
+		c.walk(path, readable(v, t.NumField()-1))
+	case t.PkgPath() == "" || projectOf(t) == c.project:
 		for i := range t.NumField() {
-			w.walk(path+"."+t.Field(i).Name, readable(v, i))
+			c.walk(path+"."+t.Field(i).Name, readable(v, i))
 		}
 	}
 }

@@ -17,24 +17,24 @@ const replaysMax = 40
 
 // failNamingFields ends the run because two state machines differ, and adds the fields that may be the cause to the
 // report.
-func (v *subjectRun) failNamingFields(rule, what string) {
-	if !v.failed {
-		v.fail(rule, what+v.suspectFields())
+func (r *subjectRun) failNamingFields(rule, what string) {
+	if !r.failed {
+		r.fail(rule, what+r.suspectFields())
 	}
 }
 
 // suspectFields returns a sentence about the fields that a snapshot loses. If there are none, the sentence names the
 // fields that differ between two state machines with the same log. It replays the log on new state machines, because
 // every state machine of the run may already have loaded a snapshot.
-func (v *subjectRun) suspectFields() (sentence string) {
+func (r *subjectRun) suspectFields() (sentence string) {
 	// After a panic, the failure is reported without any fields.
 	defer func() { _ = recover() }()
-	original, twin, restored := v.replayLog(), v.replayLog(), v.subject.New()
+	original, twin, restored := r.replayLog(), r.replayLog(), r.subject.New()
 	state := make([]byte, original.SnapshotBytes())
 	restored.Load(state[:original.Save(state)])
-	start, fields := fmt.Sprintf(" After %s and %s, ", v.names.save, v.names.load), DifferingFields(restored, original, twin)
+	start, fields := fmt.Sprintf(" After %s and %s, ", r.names.save, r.names.load), DifferingFields(restored, original, twin)
 	if len(fields) == 0 {
-		start, fields = " On a second machine with the same log, ", v.varyingFields(original)
+		start, fields = " On a second machine with the same log, ", r.varyingFields(original)
 	}
 	if len(fields) == 0 {
 		return ""
@@ -43,20 +43,20 @@ func (v *subjectRun) suspectFields() (sentence string) {
 }
 
 // varyingFields returns the fields in which other state machines with the same log differ from original.
-func (v *subjectRun) varyingFields(original statemachine.Machine) []string {
+func (r *subjectRun) varyingFields(original statemachine.Machine) []string {
 	for range replaysMax {
-		if fields := DifferingFields(v.replayLog(), original); len(fields) > 0 {
+		if fields := DifferingFields(r.replayLog(), original); len(fields) > 0 {
 			return fields
 		}
 	}
 	// All replays may have read the same time from a coarse clock. The shadow has applied the commands earlier.
-	return DifferingFields(v.shadow, original)
+	return DifferingFields(r.shadow, original)
 }
 
 // replayLog returns a new state machine that has applied the run's commands.
-func (v *subjectRun) replayLog() statemachine.Machine {
-	m := v.subject.New()
-	for index, s := range v.applied {
+func (r *subjectRun) replayLog() statemachine.Machine {
+	m := r.subject.New()
+	for index, s := range r.applied {
 		if s.server != 0 {
 			m.Apply(raft.Index(index), slices.Clone(s.command))
 		}

@@ -47,13 +47,13 @@ type RuleError struct {
 }
 
 // Error returns a report of several lines, with the seed, the rule and the events that led to the failure.
-func (f *RuleError) Error() string {
-	text := fmt.Sprintf("seed %d breaks the rule %s: %s", f.Seed, f.Rule, f.What)
-	if !slices.Contains(rules, f.Rule) {
+func (e *RuleError) Error() string {
+	text := fmt.Sprintf("seed %d breaks the rule %s: %s", e.Seed, e.Rule, e.What)
+	if !slices.Contains(rules, e.Rule) {
 		text += "\nThis is a rule of Raft, not of your machine: please report it."
 	}
-	if f.Story != "" {
-		text += fmt.Sprintf("\n\nIt happens with %s. What happened last:\n%s", f.Setting, strings.TrimSuffix(f.Story, "\n"))
+	if e.Story != "" {
+		text += fmt.Sprintf("\n\nIt happens with %s. What happened last:\n%s", e.Setting, strings.TrimSuffix(e.Story, "\n"))
 	}
 	return text
 }
@@ -66,11 +66,11 @@ var rules = []string{
 func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 	options := s.options(seed)
 	shown := s.try(seed)
-	f := &RuleError{Seed: seed}
+	e := &RuleError{Seed: seed}
 	if shown.Failure == nil {
-		f.Rule, f.What = repetitionRule, "the seed violated an invariant, but none when it was run again: does "+
+		e.Rule, e.What = repetitionRule, "the seed violated an invariant, but none when it was run again: does "+
 			"anything depend on a clock, on randomness or the order of a map?"
-		return f
+		return e
 	}
 	rule := shown.Failure.Rule
 	for _, simpler := range reductions {
@@ -88,8 +88,8 @@ func (s *Subject) simplifyFailure(seed uint64) *RuleError {
 			shown = r
 		}
 	}
-	f.Rule, f.What, f.Setting, f.Story = rule, shown.Failure.What, describeCluster(&options), shown.story
-	return f
+	e.Rule, e.What, e.Setting, e.Story = rule, shown.Failure.What, describeCluster(&options), shown.story
+	return e
 }
 
 // othersMax is the number of other seeds that are tried in the simplified cluster, to find a run that fails after fewer

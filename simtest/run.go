@@ -174,21 +174,21 @@ type seedResult struct {
 
 // run runs one seed with the given simulator options.
 func (s *Subject) run(seed uint64, options *sim.Options) seedResult {
-	v := &subjectRun{subject: s, seed: seed, options: options}
-	defer v.closeMachines()
-	r := seedResult{Result: sim.RunWorkload(seed, *options, v)}
-	for i := range v.applied {
-		if v.applied[i].server != 0 {
-			r.commands++
+	run := &subjectRun{subject: s, seed: seed, options: options}
+	defer run.closeMachines()
+	result := seedResult{Result: sim.RunWorkload(seed, *options, run)}
+	for i := range run.applied {
+		if run.applied[i].server != 0 {
+			result.commands++
 		}
 	}
-	r.answers, r.warnings = v.answers, v.warnings
-	r.comparesStates = v.disk == nil || len(v.latestQuestions()) > 0
-	r.versionsMayDiffer = v.disk != nil && v.disk.versionsMayDiffer
-	if r.Failure != nil {
-		r.story = v.formatEvents()
+	result.answers, result.warnings = run.answers, run.warnings
+	result.comparesStates = run.disk == nil || len(run.latestQuestions()) > 0
+	result.versionsMayDiffer = run.disk != nil && run.disk.versionsMayDiffer
+	if result.Failure != nil {
+		result.story = run.formatEvents()
 	}
-	return r
+	return result
 }
 
 // try runs a seed with its own options. It runs some seeds twice, and fails them if the two runs differ.

@@ -40,8 +40,8 @@ func TestEverythingThatIsSwitchedOffForAnExplanationIsAnOption(t *testing.T) {
 }
 
 func TestARuleOfRaftIsNotBlamedOnTheMachine(t *testing.T) {
-	f := RuleError{Seed: 3, Rule: "election-safety", What: "two leaders"}
-	if got := f.Error(); got != "seed 3 breaks the rule election-safety: two leaders\nThis is a rule of Raft, not of your machine: please report it." {
+	e := RuleError{Seed: 3, Rule: "election-safety", What: "two leaders"}
+	if got := e.Error(); got != "seed 3 breaks the rule election-safety: two leaders\nThis is a rule of Raft, not of your machine: please report it." {
 		t.Error(got)
 	}
 }

@@ -95,86 +95,86 @@ type step struct {
 }
 
 // stepAt returns the step at an index. The step is empty if no server has applied a command there.
-func (v *subjectRun) stepAt(index raft.Index) *step {
-	for raft.Index(len(v.applied)) <= index {
-		v.applied = append(v.applied, step{})
+func (r *subjectRun) stepAt(index raft.Index) *step {
+	for raft.Index(len(r.applied)) <= index {
+		r.applied = append(r.applied, step{})
 	}
-	return &v.applied[index]
+	return &r.applied[index]
 }
 
 // takesSnapshotAt reports whether the expensive checks, which need several snapshots, follow the command at an index.
-func (v *subjectRun) takesSnapshotAt(index raft.Index) bool {
-	if v.comparesJSON { // The seed shifts the longer interval, so that no index is always left out.
-		return (uint64(index)+v.seed)%typedSnapshotInterval == 0
+func (r *subjectRun) takesSnapshotAt(index raft.Index) bool {
+	if r.comparesJSON { // The seed shifts the longer interval, so that no index is always left out.
+		return (uint64(index)+r.seed)%typedSnapshotInterval == 0
 	}
 	return index%snapshotInterval == 0
 }
 
 // Begin implements [sim.Workload].
-func (v *subjectRun) Begin(host *sim.WorkloadRun) {
-	v.host = host
-	v.clients = make([]Client, v.options.Clients)
-	for i := range v.clients {
-		v.clients[i] = Client{Number: i, host: host, current: -1}
+func (r *subjectRun) Begin(host *sim.WorkloadRun) {
+	r.host = host
+	r.clients = make([]Client, r.options.Clients)
+	for i := range r.clients {
+		r.clients[i] = Client{Number: i, host: host, current: -1}
 	}
-	v.catchPanic("New", func() { v.shadow = v.subject.New() })
-	if v.subject.Old != nil {
-		v.catchPanic("Old", func() { v.old = v.subject.Old() })
+	r.catchPanic("New", func() { r.shadow = r.subject.New() })
+	if r.subject.Old != nil {
+		r.catchPanic("Old", func() { r.old = r.subject.Old() })
 	}
-	if v.shadow == nil {
-		v.fail(panicRule, "New made no state machine")
+	if r.shadow == nil {
+		r.fail(panicRule, "New made no state machine")
 		return
 	}
-	v.names = methodNamesOf(v.shadow)
-	hosted := hosting.Describe(v.shadow)
+	r.names = methodNamesOf(r.shadow)
+	hosted := hosting.Describe(r.shadow)
 	if hosted.Program.Database != nil {
-		v.beginOnDisk()
+		r.beginOnDisk()
 	}
-	v.comparesJSON = v.disk == nil && v.mayCompareJSON()
+	r.comparesJSON = r.disk == nil && r.mayCompareJSON()
 	var err error
-	v.warnings, err = hosted.Check()
+	r.warnings, err = hosted.Check()
 	if err != nil {
-		v.fail(abilitiesRule, "a server would not start: "+err.Error())
+		r.fail(abilitiesRule, "a server would not start: "+err.Error())
 	}
 }
 
 // Machine implements [sim.Workload].
-func (v *subjectRun) Machine(server int) statemachine.Machine {
-	v.recent.add(v.host, server, started, nil)
+func (r *subjectRun) Machine(server int) statemachine.Machine {
+	r.recent.add(r.host, server, started, nil)
 	memory := session.Memory{
-		Slots:     make([]session.TableEntry, v.options.Sessions),
-		Responses: make([]byte, int(v.options.Sessions)*session.CellBytes(v.subject.ResponseBytes)),
+		Slots:     make([]session.TableEntry, r.options.Sessions),
+		Responses: make([]byte, int(r.options.Sessions)*session.CellBytes(r.subject.ResponseBytes)),
 	}
 	wrapped := new(session.Machine)
-	wrapped.Format(&memory, v.newReplica(server))
+	wrapped.Format(&memory, r.newReplica(server))
 	return wrapped
 }
 
-func (v *subjectRun) newReplica(server int) statemachine.Machine {
-	if v.disk != nil {
-		return v.newDiskReplica(server)
+func (r *subjectRun) newReplica(server int) statemachine.Machine {
+	if r.disk != nil {
+		return r.newDiskReplica(server)
 	}
-	r := &replica{run: v, server: server}
-	v.catchPanic("New", func() { r.machine = v.subject.New() })
-	return r
+	created := &replica{run: r, server: server}
+	r.catchPanic("New", func() { created.machine = r.subject.New() })
+	return created
 }
 
 // Next implements [sim.Workload].
-func (v *subjectRun) Next(client int) (body []byte, question bool) {
-	c := &v.clients[client]
+func (r *subjectRun) Next(client int) (body []byte, question bool) {
+	c := &r.clients[client]
 	var o Operation
-	v.catchPanic("Next", func() { o = v.nextAllowed(c) })
+	r.catchPanic("Next", func() { o = r.nextAllowed(c) })
 	if (o.Command == nil) == (o.Question == nil) {
-		v.fail(workloadRule, "Next must return an Operation with a Command or a Question, and one of them only")
+		r.fail(workloadRule, "Next must return an Operation with a Command or a Question, and one of them only")
 	}
-	if len(o.Command) > v.subject.CommandBytes {
-		v.fail(sizeRule, fmt.Sprintf("a command of %d bytes, but Subject.CommandBytes is %d: raise it", len(o.Command), v.subject.CommandBytes))
+	if len(o.Command) > r.subject.CommandBytes {
+		r.fail(sizeRule, fmt.Sprintf("a command of %d bytes, but Subject.CommandBytes is %d: raise it", len(o.Command), r.subject.CommandBytes))
 	}
-	o.Client, o.Invoked, o.Returned = client, v.stamp(), neverReturned
+	o.Client, o.Invoked, o.Returned = client, r.stamp(), neverReturned
 	o.Command, o.Question = slices.Clone(o.Command), slices.Clone(o.Question)
 	o.Response, o.Unknown, o.Stale = nil, false, false
-	c.current = len(v.history)
-	v.history = append(v.history, o)
+	c.current = len(r.history)
+	r.history = append(r.history, o)
 	if o.Question != nil {
 		return o.Question, true
 	}
@@ -182,12 +182,12 @@ func (v *subjectRun) Next(client int) (body []byte, question bool) {
 }
 
 // operationOf returns the pending or abandoned operation that has these command bytes, or a placeholder with client -1.
-func (v *subjectRun) operationOf(command []byte) Operation {
-	for i := range v.clients {
-		c := &v.clients[i]
+func (r *subjectRun) operationOf(command []byte) Operation {
+	for i := range r.clients {
+		c := &r.clients[i]
 		for _, at := range slices.Concat(c.abandoned, []int{c.current}) {
-			if at >= 0 && bytes.Equal(v.history[at].Command, command) {
-				return v.history[at]
+			if at >= 0 && bytes.Equal(r.history[at].Command, command) {
+				return r.history[at]
 			}
 		}
 	}
@@ -195,65 +195,65 @@ func (v *subjectRun) operationOf(command []byte) Operation {
 }
 
 // stamp returns the next logical time.
-func (v *subjectRun) stamp() int64 {
-	v.stamps++
-	return v.stamps
+func (r *subjectRun) stamp() int64 {
+	r.stamps++
+	return r.stamps
 }
 
 // Answered implements [sim.Workload].
-func (v *subjectRun) Answered(client int, response []byte, fresh bool) {
-	c := &v.clients[client]
-	o := &v.history[c.current]
-	o.Response, o.Returned, o.Stale, o.at = slices.Clone(response), v.stamp(), !fresh, v.host.Now()
+func (r *subjectRun) Answered(client int, response []byte, fresh bool) {
+	c := &r.clients[client]
+	o := &r.history[c.current]
+	o.Response, o.Returned, o.Stale, o.at = slices.Clone(response), r.stamp(), !fresh, r.host.Now()
 	c.Last, c.current = *o, -1
-	v.answers++
-	if v.failed {
+	r.answers++
+	if r.failed {
 		return
 	}
-	v.recent.add(v.host, 0, answered, o)
-	if v.subject.Judge == nil {
+	r.recent.add(r.host, 0, answered, o)
+	if r.subject.Judge == nil {
 		return
 	}
 	var err error
-	v.catchPanic("Judge", func() { err = v.subject.Judge(o) })
+	r.catchPanic("Judge", func() { err = r.subject.Judge(o) })
 	if err != nil {
-		v.fail(judgeRule, fmt.Sprintf("client %d %s: %v", client, v.describe(o), err))
+		r.fail(judgeRule, fmt.Sprintf("client %d %s: %v", client, r.describe(o), err))
 	}
 }
 
 // Lost implements [sim.Workload].
-func (v *subjectRun) Lost(client int) {
-	c := &v.clients[client]
-	o := &v.history[c.current]
+func (r *subjectRun) Lost(client int) {
+	c := &r.clients[client]
+	o := &r.history[c.current]
 	o.Unknown = true
 	c.abandoned = append(c.abandoned, c.current)
 	c.Last, c.current = *o, -1
 }
 
 // Over implements [sim.Workload].
-func (v *subjectRun) Over(client int) {
-	c := &v.clients[client]
+func (r *subjectRun) Over(client int) {
+	c := &r.clients[client]
 	for _, at := range c.abandoned {
-		v.history[at].Returned = v.stamp()
+		r.history[at].Returned = r.stamp()
 	}
 	c.abandoned = c.abandoned[:0]
 }
 
 // fail ends the run because an invariant is violated. Only the first failure of a run is reported.
-func (v *subjectRun) fail(rule, what string) {
-	v.failed = true
-	v.host.Fail(rule, what)
+func (r *subjectRun) fail(rule, what string) {
+	r.failed = true
+	r.host.Fail(rule, what)
 }
 
 // describe formats an operation and its response for a failure report.
-func (v *subjectRun) describe(o *Operation) (text string) {
-	if v.subject.Describe != nil {
+func (r *subjectRun) describe(o *Operation) (text string) {
+	if r.subject.Describe != nil {
 		defer func() {
 			if cause := recover(); cause != nil {
 				text = fmt.Sprintf("does what Describe panics at: %v", cause)
 			}
 		}()
-		return v.subject.Describe(o)
+		return r.subject.Describe(o)
 	}
 	text = "commands " + quoteBytes(o.Command)
 	if o.Question != nil {
@@ -267,14 +267,14 @@ func (v *subjectRun) describe(o *Operation) (text string) {
 
 // catchPanic calls the subject's code, and reports a panic as a violated invariant. It does nothing once the run has
 // failed.
-func (v *subjectRun) catchPanic(what string, call func()) {
-	if v.failed {
+func (r *subjectRun) catchPanic(what string, call func()) {
+	if r.failed {
 		return
 	}
 	defer func() {
 		if cause := recover(); cause != nil {
-			v.panicked = true
-			v.fail(panicRule, fmt.Sprintf("%s panicked: %v (%s)", what, cause, panics.Origin(string(debug.Stack()), 4, "simtest.(*subjectRun)")))
+			r.panicked = true
+			r.fail(panicRule, fmt.Sprintf("%s panicked: %v (%s)", what, cause, panics.Origin(string(debug.Stack()), 4, "simtest.(*subjectRun)")))
 		}
 	}()
 	call()

@@ -38,31 +38,31 @@ func stateInTyped(value any) any {
 
 // mayCompareJSON reports whether this run can do without a snapshot after each command. A run with an old version
 // can't, because the old version loads every snapshot.
-func (v *subjectRun) mayCompareJSON() bool {
-	return v.seed > typedSavedSeedsMax && v.old == nil && typedStateOf(v.shadow) != nil
+func (r *subjectRun) mayCompareJSON() bool {
+	return r.seed > typedSavedSeedsMax && r.old == nil && typedStateOf(r.shadow) != nil
 }
 
 // stateOf returns the bytes by which state machines are compared. They are a snapshot, unless the run compares JSON.
-func (v *subjectRun) stateOf(where string, m statemachine.Machine) (state []byte) {
-	if !v.comparesJSON {
-		return v.save(where, m)
+func (r *subjectRun) stateOf(where string, m statemachine.Machine) (state []byte) {
+	if !r.comparesJSON {
+		return r.save(where, m)
 	}
 	var err error
-	v.catchPanic(where+": "+v.names.save, func() {
+	r.catchPanic(where+": "+r.names.save, func() {
 		state, err = json.Marshal(typedStateOf(m))
 		state = binary.LittleEndian.AppendUint64(state, hosting.ProgramOf(m).Digest())
 	})
-	if err != nil || statemachine.FrameBytes+len(state) > v.subject.SnapshotBytes {
+	if err != nil || statemachine.FrameBytes+len(state) > r.subject.SnapshotBytes {
 		// Saving reports which invariant the state violates.
-		v.save(where, m)
+		r.save(where, m)
 	}
 	return state
 }
 
 // snapshotOf returns a snapshot of m. The argument state is what [subjectRun.stateOf] has just returned for m.
-func (v *subjectRun) snapshotOf(where string, m statemachine.Machine, state []byte) snapshot {
-	if v.comparesJSON {
-		return snapshot{saved: v.save(where, m), state: state}
+func (r *subjectRun) snapshotOf(where string, m statemachine.Machine, state []byte) snapshot {
+	if r.comparesJSON {
+		return snapshot{saved: r.save(where, m), state: state}
 	}
 	return snapshot{saved: state, state: state}
 }

@@ -30,13 +30,13 @@ func (d directory) find(file wal.File) *inode {
 }
 
 // put gives a file a name and returns the one that had it, or nil.
-func (d *directory) put(file wal.File, f *inode) (before *inode) {
+func (d *directory) put(file wal.File, node *inode) (before *inode) {
 	i, found := d.search(file)
 	if !found {
-		*d = slices.Insert(*d, i, directoryEntry{file, f})
+		*d = slices.Insert(*d, i, directoryEntry{file, node})
 		return nil
 	}
-	before, (*d)[i].inode = (*d)[i].inode, f
+	before, (*d)[i].inode = (*d)[i].inode, node
 	return before
 }
 
@@ -51,6 +51,6 @@ func (d *directory) drop(file wal.File) *inode {
 	return f
 }
 
-func (d directory) references(f *inode) bool {
-	return slices.ContainsFunc(d, func(n directoryEntry) bool { return n.inode == f })
+func (d directory) references(node *inode) bool {
+	return slices.ContainsFunc(d, func(n directoryEntry) bool { return n.inode == node })
 }

@@ -120,11 +120,11 @@ func (d *Disk) Reset(o Options) {
 // Clone is a disk in the same state, with choices of its own.
 func (d *Disk) Clone(c Choices) *Disk {
 	copies := map[*inode]*inode{nil: nil}
-	of := func(f *inode) *inode {
-		if _, done := copies[f]; !done {
-			copies[f] = f.clone()
+	of := func(node *inode) *inode {
+		if _, done := copies[node]; !done {
+			copies[node] = node.clone()
 		}
-		return copies[f]
+		return copies[node]
 	}
 	e := *d
 	e.choices, e.queue, e.changes, e.spare = c, slices.Clone(d.queue), slices.Clone(d.changes), nil
@@ -213,10 +213,10 @@ func (d *Disk) execute(o *wal.Operation) error {
 }
 
 // failPartly fails an operation; of a write, a part was done.
-func (d *Disk) failPartly(f *inode, o *wal.Operation) error {
+func (d *Disk) failPartly(node *inode, o *wal.Operation) error {
 	if o.Kind == wal.Write {
-		if part := o.Bytes[:d.choices.Draw(uint64(len(o.Bytes))+1)]; o.Offset+uint64(len(part)) <= uint64(len(f.cache)) {
-			d.write(f, o.Offset, part)
+		if part := o.Bytes[:d.choices.Draw(uint64(len(o.Bytes))+1)]; o.Offset+uint64(len(part)) <= uint64(len(node.cache)) {
+			d.write(node, o.Offset, part)
 		}
 	}
 	return errFailed
@@ -234,34 +234,34 @@ func (d *Disk) newInode() *inode {
 }
 
 // recycle keeps the memory of a file that no name leads to, durable or not.
-func (d *Disk) recycle(f *inode) {
-	if f == nil || d.names.references(f) || d.durable.references(f) {
+func (d *Disk) recycle(node *inode) {
+	if node == nil || d.names.references(node) || d.durable.references(node) {
 		return
 	}
 	for i := range d.changes {
-		if d.changes[i].file == f {
+		if d.changes[i].file == node {
 			return
 		}
 	}
-	*f = inode{cache: f.cache[:0], stable: f.stable[:0], dirty: f.dirty[:0]}
-	d.spare = append(d.spare, f)
+	*node = inode{cache: node.cache[:0], stable: node.stable[:0], dirty: node.dirty[:0]}
+	d.spare = append(d.spare, node)
 }
 
 // release gives back the space of a file that has lost its name.
-func (d *Disk) release(f *inode) {
-	if f != nil {
-		d.used -= uint64(len(f.cache))
+func (d *Disk) release(node *inode) {
+	if node != nil {
+		d.used -= uint64(len(node.cache))
 	}
 }
 
 // extend makes a file as long as it must be, if there is space.
-func (d *Disk) extend(f *inode, size uint64) error {
-	more := size - min(size, uint64(len(f.cache)))
+func (d *Disk) extend(node *inode, size uint64) error {
+	more := size - min(size, uint64(len(node.cache)))
 	if d.options.CapacityBytes != 0 && d.used+more > d.options.CapacityBytes {
 		return fmt.Errorf("disk: %d bytes more on a disk of %d with %d used: %w", more, d.options.CapacityBytes, d.used, wal.ErrNoSpace)
 	}
 	d.used += more
-	f.grow(len(f.cache)+int(more), d.options.SectorBytes)
+	node.grow(len(node.cache)+int(more), d.options.SectorBytes)
 	return nil
 }
 

@@ -54,19 +54,19 @@ func newTestDisk(t *testing.T, o disk.Options, c disk.Choices) *testDisk {
 	return &testDisk{T: t, Disk: disk.New(o, c)}
 }
 
-func (b *testDisk) try(o wal.Operation) error {
-	b.number++
-	o.Number = b.number
-	b.Submit(o)
-	_, err := b.Perform(o.Number)
+func (d *testDisk) try(o wal.Operation) error {
+	d.number++
+	o.Number = d.number
+	d.Submit(o)
+	_, err := d.Perform(o.Number)
 	return err
 }
 
-func (b *testDisk) do(operations ...wal.Operation) {
-	b.Helper()
+func (d *testDisk) do(operations ...wal.Operation) {
+	d.Helper()
 	for _, o := range operations {
-		if err := b.try(o); err != nil {
-			b.Fatal(err)
+		if err := d.try(o); err != nil {
+			d.Fatal(err)
 		}
 	}
 }
@@ -80,22 +80,22 @@ func write(file wal.File, offset uint64, text string) wal.Operation {
 }
 
 // text is a file's content, or why there is none.
-func (b *testDisk) text(file wal.File) string {
-	size, err := b.Size(file)
+func (d *testDisk) text(file wal.File) string {
+	size, err := d.Size(file)
 	if err != nil {
 		return "no file"
 	}
 	into := make([]byte, size)
-	if _, err := b.ReadAt(file, into, 0); err != nil {
+	if _, err := d.ReadAt(file, into, 0); err != nil {
 		return "unreadable"
 	}
 	return string(into)
 }
 
-func (b *testDisk) expect(file wal.File, want string) {
-	b.Helper()
-	if got := b.text(file); got != want {
-		b.Errorf("%v: got %q, want %q", file, got, want)
+func (d *testDisk) expect(file wal.File, want string) {
+	d.Helper()
+	if got := d.text(file); got != want {
+		d.Errorf("%v: got %q, want %q", file, got, want)
 	}
 }
 
@@ -369,10 +369,10 @@ func TestTheSameChoicesGiveTheSameDisk(t *testing.T) {
 	}
 }
 
-func (b *testDisk) files() []wal.File {
-	files, err := b.List()
+func (d *testDisk) files() []wal.File {
+	files, err := d.List()
 	if err != nil {
-		b.Fatal(err)
+		d.Fatal(err)
 	}
 	return files
 }

@@ -24,12 +24,12 @@ type inode struct {
 // read error. Writing the sector removes it.
 type corruption []byte
 
-func (f *inode) clone() *inode {
-	if f == nil {
+func (node *inode) clone() *inode {
+	if node == nil {
 		return nil
 	}
-	c := &inode{cache: bytes.Clone(f.cache), stable: bytes.Clone(f.stable), dirty: slices.Clone(f.dirty), diverged: f.diverged}
-	for s, bytes := range f.corrupt {
+	c := &inode{cache: bytes.Clone(node.cache), stable: bytes.Clone(node.stable), dirty: slices.Clone(node.dirty), diverged: node.diverged}
+	for s, bytes := range node.corrupt {
 		c.corruptSector(s, slices.Clone(bytes))
 	}
 	return c
@@ -40,27 +40,27 @@ var errBadSector = errors.New("a sector can't be read")
 func sectors(bytes, sector int) int { return (bytes + sector - 1) / sector }
 
 // grow makes the cache longer. What is new is zeros.
-func (f *inode) grow(size, sector int) {
-	if size > cap(f.cache) {
-		longer := make([]byte, len(f.cache), size)
-		copy(longer, f.cache)
-		f.cache = longer
+func (node *inode) grow(size, sector int) {
+	if size > cap(node.cache) {
+		longer := make([]byte, len(node.cache), size)
+		copy(longer, node.cache)
+		node.cache = longer
 	}
-	before := len(f.cache)
-	f.cache = f.cache[:max(before, size)]
-	clear(f.cache[before:])
-	for len(f.dirty) < sectors(len(f.cache), sector) {
-		f.dirty = append(f.dirty, false)
+	before := len(node.cache)
+	node.cache = node.cache[:max(before, size)]
+	clear(node.cache[before:])
+	for len(node.dirty) < sectors(len(node.cache), sector) {
+		node.dirty = append(node.dirty, false)
 	}
 }
 
 // overlay applies corruptions to bytes that were read from an offset.
-func (f *inode) overlay(into []byte, offset, sector int) error {
-	if len(f.corrupt) == 0 || len(into) == 0 {
+func (node *inode) overlay(into []byte, offset, sector int) error {
+	if len(node.corrupt) == 0 || len(into) == 0 {
 		return nil
 	}
 	for s := offset / sector; s*sector < offset+len(into); s++ {
-		bytes, is := f.corrupt[s]
+		bytes, is := node.corrupt[s]
 		if !is {
 			continue
 		}
@@ -78,7 +78,7 @@ func (f *inode) overlay(into []byte, offset, sector int) error {
 
 // write writes to the cache and clears the corruption of the written sectors. A misdirected
 // sector corrupts both its intended and its actual place.
-func (d *Disk) write(f *inode, offset uint64, bytes []byte) {
+func (d *Disk) write(node *inode, offset uint64, bytes []byte) {
 	if len(bytes) == 0 {
 		return
 	}
@@ -90,97 +90,97 @@ func (d *Disk) write(f *inode, offset uint64, bytes []byte) {
 	}
 	var old []byte
 	if misdirected >= 0 {
-		old = f.readSector(misdirected, sector)
+		old = node.readSector(misdirected, sector)
 	}
-	copy(f.cache[offset:], bytes)
+	copy(node.cache[offset:], bytes)
 	for s := first; s <= last; s++ {
-		f.dirty[s] = true
-		delete(f.corrupt, s)
+		node.dirty[s] = true
+		delete(node.corrupt, s)
 	}
 	if misdirected >= 0 {
-		d.misdirect(f, misdirected, old)
+		d.misdirect(node, misdirected, old)
 	}
 }
 
 // readSector is a copy of a sector as a reader finds it.
-func (f *inode) readSector(s, sector int) []byte {
-	if bytes, is := f.corrupt[s]; is {
+func (node *inode) readSector(s, sector int) []byte {
+	if bytes, is := node.corrupt[s]; is {
 		return bytes
 	}
-	return append([]byte(nil), f.cache[s*sector:min((s+1)*sector, len(f.cache))]...)
+	return append([]byte(nil), node.cache[s*sector:min((s+1)*sector, len(node.cache))]...)
 }
 
 // misdirect has a sector that was just written appear in another place, and its own
 // place as it was.
-func (d *Disk) misdirect(f *inode, astray int, old []byte) {
+func (d *Disk) misdirect(node *inode, astray int, old []byte) {
 	sector := d.options.SectorBytes
-	gone := f.readSector(astray, sector)
+	gone := node.readSector(astray, sector)
 	victim := d.names[d.choices.Draw(uint64(len(d.names)))].inode
-	f.corruptSector(astray, old)
+	node.corruptSector(astray, old)
 	if count := sectors(len(victim.cache), sector); count > 0 {
 		s := int(d.choices.Draw(uint64(count)))
 		victim.corruptSector(s, gone[:min(len(gone), len(victim.cache)-s*sector)])
 	}
 }
 
-func (f *inode) corruptSector(s int, bytes []byte) {
-	if f.corrupt == nil {
-		f.corrupt = map[int]corruption{}
+func (node *inode) corruptSector(s int, bytes []byte) {
+	if node.corrupt == nil {
+		node.corrupt = map[int]corruption{}
 	}
-	f.corrupt[s] = bytes
+	node.corrupt[s] = bytes
 }
 
 // sync makes a file durable, or some of it.
-func (d *Disk) sync(f *inode) error {
+func (d *Disk) sync(node *inode) error {
 	if d.syncFails() {
-		d.syncPartly(f)
+		d.syncPartly(node)
 		return fmt.Errorf("a sync: %w", errFailed)
 	}
 	sector := d.options.SectorBytes
-	f.resize()
-	for s, dirty := range f.dirty {
+	node.resize()
+	for s, dirty := range node.dirty {
 		if dirty {
-			copy(f.stable[s*sector:], f.cache[s*sector:min((s+1)*sector, len(f.cache))])
-			f.dirty[s] = false
+			copy(node.stable[s*sector:], node.cache[s*sector:min((s+1)*sector, len(node.cache))])
+			node.dirty[s] = false
 		}
 	}
 	return nil
 }
 
 // resize makes the durable size that of the cache.
-func (f *inode) resize() {
-	before := len(f.stable)
-	if len(f.cache) <= before {
+func (node *inode) resize() {
+	before := len(node.stable)
+	if len(node.cache) <= before {
 		return
 	}
-	f.stable = slices.Grow(f.stable, len(f.cache)-before)[:len(f.cache)]
-	clear(f.stable[before:])
+	node.stable = slices.Grow(node.stable, len(node.cache)-before)[:len(node.cache)]
+	clear(node.stable[before:])
 }
 
 // syncPartly makes a random part of a file's size change and dirty sectors durable, as a crash or
 // a failed sync does. The cache still shows all of it.
-func (d *Disk) syncPartly(f *inode) {
-	f.diverged = f.diverged || len(f.stable) < len(f.cache) || slices.Contains(f.dirty, true)
-	if len(f.stable) < len(f.cache) {
+func (d *Disk) syncPartly(node *inode) {
+	node.diverged = node.diverged || len(node.stable) < len(node.cache) || slices.Contains(node.dirty, true)
+	if len(node.stable) < len(node.cache) {
 		if !powercut.KeepsSize(d.choices) {
-			clear(f.dirty) // it is as long as it was
+			clear(node.dirty) // it is as long as it was
 			return
 		}
-		f.resize()
+		node.resize()
 	}
-	for s, dirty := range f.dirty {
+	for s, dirty := range node.dirty {
 		if dirty {
-			d.drawFate(f, s)
-			f.dirty[s] = false
+			d.drawFate(node, s)
+			node.dirty[s] = false
 		}
 	}
 }
 
 // drawFate draws what becomes of an unsynced sector.
-func (d *Disk) drawFate(f *inode, s int) {
+func (d *Disk) drawFate(node *inode, s int) {
 	sector := d.options.SectorBytes
-	to := f.stable[s*sector : min((s+1)*sector, len(f.stable))]
-	from := f.cache[s*sector:][:len(to)]
+	to := node.stable[s*sector : min((s+1)*sector, len(node.stable))]
+	from := node.cache[s*sector:][:len(to)]
 	switch powercut.Sector(d.choices, powercut.Fate(d.options.Fates), to, from) {
 	case powercut.Lost:
 		d.losses.Lost++
@@ -285,22 +285,22 @@ func (d *Disk) sectorOf(file wal.File, offset uint64) (*inode, int) {
 }
 
 // persistHalfSectors makes durable the first half of what has changed in each sector.
-func (d *Disk) persistHalfSectors(f *inode) {
-	f.diverged = f.diverged || len(f.stable) < len(f.cache) || slices.Contains(f.dirty, true)
-	f.resize()
-	for s, dirty := range f.dirty {
+func (d *Disk) persistHalfSectors(node *inode) {
+	node.diverged = node.diverged || len(node.stable) < len(node.cache) || slices.Contains(node.dirty, true)
+	node.resize()
+	for s, dirty := range node.dirty {
 		if !dirty {
 			continue
 		}
-		first, last := s*d.options.SectorBytes, min((s+1)*d.options.SectorBytes, len(f.stable))
-		for first < last && f.stable[first] == f.cache[first] {
+		first, last := s*d.options.SectorBytes, min((s+1)*d.options.SectorBytes, len(node.stable))
+		for first < last && node.stable[first] == node.cache[first] {
 			first++
 		}
-		for first < last && f.stable[last-1] == f.cache[last-1] {
+		for first < last && node.stable[last-1] == node.cache[last-1] {
 			last--
 		}
-		copy(f.stable[first:(first+last)/2], f.cache[first:])
-		f.dirty[s] = false
+		copy(node.stable[first:(first+last)/2], node.cache[first:])
+		node.dirty[s] = false
 		d.losses.Torn++
 	}
 }

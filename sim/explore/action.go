@@ -31,44 +31,46 @@ type action struct {
 const pendingMax = 6
 
 // actions appends all actions that are enabled in a state.
-func (u *stateSpace) actions(s state, into []action) []action {
-	used := budgetUse(s.wide(u.spent))
-	for server := range u.nodes {
-		into = u.timers(s, server, used, into)
-		into = u.operations(s, server, used, into)
-		into = u.diskActions(s, server, used, into)
+func (space *stateSpace) actions(s state, into []action) []action {
+	used := budgetUse(s.wide(space.spent))
+	for server := range space.nodes {
+		into = space.timers(s, server, used, into)
+		into = space.operations(s, server, used, into)
+		into = space.diskActions(s, server, used, into)
 	}
-	for at := u.nodes; at < u.delayed; at++ {
+	for at := space.nodes; at < space.delayed; at++ {
 		if s[at] == 0 {
 			continue
 		}
-		first := u.queues.of(queue(s[at])).first
-		into = u.arrivals(s, action{kind: deliverNext, link: uint8(at), input: first}, used, into)
+		first := space.queues.of(queue(s[at])).first
+		into = space.arrivals(s, action{kind: deliverNext, link: uint8(at), input: first}, used, into)
 		for _, fault := range [...]struct {
 			resource
 			actionKind
 		}{{drops, dropNext}, {duplicates, duplicateNext}, {reorders, delayNext}} {
-			if u.hasBudget(used, fault.resource) {
+			if space.hasBudget(used, fault.resource) {
 				into = append(into, action{kind: fault.actionKind, link: uint8(at), input: first})
 			}
 		}
 	}
-	for last, rest := uint32(0), queue(s[u.delayed]); rest != 0; rest = u.queues.of(rest).rest {
-		if first := u.queues.of(rest).first; first != last {
+	for last, rest := uint32(0), queue(s[space.delayed]); rest != 0; rest = space.queues.of(rest).rest {
+		if first := space.queues.of(rest).first; first != last {
 			last = first
-			into = u.arrivals(s, action{kind: deliverDelayed, link: uint8(u.delayed), input: first}, used, into)
+			into = space.arrivals(s, action{kind: deliverDelayed, link: uint8(space.delayed), input: first}, used, into)
 		}
 	}
 	return into
 }
 
 // hasBudget reports whether a budget is not yet used up.
-func (u *stateSpace) hasBudget(used budgetUse, r resource) bool { return used.of(r) < u.budgets[r] }
+func (space *stateSpace) hasBudget(used budgetUse, r resource) bool {
+	return used.of(r) < space.budgets[r]
+}
 
 // add appends an action, and the same with a disk that is slow from then on.
-func (u *stateSpace) add(s state, a action, used budgetUse, into []action) []action {
+func (space *stateSpace) add(s state, a action, used budgetUse, into []action) []action {
 	into = append(into, a)
-	if u.hasBudget(used, slow) && u.summary(s, int(a.server)).pending == 0 {
+	if space.hasBudget(used, slow) && space.summary(s, int(a.server)).pending == 0 {
 		a.slowDisk = true
 		into = append(into, a)
 	}
@@ -76,82 +78,82 @@ func (u *stateSpace) add(s state, a action, used budgetUse, into []action) []act
 }
 
 // arrivals appends the actions that deliver a packet.
-func (u *stateSpace) arrivals(s state, a action, used budgetUse, into []action) []action {
-	route := u.packets.routeOf(a.input)
+func (space *stateSpace) arrivals(s state, a action, used budgetUse, into []action) []action {
+	route := space.packets.routeOf(a.input)
 	a.server, a.call = route.to, receive
-	receiver := u.summary(s, int(route.to))
+	receiver := space.summary(s, int(route.to))
 	if receiver.pending > pendingMax {
 		return into
 	}
-	into = u.add(s, a, used, into)
+	into = space.add(s, a, used, into)
 	if route.sticky && receiver.protectsLeader {
 		a.call = receiveLate
-		into = u.add(s, a, used, into)
+		into = space.add(s, a, used, into)
 	}
 	return into
 }
 
 // timers appends the timers of a server that may fire.
-func (u *stateSpace) timers(s state, server int, used budgetUse, into []action) []action {
-	m := u.summary(s, server)
+func (space *stateSpace) timers(s state, server int, used budgetUse, into []action) []action {
+	m := space.summary(s, server)
 	a := action{kind: localStep, server: uint8(server)}
 	switch {
 	case m.pending > pendingMax:
-	case m.role == raft.Leader && u.hasBudget(used, heartbeats):
+	case m.role == raft.Leader && space.hasBudget(used, heartbeats):
 		for _, a.call = range [...]call{heartbeatDue, pauseEnds} {
-			into = u.add(s, a, used, into)
+			into = space.add(s, a, used, into)
 		}
 		if m.pending > 0 {
 			a.call = diskHangs
 			into = append(into, a)
 		}
-	case m.mayCampaign && u.hasBudget(used, elections):
+	case m.mayCampaign && space.hasBudget(used, elections):
 		a.call = electionDue
-		into = u.add(s, a, used, into)
+		into = space.add(s, a, used, into)
 	}
 	return into
 }
 
 // operations appends the requests and hints that a server may get.
-func (u *stateSpace) operations(s state, server int, used budgetUse, into []action) []action {
-	m := u.summary(s, server)
+func (space *stateSpace) operations(s state, server int, used budgetUse, into []action) []action {
+	m := space.summary(s, server)
 	a := action{kind: localStep, server: uint8(server)}
 	if m.pending > pendingMax {
 		return into
 	}
-	if m.role == raft.Leader && u.hasBudget(used, proposals) {
+	if m.role == raft.Leader && space.hasBudget(used, proposals) {
 		a.call, a.input = propose, uint32(used.of(proposals)+1)
-		into = u.add(s, a, used, into)
+		into = space.add(s, a, used, into)
 	}
-	if m.role == raft.Leader && u.hasBudget(used, changes) {
+	if m.role == raft.Leader && space.hasBudget(used, changes) {
 		a.call = change
-		for a.input = 1; a.input < 1<<u.nodes; a.input++ {
-			into = u.add(s, a, used, into)
+		for a.input = 1; a.input < 1<<space.nodes; a.input++ {
+			into = space.add(s, a, used, into)
 		}
 	}
-	if m.takesHint && u.hasBudget(used, hints) {
+	if m.takesHint && space.hasBudget(used, hints) {
 		into = append(into, action{kind: localStep, call: hint, server: uint8(server)})
 	}
-	if u.hasBudget(used, snapshots) && u.prefixes.lastIndex(m.applied) > uint32(m.snapshot) {
+	if space.hasBudget(used, snapshots) && space.prefixes.lastIndex(m.applied) > uint32(m.snapshot) {
 		a.call, a.input = compact, 0
-		into = u.add(s, a, used, into)
+		into = space.add(s, a, used, into)
 	}
 	return into
 }
 
 // diskActions appends the completion of a pending write, and crashes.
-func (u *stateSpace) diskActions(s state, server int, used budgetUse, into []action) []action {
-	pending := uint32(u.summary(s, server).pending)
+func (space *stateSpace) diskActions(s state, server int, used budgetUse, into []action) []action {
+	pending := uint32(space.summary(s, server).pending)
 	if pending > 0 {
 		into = append(into, action{kind: localStep, call: persist, server: uint8(server)})
 	}
-	if !u.hasBudget(used, crashes) {
+	if !space.hasBudget(used, crashes) {
 		return into
 	}
 	for kept := range pending + 1 {
 		a := action{kind: localStep, call: restart, server: uint8(server), input: kept}
 		into = append(into, a)
-		a.lossy = u.hasInbound(s, server)
+		a.lossy = space.hasInbound(s, server)
 		if a.lossy {
 			into = append(into, a)
 		}
@@ -160,9 +162,9 @@ func (u *stateSpace) diskActions(s state, server int, used budgetUse, into []act
 }
 
 // hasInbound reports whether a packet is in flight to a server.
-func (u *stateSpace) hasInbound(s state, server int) bool {
-	for from := range u.nodes {
-		if from != server && s[u.link(from, server)] != 0 {
+func (space *stateSpace) hasInbound(s state, server int) bool {
+	for from := range space.nodes {
+		if from != server && s[space.link(from, server)] != 0 {
 			return true
 		}
 	}
@@ -171,42 +173,42 @@ func (u *stateSpace) hasInbound(s state, server int) bool {
 
 // apply computes the successor of a state. It returns the violated rule, if any, and
 // false if the action is redundant because another has the same result.
-func (u *stateSpace) apply(s state, a *action, into state) (failure string, happened bool) {
+func (space *stateSpace) apply(s state, a *action, into state) (failure string, happened bool) {
 	copy(into, s)
-	used := budgetUse(s.wide(u.spent))
+	used := budgetUse(s.wide(space.spent))
 	switch a.kind {
 	case dropNext, delayNext, deliverNext:
-		into[a.link] = uint32(u.queues.of(queue(s[a.link])).rest)
+		into[a.link] = uint32(space.queues.of(queue(s[a.link])).rest)
 	case deliverDelayed:
-		into[a.link] = uint32(u.queues.without(queue(s[a.link]), a.input))
+		into[a.link] = uint32(space.queues.without(queue(s[a.link]), a.input))
 	case duplicateNext, localStep:
 	}
 	switch a.kind {
 	case dropNext:
-		into.setWide(u.spent, uint64(used.plus(drops)))
+		into.setWide(space.spent, uint64(used.plus(drops)))
 		return "", true
 	case duplicateNext, delayNext:
-		into[u.delayed] = uint32(u.queues.put(queue(s[u.delayed]), a.input))
+		into[space.delayed] = uint32(space.queues.put(queue(s[space.delayed]), a.input))
 		fault := duplicates
 		if a.kind == delayNext {
 			fault = reorders
 		}
-		into.setWide(u.spent, uint64(used.plus(fault)))
+		into.setWide(space.spent, uint64(used.plus(fault)))
 		return "", true
 	case localStep:
-		used = u.chargeBudget(a, used, into)
+		used = space.chargeBudget(a, used, into)
 	case deliverNext, deliverDelayed:
 	}
 	if a.slowDisk {
 		used = used.plus(slow)
 	}
-	into.setWide(u.spent, uint64(used))
-	return u.makeStep(s, a, into)
+	into.setWide(space.spent, uint64(used))
+	return space.makeStep(s, a, into)
 }
 
 // chargeBudget deducts a local step from its budget. For a lossy restart it also empties the
 // server's inbound links.
-func (u *stateSpace) chargeBudget(a *action, used budgetUse, into state) budgetUse {
+func (space *stateSpace) chargeBudget(a *action, used budgetUse, into state) budgetUse {
 	switch a.call {
 	case electionDue:
 		return used.plus(elections)
@@ -221,9 +223,9 @@ func (u *stateSpace) chargeBudget(a *action, used budgetUse, into state) budgetU
 	case hint:
 		return used.plus(hints)
 	case restart:
-		for from := range u.nodes {
+		for from := range space.nodes {
 			if a.lossy && from != int(a.server) {
-				into[u.link(from, int(a.server))] = 0
+				into[space.link(from, int(a.server))] = 0
 			}
 		}
 		return used.plus(crashes)
@@ -234,20 +236,20 @@ func (u *stateSpace) chargeBudget(a *action, used budgetUse, into state) budgetU
 
 // makeStep steps the action's server, puts its messages on the links and checks the
 // result.
-func (u *stateSpace) makeStep(s state, a *action, into state) (string, bool) {
+func (space *stateSpace) makeStep(s state, a *action, into state) (string, bool) {
 	server := int(a.server)
-	o := u.step(s[server], inputOf(a.call, a.input, a.slowDisk))
+	o := space.step(s[server], inputOf(a.call, a.input, a.slowDisk))
 	if o.failure != 0 {
-		return u.failures[o.failure-1], true
+		return space.failures[o.failure-1], true
 	}
 	into[server] = o.next
-	if a.slowDisk && u.summary(into, server).pending == 0 {
+	if a.slowDisk && space.summary(into, server).pending == 0 {
 		return "", false // it had nothing to write
 	}
 	for i := range int(o.count) {
-		packet := *u.sent.at(int(o.first) + i)
-		at := u.link(server, int(u.packets.routeOf(packet).to))
-		into[at] = uint32(u.queues.push(queue(into[at]), packet))
+		packet := *space.sent.at(int(o.first) + i)
+		at := space.link(server, int(space.packets.routeOf(packet).to))
+		into[at] = uint32(space.queues.push(queue(into[at]), packet))
 	}
-	return u.check(s, server, o, into), true
+	return space.check(s, server, o, into), true
 }

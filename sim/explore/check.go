@@ -9,78 +9,78 @@ import (
 
 // check checks the rules that concern more than one server, after one has stepped, and
 // records leaders and commits. It returns the violated rule, or "".
-func (u *stateSpace) check(before state, server int, o *outcome, s state) string {
+func (space *stateSpace) check(before state, server int, o *outcome, s state) string {
 	if o.won != 0 {
-		if failure := u.checkElection(server, o, s); failure != "" {
+		if failure := space.checkElection(server, o, s); failure != "" {
 			return failure
 		}
 	}
 	if o.committed != 0 {
-		if failure := u.checkCommit(server, o, s); failure != "" {
+		if failure := space.checkCommit(server, o, s); failure != "" {
 			return failure
 		}
 	}
 	if before[server] == s[server] {
 		return ""
 	}
-	if failure := u.checkLogs(server, s); failure != "" {
+	if failure := space.checkLogs(server, s); failure != "" {
 		return failure
 	}
-	return u.checkDurability(s)
+	return space.checkDurability(s)
 }
 
 // checkElection checks that a term has one leader (Election Safety, §3.4), and that it
 // has all entries committed in earlier terms (Leader Completeness, §3.6.3). Commits in
 // later terms do not count, because an election may be won late.
-func (u *stateSpace) checkElection(server int, o *outcome, s state) string {
-	leaders := s.wide(u.leaders)
+func (space *stateSpace) checkElection(server int, o *outcome, s state) string {
+	leaders := s.wide(space.leaders)
 	shift := 3 * (o.won - 1)
 	switch other := leaders >> shift & 7; other {
 	case 0:
-		s.setWide(u.leaders, leaders|uint64(server+1)<<shift)
+		s.setWide(space.leaders, leaders|uint64(server+1)<<shift)
 	case uint64(server + 1):
 	default:
 		return fmt.Sprintf("election-safety: server %d leads in term %d, in which server %d has led", server+1, o.won, other)
 	}
-	c := u.commitment(s[u.commits])
+	c := space.commitment(s[space.commits])
 	for c.term >= raft.Term(o.won) {
-		c = u.commitment(c.before)
+		c = space.commitment(c.before)
 	}
-	if !u.prefixes.holds(u.summary(s, server).log, c.prefix) {
+	if !space.prefixes.holds(space.summary(s, server).log, c.prefix) {
 		return fmt.Sprintf("leader-completeness: server %d leads in term %d without entry %d of term %d, committed in term %d",
-			server+1, o.won, u.prefixes.lastIndex(c.prefix), u.prefixes.term(c.prefix), c.term)
+			server+1, o.won, space.prefixes.lastIndex(c.prefix), space.prefixes.term(c.prefix), c.term)
 	}
 	return ""
 }
 
 // checkCommit checks that what a leader commits extends what was committed before and
 // is on the disks of a quorum (§3.5).
-func (u *stateSpace) checkCommit(server int, o *outcome, s state) string {
-	applied := u.summary(s, server).applied
-	tip := u.commitment(s[u.commits]).prefix
-	index := u.prefixes.lastIndex(applied)
-	if index <= u.prefixes.lastIndex(tip) {
+func (space *stateSpace) checkCommit(server int, o *outcome, s state) string {
+	applied := space.summary(s, server).applied
+	tip := space.commitment(s[space.commits]).prefix
+	index := space.prefixes.lastIndex(applied)
+	if index <= space.prefixes.lastIndex(tip) {
 		return "" // checkLogs compares it
 	}
-	if !u.prefixes.holds(applied, tip) {
+	if !space.prefixes.holds(applied, tip) {
 		return fmt.Sprintf("commit-safety: server %d, leader of term %d, commits up to %d on another log than the one committed up to %d",
-			server+1, o.committed, index, u.prefixes.lastIndex(tip))
+			server+1, o.committed, index, space.prefixes.lastIndex(tip))
 	}
-	if !u.durableOnQuorum(s, o.quorum, applied) {
+	if !space.durableOnQuorum(s, o.quorum, applied) {
 		return fmt.Sprintf("durable-quorum: server %d, leader of term %d, commits %d, which is not on the disks of a quorum", server+1, o.committed, index)
 	}
-	for at := u.prefixes.lastIndex(tip) + 1; at <= index; at++ {
-		s[u.commits] = u.internCommit(s[u.commits], u.prefixes.upTo(applied, at), raft.Term(o.committed))
+	for at := space.prefixes.lastIndex(tip) + 1; at <= index; at++ {
+		s[space.commits] = space.internCommit(s[space.commits], space.prefixes.upTo(applied, at), raft.Term(o.committed))
 	}
 	return ""
 }
 
 // durableOnQuorum reports whether a prefix is on the disks of a majority of the voters and,
 // in a joint configuration, of the outgoing ones.
-func (u *stateSpace) durableOnQuorum(s state, c membership, log logPrefix) bool {
+func (space *stateSpace) durableOnQuorum(s state, c membership, log logPrefix) bool {
 	var set raft.MemberSet
-	for server := range u.nodes {
-		if u.prefixes.holds(u.summary(s, server).durableLog, log) {
+	for server := range space.nodes {
+		if space.prefixes.holds(space.summary(s, server).durableLog, log) {
 			set |= 1 << server
 		}
 	}
@@ -95,13 +95,13 @@ func majority(set, of raft.MemberSet) bool {
 // checkLogs checks that a server has applied what was committed and nothing else
 // (State Machine Safety, §3.6.3), and that its log matches all others (Log
 // Matching, §3.5).
-func (u *stateSpace) checkLogs(server int, s state) string {
-	m := u.summary(s, server)
-	if tip := u.commitment(s[u.commits]).prefix; !u.prefixes.holds(tip, m.applied) {
-		return fmt.Sprintf("state-machine-safety: server %d has applied %d entries, which are not the ones committed", server+1, u.prefixes.lastIndex(m.applied))
+func (space *stateSpace) checkLogs(server int, s state) string {
+	m := space.summary(s, server)
+	if tip := space.commitment(s[space.commits]).prefix; !space.prefixes.holds(tip, m.applied) {
+		return fmt.Sprintf("state-machine-safety: server %d has applied %d entries, which are not the ones committed", server+1, space.prefixes.lastIndex(m.applied))
 	}
-	for other := range u.nodes {
-		if !u.prefixes.match(m.log, u.summary(s, other).log) {
+	for other := range space.nodes {
+		if !space.prefixes.match(m.log, space.summary(s, other).log) {
 			return fmt.Sprintf("log-matching: servers %d and %d have an entry of the same index and term, but other logs before it", server+1, other+1)
 		}
 	}
@@ -110,13 +110,13 @@ func (u *stateSpace) checkLogs(server int, s state) string {
 
 // checkDurability checks that committed entries stay on the disks of a quorum. It is
 // skipped with membership changes, which change that quorum.
-func (u *stateSpace) checkDurability(s state) string {
-	if u.budgets[changes] > 0 {
+func (space *stateSpace) checkDurability(s state) string {
+	if space.budgets[changes] > 0 {
 		return ""
 	}
-	tip := u.commitment(s[u.commits]).prefix
-	if all := (membership{voters: 1<<u.nodes - 1}); !u.durableOnQuorum(s, all, tip) {
-		return fmt.Sprintf("commit-durability: what is committed up to %d is no longer on the disks of a quorum", u.prefixes.lastIndex(tip))
+	tip := space.commitment(s[space.commits]).prefix
+	if all := (membership{voters: 1<<space.nodes - 1}); !space.durableOnQuorum(s, all, tip) {
+		return fmt.Sprintf("commit-durability: what is committed up to %d is no longer on the disks of a quorum", space.prefixes.lastIndex(tip))
 	}
 	return ""
 }

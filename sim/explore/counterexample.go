@@ -15,37 +15,37 @@ type counterexample struct {
 	failure string
 }
 
-func newCounterexample(u *stateSpace, first state) *counterexample {
-	return &counterexample{stateSpace: u, at: append(state(nil), first...)}
+func newCounterexample(space *stateSpace, first state) *counterexample {
+	return &counterexample{stateSpace: space, at: append(state(nil), first...)}
 }
 
 // follow takes the first action whose canonical successor or violation is the wanted one.
-func (t *counterexample) follow(wanted func(into state, failure string) bool) {
-	into, canonical := make(state, t.width), make(state, t.width)
-	for _, a := range t.actions(t.at, nil) {
-		failure, happened := t.apply(t.at, &a, into)
+func (c *counterexample) follow(wanted func(into state, failure string) bool) {
+	into, canonical := make(state, c.width), make(state, c.width)
+	for _, a := range c.actions(c.at, nil) {
+		failure, happened := c.apply(c.at, &a, into)
 		copy(canonical, into)
 		if failure == "" {
-			t.canonical(canonical)
+			c.canonical(canonical)
 		}
 		if !happened || !wanted(canonical, failure) {
 			continue
 		}
-		t.take(&a, into, failure)
+		c.take(&a, into, failure)
 		return
 	}
 	panic("explore: cannot reconstruct the path to a visited state")
 }
 
 // take adds an action to the path.
-func (t *counterexample) take(a *action, into state, failure string) {
-	t.failure = failure
-	line := t.describeAction(a)
-	if server := int(a.server); failure == "" && t.at[server] != into[server] && a.makesStep() {
-		line += " → " + t.describe(into, server)
+func (c *counterexample) take(a *action, into state, failure string) {
+	c.failure = failure
+	line := c.describeAction(a)
+	if server := int(a.server); failure == "" && c.at[server] != into[server] && a.makesStep() {
+		line += " → " + c.describe(into, server)
 	}
-	t.path = append(t.path, line)
-	copy(t.at, into)
+	c.path = append(c.path, line)
+	copy(c.at, into)
 }
 
 // makesStep reports whether a server makes a step in the action.
@@ -54,14 +54,14 @@ func (a *action) makesStep() bool {
 }
 
 // describeAction formats an action.
-func (t *counterexample) describeAction(a *action) string {
+func (c *counterexample) describeAction(a *action) string {
 	server := fmt.Sprintf("server %d", a.server+1)
 	var text string
 	switch a.kind {
 	case localStep:
-		text = server + t.describeStep(a)
+		text = server + c.describeStep(a)
 	default:
-		p := t.packets.load(a.input)
+		p := c.packets.load(a.input)
 		text = fmt.Sprintf("server %d's %s", p.message.From.ID, p.describe())
 		text += [...]string{
 			deliverNext: " reaches ", deliverDelayed: " reaches, late or again, ", dropNext: " is lost on its way to ",
@@ -78,7 +78,7 @@ func (t *counterexample) describeAction(a *action) string {
 	return text
 }
 
-func (t *counterexample) describeStep(a *action) string {
+func (c *counterexample) describeStep(a *action) string {
 	switch a.call {
 	case electionDue:
 		return "'s election timer fires"

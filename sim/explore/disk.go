@@ -52,12 +52,12 @@ const (
 	chunkBytes    = 2 // so that every snapshot takes two messages
 )
 
-func (m *storedSnapshot) describe(into *raft.Snapshot) {
-	*into = raft.Snapshot{Index: m.index, Term: m.term, ConfigurationIndex: m.configurationIndex}
-	if m.index > 0 {
-		into.Digest, into.Size = uint64(m.state), snapshotBytes
+func (s *storedSnapshot) describe(into *raft.Snapshot) {
+	*into = raft.Snapshot{Index: s.index, Term: s.term, ConfigurationIndex: s.configurationIndex}
+	if s.index > 0 {
+		into.Digest, into.Size = uint64(s.state), snapshotBytes
 	}
-	m.configuration.expand(&into.Configuration)
+	s.configuration.expand(&into.Configuration)
 }
 
 // storedSnapshotOf converts a snapshot to its compact form.
@@ -120,15 +120,15 @@ type storage struct {
 }
 
 // Stored implements [raft.Storage].
-func (p *storage) Stored(into *raft.Stored) {
-	c := p.latest()
+func (s *storage) Stored(into *raft.Stored) {
+	c := s.latest()
 	into.HardState, into.Base, into.BaseTerm, into.Last = c.hard, c.base, c.baseTerm, c.last
 	into.Identity = raft.Identity{}
-	if p.cluster != 0 {
-		into.Identity = raft.Identity{Cluster: p.cluster, Self: p.self}
+	if s.cluster != 0 {
+		into.Identity = raft.Identity{Cluster: s.cluster, Self: s.self}
 	}
 	c.snapshot.describe(&into.Snapshot)
-	into.Written = p.durable + uint64(p.pending)
+	into.Written = s.durable + uint64(s.pending)
 }
 
 func (c *diskContents) at(index raft.Index) *storedEntry {
@@ -139,8 +139,8 @@ func (c *diskContents) at(index raft.Index) *storedEntry {
 }
 
 // Header implements [raft.Storage].
-func (p *storage) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
-	r := p.latest().at(index)
+func (s *storage) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, bool) {
+	r := s.latest().at(index)
 	if r == nil {
 		return 0, 0, 0, false
 	}
@@ -148,16 +148,16 @@ func (p *storage) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, b
 }
 
 // size is the bytes of data of an entry.
-func (r *storedEntry) size() uint32 {
-	if r.kind == raft.Command {
+func (e *storedEntry) size() uint32 {
+	if e.kind == raft.Command {
 		return 1
 	}
 	return 0
 }
 
 // Configuration implements [raft.Storage].
-func (p *storage) Configuration(index raft.Index, into *raft.Configuration) bool {
-	r := p.latest().at(index)
+func (s *storage) Configuration(index raft.Index, into *raft.Configuration) bool {
+	r := s.latest().at(index)
 	if r == nil || r.kind != raft.ConfigurationChange {
 		return false
 	}
@@ -166,14 +166,14 @@ func (p *storage) Configuration(index raft.Index, into *raft.Configuration) bool
 }
 
 // Entries implements [raft.Storage].
-func (p *storage) Entries(first, last raft.Index, _ uint32, into []raft.Entry) int {
-	c, count := p.latest(), 0
+func (s *storage) Entries(first, last raft.Index, _ uint32, into []raft.Entry) int {
+	c, count := s.latest(), 0
 	for index := first; index <= last && count < len(into); index++ {
 		r := c.at(index)
 		if r == nil || r.term != c.at(first).term {
 			break
 		}
-		r.entry(index, &into[count], &p.configurations[count])
+		r.entry(index, &into[count], &s.configurations[count])
 		count++
 		if r.kind == raft.ConfigurationChange {
 			break
@@ -191,13 +191,13 @@ var values = func() (v [256]byte) {
 }()
 
 // entry fills in the full entry.
-func (r *storedEntry) entry(index raft.Index, into *raft.Entry, configuration *raft.Configuration) {
-	*into = raft.Entry{Index: index, Term: r.term, Kind: r.kind}
-	switch r.kind {
+func (e *storedEntry) entry(index raft.Index, into *raft.Entry, configuration *raft.Configuration) {
+	*into = raft.Entry{Index: index, Term: e.term, Kind: e.kind}
+	switch e.kind {
 	case raft.Command:
-		into.Data = values[r.value : r.value+1]
+		into.Data = values[e.value : e.value+1]
 	case raft.ConfigurationChange:
-		r.configuration.expand(configuration)
+		e.configuration.expand(configuration)
 		into.Configuration = configuration
 	case raft.NoOp:
 	}
@@ -217,39 +217,39 @@ func storedEntryOf(e *raft.Entry) storedEntry {
 }
 
 // Chunk implements [raft.Storage].
-func (p *storage) Chunk(offset uint64, length uint32) []byte {
-	state := p.latest().snapshot.state
-	p.chunk = [snapshotBytes]byte{byte(state), byte(state >> 8), byte(state >> 16), byte(state >> 24)}
-	return p.chunk[offset : offset+uint64(length)]
+func (s *storage) Chunk(offset uint64, length uint32) []byte {
+	state := s.latest().snapshot.state
+	s.chunk = [snapshotBytes]byte{byte(state), byte(state >> 8), byte(state >> 16), byte(state >> 24)}
+	return s.chunk[offset : offset+uint64(length)]
 }
 
 // Intact implements [raft.Storage].
-func (p *storage) Intact(s *raft.Snapshot) bool {
-	staged := &p.latest().staged
-	return staged.index == s.Index && uint64(staged.received) == s.Size && uint64(staged.state) == s.Digest
+func (s *storage) Intact(snapshot *raft.Snapshot) bool {
+	staged := &s.latest().staged
+	return staged.index == snapshot.Index && uint64(staged.received) == snapshot.Size && uint64(staged.state) == snapshot.Digest
 }
 
 // Room implements [raft.Storage]: there is always enough.
-func (p *storage) Room() raft.Room { return raft.Room{Entries: 1 << 20, Bytes: 1 << 20} }
+func (s *storage) Room() raft.Room { return raft.Room{Entries: 1 << 20, Bytes: 1 << 20} }
 
 // Durable implements [raft.Storage].
-func (p *storage) Durable() (uint64, raft.Code) { return p.durable, raft.OK }
+func (s *storage) Durable() (uint64, raft.Code) { return s.durable, raft.OK }
 
 // Write implements [raft.Storage].
-func (p *storage) Write(w *raft.Write) {
-	if p.slow {
-		if p.pending+1 == versionsMax {
+func (s *storage) Write(w *raft.Write) {
+	if s.slow {
+		if s.pending+1 == versionsMax {
 			panic("explore: too many writes are on their way to the disk")
 		}
-		p.versions[p.pending+1] = p.versions[p.pending]
-		p.pending++
+		s.versions[s.pending+1] = s.versions[s.pending]
+		s.pending++
 	} else {
-		p.durable++
+		s.durable++
 	}
 	if w.Kind == raft.WriteIdentity {
-		p.cluster, p.self = w.Identity.Cluster, w.Identity.Self
+		s.cluster, s.self = w.Identity.Cluster, w.Identity.Self
 	}
-	p.latest().apply(w, p.prefixes)
+	s.latest().apply(w, s.prefixes)
 }
 
 // apply performs a write.

@@ -100,29 +100,29 @@ var fieldRanges = func() (all [fieldsMax]fieldRange) {
 }()
 
 // of returns the elements of a field.
-func (f *driverState) of(field int) []uint64 {
+func (d *driverState) of(field int) []uint64 {
 	p := fieldRanges[field]
-	return f[p.from : p.from+p.count]
+	return d[p.from : p.from+p.count]
 }
 
 // at is a field's first element.
-func (f *driverState) at(field int) *uint64 { return &f[fieldRanges[field].from] }
+func (d *driverState) at(field int) *uint64 { return &d[fieldRanges[field].from] }
 
 // element returns the address of a field's element, or nil. Appends in flight are
 // numbered within their peer's slot.
-func (f *driverState) element(field, element int) *uint64 {
+func (d *driverState) element(field, element int) *uint64 {
 	if element > 0xff {
 		element = element>>8*inflightMax + element&0xff
 	}
 	if p := &fieldRanges[field]; element < p.count {
-		return &f[p.from+element]
+		return &d[p.from+element]
 	}
 	return nil
 }
 
 // Visit implements [raft.Visitor] by saving each value.
-func (f *driverState) Visit(field, element int, value uint64) uint64 {
-	if at := f.element(field, element); at != nil {
+func (d *driverState) Visit(field, element int, value uint64) uint64 {
+	if at := d.element(field, element); at != nil {
 		*at = value
 	} else if value != 0 && fieldRanges[field].count != nodesMax && fieldRanges[field].count != nodesMax*inflightMax {
 		panic(fmt.Sprintf("explore: field %d has an element %d: add it to fieldRanges in sim/explore/driverstate.go", field, element))
@@ -134,8 +134,8 @@ func (f *driverState) Visit(field, element int, value uint64) uint64 {
 type stateLoader driverState
 
 // Visit implements [raft.Visitor].
-func (f *stateLoader) Visit(field, element int, _ uint64) uint64 {
-	if at := (*driverState)(f).element(field, element); at != nil {
+func (l *stateLoader) Visit(field, element int, _ uint64) uint64 {
+	if at := (*driverState)(l).element(field, element); at != nil {
 		return *at
 	}
 	return 0

@@ -10,12 +10,12 @@ import (
 )
 
 func TestADecodedServerIsTheOneThatWasEncoded(t *testing.T) {
-	u := explored(t, &Options{Nodes: 3, Elections: 1, Proposals: 1, Crashes: 1, Slow: 1})
-	for id := uint32(1); int(id) <= u.servers.items.length; id++ {
-		u.server.decode(u.servers.of(id))
-		u.server.normalize()
-		if again, fresh := u.servers.intern(u.server.encode()); fresh || again != id {
-			t.Fatalf("state %d of a server is another when it has been decoded and normalized: %s", id, u.server.describe())
+	space := explored(t, &Options{Nodes: 3, Elections: 1, Proposals: 1, Crashes: 1, Slow: 1})
+	for id := uint32(1); int(id) <= space.servers.items.length; id++ {
+		space.server.decode(space.servers.of(id))
+		space.server.normalize()
+		if again, fresh := space.servers.intern(space.server.encode()); fresh || again != id {
+			t.Fatalf("state %d of a server is another when it has been decoded and normalized: %s", id, space.server.describe())
 		}
 	}
 }
@@ -24,15 +24,15 @@ func TestADecodedServerIsTheOneThatWasEncoded(t *testing.T) {
 func explored(t *testing.T, o *Options) *stateSpace {
 	t.Helper()
 	o.Strategy = BreadthFirst
-	u, first, err := newStateSpace(o)
+	space, first, err := newStateSpace(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &limits{ctx: t.Context(), options: o, progress: func(uint64, uint64, int) {}}
-	if r := newSearch(u, g).run(first); r.Violation != nil {
+	l := &limits{ctx: t.Context(), options: o, progress: func(uint64, uint64, int) {}}
+	if r := newSearch(space, l).run(first); r.Violation != nil {
 		t.Fatal(r.Violation.What, r.Violation.Path)
 	}
-	return u
+	return space
 }
 
 func TestAFieldWithoutAPlaceIsNamed(t *testing.T) {

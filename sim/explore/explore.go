@@ -41,18 +41,18 @@ func Run(ctx context.Context, options *Options, progress Progress) (*Result, err
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	u, first, err := newStateSpace(o)
+	space, first, err := newStateSpace(o)
 	if err != nil {
 		return nil, err
 	}
 	if progress == nil {
 		progress = func(uint64, uint64, int) {}
 	}
-	g := &limits{ctx: ctx, options: o, start: time.Now(), progress: progress}
+	l := &limits{ctx: ctx, options: o, start: time.Now(), progress: progress}
 	if o.Strategy == BreadthFirst {
-		return newSearch(u, g).run(first), nil
+		return newSearch(space, l).run(first), nil
 	}
-	return newWalker(u, g, first).run(), nil
+	return newWalker(space, l, first).run(), nil
 }
 
 // limits ends an exploration that runs out of time or memory.
@@ -64,15 +64,15 @@ type limits struct {
 }
 
 // limitReached returns the limit that is reached, if one is.
-func (g *limits) limitReached(r *Result, bytes uint64) string {
+func (l *limits) limitReached(r *Result, bytes uint64) string {
 	r.Bytes = max(r.Bytes, bytes)
-	g.progress(r.Distinct, r.Generated, r.Depth)
+	l.progress(r.Distinct, r.Generated, r.Depth)
 	switch {
-	case g.ctx.Err() != nil:
+	case l.ctx.Err() != nil:
 		return "interrupted"
-	case g.options.Time > 0 && time.Since(g.start) >= g.options.Time:
+	case l.options.Time > 0 && time.Since(l.start) >= l.options.Time:
 		return "time"
-	case g.options.Memory > 0 && bytes >= g.options.Memory/4*3: // the largest table takes half as much again to grow
+	case l.options.Memory > 0 && bytes >= l.options.Memory/4*3: // the largest table takes half as much again to grow
 		return "memory"
 	}
 	return ""

@@ -76,60 +76,60 @@ type item struct {
 const arenaPiece = 1 << 18
 
 // intern returns the number of b, and whether it is new.
-func (n *interner) intern(b []byte) (uint32, bool) {
+func (in *interner) intern(b []byte) (uint32, bool) {
 	if len(b) == 0 {
 		return 0, false
 	}
-	if 3*n.items.length >= 2*len(n.table) {
-		n.grow()
+	if 3*in.items.length >= 2*len(in.table) {
+		in.grow()
 	}
 	hash := hashBytes(b)
-	mask := uint64(len(n.table) - 1)
+	mask := uint64(len(in.table) - 1)
 	for at := hash & mask; ; at = (at + 1) & mask {
-		id := n.table[at]
+		id := in.table[at]
 		if id == 0 {
-			n.items.push(item{hash, n.keep(b)})
-			n.table[at] = uint32(n.items.length)
-			return uint32(n.items.length), true
+			in.items.push(item{hash, in.keep(b)})
+			in.table[at] = uint32(in.items.length)
+			return uint32(in.items.length), true
 		}
-		if known := n.items.at(int(id - 1)); known.hash == hash && string(known.bytes) == string(b) {
+		if known := in.items.at(int(id - 1)); known.hash == hash && string(known.bytes) == string(b) {
 			return id, false
 		}
 	}
 }
 
 // of returns the bytes of a number.
-func (n *interner) of(id uint32) []byte {
+func (in *interner) of(id uint32) []byte {
 	if id == 0 {
 		return nil
 	}
-	return n.items.at(int(id - 1)).bytes
+	return in.items.at(int(id - 1)).bytes
 }
 
-func (n *interner) keep(b []byte) []byte {
-	if len(n.arena) < len(b) {
-		n.arena = make([]byte, max(arenaPiece, len(b)))
-		n.held += uint64(len(n.arena))
+func (in *interner) keep(b []byte) []byte {
+	if len(in.arena) < len(b) {
+		in.arena = make([]byte, max(arenaPiece, len(b)))
+		in.held += uint64(len(in.arena))
 	}
-	kept := n.arena[:len(b):len(b)]
-	n.arena = n.arena[len(b):]
+	kept := in.arena[:len(b):len(b)]
+	in.arena = in.arena[len(b):]
 	copy(kept, b)
 	return kept
 }
 
-func (n *interner) grow() {
-	n.table = make([]uint32, max(1024, 2*len(n.table)))
-	mask := uint64(len(n.table) - 1)
-	for id := 1; id <= n.items.length; id++ {
-		at := n.items.at(id-1).hash & mask
-		for n.table[at] != 0 {
+func (in *interner) grow() {
+	in.table = make([]uint32, max(1024, 2*len(in.table)))
+	mask := uint64(len(in.table) - 1)
+	for id := 1; id <= in.items.length; id++ {
+		at := in.items.at(id-1).hash & mask
+		for in.table[at] != 0 {
 			at = (at + 1) & mask
 		}
-		n.table[at] = uint32(id)
+		in.table[at] = uint32(id)
 	}
 }
 
-func (n *interner) bytes() uint64 { return 4*uint64(len(n.table)) + n.items.bytes() + n.held }
+func (in *interner) bytes() uint64 { return 4*uint64(len(in.table)) + in.items.bytes() + in.held }
 
 // An intMap maps words that are not zero to numbers that are not zero.
 type intMap struct {
@@ -138,39 +138,39 @@ type intMap struct {
 	count  int
 }
 
-func (l *intMap) get(key uint64) uint32 {
-	if l.count == 0 {
+func (m *intMap) get(key uint64) uint32 {
+	if m.count == 0 {
 		return 0
 	}
-	mask := uint64(len(l.keys) - 1)
+	mask := uint64(len(m.keys) - 1)
 	for at := mix(key, 0) & mask; ; at = (at + 1) & mask {
-		switch l.keys[at] {
+		switch m.keys[at] {
 		case key:
-			return l.values[at]
+			return m.values[at]
 		case 0:
 			return 0
 		}
 	}
 }
 
-func (l *intMap) put(key uint64, value uint32) {
-	if 3*l.count >= 2*len(l.keys) {
-		old := *l
-		size := max(1024, 2*len(l.keys))
-		l.keys, l.values, l.count = make([]uint64, size), make([]uint32, size), 0
+func (m *intMap) put(key uint64, value uint32) {
+	if 3*m.count >= 2*len(m.keys) {
+		old := *m
+		size := max(1024, 2*len(m.keys))
+		m.keys, m.values, m.count = make([]uint64, size), make([]uint32, size), 0
 		for i, k := range old.keys {
 			if k != 0 {
-				l.put(k, old.values[i])
+				m.put(k, old.values[i])
 			}
 		}
 	}
-	mask := uint64(len(l.keys) - 1)
+	mask := uint64(len(m.keys) - 1)
 	at := mix(key, 0) & mask
-	for l.keys[at] != 0 {
+	for m.keys[at] != 0 {
 		at = (at + 1) & mask
 	}
-	l.keys[at], l.values[at] = key, value
-	l.count++
+	m.keys[at], m.values[at] = key, value
+	m.count++
 }
 
-func (l *intMap) bytes() uint64 { return 12 * uint64(len(l.keys)) }
+func (m *intMap) bytes() uint64 { return 12 * uint64(len(m.keys)) }

@@ -24,64 +24,64 @@ type prefixNode struct {
 }
 
 // extend is the prefix with one more entry.
-func (c *logPrefixes) extend(before logPrefix, r *storedEntry) logPrefix {
+func (l *logPrefixes) extend(before logPrefix, e *storedEntry) logPrefix {
 	var key [24]byte
 	binary.LittleEndian.PutUint32(key[0:], uint32(before))
-	binary.LittleEndian.PutUint64(key[4:], uint64(r.term))
-	key[12], key[13] = byte(r.kind)+1, r.value
-	binary.LittleEndian.PutUint16(key[14:], uint16(r.configuration.voters))
-	binary.LittleEndian.PutUint16(key[16:], uint16(r.configuration.outgoing))
-	binary.LittleEndian.PutUint16(key[18:], uint16(r.configuration.learners))
-	id, fresh := c.known.intern(key[:])
+	binary.LittleEndian.PutUint64(key[4:], uint64(e.term))
+	key[12], key[13] = byte(e.kind)+1, e.value
+	binary.LittleEndian.PutUint16(key[14:], uint16(e.configuration.voters))
+	binary.LittleEndian.PutUint16(key[16:], uint16(e.configuration.outgoing))
+	binary.LittleEndian.PutUint16(key[18:], uint16(e.configuration.learners))
+	id, fresh := l.known.intern(key[:])
 	if fresh {
-		c.nodes.push(prefixNode{parent: before, index: c.lastIndex(before) + 1, entry: *r})
+		l.nodes.push(prefixNode{parent: before, index: l.lastIndex(before) + 1, entry: *e})
 	}
 	return logPrefix(id)
 }
 
-func (c *logPrefixes) of(a logPrefix) *prefixNode { return c.nodes.at(int(a - 1)) }
+func (l *logPrefixes) of(a logPrefix) *prefixNode { return l.nodes.at(int(a - 1)) }
 
 // lastIndex is the index of the prefix's last entry.
-func (c *logPrefixes) lastIndex(a logPrefix) uint32 {
+func (l *logPrefixes) lastIndex(a logPrefix) uint32 {
 	if a == 0 {
 		return 0
 	}
-	return c.of(a).index
+	return l.of(a).index
 }
 
 // term is the term of the prefix's last entry.
-func (c *logPrefixes) term(a logPrefix) raft.Term {
+func (l *logPrefixes) term(a logPrefix) raft.Term {
 	if a == 0 {
 		return 0
 	}
-	return c.of(a).entry.term
+	return l.of(a).entry.term
 }
 
 // upTo is the prefix up to an index, which must not be beyond its last.
-func (c *logPrefixes) upTo(a logPrefix, index uint32) logPrefix {
-	for c.lastIndex(a) > index {
-		a = c.of(a).parent
+func (l *logPrefixes) upTo(a logPrefix, index uint32) logPrefix {
+	for l.lastIndex(a) > index {
+		a = l.of(a).parent
 	}
 	return a
 }
 
 // holds reports whether a log holds a prefix.
-func (c *logPrefixes) holds(log, a logPrefix) bool {
-	return c.lastIndex(log) >= c.lastIndex(a) && c.upTo(log, c.lastIndex(a)) == a
+func (l *logPrefixes) holds(log, a logPrefix) bool {
+	return l.lastIndex(log) >= l.lastIndex(a) && l.upTo(log, l.lastIndex(a)) == a
 }
 
 // match reports whether two logs that have an entry of the same index and term
 // agree up to it (Log Matching, §3.5).
-func (c *logPrefixes) match(a, b logPrefix) bool {
-	index := min(c.lastIndex(a), c.lastIndex(b))
-	a, b = c.upTo(a, index), c.upTo(b, index)
+func (l *logPrefixes) match(a, b logPrefix) bool {
+	index := min(l.lastIndex(a), l.lastIndex(b))
+	a, b = l.upTo(a, index), l.upTo(b, index)
 	for a != b {
-		if c.of(a).entry.term == c.of(b).entry.term {
+		if l.of(a).entry.term == l.of(b).entry.term {
 			return false
 		}
-		a, b = c.of(a).parent, c.of(b).parent
+		a, b = l.of(a).parent, l.of(b).parent
 	}
 	return true
 }
 
-func (c *logPrefixes) bytes() uint64 { return c.known.bytes() + c.nodes.bytes() }
+func (l *logPrefixes) bytes() uint64 { return l.known.bytes() + l.nodes.bytes() }

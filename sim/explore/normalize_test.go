@@ -15,39 +15,39 @@ type rawServers struct {
 	scratch *server
 }
 
-func newRawServers(t *testing.T, u *stateSpace) *rawServers {
+func newRawServers(t *testing.T, space *stateSpace) *rawServers {
 	t.Helper()
-	w := &rawServers{stateSpace: u, links: make([][]uint32, u.width)}
-	w.packets.keepStamps = true
+	r := &rawServers{stateSpace: space, links: make([][]uint32, space.width)}
+	r.packets.keepStamps = true
 	another := func() *server {
-		s, _, err := newServer(&Options{Nodes: u.nodes}, &u.prefixes, &w.packets)
+		s, _, err := newServer(&Options{Nodes: space.nodes}, &space.prefixes, &r.packets)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return s
 	}
-	for slot := range u.nodes {
+	for slot := range space.nodes {
 		s := another()
-		s.bootstrap(slot, u.nodes)
-		w.servers = append(w.servers, s)
+		s.bootstrap(slot, space.nodes)
+		r.servers = append(r.servers, s)
 	}
-	w.scratch = another()
-	return w
+	r.scratch = another()
+	return r
 }
 
 // take has the raw servers do what an action does.
-func (w *rawServers) take(a *action) {
+func (r *rawServers) take(a *action) {
 	var packet uint32
-	link := &w.links[a.link]
+	link := &r.links[a.link]
 	switch a.kind {
 	case dropNext:
 		*link = (*link)[1:]
 		return
 	case duplicateNext:
-		w.links[w.delayed] = append(w.links[w.delayed], (*link)[0])
+		r.links[r.delayed] = append(r.links[r.delayed], (*link)[0])
 		return
 	case delayNext:
-		w.links[w.delayed] = append(w.links[w.delayed], (*link)[0])
+		r.links[r.delayed] = append(r.links[r.delayed], (*link)[0])
 		*link = (*link)[1:]
 		return
 	case deliverNext:
@@ -58,13 +58,13 @@ func (w *rawServers) take(a *action) {
 		packet = a.input
 	}
 	if a.lossy {
-		for from := range w.nodes {
+		for from := range r.nodes {
 			if from != int(a.server) {
-				w.links[w.link(from, int(a.server))] = nil
+				r.links[r.link(from, int(a.server))] = nil
 			}
 		}
 	}
-	server := w.servers[a.server]
+	server := r.servers[a.server]
 	server.save()
 	// A hint sets the timer so early that it would fire within other steps. The explorer decides when it fires.
 	if *server.fields.at(fieldSuccession) != 0 {
@@ -73,16 +73,16 @@ func (w *rawServers) take(a *action) {
 	}
 	server.execute(inputOf(a.call, packet, a.slowDisk))
 	for _, sent := range server.sent {
-		at := w.link(int(a.server), int(w.packets.routeOf(sent).to))
-		w.links[at] = append(w.links[at], sent)
+		at := r.link(int(a.server), int(r.packets.routeOf(sent).to))
+		r.links[at] = append(r.links[at], sent)
 	}
 }
 
 // normal is the number that a twin's state gets when it is normalized after all. Its
 // rounds may have begun at another number than the other's, which forgot them when it
 // last followed: it is given that.
-func (w *rawServers) normal(server int, round uint64) uint32 {
-	from, to := w.servers[server], w.scratch
+func (r *rawServers) normal(server int, round uint64) uint32 {
+	from, to := r.servers[server], r.scratch
 	to.disk, to.state = from.disk, from.state
 	from.save()
 	to.fields, to.held = from.fields, slices.Clone(from.held)
@@ -95,7 +95,7 @@ func (w *rawServers) normal(server int, round uint64) uint32 {
 	}
 	to.load()
 	to.normalize()
-	id, _ := w.stateSpace.servers.intern(to.encode())
+	id, _ := r.stateSpace.servers.intern(to.encode())
 	return id
 }
 
@@ -113,46 +113,46 @@ func TestNormalizingMakesNoDifference(t *testing.T) {
 		"snapshots": {Nodes: 3, Elections: 4, Proposals: 2, Heartbeats: 4, Snapshots: 2, Crashes: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			u, first, err := newStateSpace(o)
+			space, first, err := newStateSpace(o)
 			if err != nil {
 				t.Fatal(err)
 			}
 			r := random{state: 1}
 			steps := 0
 			for range 300 {
-				steps += walkWithRawServers(t, u, first, &r)
+				steps += walkWithRawServers(t, space, first, &r)
 			}
 			t.Logf("%d steps compared", steps)
 		})
 	}
 }
 
-func walkWithRawServers(t *testing.T, u *stateSpace, first state, r *random) (compared int) {
+func walkWithRawServers(t *testing.T, space *stateSpace, first state, r *random) (compared int) {
 	t.Helper()
-	w := newRawServers(t, u)
-	at, into := append(state(nil), first...), make(state, u.width)
-	told := newCounterexample(u, first)
+	w := newRawServers(t, space)
+	at, into := append(state(nil), first...), make(state, space.width)
+	told := newCounterexample(space, first)
 	for range 300 {
-		actions := u.actions(at, nil)
+		actions := space.actions(at, nil)
 		if len(actions) == 0 {
 			break
 		}
 		a := actions[r.below(len(actions))]
-		if _, happened := u.apply(at, &a, into); !happened {
+		if _, happened := space.apply(at, &a, into); !happened {
 			continue
 		}
 		told.take(&a, into, "")
 		w.take(&a)
 		at, into = into, at
-		for server := range u.nodes {
-			if compared >= u.nodes && server != int(a.server) && at[server] == into[server] {
+		for server := range space.nodes {
+			if compared >= space.nodes && server != int(a.server) && at[server] == into[server] {
 				continue // Neither twin has changed since the two were last compared.
 			}
-			u.server.decode(u.servers.of(at[server]))
-			round := *u.server.fields.at(fieldRound)
+			space.server.decode(space.servers.of(at[server]))
+			round := *space.server.fields.at(fieldRound)
 			if compared++; w.normal(server, round) != at[server] {
 				t.Fatalf("step %v makes %s of one server, and %s of its twin that was never normalized:\n%v",
-					a, u.describe(at, server), w.scratch.describe(), told.path)
+					a, space.describe(at, server), w.scratch.describe(), told.path)
 			}
 		}
 	}

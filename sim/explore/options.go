@@ -161,5 +161,5 @@ func budgetsOf(o *Options) (most [resources]int) {
 // budgetUse counts the use of each budget, in six bits each.
 type budgetUse uint64
 
-func (s budgetUse) of(r resource) int         { return int(s >> (6 * r) & 63) }
-func (s budgetUse) plus(r resource) budgetUse { return s + 1<<(6*r) }
+func (b budgetUse) of(r resource) int         { return int(b >> (6 * r) & 63) }
+func (b budgetUse) plus(r resource) budgetUse { return b + 1<<(6*r) }

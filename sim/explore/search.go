@@ -20,12 +20,12 @@ type search struct {
 // limitCheckInterval is the number of states between checks of the limits.
 const limitCheckInterval = 1 << 14
 
-func newSearch(u *stateSpace, g *limits) *search {
+func newSearch(space *stateSpace, l *limits) *search {
 	s := &search{
-		stateSpace: u, limits: g, into: make(state, u.width),
-		current: stateList{width: u.width}, next: stateList{width: u.width},
+		stateSpace: space, limits: l, into: make(state, space.width),
+		current: stateList{width: space.width}, next: stateList{width: space.width},
 	}
-	s.batch.states = stateList{width: u.width}
+	s.batch.states = stateList{width: space.width}
 	for range batchMax {
 		s.batch.states.push(s.into)
 	}
@@ -107,9 +107,9 @@ func (s *search) flush() {
 }
 
 // canonical applies symmetry reduction, if it is on.
-func (u *stateSpace) canonical(s state) {
-	if u.renaming != nil {
-		u.renaming.canonical(s)
+func (space *stateSpace) canonical(s state) {
+	if space.renaming != nil {
+		space.renaming.canonical(s)
 	}
 }
 
@@ -146,31 +146,31 @@ type stateList struct {
 
 const stateListChunk = 1 << 12
 
-func (r *stateList) at(i int) state {
-	from := i % stateListChunk * r.width
-	return r.chunks[i/stateListChunk][from : from+r.width : from+r.width]
+func (l *stateList) at(i int) state {
+	from := i % stateListChunk * l.width
+	return l.chunks[i/stateListChunk][from : from+l.width : from+l.width]
 }
 
-func (r *stateList) push(s state) {
-	if r.length == len(r.chunks)*stateListChunk {
-		if last := len(r.spare) - 1; last >= 0 {
-			r.chunks, r.spare = append(r.chunks, r.spare[last]), r.spare[:last]
+func (l *stateList) push(s state) {
+	if l.length == len(l.chunks)*stateListChunk {
+		if last := len(l.spare) - 1; last >= 0 {
+			l.chunks, l.spare = append(l.chunks, l.spare[last]), l.spare[:last]
 		} else {
-			r.chunks = append(r.chunks, make([]uint32, stateListChunk*r.width))
+			l.chunks = append(l.chunks, make([]uint32, stateListChunk*l.width))
 		}
 	}
-	r.length++
-	copy(r.at(r.length-1), s)
+	l.length++
+	copy(l.at(l.length-1), s)
 }
 
 // reuse takes over memory of another list whose states have been read up to a position.
-func (r *stateList) reuse(other *stateList, read int) {
+func (l *stateList) reuse(other *stateList, read int) {
 	if read%stateListChunk == stateListChunk-1 || read == other.length-1 {
-		r.spare = append(r.spare, other.chunks[read/stateListChunk])
+		l.spare = append(l.spare, other.chunks[read/stateListChunk])
 		other.chunks[read/stateListChunk] = nil
 	}
 }
 
-func (r *stateList) bytes() uint64 {
-	return 4 * uint64(len(r.chunks)+len(r.spare)) * stateListChunk * uint64(r.width)
+func (l *stateList) bytes() uint64 {
+	return 4 * uint64(len(l.chunks)+len(l.spare)) * stateListChunk * uint64(l.width)
 }

@@ -33,7 +33,7 @@ func (w *walker) without(path []action, size int, rule string) []action {
 
 // replay takes those actions of a path that are enabled, and records them in t unless it
 // is nil. It returns the actions taken, and whether the rule was violated.
-func (w *walker) replay(path []action, rule string, t *counterexample) (taken []action, broken bool) {
+func (w *walker) replay(path []action, rule string, c *counterexample) (taken []action, broken bool) {
 	at, into := append(state(nil), w.first...), make(state, w.width)
 	for i := range path {
 		a := w.matchingAction(at, &path[i])
@@ -45,8 +45,8 @@ func (w *walker) replay(path []action, rule string, t *counterexample) (taken []
 			continue
 		}
 		taken = append(taken, *a)
-		if t != nil {
-			t.take(a, into, failure)
+		if c != nil {
+			c.take(a, into, failure)
 		}
 		if failure != "" {
 			return taken, strings.HasPrefix(failure, rule+": ")

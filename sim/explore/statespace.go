@@ -92,30 +92,30 @@ type stateSpace struct {
 
 // newStateSpace returns a new state space and its initial state.
 func newStateSpace(o *Options) (*stateSpace, state, error) {
-	u := &stateSpace{stateLayout: layoutOf(o.Nodes)}
-	u.budgets = budgetsOf(o)
-	u.commitments.push(commit{})
-	server, first, err := newServer(o, &u.prefixes, &u.packets)
+	space := &stateSpace{stateLayout: layoutOf(o.Nodes)}
+	space.budgets = budgetsOf(o)
+	space.commitments.push(commit{})
+	server, first, err := newServer(o, &space.prefixes, &space.packets)
 	if err != nil {
 		return nil, nil, err
 	}
-	u.server = server
-	initial := make(state, u.width)
+	space.server = server
+	initial := make(state, space.width)
 	for i := range first {
 		server.decode(first[i])
-		initial[i] = u.internServer()
+		initial[i] = space.internServer()
 	}
 	if o.Symmetry {
-		u.renaming = newIDPermutation(u)
+		space.renaming = newIDPermutation(space)
 	}
-	return u, initial, nil
+	return space, initial, nil
 }
 
 // internServer returns the ID of the loaded server's state.
-func (u *stateSpace) internServer() uint32 {
-	id, fresh := u.servers.intern(u.server.encode())
+func (space *stateSpace) internServer() uint32 {
+	id, fresh := space.servers.intern(space.server.encode())
 	if fresh {
-		u.summaries.push(u.server.summarize())
+		space.summaries.push(space.server.summarize())
 	}
 	return id
 }
@@ -144,63 +144,63 @@ func (s *server) summarize() serverSummary {
 	return m
 }
 
-func (u *stateSpace) summary(s state, server int) *serverSummary {
-	return u.summaries.at(int(s[server] - 1))
+func (space *stateSpace) summary(s state, server int) *serverSummary {
+	return space.summaries.at(int(s[server] - 1))
 }
 
 // step returns the outcome of an input to a server in a state. Outcomes are memoized.
-func (u *stateSpace) step(id uint32, in input) *outcome {
+func (space *stateSpace) step(id uint32, in input) *outcome {
 	key := uint64(id)<<32 | uint64(in)
-	if known := u.steps.get(key); known != 0 {
-		return u.outcomes.at(int(known - 1))
+	if known := space.steps.get(key); known != 0 {
+		return space.outcomes.at(int(known - 1))
 	}
-	u.server.decode(u.servers.of(id))
-	u.server.step(in)
-	e := &u.server.event
+	space.server.decode(space.servers.of(id))
+	space.server.step(in)
+	e := &space.server.event
 	o := outcome{
-		next: id, first: uint32(u.sent.length), count: uint16(len(u.server.sent)),
+		next: id, first: uint32(space.sent.length), count: uint16(len(space.server.sent)),
 		won: uint8(e.won), committed: uint8(e.committed), quorum: e.quorum,
 	}
-	for _, packet := range u.server.sent {
-		u.sent.push(packet)
+	for _, packet := range space.server.sent {
+		space.sent.push(packet)
 	}
 	if e.failure != "" {
-		u.failures = append(u.failures, e.failure)
-		o.failure = uint32(len(u.failures))
+		space.failures = append(space.failures, e.failure)
+		o.failure = uint32(len(space.failures))
 	} else {
-		o.next = u.internServer()
+		o.next = space.internServer()
 	}
-	u.outcomes.push(o)
-	u.steps.put(key, uint32(u.outcomes.length))
-	return u.outcomes.at(u.outcomes.length - 1)
+	space.outcomes.push(o)
+	space.steps.put(key, uint32(space.outcomes.length))
+	return space.outcomes.at(space.outcomes.length - 1)
 }
 
 // internCommit returns the ID of a commit that follows another.
-func (u *stateSpace) internCommit(before uint32, c logPrefix, in raft.Term) uint32 {
+func (space *stateSpace) internCommit(before uint32, c logPrefix, in raft.Term) uint32 {
 	key := uint64(before)<<40 | uint64(c)<<8 | uint64(in)
-	if known := u.successors.get(key); known != 0 {
+	if known := space.successors.get(key); known != 0 {
 		return known
 	}
-	u.commitments.push(commit{before, c, in})
-	id := uint32(u.commitments.length - 1)
-	u.successors.put(key, id)
+	space.commitments.push(commit{before, c, in})
+	id := uint32(space.commitments.length - 1)
+	space.successors.put(key, id)
 	return id
 }
 
-func (u *stateSpace) commitment(id uint32) *commit { return u.commitments.at(int(id)) }
+func (space *stateSpace) commitment(id uint32) *commit { return space.commitments.at(int(id)) }
 
 // bytes is the memory that the state space takes.
-func (u *stateSpace) bytes() uint64 {
-	total := u.servers.bytes() + u.summaries.bytes() + u.packets.bytes() + u.queues.bytes() + u.prefixes.bytes() +
-		u.steps.bytes() + u.outcomes.bytes() + u.sent.bytes() + u.successors.bytes() + u.commitments.bytes()
-	if u.renaming != nil {
-		total += u.renaming.bytes()
+func (space *stateSpace) bytes() uint64 {
+	total := space.servers.bytes() + space.summaries.bytes() + space.packets.bytes() + space.queues.bytes() + space.prefixes.bytes() +
+		space.steps.bytes() + space.outcomes.bytes() + space.sent.bytes() + space.successors.bytes() + space.commitments.bytes()
+	if space.renaming != nil {
+		total += space.renaming.bytes()
 	}
 	return total
 }
 
 // describe formats a server's state.
-func (u *stateSpace) describe(s state, server int) string {
-	u.server.decode(u.servers.of(s[server]))
-	return fmt.Sprintf("server %d: %s", server+1, u.server.describe())
+func (space *stateSpace) describe(s state, server int) string {
+	space.server.decode(space.servers.of(s[server]))
+	return fmt.Sprintf("server %d: %s", server+1, space.server.describe())
 }

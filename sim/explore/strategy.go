@@ -159,12 +159,12 @@ func (c *coverage) arrived(w *walker) {
 }
 
 // coverageHash hashes a state without server IDs, command values and packets.
-func (u *stateSpace) coverageHash(s state) uint64 {
+func (space *stateSpace) coverageHash(s state) uint64 {
 	sum := uint64(0)
-	for server := range u.nodes {
-		m := u.summary(s, server)
-		sum += mix(uint64(m.role)<<32|uint64(u.prefixes.term(m.log))<<16|uint64(u.prefixes.lastIndex(m.log)),
-			uint64(u.prefixes.lastIndex(m.applied))<<16|uint64(u.prefixes.lastIndex(m.durableLog))<<8|uint64(m.pending)+1)
+	for server := range space.nodes {
+		m := space.summary(s, server)
+		sum += mix(uint64(m.role)<<32|uint64(space.prefixes.term(m.log))<<16|uint64(space.prefixes.lastIndex(m.log)),
+			uint64(space.prefixes.lastIndex(m.applied))<<16|uint64(space.prefixes.lastIndex(m.durableLog))<<8|uint64(m.pending)+1)
 	}
 	return sum
 }

@@ -10,7 +10,7 @@ import (
 // have successors that differ only in IDs, provided that no server's behaviour depends on
 // them. symmetry_test.go checks that step by step.
 type idPermutation struct {
-	u         *stateSpace
+	space     *stateSpace
 	orders    [][]uint8 // all permutations: the new name of each server, from 0
 	servers   []slab[uint32]
 	packets   []slab[uint32]
@@ -19,13 +19,13 @@ type idPermutation struct {
 	best      state
 }
 
-func newIDPermutation(u *stateSpace) *idPermutation {
-	r := &idPermutation{u: u, candidate: make(state, u.width), best: make(state, u.width)}
-	permute(make([]uint8, 0, u.nodes), u.nodes, &r.orders)
-	r.servers = make([]slab[uint32], len(r.orders))
-	r.packets = make([]slab[uint32], len(r.orders))
-	r.queues = make([]slab[uint32], len(r.orders))
-	return r
+func newIDPermutation(space *stateSpace) *idPermutation {
+	p := &idPermutation{space: space, candidate: make(state, space.width), best: make(state, space.width)}
+	permute(make([]uint8, 0, space.nodes), space.nodes, &p.orders)
+	p.servers = make([]slab[uint32], len(p.orders))
+	p.packets = make([]slab[uint32], len(p.orders))
+	p.queues = make([]slab[uint32], len(p.orders))
+	return p
 }
 
 // permute lists all permutations that begin with some numbers; first the one that
@@ -44,24 +44,24 @@ func permute(begin []uint8, n int, into *[][]uint8) {
 
 // canonical renames a state's servers so that all states that differ only in IDs become
 // equal. It only tries permutations that sort the servers by their ID-independent hashes.
-func (r *idPermutation) canonical(s state) {
-	n := r.u.nodes
+func (p *idPermutation) canonical(s state) {
+	n := p.space.nodes
 	var hashes [nodesMax]uint32
 	for i := range n {
-		hashes[i] = r.u.summary(s, i).hash
+		hashes[i] = p.space.summary(s, i).hash
 	}
 	found := false
-	for o, order := range r.orders {
+	for o, order := range p.orders {
 		if !sortsHashes(order, hashes[:n]) {
 			continue
 		}
-		r.rename(s, o, r.candidate)
-		if !found || slices.Compare(r.candidate, r.best) < 0 {
+		p.rename(s, o, p.candidate)
+		if !found || slices.Compare(p.candidate, p.best) < 0 {
 			found = true
-			r.candidate, r.best = r.best, r.candidate
+			p.candidate, p.best = p.best, p.candidate
 		}
 	}
-	copy(s, r.best)
+	copy(s, p.best)
 }
 
 // sortsHashes reports whether the hashes ascend when each goes to its new place.
@@ -74,28 +74,28 @@ func sortsHashes(order []uint8, hashes []uint32) bool {
 }
 
 // rename writes a state with permuted IDs into another.
-func (r *idPermutation) rename(s state, o int, into state) {
-	u, order := r.u, r.orders[o]
+func (p *idPermutation) rename(s state, o int, into state) {
+	space, order := p.space, p.orders[o]
 	copy(into, s)
 	if o == 0 {
 		return
 	}
 	for i, to := range order {
-		into[to] = r.server(o, s[i])
+		into[to] = p.server(o, s[i])
 		for j, other := range order {
 			if i != j {
-				into[u.link(int(to), int(other))] = uint32(r.queue(o, queue(s[u.link(i, j)]), false))
+				into[space.link(int(to), int(other))] = uint32(p.queue(o, queue(s[space.link(i, j)]), false))
 			}
 		}
 	}
-	into[u.delayed] = uint32(r.queue(o, queue(s[u.delayed]), true))
-	leaders, renamed := s.wide(u.leaders), uint64(0)
+	into[space.delayed] = uint32(p.queue(o, queue(s[space.delayed]), true))
+	leaders, renamed := s.wide(space.leaders), uint64(0)
 	for shift := 0; leaders>>shift != 0; shift += 3 {
 		if leader := leaders >> shift & 7; leader != 0 {
 			renamed |= uint64(order[leader-1]+1) << shift
 		}
 	}
-	into.setWide(u.leaders, renamed)
+	into.setWide(space.leaders, renamed)
 }
 
 // memo returns the cached result for an ID, and calls compute if there is none.
@@ -112,41 +112,41 @@ func memo(known *slab[uint32], id uint32, compute func() uint32) uint32 {
 }
 
 // server is a server's state with permuted IDs.
-func (r *idPermutation) server(o int, id uint32) uint32 {
-	return memo(&r.servers[o], id, func() uint32 {
-		s := r.u.server
-		s.decode(r.u.servers.of(id))
-		s.rename(r.orders[o])
-		return r.u.internServer()
+func (p *idPermutation) server(o int, id uint32) uint32 {
+	return memo(&p.servers[o], id, func() uint32 {
+		s := p.space.server
+		s.decode(p.space.servers.of(id))
+		s.rename(p.orders[o])
+		return p.space.internServer()
 	})
 }
 
 // queue is a link's content with permuted IDs; a bag is sorted again.
-func (r *idPermutation) queue(o int, q queue, bag bool) queue {
+func (p *idPermutation) queue(o int, q queue, bag bool) queue {
 	if q == 0 {
 		return 0
 	}
 	if bag {
-		c := *r.u.queues.of(q)
-		return r.u.queues.put(r.queue(o, c.rest, true), r.packet(o, c.first))
+		c := *p.space.queues.of(q)
+		return p.space.queues.put(p.queue(o, c.rest, true), p.packet(o, c.first))
 	}
-	return queue(memo(&r.queues[o], uint32(q), func() uint32 {
-		c := *r.u.queues.of(q)
-		return uint32(r.u.queues.cons(r.packet(o, c.first), r.queue(o, c.rest, false)))
+	return queue(memo(&p.queues[o], uint32(q), func() uint32 {
+		c := *p.space.queues.of(q)
+		return uint32(p.space.queues.cons(p.packet(o, c.first), p.queue(o, c.rest, false)))
 	}))
 }
 
 // packet is a packet with permuted IDs.
-func (r *idPermutation) packet(o int, id uint32) uint32 {
-	return memo(&r.packets[o], id, func() uint32 {
-		p := r.u.packets.load(id)
-		order := r.orders[o]
-		p.message.From, p.message.To = renamed(p.message.From, order), renamed(p.message.To, order)
-		for i := range p.entries[:p.count] {
-			p.entries[i].configuration.rename(order)
+func (p *idPermutation) packet(o int, id uint32) uint32 {
+	return memo(&p.packets[o], id, func() uint32 {
+		loaded := p.space.packets.load(id)
+		order := p.orders[o]
+		loaded.message.From, loaded.message.To = renamed(loaded.message.From, order), renamed(loaded.message.To, order)
+		for i := range loaded.entries[:loaded.count] {
+			loaded.entries[i].configuration.rename(order)
 		}
-		p.snapshot.configuration.rename(order)
-		return r.u.packets.add()
+		loaded.snapshot.configuration.rename(order)
+		return p.space.packets.add()
 	})
 }
 
@@ -194,9 +194,9 @@ func (s *server) rename(order []uint8) {
 }
 
 // rename moves what belongs to slots, and gives members and sets of slots other names.
-func (f *driverState) rename(order []uint8) {
+func (d *driverState) rename(order []uint8) {
 	for i, field := range fieldsBySlot {
-		elements := f.of(field)
+		elements := d.of(field)
 		each := len(elements) / nodesMax
 		old := slices.Clone(elements)
 		for slot, to := range order {
@@ -206,10 +206,10 @@ func (f *driverState) rename(order []uint8) {
 			renameMembers(elements, order)
 		}
 	}
-	renameMembers(f[fieldRanges[fieldsMember[0]].from:fieldRanges[fieldsMember[1]+1].from], order)
+	renameMembers(d[fieldRanges[fieldsMember[0]].from:fieldRanges[fieldsMember[1]+1].from], order)
 	for _, fields := range fieldsSlots {
 		for field := fields[0]; field <= fields[1]; field++ {
-			*f.at(field) = uint64(renamedSlots(raft.MemberSet(*f.at(field)), order))
+			*d.at(field) = uint64(renamedSlots(raft.MemberSet(*d.at(field)), order))
 		}
 	}
 }
@@ -223,10 +223,10 @@ func renameMembers(members []uint64, order []uint8) {
 	}
 }
 
-func (r *idPermutation) bytes() uint64 {
+func (p *idPermutation) bytes() uint64 {
 	total := uint64(0)
-	for o := range r.orders {
-		total += r.servers[o].bytes() + r.packets[o].bytes() + r.queues[o].bytes()
+	for o := range p.orders {
+		total += p.servers[o].bytes() + p.packets[o].bytes() + p.queues[o].bytes()
 	}
 	return total
 }

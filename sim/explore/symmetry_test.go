@@ -16,13 +16,13 @@ func TestEveryStepIsTheSameUnderOtherNames(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o.Symmetry = true
-			u := explored(t, o)
-			made := maps.Clone(allSteps(u))
+			space := explored(t, o)
+			made := maps.Clone(allSteps(space))
 			compared := 0
 			for key := range made {
 				id, in := uint32(key>>32), input(key)
-				for order := range u.renaming.orders {
-					compareStep(t, u, id, in, order)
+				for order := range space.renaming.orders {
+					compareStep(t, space, id, in, order)
 					compared++
 				}
 			}
@@ -31,9 +31,9 @@ func TestEveryStepIsTheSameUnderOtherNames(t *testing.T) {
 	}
 }
 
-func allSteps(u *stateSpace) map[uint64]bool {
+func allSteps(space *stateSpace) map[uint64]bool {
 	made := map[uint64]bool{}
-	for _, key := range u.steps.keys {
+	for _, key := range space.steps.keys {
 		if key != 0 {
 			made[key] = true
 		}
@@ -41,22 +41,22 @@ func allSteps(u *stateSpace) map[uint64]bool {
 	return made
 }
 
-func compareStep(t *testing.T, u *stateSpace, id uint32, in input, order int) {
+func compareStep(t *testing.T, space *stateSpace, id uint32, in input, order int) {
 	t.Helper()
-	r := u.renaming
+	r := space.renaming
 	renamed := in
 	if in.call() == receive || in.call() == receiveLate {
 		renamed = inputOf(in.call(), r.packet(order, in.argument()), in.slowDisk())
 	}
-	one, other := *u.step(id, in), *u.step(r.server(order, id), renamed)
+	one, other := *space.step(id, in), *space.step(r.server(order, id), renamed)
 	if one.won != other.won || one.committed != other.committed || one.count != other.count || r.server(order, one.next) != other.next {
-		u.server.decode(u.servers.of(id))
-		t.Fatalf("step %d(%d) of a server is another under the names %v: %s", in.call(), in.argument(), r.orders[order], u.server.describe())
+		space.server.decode(space.servers.of(id))
+		t.Fatalf("step %d(%d) of a server is another under the names %v: %s", in.call(), in.argument(), r.orders[order], space.server.describe())
 	}
 	sent := map[uint32]int{}
 	for i := range int(one.count) {
-		sent[r.packet(order, *u.sent.at(int(one.first) + i))]++
-		sent[*u.sent.at(int(other.first) + i)]--
+		sent[r.packet(order, *space.sent.at(int(one.first) + i))]++
+		sent[*space.sent.at(int(other.first) + i)]--
 	}
 	for _, count := range sent {
 		if count != 0 {
@@ -101,14 +101,14 @@ type visits struct {
 func visit(t *testing.T, o *Options) *visits {
 	t.Helper()
 	o.Strategy = BreadthFirst
-	u, first, err := newStateSpace(o)
+	space, first, err := newStateSpace(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := &visits{stateSpace: u, all: stateList{width: u.width}}
+	v := &visits{stateSpace: space, all: stateList{width: space.width}}
 	var known visited
 	note := func(s state) {
-		u.canonical(s)
+		space.canonical(s)
 		low, high := fingerprint(s)
 		if known.add(visitedState{low: low, high: high}) {
 			v.all.push(s)
@@ -118,8 +118,8 @@ func visit(t *testing.T, o *Options) *visits {
 	note(into)
 	for i := 0; i < v.all.length; i++ {
 		from := v.all.at(i)
-		for _, a := range u.actions(from, nil) {
-			failure, happened := u.apply(from, &a, into)
+		for _, a := range space.actions(from, nil) {
+			failure, happened := space.apply(from, &a, into)
 			if failure != "" {
 				t.Fatal(failure)
 			}

@@ -27,12 +27,12 @@ type walkStrategy interface {
 	arrived(w *walker)
 }
 
-func newWalker(u *stateSpace, g *limits, first state) *walker {
+func newWalker(space *stateSpace, l *limits, first state) *walker {
 	w := &walker{
-		stateSpace: u, limits: g, first: first, random: random{g.options.Seed},
-		at: make(state, u.width), into: make(state, u.width),
+		stateSpace: space, limits: l, first: first, random: random{l.options.Seed},
+		at: make(state, space.width), into: make(state, space.width),
 	}
-	switch g.options.Strategy {
+	switch l.options.Strategy {
 	case Swarm:
 		w.strategy = &swarm{}
 	case Priorities:
