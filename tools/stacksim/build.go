@@ -17,10 +17,10 @@ import (
 // workerPackage is the program that runs one plan.
 const workerPackage = "./tools/stacksim/internal/worker"
 
-// A builder builds the worker with Go's edited runtime.
+// A builder compiles the worker with the patched Go runtime of package overlay.
 type builder struct {
 	*seeded.Builder
-	directory string // temporary, for all outputs
+	directory string // All build outputs go into this temporary directory.
 	goroot    string
 	goVersion string
 }
@@ -48,14 +48,15 @@ func newBuilder(ctx context.Context, directory string) (*builder, error) {
 		return nil, fmt.Errorf("go env: %w", err)
 	}
 	b.goroot = found.GOROOT
-	b.goVersion, _, _ = strings.Cut(found.GOVERSION, " ") // experiments may follow
+	b.goVersion, _, _ = strings.Cut(found.GOVERSION, " ") // A list of Go experiments may follow the version.
 	if strings.HasPrefix(found.GOROOT, found.GOMODCACHE) {
 		return b, b.linkToolchain()
 	}
 	return b, nil
 }
 
-// linkToolchain gives Go another path. GOTOOLCHAIN puts it into the module cache, where overlays don't apply.
+// linkToolchain makes the toolchain available through a symbolic link. GOTOOLCHAIN downloads a toolchain into the module cache, and
+// the go command refuses to apply overlays to files in that cache.
 func (b *builder) linkToolchain() error {
 	link := filepath.Join(b.directory, "go")
 	if err := os.Symlink(b.goroot, link); err != nil {
@@ -66,7 +67,7 @@ func (b *builder) linkToolchain() error {
 	return nil
 }
 
-// build returns the path of the worker. The diff, unless empty, names a file with changes to the repository.
+// build compiles the worker and returns its path. Unless diff is empty, it names a patch to apply to copies of the source files.
 func (b *builder) build(ctx context.Context, diff string) (string, error) {
 	files, err := overlay.Files(b.goroot, b.goVersion)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// timeOf returns the time with which a line of a run's log begins. Those of stack traces have none.
+// timeOf parses the timestamp at the start of a line of a run's log. The lines of stack traces have no timestamp.
 func timeOf(line string) (at time.Duration, known bool) {
 	seconds, _, _ := strings.Cut(strings.TrimLeft(line, " "), " ")
 	at, err := time.ParseDuration(seconds + "s")
@@ -21,7 +21,7 @@ func lastTime(log string) (last time.Duration) {
 	return last
 }
 
-// commonLines returns the lines with which two logs both begin.
+// commonLines returns the longest common prefix of two logs, in whole lines.
 func commonLines(a, b string) string {
 	length := 0
 	for line := range strings.Lines(a) {
@@ -33,14 +33,14 @@ func commonLines(a, b string) string {
 	return a[:length]
 }
 
-// excerpt returns the last lines of a log up to a time, and the beginning of any stack traces.
+// excerpt returns the last lines that were logged up to the given time, followed by the first lines of any stack traces.
 func excerpt(log string, until time.Duration) string {
 	const linesMax = 60
 	var before, stacks []string
 	for line := range strings.Lines(log) {
 		if at, known := timeOf(line); !known {
 			stacks = append(stacks, line)
-		} else if at <= until+time.Microsecond { // the log rounds
+		} else if at <= until+time.Microsecond { // The log rounds times to microseconds.
 			before = append(before, line)
 		}
 	}

@@ -1,17 +1,17 @@
-// Command stacksim runs the real server, service, client and operators' procedures from a seed, under faults, and
-// checks what the clients see. docs/internals/stacksim.md describes its use.
+// Command stacksim is the deterministic simulator of the full stack. It runs the real server, service, client and operator
+// commands under faults that are drawn from a seed, and checks invariants. docs/internals/stacksim.md describes its use.
 //
-// This package builds a worker, hands it plans, and reports. The packages in internal are:
+// This package builds a worker binary, runs one worker process for each seed, and reports the results. The internal packages are:
 //
-//	overlay     the edits that make Go's runtime deterministic
-//	instrument  the sites and tiny limits that are added to copies of the product's files
-//	seeded      that runtime and those sites, as the others use it
-//	plan        a run as data, drawn from a seed
-//	world       machines, processes and the merged log
-//	faults      what each fault does, and the operator
-//	workload    callers and watchers
-//	model       what the service promises, against which each step is checked
-//	result      the rules, the exemptions, and the outcome of a run
+//	overlay     the patches that make Go's runtime deterministic
+//	instrument  the injection points (sites) and reduced limits that are added to copies of the product's files
+//	seeded      the API through which the other packages control the patched runtime and the sites
+//	plan        the description of a run (cluster, load and faults), drawn from a seed
+//	world       the simulated machines, their server processes, and the merged log
+//	faults      the implementation of each fault, and the simulated operator
+//	workload    the simulated clients
+//	model       the reference implementation of the service, against which each step is checked
+//	result      the invariants (rules), their exemptions, and the outcome of a run
 //	worker      the program that runs one plan
 package main
 
@@ -34,13 +34,13 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// The exit codes, beside kong's for bad usage.
+// These are the exit codes. Package kong has its own code for usage errors.
 const (
-	exitFailed = 1 // a seed has broken a rule, or no seed has evaluated one
-	exitBroken = 3 // the simulator could not be built, or was interrupted
+	exitFailed = 1 // A seed violated an invariant, an invariant was never evaluated, or the diagnoses scored too low.
+	exitBroken = 3 // The simulator could not be built or run, or was interrupted.
 )
 
-// options is the command line.
+// options holds the command-line flags.
 type options struct {
 	Seeds     seeds         `default:"1-100" placeholder:"A-B" help:"Seed, or range of seeds (${default})."`
 	With      []plan.Kind   `placeholder:"KIND" help:"Run only the seeds that have one of these kinds of fault, or 'access' rules."`
@@ -64,7 +64,7 @@ type options struct {
 	Unreached bool          `help:"List the guards of which the seeds have not reached both outcomes."`
 	JSON      bool          `help:"Print a JSON object for each failed seed, and then the summary."`
 
-	goVersion string // that builds the worker
+	goVersion string // goVersion is the version of Go that builds the worker.
 }
 
 type seeds struct{ first, last uint64 }
@@ -77,7 +77,7 @@ func (s *seeds) UnmarshalText(text []byte) (err error) {
 	return nil
 }
 
-// Validate is called by kong.
+// Validate rejects invalid combinations of flags. Package kong calls it after parsing.
 func (o *options) Validate() error {
 	if o.Switches != 0 && o.Patch == "" {
 		return errors.New("--switches needs --patch, with the diff that has the bugs")
@@ -151,7 +151,7 @@ func (o *options) draw(seed uint64) plan.Plan {
 	return plan.Draw(seed)
 }
 
-// plan returns that of a seed, as the options change it.
+// plan returns the plan of a seed, modified by --without, --schedule and --faults.
 func (o *options) plan(seed uint64) plan.Plan {
 	p := o.draw(seed).Without(o.Without...)
 	p.Schedule = o.Schedule
@@ -164,7 +164,7 @@ func (o *options) plan(seed uint64) plan.Plan {
 // replay returns the command that runs a plan again.
 func (o *options) replay(p plan.Plan, rule result.Rule) string {
 	command := fmt.Sprint("go run ./tools/stacksim --no-shrink --logs --seeds ", p.Seed)
-	if o.goVersion != "" { // Another release of Go gives the same seed another run.
+	if o.goVersion != "" { // The same seed produces a different run with another version of Go.
 		command = "GOTOOLCHAIN=" + o.goVersion + " " + command
 	}
 	if len(p.Faults) < len(o.draw(p.Seed).Faults) {

@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// probes count both outcomes of each guard in the data path, by file.
+// probes holds the branch coverage by file: how often each condition in the instrumented code was false and true.
 type probes map[string][]result.Guard
 
 func (p probes) add(run probes) {
@@ -23,7 +23,7 @@ func (p probes) add(run probes) {
 	}
 }
 
-// percentages returns how many outcomes were reached in each package and in "all", rounded down.
+// percentages returns the branch coverage of each package, and the total under "all", rounded down to a tenth of a percent.
 func (p probes) percentages() map[string]float64 {
 	all, reached := map[string]int{}, map[string]int{}
 	for file, guards := range p {
@@ -41,7 +41,7 @@ func (p probes) percentages() map[string]float64 {
 	return percent
 }
 
-// unreached lists the guards that lack an outcome.
+// unreached lists the conditions that were never true, never false, or never reached.
 func (p probes) unreached() (lines []string) {
 	for _, file := range slices.Sorted(maps.Keys(p)) {
 		for _, g := range p[file] {
@@ -53,7 +53,7 @@ func (p probes) unreached() (lines []string) {
 	return lines
 }
 
-// profile returns one for go tool cover, in which the line of a guard counts its rarer outcome.
+// profile returns a profile for go tool cover. The count of a condition's line is the count of the condition's rarer outcome.
 func (p probes) profile() []byte {
 	text := []byte("mode: count\n")
 	for _, file := range slices.Sorted(maps.Keys(p)) {

@@ -16,43 +16,43 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A summary is the last line of --json.
+// A summary holds the totals of all runs. With --json, the summary is the last line of the output.
 type summary struct {
 	Seeds            int                `json:"seeds"`
 	Failed           int                `json:"failed"`
-	Reruns           int                `json:"reruns"` // seeds that were run twice
-	Hash             string             `json:"hash"`   // of the hashes of all seeds, in their order
+	Reruns           int                `json:"reruns"` // Reruns counts the seeds that were run twice.
+	Hash             string             `json:"hash"`   // Hash combines the hashes of all runs, in the order of their seeds.
 	SimulatedSeconds float64            `json:"simulated_seconds"`
-	CPUSeconds       float64            `json:"cpu_seconds"` // without building, second runs and shrinking
+	CPUSeconds       float64            `json:"cpu_seconds"` // CPUSeconds excludes the build, second runs and shrinking.
 	Faults           result.Counts      `json:"faults"`
 	Events           result.Counts      `json:"events"`
 	Exemptions       result.Counts      `json:"exemptions"`
 	Evaluations      result.Counts      `json:"evaluations"`
-	Sleeping         []result.Rule      `json:"sleeping,omitempty"` // rules that a whole sweep has never evaluated
+	Sleeping         []result.Rule      `json:"sleeping,omitempty"` // Sleeping lists the invariants that no seed evaluated.
 	Unreached        []string           `json:"unreached,omitempty"`
 	Diagnoses        result.Counts      `json:"diagnoses,omitempty"`
-	Coverage         map[string]float64 `json:"coverage,omitempty"` // in percent
-	*failure                            // the first, shrunk
+	Coverage         map[string]float64 `json:"coverage,omitempty"` // Coverage is in percent, by package.
+	*failure                            // This is the first failure after shrinking, or nil.
 }
 
-// A failure is a line of --json for a seed that has broken a rule.
+// A failure describes a seed that violated an invariant. With --json, each failure is printed as one line.
 type failure struct {
 	Seed      uint64      `json:"seed"`
 	Rule      result.Rule `json:"rule"`
 	What      string      `json:"what"`
 	AtSeconds float64     `json:"at_seconds"`
-	Plan      []string    `json:"plan"` // its faults
+	Plan      []string    `json:"plan"` // Plan describes each planned fault.
 	Replay    string      `json:"replay"`
 }
 
-// A report adds up runs, and prints them.
+// A report accumulates the results of runs, and prints the failures and the summary.
 type report struct {
 	summary
 	options *options
 	out     io.Writer
 	hash    hash.Hash64
 	probes  probes
-	first   *run // that has failed
+	first   *run // first is the first run that failed, or nil.
 }
 
 func newReport(o *options, out io.Writer) *report {
@@ -63,41 +63,42 @@ func newReport(o *options, out io.Writer) *report {
 	return &report{summary: empty, probes: probes{}, options: o, out: out, hash: fnv.New64a()}
 }
 
-func (r *report) add(one *run) {
+func (r *report) add(finished *run) {
 	r.Seeds++
-	r.SimulatedSeconds += one.Simulated.Seconds()
-	r.CPUSeconds += one.cpu.Seconds()
-	r.Events.Add(one.Events)
-	r.probes.add(one.Guards)
-	r.Exemptions.Add(one.Exemptions)
-	r.Evaluations.Add(one.Evaluations)
-	r.Evaluations.Add(result.Counts{string(result.NoPanic): 1, string(result.NoSpin): 1}) // The worker can't count these.
-	fmt.Fprintln(r.hash, one.Hash)
-	for _, injected := range one.Injections {
+	r.SimulatedSeconds += finished.Simulated.Seconds()
+	r.CPUSeconds += finished.cpu.Seconds()
+	r.Events.Add(finished.Events)
+	r.probes.add(finished.Guards)
+	r.Exemptions.Add(finished.Exemptions)
+	r.Evaluations.Add(finished.Evaluations)
+	// Every run checks no-panic and no-spin, but the worker does not count those evaluations itself.
+	r.Evaluations.Add(result.Counts{string(result.NoPanic): 1, string(result.NoSpin): 1})
+	fmt.Fprintln(r.hash, finished.Hash)
+	for _, injected := range finished.Injections {
 		r.Faults[injected.Kind]++
 	}
-	if d := one.Diagnosis; d != nil {
+	if d := finished.Diagnosis; d != nil {
 		r.Diagnoses[d.Case+": "+d.Grade]++
 		if r.Diagnoses[result.Denials] += len(d.Denied); len(d.Denied) > 0 {
-			fmt.Fprintf(os.Stderr, "Seed %d denies %q: %v gave %q\n", one.plan.Seed, d.Denied, one.Injections, d.Said)
+			fmt.Fprintf(os.Stderr, "Seed %d denies %q: %v gave %q\n", finished.plan.Seed, d.Denied, finished.Injections, d.Said)
 		}
 		if d.Grade == result.Wrong || d.Grade == result.Incomplete && d.Case != result.TwoFaults {
-			fmt.Fprintf(os.Stderr, "Seed %d is %s: %v gave %q\n", one.plan.Seed, d.Grade, one.Injections, d.Said)
+			fmt.Fprintf(os.Stderr, "Seed %d is %s: %v gave %q\n", finished.plan.Seed, d.Grade, finished.Injections, d.Said)
 		}
 	}
-	if one.repeated {
+	if finished.repeated {
 		r.Reruns++
 		r.Evaluations[string(result.Deterministic)]++
 	}
 	if r.options.Logs {
-		fmt.Fprintf(os.Stderr, "Seed %d: %s\n%s", one.plan.Seed, settingsOf(one.plan), one.log)
+		fmt.Fprintf(os.Stderr, "Seed %d: %s\n%s", finished.plan.Seed, settingsOf(finished.plan), finished.log)
 	}
-	if one.Violation == nil {
+	if finished.Violation == nil {
 		return
 	}
 	r.Failed++
-	r.first = cmp.Or(r.first, one)
-	if f := r.failureOf(one); r.options.JSON {
+	r.first = cmp.Or(r.first, finished)
+	if f := r.failureOf(finished); r.options.JSON {
 		r.printJSON(f)
 	} else {
 		fmt.Fprintln(r.out, f.sentence())
@@ -112,12 +113,12 @@ func settingsOf(p plan.Plan) string {
 	return fmt.Sprintf("%+v, by %s, %+v %+v %v", p.Cluster, entry, p.Load, p.Timing, p.Limits)
 }
 
-func (r *report) failureOf(one *run) *failure {
-	v := one.Violation
-	f := &failure{one.plan.Seed, v.Rule, v.What, v.At.Seconds(), []string{}, r.options.replay(one.plan, v.Rule)}
-	for _, planned := range one.plan.Faults {
+func (r *report) failureOf(finished *run) *failure {
+	v := finished.Violation
+	f := &failure{finished.plan.Seed, v.Rule, v.What, v.At.Seconds(), []string{}, r.options.replay(finished.plan, v.Rule)}
+	for _, planned := range finished.plan.Faults {
 		hit := ""
-		for _, injected := range one.Injections {
+		for _, injected := range finished.Injections {
 			if injected.Number == planned.Number {
 				hit = fmt.Sprintf(": %s, from %.3f s", strings.Join(injected.Hosts, " "), injected.Began.Seconds())
 			}
@@ -134,7 +135,7 @@ func (f *failure) sentence() string {
 // finish explains the first failure, and prints the summary.
 func (r *report) finish() {
 	r.Hash = fmt.Sprintf("%016x", r.hash.Sum64())
-	r.Sleeping = r.sleepingRules()
+	r.Sleeping = r.unevaluatedRules()
 	if r.options.Cover {
 		r.Coverage = r.probes.percentages()
 	}
@@ -167,11 +168,12 @@ func (r *report) finish() {
 		r.SimulatedSeconds, r.CPUSeconds, r.SimulatedSeconds/r.CPUSeconds)
 }
 
-// wholeSweep is the number of seeds in which every rule must be evaluated.
+// wholeSweep is the number of seeds from which a sweep fails unless it has evaluated every invariant.
 const wholeSweep = 100
 
-// sleepingRules returns those that a sweep has not put to the test, unless its options leave something out.
-func (r *report) sleepingRules() []result.Rule {
+// unevaluatedRules returns the invariants that no seed evaluated. It returns nil if the sweep is short, or if flags restrict what
+// the seeds do, because gaps are expected then.
+func (r *report) unevaluatedRules() []result.Rule {
 	o := r.options
 	if r.Seeds < wholeSweep || o.Diagnose || o.Advice || len(o.With)+len(o.Faults)+len(o.Without) > 0 {
 		return nil
@@ -194,7 +196,7 @@ func (r *report) explain() {
 }
 
 func (r *report) printJSON(value any) {
-	_ = json.NewEncoder(r.out).Encode(value) // like the text, it goes to a terminal or a pipe
+	_ = json.NewEncoder(r.out).Encode(value) // As with the text output, errors in writing to standard output are ignored.
 }
 
 func printTable[Number any](out io.Writer, title string, rows map[string]Number) {
@@ -206,7 +208,7 @@ func printTable[Number any](out io.Writer, title string, rows map[string]Number)
 	}
 }
 
-// isGoodDiagnosis reports whether no outage was denied or invented, and enough faults were named rightly.
+// isGoodDiagnosis reports whether the results of --diagnose meet the thresholds in README.md, "How a diagnosis is scored".
 func isGoodDiagnosis(c result.Counts) bool {
 	count := func(of, grade string) int { return c[of+": "+grade] }
 	all := func(of string) int {

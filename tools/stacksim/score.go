@@ -12,13 +12,13 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A trial is the search for the bug of one diff. It is a line of --json.
+// A trial is the outcome of the search for one injected bug. With --json, each trial is printed as one line.
 type trial struct {
 	Diff       string      `json:"diff"`
 	Seeds      int         `json:"seeds"`
 	CPUSeconds float64     `json:"cpu_seconds"`
 	Seed       uint64      `json:"seed,omitempty"`
-	Rule       result.Rule `json:"rule,omitempty"` // empty: the bug was missed
+	Rule       result.Rule `json:"rule,omitempty"` // Rule is empty if no seed found the bug.
 	What       string      `json:"what,omitempty"`
 }
 
@@ -36,7 +36,7 @@ func (o *options) score(ctx context.Context, b *builder, unpatched worker, out i
 		return fmt.Errorf("no file matches %q: give a pattern such as 'tools/stacksim/bugs/*.diff'", o.Score)
 	}
 	patched := unpatched
-	unpatched.program = filepath.Join(b.directory, "unpatched.exe") // each build has the same name
+	unpatched.program = filepath.Join(b.directory, "unpatched.exe") // The next build would overwrite the binary.
 	if err := os.Rename(patched.program, unpatched.program); err != nil {
 		return err
 	}
@@ -46,25 +46,26 @@ func (o *options) score(ctx context.Context, b *builder, unpatched worker, out i
 	})
 }
 
-// scoreSwitches is score for bugs that share one build.
-func (o *options) scoreSwitches(ctx context.Context, sound worker, out io.Writer) error {
-	return o.scoreEach(ctx, o.Switches, sound, out, func(i int) (string, worker, error) {
-		broken := sound
-		broken.bug = i + 1
-		return fmt.Sprint("bug ", broken.bug), broken, nil
+// scoreSwitches works like score, for bugs that are all in one binary and are selected by the variable STACKSIM_BUG.
+func (o *options) scoreSwitches(ctx context.Context, bugFree worker, out io.Writer) error {
+	return o.scoreEach(ctx, o.Switches, bugFree, out, func(i int) (string, worker, error) {
+		buggy := bugFree
+		buggy.bug = i + 1
+		return fmt.Sprint("bug ", buggy.bug), buggy, nil
 	})
 }
 
+// scoreEach searches for each of count bugs, and prints the results. withBug returns the name of a bug, and a worker that has the bug.
 func (o *options) scoreEach(
-	ctx context.Context, count int, sound worker, out io.Writer, withBug func(int) (name string, _ worker, _ error),
+	ctx context.Context, count int, bugFree worker, out io.Writer, withBug func(int) (name string, _ worker, _ error),
 ) error {
 	found := 0
 	for i := range count {
-		name, broken, err := withBug(i)
+		name, buggy, err := withBug(i)
 		if err != nil {
 			return err
 		}
-		t, err := o.search(ctx, broken.run, sound.run)
+		t, err := o.search(ctx, buggy.run, bugFree.run)
 		if err != nil {
 			return err
 		}

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// schedulesPerPlan is how often a smaller plan is tried. Without a fault all later delays are different, so a race
-	// may need several runs to recur.
+	// schedulesPerPlan is the number of schedules with which a smaller plan is tried. Removing a fault changes all later timing, so
+	// a race may need several runs to recur.
 	schedulesPerPlan = 4
-	// shrinkBudget is the processor time after which the smallest failure so far has to do.
+	// shrinkBudget is the CPU time after which shrinking stops and returns the smallest failure found so far.
 	shrinkBudget = time.Minute
 )
 
-// shrink returns a run that breaks the same rule with as few faults and other parts as it can find.
+// shrink returns the smallest run it can find that violates the same invariant, by removing faults and then [plan.Parts].
 func shrink(ctx context.Context, runOnce runner, failed *run) (_ *run, err error) {
 	if failed.Violation.Rule == result.Deterministic {
 		runOnce = runOnce.twice
@@ -36,7 +36,7 @@ func shrink(ctx context.Context, runOnce runner, failed *run) (_ *run, err error
 			smaller.Schedule++
 		}
 	}
-	// Halves are removed first, and single faults last. Late ones go first, since that keeps the run's beginning.
+	// Remove ever smaller groups of faults. Later faults are tried first, because removing them leaves the start of the run intact.
 	for size := len(failed.plan.Faults); size > 0; size /= 2 {
 		for end := len(failed.plan.Faults); end > 0; end -= size {
 			try(failed.plan.Only(slices.Delete(failed.plan.Numbers(), max(0, end-size), end)))

@@ -13,7 +13,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-// sweep runs the seeds in parallel, and hands over the runs in the order of their seeds.
+// sweep runs the seeds in parallel, and passes the finished runs to add in the order of their seeds.
 func (o *options) sweep(ctx context.Context, runOnce runner, add func(*run)) error {
 	type ended struct {
 		*run
@@ -29,7 +29,7 @@ func (o *options) sweep(ctx context.Context, runOnce runner, add func(*run)) err
 	defer bar.Finish()
 
 	var used time.Duration
-	next, due, running, enough := o.Seeds.first, o.Seeds.first, 0, false
+	next, nextToReport, running, enough := o.Seeds.first, o.Seeds.first, 0, false
 	for {
 		for ; running < jobs && next <= o.Seeds.last && !enough; next, running = next+1, running+1 {
 			p, runSeed := o.plan(next), runOnce
@@ -53,13 +53,13 @@ func (o *options) sweep(ctx context.Context, runOnce runner, add func(*run)) err
 		}
 		running, used, waiting[e.plan.Seed] = running-1, used+e.cpu, e.run
 		enough = enough || o.Stop && e.Violation != nil || o.Budget > 0 && used >= o.Budget
-		for ; waiting[due] != nil; due++ {
-			if o.selects(waiting[due].plan) {
-				add(waiting[due])
+		for ; waiting[nextToReport] != nil; nextToReport++ {
+			if o.selects(waiting[nextToReport].plan) {
+				add(waiting[nextToReport])
 			}
-			delete(waiting, due)
+			delete(waiting, nextToReport)
 		}
-		bar.Advance(due - o.Seeds.first)
+		bar.Advance(nextToReport - o.Seeds.first)
 	}
 }
 

@@ -19,29 +19,29 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A run is a plan with what came of it.
+// A run is a plan together with the result and the log of executing it.
 type run struct {
 	result.Result
 	plan     plan.Plan
 	log      string
 	cpu      time.Duration
-	repeated bool // it was run twice. The times are those of the first
+	repeated bool // The plan was run twice. The result, log and CPU time belong to the first run.
 }
 
-// A runner runs a plan. An error says nothing about the product.
+// A runner executes a plan. An error means that the simulator failed; a bug in the product is reported as the run's Violation.
 type runner func(context.Context, plan.Plan) (*run, error)
 
-// A worker is the built program.
+// A worker is the compiled simulator binary, which executes one plan in each process.
 type worker struct {
 	program string
-	bug     int // that is switched on, in a build with several
+	bug     int // bug selects the active bug in a build with several bugs (--switches), and is 0 otherwise.
 
 	timeout time.Duration
 }
 
 var panicLine = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
 
-// run is a runner.
+// run executes a plan in a new process. A panic or a timeout of the process is reported as a violation.
 func (w *worker) run(ctx context.Context, p plan.Plan) (*run, error) {
 	input, err := json.Marshal(p)
 	if err != nil {
@@ -52,13 +52,13 @@ func (w *worker) run(ctx context.Context, p plan.Plan) (*run, error) {
 	var log strings.Builder
 	command := exec.CommandContext(limited, w.program)
 	command.Stdin, command.Stderr = bytes.NewReader(input), &log
-	// It inherits no variable, since Go, gRPC and OpenTelemetry read many that would change the run.
+	// The worker inherits no environment variables, because Go, gRPC and OpenTelemetry read many that would change the run.
 	command.Env = []string{"GOMAXPROCS=1", "GOGC=off", "GODEBUG=gcshrinkstackoff=1", "TZ=UTC"}
 	command.Env = append(command.Env, fmt.Sprint("STACKSIM_BUG=", w.bug))
 	for _, name := range slices.Sorted(maps.Keys(p.Limits)) {
 		command.Env = append(command.Env, fmt.Sprint(instrument.LimitPrefix, name, "=", p.Limits[name]))
 	}
-	// On this signal Go prints the stack of the goroutine that runs.
+	// On SIGQUIT, Go prints the stack of the running goroutine, which shows where the worker spins.
 	command.Cancel, command.WaitDelay = func() error { return command.Process.Signal(syscall.SIGQUIT) }, 10*time.Second
 	output, err := command.Output()
 	if ctx.Err() != nil || command.ProcessState == nil {
@@ -78,7 +78,7 @@ func (w *worker) run(ctx context.Context, p plan.Plan) (*run, error) {
 	return r, nil
 }
 
-// twice runs a plan twice. If the runs differ, that is the violation, since no other could be repeated.
+// twice runs a plan twice and compares the hashes. A difference replaces any other violation, which could not be reproduced anyway.
 func (runOnce runner) twice(ctx context.Context, p plan.Plan) (*run, error) {
 	first, err := runOnce(ctx, p)
 	if err != nil {

@@ -1,10 +1,11 @@
-// Package instrument makes the copies of the product's files with which the simulator is built. They have a site of
-// package probe at each guard and wherever goroutines meet, and variables in place of some limits.
+// Package instrument makes the instrumented copies of the product's files from which the simulator is built. It adds a site (an
+// injection point, see [probe.Site]) at each condition and wherever goroutines synchronize, and replaces some constant limits with
+// variables. A site at a condition is called a guard, and also measures branch coverage.
 //
 // Invariants:
 //
-//   - No line moves, so stack traces and sites fit the sources.
-//   - A copy depends only on its package, so a changed file does not have all packages compiled again.
+//   - No line moves, so the line numbers of stack traces and sites match the sources.
+//   - A copy depends only on its own package, so changing one file does not cause all packages to be recompiled.
 package instrument
 
 import (
@@ -19,7 +20,7 @@ import (
 	"strings"
 )
 
-// Packages are the data path. The core and the log have a simulator of their own.
+// Packages lists the packages that are instrumented. The Raft core and its log are left out, because `driftless sim` tests them.
 var Packages = []string{
 	"client", "server", "server/internal/compaction", "server/internal/divergence", "server/internal/history",
 	"server/internal/peers", "service", "statemachine", "statemachine/kv", "statemachine/session", "storage/wal/osfile",
@@ -33,14 +34,14 @@ var Packages = []string{
 
 const importProbe = `; import simProbe "github.com/driftless-raft/driftless/internal/probe"`
 
-// Add adds the copies to some files, by their paths. A file that is there already stands for the repository's.
+// Add stores the instrumented copies in files, keyed by path. If files already has a patched version of a file, Add uses that version.
 func Add(files map[string][]byte, root string) error {
 	for _, folder := range Packages {
 		paths, err := filepath.Glob(filepath.Join(root, folder, "*.go"))
 		if err != nil {
 			return err
 		}
-		p := &edited{folder: folder, used: map[string]bool{}}
+		p := &packageEditor{folder: folder, used: map[string]bool{}}
 		for _, name := range paths {
 			if strings.HasSuffix(name, "_test.go") || filepath.Base(name) == "probes.go" {
 				continue
@@ -61,17 +62,17 @@ func Add(files map[string][]byte, root string) error {
 	return nil
 }
 
-// edited is a package whose files are being copied.
-type edited struct {
+// A packageEditor holds the state that is shared while the files of one package are instrumented.
+type packageEditor struct {
 	folder string
-	used   map[string]bool // the limits that were found
+	used   map[string]bool // used has the names of the limits that the package's functions refer to.
 }
 
 // An editor collects the insertions into one file.
 type editor struct {
-	*edited
+	*packageEditor
 	positions  *token.FileSet
-	table      string // the name of the variable with its sites
+	table      string // table is the name of the generated variable that lists the file's sites.
 	sites      []string
 	lastID     uint32
 	insertions []insertion
@@ -82,8 +83,9 @@ type insertion struct {
 	text   string
 }
 
-func (p *edited) file(name string, source []byte) ([]byte, error) {
-	e := &editor{edited: p, positions: token.NewFileSet(), table: "simSites_" + strings.TrimSuffix(name, ".go")}
+// file returns the instrumented copy of one source file.
+func (p *packageEditor) file(name string, source []byte) ([]byte, error) {
+	e := &editor{packageEditor: p, positions: token.NewFileSet(), table: "simSites_" + strings.TrimSuffix(name, ".go")}
 	file, err := parser.ParseFile(e.positions, name, source, parser.SkipObjectResolution)
 	if err != nil {
 		return nil, err
@@ -100,8 +102,8 @@ func (p *edited) file(name string, source []byte) ([]byte, error) {
 	slices.SortStableFunc(e.insertions, func(a, b insertion) int { return a.offset - b.offset })
 	var copied []byte
 	from := 0
-	for _, one := range e.insertions {
-		copied, from = append(append(copied, source[from:one.offset]...), one.text...), one.offset
+	for _, next := range e.insertions {
+		copied, from = append(append(copied, source[from:next.offset]...), next.text...), next.offset
 	}
 	return fmt.Appendf(copied, "%s\nvar %s = simProbe.Register(%q, []simProbe.Site{%s})\n",
 		source[from:], e.table, p.folder+"/"+name, strings.Join(e.sites, ", ")), nil
@@ -111,6 +113,7 @@ func (e *editor) insert(at token.Pos, text string) {
 	e.insertions = append(e.insertions, insertion{e.positions.Position(at).Offset, text})
 }
 
+// newSite adds a site to the file's table, and returns the Go expression that refers to the site.
 func (e *editor) newSite(at token.Pos, isGuard bool) string {
 	e.lastID++
 	line := e.positions.Position(at).Line
@@ -134,12 +137,12 @@ func (e *editor) addSites(node ast.Node) bool {
 			}
 		}
 	case *ast.BlockStmt:
-		e.addMeetings(n.List)
+		e.addSyncSites(n.List)
 	case *ast.CaseClause:
-		e.addMeetings(n.Body)
+		e.addSyncSites(n.Body)
 	case *ast.CommClause:
 		e.insert(n.Colon+1, e.newSite(n.Colon, false)+".Pass();")
-		e.addMeetings(n.Body)
+		e.addSyncSites(n.Body)
 	}
 	return true
 }
@@ -149,16 +152,16 @@ func (e *editor) addGuard(condition ast.Expr) {
 	e.insert(condition.End(), ")")
 }
 
-func (e *editor) addMeetings(statements []ast.Stmt) {
+func (e *editor) addSyncSites(statements []ast.Stmt) {
 	for _, statement := range statements {
-		if meets(statement) {
+		if synchronizes(statement) {
 			e.insert(statement.Pos(), e.newSite(statement.Pos(), false)+".Pass(); ")
 		}
 	}
 }
 
-// meets reports whether a statement locks, or uses a channel or an atomic variable, as far as its words tell.
-func meets(statement ast.Stmt) (does bool) {
+// synchronizes guesses from its syntax whether a statement locks a mutex, or uses a channel or an atomic variable.
+func synchronizes(statement ast.Stmt) (found bool) {
 	switch statement.(type) {
 	case *ast.SelectStmt, *ast.SendStmt:
 		return true
@@ -168,12 +171,12 @@ func meets(statement ast.Stmt) (does bool) {
 			case *ast.FuncLit:
 				return false
 			case *ast.UnaryExpr:
-				does = does || n.Op == token.ARROW
+				found = found || n.Op == token.ARROW
 			case *ast.Ident:
-				does = does || slices.Contains([]string{"Lock", "RLock", "Load", "Store", "Swap", "close"}, n.Name)
+				found = found || slices.Contains([]string{"Lock", "RLock", "Load", "Store", "Swap", "close"}, n.Name)
 			}
 			return true
 		})
 	}
-	return does
+	return found
 }

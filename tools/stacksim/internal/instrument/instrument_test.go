@@ -9,14 +9,14 @@ func TestSitesAndLimitsAreAddedWithoutMovingALine(t *testing.T) {
 	const source = "package service\nfunc f() {\nif n > pageItems {\nm.Lock()\n}\nif probe.Enabled {\n}\n}"
 	want := "package service" + importProbe + "\nfunc f() {\nif simSites_a[0].Guard(n > simLimit_pageItems) {\n" +
 		"simSites_a[1].Pass(); m.Lock()\n}\nif probe.Enabled {\n}\n}\nvar simSites_a"
-	got, err := (&edited{folder: "service/internal/operations", used: map[string]bool{}}).file("a.go", []byte(source))
+	got, err := (&packageEditor{folder: "service/internal/operations", used: map[string]bool{}}).file("a.go", []byte(source))
 	if err != nil || !strings.HasPrefix(string(got), want) {
 		t.Errorf("got %s (%v), want %s", got, err, want)
 	}
 }
 
 func TestALimitThatThePackageLacksIsAnError(t *testing.T) {
-	if _, err := (&edited{folder: "service/internal/operations"}).limits(); err == nil {
+	if _, err := (&packageEditor{folder: "service/internal/operations"}).limits(); err == nil {
 		t.Error("got no error, want one")
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-// LimitPrefix begins the names of the environment variables from which a worker reads its limits.
+// LimitPrefix is the prefix of the environment variables from which a worker reads its reduced limits.
 const LimitPrefix = "STACKSIM_"
 
 const limitsHead = `package %s
@@ -24,7 +24,7 @@ func simLimit[T ~int | ~int32 | ~int64 | ~uint32 | ~uint64](name string, usual T
 }
 `
 
-// replaceLimits has a function use variables in place of the constants that a plan can shrink.
+// replaceLimits rewrites a function to use variables in place of the constant limits that a plan can reduce.
 func (e *editor) replaceLimits(function *ast.FuncDecl) {
 	ast.Inspect(function.Body, func(node ast.Node) bool {
 		if name, is := node.(*ast.Ident); is {
@@ -39,8 +39,8 @@ func (e *editor) replaceLimits(function *ast.FuncDecl) {
 	})
 }
 
-// limits returns the file with the package's variables. It fails if the package has dropped or renamed a limit.
-func (p *edited) limits() ([]byte, error) {
+// limits generates the file that declares the package's limit variables. It fails if the package no longer uses a listed limit.
+func (p *packageEditor) limits() ([]byte, error) {
 	source := fmt.Appendf(nil, limitsHead, path.Base(p.folder))
 	for _, l := range plan.Limits {
 		if l.Package != p.folder {

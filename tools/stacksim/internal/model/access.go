@@ -11,40 +11,40 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A Grant lets a name read a prefix, or write it too. For a custom machine the prefix is empty.
+// A Grant is an access rule that lets a client read, and optionally write, a prefix. For a custom state machine, Prefix is empty.
 type Grant struct {
 	Name, Prefix string
 	Writes       bool
 }
 
-// A Holder has certificates with some names, of which the last expires at some time.
+// A Holder is a client's identity: the names in its certificates, and the time at which its last certificate expires.
 type Holder struct {
 	Names []string
 	Until time.Duration
 }
 
-// A Need is the right to read or write a key, or all keys with that prefix.
+// A Need is a permission that a request requires: to read or write a key, or all keys with the prefix Key.
 type Need struct {
 	Key    string
 	Writes bool
 }
 
-// A ruling is the content of the file, from when the first server has it until the last has taken in another.
-type ruling struct {
+// A ruleSet is one version of the access rules. Servers may enforce it until the last server has loaded the next version.
+type ruleSet struct {
 	grants []Grant
 	until  time.Duration
 }
 
-// Rule says that servers are about to get new rules.
-func (m *Model) Rule(grants []Grant) { m.rulings = append(m.rulings, ruling{grants, math.MaxInt64}) }
+// Rule records that the servers are about to receive new access rules.
+func (m *Model) Rule(grants []Grant) { m.ruleSets = append(m.ruleSets, ruleSet{grants, math.MaxInt64}) }
 
-// Rulings counts the calls of Rule.
-func (m *Model) Rulings() int { return len(m.rulings) }
+// Rulings returns the number of versions of the access rules so far.
+func (m *Model) Rulings() int { return len(m.ruleSets) }
 
-// RulesArrived says that all servers have the last rules.
-func (m *Model) RulesArrived() { m.rulings[len(m.rulings)-2].until = m.judge.Now() }
+// RulesArrived records that all servers have loaded the latest access rules, so the previous rules no longer apply.
+func (m *Model) RulesArrived() { m.ruleSets[len(m.ruleSets)-2].until = m.judge.Now() }
 
-func (r ruling) allows(h *Holder, needs []Need) bool {
+func (r ruleSet) allows(h *Holder, needs []Need) bool {
 	own := slices.DeleteFunc(slices.Clone(r.grants), func(g Grant) bool { return !slices.Contains(h.Names, g.Name) })
 	for _, n := range needs {
 		covers := func(g Grant) bool { return strings.HasPrefix(n.Key, g.Prefix) && (g.Writes || !n.Writes) }
@@ -55,19 +55,19 @@ func (r ruling) allows(h *Holder, needs []Need) bool {
 	return len(own) > 0
 }
 
-// MayAllow reports whether any server can have allowed something since a time. A nil holder may do all.
+// MayAllow reports whether any server could have granted the permissions at or after the time since. A nil holder has all permissions.
 func (m *Model) MayAllow(h *Holder, since time.Duration, needs ...Need) bool {
 	return h == nil || since <= h.Until &&
-		slices.ContainsFunc(m.rulings, func(r ruling) bool { return r.until >= since && r.allows(h, needs) })
+		slices.ContainsFunc(m.ruleSets, func(r ruleSet) bool { return r.until >= since && r.allows(h, needs) })
 }
 
-// MayForbid is the same for a refusal. While rules change, both can be true.
+// MayForbid reports whether any server could have denied the permissions. While rules change, MayAllow may be true as well.
 func (m *Model) MayForbid(h *Holder, since time.Duration, needs ...Need) bool {
-	return h != nil && slices.ContainsFunc(m.rulings, func(r ruling) bool { return r.until >= since && !r.allows(h, needs) })
+	return h != nil && slices.ContainsFunc(m.ruleSets, func(r ruleSet) bool { return r.until >= since && !r.allows(h, needs) })
 }
 
-// CheckAllowed checks that a holder may have got an answer to a call that began at some time. If that shows a revision,
-// the right must have lasted until then.
+// CheckAllowed checks that a client that got a response had permission at some time after its call began. If the response shows a
+// revision that was written later, the client must still have had permission when that revision was written.
 func (m *Model) CheckAllowed(what any, h *Holder, since time.Duration, revision uint64, needs ...Need) {
 	if h == nil {
 		return
@@ -82,7 +82,7 @@ func (m *Model) CheckAllowed(what any, h *Holder, since time.Duration, revision 
 	}
 }
 
-// Needs returns the rights that a request needs.
+// Needs returns the permissions that a request requires.
 func (r *Request) Needs() (needs []Need) {
 	if wanted := r.Range; r.Command == nil && wanted.After > wanted.Prefix && !strings.HasPrefix(wanted.After, wanted.Prefix) {
 		return nil // No key lies in the range.
@@ -99,9 +99,9 @@ func (r *Request) Needs() (needs []Need) {
 	return needs
 }
 
-// checkSender checks that a command, which has taken effect, was allowed to one of those who have sent it.
-func (m *Model) checkSender(a *account, s *step) {
-	if !slices.ContainsFunc(a.senders, func(r *Request) bool { return m.MayAllow(r.Holder, r.Began, r.Needs()...) }) {
-		m.judge.Fail(result.Access, "entry %d has carried out what was not allowed: %v", s.index, a.senders)
+// checkSender checks that at least one of the senders of an executed command had permission for the command.
+func (m *Model) checkSender(history *commandHistory, s *step) {
+	if !slices.ContainsFunc(history.senders, func(r *Request) bool { return m.MayAllow(r.Holder, r.Began, r.Needs()...) }) {
+		m.judge.Fail(result.Access, "entry %d has carried out what was not allowed: %v", s.index, history.senders)
 	}
 }

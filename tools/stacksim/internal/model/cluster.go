@@ -11,55 +11,55 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A cluster is the log of one cluster, with all its states.
+// A cluster holds the applied log of one cluster, and the state after each entry.
 type cluster struct {
 	*Model
-	origin  Origin
-	number  uint64 // 0 until a server has named it
-	exceeds uint64 // the highest revision of the clusters that it was restored from
+	origin          Origin
+	number          uint64 // number is the cluster ID, or 0 until a server has reported the ID.
+	earlierRevision uint64 // earlierRevision is the highest revision of the lost clusters that this cluster was restored from.
 
 	machine          machine
-	steps            []*step // the first is the state before any entry
+	steps            []*step // steps[0] holds the state before the first entry.
 	events           []Event
 	release, version uint32
 	hasOldSessions   bool
-	hasCommand       bool   // A server has applied a command, be it one of the servers' own.
-	loaded           uint64 // the highest revision that any server has loaded
-	adding           []Item // what restores may add to the living cluster
-	clockWatch
+	hasCommand       bool   // A server has applied an entry of kind raft.Command, which may be an internal command.
+	loaded           uint64 // loaded is the highest revision that any server has loaded from a snapshot or database.
+	mergedItems      []Item // mergedItems are the keys that a restore into the running cluster may add.
+	expiryTracker
 	membership
 }
 
-// A step is an entry with the state after it.
+// A step is a log entry, together with its effect and the state after it.
 type step struct {
 	entry
 	effect
 	store      Store
-	at, served time.Duration // when the first server applied it
-	// first is the first server that had this state, and hidden what that held beside the keys.
+	at, served time.Duration // These are the time and the value of Model.Served when the entry was first applied.
+	// first names the first server that reached this state. All other servers must match that server's checksums in hidden.
 	first  string
 	hidden Hidden
-	// isSkipped says that a snapshot of the initial state has covered the entry, and that no server has applied it yet.
+	// isSkipped says that a snapshot of the initial state covers the entry, and that no server has applied the entry yet.
 	isSkipped bool
 }
 
-// A Replica is a server's state.
+// A Replica describes the replicated state of one server, for comparison with the model.
 type Replica struct {
 	Name             string
 	Cluster, Index   uint64
 	Release, Version uint32
-	// Keys are all that it holds, or nil if they were not read.
+	// Keys holds all of the server's keys, or is nil if they were not sampled for this check.
 	Keys *Page
 
 	Hidden Hidden
-	// Began is when it last started or loaded a snapshot.
+	// Began is the time at which the server last started or loaded a snapshot.
 	Began time.Duration
 }
 
-// Hidden has checksums of what no client reads.
+// Hidden holds checksums of the replicated state that clients can't read.
 type Hidden struct {
 	Metadata, Sessions uint32
-	Digests            uint32 // of the sessions' last commands, which earlier releases lose in a snapshot
+	Digests            uint32 // Digests also covers each session's last command, which earlier feature levels omit from snapshots.
 }
 
 func (c *cluster) begin(index uint64, s Store) {
@@ -69,7 +69,7 @@ func (c *cluster) begin(index uint64, s Store) {
 
 func (c *cluster) last() *step { return c.steps[len(c.steps)-1] }
 
-// step returns that of an entry, or nil.
+// step returns the step of the entry with the given index, or nil if the model has no such step.
 func (c *cluster) step(index uint64) *step {
 	if len(c.steps) == 0 || index < c.steps[0].index || index > c.last().index {
 		return nil
@@ -77,7 +77,7 @@ func (c *cluster) step(index uint64) *step {
 	return c.steps[index-c.steps[0].index]
 }
 
-// clusterOf returns the present cluster, to which a server must belong.
+// clusterOf checks that a server belongs to the current cluster, and returns that cluster with its feature level and version updated.
 func (m *Model) clusterOf(r *Replica) *cluster {
 	c := m.present()
 	if c.number = cmp.Or(c.number, r.Cluster); c.number != r.Cluster {
@@ -87,7 +87,7 @@ func (m *Model) clusterOf(r *Replica) *cluster {
 	return c
 }
 
-// Loaded checks a server that has loaded a snapshot or its database.
+// Loaded compares a server with the model after the server has loaded a snapshot or its database.
 func (m *Model) Loaded(r *Replica, snapshotTerm uint64) {
 	c := m.clusterOf(r)
 	if len(c.steps) == 0 {
@@ -99,15 +99,15 @@ func (m *Model) Loaded(r *Replica, snapshotTerm uint64) {
 		m.judge.Fail(result.ReplicasEqual, "%s has loaded entry %d, which no server has applied", r.Name, r.Index)
 		return
 	}
-	if s.isSkipped { // Only the snapshot tells the term of an entry that no server has applied.
+	if s.isSkipped { // No server has applied the entry, so only the snapshot reveals its term.
 		s.term = max(s.term, snapshotTerm)
 	}
 	c.loaded = max(c.loaded, s.store.Revision)
 	c.compare(r, s, "loading")
 }
 
-// skipTo allows for a snapshot of the initial state, which a leader takes before any server applies an entry. The
-// snapshot may cover only entries that are no commands, and so must show the keys with which the cluster began.
+// skipTo adds placeholder steps up to index, because a leader takes a snapshot of the initial state before any server applies an
+// entry. Such a snapshot covers no commands, so it must contain exactly the keys with which the cluster began.
 func (c *cluster) skipTo(index uint64) {
 	for c.origin.Kind == Empty && !c.hasCommand && c.last().index < index {
 		skipped := &step{entry: entry{index: c.last().index + 1}, isSkipped: true}
@@ -116,6 +116,8 @@ func (c *cluster) skipTo(index uint64) {
 	}
 }
 
+// restore sets the initial state of a cluster that was restored from a backup, and checks that the cluster's revisions continue
+// above the revisions of the lost cluster. first is the index of the first snapshot that a server loaded.
 func (c *cluster) restore(first uint64) {
 	backup := c.origin.Backup
 	c.judge.Evaluate(result.RevisionsRise)
@@ -123,8 +125,8 @@ func (c *cluster) restore(first uint64) {
 		c.judge.Fail(result.RevisionsRise, "a cluster that was lost at microsecond %d continues at %d", lost, first)
 	}
 	if c.origin.Kind == Renumbered {
-		if first < c.exceeds {
-			c.judge.Fail(result.RevisionsRise, "a restored cluster begins at %d, after revision %d", first, c.exceeds)
+		if first < c.earlierRevision {
+			c.judge.Fail(result.RevisionsRise, "a restored cluster begins at %d, after revision %d", first, c.earlierRevision)
 		}
 		backup = Page{Revision: first}
 		for _, item := range c.origin.Backup.Items {
@@ -138,7 +140,7 @@ func (c *cluster) restore(first uint64) {
 	c.begin(first, StoreOf(backup))
 }
 
-// Applying checks the entry that a server applies next. The model applies it, too, if that server is the first.
+// Applying checks that a server is about to apply the same entry as all others. For the first such server, the model applies it too.
 func (m *Model) Applying(r *Replica, e *raft.Entry) {
 	c := m.clusterOf(r)
 	if c.step(r.Index) == nil || uint64(e.Index) != r.Index+1 {
@@ -152,13 +154,13 @@ func (m *Model) Applying(r *Replica, e *raft.Entry) {
 	if s.isSkipped && e.Kind != raft.Command {
 		s.entry, s.isSkipped = m.settings.decodeEntry(e), false
 	}
-	if s.term != uint64(e.Term) || s.sum != sumOf(e) {
+	if s.term != uint64(e.Term) || s.sum != checksumOf(e) {
 		m.judge.Fail(result.Linearizable, "entry %d is %v of term %d at %s, and %v of term %d at %s",
 			s.index, m.settings.decodeEntry(e).command, e.Term, r.Name, s.command, s.term, s.first)
 	}
 }
 
-// Applied checks a server that has applied an entry.
+// Applied compares a server's reply and state with the model after the server has applied an entry.
 func (m *Model) Applied(r *Replica, reply []byte) {
 	c := m.clusterOf(r)
 	s := c.step(r.Index)
@@ -172,7 +174,7 @@ func (m *Model) Applied(r *Replica, reply []byte) {
 	c.compare(r, s, "applying")
 }
 
-// rule returns the one that a wrong reply breaks.
+// rule returns the invariant that a wrong reply to this step's entry would violate.
 func (s *step) rule() result.Rule {
 	switch {
 	case !s.executed:
@@ -187,6 +189,7 @@ func (s *step) rule() result.Rule {
 	return result.Linearizable
 }
 
+// advance applies a new entry to the model, and checks that the entry's command was allowed to take effect.
 func (c *cluster) advance(r *Replica, e entry) {
 	before := c.machine.store
 	s := &step{entry: e, effect: c.machine.apply(&e), at: c.judge.Now(), served: c.Served}
@@ -209,6 +212,7 @@ func (c *cluster) advance(r *Replica, e entry) {
 	}
 }
 
+// compare checks a server's keys against the model, and its hidden state against the first server that reached the step.
 func (c *cluster) compare(r *Replica, s *step, doing string) {
 	if r.Keys != nil {
 		c.judge.Evaluate(result.ReplicasEqual)
@@ -229,21 +233,21 @@ func (c *cluster) compare(r *Replica, s *step, doing string) {
 	}
 }
 
-// Holds reports whether a log, which continues a snapshot, has all applied entries up to an index.
+// Holds reports whether log, which starts after the snapshot's index, contains every applied entry up to the index upTo.
 func (m *Model) Holds(snapshot uint64, log []raft.Entry, upTo uint64) bool {
 	for index := snapshot + 1; index <= upTo && m.present().step(index) != nil; index++ {
 		at, s := int(index-snapshot-1), m.present().step(index)
-		if at >= len(log) || !s.isSkipped && (uint64(log[at].Term) != s.term || sumOf(&log[at]) != s.sum) {
+		if at >= len(log) || !s.isSkipped && (uint64(log[at].Term) != s.term || checksumOf(&log[at]) != s.sum) {
 			return false
 		}
 	}
 	return true
 }
 
-// Recovered checks what a recovery has made of a snapshot and the log after it, which need not be committed.
+// Recovered checks the keys that a disaster recovery built from a snapshot and the log after it. The log may be uncommitted.
 func (m *Model) Recovered(name string, snapshot uint64, log []raft.Entry, got Page) {
 	c := m.present()
-	if c.step(snapshot) == nil { // The server has not begun with its cluster's backup yet.
+	if c.step(snapshot) == nil { // The server had not yet loaded the backup from which its cluster was restored.
 		return
 	}
 	replayed := machine{settings: &m.settings, store: c.steps[0].store}
@@ -259,7 +263,7 @@ func (m *Model) Recovered(name string, snapshot uint64, log []raft.Entry, got Pa
 	}
 }
 
-// TermOf returns that of an applied entry, or 0.
+// TermOf returns the term of an applied entry, or 0 if no server has applied the entry.
 func (m *Model) TermOf(index uint64) uint64 {
 	if s := m.present().step(index); s != nil {
 		return s.term
@@ -267,7 +271,7 @@ func (m *Model) TermOf(index uint64) uint64 {
 	return 0
 }
 
-// Repetitions returns how often a session has kept a put from being applied again.
+// Repetitions counts the duplicates of a put that reached the log, and that a session prevented from being executed again.
 func (m *Model) Repetitions(put *Command) (count int) {
 	for _, s := range m.present().steps {
 		if s.inSession && !s.executed && s.reply[0] != sessionEnded && slices.Equal(s.command.Then, put.Then) {

@@ -13,7 +13,7 @@ import (
 // A Kind is a kind of command.
 type Kind string
 
-// The kinds.
+// These are the store's commands. Swap is a compare-and-swap. The leader proposes a Tick to advance the clock by which keys expire.
 const (
 	Put      Kind = "put"
 	Delete   Kind = "delete"
@@ -24,27 +24,27 @@ const (
 	Invalid  Kind = "invalid"
 )
 
-// A Command is a write. The condition of a renewal names its key.
+// A Command is a decoded write. A Renew command names its key in If[0].
 type Command struct {
 	Kind Kind
 	If   []Condition
 	Then []Change
-	// Clock is that of a tick, which was made after the entry Seen.
+	// Only a Tick uses Clock and Seen. It advances the expiry clock to Clock, and starts the TTLs that were set up to the entry Seen.
 	Clock time.Duration
 	Seen  uint64
 }
 
-// A Condition holds if a key has a revision, which is 0 for a missing one.
+// A Condition holds if the key has the given revision. Revision 0 means that the key must not exist.
 type Condition struct {
 	Key      string
 	Revision uint64
 }
 
-// A Change stores the value with a label, or deletes a key.
+// A Change puts or deletes a key. Value holds the [Label] of the value.
 type Change struct {
 	Key, Value string
 	Delete     bool
-	TTL        time.Duration // 0: the key keeps its deadline; Forever: it loses that
+	TTL        time.Duration // A TTL of 0 keeps the key's current deadline, and Forever removes the deadline.
 }
 
 // Forever is the time to live of a key that no longer expires.
@@ -57,7 +57,8 @@ func (c *Command) String() string {
 	return fmt.Sprintf("%s %v if %v", c.Kind, c.Then, c.If)
 }
 
-// Label returns what the model keeps of a value. A label is its own label.
+// Label returns the short form in which the model stores a value: the value itself if it is short, and otherwise its first bytes
+// followed by a checksum. Label is idempotent.
 func Label(value []byte) string {
 	const shown, longest = 12, 20
 	if len(value) <= longest {
@@ -66,13 +67,13 @@ func Label(value []byte) string {
 	return string(strconv.AppendUint(slices.Clone(value[:shown]), uint64(crc32.ChecksumIEEE(value)), 16))
 }
 
-// A Response says what a command has done. The number is a revision or, if a transaction fails, that of its condition.
+// A Response is the result of a command. Number is a revision or, if a transaction fails, the index of the failed condition.
 type Response struct {
 	Outcome byte
 	Number  uint64
 }
 
-// The outcomes.
+// These are the values of Response.Outcome, numbered as in package kv.
 const (
 	Done = iota + 1
 	NotFound
@@ -85,7 +86,7 @@ func (r Response) Bytes() []byte {
 	return binary.LittleEndian.AppendUint64([]byte{r.Outcome}, r.Number)
 }
 
-// A reader takes bytes off the front of a command. If there are too few, it is short from then on.
+// A reader consumes the bytes of an encoded command. A read past the end sets short, which then stays set.
 type reader struct {
 	rest  []byte
 	short bool
@@ -108,7 +109,7 @@ func (r *reader) number(width uint64) uint64 {
 
 func (r *reader) key() string { return string(r.take(r.number(2))) }
 
-// Decode reads a command of the store, as package kv documents it.
+// Decode parses a command of the key-value store, in the format that package kv documents.
 func Decode(command []byte) (c Command) {
 	r := &reader{rest: command}
 	switch r.number(1) {

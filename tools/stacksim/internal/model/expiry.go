@@ -7,20 +7,20 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// lateMax is by how much a key may be late in a healthy cluster. The manual says a second, and the time of service is
-// sampled.
+// lateMax is how late a key may expire in a healthy cluster. The manual promises about a second, and the rest is a margin because
+// Model.Served is measured by sampling.
 const lateMax = 1500 * time.Millisecond
 
-// A clockWatch compares the store's clock with true time, while keys expire.
-type clockWatch struct {
-	ticked  *step // the last tick, or nil
-	backlog *step // the first of the last ticks that have all left overdue keys, or nil
+// An expiryTracker remembers the ticks that are needed to compare the store's expiry clock with true time while any key has a TTL.
+type expiryTracker struct {
+	lastTick *step // lastTick is the latest tick command, or nil.
+	backlog  *step // backlog is the tick since which every tick has left overdue keys undeleted, or nil.
 }
 
-// renewal returns the step that last gave a key its whole time.
-func (c *cluster) renewal(one stored) *step { return cmp.Or(c.step(one.renewed), c.steps[0]) }
+// renewal returns the step that last set or renewed a key's TTL.
+func (c *cluster) renewal(record stored) *step { return cmp.Or(c.step(record.renewed), c.steps[0]) }
 
-// RenewedAt returns when a key has last got its whole time.
+// RenewedAt returns the time at which a key's TTL was last set or renewed.
 func (m *Model) RenewedAt(key string) time.Duration {
 	return m.present().renewal(m.Now().lookup(key)).at
 }
@@ -34,55 +34,57 @@ func (c *cluster) checkExpiry(r *Replica, before Store, s *step) {
 		} else {
 			c.backlog = cmp.Or(c.backlog, s)
 		}
-		c.ticked = s
+		c.lastTick = s
 	}
 	if !s.store.expires() {
-		c.clockWatch = clockWatch{}
+		c.expiryTracker = expiryTracker{}
 	}
 }
 
-// checkNotEarly checks that no key has used up more of its time than has truly passed, long before it would expire.
+// checkNotEarly checks that a tick charges no key more of its TTL than has really passed since the key's renewal. This detects an
+// expiry clock that runs fast long before a key actually expires early.
 func (c *cluster) checkNotEarly(before Store, s *step) {
 	_, running := before.expiring()
-	for _, one := range running {
-		used, passed := min(one.TTL, one.TTL-(one.deadline-s.command.Clock)), s.at-c.renewal(one).at
+	for _, record := range running {
+		used, passed := min(record.TTL, record.TTL-(record.deadline-s.command.Clock)), s.at-c.renewal(record).at
 		switch {
 		case used <= passed:
-		case c.renewal(one).at < c.SlewedUntil && used <= passed*6/5:
+		case c.renewal(record).at < c.SlewedUntil && used <= passed*6/5:
 			c.judge.Exempt(result.ExpiryHastened)
 		default:
-			c.judge.Fail(result.NeverEarly, "entry %d takes %v of the time of %+v, after only %v", s.index, used, one, passed)
+			c.judge.Fail(result.NeverEarly, "entry %d takes %v of the time of %+v, after only %v", s.index, used, record, passed)
 		}
 	}
 }
 
-// checkPace checks that an outage uses up only a part of a key's time, and that an election gives it none.
+// checkPace checks how far a tick advances the expiry clock. An outage may use up only about a quarter of a key's remaining TTL,
+// and an election must not extend a TTL.
 func (c *cluster) checkPace(r *Replica, before Store, s *step) {
 	_, running := before.expiring()
-	if c.ticked == nil || len(running) == 0 {
+	if c.lastTick == nil || len(running) == 0 {
 		return
 	}
-	gain, served := s.command.Clock-before.clock, s.served-c.ticked.served
+	gain, served := s.command.Clock-before.clock, s.served-c.lastTick.served
 	const text = "entry %d advances the clock of expiry by %v, after %v of which the cluster served for %v"
 	switch left := max(0, running[0].deadline-before.clock); {
 	case gain > left/4+2200*time.Millisecond:
-		c.judge.Fail(result.NeverEarly, text, s.index, gain, s.at-c.ticked.at, served)
-	case gain >= served-lateMax || c.ticked.at < c.SlewedUntil && gain >= served*4/5-lateMax:
-	case r.Began > c.ticked.at && served-gain <= time.Minute+lateMax:
+		c.judge.Fail(result.NeverEarly, text, s.index, gain, s.at-c.lastTick.at, served)
+	case gain >= served-lateMax || c.lastTick.at < c.SlewedUntil && gain >= served*4/5-lateMax:
+	case r.Began > c.lastTick.at && served-gain <= time.Minute+lateMax:
 		c.judge.Exempt(result.ClockRestarted)
 	default:
-		c.judge.Fail(result.Expires, text, s.index, gain, s.at-c.ticked.at, served)
+		c.judge.Fail(result.Expires, text, s.index, gain, s.at-c.lastTick.at, served)
 	}
 }
 
-// Serve says that the cluster has served for a while, and checks that no key is late.
+// Serve records that the cluster has been healthy for a further duration, and checks that no key is overdue for expiry.
 func (m *Model) Serve(duration time.Duration) {
 	m.Served += duration
 	c := m.present()
 	waiting, running := c.machine.store.expiring()
 	var tickedAt time.Duration
-	if c.ticked != nil {
-		tickedAt = c.ticked.served
+	if c.lastTick != nil {
+		tickedAt = c.lastTick.served
 	}
 	if len(waiting) > 0 && m.Served-max(tickedAt, c.renewal(waiting[0]).served) > lateMax {
 		m.judge.Fail(result.Expires, "the time of %+v has not begun after %v of service", waiting[0], lateMax)

@@ -8,11 +8,11 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A machine is the store with the sessions around it.
+// A machine is the model's state machine: the store, and the client sessions that deduplicate commands.
 type machine struct {
 	settings   *Settings
 	store      Store
-	sessions   []openSession // the least recently used first
+	sessions   []openSession // The least recently used session comes first.
 	hasEvicted bool
 }
 
@@ -21,7 +21,7 @@ type openSession struct {
 	response     []byte
 }
 
-// An entry is one of the log, decoded. That of the server's own has no command, and opens no session.
+// An entry is a decoded log entry. For Raft's and the server's internal entries, command is nil and opens is false.
 type entry struct {
 	index, term, sum  uint64
 	opens             bool
@@ -30,26 +30,26 @@ type entry struct {
 	command           *Command
 }
 
-// An effect is what an entry has done.
+// An effect is the result of applying an entry.
 type effect struct {
-	executed bool // its command has reached the store
+	executed bool // executed says that the store ran a command. It is false for a duplicate, for example.
 	response Response
 	events   []Event
-	reply    []byte // as the server's machine must give it
+	reply    []byte // reply holds the exact bytes that a server's state machine must return.
 }
 
-// sumOf tells entries apart.
-func sumOf(e *raft.Entry) uint64 {
+// checksumOf returns a value by which entries are compared: the length and CRC of a command, or the kind of any other entry.
+func checksumOf(e *raft.Entry) uint64 {
 	if e.Kind != raft.Command {
 		return uint64(e.Kind)
 	}
 	return uint64(len(e.Data))<<32 | uint64(crc32.ChecksumIEEE(e.Data))
 }
 
-// decodeEntry takes off the headers of packages server, service and session.
+// decodeEntry strips the headers that packages server, service and session add to a command, and decodes the rest.
 func (s *Settings) decodeEntry(e *raft.Entry) entry {
 	const forProgram, direct, opens = 1, 1, 1
-	decoded, r := entry{index: uint64(e.Index), term: uint64(e.Term), sum: sumOf(e)}, &reader{rest: e.Data}
+	decoded, r := entry{index: uint64(e.Index), term: uint64(e.Term), sum: checksumOf(e)}, &reader{rest: e.Data}
 	if e.Kind != raft.Command || r.number(1) != forProgram {
 		return decoded
 	}
@@ -63,7 +63,7 @@ func (s *Settings) decodeEntry(e *raft.Entry) entry {
 	return decoded
 }
 
-// The first byte of a reply in a session.
+// These are the values of the first byte of a reply to a session's command.
 const (
 	sessionOpened = iota + 1
 	sessionDone

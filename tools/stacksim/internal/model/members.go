@@ -7,15 +7,15 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// membership is who has belonged to a cluster.
+// membership records a cluster's configurations, the leader of each term, and the disk that each member uses.
 type membership struct {
-	configurations []raft.Configuration // the committed ones
+	configurations []raft.Configuration // Only committed configurations are recorded, oldest first.
 	configuredAt   raft.Index
 	leaders        map[raft.Term]raft.Member
 	disks          map[raft.Member]int
 }
 
-// Acts checks a server that takes part, from a disk with a number. An emptied disk has a new one.
+// Acts checks that a member always sends its messages from the same disk. A wiped disk has a new number.
 func (m *Model) Acts(name string, self raft.Member, disk int) {
 	c := m.present()
 	if known, is := c.disks[self]; is && known != disk {
@@ -24,7 +24,7 @@ func (m *Model) Acts(name string, self raft.Member, disk int) {
 	c.disks[self] = disk
 }
 
-// Leads checks a server that has become the leader.
+// Leads records that a server has become the leader, and checks that its term has no other leader.
 func (m *Model) Leads(self raft.Member, term raft.Term) {
 	c := m.present()
 	m.judge.Evaluate(result.Members)
@@ -34,17 +34,17 @@ func (m *Model) Leads(self raft.Member, term raft.Term) {
 	c.leaders[term] = self
 }
 
-// Configured takes in a committed configuration.
+// Configured records a committed configuration, unless the same or a later configuration is already known.
 func (m *Model) Configured(index raft.Index, members *raft.Configuration) {
 	if c := m.present(); index > c.configuredAt || len(c.configurations) == 0 {
 		c.configurations, c.configuredAt = append(c.configurations, *members), index
 	}
 }
 
-// A Part is what a server is in a configuration.
+// A Part is the role of a server in a configuration.
 type Part string
 
-// The parts.
+// A server is a voter, a learner, or not a member.
 const (
 	Outsider Part = "no member"
 	Learner  Part = "a learner"
@@ -67,8 +67,8 @@ func (m *Model) IsVoter(member raft.Member) bool {
 	return len(committed) > 0 && partOf(&committed[len(committed)-1], member) == Voter
 }
 
-// ChangeMembers records that an operator's command begins. The result checks its report that a server has one of some
-// parts.
+// ChangeMembers records the start of an operator's membership command. If the command succeeds, call the returned function, which
+// checks that the member has had one of the given roles in a committed configuration since the command began.
 func (m *Model) ChangeMembers(command string) (reported func(raft.Member, ...Part)) {
 	c := m.present()
 	from := max(0, len(c.configurations)-1)

@@ -1,15 +1,16 @@
-// Package model says what the service promises, as one sequential program, and checks a run against that at each step.
+// Package model is a sequential reference implementation of the service, against which a run is checked at each step.
 //
-// The model applies each entry of the log when the first server does, and so knows every state that the cluster has
-// had, and since when. That leaves nothing to search for:
+// The model applies each log entry as soon as the first server does, so it knows every state that the cluster has been in, and
+// when. Unlike a general linearizability checker, it therefore never has to search for an order of operations. It checks that:
 //
-//   - Each server must give the model's response to each entry, and have the model's state after each entry and load.
-//   - Each command that takes effect must be one that a caller has sent, and that caller gets the model's response.
-//   - Each read, list, mirror and backup must show a state that was present at some time that its freshness allows.
-//   - Each watch must deliver the model's events.
+//   - Each server gives the model's response to each entry, and has the model's state after applying an entry or loading a
+//     snapshot.
+//   - Each command that takes effect was sent by a caller, and that caller gets the model's response.
+//   - Each read, list, mirror and backup shows a state that was current at a time that its read consistency allows.
+//   - Each watch delivers the model's events.
 //
-// It shares no code with the product's state machines, and decodes their commands itself. It does no I/O, and reads no
-// clock but its judge's.
+// The model shares no code with the product's state machines, and decodes their commands itself. It does no I/O, and gets the time
+// only from its [Judge]. In names, "release" means feature level, and "version" means the version of a custom state machine.
 package model
 
 import (
@@ -20,75 +21,75 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A Judge tells the time, and takes the verdicts.
+// A Judge gives the model the simulated time, and receives the results of the model's checks.
 type Judge interface {
 	Now() time.Duration
-	// Fail does not return.
+	// Fail ends the run with a violation of an invariant. It does not return.
 	Fail(rule result.Rule, format string, values ...any)
-	// Evaluate says that the conditions of some rules hold, so that the check that follows could break them.
+	// Evaluate counts a check of each invariant. Call it only where the check that follows could fail.
 	Evaluate(rules ...result.Rule)
 	Exempt(exemption result.Exemption)
 }
 
-// Settings are those of the servers that decide what is answered.
+// Settings holds the server settings and limits that affect responses, so that the model can give the same responses.
 type Settings struct {
 	Sessions, Events                int
 	StartsPerTick, DeletionsPerTick int
-	// Decode and Encode translate the commands and responses of the machine.
+	// Decode parses a command of the state machine under test, and Encode produces that state machine's response.
 	Decode func([]byte) Command
 	Encode func(*Command, Response) []byte
-	// Needs returns the release and the machine's version that must be in force for a command.
+	// Needs returns the feature level and the state machine version that a command requires.
 	Needs func(*Command) (release, version uint32)
 }
 
-// A Model is that of one run.
+// A Model holds the reference state of one run, and the history of the run's requests.
 type Model struct {
-	// SlewedUntil is when a server's clock has last run fast or slow, by at most a fifth.
+	// SlewedUntil is the end of the latest period in which a server's clock runs fast or slow, by at most 20%.
 	SlewedUntil time.Duration
-	// Served is for how long the cluster has had a leader that works, and no fault.
+	// Served is the total time for which the cluster has had a working leader and no fault.
 	Served time.Duration
-	// Changed, unless nil, is told of each event, and whether a recorded request has caused it.
+	// Changed, unless nil, is called with each event. requested says whether a request known to the model caused the event.
 	Changed func(e Event, requested bool)
 
-	judge    Judge
-	settings Settings
-	clusters []*cluster          // all that have served at the addresses, one after the other
-	accounts map[string]*account // by command
-	rulings  []ruling
+	judge     Judge
+	settings  Settings
+	clusters  []*cluster                 // clusters has every cluster of the run, oldest first. Replace adds a cluster.
+	histories map[string]*commandHistory // histories is keyed by the text of the command.
+	ruleSets  []ruleSet
 }
 
 // New returns the model of a cluster that is about to be created, without keys.
 func New(judge Judge, settings Settings) *Model {
-	m := &Model{judge: judge, settings: settings, accounts: map[string]*account{}}
+	m := &Model{judge: judge, settings: settings, histories: map[string]*commandHistory{}}
 	m.Replace(Origin{})
 	return m
 }
 
-// An Origin is what a cluster begins with.
+// An Origin describes the initial state of a cluster.
 type Origin struct {
 	Kind   OriginKind
 	Backup Page
-	// Time is the true one, from which a restored cluster counts on whatever a single clock says.
+	// Time is the true time of the restore. The new cluster's first index must be at least this time in Unix microseconds.
 	Time time.Time
 }
 
-// An OriginKind says how a cluster gets its backup.
+// An OriginKind says whether and how a cluster is restored from a backup.
 type OriginKind int
 
-// The kinds.
+// A cluster starts empty, or is restored in one of three ways.
 const (
 	Empty      OriginKind = iota
-	Renumbered            // the store's items get the revisions after the first index
-	Verbatim              // a custom machine's state stays as it is
-	KeyByKey              // commands put the items
+	Renumbered            // The backup's keys get new revisions, which follow the cluster's first index.
+	Verbatim              // The state of a custom state machine is restored unchanged.
+	KeyByKey              // The cluster starts empty, and one command for each key restores the backup.
 )
 
-// Replace says that the cluster is lost, and what the next one begins with.
+// Replace records that the current cluster is lost, and that a new cluster with the given origin takes its place.
 func (m *Model) Replace(origin Origin) {
 	c := &cluster{Model: m, origin: origin}
 	c.leaders, c.disks = map[raft.Term]raft.Member{}, map[raft.Member]int{}
 	if origin.Kind == Renumbered {
-		c.exceeds = max(m.present().exceeds, m.Now().Revision)
+		c.earlierRevision = max(m.present().earlierRevision, m.Now().Revision)
 	}
 	if origin.Kind == Empty || origin.Kind == KeyByKey {
 		c.begin(0, Store{})
@@ -96,27 +97,28 @@ func (m *Model) Replace(origin Origin) {
 	m.clusters = append(m.clusters, c)
 }
 
-// BeginWith says that the machines of a new cluster hold some keys before its first entry.
+// BeginWith records that the state machines of a new cluster already hold the given keys before the first entry.
 func (m *Model) BeginWith(keys Page) { m.present().begin(0, StoreOf(keys)) }
 
 func (m *Model) present() *cluster { return m.clusters[len(m.clusters)-1] }
 
-// Generation counts the clusters before the present one.
+// Generation returns the number of clusters that came before the current cluster.
 func (m *Model) Generation() int { return len(m.clusters) - 1 }
 
-// Now returns the present state.
+// Now returns the latest state of the current cluster.
 func (m *Model) Now() Store { return m.present().machine.store }
 
-// LastIndex returns the last entry that any server has applied.
+// LastIndex returns the index of the last entry that any server has applied.
 func (m *Model) LastIndex() uint64 { return m.present().last().index }
 
-// Versions returns the release and the machine's version that are in force.
+// Versions returns the current cluster's feature level and state machine version.
 func (m *Model) Versions() (release, version uint32) { return m.present().release, m.present().version }
 
-// KeepsDigests reports whether all sessions were opened under a release that refuses a number's second use for good.
+// KeepsDigests reports whether all sessions were opened at a feature level whose snapshots keep the digest of each session's last
+// command. Only then can servers always reject a different command that reuses a sequence number.
 func (m *Model) KeepsDigests() bool {
 	return m.present().release >= protocol.CoordinationFeatureLevel && !m.present().hasOldSessions
 }
 
-// HasEndedSessions reports whether any session of the run has ended.
+// HasEndedSessions reports whether any session has been evicted, or lost together with an earlier cluster.
 func (m *Model) HasEndedSessions() bool { return m.Generation() > 0 || m.present().machine.hasEvicted }

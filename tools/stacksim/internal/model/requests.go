@@ -11,34 +11,34 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// An Outcome is what a caller knows of a request.
+// An Outcome is what a caller knows about its request after the call has returned.
 type Outcome string
 
-// The outcomes.
+// A request is answered, rejected, or left with an unknown outcome.
 const (
 	Answered Outcome = "answered"
-	Refused  Outcome = "refused" // it has no effect, now or later
+	Refused  Outcome = "refused" // A refused request must never take effect.
 	Unknown  Outcome = "of unknown outcome"
 )
 
-// AnyAge is the staleness of a read without a bound.
+// AnyAge is the staleness of a stale read that has no staleness bound.
 const AnyAge = time.Duration(math.MaxInt64)
 
-// LockPrefix begins the keys of locks. The Go client writes to them by itself.
+// LockPrefix is the prefix of all lock keys. The Go client writes these keys on its own, so the model expects no Request for them.
 const LockPrefix = "lock/"
 
-// A Request is a write or a read, with its answer.
+// A Request is a write or a read, together with its response.
 type Request struct {
 	Caller string
-	// Holder is nil for a caller that may use all data.
+	// Holder is the caller's identity for access control, or nil for a caller that may use all data.
 	Holder *Holder
 
-	Command *Command // nil for a read
-	// Term, unless 0, is the only one in which the command may enter the log.
+	Command *Command // Command is nil for a read.
+	// Term, unless 0, is the only term in which the command may be appended to the log.
 	Term uint64
-	// Bound says that the command may take effect only in the cluster that is there when it is sent.
+	// Bound says that the command may take effect only in the cluster that was current when the request began.
 	Bound bool
-	// Done and Number are those of the response, as far as the caller is told them.
+	// Done and Number are the fields of the [Response]. Each is nil if the caller did not receive that field.
 	Done   *bool
 	Number *uint64
 
@@ -48,8 +48,8 @@ type Request struct {
 
 	Began      time.Duration
 	generation int
-	steps      int // of its cluster, when it began
-	account    *account
+	steps      int // steps is the number of steps that the cluster had when the request began.
+	history    *commandHistory
 	execution  *execution
 }
 
@@ -60,43 +60,47 @@ func (r *Request) String() string {
 	return fmt.Sprintf("%s, from %v: read %+v", r.Caller, r.Began, r.Range)
 }
 
-// An account is what has become of all requests with one command. Most commands have a value of their own, but
-// deletions and renewals can only be counted.
-type account struct {
-	open       int // the requests that were not refused
+// A commandHistory records all requests and executions of identical commands. Most commands carry a unique value, but equal
+// deletions and renewals can't be told apart, so the model only checks that they are not executed more often than they were sent.
+type commandHistory struct {
+	unrefused  int // unrefused counts the requests that may take effect because they were not refused.
 	refusal    string
 	senders    []*Request
 	executions []*execution
 }
 
+// An execution is a step that executed a command. position is the step's index in the steps of its cluster.
 type execution struct {
 	*step
 	generation, position int
-	claimed              bool // by an answer
+	claimed              bool // claimed says that a caller's response has been matched to this execution.
 }
 
 // Invoke records that a request begins.
 func (m *Model) Invoke(r *Request) {
 	r.Began, r.generation, r.steps = m.judge.Now(), m.Generation(), len(m.present().steps)
 	if r.Command != nil {
-		r.account = m.accountOf(r.Command)
-		r.account.open++
-		r.account.senders = append(r.account.senders, r)
+		r.history = m.historyOf(r.Command)
+		r.history.unrefused++
+		r.history.senders = append(r.history.senders, r)
 	}
 }
 
-func (m *Model) accountOf(c *Command) *account {
+func (m *Model) historyOf(c *Command) *commandHistory {
 	name := c.String()
-	if m.accounts[name] == nil {
-		m.accounts[name] = &account{}
+	if m.histories[name] == nil {
+		m.histories[name] = &commandHistory{}
 	}
-	return m.accounts[name]
+	return m.histories[name]
 }
 
-// MayAdd says that an operator restores a backup into the living cluster, which adds the missing keys.
-func (m *Model) MayAdd(backup Page) { m.present().adding = append(m.present().adding, backup.Items...) }
+// MayAdd records that an operator is restoring a backup into the running cluster, which adds the keys that are missing.
+func (m *Model) MayAdd(backup Page) {
+	m.present().mergedItems = append(m.present().mergedItems, backup.Items...)
+}
 
-// checkCause checks that a command was wanted, and reports whether by a recorded request.
+// checkCause checks that a caller or a restore asked for an executed command. It returns false for commands that have no Request:
+// ticks, invalid commands, lock operations, and the commands of an unfinished key-by-key restore.
 func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 	command := s.command
 	restores := func(item Item) bool {
@@ -105,82 +109,85 @@ func (c *cluster) checkCause(before Store, s *step) (requested bool) {
 	switch {
 	case command.Kind == Tick || command.Kind == Invalid:
 		return false
-	case slices.ContainsFunc(c.adding, restores):
+	case slices.ContainsFunc(c.mergedItems, restores):
 		c.Invoke(&Request{Caller: "the operator", Command: command})
 	case c.origin.Kind == KeyByKey && slices.ContainsFunc(c.origin.Backup.Items, restores):
-		if !c.isWhole(before) {
+		if !c.isFullyRestored(before) {
 			return false
 		}
-		// A caller may send an equal command, since empty values are not unique. The operator's must have no effect now.
-		if a := c.accountOf(command); len(s.events) == 0 {
+		// A caller may send an identical command, because empty values are not unique. The restore has finished, so a command from
+		// the operator must have no effect now.
+		if h := c.historyOf(command); len(s.events) == 0 {
 			c.Invoke(&Request{Caller: "the operator", Command: command})
-		} else if len(a.executions) >= a.open {
+		} else if len(h.executions) >= h.unrefused {
 			c.judge.Fail(result.AppliedOnce, "entry %d, %v, restores a key again", s.index, command)
 		}
-	case !c.isWhole(before):
+	case !c.isFullyRestored(before):
 		c.judge.Fail(result.AllOrNothing, "entry %d, %v, comes before the end of the restore", s.index, command)
-	case command.isOfLock():
+	case command.isLockOperation():
 		return false
 	}
-	a := c.accountOf(command)
-	a.executions = append(a.executions, &execution{step: s, generation: c.Generation(), position: len(c.steps) - 1})
-	c.balance(a)
-	c.checkSender(a, s)
+	h := c.historyOf(command)
+	h.executions = append(h.executions, &execution{step: s, generation: c.Generation(), position: len(c.steps) - 1})
+	c.checkExecutionCount(h)
+	c.checkSender(h, s)
 	return true
 }
 
-// isOfLock reports whether a command takes, renews or frees a lock.
-func (c *Command) isOfLock() bool {
+// isLockOperation reports whether a command acquires, renews or releases a lock.
+func (c *Command) isLockOperation() bool {
 	return c.Kind != Swap && len(c.If) == 1 && strings.HasPrefix(c.If[0].Key, LockPrefix) &&
 		(c.Kind == Renew || len(c.Then) == 1 && c.Then[0].Key == c.If[0].Key)
 }
 
-// isWhole reports whether a state has all of the cluster's backup.
-func (c *cluster) isWhole(s Store) bool {
+// isFullyRestored reports whether a state includes the whole backup. This is false only during a key-by-key restore.
+func (c *cluster) isFullyRestored(s Store) bool {
 	return c.origin.Kind != KeyByKey || s.Revision >= uint64(len(c.origin.Backup.Items))
 }
 
-func (m *Model) balance(a *account) {
-	if len(a.executions) <= a.open {
+// checkExecutionCount fails the run if a command was executed more often than it was sent without being refused.
+func (m *Model) checkExecutionCount(h *commandHistory) {
+	if len(h.executions) <= h.unrefused {
 		return
 	}
-	switch last := a.executions[len(a.executions)-1]; {
-	case a.refusal != "":
-		m.judge.Fail(result.RefusedNever, "entry %d has carried out a request that was refused: %s", last.index, a.refusal)
-	case a.open == 0:
+	switch last := h.executions[len(h.executions)-1]; {
+	case h.refusal != "":
+		m.judge.Fail(result.RefusedNever, "entry %d has carried out a request that was refused: %s", last.index, h.refusal)
+	case h.unrefused == 0:
 		m.judge.Fail(result.Linearizable, "entry %d is %v, which no caller has sent", last.index, last.command)
 	default:
 		m.judge.Fail(result.AppliedOnce, "%v was sent %d times, and carried out once more: first as entry %d, last as %d",
-			last.command, a.open, a.executions[0].index, last.index)
+			last.command, h.unrefused, h.executions[0].index, last.index)
 	}
 }
 
-// Return checks how a request has ended. One in a session may be answered again later.
+// Return checks the outcome of a request. It may be called again for the same request, because a session lets a caller resend it.
 func (m *Model) Return(r *Request, outcome Outcome, err error) {
-	if !m.MayAllow(r.Holder, r.Began, r.Needs()...) { // Only a forbidden request puts the access rules to the test.
+	if !m.MayAllow(r.Holder, r.Began, r.Needs()...) { // Only a forbidden request can violate the invariant.
 		m.judge.Evaluate(result.Access)
 	}
 	if outcome == Answered || r.Page.More {
 		m.CheckAllowed(r, r.Holder, r.Began, r.Page.Revision, r.Needs()...)
 	}
 	switch {
-	case r.Command == nil && (outcome == Answered || r.Page.More): // The pages before an error count, too.
+	case r.Command == nil && (outcome == Answered || r.Page.More): // Pages that arrived before an error are checked too.
 		m.checkRead(r)
 	case outcome == Answered:
 		m.checkWrite(r)
 	case outcome == Refused && r.Command != nil:
 		m.judge.Evaluate(result.RefusedNever)
-		r.account.open--
-		r.account.refusal = fmt.Sprintf("%v: %v", r, err)
-		m.balance(r.account)
+		r.history.unrefused--
+		r.history.refusal = fmt.Sprintf("%v: %v", r, err)
+		m.checkExecutionCount(r.history)
 	}
 }
 
+// checkWrite looks for an execution that happened during an answered write, and that produced the response that the caller received.
 func (m *Model) checkWrite(r *Request) {
 	var responses []Response
-	for _, e := range r.account.executions {
+	for _, e := range r.history.executions {
 		isEarlier := e.generation < r.generation || e.generation == r.generation && e.position < r.steps
-		// An equal command that names no term may have claimed the execution of one that does.
+		// A request with a Term may match a claimed execution, because an identical request without a Term may have claimed it wrongly.
 		if e != r.execution && (isEarlier || e.claimed && r.Term == 0 || r.execution != nil) {
 			continue
 		}
@@ -189,7 +196,7 @@ func (m *Model) checkWrite(r *Request) {
 			r.Term != 0 && r.Term != e.term {
 			continue
 		}
-		if r.Number != nil { // Without it, the answer may as well be that to another execution.
+		if r.Number != nil { // Without a Number, the response could equally belong to another execution.
 			e.claimed, r.execution = true, e
 		}
 		if r.Bound && e.generation != r.generation {
@@ -201,8 +208,8 @@ func (m *Model) checkWrite(r *Request) {
 		r, r.Done != nil && *r.Done, *cmp.Or(r.Number, new(uint64)), r.Term, responses)
 }
 
-// shown returns the latest step that explains a read, with its cluster and the time at which it ceased to be present.
-func (m *Model) shown(r *Request) (_ *cluster, _ *step, until time.Duration) {
+// findReadState returns the latest step whose state matches a read's page, the step's cluster, and when the next step replaced it.
+func (m *Model) findReadState(r *Request) (_ *cluster, _ *step, until time.Duration) {
 	for _, c := range slices.Backward(m.clusters[r.generation:]) {
 		until = AnyAge
 		for _, s := range slices.Backward(c.steps) {
@@ -215,17 +222,18 @@ func (m *Model) shown(r *Request) (_ *cluster, _ *step, until time.Duration) {
 	return nil, nil, 0
 }
 
+// checkRead checks that a read's page matches a state of the model that is recent enough for the read's staleness bound.
 func (m *Model) checkRead(r *Request) {
-	c, s, until := m.shown(r)
+	c, s, until := m.findReadState(r)
 	if until < r.Began && r.Staleness > 0 && r.Staleness != AnyAge {
 		m.judge.Evaluate(result.StaleBound)
 	}
 	switch age := r.Began - until; {
 	case s == nil:
-		m.failView(r.String(), r.Range, r.Page)
-	case !c.isWhole(s.store) && r.Staleness == AnyAge:
+		m.failUnexplainedPage(r.String(), r.Range, r.Page)
+	case !c.isFullyRestored(s.store) && r.Staleness == AnyAge:
 		m.judge.Exempt(result.PartlyRestored)
-	case !c.isWhole(s.store) && c == m.clusters[r.generation]:
+	case !c.isFullyRestored(s.store) && c == m.clusters[r.generation]:
 		m.judge.Fail(result.AllOrNothing, "%v shows a part of the backup: %+v", r, r.Page)
 	case age <= r.Staleness:
 	case until < m.SlewedUntil && age <= r.Staleness*5/4:
@@ -237,8 +245,8 @@ func (m *Model) checkRead(r *Request) {
 	}
 }
 
-// failView explains a page that fits no state.
-func (m *Model) failView(who string, r Range, got Page) {
+// failUnexplainedPage fails the run for a page that matches no state, and picks the invariant that describes the mismatch best.
+func (m *Model) failUnexplainedPage(who string, r Range, got Page) {
 	c := m.present()
 	if got.Cluster != 0 && got.Cluster != c.number {
 		m.judge.Fail(result.OneCluster, "%s is served by cluster %016x instead of %016x", who, got.Cluster, c.number)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// An Item is a key as a reader sees it, with the label of its value.
+// An Item is a key as a reader sees it. Value holds the [Label] of the value.
 type Item struct {
 	Key, Value string
 	Revision   uint64
@@ -20,24 +20,24 @@ type Item struct {
 type Event struct {
 	Item
 	Deleted bool
-	More    bool // the transaction has a further event
+	More    bool // More says that another event of the same transaction follows.
 }
 
-// A stored item never changes.
+// A stored is an item with its expiry state. It is never modified in place, because the states of many steps share it.
 type stored struct {
 	Item
-	renewed  uint64        // the entry that last gave it its whole time
-	deadline time.Duration // on the store's clock; 0 until a tick has seen that entry
+	renewed  uint64        // renewed is the index of the entry that last set or renewed the TTL.
+	deadline time.Duration // deadline is a time on Store.clock, or 0 until a tick has started the TTL's countdown.
 }
 
-// A Store is the keys. A copy of it stays as it is.
+// A Store is the model's key-value store. Changes are copy-on-write, so a copy of a Store is a snapshot.
 type Store struct {
 	Revision uint64
-	items    []*stored // by key
+	items    []*stored // The items are sorted by key.
 	clock    time.Duration
 }
 
-// StoreOf returns the store that a page shows whole, in any order.
+// StoreOf returns a store with the revision and the items of a page. The items may be in any order.
 func StoreOf(p Page) Store {
 	s := Store{Revision: p.Revision}
 	for _, item := range p.Items {
@@ -48,7 +48,7 @@ func StoreOf(p Page) Store {
 }
 
 func (s Store) find(key string) (int, bool) {
-	return slices.BinarySearchFunc(s.items, key, func(one *stored, key string) int { return strings.Compare(one.Key, key) })
+	return slices.BinarySearchFunc(s.items, key, func(record *stored, key string) int { return strings.Compare(record.Key, key) })
 }
 
 func (s Store) lookup(key string) stored {
@@ -58,19 +58,19 @@ func (s Store) lookup(key string) stored {
 	return stored{}
 }
 
-// Get returns the item of a key, which is zero if there is none.
+// Get returns the item of a key, or the zero Item if the key does not exist.
 func (s Store) Get(key string) Item { return s.lookup(key).Item }
 
-func (s *Store) set(one stored) {
-	at, found := s.find(one.Key)
+func (s *Store) set(record stored) {
+	at, found := s.find(record.Key)
 	if s.items = slices.Clone(s.items); found {
-		s.items[at] = &one
+		s.items[at] = &record
 	} else {
-		s.items = slices.Insert(s.items, at, &one)
+		s.items = slices.Insert(s.items, at, &record)
 	}
 }
 
-// Apply carries out any command but a tick.
+// Apply executes any command other than a tick, and returns the response and the watch events.
 func (s *Store) Apply(index uint64, c *Command) (Response, []Event) {
 	switch {
 	case c.Kind == Invalid:
@@ -103,15 +103,15 @@ func (s *Store) Apply(index uint64, c *Command) (Response, []Event) {
 
 func (s *Store) change(index uint64, c Change) Event {
 	s.Revision++
-	one := s.lookup(c.Key)
-	one.Key, one.Value, one.Revision = c.Key, c.Value, s.Revision
+	record := s.lookup(c.Key)
+	record.Key, record.Value, record.Revision = c.Key, c.Value, s.Revision
 	if c.TTL != 0 {
-		one.TTL, one.renewed, one.deadline = max(0, c.TTL), index, 0
+		record.TTL, record.renewed, record.deadline = max(0, c.TTL), index, 0
 	}
 	if at, _ := s.find(c.Key); c.Delete {
 		s.items = slices.Concat(s.items[:at], s.items[at+1:])
 	} else {
-		s.set(one)
+		s.set(record)
 	}
 	if !s.expires() {
 		s.clock = 0
@@ -120,29 +120,30 @@ func (s *Store) change(index uint64, c Change) Event {
 }
 
 func (s *Store) renew(index uint64, c Condition) Response {
-	one := s.lookup(c.Key)
+	record := s.lookup(c.Key)
 	switch {
-	case one.TTL == 0:
-		return Response{NotFound, one.Revision}
-	case c.Revision != 0 && c.Revision != one.Revision:
-		return Response{Mismatch, one.Revision}
+	case record.TTL == 0:
+		return Response{NotFound, record.Revision}
+	case c.Revision != 0 && c.Revision != record.Revision:
+		return Response{Mismatch, record.Revision}
 	}
-	one.renewed, one.deadline = index, 0
-	s.set(one)
-	return Response{Done, one.Revision}
+	record.renewed, record.deadline = index, 0
+	s.set(record)
+	return Response{Done, record.Revision}
 }
 
 func (s Store) expires() bool {
-	return slices.ContainsFunc(s.items, func(one *stored) bool { return one.TTL > 0 })
+	return slices.ContainsFunc(s.items, func(record *stored) bool { return record.TTL > 0 })
 }
 
-// expiring returns the keys whose time has yet to start, the oldest first, and the others, the most urgent first.
+// expiring returns the keys with a TTL. The countdown of the waiting keys has not started yet, and they are sorted by their last
+// renewal. The running keys are sorted by deadline.
 func (s Store) expiring() (waiting, running []stored) {
-	for _, one := range s.items {
-		if one.deadline > 0 {
-			running = append(running, *one)
-		} else if one.TTL > 0 {
-			waiting = append(waiting, *one)
+	for _, record := range s.items {
+		if record.deadline > 0 {
+			running = append(running, *record)
+		} else if record.TTL > 0 {
+			waiting = append(waiting, *record)
 		}
 	}
 	slices.SortStableFunc(waiting, func(a, b stored) int { return cmp.Compare(a.renewed, b.renewed) })
@@ -150,48 +151,49 @@ func (s Store) expiring() (waiting, running []stored) {
 	return waiting, running
 }
 
+// tick advances the expiry clock, starts the countdown of waiting keys, and deletes expired keys, within the limits for one tick.
 func (s *Store) tick(c *Command, settings *Settings) (_ Response, events []Event) {
 	if s.expires() {
 		s.clock = max(s.clock, c.Clock)
 	}
 	now := s.clock
 	waiting, running := s.expiring()
-	for _, one := range waiting[:min(len(waiting), settings.StartsPerTick)] {
-		if one.renewed <= c.Seen {
-			one.deadline = now + one.TTL
-			s.set(one)
+	for _, record := range waiting[:min(len(waiting), settings.StartsPerTick)] {
+		if record.renewed <= c.Seen {
+			record.deadline = now + record.TTL
+			s.set(record)
 		}
 	}
-	for _, one := range running[:min(len(running), settings.DeletionsPerTick)] {
-		if one.deadline <= now {
-			events = append(events, s.change(0, Change{Key: one.Key, Delete: true}))
+	for _, record := range running[:min(len(running), settings.DeletionsPerTick)] {
+		if record.deadline <= now {
+			events = append(events, s.change(0, Change{Key: record.Key, Delete: true}))
 		}
 	}
 	return Response{Done, s.Revision}, events
 }
 
-// A Range selects the items of a read: that of one key, or else those with a prefix.
+// A Range selects the items of a read: a single key if Key is set, and otherwise the keys with Prefix that sort after After.
 type Range struct {
 	Key           string
 	Prefix, After string
-	Limit         int // 0: none
+	Limit         int // A Limit of 0 means no limit.
 	KeysOnly      bool
 }
 
-// A Page is what a read shows. That of one key has no revision.
+// A Page is the result of a read. When a single key is read, Revision is not set.
 type Page struct {
 	Items    []Item
 	More     bool
 	Revision uint64
-	Cluster  uint64 // 0: not named
+	Cluster  uint64 // Cluster is the cluster ID in the response, or 0 if the response has no ID.
 }
 
-// Add adds an item.
+// Add appends an item to the page, and replaces its value with the value's [Label].
 func (p *Page) Add(key string, value []byte, revision uint64, ttl time.Duration) {
 	p.Items = append(p.Items, Item{key, Label(value), revision, ttl})
 }
 
-// Read returns the longest page of a range.
+// Read returns the items in a range, up to the range's limit.
 func (s Store) Read(r Range) (p Page) {
 	if r.Key != "" {
 		if item := s.Get(r.Key); item.Revision != 0 {
@@ -200,8 +202,8 @@ func (s Store) Read(r Range) (p Page) {
 		return p
 	}
 	p.Revision = s.Revision
-	for _, one := range s.items {
-		if item := one.Item; item.Key > r.After && strings.HasPrefix(item.Key, r.Prefix) {
+	for _, record := range s.items {
+		if item := record.Item; item.Key > r.After && strings.HasPrefix(item.Key, r.Prefix) {
 			if p.More = r.Limit > 0 && len(p.Items) == r.Limit; p.More {
 				break
 			}
@@ -214,7 +216,7 @@ func (s Store) Read(r Range) (p Page) {
 	return p
 }
 
-// shows reports whether a page is a right answer. A server may end one early, after its first item.
+// shows reports whether a page is a correct response to a read of this state. A server may end a page early, after at least one item.
 func (s Store) shows(r Range, got *Page) bool {
 	if r.Key == "" && got.Revision != s.Revision {
 		return false
@@ -226,7 +228,7 @@ func (s Store) shows(r Range, got *Page) bool {
 	return got.More == want.More && slices.Equal(got.Items, want.Items)
 }
 
-// difference describes the first one between two pages.
+// difference describes the first difference between two pages.
 func difference(got, want Page) string {
 	same := 0
 	for same < min(len(got.Items), len(want.Items)) && got.Items[same] == want.Items[same] {

@@ -8,19 +8,19 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A Watch follows the changes of a prefix.
+// A Watch tracks the position of one watcher, in order to check the events that the watcher receives.
 type Watch struct {
 	Name, Prefix string
-	// IsExact says that the prefix is a whole key, so that the watch leaves out longer keys.
+	// IsExact says that the watch is for the single key Prefix, and not for all keys with that prefix.
 	IsExact bool
-	// Reached is the revision up to which the watcher has all changes.
+	// Reached is the revision up to which the watcher has received all changes.
 	Reached uint64
-	// Latest, unless 0, is the last revision after which the watch may have begun instead.
+	// Latest is nonzero while the watch's start is not yet known. The watch then starts after some revision from Reached to Latest.
 	Latest  uint64
 	cluster *cluster
 }
 
-// Watch begins a watch after a revision of the cluster with a number.
+// Watch starts tracking a watch that begins after the given revision, in the cluster whose ID is number.
 func (m *Model) Watch(name, prefix string, number, after uint64) *Watch {
 	w := &Watch{Name: name, Prefix: prefix, Reached: after, cluster: m.present()}
 	for _, c := range m.clusters {
@@ -31,7 +31,7 @@ func (m *Model) Watch(name, prefix string, number, after uint64) *Watch {
 	return w
 }
 
-// next returns the event that the watcher must get next, which is zero if there is none yet.
+// next returns the event that the watcher must receive next, or the zero Event if there is no such event yet.
 func (w *Watch) next() (next Event) {
 	events := w.cluster.events
 	from := sort.Search(len(events), func(i int) bool { return events[i].Revision > w.Reached })
@@ -46,18 +46,18 @@ func (w *Watch) next() (next Event) {
 			break
 		}
 	}
-	next.More = false // The rest of the transaction has other prefixes.
+	next.More = false // No further event of the transaction matches the watch.
 	return next
 }
 
-// settle takes in the first sign of where a watch has begun.
-func (w *Watch) settle(revision uint64) {
+// resolveStart fixes the start of a watch whose start was not yet known, from the first revision that the server reveals.
+func (w *Watch) resolveStart(revision uint64) {
 	w.Reached, w.Latest = max(w.Reached, min(w.Latest, revision)), 0
 }
 
-// Deliver checks an event.
+// Deliver checks that an event that the watcher received is the next event in the model.
 func (w *Watch) Deliver(got Event) {
-	w.settle(got.Revision - 1)
+	w.resolveStart(got.Revision - 1)
 	w.cluster.judge.Evaluate(result.WatchComplete)
 	if want := w.next(); got != want {
 		rule := result.WatchComplete
@@ -72,9 +72,9 @@ func (w *Watch) Deliver(got Event) {
 	w.Reached = got.Revision
 }
 
-// Progress checks a server's word that it has sent all changes up to a revision.
+// Progress checks a progress notification, in which a server claims to have sent all changes up to a revision.
 func (w *Watch) Progress(revision uint64) {
-	w.settle(revision)
+	w.resolveStart(revision)
 	next := w.next()
 	if next.Revision != 0 && next.Revision <= revision || revision < w.Reached || revision > w.cluster.machine.store.Revision {
 		w.cluster.judge.Fail(result.WatchComplete, "%s, for %q after revision %d, is told to continue after %d; next is %+v",
@@ -83,20 +83,20 @@ func (w *Watch) Progress(revision uint64) {
 	w.Reached = revision
 }
 
-// Covers reports whether the watcher has all changes of the present cluster up to a revision.
+// Covers reports whether the watcher has received all matching changes of the current cluster up to a revision.
 func (w *Watch) Covers(revision uint64) bool {
 	latest := *w
-	latest.settle(w.Latest)
+	latest.resolveStart(w.Latest)
 	next := latest.next()
 	return w.cluster == w.cluster.present() && (next.Revision == 0 || next.Revision > revision)
 }
 
-// Forgotten checks a watch that has ended because a server lacks its next change. It was connected if it has been
-// waiting at a healthy server.
+// Forgotten checks that a server was entitled to end a watch because the next change had dropped out of the server's history.
+// connected says that the watcher was waiting at a healthy server, where a watch must not end unless a key with its prefix changed.
 func (w *Watch) Forgotten(connected bool) {
 	c := w.cluster
 	ofPrefix := *w
-	ofPrefix.IsExact = false // A server keeps the place of a watch for one key as if that key were a prefix.
+	ofPrefix.IsExact = false // A server tracks the position of a single-key watch as if the key were a prefix.
 	switch behind := c.machine.store.Revision - w.Reached; {
 	case c != c.present() || w.Reached < c.loaded:
 	case behind <= uint64(c.settings.Events):
@@ -107,28 +107,31 @@ func (w *Watch) Forgotten(connected bool) {
 	c.judge.Exempt(result.WatchForgotten)
 }
 
-// Mirrored checks the copy that a mirror has after an earlier one, or nil. The result stands for the new one.
+// Mirrored checks that a mirror's copy of the keys matches a state of the model, and is not older than the mirror's previous copy.
+// It returns the position of the new copy, which the caller passes as before in the next call. In the first call, before is nil.
 func (m *Model) Mirrored(name, prefix string, before *Watch, got Page) *Watch {
 	same := func(a, b Item) bool { return a.Key == b.Key && a.Value == b.Value && a.Revision == b.Revision }
 	for _, c := range slices.Backward(m.clusters) {
-		// A copy has the revision of its last event, which may lie within a transaction.
+		// A copy has the revision of its last event, which may be in the middle of a step that has several events.
 		at := sort.Search(len(c.steps), func(i int) bool { return c.steps[i].store.Revision >= got.Revision })
-		if at < len(c.steps) && got.Revision >= c.steps[0].store.Revision && c.isWhole(c.steps[at].store) &&
+		if at < len(c.steps) && got.Revision >= c.steps[0].store.Revision && c.isFullyRestored(c.steps[at].store) &&
 			slices.EqualFunc(got.Items, c.itemsAt(at, got.Revision, prefix), same) {
 			if before != nil && before.cluster == c && got.Revision < before.Reached {
 				m.judge.Fail(result.RevisionsRise, "%s goes back from revision %d to %d", name, before.Reached, got.Revision)
 			}
 			return &Watch{Name: name, Prefix: prefix, Reached: got.Revision, cluster: c}
 		}
-		if before != nil && before.cluster == c && c.origin.Kind == Renumbered { // No mirror returns to a lost cluster.
+		// A mirror that has reached the restored cluster must never go back to a lost cluster.
+		if before != nil && before.cluster == c && c.origin.Kind == Renumbered {
 			break
 		}
 	}
-	m.failView(name, Range{Prefix: prefix}, got)
+	m.failUnexplainedPage(name, Range{Prefix: prefix}, got)
 	return nil
 }
 
-// itemsAt returns those after a step. The deletions of a tick are no transaction, so they end at a revision.
+// itemsAt returns the items under a prefix after step number at. The deletions of a tick are not atomic, so for a tick, only the
+// deletions up to the given revision are applied.
 func (c *cluster) itemsAt(at int, revision uint64, prefix string) []Item {
 	s := c.steps[at]
 	if at == 0 || s.command.Kind != Tick {

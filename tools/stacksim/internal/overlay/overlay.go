@@ -1,12 +1,12 @@
-// Package overlay edits copies of a few files of Go, so that a seed decides all that the runtime leaves to chance. The
-// go command takes the copies with its option -overlay.
+// Package overlay patches copies of a few files of the Go runtime and standard library, so that a seed determines every choice that
+// is otherwise random. The go command compiles the copies in place of the originals through its flag -overlay.
 //
 // Invariants:
 //
-//   - Neither the installed Go nor any file of the product is edited.
-//   - An edit whose place is not found exactly once is an error.
-//   - No edit adds a line, so stack traces fit the installed sources.
-//   - The result depends only on Go's files, so the build cache serves every run and every checkout.
+//   - Neither the installed Go nor any file of the product is modified.
+//   - An edit whose pattern does not match exactly once is an error.
+//   - No edit adds a line, so the line numbers in stack traces match the installed sources.
+//   - The result depends only on Go's files, so all runs and checkouts share the build cache.
 package overlay
 
 import (
@@ -18,9 +18,9 @@ import (
 	"regexp"
 )
 
-// The releases of Go with which the edits were tested. The edits also fit the other releases of these two series.
+// The edits were tested with these releases of Go. They also apply to the other patch releases of the same two versions.
 const (
-	// Toolchain takes the place of an installed Go that the edits don't fit.
+	// Toolchain is used instead of the installed Go if the edits don't support the installed version.
 	Toolchain = "go1.26.8"
 	// newestToolchain is the release that .ci/newestgo runs seeds with.
 	newestToolchain = "go1.27.3"
@@ -32,7 +32,7 @@ var addedToRuntime []byte
 // An edit replaces the match of a regular expression in a file below GOROOT/src.
 type edit struct{ file, pattern, replacement string }
 
-// prepend returns the edit that makes a statement the first of a function.
+// prepend returns an edit that inserts a statement at the start of a function.
 func prepend(file, function, statement string) edit {
 	return edit{file, `^func ` + regexp.QuoteMeta(function) + `\(.*\{$`, "$0 " + statement}
 }
@@ -40,7 +40,7 @@ func prepend(file, function, statement string) edit {
 func importRuntime(file string) edit { return edit{file, `^package \w+$`, `$0; import "runtime"`} }
 
 var edits = []edit{
-	// Nothing is preempted, and a system call keeps the only processor.
+	// Without the runtime's monitor thread, no goroutine is preempted, and a goroutine in a system call keeps the only processor.
 	{"runtime/proc.go", `^(const haveSysmon =).*`, "$1 false"},
 
 	// The seed chooses which goroutine runs next.
@@ -50,28 +50,29 @@ var edits = []edit{
 		"if seeded.count > 0 && pp.runqhead == pp.runqtail { return seededGet(), false }"),
 	prepend("runtime/proc.go", "runqempty", "if seeded.count > 0 { return false }"),
 
-	// It also decides math/rand, crypto/rand, the order of maps, select, and timers that are due together.
+	// The seed also determines math/rand, crypto/rand, the order of maps, the case of a select, and the order of simultaneous timers.
 	{"runtime/rand.go", `globalRand\.state\.Init\(\*seed\)`, "clear(seed[:]); $0"},
 	prepend("runtime/rand.go", "rand", "if getg().bubble != nil { return seededNext() }"),
 	{"runtime/select.go", `cheaprandn\(`, "randn("},
-	// A timer draws when it is set. Go draws when it is queued, which a select does in the order of addresses.
+	// A timer draws its random tie-breaker when it is set. Unpatched Go draws the number when the timer is queued, but a select
+	// queues timers in the order of their channels' addresses, which varies between runs.
 	{"runtime/time.go", `t\.rand = cheaprand\(\)`, ""},
 	{"runtime/time.go", `^\tt\.when = when$`, "$0; if t.isFake { t.rand = rand32() }"},
 	importRuntime("crypto/internal/sysrand/rand.go"),
 	prepend("crypto/internal/sysrand/rand.go", "Read", "runtime.SeededRead(b); return"),
 
-	// The hash of a pointer depends on its address, which no seed decides. If every search begins at the first slot, a
-	// key's place in a map follows from the order of insertions alone. That holds until the map is split, at 896 keys.
+	// The hash of a pointer depends on its address, which varies between runs. If every lookup starts probing at the first slot, a
+	// key's position in a map depends only on the order of insertions. This holds until the map's table is split, at 896 keys.
 	prepend("internal/runtime/maps/map.go", "h1", "h = 0"),
 
-	// A mutex does not look at the real clock, and virtual time passes while one is waited for.
+	// A mutex must not read the real clock, and virtual time must be able to advance while a goroutine waits for a mutex.
 	prepend("runtime/sema.go", "internal_sync_nanotime", "if getg().bubble != nil { return 1 }"),
 	{
 		"runtime/runtime2.go", `^var isIdleInSynctest.*`,
 		"$0 waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true, waitReasonSyncRWMutexRLock: true,",
 	},
 
-	// A goroutine belongs to the simulated process that started it, be it through a timer.
+	// A goroutine belongs to the simulated process that started it, either directly or through a timer.
 	{"runtime/runtime2.go", `^\tbubble +\*synctestBubble`, "$0; process unsafe.Pointer"},
 	{"runtime/proc.go", `newg\.bubble = callergp\.bubble`, "$0; newg.process = callergp.process"},
 	{"runtime/proc.go", `gp\.bubble = nil`, "$0; gp.process = nil"},
@@ -80,25 +81,25 @@ var edits = []edit{
 	{"runtime/time.go", `gp\.bubble = bubble`, "$0; gp.process = t.process"},
 	{"runtime/time.go", `gp\.bubble = nil`, "$0; gp.process = nil"},
 
-	// The simulator may hold up a goroutine wherever it locks or selects.
+	// The simulator may delay a goroutine wherever the goroutine locks a mutex or runs a select.
 	importRuntime("sync/mutex.go"),
 	prepend("sync/mutex.go", "(m *Mutex) Lock", "runtime.SeededCheckpoint()"),
 	prepend("runtime/select.go", "selectgo", "SeededCheckpoint()"),
 
-	// A run is short, and starts many goroutines. Growing their stacks and mapping small pages would slow it down.
+	// A run is short and starts many goroutines, so larger initial stacks and huge pages make it faster.
 	{"runtime/proc.go", `newg = malg\(stackMin\)`, "newg = malg(int32(startingStackSize))"},
 	{"runtime/stack.go", `^(var startingStackSize uint32 =).*`, "$1 16 << 10"},
 	prepend("runtime/stack.go", "gcComputeStartingStackSize", "if true { return }"),
 	{"runtime/mem_linux.go", `^\t// Disable huge pages if the GODEBUG.*`, "sysHugePageOS(v, n)"},
 }
 
-// Fits reports whether the edits fit a version of Go.
+// Fits reports whether the edits support the given version of Go.
 func Fits(goVersion string) bool {
 	series := version.Lang(goVersion)
 	return series == version.Lang(Toolchain) || series == version.Lang(newestToolchain)
 }
 
-// Files returns the edited files of an installed Go, by their paths.
+// Files returns the patched contents of the files under goroot, keyed by path.
 func Files(goroot, goVersion string) (map[string][]byte, error) {
 	const remedy = "run it with GOTOOLCHAIN=" + Toolchain
 	if !Fits(goVersion) {

@@ -5,9 +5,9 @@ package seeded
 import "runtime"
 
 func init() {
-	edited.run = runtime.SeededRun
-	edited.setProcess = runtime.SeededSetProcess
-	edited.process = runtime.SeededProcess
-	edited.goroutines = runtime.SeededGoroutines
-	edited.collect = runtime.SeededCollect
+	runtimeHooks.run = runtime.SeededRun
+	runtimeHooks.setProcess = runtime.SeededSetProcess
+	runtimeHooks.process = runtime.SeededProcess
+	runtimeHooks.goroutines = runtime.SeededGoroutines
+	runtimeHooks.collect = runtime.SeededCollect
 }

@@ -1,10 +1,13 @@
-// Package seeded runs a function in virtual time on the runtime that package overlay has edited.
+// Package seeded runs a function deterministically and in virtual time, on the Go runtime that package overlay has patched.
+//
+// The simulator can delay the product's goroutines at two kinds of places. A checkpoint is any mutex lock or select. A site is an
+// injection point that package instrument has added to the product's code, at a condition or where goroutines synchronize.
 //
 // Invariants, within [Run]:
 //
-//   - The seed decides the order of goroutines and every random number, also those of math/rand/v2 and crypto/rand.
-//   - One goroutine runs at a time, until it waits or, if it belongs to a [Process], reaches a lock, a select or a
-//     site. So the simulator's own state needs no locks.
+//   - The seed determines the order of goroutines and every random number, including those of math/rand/v2 and crypto/rand.
+//   - One goroutine runs at a time, until it blocks or, if it belongs to a [Process], reaches a checkpoint or a site. The
+//     simulator's own state therefore needs no locks.
 //   - Garbage is collected only by [Collect].
 package seeded
 
@@ -20,8 +23,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/probe"
 )
 
-// edited has the functions that the overlay adds to the runtime. They are nil in any other build.
-var edited struct {
+// runtimeHooks holds the functions that package overlay adds to the runtime. They are nil without the build tag stacksim.
+var runtimeHooks struct {
 	run        func(seed uint64, checkpoint func(process unsafe.Pointer), main func())
 	setProcess func(process unsafe.Pointer)
 	process    func() unsafe.Pointer
@@ -32,52 +35,53 @@ var edited struct {
 // Options say how goroutines are scheduled.
 type Options struct {
 	Seed uint64
-	// At one in DelayOneIn locks and selects, a goroutine of a process sleeps for up to DelayMax. 0: at none.
+	// At one in DelayOneIn checkpoints, a goroutine of a process sleeps for up to DelayMax. Zero disables these delays.
 	DelayOneIn int
 	DelayMax   time.Duration
-	// Quiet reports whether those delays are left out for now.
+	// Quiet reports whether the random delays at checkpoints are currently suspended.
 	Quiet func() bool
-	// StallEnd returns when the last goroutine that is held at a site continues.
+	// StallEnd returns the time by which every goroutine that is stalled at a site will have resumed.
 	StallEnd func() time.Time
-	// Spinning is called by a goroutine that keeps running while no time passes. It must not return.
+	// Spinning is called on a goroutine that keeps running while virtual time stands still. It must not return.
 	Spinning func()
 }
 
 const (
-	// yieldOneIn is how rarely a goroutine lets others go first, as if it were preempted.
+	// A goroutine yields at one in yieldOneIn checkpoints, which simulates preemption.
 	yieldOneIn = 16
-	// spinCheckpoints is more locks and selects than most seeds have in all.
+	// This many checkpoints in one instant count as a spin. Most seeds have fewer checkpoints in their whole run.
 	spinCheckpoints = 2_000_000
-	// spinVisits is more sites than any goroutine passes between two of those.
+	// This many visits to sites without a checkpoint in between count as a spin.
 	spinVisits = 100_000_000
 )
 
-// Run calls a function, which must end all goroutines that it starts, or the program. A program can call Run once.
+// Run calls main in virtual time. main must either end all goroutines that it starts, or exit. A binary can call Run only once.
 func Run(options Options, main func()) error {
-	if edited.run == nil || runtime.GOMAXPROCS(0) != 1 || debug.SetGCPercent(-1) != -1 {
+	if runtimeHooks.run == nil || runtime.GOMAXPROCS(0) != 1 || debug.SetGCPercent(-1) != -1 {
 		return errors.New("this program needs an edited runtime, GOMAXPROCS=1 and GOGC=off: go run ./tools/stacksim")
 	}
 	s := &scheduler{Options: options}
 	probe.Visit, probe.Observe = s.visit, observe
-	edited.run(options.Seed, func(process unsafe.Pointer) { s.checkpoint((*Process)(process)) }, main)
+	runtimeHooks.run(options.Seed, func(process unsafe.Pointer) { s.checkpoint((*Process)(process)) }, main)
 	return nil
 }
 
-// Collect collects garbage once all other goroutines wait. Only one goroutine may call it.
-func Collect() { edited.collect() }
+// Collect waits until all other goroutines are blocked, and then collects garbage. Only one goroutine may call it.
+func Collect() { runtimeHooks.collect() }
 
-// Goroutines returns how many goroutines there are beside the caller.
-func Goroutines() int { return edited.goroutines() }
+// Goroutines returns the number of goroutines in the simulation, not counting the caller.
+func Goroutines() int { return runtimeHooks.goroutines() }
 
 type scheduler struct {
 	Options
 	now         time.Time
-	outsideAt   time.Time // of the last checkpoint without a process
-	checkpoints int       // since time last passed
-	visits      int       // since the last checkpoint
+	outsideAt   time.Time // outsideAt is the time of the last call of checkpointOutside.
+	checkpoints int       // checkpoints counts the checkpoints since virtual time last advanced.
+	visits      int       // visits counts the visits to sites since the last checkpoint.
 }
 
-// checkpoint is called before a goroutine of a process locks or selects, and now and then for one without a process.
+// checkpoint may delay the calling goroutine, and detects spins. The runtime calls it before a goroutine of a process locks or
+// selects. For goroutines outside of any process, the runtime calls it only occasionally, with a nil process.
 func (s *scheduler) checkpoint(p *Process) {
 	if p == nil {
 		s.checkpointOutside()
@@ -89,7 +93,8 @@ func (s *scheduler) checkpoint(p *Process) {
 	}
 	s.checkpoints++
 	if s.checkpoints >= spinCheckpoints {
-		// gRPC retries without a pause until the reader of a broken connection has returned, and a site may hold that.
+		// gRPC retries in a busy loop until the goroutine that reads a broken connection has returned. If that goroutine is stalled
+		// at a site, the spin is the simulator's doing, so wait for the stall to end.
 		left := time.Until(s.StallEnd())
 		if left <= 0 && s.checkpoints == spinCheckpoints {
 			s.Spinning()
@@ -107,9 +112,9 @@ func (s *scheduler) checkpoint(p *Process) {
 	}
 }
 
-// checkpointOutside lets a stall end while gRPC spins in a goroutine without a process. Clients start such goroutines
-// during the simulator's own requests. Only a spin gets here twice in one instant. The spinning goroutine also yields,
-// because nothing preempts it, and it may wake before the goroutine that was held.
+// checkpointOutside lets a stall end while gRPC spins in a goroutine outside of any process. Clients start such goroutines during
+// the simulator's own requests. Only a spinning goroutine gets here twice in one instant. After sleeping, the goroutine also
+// yields, because nothing preempts it and it may have woken before the stalled goroutine.
 func (s *scheduler) checkpointOutside() {
 	if time.Now().Equal(s.outsideAt) {
 		time.Sleep(time.Until(s.StallEnd()))
@@ -118,40 +123,41 @@ func (s *scheduler) checkpointOutside() {
 	s.outsideAt = time.Now()
 }
 
-// A Process is a goroutine with all its descendants.
+// A Process is a simulated operating system process: a goroutine, and all goroutines that it starts directly or indirectly.
 type Process struct {
-	// AtSite, unless nil, is called at the rare outcomes of sites, and at those with a trap.
+	// AtSite, unless nil, is called on the first [RareVisits] visits to each outcome of a site, and on the visit numbered TrapAt.
 	AtSite func(*probe.Site, *probe.Outcome)
 	// AtEachSite, unless nil, is called at every site.
 	AtEachSite func()
-	// Observer is that of a living server, or nil.
+	// Observer receives the events of the process's server. It is nil if the process runs no server, or has been killed.
 	Observer probe.Observer
 
 	pausedUntil time.Time
 }
 
 // Enter moves the calling goroutine into the process.
-func (p *Process) Enter() { edited.setProcess(unsafe.Pointer(p)) }
+func (p *Process) Enter() { runtimeHooks.setProcess(unsafe.Pointer(p)) }
 
 // Leave takes the calling goroutine out of its process, so that nothing delays it.
-func Leave() { edited.setProcess(nil) }
+func Leave() { runtimeHooks.setProcess(nil) }
 
-// Pause stops each goroutine at its next lock or select for a while. It can reach no disk, link or clock without one.
+// Pause stops each goroutine of the process at its next checkpoint, until the duration has passed. This freezes the process,
+// because every access to a simulated disk, link or clock passes a checkpoint.
 func (p *Process) Pause(duration time.Duration) {
 	if until := time.Now().Add(duration); until.After(p.pausedUntil) {
 		p.pausedUntil = until
 	}
 }
 
-// Resume ends a pause within a second, and for all goroutines at once. If some continued earlier, gRPC could spin in
-// them until the others have returned from a broken connection.
+// Resume ends a pause within a second. All goroutines resume at the same time, because gRPC could otherwise spin in the resumed
+// goroutines while it waits for a paused goroutine to return from a broken connection.
 func (p *Process) Resume() {
 	if next := nextSecond(); p.pausedUntil.After(next) {
 		p.pausedUntil = next
 	}
 }
 
-// nextSecond returns when paused goroutines next look whether their pause has been cut short.
+// nextSecond returns the next whole second, which is when paused goroutines check whether Resume was called.
 func nextSecond() time.Time { return time.Now().Truncate(time.Second).Add(time.Second) }
 
 // Sleep waits for a duration, and returns false if the context ends first.
@@ -163,5 +169,5 @@ func Sleep(ctx context.Context, duration time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// OneOf returns a random one of some values.
+// OneOf returns one of the values, chosen at random.
 func OneOf[T any](values ...T) T { return values[rand.N(len(values))] }

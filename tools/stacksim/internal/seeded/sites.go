@@ -5,19 +5,19 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// RareVisits is up to how many visits an outcome of a site counts as rare.
+// RareVisits is the number of initial visits to each outcome of a site for which Process.AtSite is called.
 const RareVisits = 6
 
-func current() *Process { return (*Process)(edited.process()) }
+func current() *Process { return (*Process)(runtimeHooks.process()) }
 
-// Outside takes the calling goroutine out of its process for a while, so that nothing delays it.
-func Outside() (back func()) {
+// Outside takes the calling goroutine out of its process, so that nothing delays it until it calls the returned function.
+func Outside() (reenter func()) {
 	p := current()
 	Leave()
 	return p.Enter
 }
 
-// visit is [probe.Visit].
+// visit implements [probe.Visit]. It counts the visit, calls the hooks of the current process, and detects spins.
 func (s *scheduler) visit(site *probe.Site, outcome int) {
 	p := current()
 	if p == nil {
@@ -40,16 +40,16 @@ func (s *scheduler) visit(site *probe.Site, outcome int) {
 	}
 }
 
-// observe is [probe.Observe].
-func observe(look func(probe.Observer)) {
+// observe implements [probe.Observe]. The goroutine leaves its process for the call, so that no delay interrupts the observer.
+func observe(inspect func(probe.Observer)) {
 	if p := current(); p != nil && p.Observer != nil {
 		Leave()
-		look(p.Observer)
+		inspect(p.Observer)
 		p.Enter()
 	}
 }
 
-// Guards returns all guards of the product, each with the outcomes that the run has had.
+// Guards returns, by file, how often each instrumented condition has been false and true in this run.
 func Guards() map[string][]result.Guard {
 	guards := map[string][]result.Guard{}
 	for _, site := range probe.Sites {

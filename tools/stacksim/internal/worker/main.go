@@ -1,7 +1,7 @@
-// Command worker runs one plan. It reads the plan from its input and writes the result to its output, both as JSON, and
-// the merged log to its error output. Only tools/stacksim can build it properly.
+// Command worker runs one plan. It reads the plan from standard input and writes the result to standard output, both as JSON, and
+// writes the merged log to standard error. It needs the patched Go runtime, so only tools/stacksim can build a working binary.
 //
-// Each run has a process of its own, because packages keep state that would carry over to the next.
+// Each run has a process of its own, because packages keep global state that would carry over to the next run.
 package main
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// collectEvery is the virtual time between two collections of garbage.
+// collectEvery is the virtual time between two garbage collections.
 const collectEvery = 24 * time.Second
 
 func main() {
@@ -55,7 +55,7 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// run takes a world through its faults, and then demands that all is well.
+// run starts the clients, injects the plan's faults, and finally checks that everything shuts down without leaks.
 func run(w *world.World) {
 	ctx, stopCollecting := context.WithCancel(context.Background())
 	go func() {
@@ -64,14 +64,14 @@ func run(w *world.World) {
 		}
 	}()
 	go w.MeasureService(ctx)
-	stopForeigner := w.StartForeignServer()
+	stopForeignServer := w.StartForeignServer()
 	stopBalancers := w.StartStreamBalancers()
 	clients := workload.Start(w)
 
 	faults.Run(w, clients)
 	clients.Stop()
 	stopBalancers()
-	stopForeigner()
+	stopForeignServer()
 	w.CheckIdle()
 	stopCollecting()
 	w.ShutDown()

@@ -7,16 +7,16 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// Callbacks are the methods of a custom machine that a server may call while it runs.
+// Callbacks names the methods of a custom state machine that a fault can slow down through Machine.SlowCalls.
 var Callbacks = []string{
 	"Apply", "Query", "Version", "Needs", "SnapshotBytes", "Save", "Load", "Freeze", "Digest", "ExpectBatch",
 	"Snapshot", "write", "release", "Commit", "Record",
 }
 
-// PanicKey is the key whose read makes a custom machine panic.
+// PanicKey is a key that makes a custom state machine panic when a query asks for it.
 const PanicKey = "panics/"
 
-// enter begins each call of a custom machine, any of which may be slow.
+// enter is called at the start of each callback. It checks that the service is still open, and sleeps if the call is to be slow.
 func (m *customMachine) enter(callback string) {
 	host := m.host
 	if m.closed {
@@ -31,16 +31,16 @@ func (m *customMachine) enter(callback string) {
 	}
 }
 
-// close is what a program does when Service.Close has returned.
+// close marks the state machine as closed, as an application would after Service.Close. No query may still be running then.
 func (m *customMachine) close() {
 	m.closed = true
-	if m.queriesBeside > 0 {
+	if m.concurrentQueries > 0 {
 		m.host.world.Fail(result.Invariants, "the service of %s is closed while Config.Query runs", m.host.Name)
 	}
 }
 
-func panicIfAsked(question string) {
-	if strings.Contains(question, PanicKey) {
+func panicIfAsked(query string) {
+	if strings.Contains(query, PanicKey) {
 		panic("a question has met a bug of the program")
 	}
 }

@@ -8,10 +8,13 @@ import (
 // settlingTime is how long requests may go on failing after a fault.
 const settlingTime = 3 * time.Second
 
-// Unsettle says that for some time a client may be kept waiting by something that is not among the faults under way.
-func (w *World) Unsettle(duration time.Duration) { w.troubledAt = max(w.troubledAt, w.Now()+duration) }
+// Unsettle records that clients may be delayed for the given duration, by a cause that World.Troubles does not count.
+func (w *World) Unsettle(duration time.Duration) {
+	w.unsettledUntil = max(w.unsettledUntil, w.Now()+duration)
+}
 
-// noteCalm takes in whether the leader has served without a fault since the last call.
+// noteCalm is called periodically, with whether the leader has served without a fault since the last call. Once the cluster has
+// been healthy for settlingTime, noteCalm checks that no server reports a symptom.
 func (w *World) noteCalm(hasServed bool) {
 	isAway := func(m *Machine) bool {
 		return m.Process == nil || m.Process.isStopping || !m.Process.observer.hasLeader
@@ -23,7 +26,7 @@ func (w *World) noteCalm(hasServed bool) {
 	}
 }
 
-// isCalm reports whether nothing has been wrong for a while.
+// isCalm reports whether there has been no fault or other disturbance for settlingTime.
 func (w *World) isCalm() bool {
-	return w.Troubles == 0 && w.Now()-w.troubledAt > settlingTime && time.Since(w.disturbedUntil) > settlingTime
+	return w.Troubles == 0 && w.Now()-w.unsettledUntil > settlingTime && time.Since(w.disturbedUntil) > settlingTime
 }

@@ -11,22 +11,22 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// dialled is what a client has done at one address.
-type dialled struct {
+// An addressBudget tracks how much of its dial and handshake budgets one client has used for one address.
+type addressBudget struct {
 	client, address   string
-	dials, handshakes allowance
+	dials, handshakes tokenBucket
 }
 
-// BudgetedDialer returns the dialer of a new Go client, which checks the client's connections against their budget.
+// BudgetedDialer wraps the dialer of a new Go client, and fails the run if the client exceeds its connection rate limits.
 func (w *World) BudgetedDialer(dial memnet.Dialer) memnet.Dialer {
 	w.Result.Events["Go clients"]++
-	name, byAddress := fmt.Sprint("client-", w.Result.Events["Go clients"]), map[string]*dialled{}
+	name, byAddress := fmt.Sprint("client-", w.Result.Events["Go clients"]), map[string]*addressBudget{}
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		if byAddress[address] == nil {
-			byAddress[address] = &dialled{client: name, address: address}
+			byAddress[address] = &addressBudget{client: name, address: address}
 		}
 		at := byAddress[address]
-		if at.dials.fullAt > w.Now() { // A dial that finds the whole budget unspent can't exceed it.
+		if at.dials.fullAt > w.Now() { // A dial can't exceed an unused budget, so such a dial does not count as a check.
 			w.Evaluate(result.DialBudget)
 		}
 		if !at.dials.spend(w.Now(), dialBudget) {
@@ -50,18 +50,18 @@ func (w *World) BudgetedDialer(dial memnet.Dialer) memnet.Dialer {
 type clientSocket struct {
 	net.Conn
 	world  *World
-	at     *dialled
-	server *Process // nil for a balancer of streams, or a server of another cluster
+	at     *addressBudget
+	server *Process // server is nil if the other end is a gRPC load balancer or a server of another cluster.
 
 	isCounted, isClosed bool
-	isDismissed         bool // Its server was stopping when it last answered, or has answered with a TLS alert.
+	isEndedByServer     bool // The last data came from a server that was shutting down, or ended with a TLS alert.
 }
 
 // Read implements [net.Conn].
 func (s *clientSocket) Read(into []byte) (int, error) {
 	count, err := s.Conn.Read(into)
 	if count > 0 {
-		s.isDismissed = (s.server != nil && s.server.isStopping) || endsWithAlert(into[:count])
+		s.isEndedByServer = (s.server != nil && s.server.isStopping) || endsWithAlert(into[:count])
 	}
 	return count, err
 }
@@ -73,28 +73,28 @@ func endsWithAlert(data []byte) bool {
 	return len(data) > sealedBytes && bytes.HasSuffix(data[:len(data)-sealedBytes], []byte(header))
 }
 
-// Write implements [net.Conn]. It counts a connection with its first write, since a dial that has lost a race costs the
-// server no work.
+// Write implements [net.Conn]. A connection counts as a handshake only from its first write, because a connection that the client
+// discards unused, after a parallel dial has won, costs the server no work.
 func (s *clientSocket) Write(data []byte) (int, error) {
 	if w, at := s.world, s.at; !s.isCounted && !s.isClosed {
-		back := seeded.Outside()
+		reenter := seeded.Outside()
 		s.isCounted = true
 		w.Logf(at.client, "CONNECTS to %s at %v", at.address, s.RemoteAddr())
 		if !at.handshakes.spend(w.Now(), handshakeBudget) {
 			w.Fail(result.DialBudget, "%s has exceeded its handshakes with %s: %v", at.client, at.address, handshakeBudget)
 		}
-		back()
+		reenter()
 	}
 	return s.Conn.Write(data)
 }
 
-// Close implements [net.Conn]. A connection that the server or the network has ended may be replaced for free.
+// Close implements [net.Conn]. If the server or the network ended the connection, its replacement is not charged to the budget.
 func (s *clientSocket) Close() error {
-	back, wasOpen := seeded.Outside(), !s.isClosed
+	reenter, wasOpen := seeded.Outside(), !s.isClosed
 	s.isClosed = true
-	if wasOpen && s.isCounted && (s.isDismissed || memnet.IsEnded(s.Conn)) {
+	if wasOpen && s.isCounted && (s.isEndedByServer || memnet.IsEnded(s.Conn)) {
 		s.at.handshakes.grant()
 	}
-	back()
+	reenter()
 	return s.Conn.Close()
 }

@@ -20,13 +20,13 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-// SegmentBytes is the size of a log's files. It is just enough for the longest command.
+// SegmentBytes is the size of each segment file of the log. It is just large enough for the longest command.
 const SegmentBytes = 2 << 20
 
-// OperatorName is in the certificates of the operator and the servers.
+// OperatorName is the name in the certificates of the operator and the servers.
 const OperatorName = "operator"
 
-// newConfig returns the settings of a process's service.
+// newConfig builds the service's configuration from the plan and the current state of the machine.
 func (p *Process) newConfig() *service.Config {
 	m, w := p.machine, p.machine.world
 	cluster := &w.Plan.Cluster
@@ -70,19 +70,19 @@ func (p *Process) newConfig() *service.Config {
 	}
 	var files environment.FileSystem = m.Disk.Mount()
 	if m.settings != nil {
-		config.Access, files = rulesPath, withSettings{files, m.settings}
+		config.Access, files = rulesPath, rulesFileSystem{files, m.settings}
 	}
 	if cluster.Machine != plan.Store {
 		p.Program = m.newProgram(cluster.Machine)
 		config.Machine, config.ResponseBytes = p.Program.Machine, cluster.ResponseBytes
 	}
 	if cluster.QueriesBeside {
-		config.Query = func(ctx context.Context, question []byte) []byte {
-			p.Program.custom.queriesBeside++
-			defer func() { p.Program.custom.queriesBeside-- }()
+		config.Query = func(ctx context.Context, query []byte) []byte {
+			p.Program.custom.concurrentQueries++
+			defer func() { p.Program.custom.concurrentQueries-- }()
 			p.Program.custom.enter("Query")
-			panicIfAsked(string(question))
-			return p.Program.QueryBeside(ctx, question)
+			panicIfAsked(string(query))
+			return p.Program.QueryBeside(ctx, query)
 		}
 	}
 	if m.Misconfigure != nil {
@@ -102,7 +102,7 @@ func (p *Process) dial(ctx context.Context, address string) (net.Conn, error) {
 	return p.machine.world.Dialer(p.network)(ctx, address)
 }
 
-// TLS returns settings for both ends of a connection, with a new certificate; or nil if the plan has no TLS.
+// TLS returns a mutual TLS configuration with a new certificate, for a client or a server. It returns nil if the plan has no CA.
 func (w *World) TLS(name string, hosts ...string) *tls.Config {
 	if w.authority == nil {
 		return nil
@@ -112,7 +112,7 @@ func (w *World) TLS(name string, hosts ...string) *tls.Config {
 	return &tls.Config{
 		Certificates: []tls.Certificate{Must(tls.X509KeyPair(issued, issued))},
 		RootCAs:      trusted, ClientCAs: trusted, ClientAuth: tls.RequireAndVerifyClientCert,
-		CurvePreferences: []tls.CurveID{tls.CurveP256}, // it is the cheapest
+		CurvePreferences: []tls.CurveID{tls.CurveP256}, // This curve takes the least CPU time.
 	}
 }
 

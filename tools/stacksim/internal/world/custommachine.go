@@ -18,31 +18,32 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// A customMachine is a program's own state machine. It has a store inside, and checks that it is called as documented.
+// A customMachine stands for an application's own state machine. It wraps the key-value store, and checks that the server calls it
+// as documented.
 type customMachine struct {
-	store         *kv.Store
-	host          *Machine
-	held          bool
-	diverged      bool
-	called        bool
-	closed        bool
-	queriesBeside int       // that the service has begun, and that have not returned
-	ahead         []batched // the rest of a batch
+	store             *kv.Store
+	host              *Machine
+	held              bool
+	diverged          bool
+	called            bool
+	closed            bool
+	concurrentQueries int           // concurrentQueries counts the calls of Config.Query that are in progress.
+	preApplied        []batchResult // preApplied has the results of the batch's commands for which Apply has not been called yet.
 }
 
-type batched struct {
+type batchResult struct {
 	index    raft.Index
 	response []byte
-	before   uint64 // the digest
+	before   uint64 // before is the digest of the state before the command.
 }
 
-// A put whose value begins with one of these gets the longest response that a client can have, or a longer one.
+// A put whose value starts with LongestResponse gets a response of the maximum size. With TooLongResponse, it gets one byte more.
 const (
 	LongestResponse = "M"
 	TooLongResponse = "L"
 )
 
-// CostlyKey begins the keys whose reads take as long as their rest says.
+// CostlyKey is the prefix of keys that are slow to query. The rest of the key is the duration, as in "costs/200ms".
 const CostlyKey = "costs/"
 
 func padResponse(c *model.Command, response []byte) []byte {
@@ -54,7 +55,7 @@ func padResponse(c *model.Command, response []byte) []byte {
 	return response
 }
 
-// work takes a share of the machine's delay and some more time, during which no other call may begin.
+// work sleeps for a percentage of MachineDelay plus more. The run fails if the server makes another call during that time.
 func (m *customMachine) work(percent int, more time.Duration) {
 	m.expectIdle()
 	m.called = true
@@ -63,17 +64,17 @@ func (m *customMachine) work(percent int, more time.Duration) {
 }
 
 func (m *customMachine) expectIdle() {
-	if m.called || len(m.ahead) > 0 {
+	if m.called || len(m.preApplied) > 0 {
 		m.host.world.Fail(result.Invariants, "the state machine of %s is called during a call or a batch", m.host.Name)
 	}
 }
 
-// Apply implements [statemachine.Machine]. It overwrites the command, as a machine of a service may.
+// Apply implements [statemachine.Machine]. It overwrites the command afterwards, which the service allows a state machine to do.
 func (m *customMachine) Apply(index raft.Index, command []byte) (response []byte) {
 	m.enter("Apply")
 	defer clear(command)
-	if len(m.ahead) > 0 && m.ahead[0].index == index {
-		response, m.ahead = m.ahead[0].response, m.ahead[1:]
+	if len(m.preApplied) > 0 && m.preApplied[0].index == index {
+		response, m.preApplied = m.preApplied[0].response, m.preApplied[1:]
 		return response
 	}
 	return m.apply(index, command)
@@ -101,22 +102,22 @@ func (m *customMachine) Needs(command []byte) uint32 {
 }
 
 // Query implements [statemachine.Machine].
-func (m *customMachine) Query(question []byte) []byte {
+func (m *customMachine) Query(query []byte) []byte {
 	m.enter("Query")
-	panicIfAsked(string(question))
-	if m.work(1, m.costOf(question)); m.host.MachineDelay > 0 && rand.N(40) == 0 {
+	panicIfAsked(string(query))
+	if m.work(1, m.costOf(query)); m.host.MachineDelay > 0 && rand.N(40) == 0 {
 		m.work(100, 0)
 	}
-	return m.store.Query(question)
+	return m.store.Query(query)
 }
 
-// costOf returns how long a question takes, and counts a costly one.
-func (m *customMachine) costOf(question []byte) time.Duration {
-	_, text, isCostly := bytes.Cut(question, []byte(CostlyKey))
+// costOf returns how long a query for a [CostlyKey] takes, and counts the query. It returns 0 for all other queries.
+func (m *customMachine) costOf(query []byte) time.Duration {
+	_, text, isCostly := bytes.Cut(query, []byte(CostlyKey))
 	if isCostly {
 		m.host.world.CostlyQueries++
 	}
-	cost, _ := time.ParseDuration(string(text)) // Most questions have none.
+	cost, _ := time.ParseDuration(string(text)) // Parsing fails for an ordinary query, which then costs nothing.
 	return min(cost, max(0, time.Until(m.host.world.CostlyUntil)))
 }
 
@@ -140,15 +141,16 @@ func (m *customMachine) Load(from []byte) statemachine.Damage {
 	return m.load(bytes.NewReader(from))
 }
 
-// digest leaves out the commands of a batch that Apply has not been called for.
+// digest returns the digest of the state after the last call of Apply, even if ExpectBatch has already executed later commands.
 func (m *customMachine) digest() uint64 {
-	if len(m.ahead) > 0 {
-		return m.ahead[0].before
+	if len(m.preApplied) > 0 {
+		return m.preApplied[0].before
 	}
 	return m.storeDigest()
 }
 
-// storeDigest leaves out unequal copies of the existing data, because servers whose digests differ form no cluster.
+// storeDigest returns 0 while the store holds only one of several unequal copies of the existing data, because servers with
+// different digests would refuse to form a cluster.
 func (m *customMachine) storeDigest() uint64 {
 	view, _ := probe.ViewOf(m.store).(kv.View)
 	if m.host.world.Plan.Cluster.ExistingData == plan.UnequalCopies && view.Revision() == 1 {
@@ -157,7 +159,7 @@ func (m *customMachine) storeDigest() uint64 {
 	return m.store.Digest()
 }
 
-// A streamingMachine also has the optional methods.
+// A streamingMachine is a customMachine that also implements the optional methods Freeze, LoadFrom and Digest.
 type streamingMachine struct{ *customMachine }
 
 // Freeze implements [statemachine.Freezer].
@@ -183,16 +185,16 @@ func (m *streamingMachine) Digest() uint64 {
 	return m.digest()
 }
 
-// A batcher lets a machine carry out several commands at once.
+// A batcher adds ExpectBatch to a state machine. ExpectBatch executes a whole batch, and Apply then only returns the stored responses.
 type batcher struct{ of *customMachine }
 
 // ExpectBatch implements [hosting.Batcher].
 func (b batcher) ExpectBatch(indexes []raft.Index, commands [][]byte) {
 	b.of.enter("ExpectBatch")
-	var ahead []batched
+	var preApplied []batchResult
 	for i, index := range indexes {
 		before := b.of.storeDigest()
-		ahead = append(ahead, batched{index, slices.Clone(b.of.apply(index, commands[i])), before})
+		preApplied = append(preApplied, batchResult{index, slices.Clone(b.of.apply(index, commands[i])), before})
 	}
-	b.of.ahead = ahead
+	b.of.preApplied = preApplied
 }

@@ -15,8 +15,8 @@ import (
 
 const domain = ".db.example"
 
-// fronts are the addresses that stand before the servers.
-var fronts = map[plan.Entry]string{
+// frontEnds has the addresses of the tunnel and the load balancers through which clients can reach the servers.
+var frontEnds = map[plan.Entry]string{
 	plan.Tunnel:               "tunnel" + domain + clientPort,
 	plan.Balancer:             "balancer" + domain + clientPort,
 	plan.StickyBalancer:       "sticky" + domain + clientPort,
@@ -24,10 +24,10 @@ var fronts = map[plan.Entry]string{
 	plan.StickyStreamBalancer: "sticky-streams" + domain + clientPort,
 }
 
-// Entrances returns the addresses that an application is given.
+// Entrances returns the addresses with which a client is configured for the given kind of deployment.
 func (w *World) Entrances(entry plan.Entry) []string {
-	if front, has := fronts[entry]; has {
-		return []string{front}
+	if frontEnd, has := frontEnds[entry]; has {
+		return []string{frontEnd}
 	}
 	addresses := w.Addresses()
 	switch entry {
@@ -41,7 +41,7 @@ func (w *World) Entrances(entry plan.Entry) []string {
 	return addresses
 }
 
-// Dialer returns that of a process. Every address takes the time of a lookup, as if the servers had advertised names.
+// Dialer returns the dialer of a process. Every dial is delayed by LookupTime, as if all addresses were host names.
 func (w *World) Dialer(p *memnet.Process) memnet.Dialer {
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		if w.LookupTime > 0 && !seeded.Sleep(ctx, w.LookupTime) {
@@ -50,19 +50,20 @@ func (w *World) Dialer(p *memnet.Process) memnet.Dialer {
 		address = w.resolve(address)
 		for _, m := range w.Machines {
 			if (m.ClosedClientPort > 0 && address == m.Address()) || (m.ClosedPeerPort > 0 && address == m.PeerAddress()) {
-				address = m.Host + ":1" // Nothing listens there.
+				address = m.Host + ":1" // Nothing listens on this port, so the connection is refused.
 			}
 		}
 		return p.Dial(ctx, address)
 	}
 }
 
-// resolve returns where a new connection leads. A balancer of connections translates addresses, as a service of
-// Kubernetes does, so a connection stays at its server when that is no longer ready. If none is, it is refused.
+// resolve returns the address that a new connection really reaches. A TCP load balancer only translates addresses, as a Kubernetes
+// Service does, so a connection stays with its server even when that server is no longer ready. If no server is ready, the address
+// is returned unchanged, and the connection is refused.
 func (w *World) resolve(address string) string {
-	for entry, front := range fronts {
+	for entry, frontEnd := range frontEnds {
 		switch {
-		case address != front:
+		case address != frontEnd:
 		case entry.SeesStreams():
 			return streamBalancerAddress(entry)
 		case entry == plan.Tunnel:
@@ -81,17 +82,17 @@ func (w *World) resolve(address string) string {
 
 // TunnelEnd returns the machine to which the tunnel leads.
 func (w *World) TunnelEnd() *Machine {
-	members := append(w.Members(), w.Machines[0]) // There may be no member for a moment.
+	members := append(w.Members(), w.Machines[0]) // The extra machine is a fallback for moments without any member.
 	return members[w.Plan.Seed%uint64(max(1, len(members)-1))]
 }
 
-// LastChoice returns the machine to which a balancer has last led, or nil.
+// LastChoice returns the machine that a load balancer chose last, or nil if it has not chosen yet.
 func (w *World) LastChoice(entry plan.Entry) *Machine { return w.balancers[entry] }
 
-// healthCheckTime is within how long docs/program/failover.md expects a balancer's health check to fail.
+// healthCheckTime is the time within which a load balancer notices a failed server, as docs/program/failover.md assumes.
 const healthCheckTime = 2 * time.Second
 
-// balance returns the address of a server that is ready, or "". A sticky balancer keeps to its server while it can.
+// balance returns the address of a random ready server, or "" if there is none. A sticky balancer keeps its last choice if it can.
 func (w *World) balance(entry plan.Entry) string {
 	ready := slices.DeleteFunc(slices.Clone(w.Machines), func(m *Machine) bool {
 		return m.Process == nil || !m.Process.observer.hasLeader || w.Now()-m.checkedAt >= healthCheckTime
@@ -106,7 +107,7 @@ func (w *World) balance(entry plan.Entry) string {
 	return w.balancers[entry].Address()
 }
 
-// Move gives a machine whose server is down its other IP address. Its name and its disk go with it.
+// Move switches the machine to its other IP address, and keeps its host name and disk. The server must be down.
 func (m *Machine) Move() {
 	m.Host, m.otherHost = m.otherHost, m.Host
 	m.world.Logf(m.Name, "MOVED to %s", m.Host)
@@ -115,5 +116,5 @@ func (m *Machine) Move() {
 // Hosts returns both IP addresses of the machine.
 func (m *Machine) Hosts() []string { return []string{m.Host, m.otherHost} }
 
-// PeerAddress returns the server's address for peers, unless the servers create their cluster by themselves.
+// PeerAddress returns the server's address for peers. The address is not used if the plan has AutoJoin.
 func (m *Machine) PeerAddress() string { return m.Host + peerPort }

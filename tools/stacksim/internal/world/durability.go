@@ -11,15 +11,16 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// promises are what a server has told operators or peers that its disk holds.
+// promises records what a server has reported as durable to operators or peers. Its disk must hold all of it after a power cut.
 type promises struct {
 	committed, snapshot raft.Index
-	// In the latest term, it has given this vote and acknowledged these entries.
+	// term is the latest term in which the server granted a vote or acknowledged entries. vote and acknowledged refer to that term.
 	term         raft.Term
 	vote         raft.Member
 	acknowledged raft.Index
 }
 
+// note records the vote or the acknowledgement in a message that the server is about to send.
 func (p *promises) note(m *raft.Message) {
 	if m.Reject || m.Kind != raft.VoteReply && m.Kind != raft.AppendReply || m.Term < p.term {
 		return
@@ -34,6 +35,8 @@ func (p *promises) note(m *raft.Message) {
 	}
 }
 
+// areKeptBy reports whether the stored state contains everything that was promised. A later term voids the vote and the
+// acknowledgements, because a new leader may overwrite uncommitted entries.
 func (p *promises) areKeptBy(s *raft.Stored) bool {
 	inTerm := s.HardState.Term == p.term && s.Last >= p.acknowledged && (p.vote.ID == 0 || s.HardState.Vote == p.vote)
 	return s.Snapshot.Index >= p.snapshot && s.Last >= p.committed && (inTerm || s.HardState.Term > p.term)
@@ -42,14 +45,14 @@ func (p *promises) areKeptBy(s *raft.Stored) bool {
 // HasTakenPart reports whether the server has voted or acknowledged an entry since its disk was wiped.
 func (m *Machine) HasTakenPart() bool { return m.promised.term != 0 }
 
-// Files returns a copy of the machine's disk, which no fault hits.
+// Files returns a copy of the machine's disk. The copy is not subject to injected faults.
 func (m *Machine) Files() environment.FileSystem {
 	copied := memfs.New(0)
 	copied.RollBack(m.Disk.Copy())
 	return copied.Mount()
 }
 
-// ReadLog returns the log on a disk, with the entries after its snapshot.
+// ReadLog opens the Raft log on a disk, and returns its stored state and the entries after its snapshot.
 func (w *World) ReadLog(disk environment.FileSystem) (stored raft.Stored, entries []raft.Entry, err error) {
 	files, err := datadir.ReadLog(environment.Environment{FileSystem: disk}, Directory)
 	if err != nil {
@@ -61,15 +64,15 @@ func (w *World) ReadLog(disk environment.FileSystem) (stored raft.Stored, entrie
 		return stored, nil, err
 	}
 	log.Stored(&stored)
-	var one [1]raft.Entry
-	for index := stored.Snapshot.Index + 1; index <= stored.Last && log.Entries(index, index, 1, one[:]) == 1; index++ {
-		one[0].Data = slices.Clone(one[0].Data)
-		entries = append(entries, one[0])
+	var buffer [1]raft.Entry
+	for index := stored.Snapshot.Index + 1; index <= stored.Last && log.Entries(index, index, 1, buffer[:]) == 1; index++ {
+		buffer[0].Data = slices.Clone(buffer[0].Data)
+		entries = append(entries, buffer[0])
 	}
 	return stored, entries, nil
 }
 
-// checkPromises checks a disk that has just lost its power.
+// checkPromises checks that, after a power cut, the disk still holds everything that the server reported as durable.
 func (m *Machine) checkPromises() {
 	w, p := m.world, m.promised
 	if m.BadData || p == (promises{}) {

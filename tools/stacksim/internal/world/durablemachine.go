@@ -27,12 +27,12 @@ const (
 	databaseFile   = "database"
 )
 
-// A durableMachine keeps its store on the server's disk, where it meets all faults. To save processor time, the file holds
-// only the number of an image in the world's memory.
+// A durableMachine is an on-disk state machine, whose database is subject to all faults of the server's disk. To save CPU time, the
+// database file holds only an index into World.databases, where the committed states are kept in memory.
 type durableMachine struct {
 	*customMachine
 	files       environment.FileSystem
-	records     map[string][]byte // nil until the file is read
+	records     map[string][]byte // records is nil until the database file has been read.
 	dirty       bool
 	committed   kv.View
 	transaction transaction
@@ -43,7 +43,7 @@ type databaseImage struct {
 	records map[string][]byte
 }
 
-// asPlanned returns the machine for a service.
+// asPlanned wraps the state machine in the way that the plan specifies, for use as service.Config.Machine.
 func (m *durableMachine) asPlanned(c *plan.Cluster) statemachine.Machine {
 	switch {
 	case c.Declared:
@@ -66,18 +66,19 @@ func (m *durableMachine) loadCommitted(into *kv.Store) {
 	into.Load(saved.Bytes())
 }
 
-// queryBeside reads as a second connection to a database does.
-func (m *durableMachine) queryBeside(ctx context.Context, question []byte) []byte {
+// queryCommitted runs a query on the last committed state, as a second connection to a database would.
+func (m *durableMachine) queryCommitted(ctx context.Context, query []byte) []byte {
 	store := kv.New(1)
 	m.loadCommitted(store)
-	cost := m.costOf(question)
-	if w := m.host.world; w.Troubles > 0 && !w.Quiet && !w.Plan.Has(plan.Degradation) { // A fault may meet it half way.
+	cost := m.costOf(query)
+	// During a fault, the query takes longer, so that a crash or a shutdown is likely to interrupt it.
+	if w := m.host.world; w.Troubles > 0 && !w.Quiet && !w.Plan.Has(plan.Degradation) {
 		cost += rand.N(300 * time.Millisecond)
 	}
 	if !seeded.Sleep(ctx, cost) {
 		return nil
 	}
-	return store.Query(question)
+	return store.Query(query)
 }
 
 func (m *durableMachine) open() error {
@@ -124,13 +125,14 @@ func (m *durableMachine) Apply(index raft.Index, command []byte) []byte {
 	return m.customMachine.Apply(index, command)
 }
 
-// A transaction is the commands since the last commit. Those that came after a commit was due are counted.
+// A transaction tracks the commands since the last commit: their total size, and how many came after the size limit was reached.
 type transaction struct{ bytes, lateCommands int }
 
-// batchEntries is the most in a batch, which no commit divides.
+// batchEntries is the maximum number of commands in a batch. A batch is committed as a whole, so it may exceed the size limit.
 const batchEntries = raft.MaxBatch
 
-// growTransaction enforces the limit that a real database has, where the plan makes that small enough to meet.
+// growTransaction fails the run if the server keeps adding commands to a transaction that has reached the size limit, as a real
+// database would. The check applies only if the plan reduces the limit commitBytes.
 func (m *durableMachine) growTransaction(commandBytes int) {
 	w, t := m.host.world, &m.transaction
 	if limit := w.Plan.Limits["commitBytes"]; limit > 0 && t.bytes >= limit {
@@ -143,16 +145,16 @@ func (m *durableMachine) growTransaction(commandBytes int) {
 }
 
 // Query implements [statemachine.Streaming].
-func (m *durableMachine) Query(question []byte) []byte {
+func (m *durableMachine) Query(query []byte) []byte {
 	m.expectCommitted("Query")
-	return m.customMachine.Query(question)
+	return m.customMachine.Query(query)
 }
 
 // Snapshot implements [statemachine.Streaming].
 func (m *durableMachine) Snapshot() (write func(io.Writer) error, release func(), err error) {
 	m.enter("Snapshot")
 	m.expectCommitted("Snapshot")
-	folder, err := m.files.OpenDirectory(databaseFolder) // The world notices if it stays open.
+	folder, err := m.files.OpenDirectory(databaseFolder) // Process.exit detects the open directory if release is never called.
 	state := m.stamped(m.store.Freeze())
 	write = func(to io.Writer) error {
 		var saved bytes.Buffer
@@ -185,7 +187,7 @@ func (m *durableMachine) Restore(from io.Reader) error {
 	if damage != statemachine.Intact {
 		return errors.New(damage.String())
 	}
-	if rand.N(2) == 0 { // Either is allowed.
+	if rand.N(2) == 0 { // Restore may either keep or discard the records, so both cases are tested.
 		clear(m.records)
 	}
 	return m.write()
@@ -208,7 +210,7 @@ func (m *durableMachine) Record(key string) (record []byte, err error) {
 	return m.records[key], err
 }
 
-// Digest is that of [statemachine.Digester].
+// Digest implements [statemachine.Digester].
 func (m *durableMachine) Digest() uint64 {
 	m.enter("Digest")
 	return m.digest()

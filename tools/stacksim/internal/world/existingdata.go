@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	// existingKey holds the existing data. No caller changes this key, so its value tells whose copy a server has.
+	// existingKey holds the data that predates the cluster. No caller changes this key, so its value shows whose copy a server has.
 	existingKey = "existing"
-	// existingBytes is more than a server takes for an empty database, and fills several of the smallest chunks.
+	// existingBytes is too large for a server to mistake the data for an empty database, and fills several of the smallest chunks.
 	existingBytes = 8 << 10
 )
 
-// existingData returns what the program held on a machine before it was replicated.
+// existingData returns the data that the application had on this machine before the cluster was created.
 func (m *Machine) existingData() *kv.Store {
 	row := "row"
 	if c := &m.world.Plan.Cluster; c.ExistingData == plan.UnequalCopies && (!c.OddCopy || m == m.world.Machines[0]) {
@@ -32,8 +32,8 @@ func (m *Machine) existingData() *kv.Store {
 	return dataWith(row)
 }
 
-// dataAtStart returns the data that a program loads into a state machine in memory. The manual lets that data change once
-// the server has saved or loaded a state.
+// dataAtStart returns the data that the application loads into an in-memory state machine at startup. The manual allows this data
+// to change once the server has saved or loaded a snapshot, so some plans then load different data.
 func (m *Machine) dataAtStart() *kv.Store {
 	if m.world.Plan.Cluster.ExistingData == plan.UnequalCopies && m.promised.snapshot > 0 {
 		return dataWith("later")
@@ -47,10 +47,11 @@ func dataWith(row string) *kv.Store {
 	return existing
 }
 
-// CopyExistingData puts that on the disk of each first member. A later member, and one whose disk is lost, begins empty.
+// CopyExistingData writes the existing data to the disk of each initial member or, with plan.OneCopy, of the first member only.
+// Members that join later or lose their disk start empty.
 func (w *World) CopyExistingData() {
 	w.Model.BeginWith(PageOf(w.Machines[0].existingData().View()))
-	w.choosesCopy = w.Plan.Cluster.ExistingData == plan.UnequalCopies
+	w.isCopyUndecided = w.Plan.Cluster.ExistingData == plan.UnequalCopies
 	w.copiedFor = w.Model.Generation()
 	for i, m := range w.Machines[:w.Plan.Cluster.Servers] {
 		if i > 0 && w.Plan.Cluster.ExistingData == plan.OneCopy {
@@ -63,7 +64,7 @@ func (w *World) CopyExistingData() {
 	}
 }
 
-// copyIn returns the label of the copy of the existing data among some keys, or "" if the keys include no copy.
+// copyIn returns the value of existingKey, which identifies a copy of the existing data, or "" if the page lacks that key.
 func copyIn(keys model.Page) string {
 	at := slices.IndexFunc(keys.Items, func(item model.Item) bool { return item.Key == existingKey })
 	if at < 0 {
@@ -72,14 +73,14 @@ func copyIn(keys model.Page) string {
 	return keys.Items[at].Value
 }
 
-// noteStateInUse has the model begin with the copy of the first server that applies an entry, loads a snapshot or is
-// ready. Any member's copy may become the cluster's, but from then on all servers must have that copy.
+// noteStateInUse sets the model's initial state to the copy of the first server that applies an entry, loads a snapshot or is
+// ready. The cluster may choose any member's copy of the existing data, but from then on all servers must have that copy.
 func (p *Process) noteStateInUse() {
 	w := p.machine.world
-	if !w.choosesCopy || w.Model.Generation() != w.copiedFor {
+	if !w.isCopyUndecided || w.Model.Generation() != w.copiedFor {
 		return
 	}
-	w.choosesCopy = false
+	w.isCopyUndecided = false
 	held := copyIn(*p.Program.Keys(true))
 	for _, m := range w.Machines {
 		keys := PageOf(m.existingData().View())
@@ -89,8 +90,8 @@ func (p *Process) noteStateInUse() {
 	}
 }
 
-// noteLink records that the process has introduced itself to a peer, if a line of its log says so. Only the server that
-// dials does that.
+// noteLink sets a peer's metPeerAt if the log line says that this process has connected to the peer. Only the dialling side
+// introduces itself, so only the peer learns about the other's copy of the existing data.
 func (p *Process) noteLink(line []byte) {
 	_, peer, isLink := bytes.Cut(line, []byte(" msg=linked peer="))
 	if !isLink {
@@ -104,8 +105,8 @@ func (p *Process) noteLink(line []byte) {
 	}
 }
 
-// ShowsUncomparedCopy reports whether a stale read shows the copy of a member that had met no peer
-// when the read began. Such a member can't know that the copies differ.
+// ShowsUncomparedCopy reports whether a stale read returned the existing data of a member that no peer had contacted when the read
+// began. Such a member can't know that the copies differ.
 func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
 	if w.Plan.Cluster.ExistingData != plan.UnequalCopies || r.Command != nil || r.Staleness != model.AnyAge {
 		return false
@@ -116,8 +117,8 @@ func (w *World) ShowsUncomparedCopy(r *model.Request) bool {
 	})
 }
 
-// ready is Service.Ready. A program that reads its state machine afterwards must not find a copy of the existing data
-// that the cluster is going to discard.
+// ready calls Service.Ready, and then checks that the server has the copy of the existing data that the cluster has chosen, because
+// an application may read its state machine directly as soon as Ready returns.
 func (p *Process) ready(ctx context.Context) error {
 	err := p.Service.Ready(ctx)
 	w := p.machine.world
@@ -125,7 +126,7 @@ func (p *Process) ready(ctx context.Context) error {
 		return err
 	}
 	held := copyIn(*p.Program.Keys(true))
-	if held == "" { // An empty server that joins later is only behind.
+	if held == "" { // A server that joined empty has no copy yet, which is not an error.
 		return nil
 	}
 	p.noteStateInUse()
@@ -137,13 +138,13 @@ func (p *Process) ready(ctx context.Context) error {
 	return nil
 }
 
-// hasExistingData reports whether a machine in memory loads the copy when its program starts.
+// hasExistingData reports whether the machine's disk holds existing data for an in-memory state machine to load at startup.
 func (m *Machine) hasExistingData() bool {
 	if m.world.Plan.Cluster.ExistingData == plan.NoCopies {
 		return false
 	}
-	spared := memfs.New(0) // from the faults of the server's disk
-	spared.RollBack(m.Disk.Copy())
-	_, err := spared.Mount().Stat(path.Join(databaseFolder, databaseFile))
+	diskCopy := memfs.New(0) // Reading from a copy avoids the faults that are injected into the server's disk.
+	diskCopy.RollBack(m.Disk.Copy())
+	_, err := diskCopy.Mount().Stat(path.Join(databaseFolder, databaseFile))
 	return err == nil
 }

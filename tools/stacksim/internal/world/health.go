@@ -14,35 +14,35 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// ask calls the machine's service directly, whatever the network does. It fails if that is down or paused.
-func ask[T any](m *Machine, call func(context.Context, *service.Service) (*T, error)) (*T, error) {
+// callService calls the machine's service directly, bypassing the network. It gives the call 50 ms, and fails if the server is down.
+func callService[T any](m *Machine, call func(context.Context, *service.Service) (*T, error)) (*T, error) {
 	if m.Process == nil || m.Process.Service == nil {
 		return nil, fmt.Errorf("the server of %s is down", m.Name)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
-	answer, err := call(ctx, m.Process.Service)
+	response, err := call(ctx, m.Process.Service)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", m.Name, err)
 	}
-	return answer, nil
+	return response, nil
 }
 
-// Status returns what the machine's server tells operators.
+// Status returns the status that the machine's server reports to operators.
 func (m *Machine) Status() (*api.StatusResponse, error) {
-	return ask(m, func(ctx context.Context, s *service.Service) (*api.StatusResponse, error) {
+	return callService(m, func(ctx context.Context, s *service.Service) (*api.StatusResponse, error) {
 		return s.Cluster().Status(ctx, &api.StatusRequest{})
 	})
 }
 
-// Metrics returns those of the machine's server.
+// Metrics returns the metrics of the machine's server.
 func (m *Machine) Metrics() (*server.Metrics, error) {
-	return ask(m, func(ctx context.Context, s *service.Service) (*server.Metrics, error) {
+	return callService(m, func(ctx context.Context, s *service.Service) (*server.Metrics, error) {
 		return s.Server().Metrics(ctx)
 	})
 }
 
-// Leader returns the member that leads in the latest term, or nil.
+// Leader returns the member that is the leader with the highest term, or nil if no member reports that it is the leader.
 func (w *World) Leader() (leader *Machine) {
 	var term raft.Term
 	for _, m := range w.Members() {
@@ -81,9 +81,10 @@ func (w *World) AwaitHealth() {
 	})
 }
 
-// CheckMembers returns an error unless a status shows the machine as a voter among all members, with a leader.
+// CheckMembers returns an error unless the status shows a leader, and a settled configuration of the expected size in which this
+// machine's server is a voter.
 func (m *Machine) CheckMembers(now *server.Status) error {
-	isSelf := func(one server.MemberStatus) bool { return one.Voter && one.Member == now.Identity.Self }
+	isSelf := func(member server.MemberStatus) bool { return member.Voter && member.Member == now.Identity.Self }
 	switch {
 	case now.Leader.ID == 0:
 		return fmt.Errorf("%s knows no leader", m.Name)
@@ -99,14 +100,14 @@ func (m *Machine) Ready() error {
 	return m.call(func(ctx context.Context, p *Process) error { return p.ready(ctx) })
 }
 
-// CatchUp returns an error unless the server can serve a read.
+// CatchUp returns an error unless the server becomes ready and serves a linearizable read within a second.
 func (m *Machine) CatchUp() error {
 	return m.call(func(ctx context.Context, p *Process) error {
 		return cmp.Or(p.ready(ctx), p.Service.Server().Read(ctx, raft.Linearizable, func() {}))
 	})
 }
 
-// call gives the machine's process a second for a call.
+// call passes the machine's process to do, with a timeout of one second. It fails if the server is down.
 func (m *Machine) call(do func(context.Context, *Process) error) error {
 	p := m.Process
 	if p == nil || p.Service == nil {
@@ -117,7 +118,7 @@ func (m *Machine) call(do func(context.Context, *Process) error) error {
 	return do(ctx, p)
 }
 
-// Compact has the server take a snapshot and cut its log, if it can at once.
+// Compact asks the server to take a snapshot and compact its log. It waits only briefly, and ignores errors.
 func (m *Machine) Compact() {
-	_, _ = ask(m, func(ctx context.Context, s *service.Service) (*struct{}, error) { return nil, s.Server().Compact(ctx) })
+	_, _ = callService(m, func(ctx context.Context, s *service.Service) (*struct{}, error) { return nil, s.Server().Compact(ctx) })
 }

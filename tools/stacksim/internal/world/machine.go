@@ -21,67 +21,68 @@ const (
 
 	clientPort = ":7400"
 	peerPort   = ":7300"
-	// restartDelay is how long a server that has ended by itself stays down.
+	// restartDelay is how long a server that has exited with an error stays down.
 	restartDelay = 700 * time.Millisecond
 )
 
-// A Machine runs a server unless it is spare or held down.
+// A Machine is a simulated computer. It runs a server, unless the machine is a spare or a fault keeps the server down.
 type Machine struct {
 	Plight
 
 	Name, Host string
 	Disk       *memfs.Disk
-	// ID is that of its member, or 0 if it is spare.
+	// ID is the member ID of the machine's server, or 0 if the machine is a spare.
 	ID uint32
-	// Self is the identity that its server has last had.
+	// Self is the Raft identity with which the machine's server last ran.
 	Self raft.Member
 	// Process is nil while the server is down.
 	Process *Process
-	// Held says that the server starts with its earlier program.
+	// Held says that the server has not been upgraded, and so starts with an earlier feature level or state machine version.
 	Held bool
 	// Misconfigure, unless it is nil, changes the settings with which the server starts.
 	Misconfigure func(*service.Config)
-	// RefusedUntil is until when the dials of its server are refused.
+	// Until RefusedUntil, all outgoing connections of the server are refused.
 	RefusedUntil time.Time
-	// Restore is the file with which a server creates its cluster, or empty.
+	// Restore is the path of the backup from which the server creates its cluster, or empty.
 	Restore string
-	// ClockError is by how much the time of day is wrong when the server starts.
+	// ClockError is the offset of the server's wall clock from the true time, applied when the server starts.
 	ClockError time.Duration
-	// DiskDelay is the longest time that is added to each operation of the disk.
+	// DiskDelay is the maximum random delay of each sync. Other operations that modify the disk get up to a tenth of DiskDelay.
 	DiskDelay time.Duration
-	// SyncDelay is added to each sync.
+	// SyncDelay is a fixed delay that is added to each sync.
 	SyncDelay time.Duration
-	// MachineDelay is how long a custom machine takes to save or load its state, and for some queries. Other calls take
-	// a hundredth of that.
+	// MachineDelay is how long a custom state machine takes to save or load its state, and to execute an occasional slow query.
+	// Commands and other queries take 1% of MachineDelay.
 	MachineDelay time.Duration
-	// ApplyDelay is added to each command of a custom machine.
+	// ApplyDelay is added to each command of a custom state machine.
 	ApplyDelay time.Duration
-	// SlowCalls says how long the next call of some of a custom machine's methods takes.
+	// SlowCalls maps a method of a custom state machine (see [Callbacks]) to a delay for the next call of that method.
 	SlowCalls map[string]time.Duration
-	// FailsToLoad says that a custom machine can't load a snapshot, and HasState that the server has ever applied an entry or
-	// loaded a snapshot with this disk.
+	// FailsToLoad makes a custom state machine reject every snapshot. HasState says that the server has applied an entry or loaded
+	// a snapshot since its disk was last wiped.
 	FailsToLoad, HasState bool
-	// Spoilt says that a file of this disk was damaged or removed.
+	// Spoilt says that a fault has corrupted or removed a file on this disk.
 	Spoilt bool
-	// BadData says that the server's data is wrong, so that it may end. Refusals are the errors with which it has.
+	// BadData says that a fault has made the server's data invalid, so the server may exit. Refusals collects the errors of those
+	// exits.
 	BadData  bool
 	Refusals []error
 
 	world     *World
 	stranger  bool
-	otherHost string // which it has after it has moved
+	otherHost string // otherHost is the IP address that the machine gets when it moves.
 
-	tls           *tls.Config
-	settings      environment.FileSystem // has the rules; nil: there are none
-	disk          int                    // tells it from those that were wiped
-	promised      promises
-	metPeerAt     time.Duration // is when a peer first showed its copy to the latest process, or 0.
-	holds         int
-	powerCuts     int
-	diskFaults    int
-	diskWellSince time.Time
-	writtenPath   string        // is that of the last operation that changed the disk.
-	diskWrite     chan struct{} // closed before the next operation that changes the disk; or nil
+	tls              *tls.Config
+	settings         environment.FileSystem // settings holds the access rules, and is nil if the plan has no rules.
+	disk             int                    // disk identifies the disk, and changes with each wipe.
+	promised         promises
+	metPeerAt        time.Duration // metPeerAt is when a peer first connected to the current process, or 0.
+	holds            int
+	powerCuts        int
+	diskFaults       int
+	diskHealthySince time.Time
+	writtenPath      string        // writtenPath is the path in the last operation that modified the disk.
+	diskWrite        chan struct{} // diskWrite, unless nil, is closed just before the next modification of the disk.
 }
 
 func (w *World) newMachine(name, host, otherHost string) *Machine {
@@ -94,7 +95,7 @@ func (w *World) newMachine(name, host, otherHost string) *Machine {
 	return m
 }
 
-// Stranger returns a spare machine at the same addresses, which has nothing to do with the cluster.
+// Stranger returns a new machine with the same addresses as m. Its server is not part of the cluster, and the model ignores it.
 func (m *Machine) Stranger() *Machine {
 	stranger := m.world.newMachine("stranger", m.Host, m.otherHost)
 	stranger.stranger = true
@@ -104,6 +105,7 @@ func (m *Machine) Stranger() *Machine {
 // Address returns the server's address for clients.
 func (m *Machine) Address() string { return m.Host + clientPort }
 
+// delayOf returns how long a disk operation takes. It also hashes the operation's path, and wakes callers of AwaitDiskWrites.
 func (m *Machine) delayOf(o memfs.Operation) time.Duration {
 	m.world.hash([]byte(o.Path))
 	if o.Kind == memfs.Read {
@@ -120,8 +122,8 @@ func (m *Machine) delayOf(o memfs.Operation) time.Duration {
 	return latency(20*time.Microsecond) + rand.N(1+m.DiskDelay/10)
 }
 
-// AwaitDiskWrites returns just before the last of some changes of the disk takes effect, or after a time limit. A crash
-// at a random time would rarely fall between two steps of a sequence.
+// AwaitDiskWrites waits for count modifications of the disk, and returns just before the last takes effect, or after the time
+// limit. This lets a crash hit between two steps of a sequence of writes, which a crash at a random time would rarely do.
 func (m *Machine) AwaitDiskWrites(count int, limit time.Duration) {
 	late := time.After(limit)
 	for range count {
@@ -143,13 +145,13 @@ func (m *Machine) AwaitSnapshot(limit time.Duration) {
 	}
 }
 
-// Employ starts the server of a spare machine, which is to become a member.
+// Employ gives a spare machine a member ID, and starts its server.
 func (m *Machine) Employ(id uint32) {
 	m.ID = id
 	m.start()
 }
 
-// Retire makes the machine a spare one, with an empty disk.
+// Retire kills the server, wipes the disk, and turns the machine into a spare.
 func (m *Machine) Retire() {
 	m.ID = 0
 	m.Wipe()
@@ -163,11 +165,11 @@ func (m *Machine) Wipe() {
 	m.Spoilt = false
 	m.HasState = false
 	m.isVoter = false
-	m.world.disks++
-	m.BadData, m.Refusals, m.Held, m.disk, m.promised = false, nil, false, m.world.disks, promises{}
+	m.world.wipes++
+	m.BadData, m.Refusals, m.Held, m.disk, m.promised = false, nil, false, m.world.wipes, promises{}
 }
 
-// Unmount has the server restart without its volume, and so with an empty directory.
+// Unmount restarts the server with an empty disk, as if its volume were not mounted. The returned function restores the volume.
 func (m *Machine) Unmount() (mount func()) {
 	defer m.Kill()()
 	volume, disk, promised := m.Disk.Copy(), m.disk, m.promised
@@ -180,13 +182,13 @@ func (m *Machine) Unmount() (mount func()) {
 	}
 }
 
-// TakeDisk gives a spare machine a copy of another's disk.
+// TakeDisk replaces the machine's disk with a copy of another machine's disk.
 func (m *Machine) TakeDisk(from *Machine) {
 	m.Disk.RollBack(from.Disk.Copy())
 	m.disk, m.promised = from.disk, from.promised
 }
 
-// hold keeps a server from starting until it is released. Holds may overlap.
+// hold prevents the server from starting until the returned function is called. Several holds may overlap.
 func (m *Machine) hold() (release func()) {
 	m.holds++
 	return func() {
@@ -195,7 +197,7 @@ func (m *Machine) hold() (release func()) {
 	}
 }
 
-// Kill is kill -9. The server stays down until it is released.
+// Kill ends the server's process as kill -9 does. The server stays down until the returned function is called.
 func (m *Machine) Kill() (release func()) {
 	release = m.hold()
 	if p := m.Process; p != nil {
@@ -205,7 +207,7 @@ func (m *Machine) Kill() (release func()) {
 	return release
 }
 
-// PowerOff is Kill, but loses what was not synced, and closes no connection.
+// PowerOff works like Kill, but also loses unsynced writes, and leaves the other ends of the server's connections unnotified.
 func (m *Machine) PowerOff() (powerOn func()) {
 	m.world.Logf(m.Name, "POWER OFF")
 	m.powerCuts++
@@ -222,7 +224,7 @@ func (m *Machine) PowerOff() (powerOn func()) {
 	}
 }
 
-// Stop has the server close, and waits for that. It stays down until it is released.
+// Stop shuts the server down gracefully, and waits until it has exited. The server stays down until the returned function is called.
 func (m *Machine) Stop() (release func()) {
 	release = m.hold()
 	if p := m.Process; p != nil {
@@ -238,7 +240,7 @@ func (m *Machine) Stop() (release func()) {
 	return release
 }
 
-// StopInHaste is Stop by a program that gives its service next to no time.
+// StopInHaste works like Stop, but gives Service.Close a deadline of at most 20 ms.
 func (m *Machine) StopInHaste() (release func()) {
 	if m.Process != nil {
 		m.Process.closeWithin = rand.N(seeded.OneOf(time.Microsecond, 20*time.Millisecond))
@@ -246,11 +248,11 @@ func (m *Machine) StopInHaste() (release func()) {
 	return m.Stop()
 }
 
-// BeginDiskFault says that the disk returns errors for a while. A server that runs meanwhile may end soon.
+// BeginDiskFault records that the disk returns errors until end is called. A server that runs during that time is allowed to exit.
 func (m *Machine) BeginDiskFault() (end func()) {
 	m.diskFaults++
 	if m.Process != nil {
-		m.Process.metDiskFault = true
+		m.Process.hadDiskFault = true
 	}
-	return func() { m.diskFaults, m.diskWellSince = m.diskFaults-1, time.Now() }
+	return func() { m.diskFaults, m.diskHealthySince = m.diskFaults-1, time.Now() }
 }

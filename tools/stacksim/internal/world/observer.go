@@ -20,11 +20,11 @@ import (
 // ElectionsWon is the name under which a result counts the elections that a server has won.
 const ElectionsWon = "elections won"
 
-// An observer shows the model what one process does. It implements [probe.Observer].
+// An observer reports the actions of one server process to the model. It implements [probe.Observer].
 type observer struct {
 	process *Process
 	held    bool
-	began   time.Duration // when it has started, or last loaded a snapshot
+	began   time.Duration // began is when the process started or last loaded a snapshot.
 
 	applied, last    raft.Index
 	term             raft.Term
@@ -34,7 +34,7 @@ type observer struct {
 	kept             keptView
 }
 
-// PageOf returns all keys of a view.
+// PageOf returns a page with all keys of a view of the store.
 func PageOf(view kv.View) model.Page {
 	page := model.Page{Revision: view.Revision(), Items: make([]model.Item, 0, view.Items())}
 	for item := range view.Range("", "") {
@@ -43,7 +43,8 @@ func PageOf(view kv.View) model.Page {
 	return page
 }
 
-// keysOf returns those of a store. Unless they are needed, it often returns nil for a store that is costly to read.
+// keysOf returns all keys of a store. Unless needed is true, it samples to save CPU time: the larger the store, the more often it
+// returns nil.
 func keysOf(store any, needed bool) *model.Page {
 	const cheapItems, cheapBytes = 24, 50_000
 	view, _ := probe.ViewOf(store).(kv.View)
@@ -53,9 +54,10 @@ func keysOf(store any, needed bool) *model.Page {
 	return new(PageOf(view))
 }
 
-// A sessionTable is that of package service.
+// A sessionTable is the part of the service's session table that the observer needs for a checksum.
 type sessionTable interface{ AppendTable(to []byte) []byte }
 
+// position describes a server for the model without reading its state, which is enough before an entry is applied.
 func (o *observer) position(r *probe.Replica) *model.Replica {
 	return &model.Replica{
 		Name: o.process.machine.Name, Cluster: r.Cluster, Index: uint64(r.Applied),
@@ -63,6 +65,7 @@ func (o *observer) position(r *probe.Replica) *model.Replica {
 	}
 }
 
+// replica describes a server for the model, with checksums and possibly the keys. After a load, the keys are never skipped by sampling.
 func (o *observer) replica(r *probe.Replica, loaded bool) *model.Replica {
 	p, replica := o.process, o.position(r)
 	hosted, _ := r.Machine.(*hosting.Descriptor)
@@ -139,13 +142,13 @@ func (o *observer) reach(milestone plan.Milestone, isReached bool) {
 	}
 }
 
-// A keptView is one that the simulator holds for some entries, as a list or a backup does.
+// A keptView is a view of the store that the simulator keeps while further entries are applied, as a list or a backup does.
 type keptView struct {
 	view kv.View
-	keys *model.Page // that it had at first; nil: none is held
+	keys *model.Page // keys is the view's original content, or nil if no view is kept.
 }
 
-// checkView checks that the changes of a store leave its earlier views alone.
+// checkView occasionally checks that later writes have not changed the kept view of the store, and then keeps a new view.
 func (o *observer) checkView(inner any, keys *model.Page) {
 	store, is := inner.(*kv.Store)
 	if !is || keys == nil || rand.N(6) > 0 {
@@ -180,7 +183,8 @@ func (o *observer) NewestRelease() uint32 {
 	return 0
 }
 
-// MeasureService tells the model for how long there is no fault, and a leader that applies what it is given.
+// MeasureService samples the cluster until the context ends. It reports to the model each interval in which there was no fault and
+// the leader kept applying its log, because keys have to expire on time only during such intervals.
 func (w *World) MeasureService(ctx context.Context) {
 	const interval = 100 * time.Millisecond
 	var before observer
@@ -201,7 +205,7 @@ func (w *World) MeasureService(ctx context.Context) {
 	}
 }
 
-// HasLeader reports whether a running member takes itself for the leader.
+// HasLeader reports whether any running member believes that it is the leader.
 func (w *World) HasLeader() bool {
 	return slices.ContainsFunc(w.Members(), func(m *Machine) bool { return m.Process != nil && m.Process.observer.leads })
 }

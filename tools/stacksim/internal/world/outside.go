@@ -18,13 +18,13 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// foreignAddress is that of the server to which the members' addresses lead with [plan.Foreign].
+// foreignAddress is the address of another cluster's server. With [plan.Foreign], a client that dials a member ends up there.
 var foreignAddress = memhosts.Address(210)
 
-// ClientDialer returns the dialer of a Go client that is given some addresses. A client that is given a front runs
-// outside of the members' network, where their own addresses lead wherever the plan says.
+// ClientDialer returns the dialer of a Go client that is configured with the given addresses. A client behind a tunnel or a load
+// balancer is outside the members' network, so Plan.OwnAddresses decides what happens if the client dials a member directly.
 func (w *World) ClientDialer(inside memnet.Dialer, given []string) memnet.Dialer {
-	if !slices.Contains(slices.Collect(maps.Values(fronts)), given[0]) || w.Plan.OwnAddresses == plan.Reachable {
+	if !slices.Contains(slices.Collect(maps.Values(frontEnds)), given[0]) || w.Plan.OwnAddresses == plan.Reachable {
 		return inside
 	}
 	return func(ctx context.Context, address string) (net.Conn, error) {
@@ -41,13 +41,13 @@ func (w *World) ClientDialer(inside memnet.Dialer, given []string) memnet.Dialer
 	}
 }
 
-// StartForeignServer starts the server of another cluster, if the plan has one. Any request but that for the status fails
-// the run, so the server needs no other method. Its certificate is valid for the addresses of all members.
+// StartForeignServer starts a stub server of another cluster, if the plan needs it. The stub serves only status requests, and any
+// other request fails the run. Its certificate is valid for the addresses of all members.
 func (w *World) StartForeignServer() (stop func()) {
 	if w.Plan.OwnAddresses != plan.Foreign {
 		return func() {}
 	}
-	options := []grpc.ServerOption{grpc.UnknownServiceHandler(w.answerAsForeigner)}
+	options := []grpc.ServerOption{grpc.UnknownServiceHandler(w.serveForeignStatus)}
 	var hosts []string
 	for _, m := range w.Machines {
 		hosts = append(hosts, m.Hosts()...)
@@ -60,8 +60,8 @@ func (w *World) StartForeignServer() (stop func()) {
 	return foreign.Stop
 }
 
-// answerAsForeigner is the leader of a cluster whose members have the same IDs and addresses as the simulated ones.
-func (w *World) answerAsForeigner(_ any, stream grpc.ServerStream) error {
+// serveForeignStatus responds as the leader of another cluster whose members have the same IDs and addresses as the real members.
+func (w *World) serveForeignStatus(_ any, stream grpc.ServerStream) error {
 	w.Evaluate(result.OneCluster)
 	if method, _ := grpc.MethodFromServerStream(stream); method != api.Cluster_Status_FullMethodName {
 		w.Fail(result.OneCluster, "a member's address leads to another cluster, and a client has sent %s there", method)

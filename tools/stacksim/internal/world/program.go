@@ -11,20 +11,20 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-// A Program is a custom machine, in one of its forms. All forms behave like the store, so that one model serves all.
+// A Program is one of the variants of the custom state machine. All variants behave like the key-value store, so one model fits all.
 type Program struct {
 	Machine statemachine.Machine
-	// Keys returns all that it holds. Unless they are needed, it may return nil.
+	// Keys returns all keys of the state machine. If needed is false, Keys may return nil to save CPU time.
 	Keys func(needed bool) *model.Page
-	// QueryBeside answers from what a machine on disk has committed. Other forms lack it.
-	QueryBeside func(ctx context.Context, question []byte) []byte
+	// QueryBeside runs a query on the committed data, concurrently with commands. It is nil unless the state machine is on disk.
+	QueryBeside func(ctx context.Context, query []byte) []byte
 
-	custom *customMachine // nil for a typed one
+	custom *customMachine // custom is nil for a state machine of package typed.
 }
 
 const operatorsMachine = "the operator's machine"
 
-// NewProgram returns one that can read the backups of the cluster's, and that no fault hits.
+// NewProgram returns a state machine with which the operator can read the cluster's backups. No faults are injected into it.
 func (w *World) NewProgram(disk *memfs.Disk) Program {
 	host := &Machine{Name: operatorsMachine, Disk: disk, world: w}
 	if form := w.Plan.Cluster.Machine; form == plan.Typed || form == plan.Durable {
@@ -46,7 +46,7 @@ func (m *Machine) newProgram(form plan.Machine) Program {
 	switch {
 	case form == plan.Durable:
 		d := &durableMachine{customMachine: c, files: m.Disk.Mount()}
-		p.Machine, p.QueryBeside = d.asPlanned(cluster), d.queryBeside
+		p.Machine, p.QueryBeside = d.asPlanned(cluster), d.queryCommitted
 	case form == plan.Streaming && cluster.Batching:
 		p.Machine = &struct {
 			*streamingMachine
@@ -58,10 +58,10 @@ func (m *Machine) newProgram(form plan.Machine) Program {
 	return p
 }
 
-// Diverge makes the state of a streaming machine differ from that of its peers, in a part that no client reads.
+// Diverge makes the digest of a streaming state machine differ from its peers' digests, without changing what clients read.
 func (p Program) Diverge() { p.custom.diverged = true }
 
-// Needs returns the release and the machine's version that must be in force for a command.
+// Needs returns the feature level and the state machine version that a command requires.
 func (w *World) Needs(c *model.Command) (release, version uint32) {
 	switch cluster := &w.Plan.Cluster; {
 	case c.Kind != model.Transact && c.Kind != model.Renew && c.Kind != model.Tick:

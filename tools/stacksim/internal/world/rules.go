@@ -22,46 +22,47 @@ import (
 
 const rulesPath = "/access.txt"
 
-// ClientName is that of the clients that may always use all data.
+// ClientName is the certificate name of the clients that may always read and write all data.
 const ClientName = "client"
 
-// TenantNames are those whose rights change. One begins with another.
+// TenantNames are the names of the clients whose permissions change. One name is a prefix of another, to expose inexact matching.
 var TenantNames = []string{"shop", "shop-2", "billing.example"}
 
-// rulePrefixes include one another, and end at the edges of the callers' keys.
+// rulePrefixes are the prefixes from which access rules are drawn. They are nested, and some match only a few of the callers' keys.
 var rulePrefixes = []string{"", "a", "a/", "a/", "a/0", "b/", "b/", "b/1", "b//é %", model.LockPrefix, model.LockPrefix}
 
-// withSettings keeps the rules apart from the data, so that they outlive the faults of its disk.
-type withSettings struct {
+// A rulesFileSystem serves the access rules from a separate file system, so that faults of the data disk don't affect the rules.
+type rulesFileSystem struct {
 	environment.FileSystem
 	settings environment.FileSystem
 }
 
 // OpenFile implements [environment.FileSystem].
-func (f withSettings) OpenFile(path string, flag int, mode fs.FileMode) (environment.File, error) {
+func (f rulesFileSystem) OpenFile(path string, flag int, mode fs.FileMode) (environment.File, error) {
 	if path == rulesPath {
 		return f.settings.OpenFile(path, flag, mode)
 	}
 	return f.FileSystem.OpenFile(path, flag, mode)
 }
 
-// drawRules returns the text of new rules, and their number. That is unlike the one before, and so names them in a log.
+// drawRules returns the text of new random access rules, and the number of rules. The number alternates between odd and even, so
+// that a server's log, which states the number, shows whether the server has loaded the new rules.
 func (w *World) drawRules() (text string, count int) {
 	rules := []model.Grant{{Name: ClientName, Writes: true}}
 	for count = 1 + 2*rand.N(4) + w.Model.Rulings()%2; len(rules) < count; {
-		one := model.Grant{Name: seeded.OneOf(TenantNames...), Writes: rand.N(2) == 0}
+		grant := model.Grant{Name: seeded.OneOf(TenantNames...), Writes: rand.N(2) == 0}
 		if w.Plan.Cluster.Machine == plan.Store {
-			one.Prefix = seeded.OneOf(rulePrefixes...)
+			grant.Prefix = seeded.OneOf(rulePrefixes...)
 		}
-		rules = append(rules, one)
+		rules = append(rules, grant)
 	}
 	w.Model.Rule(rules)
-	for _, one := range rules {
+	for _, grant := range rules {
 		rights := map[bool]string{false: "query", true: "apply"}
 		if w.Plan.Cluster.Machine == plan.Store {
-			rights = map[bool]string{false: fmt.Sprintf("read %q", one.Prefix), true: fmt.Sprintf("write %q", one.Prefix)}
+			rights = map[bool]string{false: fmt.Sprintf("read %q", grant.Prefix), true: fmt.Sprintf("write %q", grant.Prefix)}
 		}
-		text += one.Name + " " + rights[one.Writes] + "\n"
+		text += grant.Name + " " + rights[grant.Writes] + "\n"
 	}
 	w.Logf("operator", "NEW RULES: %s", text)
 	return text, count
@@ -73,7 +74,7 @@ func (m *Machine) writeRules(text string) {
 	Must(0, errors.Join(file.Close(), m.settings.Rename(file.Name(), rulesPath)))
 }
 
-// rewriteRules changes the file in place under a running server, so that a part of it is there for a moment.
+// rewriteRules overwrites the rules file in place and in two steps, so that a running server may read a half-written file.
 func (m *Machine) rewriteRules(text string) {
 	if m.Process == nil || !m.Process.HasRules() {
 		m.writeRules(text)
@@ -88,7 +89,7 @@ func (m *Machine) rewriteRules(text string) {
 	Must(0, file.Close())
 }
 
-// halfWrittenMax is less than the time between two readings of a server.
+// halfWrittenMax is shorter than the interval at which a server polls the rules, so no server reads a half-written file twice.
 const halfWrittenMax = 900 * time.Millisecond
 
 func (w *World) installFirstRules() {
@@ -99,7 +100,7 @@ func (w *World) installFirstRules() {
 	}
 }
 
-// ChangeRules gives one server after another new rules, again and again, until the context ends.
+// ChangeRules repeatedly rolls out new access rules, one server at a time, until the context ends.
 func (w *World) ChangeRules(ctx context.Context) {
 	for seeded.Sleep(ctx, time.Second+rand.N(5*time.Second)) {
 		text, count := w.drawRules()
@@ -123,7 +124,7 @@ func (w *World) ChangeRules(ctx context.Context) {
 	}
 }
 
-// TenantTLS returns settings whose certificates last some seconds, and are renewed up to the holder's end.
+// TenantTLS returns a TLS configuration that issues a short-lived certificate for each handshake. All expire by holder.Until.
 func (w *World) TenantTLS(holder *model.Holder) *tls.Config {
 	settings := w.TLS(holder.Names[0])
 	settings.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

@@ -10,11 +10,11 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// stampBytes is the length of the random number with which snapshots begin if the plan has their bytes vary. The stamp
-// stands for the order of a map or the time in a database's header: it changes the bytes, and not the state.
+// stampBytes is the length of the random prefix that snapshots have if the plan sets VaryingBytes. The prefix imitates the
+// iteration order of a map, or a timestamp in a database's header: it changes the snapshot's bytes, but not the state.
 const stampBytes = 8
 
-// A savedState is a custom machine's state as its snapshots hold it.
+// A savedState is the content of a custom state machine's snapshot: an optional random prefix, followed by the store.
 type savedState struct {
 	stamp []byte
 	store statemachine.State

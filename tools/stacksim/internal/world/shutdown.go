@@ -12,18 +12,17 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// lingerTime is longer than a goroutine or connection may outlive its owner. Package net/http waits before it closes
-// some.
+// lingerTime is how long ShutDown waits before it looks for leaks, because net/http closes some connections only after a delay.
 const lingerTime = time.Minute
 
-// silentConnectionTime is how long a waiter whose machine is gone keeps its place (docs/reference/limits.md#clients).
+// silentConnectionTime is how long a client whose machine is gone stays in a lock's queue (docs/reference/limits.md#clients).
 const silentConnectionTime = 150 * time.Second
 
 func (m *Machine) hasWaiters() bool {
 	return m.Process != nil && memcluster.InUse(m.Process.Service)["queues for locks"] > 0
 }
 
-// CheckIdle checks a healthy cluster whose clients have ended.
+// CheckIdle checks that no server still counts requests or other resources as in use after all clients have stopped.
 func (w *World) CheckIdle() {
 	closedAt := time.Now().Add(silentConnectionTime)
 	for _, m := range w.Members() {
@@ -44,15 +43,14 @@ func (w *World) CheckIdle() {
 	}
 }
 
-// Connect returns the network for a client's or an operator's program, which must close all its connections.
+// Connect returns the network access for a client or an operator on a host. ShutDown checks that all its connections were closed.
 func (w *World) Connect(host string) *memnet.Process {
 	p := w.Network.Process(host)
 	w.mustClose = append(w.mustClose, p)
 	return p
 }
 
-// ShutDown stops all servers, and checks that nothing is left of any program. The caller must be the simulator's only
-// goroutine.
+// ShutDown stops all servers, and checks that no goroutine or connection has leaked. The caller must be the simulator's only goroutine.
 func (w *World) ShutDown() {
 	w.Result.Simulated, w.ending = w.Now(), true
 	for _, m := range w.Members() {
@@ -73,9 +71,9 @@ func (w *World) ShutDown() {
 	}
 }
 
-// LogStacks adds the stacks of all goroutines to the log, the caller's first. They have addresses, so they are not
-// hashed.
+// LogStacks adds the stacks of all goroutines to the log, starting with the caller's. The stacks are not hashed, because they
+// contain memory addresses, which vary between runs.
 func (w *World) LogStacks() {
 	stacks := make([]byte, 1<<20)
-	_, _ = w.log.Write(stacks[:runtime.Stack(stacks, true)]) // as in Logf
+	_, _ = w.log.Write(stacks[:runtime.Stack(stacks, true)]) // The write fails only if the parent process is gone.
 }

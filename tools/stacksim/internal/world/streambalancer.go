@@ -20,7 +20,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/plan"
 )
 
-// BalancerHost is that of the balancers of gRPC streams.
+// BalancerHost is the IP address of the gRPC load balancers.
 var BalancerHost = memhosts.Host(211)
 
 func streamBalancerAddress(entry plan.Entry) string {
@@ -30,7 +30,7 @@ func streamBalancerAddress(entry plan.Entry) string {
 	return BalancerHost + ":7401"
 }
 
-// StartStreamBalancers starts the proxies that end a client's connection, and lead each of its streams to a server.
+// StartStreamBalancers starts two gRPC proxies, one random and one sticky, which choose a server for each stream of a connection.
 func (w *World) StartStreamBalancers() (stop func()) {
 	toClients, toServers := insecure.NewCredentials(), insecure.NewCredentials()
 	if w.authority != nil {
@@ -62,12 +62,12 @@ func (w *World) StartStreamBalancers() (stop func()) {
 			proxy.Stop()
 		}
 		for _, backend := range backends {
-			_ = backend.Close() // The world checks that no connection stays open.
+			_ = backend.Close() // ShutDown checks that no connection stays open.
 		}
 	}
 }
 
-// relay carries one stream to a server, and the server's responses back.
+// relay forwards one stream to a server, and forwards the server's responses back to the caller.
 func relay(caller grpc.ServerStream, to *grpc.ClientConn) error {
 	if to == nil {
 		return status.Error(codes.Unavailable, "no server is ready")
@@ -76,16 +76,16 @@ func relay(caller grpc.ServerStream, to *grpc.ClientConn) error {
 	sent, _ := metadata.FromIncomingContext(caller.Context())
 	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(caller.Context(), sent))
 	defer cancel()
-	// Like HAProxy, the balancer is not silent although its server is.
+	// Like HAProxy, the balancer sends data to the client even if the server is silent, so the connection looks alive.
 	time.Sleep(time.Millisecond)
-	_ = caller.SendHeader(nil) // A caller that is gone ends the stream.
+	_ = caller.SendHeader(nil) // If the caller is gone, its context ends the stream anyway.
 	stream, err := to.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, method)
 	if err != nil {
 		return err
 	}
 	go func() {
 		if errors.Is(copyMessages(caller.RecvMsg, stream.SendMsg), io.EOF) {
-			_ = stream.CloseSend() // It never fails.
+			_ = stream.CloseSend() // CloseSend always returns nil.
 		}
 	}()
 	err = copyMessages(stream.RecvMsg, caller.SendMsg)
@@ -97,7 +97,7 @@ func relay(caller grpc.ServerStream, to *grpc.ClientConn) error {
 
 func copyMessages(receive, send func(any) error) (err error) {
 	for err == nil {
-		message := new(emptypb.Empty) // It keeps all fields as unknown ones.
+		message := new(emptypb.Empty) // Empty preserves all fields as unknown fields, so it can carry any message.
 		if err = receive(message); err == nil {
 			err = send(message)
 		}

@@ -10,14 +10,15 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
+// symptoms are the problems with which a server reports that one of its tasks keeps failing.
 var symptoms = []*problems.Kind{
 	problems.FailingRequests, problems.FailingForwarding, problems.StalledReplication, problems.OverdueSnapshot,
 }
 
-// ownLoad are the reasons for which a seed's own load and limits have requests refused without a fault.
-var ownLoad = []any{protocol.QuotaExceeded, protocol.Busy}
+// overloadReasons are the errors that a seed's own load and reduced limits can cause without any fault.
+var overloadReasons = []any{protocol.QuotaExceeded, protocol.Busy}
 
-// listedProblems returns the problems that the machine's server reports, if that runs.
+// listedProblems returns the problems that the machine's server currently reports, or nil if the server is down.
 func (m *Machine) listedProblems() []problems.Problem {
 	if m.Process == nil || m.Process.Service == nil {
 		return nil
@@ -30,16 +31,16 @@ func (m *Machine) Lists(kind *problems.Kind) bool {
 	return slices.ContainsFunc(m.listedProblems(), func(p problems.Problem) bool { return p.Kind == kind })
 }
 
-// expectNoSymptoms is called while there is no fault. A symptom must not begin then, and must end within a minute. The
-// report does not count these looks as evaluations, because nearly all of them meet a server that has never failed.
+// expectNoSymptoms is called while there is no fault. No server may start to report a symptom then, and earlier symptoms must clear
+// within a minute. The check is not counted as an evaluation, because it nearly always sees servers that have never failed.
 func (w *World) expectNoSymptoms() {
-	calmFor := min(w.Now()-w.troubledAt, time.Since(w.disturbedUntil))
+	calmFor := min(w.Now()-w.unsettledUntil, time.Since(w.disturbedUntil))
 	for _, m := range w.Members() {
 		for _, p := range m.listedProblems() {
-			isOfCalm := time.Since(p.Since) < calmFor-settlingTime || calmFor > time.Minute+settlingTime
+			isUnexplained := time.Since(p.Since) < calmFor-settlingTime || calmFor > time.Minute+settlingTime
 			switch {
-			case !slices.Contains(symptoms, p.Kind) || !isOfCalm:
-			case slices.Contains(ownLoad, p.Fact("reason")):
+			case !slices.Contains(symptoms, p.Kind) || !isUnexplained:
+			case slices.Contains(overloadReasons, p.Fact("reason")):
 				w.Exempt(result.AtLimit)
 			default:
 				w.Fail(result.ShowsSymptoms, "%s says, %v after the last fault: %s", m.Name, calmFor, p.Text())

@@ -10,13 +10,13 @@ import (
 	"github.com/driftless-raft/driftless/typed"
 )
 
-// A typedState is a machine of package typed. It keeps the labels of values.
+// A typedState is the state of a state machine of package typed. It stores the [model.Label] of each value.
 type typedState struct {
 	Revision uint64
 	Items    map[string]*model.Item
 }
 
-// A TypedCommand holds one of the store. Version 2 has added the second field.
+// A TypedCommand wraps an encoded command of the key-value store. Only version 2 of the state machine knows the field Transaction.
 type TypedCommand struct {
 	Write       []byte `json:",omitzero"`
 	Transaction []byte `json:",omitzero"`
@@ -34,7 +34,7 @@ func (s *typedState) store() model.Store {
 	return model.StoreOf(page)
 }
 
-// Apply implements [typed.State]. It changes items in place, which a snapshot must not show.
+// Apply implements [typed.State]. It modifies items in place, in order to test that such changes don't leak into an earlier snapshot.
 func (s *typedState) Apply(c TypedCommand) (model.Response, error) {
 	store := s.store()
 	response, events := store.Apply(0, c.decode())
@@ -99,7 +99,7 @@ func newTypedProgram(versioned, held bool) (p Program) {
 
 func decodeTyped(text []byte) model.Command {
 	var c TypedCommand
-	_ = json.Unmarshal(text, &c) // An empty command is invalid.
+	_ = json.Unmarshal(text, &c) // After an error, c is empty and decodes as an invalid command.
 	return *c.decode()
 }
 

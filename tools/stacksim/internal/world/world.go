@@ -1,12 +1,15 @@
-// Package world has the machines of a run: each with a disk, a clock, a place in the network, and a real service that
-// is started again whenever it ends. It also keeps the run's log, hash and result.
+// Package world simulates the machines of a run. Each machine has a disk, a clock, a network address, and a real service that is
+// restarted after it fails. The package also keeps the run's log, hash and result.
+//
+// A hardship is a persistent fault, which lasts until the simulator repairs it, and under which a majority must keep serving. All
+// other faults are transient. A site is an injection point in the product's code, at which a goroutine can be stalled.
 //
 // Invariants:
 //
-//   - It runs within seeded.Run, and so needs no locks.
-//   - Nothing reaches a real file or socket. Addresses are those reserved for documentation.
-//   - From the instant at which a process is killed, nothing that it sends, writes or logs counts.
-//   - Looking at a run does not change it: the log is always written, if only to be hashed.
+//   - All code runs within seeded.Run, and therefore needs no locks.
+//   - Nothing touches a real file or socket. All IP addresses are from ranges that are reserved for documentation.
+//   - From the instant at which a process is killed, whatever it sends, writes or logs is discarded.
+//   - Printing the log does not change a run, because the log is always written and hashed.
 package world
 
 import (
@@ -30,7 +33,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// A World is all that one run has.
+// A World holds the whole state of one run: the machines, the network, the model and the result.
 type World struct {
 	Prospect
 
@@ -40,47 +43,47 @@ type World struct {
 	Network *memnet.Network
 	Model   *model.Model
 	Result  result.Result
-	// Machines are those of the first members, and a spare one.
+	// Machines has one machine for each initial member, followed by one spare machine.
 	Machines []*Machine
-	// Cluster is the number of the present cluster, or 0 until that has been healthy.
+	// Cluster is the ID of the current cluster, or 0 while that cluster is still being created.
 	Cluster uint64
-	// Reached is called at each milestone of a server, and must not wait.
+	// Reached is called when a server reaches a milestone, such as winning an election. It must not block.
 	Reached func(*Machine, plan.Milestone)
-	// AtSite is called where a fault may begin. The machine is nil in a client's process.
+	// AtSite is called at the sites where a stall or a fault may begin. The machine is nil in a client's or an operator's process.
 	AtSite func(*Machine, *probe.Site, *probe.Outcome)
-	// StallEnd is when the last goroutine that is held at a site continues.
+	// StallEnd is the time by which every goroutine that is stalled at a site will have resumed.
 	StallEnd time.Time
-	// Troubles counts the faults that are under way.
+	// Troubles counts the faults that are currently active.
 	Troubles int
-	// UnguardedUntil is up to when an empty server without access rules has run, which tells anybody about itself.
+	// UnguardedUntil is the last time at which a new server ran without access rules, and so showed its status to any client.
 	UnguardedUntil time.Duration
-	// Quiet says that requests must be prompt. Stalled is for how long goroutines have been held at sites, in all.
+	// Quiet is set while requests must be served promptly, and disables random delays. Stalled is the total time of stalls at sites.
 	Quiet   bool
 	Stalled time.Duration
-	// StrangerUntil is when another cluster has last answered at the address of a member.
+	// StrangerUntil is the last time at which a server of another cluster ran at a member's address.
 	StrangerUntil time.Duration
-	// CostlyUntil is when custom machines give up their costly questions.
+	// CostlyUntil is the time after which custom state machines no longer spend time on slow queries (see [CostlyKey]).
 	CostlyUntil time.Time
-	// CostlyQueries counts how often machines have worked on such questions.
+	// CostlyQueries counts the slow queries that custom state machines have started to execute.
 	CostlyQueries int
-	// LookupTime is how long any party needs to resolve a name.
+	// LookupTime is the duration of a DNS lookup, for servers and clients alike.
 	LookupTime time.Duration
 
-	begun          time.Time
-	disturbedUntil time.Time
-	troubledAt     time.Duration           // when a request last had a reason to fail
-	balancers      map[plan.Entry]*Machine // where each sticky balancer has last led
-	log            io.Writer
-	end            func(*result.Result)
-	authority      *certificate.Authority // nil without TLS
-	mustClose      []*memnet.Process
-	disks          int  // that have been wiped
-	choosesCopy    bool // It is still open whose existing data the cluster begins with.
-	copiedFor      int  // is the generation of the last cluster that was given the existing data.
-	ending         bool // the servers are being stopped for good
+	begun           time.Time
+	disturbedUntil  time.Time
+	unsettledUntil  time.Duration           // Until this time, requests had a reason to fail or to be slow.
+	balancers       map[plan.Entry]*Machine // balancers has the machine that each load balancer chose last.
+	log             io.Writer
+	end             func(*result.Result)
+	authority       *certificate.Authority // authority is the CA, or nil if the plan uses no certificates.
+	mustClose       []*memnet.Process
+	wipes           int  // wipes counts the disk wipes, and so gives each wiped disk a new number.
+	isCopyUndecided bool // It is not yet known which member's existing data becomes the initial state.
+	copiedFor       int  // copiedFor is the generation of the last cluster that was given existing data.
+	ending          bool // ending is set once the final shutdown has begun.
 }
 
-// New returns a world whose machines are all spare. The function gets the result, and must not return.
+// New returns a world in which no server runs yet. When the run ends, end is called with the result, and must not return.
 func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 	w := &World{Plan: p, Network: memnet.New(), begun: time.Now(), log: log, end: end}
 	w.Result.Events, w.Result.Exemptions, w.Result.Evaluations = result.Counts{}, result.Counts{}, result.Counts{}
@@ -110,7 +113,7 @@ func New(p plan.Plan, log io.Writer, end func(*result.Result)) *World {
 	return w
 }
 
-// Must returns a value, for calls that fail only if the simulator itself is wrong.
+// Must returns value, or panics if err is not nil. It is for calls that can fail only if the simulator itself has a bug.
 func Must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
@@ -118,7 +121,8 @@ func Must[T any](value T, err error) T {
 	return value
 }
 
-// maxSilence returns when the system gives up a connection: soon if it leads to a peer, and else by Go's keep-alive.
+// maxSilence returns how long the simulated kernel keeps a silent connection open. Connections to peers have a short timeout, and
+// all others time out through Go's default TCP keep-alive.
 func maxSilence(remote string) time.Duration {
 	if strings.HasSuffix(remote, peerPort) {
 		return environment.MaxPeerSilence
@@ -126,7 +130,7 @@ func maxSilence(remote string) time.Duration {
 	return 150 * time.Second
 }
 
-// latency is mostly below the usual one, and now and then ten times as long.
+// latency returns a random duration of up to usual. In one call out of 100, the limit is ten times as high.
 func latency(usual time.Duration) time.Duration {
 	if rand.N(100) == 0 {
 		usual *= 10
@@ -137,7 +141,7 @@ func latency(usual time.Duration) time.Duration {
 // Now returns the time since the run began.
 func (w *World) Now() time.Duration { return time.Since(w.begun) }
 
-// Addresses returns the client addresses of the first members, which are those that clients are given.
+// Addresses returns the client addresses of the initial members. Clients are configured with these addresses.
 func (w *World) Addresses() (addresses []string) {
 	for _, m := range w.Machines[:w.Plan.Cluster.Servers] {
 		addresses = append(addresses, m.Address())
@@ -145,12 +149,12 @@ func (w *World) Addresses() (addresses []string) {
 	return addresses
 }
 
-// Members returns the machines that the operator means to be in the cluster.
+// Members returns the machines that the operator intends to be members, whether or not their servers have joined yet.
 func (w *World) Members() []*Machine {
 	return slices.DeleteFunc(slices.Clone(w.Machines), func(m *Machine) bool { return m.ID == 0 })
 }
 
-// Spare returns a machine that is no member.
+// Spare returns a machine that is not a member.
 func (w *World) Spare() *Machine {
 	return w.Machines[slices.IndexFunc(w.Machines, func(m *Machine) bool { return m.ID == 0 })]
 }
@@ -162,14 +166,14 @@ func (w *World) Fail(rule result.Rule, format string, values ...any) {
 	w.End()
 }
 
-// Evaluate counts that some rules are put to the test.
+// Evaluate counts a check of each invariant. Call it only where the check could fail.
 func (w *World) Evaluate(rules ...result.Rule) {
 	for _, rule := range rules {
 		w.Result.Evaluations[string(rule)]++
 	}
 }
 
-// Invariant is [probe.Invariant].
+// Invariant implements [probe.Invariant]. It fails the run if one of the product's internal invariants does not hold.
 func (w *World) Invariant(holds bool, statement string) {
 	w.Evaluate(result.Invariants)
 	if !holds {
@@ -180,7 +184,7 @@ func (w *World) Invariant(holds bool, statement string) {
 // Exempt counts the use of an exemption.
 func (w *World) Exempt(exemption result.Exemption) { w.Result.Exemptions[string(exemption)]++ }
 
-// End ends the run.
+// End completes the result, and passes it to the function that was given to [New]. It does not return.
 func (w *World) End() {
 	seeded.Leave()
 	r := &w.Result
@@ -188,17 +192,18 @@ func (w *World) End() {
 	w.end(r)
 }
 
-// RecoveryTime is how long after the last fault anything may take.
+// RecoveryTime is the time within which every liveness requirement must be met after the last fault.
 const RecoveryTime = 45 * time.Second
 
-// Disturb says that a fault will last for some time, during which nothing needs to succeed.
+// Disturb records that a fault will last for the given duration, during which no request has to succeed.
 func (w *World) Disturb(duration time.Duration) {
 	if until := time.Now().Add(duration); until.After(w.disturbedUntil) {
 		w.disturbedUntil = until
 	}
 }
 
-// Await repeats an attempt until it succeeds. The run fails if it still does not when it has had RecoveryTime.
+// Await repeats an attempt until it succeeds. The run fails if the attempt keeps failing for RecoveryTime, counted from the latest
+// of the first attempt, the end of the last [World.Disturb], and the last [World.Excuse].
 func (w *World) Await(rule result.Rule, what string, attempt func() error) {
 	w.Evaluate(rule)
 	for begun := time.Now(); ; time.Sleep(min(50*time.Millisecond+time.Since(begun)/8, time.Second)) {
