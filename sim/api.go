@@ -85,9 +85,9 @@ func Idle(seconds uint64) Result { return simulation.Idle(seconds) }
 // gives it, such as those of [OptionsFromSeed]; some twice, to see that they come out the same. Each result
 // is given to watch, if that is not nil, in the order of the seeds; watch returns false to stop, as
 // does the end of the context.
-func Sweep(c context.Context, first, last uint64, expand func(seed uint64) Options, watch func(*Result) bool) Summary {
+func Sweep(ctx context.Context, first, last uint64, expand func(seed uint64) Options, watch func(*Result) bool) Summary {
 	internal := func(seed uint64) options.Options { return *options.Internal(new(expand(seed))) }
-	return simulation.Sweep(c, first, last, internal, watch)
+	return simulation.Sweep(ctx, first, last, internal, watch)
 }
 
 type (
@@ -145,8 +145,8 @@ type (
 // Shrink reruns a failed seed and removes the actions that the failure does not need, until limit
 // has passed or the context ends. It returns an error if the seed does not fail again in exactly
 // the same way.
-func Shrink(c context.Context, failed *Result, limit time.Duration) (*ShrunkFailure, error) {
-	return shrinking.Shrink(c, failed, limit)
+func Shrink(ctx context.Context, failed *Result, limit time.Duration) (*ShrunkFailure, error) {
+	return shrinking.Shrink(ctx, failed, limit)
 }
 
 // Reopen restores a result of Shrink from its recording.

@@ -17,7 +17,8 @@ import (
 var (
 	update        = flag.Bool("update", false, "write what the contract's scenarios come to into contract/results")
 	contractSeeds = flag.Uint64("contract.seeds", 0, "how many seeds each scenario runs with (default 1, with -tags=slow 5)")
-	contractBlind = flag.Bool("contract.blind", false, "let the contract's scenarios notice what they can without the simulator's oracles")
+	contractBlind = flag.Bool("contract.blind", false,
+		"let the contract's scenarios notice what they can without the simulator's oracles")
 )
 
 func TestTheContractHolds(t *testing.T) {

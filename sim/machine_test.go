@@ -16,7 +16,9 @@ const comparedFirst, comparedLast = 1, 60
 // comparedHash is what the compared seeds come to here.
 func comparedHash(t *testing.T) string {
 	t.Helper()
-	sum := Sweep(context.Background(), comparedFirst, comparedLast, func(seed uint64) Options { return OptionsFromSeed(seed, 0) }, nil)
+	sum := Sweep(context.Background(), comparedFirst, comparedLast, func(seed uint64) Options {
+		return OptionsFromSeed(seed, 0)
+	}, nil)
 	if sum.First != nil {
 		t.Fatalf("seed %d breaks %s: %s", sum.First.Seed, sum.First.Failure.Rule, sum.First.Failure.What)
 	}

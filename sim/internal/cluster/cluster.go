@@ -27,7 +27,8 @@ func previousReleaseSettings(now raft.Settings) raft.Settings {
 	now.MaxInflightBytes /= 4
 	now.ChunkBytes /= 4
 	now.LeaseReads = false
-	now.StallTimeout, now.ChunksInFlight = 0, 0
+	now.StallTimeout = 0
+	now.ChunksInFlight = 0
 	return now
 }
 
@@ -78,12 +79,18 @@ type wipedMember struct {
 }
 
 // Reset prepares the servers for a run with its options.
-func (c *Cluster) Reset(o observer, u workload) {
-	c.observer, c.Workload = o, u
-	c.Sends, c.Messages = 0, 0
+func (c *Cluster) Reset(o observer, clients workload) {
+	c.observer = o
+	c.Workload = clients
+	c.Sends = 0
+	c.Messages = 0
 	c.Network.Reset()
 	c.Wiped = c.Wiped[:0]
-	c.Unreplaced, c.AnyDead, c.Leader, c.Surviving, c.Custom = false, false, nil, 0, nil
+	c.Unreplaced = false
+	c.AnyDead = false
+	c.Leader = nil
+	c.Surviving = 0
+	c.Custom = nil
 	c.Count = int(c.Options.Nodes) + int(c.Options.Spares)
 	c.Incarnations = uint8(c.Count)
 	for len(c.Servers) < c.Count {
@@ -96,18 +103,32 @@ func (c *Cluster) Reset(o observer, u workload) {
 
 func (c *Cluster) resetServer(i int) {
 	s := c.Servers[i]
-	s.Cluster, s.Slot, s.ID, s.Incarnation = c, uint8(i), raft.ID(i+1), uint8(i)
+	s.Cluster = c
+	s.Slot = uint8(i)
+	s.ID = raft.ID(i + 1)
+	s.Incarnation = uint8(i)
 	s.Member = raft.Member{ID: s.ID, Incarnation: uint32(c.Decisions.Between(1, 1<<30))}
-	s.Up, s.Boot, s.Lag, s.CrashAfter, s.PausedUntil = false, 0, 0, -1, 0
-	s.Clock = clock.Clock{Time: &c.Now, Decisions: &c.Decisions, JitterOffset: uint64(i), Unfit: c.Decisions.Chance(c.Options.ClocksStopInPause)}
+	s.Up = false
+	s.Boot = 0
+	s.Lag = 0
+	s.CrashAfter = -1
+	s.PausedUntil = 0
+	s.Clock = clock.Clock{
+		Time: &c.Now, Decisions: &c.Decisions, JitterOffset: uint64(i), Unfit: c.Decisions.Chance(c.Options.ClocksStopInPause),
+	}
 	s.DrawClockRate()
-	s.Custom, s.Earlier, s.Dead = nil, false, false
+	s.Custom = nil
+	s.Earlier = false
+	s.Dead = false
 	s.chooseTimeout()
 	s.OldCopyCheck.reset()
-	s.Disk.Run, s.Disk.Owner, s.Disk.Host = &c.RunState, &s.Process, c.observer
+	s.Disk.Run = &c.RunState
+	s.Disk.Owner = &s.Process
+	s.Disk.Host = c.observer
 	s.Disk.Format(&c.Options)
 	c.Workload.DropRequests(s)
-	s.LastState, s.RareEventState = LastState{}, rareEventState{}
+	s.LastState = LastState{}
+	s.RareEventState = rareEventState{}
 }
 
 // Bootstrap creates the cluster and starts its servers.

@@ -9,16 +9,16 @@ import (
 
 // deliverCorrupted delivers a message with undetected corruption to a copy of a node. The copy is
 // discarded: the only requirement is that no message makes a node panic.
-func (c *Cluster) deliverCorrupted(s *Server, k *network.Packet) {
+func (c *Cluster) deliverCorrupted(s *Server, packet *network.Packet) {
 	c.Coverage[coverage.GarbledMessages]++
 	c.copied = *s.Driver.Node()
 	in := &c.input
-	*in = raft.Input{Kind: raft.Receive, Message: k.Message, Room: s.Disk.Room()}
-	if m := &k.Message; m.Kind == raft.Append && m.Configured {
-		in.Configuration = k.Configuration
+	*in = raft.Input{Kind: raft.Receive, Message: packet.Message, Room: s.Disk.Room()}
+	if m := &packet.Message; m.Kind == raft.Append && m.Configured {
+		in.Configuration = packet.Configuration
 	}
-	if k.Payload.Snapshot != nil {
-		in.Snapshot = *k.Payload.Snapshot
+	if packet.Payload.Snapshot != nil {
+		in.Snapshot = *packet.Payload.Snapshot
 	}
 	for range 1 + c.Decisions.Draw(3) {
 		corruptField(&c.Decisions, &in.Message)
@@ -27,36 +27,40 @@ func (c *Cluster) deliverCorrupted(s *Server, k *network.Packet) {
 }
 
 // corruptField changes a field of a message.
-func corruptField(t *decisions.Source, m *raft.Message) {
-	switch t.Draw(13) {
+func corruptField(source *decisions.Source, m *raft.Message) {
+	switch source.Draw(13) {
 	case 0:
-		m.Kind ^= 1 << t.Draw(4)
+		m.Kind ^= 1 << source.Draw(4)
 	case 1:
-		m.Term = raft.Term(flip(t, uint64(m.Term)))
+		m.Term = raft.Term(flip(source, uint64(m.Term)))
 	case 2:
-		m.Index = raft.Index(flip(t, uint64(m.Index)))
+		m.Index = raft.Index(flip(source, uint64(m.Index)))
 	case 3:
-		m.LogTerm = raft.Term(flip(t, uint64(m.LogTerm)))
+		m.LogTerm = raft.Term(flip(source, uint64(m.LogTerm)))
 	case 4:
-		m.Last = raft.Index(flip(t, uint64(m.Last)))
+		m.Last = raft.Index(flip(source, uint64(m.Last)))
 	case 5:
-		m.EntryTerm = raft.Term(flip(t, uint64(m.EntryTerm)))
+		m.EntryTerm = raft.Term(flip(source, uint64(m.EntryTerm)))
 	case 6:
-		m.Commit = raft.Index(flip(t, uint64(m.Commit)))
+		m.Commit = raft.Index(flip(source, uint64(m.Commit)))
 	case 7:
-		m.Round = flip(t, m.Round)
+		m.Round = flip(source, m.Round)
 	case 8:
-		m.Stamp = raft.Instant(flip(t, uint64(m.Stamp)))
+		m.Stamp = raft.Instant(flip(source, uint64(m.Stamp)))
 	case 9:
-		m.Offset = flip(t, m.Offset)
+		m.Offset = flip(source, m.Offset)
 	case 10:
-		m.From.ID ^= 1 << t.Draw(4)
+		m.From.ID ^= 1 << source.Draw(4)
 	case 11:
-		m.Reject, m.Full = !m.Reject, t.Draw(2) == 1
+		m.Reject = !m.Reject
+		m.Full = source.Draw(2) == 1
 	case 12:
-		m.Force, m.Probe = !m.Force, t.Draw(2) == 1
+		m.Force = !m.Force
+		m.Probe = source.Draw(2) == 1
 	}
 }
 
 // flip changes a bit of a number, most often a low one.
-func flip(t *decisions.Source, number uint64) uint64 { return number ^ 1<<t.Draw(1<<(2*t.Draw(4))) }
+func flip(source *decisions.Source, number uint64) uint64 {
+	return number ^ 1<<source.Draw(1<<(2*source.Draw(4)))
+}

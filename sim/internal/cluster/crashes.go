@@ -11,18 +11,18 @@ import (
 // and has the server admitted again. With Options.UnsurvivableDamage the server stays down, and the
 // result is false.
 func (s *Server) handleRefusedStore() bool {
-	w := s.Cluster
-	w.Coverage[coverage.RefusedStores]++
-	w.Tracef(&s.Process, "is refused its store: %v", s.Disk.Wal.Refusal)
+	c := s.Cluster
+	c.Coverage[coverage.RefusedStores]++
+	c.Tracef(&s.Process, "is refused its store: %v", s.Disk.Wal.Refusal)
 	switch {
 	case !s.Disk.Unrecoverable:
-		w.Fail("store", "the store of server %d is refused although nothing is lost: %v", s.ID, s.Disk.Wal.Refusal)
+		c.Fail("store", "the store of server %d is refused although nothing is lost: %v", s.ID, s.Disk.Wal.Refusal)
 		return false
-	case w.Options.UnsurvivableDamage:
+	case c.Options.UnsurvivableDamage:
 		return false
 	}
 	s.Wipe()
-	w.Unreplaced = true
+	c.Unreplaced = true
 	return true
 }
 
@@ -40,16 +40,16 @@ func (c *Cluster) PowerFailure() {
 // Crash ends the server's process: what was not durable is lost, and
 // clients that wait for an answer from it get none. It starts again some time later.
 func (s *Server) Crash() {
-	w := s.Cluster
-	w.Coverage[coverage.Crashes]++
-	o := &w.Options
+	c := s.Cluster
+	c.Coverage[coverage.Crashes]++
+	o := &c.Options
 	switch {
-	case w.Healed:
+	case c.Healed:
 		s.restart(o.ElectionTimeout / 10)
-	case w.Decisions.Chance(o.QuickRestarts):
-		s.restart(w.Decisions.Between(options.Millisecond, o.Heartbeat))
+	case c.Decisions.Chance(o.QuickRestarts):
+		s.restart(c.Decisions.Between(options.Millisecond, o.Heartbeat))
 	default:
-		s.restart(w.Decisions.Between(o.ElectionTimeout/50, 2*o.FaultLength))
+		s.restart(c.Decisions.Between(o.ElectionTimeout/50, 2*o.FaultLength))
 	}
 }
 
@@ -72,12 +72,15 @@ func (s *Server) EndProcess() {
 		s.Cluster.Emit(&e)
 	}
 	if s.Cluster.detectsOldDisks() {
-		s.OldCopyCheck.members, s.OldCopyCheck.started = s.Cluster.slotsOf(&s.LastState.Configuration), false
+		s.OldCopyCheck.members = s.Cluster.slotsOf(&s.LastState.Configuration)
+		s.OldCopyCheck.started = false
 	}
 	s.Up = false
 	s.Boot++
-	s.CrashAfter, s.PausedUntil = -1, 0
-	s.RareEventState, s.Wrote = rareEventState{}, 0
+	s.CrashAfter = -1
+	s.PausedUntil = 0
+	s.RareEventState = rareEventState{}
+	s.Wrote = 0
 	s.Cluster.Workload.DropRequests(s)
 	s.SendHints(s.Cluster.Options.HintOnCrash, s.Cluster.Now)
 }
@@ -85,14 +88,14 @@ func (s *Server) EndProcess() {
 // Wipe replaces the disk of a server that is down by an empty one. It is another
 // member from then on.
 func (s *Server) Wipe() {
-	w := s.Cluster
-	w.Coverage[coverage.Wipes]++
-	w.Wiped = append(w.Wiped, wipedMember{Member: s.Member, incarnation: s.Incarnation})
-	w.Wiped[len(w.Wiped)-1].log.CopyFrom(&s.Disk.DurableLog)
-	s.Incarnation = w.Incarnations
-	w.Incarnations++
+	c := s.Cluster
+	c.Coverage[coverage.Wipes]++
+	c.Wiped = append(c.Wiped, wipedMember{Member: s.Member, incarnation: s.Incarnation})
+	c.Wiped[len(c.Wiped)-1].log.CopyFrom(&s.Disk.DurableLog)
+	s.Incarnation = c.Incarnations
+	c.Incarnations++
 	s.Disk.Wipe()
 	s.OldCopyCheck.reset()
-	s.Member.Incarnation += uint32(w.Decisions.Between(1, 1000))
+	s.Member.Incarnation += uint32(c.Decisions.Between(1, 1000))
 	s.join()
 }

@@ -27,7 +27,9 @@ import (
 // DiskLossPending reports whether a server has lost its disk, or is going to, and is not yet
 // replaced.
 func (c *Cluster) DiskLossPending() bool {
-	return c.Unreplaced || slices.ContainsFunc(c.Servers[:c.Count], func(s *Server) bool { return s.Disk.Unrecoverable || s.OldCopyCheck.restored != nil })
+	return c.Unreplaced || slices.ContainsFunc(c.Servers[:c.Count], func(s *Server) bool {
+		return s.Disk.Unrecoverable || s.OldCopyCheck.restored != nil
+	})
 }
 
 // CopiesRequired is how many other servers must have a body that one loses. Where one is enough
@@ -43,13 +45,14 @@ func (c *Cluster) CopiesRequired() int {
 // use, fewer than half of the voters may lack some, and none may be joint. The others can then
 // elect a leader with a complete log.
 func (c *Cluster) ToleratesDamage() bool {
-	if c.DiskLossPending() || c.Leader == nil || c.Options.LoseAllButOneCopy && c.DamagedServers() > 0 {
+	if c.DiskLossPending() || c.Leader == nil || (c.Options.LoseAllButOneCopy && c.DamagedServers() > 0) {
 		return false
 	}
 	damaged := c.DamagedServers() + 1
 	for _, s := range c.Servers[:c.Count] {
 		config := &s.LastState.Configuration
-		if voters := len(membership.Voters(config)); config.Outgoing != 0 || voters > 0 && 2*(damaged+c.deadVoters(config)) >= voters {
+		if voters := len(membership.Voters(config)); config.Outgoing != 0 ||
+			(voters > 0 && 2*(damaged+c.deadVoters(config)) >= voters) {
 			return false
 		}
 	}
@@ -80,10 +83,10 @@ func (c *Cluster) ToleratesDiskLoss() bool {
 }
 
 // IntactCopies counts the other servers that can supply one of a server's entries.
-func (c *Cluster) IntactCopies(but *Server, index raft.Index) int {
+func (c *Cluster) IntactCopies(server *Server, index raft.Index) int {
 	count := 0
 	for _, s := range c.Servers[:c.Count] {
-		if but.CanFetchFrom(s, index) {
+		if server.CanFetchFrom(s, index) {
 			count++
 		}
 	}
@@ -94,7 +97,8 @@ func (c *Cluster) IntactCopies(but *Server, index raft.Index) int {
 // snapshot.
 func (s *Server) CanFetchFrom(other *Server, index raft.Index) bool {
 	durable := &other.Disk.DurableLog
-	return other != s && !other.Disk.Unrecoverable && !other.Dead && index <= durable.Last && !slices.Contains(other.Disk.LostBodies, index) &&
+	return other != s && !other.Disk.Unrecoverable && !other.Dead && index <= durable.Last &&
+		!slices.Contains(other.Disk.LostBodies, index) &&
 		(index <= durable.Base || durable.At(index).Hash == s.Disk.WrittenLog.At(index).Hash)
 }
 

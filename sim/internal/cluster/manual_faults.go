@@ -28,7 +28,9 @@ func (s *Server) Resume() {
 // HoldDisk lets nothing that the server writes become durable.
 func (s *Server) HoldDisk() {
 	s.Disk.HungUntil = events.Never
-	s.Cluster.Queue.Postpone(func(e *events.Event) bool { return e.Server == s.Slot && e.Kind == events.DiskComplete }, events.Never+1)
+	s.Cluster.Queue.Postpone(func(e *events.Event) bool {
+		return e.Server == s.Slot && e.Kind == events.DiskComplete
+	}, events.Never+1)
 }
 
 // ReleaseDisk completes the held writes now.

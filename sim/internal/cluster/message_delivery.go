@@ -10,60 +10,60 @@ import (
 // Send implements [raft.Transport]. The simulated network may drop the message (isDropped), or duplicate and delay it
 // (transmit). A crash may fall before any message.
 func (s *Server) Send(m *raft.Message, payload *raft.Payload) {
-	w := s.Cluster
-	if s.CrashAfter == 0 && s.Wrote == w.Events {
-		w.CountRare(coverage.CrashBeforeMessage)
+	c := s.Cluster
+	if s.CrashAfter == 0 && s.Wrote == c.Events {
+		c.CountRare(coverage.CrashBeforeMessage)
 	}
 	s.CrashPoint()
-	w.Sends++
-	w.observer.Sent(s, m)
+	c.Sends++
+	c.observer.Sent(s, m)
 	if m.Kind == raft.TimeoutNow {
-		w.Workload.Transferring(s)
+		c.Workload.Transferring(s)
 	}
-	w.AddToHash(uint64(m.Kind)|uint64(s.Slot)<<8|uint64(m.To.ID)<<16, uint64(m.Term)^uint64(m.Index)<<20)
-	to := w.Find(m.To.ID)
+	c.AddToHash(uint64(m.Kind)|uint64(s.Slot)<<8|uint64(m.To.ID)<<16, uint64(m.Term)^uint64(m.Index)<<20)
+	to := c.Find(m.To.ID)
 	if to == nil {
-		w.Fail("addressing", "server %d sent %s to the unknown member %v", s.ID, FormatMessage(m), m.To)
+		c.Fail("addressing", "server %d sent %s to the unknown member %v", s.ID, FormatMessage(m), m.To)
 		return
 	}
-	n := &w.Network
-	l := &n.Links[s.Slot][to.Slot]
-	held := n.Filter.Matches(m.Kind, s.Slot, to.Slot, w.Now)
-	replaying := w.Queue.Divert != nil // then the list of actions decides which messages are lost
-	lost := w.isDropped(l, held, replaying)
-	if w.Emit != nil {
-		w.traceSend(s, m, lost && !replaying)
+	n := &c.Network
+	link := &n.Links[s.Slot][to.Slot]
+	held := n.Filter.Matches(m.Kind, s.Slot, to.Slot, c.Now)
+	replaying := c.Queue.Divert != nil // then the list of actions decides which messages are lost
+	lost := c.isDropped(link, held, replaying)
+	if c.Emit != nil {
+		c.traceSend(s, m, lost && !replaying)
 	}
 	if lost {
-		if !w.Healed {
-			w.Coverage[coverage.LostMessages]++
+		if !c.Healed {
+			c.Coverage[coverage.LostMessages]++
 		}
 		if replaying {
-			handle := w.pack(m, payload)
+			handle := c.pack(m, payload)
 			n.Packets.All[handle].References++
-			w.Queue.Push(events.Event{At: w.Now, Kind: events.Deliver, Server: to.Slot, Value: uint64(handle)})
+			c.Queue.Push(events.Event{At: c.Now, Kind: events.Deliver, Server: to.Slot, Value: uint64(handle)})
 		}
 		return
 	}
 	if n.Packets.InFlight() > network.InFlightMax && !replaying {
-		w.Fail("message-storm", "more than %d messages are on their way; the last is %s",
+		c.Fail("message-storm", "more than %d messages are on their way; the last is %s",
 			network.InFlightMax, FormatMessage(m))
 		return
 	}
-	earliest := w.Now
+	earliest := c.Now
 	if held {
-		w.Coverage[coverage.HeldMessages]++
+		c.Coverage[coverage.HeldMessages]++
 		earliest = n.Filter.Until
 	}
-	w.transmit(l, to, w.pack(m, payload), earliest)
+	c.transmit(link, to, c.pack(m, payload), earliest)
 }
 
 // isDropped decides whether the network drops a message: by a partition, a filter, or random loss.
-func (c *Cluster) isDropped(l *network.Link, filtered, replaying bool) bool {
+func (c *Cluster) isDropped(link *network.Link, filtered, replaying bool) bool {
 	n := &c.Network
-	return l.Cut || l.Flapping.Down(c.Now) ||
-		filtered && (!n.Filter.Hold || !replaying && n.Packets.InFlight() > network.HeldMax) ||
-		!c.Healed && c.Decisions.Chance(c.Options.Loss)
+	return link.Cut || link.Flapping.Down(c.Now) ||
+		(filtered && (!n.Filter.Hold || (!replaying && n.Packets.InFlight() > network.HeldMax))) ||
+		(!c.Healed && c.Decisions.Chance(c.Options.Loss))
 }
 
 // pack makes a packet of a message.
@@ -77,17 +77,22 @@ func (c *Cluster) pack(m *raft.Message, payload *raft.Payload) uint32 {
 }
 
 // transmit puts a packet on a link, once or several times.
-func (c *Cluster) transmit(l *network.Link, to *Server, handle uint32, earliest uint64) {
+func (c *Cluster) transmit(link *network.Link, to *Server, handle uint32, earliest uint64) {
 	o := &c.Options
 	packet := c.Network.Packets.All[handle]
 	for {
 		packet.References++
-		e := events.Event{At: c.arrivalTime(l, to, earliest+packet.TransferTime(o)), Kind: events.Deliver, Server: to.Slot, Value: uint64(handle)}
+		e := events.Event{
+			At:     c.arrivalTime(link, to, earliest+packet.TransferTime(o)),
+			Kind:   events.Deliver,
+			Server: to.Slot,
+			Value:  uint64(handle),
+		}
 		if c.Degraded {
-			e.At = c.slowArrivalTime(l, to, &packet.Message)
+			e.At = c.slowArrivalTime(link, to, &packet.Message)
 		}
 		if o.LinkCapacity > 0 && !c.Healed {
-			e.Value |= l.Buffer.Add(&c.Decisions, o.LinkCapacity) << network.TicketShift
+			e.Value |= link.Buffer.Add(&c.Decisions, o.LinkCapacity) << network.TicketShift
 		}
 		c.Queue.Push(e)
 		if c.Healed || packet.References == 4 || !c.Decisions.Chance(o.Duplication) {
@@ -98,7 +103,7 @@ func (c *Cluster) transmit(l *network.Link, to *Server, handle uint32, earliest 
 }
 
 // arrivalTime is when a message sent now over a link arrives.
-func (c *Cluster) arrivalTime(l *network.Link, to *Server, earliest uint64) uint64 {
+func (c *Cluster) arrivalTime(link *network.Link, to *Server, earliest uint64) uint64 {
 	o := &c.Options
 	if c.Healed {
 		return c.Now + c.Decisions.Between(o.DelayMin, o.DelayMin+o.ElectionTimeout/200)
@@ -107,37 +112,38 @@ func (c *Cluster) arrivalTime(l *network.Link, to *Server, earliest uint64) uint
 	for delay < 2*o.ElectionTimeout && c.Decisions.Chance(o.LongDelays) {
 		delay *= 4
 	}
-	at := max(earliest, l.StalledUntil) + delay + to.Lag
+	at := max(earliest, link.StalledUntil) + delay + to.Lag
 	if o.InOrder {
-		at = max(at, l.Latest+1)
-		l.Latest = at
+		at = max(at, link.Latest+1)
+		link.Latest = at
 	}
 	return at
 }
 
 // slowArrivalTime is arrivalTime for a degraded link, which carries one message after the other.
-func (c *Cluster) slowArrivalTime(l *network.Link, to *Server, m *raft.Message) uint64 {
+func (c *Cluster) slowArrivalTime(link *network.Link, to *Server, m *raft.Message) uint64 {
 	const headBytes = 64
-	a, b := c.Find(m.From.ID).Slowness, to.Slowness
+	a := c.Find(m.From.ID).Slowness
+	b := to.Slowness
 	earliest := c.Now + c.Options.DelayMin + max(a.Message, b.Message)
-	l.Latest = max(earliest, l.Latest+1) + (headBytes+uint64(m.Bytes))*max(a.Byte, b.Byte)
-	return l.Latest
+	link.Latest = max(earliest, link.Latest+1) + (headBytes+uint64(m.Bytes))*max(a.Byte, b.Byte)
+	return link.Latest
 }
 
 // Deliver hands a packet to its server, or loses it on the last stretch.
 func (c *Cluster) Deliver(s *Server, e *events.Event) {
 	handle := uint32(e.Value)
-	k := c.Network.Packets.All[handle]
-	m := &k.Message
+	packet := c.Network.Packets.All[handle]
+	m := &packet.Message
 	switch {
 	case !c.Network.Links[m.From.ID-1][s.Slot].Buffer.Remove(e.Value >> network.TicketShift):
 		c.Coverage[coverage.LinkOverflows]++
 	case !s.Up:
-	case c.detectsOldDisks() && !s.acceptsReport(k):
-	case c.detectsOldDisks() && s.awaitsGeneration(k, e):
+	case c.detectsOldDisks() && !s.acceptsReport(packet):
+	case c.detectsOldDisks() && s.awaitsGeneration(packet, e):
 		return
 	case c.Healed:
-		c.receive(s, k)
+		c.receive(s, packet)
 	case c.Decisions.Chance(c.Options.Corruption):
 		c.Coverage[coverage.Corruptions]++
 	case asksForVote(m) && s.Driver.Node().Leader() != (raft.Member{}) && c.Decisions.Chance(c.Options.RestartOnVote):
@@ -145,20 +151,20 @@ func (c *Cluster) Deliver(s *Server, e *events.Event) {
 		return
 	default:
 		if c.Decisions.Chance(c.Options.UndetectedCorruption) && !c.Options.BlackBoxOnly {
-			c.deliverCorrupted(s, k)
+			c.deliverCorrupted(s, packet)
 		}
-		c.receive(s, k)
+		c.receive(s, packet)
 	}
 	c.Network.Packets.Release(handle)
 }
 
 // receive gives a server a message.
-func (c *Cluster) receive(s *Server, k *network.Packet) {
-	m := &k.Message
+func (c *Cluster) receive(s *Server, packet *network.Packet) {
+	m := &packet.Message
 	c.Messages++
 	c.AddToHash(uint64(m.Kind)|uint64(s.Slot)<<8|uint64(m.Last)<<16, c.Now^uint64(m.Term)<<40)
 	if c.Emit != nil {
-		c.Traced.carried = k.Number
+		c.Traced.carried = packet.Number
 	}
 	if c.detectsOldDisks() {
 		s.OldCopyCheck.guard.BeforeReceive(m, s.Driver.Node())
@@ -166,7 +172,7 @@ func (c *Cluster) receive(s *Server, k *network.Packet) {
 	if c.Options.ShorterTimeouts > 0 && c.Find(m.From.ID).Timeout < s.Timeout {
 		s.timeoutChange.heardShorter = true
 	}
-	s.Driver.Receive(m, &k.Payload)
+	s.Driver.Receive(m, &packet.Payload)
 	s.AfterDriverCall()
 }
 

@@ -53,22 +53,24 @@ func (c *oldCopyCheck) reset() { *c = oldCopyCheck{answers: c.answers} }
 
 // startGuard begins a boot with what the disk holds.
 func (s *Server) startGuard(awaited raft.MemberSet) {
-	w, a := s.Cluster, &s.OldCopyCheck
-	timeout := raft.Duration(w.Options.ElectionTimeout)
-	a.guard = oldcopy.NewGuard(oldcopy.Settings{
+	c := s.Cluster
+	check := &s.OldCopyCheck
+	timeout := raft.Duration(c.Options.ElectionTimeout)
+	check.guard = oldcopy.NewGuard(oldcopy.Settings{
 		MaxBoots: bootsKept, ElectionTimeout: timeout,
 		GenerationInterval: generationEvery * timeout, ReportInterval: timeout,
-	}, &a.stored)
+	}, &check.stored)
 	var peers []raft.ID
-	for _, peer := range w.Servers[:w.Count] {
+	for _, peer := range c.Servers[:c.Count] {
 		if awaited>>peer.Slot&1 != 0 {
 			peers = append(peers, peer.ID)
 		}
 	}
-	if a.guard.Start(raft.Instant(w.Now), w.Decisions.Between(1, 1<<40), s.guardedLog(), peers).Advance {
-		a.saveNextGeneration()
+	if check.guard.Start(raft.Instant(c.Now), c.Decisions.Between(1, 1<<40), s.guardedLog(), peers).Advance {
+		check.saveNextGeneration()
 	}
-	a.started, a.report = true, a.guard.Report(s.guardedLog())
+	check.started = true
+	check.report = check.guard.Report(s.guardedLog())
 }
 
 func (c *oldCopyCheck) saveNextGeneration() {
@@ -92,42 +94,47 @@ func (s *Server) guardedLog() oldcopy.Log {
 
 // updateGuard shows the guard the node, and carries out the effects.
 func (s *Server) updateGuard() {
-	w, a, log := s.Cluster, &s.OldCopyCheck, s.guardedLog()
-	a.guard.RecordAcknowledged(s.Driver.Node())
-	do := a.guard.Update(raft.Instant(w.Now), log)
-	if do.Report {
-		a.report = a.guard.Report(log)
+	c := s.Cluster
+	check := &s.OldCopyCheck
+	log := s.guardedLog()
+	check.guard.RecordAcknowledged(s.Driver.Node())
+	effects := check.guard.Update(raft.Instant(c.Now), log)
+	if effects.Report {
+		check.report = check.guard.Report(log)
 	}
 	switch {
-	case do.Advance && s.Disk.HungUntil > w.Now:
-		a.guard.AdvanceFailed()
-	case do.Advance:
-		a.saveNextGeneration()
+	case effects.Advance && s.Disk.HungUntil > c.Now:
+		check.guard.AdvanceFailed()
+	case effects.Advance:
+		check.saveNextGeneration()
 	}
 }
 
 // StartWithOldCopyCheck starts the server, after it has asked its peers whether its store is an old
 // one.
 func (s *Server) StartWithOldCopyCheck() {
-	w, a := s.Cluster, &s.OldCopyCheck
-	if !w.detectsOldDisks() {
+	c := s.Cluster
+	check := &s.OldCopyCheck
+	if !c.detectsOldDisks() {
 		s.Start()
 		return
 	}
-	peers := a.members &^ (1 << s.Slot)
+	peers := check.members &^ (1 << s.Slot)
 	s.startGuard(peers)
-	if a.guard.Admitted() {
+	if check.guard.Admitted() {
 		s.finishOldCopyCheck()
 		return
 	}
 	s.Boot++
-	a.askingBoot, a.witnesses, a.answers = s.Boot, peers, a.answers[:0]
+	check.askingBoot = s.Boot
+	check.witnesses = peers
+	check.answers = check.answers[:0]
 	s.oldCopyCheckEvent(s.fileSyncTime(), askPeers)
 }
 
 // Halt ends the server's process, if there is one, and has another begin some time later.
 func (s *Server) Halt() {
-	w := s.Cluster
+	c := s.Cluster
 	switch {
 	case s.Up:
 		s.EndProcess()
@@ -136,7 +143,7 @@ func (s *Server) Halt() {
 	default:
 		return
 	}
-	w.Queue.Push(events.Event{At: w.Now + w.FaultLength(), Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
+	c.Queue.Push(events.Event{At: c.Now + c.FaultLength(), Kind: events.Restart, Server: s.Slot, Boot: s.Boot})
 }
 
 // inOldCopyCheck reports whether the server's process runs, but takes no part yet.
@@ -150,74 +157,83 @@ func (s *Server) oldCopyCheckEvent(at, value uint64) {
 
 // fileSyncTime is when a small file is on the disk that is written now.
 func (s *Server) fileSyncTime() uint64 {
-	w := s.Cluster
-	return max(w.Now, s.Disk.HungUntil) + w.Decisions.Between(w.Options.DiskDelayMin, w.Options.DiskDelayMax)
+	c := s.Cluster
+	return max(c.Now, s.Disk.HungUntil) + c.Decisions.Between(c.Options.DiskDelayMin, c.Options.DiskDelayMax)
 }
 
 // HandleOldCopyCheckEvent handles an event of the admission protocol.
 func (s *Server) HandleOldCopyCheckEvent(value uint64) {
-	w, a := s.Cluster, &s.OldCopyCheck
+	c := s.Cluster
+	check := &s.OldCopyCheck
 	switch rest := value >> 8; value & 0xff {
 	case askPeers:
 		s.ask()
 	case questionArrives:
 		if s.Up || s.inOldCopyCheck() {
-			asker := w.Servers[rest]
-			asker.OldCopyCheck.answers = append(asker.OldCopyCheck.answers, a.guard.RecordOf(asker.Member))
+			asker := c.Servers[rest]
+			asker.OldCopyCheck.answers = append(asker.OldCopyCheck.answers, check.guard.RecordOf(asker.Member))
 			s.sendOldCopyCheck(asker, answerArrives|uint64(s.Slot)<<8|uint64(len(asker.OldCopyCheck.answers)-1)<<16)
 		}
 	case answerArrives:
 		if s.Up || s.inOldCopyCheck() {
-			s.handleAnswer(w.Servers[rest&0xff], &a.answers[rest>>8])
+			s.handleAnswer(c.Servers[rest&0xff], &check.answers[rest>>8])
 		}
 	case peerRecordsSaved:
-		a.stored = a.guard.State()
+		check.stored = check.guard.State()
 	case askAgain: // as on a new connection
-		if peer := w.AnyServer(); peer != s {
+		if peer := c.AnyServer(); peer != s {
 			s.sendOldCopyCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
 		s.maybeCopyDisk()
-		s.oldCopyCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, askAgain)
+		s.oldCopyCheckEvent(c.Now+generationEvery*c.Options.ElectionTimeout, askAgain)
 	}
 }
 
 // ask asks the peers again and again, until the guard admits the server.
 func (s *Server) ask() {
-	w, a := s.Cluster, &s.OldCopyCheck
-	a.guard.Wait(raft.Instant(w.Now))
-	if a.guard.Admitted() {
+	c := s.Cluster
+	check := &s.OldCopyCheck
+	check.guard.Wait(raft.Instant(c.Now))
+	if check.guard.Admitted() {
 		s.finishOldCopyCheck()
 		return
 	}
-	for _, peer := range w.Servers[:w.Count] {
-		if a.guard.Awaits(peer.ID) {
+	for _, peer := range c.Servers[:c.Count] {
+		if check.guard.Awaits(peer.ID) {
 			s.sendOldCopyCheck(peer, questionArrives|uint64(s.Slot)<<8)
 		}
-		if !s.canExchangeWith(peer) || a.restored == nil || !a.restored.outdatedBy(peer) {
-			a.witnesses &^= 1 << peer.Slot
+		if !s.canExchangeWith(peer) || check.restored == nil || !check.restored.outdatedBy(peer) {
+			check.witnesses &^= 1 << peer.Slot
 		}
 	}
-	s.oldCopyCheckEvent(w.Now+w.Options.ElectionTimeout/questionsMax, askPeers)
+	s.oldCopyCheckEvent(c.Now+c.Options.ElectionTimeout/questionsMax, askPeers)
 }
 
 // sendOldCopyCheck sends a question or an answer.
 func (s *Server) sendOldCopyCheck(to *Server, value uint64) {
-	w, o := s.Cluster, &s.Cluster.Options
-	l := &w.Network.Links[s.Slot][to.Slot]
-	if l.Cut || l.Flapping.Down(w.Now) || l.StalledUntil > w.Now || !w.Healed && w.Decisions.Chance(o.Loss) {
+	c := s.Cluster
+	o := &s.Cluster.Options
+	link := &c.Network.Links[s.Slot][to.Slot]
+	if link.Cut || link.Flapping.Down(c.Now) || link.StalledUntil > c.Now || (!c.Healed && c.Decisions.Chance(o.Loss)) {
 		return
 	}
-	w.Queue.Push(events.Event{At: w.Now + w.Decisions.Between(o.DelayMin, o.DelayMax) + to.Lag, Kind: events.OldCopyCheck, Server: to.Slot, Boot: to.Boot, Value: value})
+	c.Queue.Push(events.Event{
+		At:     c.Now + c.Decisions.Between(o.DelayMin, o.DelayMax) + to.Lag,
+		Kind:   events.OldCopyCheck,
+		Server: to.Slot,
+		Boot:   to.Boot,
+		Value:  value,
+	})
 }
 
 // canExchangeWith reports whether questions and answers get through between a server that starts and a peer, now.
 func (s *Server) canExchangeWith(peer *Server) bool {
-	w := s.Cluster
-	if !peer.Up && !peer.inOldCopyCheck() || peer.PausedUntil > w.Now || peer.Lag > 0 || s.Lag > 0 {
+	c := s.Cluster
+	if (!peer.Up && !peer.inOldCopyCheck()) || peer.PausedUntil > c.Now || peer.Lag > 0 || s.Lag > 0 {
 		return false
 	}
-	for _, l := range [...]*network.Link{&w.Network.Links[s.Slot][peer.Slot], &w.Network.Links[peer.Slot][s.Slot]} {
-		if l.Cut || l.Flapping.Down(w.Now) || l.StalledUntil > w.Now {
+	for _, link := range [...]*network.Link{&c.Network.Links[s.Slot][peer.Slot], &c.Network.Links[peer.Slot][s.Slot]} {
+		if link.Cut || link.Flapping.Down(c.Now) || link.StalledUntil > c.Now {
 			return false
 		}
 	}
@@ -226,16 +242,17 @@ func (s *Server) canExchangeWith(peer *Server) bool {
 
 // handleAnswer gives the guard what a peer remembers of the server's store.
 func (s *Server) handleAnswer(peer *Server, remembered *oldcopy.PeerRecord) {
-	a, answer := &s.OldCopyCheck, oldcopy.Answer{From: peer.ID, Remembered: *remembered}
+	check := &s.OldCopyCheck
+	answer := oldcopy.Answer{From: peer.ID, Remembered: *remembered}
 	if s.Up {
 		answer.EntryTerm, _, _, _ = s.Disk.Header(remembered.Index)
 	}
-	switch finding, _ := a.guard.Answered(answer, s.guardedLog()); {
+	switch finding, _ := check.guard.Answered(answer, s.guardedLog()); {
 	case finding.Reason == oldcopy.NotOlder:
-		if !s.Up && a.guard.Admitted() {
+		if !s.Up && check.guard.Admitted() {
 			s.finishOldCopyCheck()
 		}
-	case a.restored == nil:
+	case check.restored == nil:
 		s.Cluster.Fail("store", "server %d takes its store for an old one: server %d remembers %+v, and it finds %+v",
 			s.ID, peer.ID, *remembered, finding)
 	default:
@@ -248,36 +265,38 @@ func (s *Server) handleAnswer(peer *Server, remembered *oldcopy.PeerRecord) {
 // could have detected it throughout, so that the checks catch the miss. Otherwise no protocol
 // could, and the operator replaces the disk.
 func (s *Server) finishOldCopyCheck() {
-	a := &s.OldCopyCheck
-	if a.restored != nil {
-		if a.witnesses == 0 {
+	check := &s.OldCopyCheck
+	if check.restored != nil {
+		if check.witnesses == 0 {
 			s.Cluster.CountRare(coverage.OldDiskUnknown)
 			s.replaceDisk()
 			return
 		}
-		s.RestoreDiskCopy(a.restored)
+		s.RestoreDiskCopy(check.restored)
 	}
 	s.Start()
 }
 
 // acceptsReport gives the guard the report in a packet, and returns whether the packet's sender is still heard.
-func (s *Server) acceptsReport(k *network.Packet) bool {
-	a := &s.OldCopyCheck
-	do, accepted := a.guard.PeerReported(k.Message.From, k.Report)
-	if do.Save {
-		a.savedBy = s.fileSyncTime()
-		s.oldCopyCheckEvent(a.savedBy, peerRecordsSaved)
+func (s *Server) acceptsReport(packet *network.Packet) bool {
+	check := &s.OldCopyCheck
+	effects, accepted := check.guard.PeerReported(packet.Message.From, packet.Report)
+	if effects.Save {
+		check.savedBy = s.fileSyncTime()
+		s.oldCopyCheckEvent(check.savedBy, peerRecordsSaved)
 	}
 	return accepted
 }
 
 // awaitsGeneration has a message wait until the boot that it comes from is on the receiver's disk.
-func (s *Server) awaitsGeneration(k *network.Packet, e *events.Event) bool {
-	w, a := s.Cluster, &s.OldCopyCheck
-	if a.stored.RecordOf(k.Message.From).Generation.BootID == k.Report.Generation.BootID {
+func (s *Server) awaitsGeneration(packet *network.Packet, e *events.Event) bool {
+	c := s.Cluster
+	check := &s.OldCopyCheck
+	if check.stored.RecordOf(packet.Message.From).Generation.BootID == packet.Report.Generation.BootID {
 		return false
 	}
-	e.At, e.Value = max(a.savedBy, w.Now)+1, e.Value&(1<<network.TicketShift-1)
-	w.Queue.Push(*e)
+	e.At = max(check.savedBy, c.Now) + 1
+	e.Value = e.Value & (1<<network.TicketShift - 1)
+	c.Queue.Push(*e)
 	return true
 }

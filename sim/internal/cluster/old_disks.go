@@ -29,19 +29,24 @@ type DiskCopy struct {
 
 // CopyDisk copies the disk of a server, whether it runs or not.
 func (s *Server) CopyDisk() *DiskCopy {
-	d, l, a := &s.Disk, s.Disk.Wal, &s.OldCopyCheck
-	i := &DiskCopy{
-		member: s.Member, history: a.stored, Members: a.members,
-		device: l.Device.Clone(l), layout: l.Layout,
-		pending: slices.Clone(d.Pending.Waiting()), pendingEntries: slices.Clone(d.PendingEntries.Waiting()), number: d.Number, acknowledged: d.Acknowledged,
+	d := &s.Disk
+	store := s.Disk.Wal
+	check := &s.OldCopyCheck
+	saved := &DiskCopy{
+		member: s.Member, history: check.stored, Members: check.members,
+		device: store.Device.Clone(store), layout: store.Layout,
+		pending:        slices.Clone(d.Pending.Waiting()),
+		pendingEntries: slices.Clone(d.PendingEntries.Waiting()),
+		number:         d.Number,
+		acknowledged:   d.Acknowledged,
 	}
-	i.layout.Batches = slices.Clone(l.Layout.Batches)
-	i.written.CopyFrom(&d.WrittenLog)
-	i.durable.CopyFrom(&d.DurableLog)
+	saved.layout.Batches = slices.Clone(store.Layout.Batches)
+	saved.written.CopyFrom(&d.WrittenLog)
+	saved.durable.CopyFrom(&d.DurableLog)
 	if s.Up {
-		i.Members = s.Cluster.slotsOf(&s.LastState.Configuration)
+		saved.Members = s.Cluster.slotsOf(&s.LastState.Configuration)
 	}
-	return i
+	return saved
 }
 
 // EmptyDiskCopy is an empty disk on which the server joins with the incarnation that it had, and
@@ -65,7 +70,8 @@ func (d *DiskCopy) outdatedBy(peer *Server) bool {
 
 // maybeCopyDisk has the operator copy a server's disk now and then, instead of the copy before.
 func (s *Server) maybeCopyDisk() {
-	if l := s.Disk.Wal; !s.Cluster.Healed && s.Intact() && !l.MisdirectNext && l.Misdirected == (device.Location{}) && s.Cluster.Decisions.Draw(3) == 2 {
+	if store := s.Disk.Wal; !s.Cluster.Healed && s.Intact() && !store.MisdirectNext &&
+		store.Misdirected == (device.Location{}) && s.Cluster.Decisions.Draw(3) == 2 {
 		s.OldCopyCheck.DiskCopy = s.CopyDisk()
 	}
 }
@@ -73,29 +79,38 @@ func (s *Server) maybeCopyDisk() {
 // RestartFromDiskCopy ends a server's process, if there is one, and has it start with an earlier
 // copy of its disk. What is there now stays until it is known whether the server notices: until
 // then the checks treat the disk as lost.
-func (s *Server) RestartFromDiskCopy(i *DiskCopy) {
-	a := &s.OldCopyCheck
+func (s *Server) RestartFromDiskCopy(saved *DiskCopy) {
+	check := &s.OldCopyCheck
 	s.Halt()
 	s.Disk.Crash()
-	a.restored, a.stored, a.members = i, i.history, i.Members
+	check.restored = saved
+	check.stored = saved.history
+	check.members = saved.Members
 }
 
 // RestoreDiskCopy replaces the disk's contents by a copy.
-func (s *Server) RestoreDiskCopy(i *DiskCopy) {
-	d, l := &s.Disk, s.Disk.Wal
+func (s *Server) RestoreDiskCopy(saved *DiskCopy) {
+	d := &s.Disk
+	store := s.Disk.Wal
 	s.Cluster.Tracef(&s.Process, "starts on an old disk, although a peer knows a newer state")
-	s.OldCopyCheck.restored, s.OldCopyCheck.DiskCopy = nil, nil
-	if i.device == nil {
+	s.OldCopyCheck.restored = nil
+	s.OldCopyCheck.DiskCopy = nil
+	if saved.device == nil {
 		d.Wipe()
 		s.join()
 		return
 	}
-	l.Device, l.Layout, l.Misdirected, l.Stale = i.device, i.layout, device.Location{}, device.Location{}
-	d.WrittenLog.CopyFrom(&i.written)
-	d.DurableLog.CopyFrom(&i.durable)
-	d.Pending = fifo.Queue[referencelog.Write]{Items: i.pending}
-	d.PendingEntries = fifo.Queue[referencelog.Entry]{Items: i.pendingEntries}
-	d.Number, d.Acknowledged, d.LostBodies = i.number, i.acknowledged, d.LostBodies[:0]
+	store.Device = saved.device
+	store.Layout = saved.layout
+	store.Misdirected = device.Location{}
+	store.Stale = device.Location{}
+	d.WrittenLog.CopyFrom(&saved.written)
+	d.DurableLog.CopyFrom(&saved.durable)
+	d.Pending = fifo.Queue[referencelog.Write]{Items: saved.pending}
+	d.PendingEntries = fifo.Queue[referencelog.Entry]{Items: saved.pendingEntries}
+	d.Number = saved.number
+	d.Acknowledged = saved.acknowledged
+	d.LostBodies = d.LostBodies[:0]
 	d.Crash()
 }
 

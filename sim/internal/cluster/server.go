@@ -64,28 +64,32 @@ func (s *Server) Responsive() bool { return s.Up && s.PausedUntil <= s.Cluster.N
 
 // Start starts the server's process on what its disk holds.
 func (s *Server) Start() {
-	w := s.Cluster
-	w.Acting = &s.Process
+	c := s.Cluster
+	c.Acting = &s.Process
 	if e := s.Disk.Wal; e != nil && !e.CanStart() && !s.handleRefusedStore() {
 		return
 	}
-	if w.detectsOldDisks() && !s.OldCopyCheck.started {
+	if c.detectsOldDisks() && !s.OldCopyCheck.started {
 		s.startGuard(0)
 	}
 	s.Boot++
-	s.Up, s.Applies, s.ReadSoon, s.WakeAt, s.snapshotAt = true, false, false, 0, 0
-	s.Machine.Format(w.Options.Sessions)
-	if w.Custom != nil {
-		s.Custom = &machine.RecordingMachine{Machine: w.Custom(int(s.ID))}
+	s.Up = true
+	s.Applies = false
+	s.ReadSoon = false
+	s.WakeAt = 0
+	s.snapshotAt = 0
+	s.Machine.Format(c.Options.Sessions)
+	if c.Custom != nil {
+		s.Custom = &machine.RecordingMachine{Machine: c.Custom(int(s.ID))}
 	}
 	s.Driver = raft.Driver{}
-	if w.Decisions.Draw(2) == 1 { // the machine, not only the process
-		s.Clock.Set(raft.Instant(w.Decisions.Between(0, 1000) * options.Millisecond))
+	if c.Decisions.Draw(2) == 1 { // the machine, not only the process
+		s.Clock.Set(raft.Instant(c.Decisions.Between(0, 1000) * options.Millisecond))
 	}
-	w.observer.Recovered(s)
+	c.observer.Recovered(s)
 	s.adoptTimeout()
 	if refusal := s.startDriver(); refusal.Code != raft.OK {
-		w.Fail("restart", "server %d refused to start on its own store: %v at index %d term %d",
+		c.Fail("restart", "server %d refused to start on its own store: %v at index %d term %d",
 			s.ID, refusal.Code, refusal.Index, refusal.Term)
 		s.Up = false
 		return
@@ -95,17 +99,17 @@ func (s *Server) Start() {
 	if s.Journal != nil {
 		s.Journal.Begin(s.Driver.Node())
 	}
-	w.observer.Started(s)
+	c.observer.Started(s)
 	if s.Disk.Wal != nil {
 		s.Disk.Wal.SchedulePending()
 	}
-	if w.detectsOldDisks() {
-		s.oldCopyCheckEvent(w.Now+generationEvery*w.Options.ElectionTimeout, askAgain)
+	if c.detectsOldDisks() {
+		s.oldCopyCheckEvent(c.Now+generationEvery*c.Options.ElectionTimeout, askAgain)
 	}
-	w.AddToHash(uint64(s.Slot)|1<<32, w.Now)
-	if w.Emit != nil {
-		e := w.Event(trace.Start, &s.Process)
-		w.traceState(&e, s)
+	c.AddToHash(uint64(s.Slot)|1<<32, c.Now)
+	if c.Emit != nil {
+		e := c.Event(trace.Start, &s.Process)
+		c.traceState(&e, s)
 	}
 	s.AfterDriverCall()
 }
@@ -113,23 +117,23 @@ func (s *Server) Start() {
 // startDriver starts the driver. If the clock stops during pauses, the node must refuse lease
 // reads, and is started without them.
 func (s *Server) startDriver() raft.Refusal {
-	w := s.Cluster
-	settings := w.Options.Settings()
+	c := s.Cluster
+	settings := c.Options.Settings()
 	settings.ElectionTimeout = raft.Duration(s.Timeout)
-	if w.Decisions.Chance(w.Options.StartsWithoutLeases) {
+	if c.Decisions.Chance(c.Options.StartsWithoutLeases) {
 		settings.LeaseReads = false
 	}
 	if s.Earlier {
 		settings = previousReleaseSettings(settings)
 	}
-	if w.Options.HintAtSilence {
+	if c.Options.HintAtSilence {
 		s.Driver.HintAtSilence()
 	}
 	refusal := s.Driver.Start(&settings, &s.Clock, &s.Disk, s)
 	if settings.LeaseReads && s.Clock.Unfit {
-		w.Coverage[coverage.ClocksStopInPause]++
+		c.Coverage[coverage.ClocksStopInPause]++
 		if refusal.Code != raft.ClockUnfit {
-			w.Fail("lease", "server %d may hold leases by a clock that does not count suspended time", s.ID)
+			c.Fail("lease", "server %d may hold leases by a clock that does not count suspended time", s.ID)
 		}
 		settings.LeaseReads = false
 		refusal = s.Driver.Start(&settings, &s.Clock, &s.Disk, s)
@@ -156,9 +160,9 @@ func (s *Server) bootstrap(c *raft.Configuration) {
 // AfterDriverCall does what follows every call of the driver: check, apply, answer
 // clients, and schedule the node's next deadline.
 func (s *Server) AfterDriverCall() {
-	w := s.Cluster
+	c := s.Cluster
 	s.Disk.Flush()
-	w.observer.Settled(s)
+	c.observer.Settled(s)
 	if s.Driver.Node().Role() == raft.Stopped {
 		s.restartStopped()
 		return
@@ -170,17 +174,17 @@ func (s *Server) AfterDriverCall() {
 			return
 		}
 	}
-	if w.detectsOldDisks() {
+	if c.detectsOldDisks() {
 		s.updateGuard()
 	}
-	w.Workload.Answer(s)
-	if s.Driver.WantsSnapshot() && w.Now >= s.snapshotAt {
+	c.Workload.Answer(s)
+	if s.Driver.WantsSnapshot() && c.Now >= s.snapshotAt {
 		s.TakeSnapshot()
 	}
 	s.Schedule()
 	if s.ReadSoon {
 		s.ReadSoon = false
-		w.Workload.ReadAtNewLeader(s)
+		c.Workload.ReadAtNewLeader(s)
 	}
 }
 
@@ -195,18 +199,18 @@ func (s *Server) restartStopped() {
 // Schedule queues a wake event for the node's deadline. An earlier wake event is kept, and
 // reschedules when it fires.
 func (s *Server) Schedule() {
-	w := s.Cluster
+	c := s.Cluster
 	deadline := s.Driver.Deadline()
-	if deadline == 1<<64-1 || s.WakeAt != 0 && deadline == s.DueAt {
+	if deadline == 1<<64-1 || (s.WakeAt != 0 && deadline == s.DueAt) {
 		return
 	}
 	s.DueAt = deadline
-	at := max(w.Now, s.Clock.TrueTime(deadline))
+	at := max(c.Now, s.Clock.TrueTime(deadline))
 	if s.WakeAt != 0 && s.WakeAt <= at {
 		return
 	}
 	s.WakeAt = at
-	w.Queue.Push(events.Event{At: at, Kind: events.Wake, Server: s.Slot, Boot: s.Boot})
+	c.Queue.Push(events.Event{At: at, Kind: events.Wake, Server: s.Slot, Boot: s.Boot})
 }
 
 // Wake handles the event that Schedule queued.
@@ -237,14 +241,14 @@ func (s *Server) Completed(number uint64) {
 
 // applySoon applies what is committed, now or a little later.
 func (s *Server) applySoon() {
-	w := s.Cluster
-	delay := w.SlownessOf(&s.Process).Apply
-	if w.Options.ApplyDelay != 0 && !w.Healed {
-		delay = w.Decisions.Between(0, w.Options.ApplyDelay)
+	c := s.Cluster
+	delay := c.SlownessOf(&s.Process).Apply
+	if c.Options.ApplyDelay != 0 && !c.Healed {
+		delay = c.Decisions.Between(0, c.Options.ApplyDelay)
 	}
 	if delay > 0 {
 		s.Applies = true
-		w.Queue.Push(events.Event{At: w.Now + delay, Kind: events.Apply, Server: s.Slot, Boot: s.Boot})
+		c.Queue.Push(events.Event{At: c.Now + delay, Kind: events.Apply, Server: s.Slot, Boot: s.Boot})
 		return
 	}
 	s.Apply()
@@ -253,9 +257,9 @@ func (s *Server) applySoon() {
 // Apply brings the state machine up to the commit index.
 func (s *Server) Apply() {
 	s.Applies = false
-	w := s.Cluster
-	for w.Failure == nil {
-		count, snapshot := s.Driver.Next(w.Scratch[:])
+	c := s.Cluster
+	for c.Failure == nil {
+		count, snapshot := s.Driver.Next(c.Scratch[:])
 		if snapshot != nil {
 			if s.load(snapshot) {
 				continue
@@ -265,23 +269,23 @@ func (s *Server) Apply() {
 		if count == 0 {
 			return
 		}
-		for i := range w.Scratch[:count] {
-			e := &w.Scratch[i]
+		for i := range c.Scratch[:count] {
+			e := &c.Scratch[i]
 			if e.Index != s.Machine.Index+1 {
-				w.Fail("state-machine-safety", "server %d was given entry %d to apply after %d", s.ID, e.Index, s.Machine.Index)
+				c.Fail("state-machine-safety", "server %d was given entry %d to apply after %d", s.ID, e.Index, s.Machine.Index)
 			}
 			s.Machine.Apply(e)
 			if s.Custom != nil {
 				s.Custom.Apply(e)
 			}
-			if w.observer.Applied(s) && w.Options.CheckHistories {
-				w.Workload.Executed(s, e)
+			if c.observer.Applied(s) && c.Options.CheckHistories {
+				c.Workload.Executed(s, e)
 			}
 		}
 		s.Driver.Applied(s.Machine.Index)
-		if w.Emit != nil {
-			e := w.Event(trace.Apply, &s.Process)
-			w.traceState(&e, s)
+		if c.Emit != nil {
+			e := c.Event(trace.Apply, &s.Process)
+			c.traceState(&e, s)
 		}
 	}
 }
@@ -289,8 +293,8 @@ func (s *Server) Apply() {
 // load restores the state from the current snapshot. It returns false if that is corrupt, which
 // fails the store.
 func (s *Server) load(snapshot *raft.Snapshot) bool {
-	w := s.Cluster
-	w.Coverage[coverage.Loads]++
+	c := s.Cluster
+	c.Coverage[coverage.Loads]++
 	state := s.Disk.Chunk(0, uint32(snapshot.Size))
 	if _, code := s.Disk.Durable(); code != raft.OK {
 		s.Driver.Wake()
@@ -301,14 +305,14 @@ func (s *Server) load(snapshot *raft.Snapshot) bool {
 		damage = s.Custom.Load(state)
 	}
 	if damage != statemachine.Intact || s.Machine.Index != snapshot.Index {
-		w.Fail("state-machine-safety", "server %d could not load the snapshot at %d: it is one at %d, and %v",
+		c.Fail("state-machine-safety", "server %d could not load the snapshot at %d: it is one at %d, and %v",
 			s.ID, snapshot.Index, s.Machine.Index, damage)
-		if w.Options.BlackBoxOnly {
+		if c.Options.BlackBoxOnly {
 			panic(&s.Process) // it can't go on
 		}
 		return false
 	}
-	w.observer.Applied(s)
+	c.observer.Applied(s)
 	s.Driver.Applied(s.Machine.Index)
 	return true
 }
@@ -323,8 +327,8 @@ func (s *Server) Save(b []byte) []byte {
 
 // TakeSnapshot saves the state machine and compacts all or nearly all of the applied log.
 func (s *Server) TakeSnapshot() {
-	w := s.Cluster
-	s.snapshotAt = w.Now + w.Options.ElectionTimeout/10
+	c := s.Cluster
+	s.snapshotAt = c.Now + c.Options.ElectionTimeout/10
 	var stored raft.Stored
 	s.Disk.Stored(&stored)
 	if s.Machine.Index <= stored.Snapshot.Index {
@@ -335,13 +339,13 @@ func (s *Server) TakeSnapshot() {
 		return
 	}
 	var taken raft.Snapshot
-	w.SnapshotBuffer = s.Save(w.SnapshotBuffer[:0])
-	w.observer.SnapshotSaved(s, runhash.MixBytes(0, w.SnapshotBuffer))
-	if !s.Disk.TakeSnapshot(s.Machine.Index, w.SnapshotBuffer, &taken) {
-		w.Fail("store", "server %d: a snapshot of %d bytes does not fit", s.ID, len(w.SnapshotBuffer))
+	c.SnapshotBuffer = s.Save(c.SnapshotBuffer[:0])
+	c.observer.SnapshotSaved(s, runhash.MixBytes(0, c.SnapshotBuffer))
+	if !s.Disk.TakeSnapshot(s.Machine.Index, c.SnapshotBuffer, &taken) {
+		c.Fail("store", "server %d: a snapshot of %d bytes does not fit", s.ID, len(c.SnapshotBuffer))
 		return
 	}
-	through := s.Machine.Index - min(s.Machine.Index, raft.Index(w.Decisions.Draw(4)*w.Decisions.Draw(8)))
+	through := s.Machine.Index - min(s.Machine.Index, raft.Index(c.Decisions.Draw(4)*c.Decisions.Draw(8)))
 	if s.Disk.Wal != nil {
 		s.Disk.Wal.AwaitSnapshot(&taken, through)
 		return
@@ -351,14 +355,14 @@ func (s *Server) TakeSnapshot() {
 
 // compact passes a snapshot to the driver.
 func (s *Server) compact(taken *raft.Snapshot, through raft.Index) {
-	w := s.Cluster
+	c := s.Cluster
 	refusal := s.Driver.Compact(taken, through)
 	switch refusal.Code {
 	case raft.OK:
-		w.Coverage[coverage.Compactions]++
+		c.Coverage[coverage.Compactions]++
 	case raft.SnapshotOutOfRange, raft.SnapshotPinned, raft.SnapshotPending, raft.HasStopped, raft.StorageFailed:
 	default:
-		w.Fail("refusal", "server %d refused a snapshot at %d: %v", s.ID, taken.Index, refusal.Code)
+		c.Fail("refusal", "server %d refused a snapshot at %d: %v", s.ID, taken.Index, refusal.Code)
 	}
 	s.AfterDriverCall()
 }
@@ -366,11 +370,11 @@ func (s *Server) compact(taken *raft.Snapshot, through raft.Index) {
 // Stepped implements [raft.Observer]: it has the observer look at the node after each step, when
 // its effects have not been carried out yet.
 func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
-	w := s.Cluster
-	w.Evaluated[rules.AtStep]++
-	w.Steps++
-	if w.Steps > stepsMax {
-		w.Fail("busy-loop", "server %d makes step after step at one instant, as %v of term %d, the last with input %d",
+	c := s.Cluster
+	c.Evaluated[rules.AtStep]++
+	c.Steps++
+	if c.Steps > stepsMax {
+		c.Fail("busy-loop", "server %d makes step after step at one instant, as %v of term %d, the last with input %d",
 			s.ID, s.LastState.Role, s.LastState.Term, in.Kind)
 		panic("a busy loop")
 	}
@@ -378,16 +382,22 @@ func (s *Server) Stepped(now raft.Instant, in *raft.Input, out *raft.Effects) {
 	if s.Journal != nil {
 		s.Journal.Stepped(n, now, in, out)
 	}
-	w.observer.Settled(s) // the step before
-	w.AddToHash(uint64(n.Term())<<32|uint64(n.Role())<<16|uint64(in.Kind)<<8|uint64(s.Slot), uint64(n.Commit())<<32|uint64(n.Last()))
-	if w.Emit != nil {
-		w.traceStep(s, in, out)
+	c.observer.Settled(s) // the step before
+	c.AddToHash(uint64(n.Term())<<32|uint64(n.Role())<<16|uint64(in.Kind)<<8|uint64(s.Slot),
+		uint64(n.Commit())<<32|uint64(n.Last()))
+	if c.Emit != nil {
+		c.traceStep(s, in, out)
 	}
-	w.observer.Stepped(s, in, out)
+	c.observer.Stepped(s, in, out)
 	before := &s.LastState
-	before.Term, before.Vote, before.Role, before.Commit, before.Last = n.Term(), n.Vote(), n.Role(), n.Commit(), n.Last()
+	before.Term = n.Term()
+	before.Vote = n.Vote()
+	before.Role = n.Role()
+	before.Commit = n.Commit()
+	before.Last = n.Last()
 	if configuration, index := n.Configuration(); index != before.Configured || *configuration != before.Configuration {
-		before.Configuration, before.Configured = *configuration, index
+		before.Configuration = *configuration
+		before.Configured = index
 	}
 }
 
@@ -402,17 +412,17 @@ func (s *Server) awaitSnapshot() {
 
 // finishSnapshot compacts with a snapshot that has become durable, or discards one that failed.
 func (s *Server) finishSnapshot() {
-	l := s.Disk.Wal
-	if !l.Taking {
+	store := s.Disk.Wal
+	if !store.Taking {
 		return
 	}
-	done, err := l.Log.Taken()
+	done, err := store.Log.Taken()
 	switch {
 	case err != nil:
-		l.Taking = false
+		store.Taking = false
 		s.Cluster.Coverage[coverage.SnapshotsGivenUp]++
 	case done:
-		l.Taking = false
-		s.compact(&l.Taken, l.Through)
+		store.Taking = false
+		s.compact(&store.Taken, store.Through)
 	}
 }

@@ -85,7 +85,7 @@ func (s *Server) MatchOf(m raft.Member) raft.Index {
 // IsLinearizable reports whether a read of a mode promises to see all that was acknowledged
 // before it began.
 func (c *Cluster) IsLinearizable(mode raft.ReadMode) bool {
-	return mode == raft.Linearizable || mode == raft.Lease && c.Options.ClocksWithinBound()
+	return mode == raft.Linearizable || (mode == raft.Lease && c.Options.ClocksWithinBound())
 }
 
 // rareEventState is what a server has done since its start, as far as rare events depend on it.

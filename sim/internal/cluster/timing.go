@@ -19,10 +19,10 @@ func (c *Cluster) ClockError() int64 {
 // DrawClockRate gives a server's clock a random rate within the error bound, most often an
 // extreme one.
 func (s *Server) DrawClockRate() {
-	w := s.Cluster
-	bound := w.ClockError()
-	rates := [...]int64{0, bound, -bound, int64(w.Decisions.Draw(uint64(2*bound)+1)) - bound}
-	s.SetClockRate(rates[w.Decisions.Draw(uint64(len(rates)))])
+	c := s.Cluster
+	bound := c.ClockError()
+	rates := [...]int64{0, bound, -bound, int64(c.Decisions.Draw(uint64(2*bound)+1)) - bound}
+	s.SetClockRate(rates[c.Decisions.Draw(uint64(len(rates)))])
 }
 
 // SetClockRate gives a server's clock a rate.
@@ -38,7 +38,8 @@ func (s *Server) SetClockRate(ratePPM int64) {
 // shortest there may be.
 func (s *Server) chooseTimeout() {
 	o := &s.Cluster.Options
-	s.Timeout, s.timeoutChange = o.ElectionTimeout, timeoutChange{}
+	s.Timeout = o.ElectionTimeout
+	s.timeoutChange = timeoutChange{}
 	switch {
 	case o.ShorterTimeouts > 0:
 		s.Timeout *= 2
@@ -68,20 +69,22 @@ func (c *Cluster) ShortenTimeouts(leader *Server) {
 
 // adoptTimeout gives a starting server the timeout that it is configured with.
 func (s *Server) adoptTimeout() {
-	w, change := s.Cluster, &s.timeoutChange
+	c := s.Cluster
+	change := &s.timeoutChange
 	change.heardShorter = false
-	if change.configured && s.Timeout > w.Options.ElectionTimeout {
+	if change.configured && s.Timeout > c.Options.ElectionTimeout {
 		// Twice the timeout allows for slow clocks.
-		change.earlier, change.earlierUntil = s.Timeout, w.Now+2*s.Timeout
-		s.Timeout = w.Options.ElectionTimeout
+		change.earlier = s.Timeout
+		change.earlierUntil = c.Now + 2*s.Timeout
+		s.Timeout = c.Options.ElectionTimeout
 	}
 }
 
 // honorEarlierLease tells the core of an earlier, longer timeout at every start while a lease may count on that timeout.
 // Servers do likewise (package server).
 func (s *Server) honorEarlierLease() {
-	if w := s.Cluster; w.Now < s.timeoutChange.earlierUntil {
-		w.CountRare(coverage.EarlierLeaseHonored)
+	if c := s.Cluster; c.Now < s.timeoutChange.earlierUntil {
+		c.CountRare(coverage.EarlierLeaseHonored)
 		s.Driver.HonorEarlierLease(raft.Duration(s.timeoutChange.earlier))
 	}
 }

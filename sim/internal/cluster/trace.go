@@ -28,7 +28,8 @@ func FormatMessage(m *raft.Message) string {
 
 // StateOf is what can be seen of a server that is up.
 func (s *Server) StateOf() trace.State {
-	n, log := s.Driver.Node(), &s.Disk.WrittenLog
+	n := s.Driver.Node()
+	log := &s.Disk.WrittenLog
 	state := trace.StateOf(n)
 	state.Applied = uint64(s.Machine.Index)
 	if n.Last() <= log.Last {
@@ -51,7 +52,9 @@ func (c *Cluster) traceState(e *trace.Event, s *Server) {
 
 func (c *Cluster) traceStep(s *Server, in *raft.Input, out *raft.Effects) {
 	e := trace.StepOf(in, out, c.Traced.carried)
-	e.At, e.Step, e.Server = c.Now, c.Events, uint32(s.ID)
+	e.At = c.Now
+	e.Step = c.Events
+	e.Server = uint32(s.ID)
 	c.traceState(&e, s)
 }
 
@@ -80,18 +83,31 @@ func (c *Cluster) TraceFault() {
 
 // faultTexts describe the start of a fault, by coverage counter.
 var faultTexts = map[int]string{
-	coverage.Partitions: "the network falls apart", coverage.OneWayLeaderCuts: "links around the leader are cut", coverage.FlappingLinks: "some links come and go",
-	coverage.LinkStalls: "messages around a server are held up", coverage.StaggeredStalls: "server after server is clogged", coverage.MessageFilters: "messages of some kinds are lost or held up",
-	coverage.SlowNodes: "messages to a server take longer", coverage.ClockDrifts: "a clock goes at another rate", coverage.ClockJumps: "a clock jumps ahead",
-	coverage.DiskFailures: "a disk fails", coverage.HungDisks: "a disk hangs", coverage.SlowDisks: "a disk is slow", coverage.FullDisks: "a disk is full",
-	coverage.FailedSyncs: "a disk fails when it is opened", coverage.Wipes: "a server loses its disk",
-	coverage.IdlePeriods: "clients fall silent", coverage.PowerFailures: "the power fails", coverage.CorruptEntries: "a body rots on a disk", coverage.CrashesInStep: "a server crashes in the middle of a step",
+	coverage.Partitions:       "the network falls apart",
+	coverage.OneWayLeaderCuts: "links around the leader are cut",
+	coverage.FlappingLinks:    "some links come and go",
+	coverage.LinkStalls:       "messages around a server are held up",
+	coverage.StaggeredStalls:  "server after server is clogged",
+	coverage.MessageFilters:   "messages of some kinds are lost or held up",
+	coverage.SlowNodes:        "messages to a server take longer",
+	coverage.ClockDrifts:      "a clock goes at another rate",
+	coverage.ClockJumps:       "a clock jumps ahead",
+	coverage.DiskFailures:     "a disk fails",
+	coverage.HungDisks:        "a disk hangs",
+	coverage.SlowDisks:        "a disk is slow",
+	coverage.FullDisks:        "a disk is full",
+	coverage.FailedSyncs:      "a disk fails when it is opened", coverage.Wipes: "a server loses its disk",
+	coverage.IdlePeriods:    "clients fall silent",
+	coverage.PowerFailures:  "the power fails",
+	coverage.CorruptEntries: "a body rots on a disk",
+	coverage.CrashesInStep:  "a server crashes in the middle of a step",
 }
 
 // TraceNetwork emits a fault with the links that are cut now.
 func (c *Cluster) TraceNetwork(text string) {
 	e := c.Event(trace.Fault, nil)
-	e.Text, e.Cut = text, c.Network.Cuts(c.Count)
+	e.Text = text
+	e.Cut = c.Network.Cuts(c.Count)
 	c.Traced.cut = e.Cut
 	c.Emit(&e)
 }
@@ -99,7 +115,8 @@ func (c *Cluster) TraceNetwork(text string) {
 // TracePause emits a server's pause.
 func (c *Cluster) TracePause(s *Server) {
 	e := c.Event(trace.Fault, &s.Process)
-	e.Text, e.Until = "is paused", s.PausedUntil
+	e.Text = "is paused"
+	e.Until = s.PausedUntil
 	c.Emit(&e)
 }
 
@@ -115,7 +132,8 @@ func (c *Cluster) TraceHealed() {
 				inside = append(inside, uint32(s.ID))
 			}
 		}
-		e.Text = fmt.Sprintf("%s for servers %s, who must go on while the others stay broken for good", trace.Healed, strings.Trim(fmt.Sprint(inside), "[]"))
+		e.Text = fmt.Sprintf("%s for servers %s, who must go on while the others stay broken for good",
+			trace.Healed, strings.Trim(fmt.Sprint(inside), "[]"))
 	}
 	c.Emit(&e)
 }

@@ -18,7 +18,7 @@ type Event struct {
 }
 
 func (e *Event) before(other *Event) bool {
-	return e.At < other.At || e.At == other.At && e.order < other.order
+	return e.At < other.At || (e.At == other.At && e.order < other.order)
 }
 
 // A Queue holds the events to come in a binary heap, whose memory is kept for the next run.
@@ -29,7 +29,10 @@ type Queue struct {
 }
 
 // Reset removes all events.
-func (q *Queue) Reset() { q.Heap, q.order = q.Heap[:0], 0 }
+func (q *Queue) Reset() {
+	q.Heap = q.Heap[:0]
+	q.order = 0
+}
 
 // Push adds an event.
 func (q *Queue) Push(e Event) {
@@ -81,9 +84,9 @@ func (q *Queue) pop() Event {
 }
 
 // Take removes the first event; of two at the same instant a decision picks one.
-func (q *Queue) Take(t *decisions.Source) Event {
+func (q *Queue) Take(source *decisions.Source) Event {
 	first := q.pop()
-	if len(q.Heap) > 0 && q.Heap[0].At == first.At && t.Draw(2) == 1 {
+	if len(q.Heap) > 0 && q.Heap[0].At == first.At && source.Draw(2) == 1 {
 		second := q.pop()
 		q.Push(first)
 		return second

@@ -43,7 +43,9 @@ func (c *Checker) RecordAck(s *cluster.Server, index raft.Index, state uint64) {
 	}
 	c.ackedResults[index] = state
 	if first != state {
-		c.Fail("durability", "server %d told a client that its command is done at %d, where another server had done something else", s.ID, index)
+		c.Fail("durability",
+			"server %d told a client that its command is done at %d, where another server had done something else",
+			s.ID, index)
 	}
 }
 
@@ -51,17 +53,19 @@ func (c *Checker) RecordAck(s *cluster.Server, index raft.Index, state uint64) {
 func (c *Checker) checkDurability(s *cluster.Server) {
 	index := uint64(s.Machine.Index)
 	if index < uint64(len(c.ackedResults)) && c.ackedResults[index] != 0 && c.ackedResults[index] != s.Machine.Result() {
-		c.Fail("durability", "server %d has another state after entry %d than the one a client was told of: what was acknowledged is lost there", s.ID, index)
+		c.Fail("durability",
+			"server %d has another state after entry %d than the one a client was told of: what was acknowledged is lost there",
+			s.ID, index)
 	}
 }
 
 // CheckAgreement checks that servers with the same applied index have the same state.
 func (c *Checker) CheckAgreement() {
-	w := c.Cluster
-	for i, s := range w.Servers[:w.Count] {
-		for _, other := range w.Servers[:i] {
+	for i, s := range c.Servers[:c.Count] {
+		for _, other := range c.Servers[:i] {
 			if s.Up && other.Up && s.Machine.Index == other.Machine.Index && s.Machine.Result() != other.Machine.Result() {
-				c.Fail("durability", "servers %d and %d have applied everything up to %d and hold different states", other.ID, s.ID, s.Machine.Index)
+				c.Fail("durability", "servers %d and %d have applied everything up to %d and hold different states",
+					other.ID, s.ID, s.Machine.Index)
 			}
 		}
 	}

@@ -43,11 +43,12 @@ type CommittedEntry struct {
 }
 
 // Reset begins to watch a cluster.
-func (c *Checker) Reset(w *cluster.Cluster) {
-	c.Cluster, c.Refinement = w, nil
-	if w.Options.Spec {
+func (c *Checker) Reset(watched *cluster.Cluster) {
+	c.Cluster = watched
+	c.Refinement = nil
+	if watched.Options.Spec {
 		c.Refinement = &c.specification
-		c.Refinement.cluster = w
+		c.Refinement.cluster = watched
 	}
 	c.entries.reset()
 	c.Committed = append(c.Committed[:0], CommittedEntry{})
@@ -56,7 +57,8 @@ func (c *Checker) Reset(w *cluster.Cluster) {
 	c.snapshotDigests = c.snapshotDigests[:0]
 	c.Leaders = c.Leaders[:0]
 	c.Ballots.Reset()
-	c.Acked, c.Elected = 0, 0
+	c.Acked = 0
+	c.Elected = 0
 }
 
 // machineStart stands for the empty state machine.
@@ -85,9 +87,11 @@ func (c *Checker) Bootstrapped(config *raft.Configuration) {
 func (c *Checker) checkInvariants(s *cluster.Server, in *raft.Input, out *raft.Effects) {
 	c.setView(s, in, out)
 	c.checkStep()
-	n, before := s.Driver.Node(), &s.LastState
+	n := s.Driver.Node()
+	before := &s.LastState
 	if n.Term() == before.Term && before.Vote != (raft.Member{}) && n.Vote() != before.Vote {
-		c.Fail("one-vote", "server %d changed its vote in term %d from server %d to server %d", s.ID, n.Term(), before.Vote.ID, n.Vote().ID)
+		c.Fail("one-vote", "server %d changed its vote in term %d from server %d to server %d",
+			s.ID, n.Term(), before.Vote.ID, n.Vote().ID)
 	}
 	if out.Truncate != 0 {
 		c.CheckConflict(s, in, out.Truncate)
@@ -145,8 +149,10 @@ func (c *Checker) Recovered(s *cluster.Server) {
 	durable := &s.Disk.DurableLog
 	if stored.HardState != durable.Hard || stored.Base != durable.Base || stored.Last != durable.Last ||
 		stored.Snapshot.Index != durable.Snapshot {
-		c.Fail("store", "the store of server %d holds %+v, a snapshot at %d and the log from %d to %d, but %+v, one at %d and from %d to %d were durable",
-			s.ID, stored.HardState, stored.Snapshot.Index, stored.Base, stored.Last, durable.Hard, durable.Snapshot, durable.Base, durable.Last)
+		c.Fail("store",
+			"the store of server %d holds %+v, a snapshot at %d and the log from %d to %d, but %+v, one at %d and from %d to %d were durable",
+			s.ID, stored.HardState, stored.Snapshot.Index, stored.Base, stored.Last, durable.Hard, durable.Snapshot,
+			durable.Base, durable.Last)
 		return
 	}
 	if s.Disk.Wal != nil {

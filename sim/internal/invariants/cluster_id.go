@@ -22,7 +22,8 @@ func init() {
 				return ""
 			}
 			foreign := v.in.Message
-			foreign.Cluster, foreign.Term = foreign.Cluster+1, v.node.Term()+1
+			foreign.Cluster = foreign.Cluster + 1
+			foreign.Term = v.node.Term() + 1
 			if node, out := v.DryRun(v.server, &foreign); out.Refusal.Code == raft.WrongCluster && node.Term() == v.node.Term() {
 				return ""
 			}

@@ -17,7 +17,8 @@ func (c *Checker) checkLeaderStep(s *cluster.Server, in *raft.Input) {
 	if before.Role != raft.Leader || before.Term != n.Term() {
 		c.CheckElection(s)
 	} else if n.Last() < before.Last {
-		c.Fail("leader-append-only", "leader %d of term %d went back from last index %d to %d", s.ID, n.Term(), before.Last, n.Last())
+		c.Fail("leader-append-only", "leader %d of term %d went back from last index %d to %d",
+			s.ID, n.Term(), before.Last, n.Last())
 	}
 	if n.Commit() > before.Commit {
 		c.CheckCommit(s, n)
@@ -39,14 +40,16 @@ func (c *Checker) checkLeaderStep(s *cluster.Server, in *raft.Input) {
 // lost is not on its own disk.
 func (c *Checker) CheckCommit(s *cluster.Server, n *raft.Node) {
 	c.Evaluated[rules.AtLeaderCommit]++
-	commit, log := n.Commit(), &s.Disk.WrittenLog
+	commit := n.Commit()
+	log := &s.Disk.WrittenLog
 	if commit > log.Last {
 		c.Fail("commit-safety", "leader %d of term %d commits %d, but its log ends at %d", s.ID, n.Term(), commit, log.Last)
 		return
 	}
-	k := log.At(commit)
-	if k.Term != n.Term() {
-		c.Fail("own-term-commit", "leader %d of term %d commits up to %d, an entry of term %d", s.ID, n.Term(), commit, k.Term)
+	entry := log.At(commit)
+	if entry.Term != n.Term() {
+		c.Fail("own-term-commit", "leader %d of term %d commits up to %d, an entry of term %d",
+			s.ID, n.Term(), commit, entry.Term)
 		return
 	}
 	if commit <= c.CommitIndex() {
@@ -54,7 +57,8 @@ func (c *Checker) CheckCommit(s *cluster.Server, n *raft.Node) {
 	}
 	if !c.Quorum(&s.LastState.Configuration, func(durable *referencelog.Log, _ uint8) bool {
 		own := durable == &s.Disk.DurableLog
-		return durable.Last >= commit && durable.Entries[commit].Hash == k.Hash && !(own && s.Disk.FirstLost(s.LastState.Commit, commit) != 0)
+		return durable.Last >= commit && durable.Entries[commit].Hash == entry.Hash &&
+			!(own && s.Disk.FirstLost(s.LastState.Commit, commit) != 0)
 	}) {
 		c.Fail("durable-quorum", "leader %d of term %d commits %d, which is not on the disks of a quorum of %s",
 			s.ID, n.Term(), commit, membership.Describe(&s.LastState.Configuration))
@@ -82,7 +86,8 @@ func (c *Checker) Settled(s *cluster.Server) {
 	if c.Refinement != nil {
 		c.Refinement.Settled(s)
 	}
-	commit, log := s.LastState.Commit, &s.Disk.WrittenLog
+	commit := s.LastState.Commit
+	log := &s.Disk.WrittenLog
 	if commit == s.LastState.Checked {
 		return
 	}

@@ -12,14 +12,13 @@ import (
 // at a time, none before an entry of the leader's term is committed, and every
 // change of voters through a joint configuration (§4.3).
 func (c *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configuration) {
-	w := c.Cluster
 	n := s.Driver.Node()
 	before := &s.LastState
 	old := &before.Configuration
-	w.Coverage[coverage.Changes]++
+	c.Coverage[coverage.Changes]++
 	c.Evaluated[rules.AtChange]++
 	if next.Outgoing != 0 {
-		w.Coverage[coverage.JointChanges]++
+		c.Coverage[coverage.JointChanges]++
 	}
 	c.countRareInChange(s, old, next)
 	var legal bool
@@ -32,7 +31,8 @@ func (c *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configu
 		legal = membership.SameSlots(old, next, old.Voters, next.Voters)
 	}
 	if !legal {
-		c.Fail("configuration-safety", "leader %d of term %d goes from %s to %s in one step", s.ID, n.Term(), membership.Describe(old), membership.Describe(next))
+		c.Fail("configuration-safety", "leader %d of term %d goes from %s to %s in one step",
+			s.ID, n.Term(), membership.Describe(old), membership.Describe(next))
 	}
 	c.checkPromotions(s, old, next)
 	if before.Configured > n.Commit() {
@@ -40,7 +40,8 @@ func (c *Checker) CheckConfigurationChange(s *cluster.Server, next *raft.Configu
 			s.ID, n.Term(), before.Configured)
 	}
 	if commit := n.Commit(); s.Disk.WrittenLog.Holds(commit) && s.Disk.WrittenLog.At(commit).Term != n.Term() {
-		c.Fail("configuration-safety", "leader %d changes the configuration before it has committed anything in term %d", s.ID, n.Term())
+		c.Fail("configuration-safety", "leader %d changes the configuration before it has committed anything in term %d",
+			s.ID, n.Term())
 	}
 }
 
@@ -52,7 +53,8 @@ func (c *Checker) checkPromotions(s *cluster.Server, old, next *raft.Configurati
 		m := next.Members[slot]
 		durable, _ := c.DurableLog(m)
 		if old.Learners>>slot&1 == 0 || durable == nil || durable.Last < c.neededForVote(s) {
-			c.Fail("configuration-safety", "leader %d of term %d makes a voter of %v, who was no learner with all that is committed",
+			c.Fail("configuration-safety",
+				"leader %d of term %d makes a voter of %v, who was no learner with all that is committed",
 				s.ID, s.Driver.Node().Term(), m)
 		}
 	}

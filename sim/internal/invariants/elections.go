@@ -25,7 +25,10 @@ type candidacy struct {
 }
 
 // Reset forgets all votes.
-func (v *sentVotes) Reset() { v.byTerm, v.candidates = v.byTerm[:0], v.candidates[:0] }
+func (v *sentVotes) Reset() {
+	v.byTerm = v.byTerm[:0]
+	v.candidates = v.candidates[:0]
+}
 
 // of is a member's candidacy in a term.
 func (v *sentVotes) of(term raft.Term, m raft.Member) *candidacy {
@@ -68,7 +71,8 @@ func (c *Checker) Sent(s *cluster.Server, m *raft.Message) {
 	hard := &s.Disk.DurableLog.Hard
 	claims := m.Kind != raft.PreVote && (m.Kind != raft.PreVoteReply || m.Reject)
 	if claims && hard.Term < m.Term {
-		c.Fail("persist-before-send", "server %d sent %s, but has only term %d on its disk", s.ID, cluster.FormatMessage(m), hard.Term)
+		c.Fail("persist-before-send", "server %d sent %s, but has only term %d on its disk",
+			s.ID, cluster.FormatMessage(m), hard.Term)
 		return
 	}
 	switch {
@@ -98,8 +102,7 @@ func (c *Checker) CheckVote(s *cluster.Server, term raft.Term, candidate raft.Me
 // CheckElection checks an election: one leader a term, elected by a quorum of both halves
 // of its configuration, with everything committed before.
 func (c *Checker) CheckElection(s *cluster.Server) {
-	w := c.Cluster
-	w.Coverage[coverage.Elections]++
+	c.Coverage[coverage.Elections]++
 	c.Evaluated[rules.AtElection]++
 	n := s.Driver.Node()
 	term := n.Term()
@@ -113,9 +116,10 @@ func (c *Checker) CheckElection(s *cluster.Server) {
 	if hard := &s.Disk.DurableLog.Hard; hard.Term == term && hard.Vote == s.Member {
 		c.CheckVote(s, term, s.Member)
 	}
-	if voters := c.Ballots.of(term, s.Member).voters; !w.Quorum(&s.LastState.Configuration, func(_ *referencelog.Log, incarnation uint8) bool {
-		return voters>>incarnation&1 != 0
-	}) {
+	if voters := c.Ballots.of(term, s.Member).voters; !c.Quorum(&s.LastState.Configuration,
+		func(_ *referencelog.Log, incarnation uint8) bool {
+			return voters>>incarnation&1 != 0
+		}) {
 		c.Fail("vote-quorum", "server %d leads in term %d with %d votes, which are no quorum of %s",
 			s.ID, term, bits.OnesCount64(voters), membership.Describe(&s.LastState.Configuration))
 		return

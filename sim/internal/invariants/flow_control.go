@@ -12,16 +12,18 @@ import (
 func (c *Checker) CheckProposalLimits(s *cluster.Server, in *raft.Input) {
 	c.Evaluated[rules.AtProposal]++
 	if room := in.Room.Entries; room < in.Count || room-in.Count < c.Options.Reserve {
-		c.Fail("flow-control", "leader %d took a proposal of %d entries into the reserve: there was room for %d", s.ID, in.Count, room)
+		c.Fail("flow-control", "leader %d took a proposal of %d entries into the reserve: there was room for %d",
+			s.ID, in.Count, room)
 	}
-	bytes, most := uint64(in.Bytes), uint64(c.Options.MaxUncommitted)
-	for index := s.Disk.WrittenLog.Last; index > s.LastState.Commit && bytes <= most; index-- {
+	bytes := uint64(in.Bytes)
+	limit := uint64(c.Options.MaxUncommitted)
+	for index := s.Disk.WrittenLog.Last; index > s.LastState.Commit && bytes <= limit; index-- {
 		_, _, size, _ := s.Disk.Header(index)
 		bytes += uint64(size)
 	}
-	if bytes > most {
+	if bytes > limit {
 		c.Fail("flow-control", "leader %d took a proposal of %d bytes; %d or more are uncommitted now, and %d may be",
-			s.ID, in.Bytes, bytes, most)
+			s.ID, in.Bytes, bytes, limit)
 	}
 }
 

@@ -15,7 +15,7 @@ func init() {
 			Why: "A server that knows that it has no vote must not campaign: it would disturb the voters, and may come to lead without being one of them (§4.2.1, §4.2.2).",
 		},
 		broken: func(v *stepView) string {
-			if role := v.node.Role(); role == v.before.Role || role != raft.PreCandidate && role != raft.Candidate {
+			if role := v.node.Role(); role == v.before.Role || (role != raft.PreCandidate && role != raft.Candidate) {
 				return ""
 			}
 			// Until its demotion or removal is committed, the cluster may need it.
@@ -23,7 +23,8 @@ func init() {
 			if index > v.node.Commit() || c.Find(v.server.Member)&(c.Voters|c.Outgoing) != 0 {
 				return ""
 			}
-			return fmt.Sprintf("server %d campaigns, but is no voter of the committed configuration %s", v.server.ID, membership.Describe(c))
+			return fmt.Sprintf("server %d campaigns, but is no voter of the committed configuration %s",
+				v.server.ID, membership.Describe(c))
 		},
 	})
 }

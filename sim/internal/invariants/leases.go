@@ -27,5 +27,7 @@ func (c *Checker) wouldVote(s *cluster.Server) bool {
 		Kind: raft.PreVote, Cluster: cluster.ClusterNumber, From: raft.Member{ID: s.ID + 1, Incarnation: 1}, To: s.Member,
 		Term: n.Term() + 1, LogTerm: n.Term(), Index: n.Last() + 1, // After a hint, an equal log may be refused.
 	})
-	return slices.ContainsFunc(out.Messages[:out.Count], func(m raft.Message) bool { return m.Kind == raft.PreVoteReply && !m.Reject })
+	return slices.ContainsFunc(out.Messages[:out.Count], func(m raft.Message) bool {
+		return m.Kind == raft.PreVoteReply && !m.Reject
+	})
 }

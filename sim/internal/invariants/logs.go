@@ -22,17 +22,20 @@ type chain struct {
 	next int32
 }
 
-func (t *entryTable) reset() { t.byIndex, t.chains = t.byIndex[:0], t.chains[:0] }
+func (t *entryTable) reset() {
+	t.byIndex = t.byIndex[:0]
+	t.chains = t.chains[:0]
+}
 
 // add notes an entry. It returns false if there is another of this index and term.
-func (t *entryTable) add(index raft.Index, k referencelog.Entry) bool {
+func (t *entryTable) add(index raft.Index, entry referencelog.Entry) bool {
 	t.byIndex = Grow(t.byIndex, uint64(index))
 	for at := t.byIndex[index]; at != 0; at = t.chains[at-1].next {
-		if c := &t.chains[at-1]; c.Term == k.Term {
-			return c.Hash == k.Hash
+		if c := &t.chains[at-1]; c.Term == entry.Term {
+			return c.Hash == entry.Hash
 		}
 	}
-	t.chains = append(t.chains, chain{Entry: k, next: t.byIndex[index]})
+	t.chains = append(t.chains, chain{Entry: entry, next: t.byIndex[index]})
 	t.byIndex[index] = int32(len(t.chains))
 	return true
 }
@@ -53,7 +56,8 @@ func (c *Checker) Wrote(d *storage.Disk, w *raft.Write, pending *referencelog.Wr
 	case raft.WriteCompact:
 		c.Evaluated[rules.AtCompaction]++
 		if w.Index > c.CommitIndex() {
-			c.Fail("commit-safety", "server %d compacts its log up to %d, but only %d are committed", d.Owner.ID, w.Index, c.CommitIndex())
+			c.Fail("commit-safety", "server %d compacts its log up to %d, but only %d are committed",
+				d.Owner.ID, w.Index, c.CommitIndex())
 		}
 	case raft.WriteRepair:
 		c.checkRepair(d, &w.Entries[0])
@@ -68,12 +72,14 @@ func (c *Checker) Wrote(d *storage.Disk, w *raft.Write, pending *referencelog.Wr
 // checkHardState checks that terms never fall, and votes never change in one.
 func (c *Checker) checkHardState(d *storage.Disk, w *raft.Write) {
 	c.Evaluated[rules.AtHardState]++
-	old, hard := &d.WrittenLog.Hard, &w.HardState
+	old := &d.WrittenLog.Hard
+	hard := &w.HardState
 	switch {
 	case hard.Term < old.Term:
 		c.Fail("term-monotonic", "server %d saves term %d after %d", d.Owner.ID, hard.Term, old.Term)
 	case hard.Term == old.Term && old.Vote != raft.Member{} && hard.Vote != old.Vote:
-		c.Fail("one-vote", "server %d saves a vote for %v after one for %v in term %d", d.Owner.ID, hard.Vote, old.Vote, hard.Term)
+		c.Fail("one-vote", "server %d saves a vote for %v after one for %v in term %d",
+			d.Owner.ID, hard.Vote, old.Vote, hard.Term)
 	}
 }
 
@@ -88,7 +94,8 @@ func (c *Checker) checkTruncation(d *storage.Disk, index raft.Index) {
 	if n.Role() == raft.Leader {
 		c.Fail("leader-append-only", "server %d removes its log from %d on as leader of term %d", s.ID, index, n.Term())
 	}
-	if leader := c.Leader; leader != nil && leader.Up && leader.LastState.Role == raft.Leader && leader.LastState.Term == n.Term() {
+	if leader := c.Leader; leader != nil && leader.Up && leader.LastState.Role == raft.Leader &&
+		leader.LastState.Term == n.Term() {
 		if match := leader.MatchOf(s.Member); match >= index {
 			c.Fail("match-index", "server %d removes its log from %d on, but leader %d of term %d counts on it up to %d",
 				s.ID, index, leader.ID, n.Term(), match)
@@ -99,16 +106,19 @@ func (c *Checker) checkTruncation(d *storage.Disk, index raft.Index) {
 // CheckConflict checks, before a truncation, that the message that calls for it has
 // an entry of another term in that place (§3.5).
 func (c *Checker) CheckConflict(s *cluster.Server, in *raft.Input, index raft.Index) {
-	m, log := &in.Message, &s.Disk.WrittenLog
+	m := &in.Message
+	log := &s.Disk.WrittenLog
 	switch {
 	case index <= s.LastState.Commit:
-		c.Fail("commit-safety", "server %d removes its log from %d on, but knows that it is committed up to %d", s.ID, index, s.LastState.Commit)
+		c.Fail("commit-safety", "server %d removes its log from %d on, but knows that it is committed up to %d",
+			s.ID, index, s.LastState.Commit)
 	case in.Kind != raft.Receive || m.Kind != raft.Append || index <= m.Index || index > m.Last:
 		c.Fail("truncate-on-conflict", "server %d removes its log from %d on, and no message calls for it", s.ID, index)
 	case !log.Holds(index):
 		c.Fail("truncate-on-conflict", "server %d removes its log from %d on, but it ends at %d", s.ID, index, log.Last)
 	case log.At(index).Term == m.EntryTerm:
-		c.Fail("truncate-on-conflict", "server %d removes entry %d of term %d to put the same in its place", s.ID, index, m.EntryTerm)
+		c.Fail("truncate-on-conflict", "server %d removes entry %d of term %d to put the same in its place",
+			s.ID, index, m.EntryTerm)
 	}
 }
 
@@ -119,17 +129,18 @@ func (c *Checker) checkAppend(d *storage.Disk, w *raft.Write) {
 	for i := range w.Entries {
 		e := &w.Entries[i]
 		if e.Term < log.At(log.Last).Term {
-			c.Fail("log-matching", "server %d has entry %d of term %d after one of term %d", d.Owner.ID, e.Index, e.Term, log.At(log.Last).Term)
+			c.Fail("log-matching", "server %d has entry %d of term %d after one of term %d",
+				d.Owner.ID, e.Index, e.Term, log.At(log.Last).Term)
 		}
-		k := referencelog.Entry{Term: e.Term, Hash: referencelog.HashEntry(log.At(log.Last).Hash, e)}
-		if !c.entries.add(e.Index, k) {
+		entry := referencelog.Entry{Term: e.Term, Hash: referencelog.HashEntry(log.At(log.Last).Hash, e)}
+		if !c.entries.add(e.Index, entry) {
 			c.Fail("log-matching", "server %d has another entry %d of term %d than was written before, or another log before it",
 				d.Owner.ID, e.Index, e.Term)
 		}
-		log.Put(k)
-		d.PendingEntries.Push(k)
+		log.Put(entry)
+		d.PendingEntries.Push(entry)
 		if c.Refinement != nil {
-			c.Refinement.Wrote(c.Servers[d.Owner.Slot], e, k.Hash)
+			c.Refinement.Wrote(c.Servers[d.Owner.Slot], e, entry.Hash)
 		}
 	}
 }
@@ -141,9 +152,11 @@ func (c *Checker) checkInstall(d *storage.Disk, s *raft.Snapshot, pending *refer
 	if d.WrittenLog.Last == 0 {
 		c.CountRare(coverage.SnapshotToJoiner)
 	}
-	pending.Index, pending.Entry = s.Index, referencelog.Entry{Term: s.Term, Hash: s.Digest}
+	pending.Index = s.Index
+	pending.Entry = referencelog.Entry{Term: s.Term, Hash: s.Digest}
 	if s.Index > c.CommitIndex() || c.Committed[s.Index].Term != s.Term {
-		c.Fail("commit-safety", "server %d installs a snapshot at %d of term %d, which is not committed", d.Owner.ID, s.Index, s.Term)
+		c.Fail("commit-safety", "server %d installs a snapshot at %d of term %d, which is not committed",
+			d.Owner.ID, s.Index, s.Term)
 		return
 	}
 	pending.Entry = c.Committed[s.Index].Entry
@@ -161,7 +174,8 @@ func (c *Checker) Persisted(d *storage.Disk, pending *referencelog.Write) {
 	c.Evaluated[rules.AtPersist]++
 	durable := &s.Disk.DurableLog
 	if pending.Kind == raft.WriteHardState && durable.Hard.Commit > durable.Last {
-		c.Fail("durable-commit", "server %d has commit index %d on its disk, but the log only up to %d", s.ID, durable.Hard.Commit, durable.Last)
+		c.Fail("durable-commit", "server %d has commit index %d on its disk, but the log only up to %d",
+			s.ID, durable.Hard.Commit, durable.Last)
 	}
 }
 
@@ -188,20 +202,21 @@ func (c *Checker) checkAcknowledgement(s *cluster.Server, m *raft.Message) {
 // CheckReplyIndex checks that a follower acknowledges only the message's entries or committed
 // ones, not whatever else its log holds (§3.5).
 func (c *Checker) CheckReplyIndex(s *cluster.Server, m *raft.Message, out *raft.Effects) {
-	most := s.Driver.Node().Commit()
+	limit := s.Driver.Node().Commit()
 	switch m.Kind {
 	case raft.Append:
-		most = max(most, m.Last)
+		limit = max(limit, m.Last)
 	case raft.SnapshotChunk:
-		most = max(most, m.Index)
+		limit = max(limit, m.Index)
 	}
 	for i := range out.Messages[:out.Count] {
 		reply := &out.Messages[i]
 		if refinement.Acknowledges(reply) {
 			c.checkNoLostBody(s, reply)
 		}
-		if reply.Kind == raft.AppendReply && !reply.Reject && reply.Index > most {
-			c.Fail("match-index", "server %d acknowledges entries up to %d, but was told of those up to %d only", s.ID, reply.Index, most)
+		if reply.Kind == raft.AppendReply && !reply.Reject && reply.Index > limit {
+			c.Fail("match-index", "server %d acknowledges entries up to %d, but was told of those up to %d only",
+				s.ID, reply.Index, limit)
 		}
 	}
 }
@@ -213,7 +228,8 @@ func (c *Checker) checkReplica(leader *cluster.Server, follower raft.ID, durable
 		return
 	}
 	if index > durable.Last || durable.At(index).Hash != log.At(index).Hash {
-		c.Fail("match-index", "leader %d of term %d counts on server %d up to %d, which has not the same on its disk, or only up to %d",
+		c.Fail("match-index",
+			"leader %d of term %d counts on server %d up to %d, which has not the same on its disk, or only up to %d",
 			leader.ID, leader.LastState.Term, follower, index, durable.Last)
 	}
 }

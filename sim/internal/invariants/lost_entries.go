@@ -26,7 +26,8 @@ func (c *Checker) checkNoLostBody(s *cluster.Server, reply *raft.Message) {
 	c.Evaluated[rules.AtEntryDataCheck]++
 	d := &s.Disk
 	if lost := d.FirstLost(s.LastState.Commit, reply.Index); lost > s.Driver.Node().Commit() {
-		c.Fail("lost-body", "server %d tells %d that it has the entries up to %d, but has lost the body of %d, which it does not know to be committed",
+		c.Fail("lost-body",
+			"server %d tells %d that it has the entries up to %d, but has lost the body of %d, which it does not know to be committed",
 			s.ID, reply.To.ID, reply.Index, lost)
 	}
 	d.Acknowledged = max(d.Acknowledged, reply.Index)

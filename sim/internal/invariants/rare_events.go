@@ -19,37 +19,54 @@ type rareEvent struct {
 var (
 	inAnyStep = []rareEvent{
 		{coverage.NewRare("store full to the last entry"), func(v *stepView) bool { return v.in.Room.Entries == 0 }},
-		{coverage.NewRare("configuration rolled back"), func(v *stepView) bool { return v.out.Truncate != 0 && v.before.Configured >= v.out.Truncate }},
+		{coverage.NewRare("configuration rolled back"), func(v *stepView) bool {
+			return v.out.Truncate != 0 && v.before.Configured >= v.out.Truncate
+		}},
 	}
 	inRoleChange = []rareEvent{
-		{coverage.NewRare("split vote"), func(v *stepView) bool { return v.node.Role() == raft.Candidate && v.splitVote(v.before.Term) }},
-		{coverage.NewRare("leader deposed by a higher term"), func(v *stepView) bool { return v.leaderBefore() && v.node.Term() > v.before.Term }},
+		{coverage.NewRare("split vote"), func(v *stepView) bool {
+			return v.node.Role() == raft.Candidate && v.splitVote(v.before.Term)
+		}},
+		{coverage.NewRare("leader deposed by a higher term"), func(v *stepView) bool {
+			return v.leaderBefore() && v.node.Term() > v.before.Term
+		}},
 		{coverage.NewRare("leader gives up without a quorum"), func(v *stepView) bool {
 			return v.leaderBefore() && v.node.Term() == v.before.Term && v.in.Kind == raft.Tick
 		}},
 		{coverage.NewRare("candidate yields to a leader of its term"), func(v *stepView) bool {
 			n := v.node
-			return v.before.Role == raft.Candidate && n.Role() == raft.Follower && n.Term() == v.before.Term && n.Leader() != raft.Member{}
+			return v.before.Role == raft.Candidate && n.Role() == raft.Follower && n.Term() == v.before.Term &&
+				n.Leader() != raft.Member{}
 		}},
 	}
 	inProposal = []rareEvent{
-		{coverage.NewRare("backpressure refuses"), func(v *stepView) bool { return v.out.Refusal.Code == raft.TooMuchUncommitted }},
-		{coverage.NewRare("proposal refused in a transfer"), func(v *stepView) bool { return v.out.Refusal.Code == raft.Transferring }},
+		{coverage.NewRare("backpressure refuses"), func(v *stepView) bool {
+			return v.out.Refusal.Code == raft.TooMuchUncommitted
+		}},
+		{coverage.NewRare("proposal refused in a transfer"), func(v *stepView) bool {
+			return v.out.Refusal.Code == raft.Transferring
+		}},
 		{coverage.NewRare("in-flight window full"), func(v *stepView) bool {
 			return v.out.Refusal.Code == raft.OK && v.server.RareEventState.Pipelining&^v.receivers() != 0
 		}},
 	}
 	inChange = []rareEvent{
-		{coverage.NewRare("change refused, not caught up"), func(v *stepView) bool { return v.out.Refusal.Code == raft.NotCaughtUp }},
+		{coverage.NewRare("change refused, not caught up"), func(v *stepView) bool {
+			return v.out.Refusal.Code == raft.NotCaughtUp
+		}},
 	}
 	inCompaction = []rareEvent{
-		{coverage.NewRare("snapshot refused, one is being sent"), func(v *stepView) bool { return v.out.Refusal.Code == raft.SnapshotPinned }},
+		{coverage.NewRare("snapshot refused, one is being sent"), func(v *stepView) bool {
+			return v.out.Refusal.Code == raft.SnapshotPinned
+		}},
 		{coverage.NewRare("snapshot replaced while it is sent"), func(v *stepView) bool {
 			return v.out.Refusal.Code == raft.OK && v.before.Role == raft.Leader && v.server.RareEventState.Snapshotting != 0
 		}},
 	}
 	inAppend = []rareEvent{
-		{coverage.NewRare("late append of what is committed"), func(v *stepView) bool { return v.bringsEntries() && v.in.Message.Last <= v.before.Commit }},
+		{coverage.NewRare("late append of what is committed"), func(v *stepView) bool {
+			return v.bringsEntries() && v.in.Message.Last <= v.before.Commit
+		}},
 		{coverage.NewRare("append refused for want of room"), func(v *stepView) bool {
 			return v.bringsEntries() && v.in.Message.Last > v.before.Commit && v.out.Count > 0 && v.out.Messages[0].Full
 		}},
@@ -60,7 +77,9 @@ var (
 		}},
 	}
 	inAppendReply = []rareEvent{
-		{coverage.NewRare("back-up over several terms"), func(v *stepView) bool { return v.in.Message.Reject && v.backsUpOverTerms(&v.in.Message) }},
+		{coverage.NewRare("back-up over several terms"), func(v *stepView) bool {
+			return v.in.Message.Reject && v.backsUpOverTerms(&v.in.Message)
+		}},
 	}
 	inSnapshotChunk = []rareEvent{
 		{coverage.NewRare("snapshot overtaken by entries"), func(v *stepView) bool {
@@ -88,10 +107,13 @@ var (
 			return v.refuses() && v.in.Message.Term >= v.before.Term && v.node.Vote() != (raft.Member{})
 		}},
 		{coverage.NewRare("vote refused for a shorter log"), func(v *stepView) bool {
-			return v.refuses() && v.in.Message.Term >= v.before.Term && v.node.Vote() == (raft.Member{}) && !v.candidateIsUpToDate()
+			return v.refuses() && v.in.Message.Term >= v.before.Term && v.node.Vote() == (raft.Member{}) &&
+				!v.candidateIsUpToDate()
 		}},
 		{coverage.NewRare("vote given twice to the same"), func(v *stepView) bool { return v.grants() && v.repeated() }},
-		{coverage.NewRare("vote forced by a transfer"), func(v *stepView) bool { return v.grants() && !v.repeated() && v.in.Message.Force }},
+		{coverage.NewRare("vote forced by a transfer"), func(v *stepView) bool {
+			return v.grants() && !v.repeated() && v.in.Message.Force
+		}},
 	}
 )
 
@@ -109,7 +131,8 @@ func (c *Checker) CountRareEvents(s *cluster.Server, in *raft.Input, out *raft.E
 
 // countRareEventsInStep counts the rare events in the present step.
 func (c *Checker) countRareEventsInStep() {
-	in, out := c.view.in, c.view.out
+	in := c.view.in
+	out := c.view.out
 	c.countIn(inAnyStep)
 	if c.view.before.Role != c.view.node.Role() {
 		c.rememberForced()
@@ -197,9 +220,10 @@ func (v *stepView) repeated() bool {
 
 // candidateIsUpToDate reports whether the candidate's log is at least as up to date as the voter's (§3.6.1).
 func (v *stepView) candidateIsUpToDate() bool {
-	m, log := &v.in.Message, &v.server.Disk.WrittenLog
+	m := &v.in.Message
+	log := &v.server.Disk.WrittenLog
 	mine := log.At(log.Last).Term
-	return m.LogTerm > mine || m.LogTerm == mine && m.Index >= log.Last
+	return m.LogTerm > mine || (m.LogTerm == mine && m.Index >= log.Last)
 }
 
 // backsUpOverTerms reports whether a follower's hint takes its leader back over several terms.
@@ -208,13 +232,16 @@ func (v *stepView) backsUpOverTerms(m *raft.Message) bool {
 	if v.before.Role != raft.Leader || m.Term != v.before.Term || !log.Holds(m.Index) || !log.Holds(m.Last) || m.Last >= m.Index {
 		return false
 	}
-	low, next, high := log.At(m.Last).Term, log.At(m.Last+1).Term, log.At(m.Index).Term
+	low := log.At(m.Last).Term
+	next := log.At(m.Last + 1).Term
+	high := log.At(m.Index).Term
 	return low < next && next < high
 }
 
 // splitVote reports whether the votes of a term went to several and made no leader.
 func (c *Checker) splitVote(term raft.Term) bool {
-	if uint64(term) >= uint64(len(c.Ballots.byTerm)) || uint64(term) < uint64(len(c.Leaders)) && c.Leaders[term] != (raft.Member{}) {
+	if uint64(term) >= uint64(len(c.Ballots.byTerm)) ||
+		(uint64(term) < uint64(len(c.Leaders)) && c.Leaders[term] != (raft.Member{})) {
 		return false
 	}
 	first := c.Ballots.byTerm[term]
@@ -246,19 +273,19 @@ func (c *Checker) CountRareInSent(s *cluster.Server, m *raft.Message, to uint8) 
 
 // countRareInElection looks at a new leader.
 func (c *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
-	w := c.Cluster
-	s.RareEventState.Pipelining, s.RareEventState.Snapshotting = 0, 0
+	s.RareEventState.Pipelining = 0
+	s.RareEventState.Snapshotting = 0
 	if s.LastState.Configuration.Outgoing != 0 {
-		w.CountRare(coverage.LeaderOfJoint)
+		c.CountRare(coverage.LeaderOfJoint)
 	} else if !s.IsVoter() {
-		w.CountRare(coverage.LeaderOutside)
+		c.CountRare(coverage.LeaderOutside)
 	}
 	if s.RareEventState.ForcedTerm == term {
-		w.CountRare(coverage.LeaderByTransfer)
+		c.CountRare(coverage.LeaderByTransfer)
 	}
-	for _, other := range w.Servers[:w.Count] {
+	for _, other := range c.Servers[:c.Count] {
 		if other != s && other.Up && other.LastState.Role == raft.Leader {
-			w.CountRare(coverage.LeaderBesideAnother)
+			c.CountRare(coverage.LeaderBesideAnother)
 			return
 		}
 	}
@@ -266,29 +293,29 @@ func (c *Checker) countRareInElection(s *cluster.Server, term raft.Term) {
 
 // countRareInChange looks at a leader's new configuration.
 func (c *Checker) countRareInChange(s *cluster.Server, old, next *raft.Configuration) {
-	w := c.Cluster
 	if old.Outgoing != 0 {
-		w.CountRare(coverage.JointLeave)
-		if log := &s.Disk.WrittenLog; log.Holds(s.LastState.Configured) && log.At(s.LastState.Configured).Term != s.Driver.Node().Term() {
-			w.CountRare(coverage.JointLeaveByAnother)
+		c.CountRare(coverage.JointLeave)
+		if log := &s.Disk.WrittenLog; log.Holds(s.LastState.Configured) &&
+			log.At(s.LastState.Configured).Term != s.Driver.Node().Term() {
+			c.CountRare(coverage.JointLeaveByAnother)
 		}
 		return
 	}
 	if self := old.Find(s.Member); old.Voters&self != 0 && next.Voters&self == 0 {
-		w.CountRare(coverage.LeaderRemovesItself)
+		c.CountRare(coverage.LeaderRemovesItself)
 	}
 	if old.Learners&next.Voters != 0 {
-		w.CountRare(coverage.LearnerPromoted)
+		c.CountRare(coverage.LearnerPromoted)
 	}
 	if old.Voters&next.Learners != 0 {
-		w.CountRare(coverage.VoterDemoted)
+		c.CountRare(coverage.VoterDemoted)
 	}
 	if changed := old.Voters ^ next.Voters; changed&(changed-1) != 0 {
-		w.CountRare(coverage.SeveralVoters)
+		c.CountRare(coverage.SeveralVoters)
 	}
 	for added := next.AllMembers() &^ old.AllMembers(); added != 0; added &= added - 1 {
-		if other := w.Find(next.Members[membership.FirstSlot(added)].ID); other != nil && int(other.Incarnation) >= w.Count {
-			w.CountRare(coverage.WipedReadmitted)
+		if other := c.Find(next.Members[membership.FirstSlot(added)].ID); other != nil && int(other.Incarnation) >= c.Count {
+			c.CountRare(coverage.WipedReadmitted)
 		}
 	}
 }
@@ -301,9 +328,9 @@ func (c *Checker) CountRareInTruncation(s *cluster.Server, index raft.Index) {
 	if !log.Holds(index) {
 		return
 	}
-	k := log.At(index)
+	entry := log.At(index)
 	if c.Quorum(&s.LastState.Configuration, func(durable *referencelog.Log, _ uint8) bool {
-		return durable.Holds(index) && durable.At(index).Hash == k.Hash
+		return durable.Holds(index) && durable.At(index).Hash == entry.Hash
 	}) {
 		c.CountRare(coverage.OldTermOverwritten)
 	}
@@ -323,26 +350,24 @@ func (c *Checker) CountRareInLease(s *cluster.Server) {
 }
 
 // countRareInRead looks at a read that is served.
-func (c *Checker) countRareInRead(s *cluster.Server, point *raft.ReadPoint, floor raft.Index) {
-	w := c.Cluster
+func (c *Checker) countRareInRead(s *cluster.Server, point *raft.ReadPoint, acked raft.Index) {
 	switch {
 	case point.Mode == raft.Stale && s.Machine.Index < c.Acked:
-		w.CountRare(coverage.ReadStale)
+		c.CountRare(coverage.ReadStale)
 	case point.Mode != raft.Linearizable:
 	case point.Asked:
-		w.CountRare(coverage.ReadByFollower)
-	case floor > 0 && floor <= c.CommitIndex() && c.Committed[floor].In < point.Term:
-		w.CountRare(coverage.ReadAfterChange)
+		c.CountRare(coverage.ReadByFollower)
+	case acked > 0 && acked <= c.CommitIndex() && c.Committed[acked].In < point.Term:
+		c.CountRare(coverage.ReadAfterChange)
 	}
 }
 
 // CountRareInCrash looks at a server that goes down, before it does.
 func (c *Checker) CountRareInCrash(s *cluster.Server) {
-	w := c.Cluster
 	if len(s.Disk.Pending.Waiting()) > 0 {
-		w.CountRare(coverage.CrashWithWrites)
+		c.CountRare(coverage.CrashWithWrites)
 	}
-	if s.LastState.Role == raft.Leader && w.EstablishedLeader() != s {
-		w.CountRare(coverage.LeaderLostBeforeNoOp)
+	if s.LastState.Role == raft.Leader && c.EstablishedLeader() != s {
+		c.CountRare(coverage.LeaderLostBeforeNoOp)
 	}
 }

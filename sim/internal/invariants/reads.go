@@ -9,22 +9,21 @@ import (
 
 // CheckFate checks the outcome that a client gets for a proposal.
 func (c *Checker) CheckFate(s *cluster.Server, index raft.Index, term raft.Term, fate raft.Fate) {
-	w := c.Cluster
 	c.Evaluated[rules.AtProposalOutcome]++
 	switch fate {
 	case raft.Committed:
-		w.Coverage[coverage.Acknowledgements]++
+		c.Coverage[coverage.Acknowledgements]++
 		c.Acked = max(c.Acked, index)
 		if index > c.CommitIndex() || c.Committed[index].Term != term {
 			c.Fail("fate", "server %d says that its proposal %d of term %d is committed, and it is not", s.ID, index, term)
 		}
 	case raft.Superseded:
-		w.Coverage[coverage.Superseded]++
+		c.Coverage[coverage.Superseded]++
 		if index > c.CommitIndex() || c.Committed[index].Term == term {
 			c.Fail("fate", "server %d says that its proposal %d of term %d is superseded, and it is not", s.ID, index, term)
 		}
 	case raft.Unknown, raft.Pending:
-		w.Coverage[coverage.UnknownFates]++
+		c.Coverage[coverage.UnknownFates]++
 	}
 	if c.Refinement != nil && !c.Options.BlackBoxOnly {
 		c.Refinement.Reported(numbered(s), index, term, fate)
@@ -33,19 +32,19 @@ func (c *Checker) CheckFate(s *cluster.Server, index raft.Index, term raft.Term,
 
 // CheckRead checks that a read sees all that was acknowledged before it began, and the same state
 // as other servers at that index.
-func (c *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, floor raft.Index) {
+func (c *Checker) CheckRead(s *cluster.Server, point *raft.ReadPoint, acked raft.Index) {
 	c.Coverage[coverage.Reads]++
 	c.Evaluated[rules.AtRead]++
-	c.countRareInRead(s, point, floor)
+	c.countRareInRead(s, point, acked)
 	index, _ := s.Driver.Node().Resolve(point)
 	applied := s.Machine.Index
 	switch {
-	case index < floor:
+	case index < acked:
 		c.Fail("read-safety", "server %d read at %d, but %d had been acknowledged before the read began (mode %d)",
-			s.ID, index, floor, point.Mode)
-	case applied < floor:
+			s.ID, index, acked, point.Mode)
+	case applied < acked:
 		c.Fail("read-safety", "server %d served a read from a state at %d, but %d had been acknowledged before it began",
-			s.ID, applied, floor)
+			s.ID, applied, acked)
 	case uint64(applied) < uint64(len(c.Results)) && applied > 0 && c.Results[applied] != s.Machine.Result():
 		c.Fail("read-safety", "server %d read another value than the log up to %d makes", s.ID, applied)
 	}

@@ -42,7 +42,9 @@ func (r *Refinement) numberOf(m raft.Member) spec.Server {
 }
 
 func (r *Refinement) bootstrapped(c *raft.Configuration) {
-	r.steps, r.NumberOf, r.ChecksLeases = 0, r.numberOf, r.cluster.Options.ClocksWithinBound()
+	r.steps = 0
+	r.NumberOf = r.numberOf
+	r.ChecksLeases = r.cluster.Options.ClocksWithinBound()
 	r.Fail = func(format string, arguments ...any) { r.cluster.Fail("refinement", format, arguments...) }
 	if r.cluster.Options.Lemmas && !canAudit {
 		r.cluster.Fail("refinement", "lemmas can't be evaluated in WebAssembly")

@@ -54,7 +54,11 @@ func (c *Checker) checkStep() {
 
 func init() {
 	addStepInvariant(invariant{
-		Rule: rules.Rule{Name: "diverged", Class: rules.Invariant, Why: "A node got what no correct peer can have sent. It stops, because to go on could lose data."},
+		Rule: rules.Rule{
+			Name:  "diverged",
+			Class: rules.Invariant,
+			Why:   "A node got what no correct peer can have sent. It stops, because to go on could lose data.",
+		},
 		broken: func(v *stepView) string {
 			if v.out.Refusal.Code != raft.Diverged {
 				return ""
@@ -76,7 +80,11 @@ func init() {
 		},
 	})
 	addStepInvariant(invariant{
-		Rule: rules.Rule{Name: "commit-monotonic", Class: rules.Invariant, Why: "A commit index never decreases, or a server may answer clients from an old state (§3.5)."},
+		Rule: rules.Rule{
+			Name:  "commit-monotonic",
+			Class: rules.Invariant,
+			Why:   "A commit index never decreases, or a server may answer clients from an old state (§3.5).",
+		},
 		broken: func(v *stepView) string {
 			if v.node.Commit() >= v.before.Commit {
 				return ""

@@ -58,17 +58,17 @@ func (s *StoreScan) Due(event uint64) bool { return runhash.Mix(event, 0x7363616
 
 // Run reads all stores and checks what they hold, each by itself, against each
 // other, and against the nodes.
-func (s *StoreScan) Run(w *cluster.Cluster) {
-	s.cluster = w
+func (s *StoreScan) Run(c *cluster.Cluster) {
+	s.cluster = c
 	s.Count++
-	w.Evaluated[rules.AtScan]++
-	for len(s.Logs) < w.Count {
+	c.Evaluated[rules.AtScan]++
+	for len(s.Logs) < c.Count {
 		s.Logs = append(s.Logs, scannedLog{})
 	}
-	for i := range w.Count {
-		s.Logs[i].read(s, w.Servers[i])
+	for i := range c.Count {
+		s.Logs[i].read(s, c.Servers[i])
 	}
-	logs := s.Logs[:w.Count]
+	logs := s.Logs[:c.Count]
 	for i := range logs {
 		s.checkStore(&logs[i])
 		if logs[i].server.Up {
@@ -80,7 +80,7 @@ func (s *StoreScan) Run(w *cluster.Cluster) {
 	}
 	s.checkCommitted(logs)
 	if s.Count%replayEvery == 0 {
-		s.Replay(&logs[runhash.Mix(w.Events, 0x7265706c6179)%uint64(w.Count)])
+		s.Replay(&logs[runhash.Mix(c.Events, 0x7265706c6179)%uint64(c.Count)])
 	}
 }
 
@@ -88,7 +88,10 @@ func (s *StoreScan) Run(w *cluster.Cluster) {
 func (l *scannedLog) read(c *StoreScan, s *cluster.Server) {
 	l.server = s
 	s.Disk.Stored(&l.stored)
-	l.entries, l.bytes, l.changes, l.size = l.entries[:0], l.bytes[:0], l.changes[:0], 0
+	l.entries = l.entries[:0]
+	l.bytes = l.bytes[:0]
+	l.changes = l.changes[:0]
+	l.size = 0
 	for index := l.stored.Base + 1; index <= l.stored.Last; {
 		count := 0
 		if s.Disk.ReadsHaveNoSideEffects() {
@@ -108,13 +111,13 @@ func (l *scannedLog) read(c *StoreScan, s *cluster.Server) {
 // addLost notes an entry without its body.
 func (l *scannedLog) addLost(index raft.Index) {
 	term, kind, size, _ := l.server.Disk.Header(index)
-	k := scannedEntry{term: term, kind: kind, lost: true}
+	entry := scannedEntry{term: term, kind: kind, lost: true}
 	var change raft.Configuration
 	if l.server.Disk.Configuration(index, &change) {
 		l.changes = append(l.changes, change)
-		k.configuration = uint32(len(l.changes))
+		entry.configuration = uint32(len(l.changes))
 	}
-	l.entries = append(l.entries, k)
+	l.entries = append(l.entries, entry)
 	l.size += uint64(size)
 }
 
@@ -127,15 +130,15 @@ func corrupt(s *raft.Snapshot, bytes []byte) bool {
 
 // add copies an entry.
 func (l *scannedLog) add(e *raft.Entry) {
-	k := scannedEntry{term: e.Term, kind: e.Kind, from: uint32(len(l.bytes))}
+	entry := scannedEntry{term: e.Term, kind: e.Kind, from: uint32(len(l.bytes))}
 	l.bytes = append(l.bytes, e.Data...)
-	k.to = uint32(len(l.bytes))
+	entry.to = uint32(len(l.bytes))
 	l.size += uint64(len(e.Data))
 	if e.Configuration != nil {
 		l.changes = append(l.changes, *e.Configuration)
-		k.configuration = uint32(len(l.changes))
+		entry.configuration = uint32(len(l.changes))
 	}
-	l.entries = append(l.entries, k)
+	l.entries = append(l.entries, entry)
 }
 
 // entry is the entry at an index, nil where the log has none.
@@ -161,23 +164,27 @@ func (l *scannedLog) term(index raft.Index) (raft.Term, bool) {
 // none is above the server's (§3.5), a snapshot stands for what was removed, and
 // there is no more in it than fits.
 func (s *StoreScan) checkStore(l *scannedLog) {
-	w, o := s.cluster, &s.cluster.Options
+	c := s.cluster
+	o := &s.cluster.Options
 	before := l.stored.BaseTerm
 	for i := range l.entries {
 		if term := l.entries[i].term; term < before || term > l.stored.HardState.Term {
-			w.Fail("scan-terms", "server %d, in term %d, holds entry %d of term %d after one of term %d",
+			c.Fail("scan-terms", "server %d, in term %d, holds entry %d of term %d after one of term %d",
 				l.server.ID, l.stored.HardState.Term, l.stored.Base+1+raft.Index(i), term, before)
 		}
 		before = l.entries[i].term
 	}
 	if snapshot := &l.stored.Snapshot; l.stored.Base > snapshot.Index || snapshot.Index > l.stored.Last {
-		w.Fail("scan-snapshot", "server %d holds a snapshot at %d and the log from %d to %d", l.server.ID, snapshot.Index, l.stored.Base, l.stored.Last)
+		c.Fail("scan-snapshot", "server %d holds a snapshot at %d and the log from %d to %d",
+			l.server.ID, snapshot.Index, l.stored.Base, l.stored.Last)
 	} else if term, known := l.term(snapshot.Index); known && term != snapshot.Term {
-		w.Fail("scan-snapshot", "server %d holds a snapshot at %d of term %d and an entry there of term %d", l.server.ID, snapshot.Index, snapshot.Term, term)
+		c.Fail("scan-snapshot", "server %d holds a snapshot at %d of term %d and an entry there of term %d",
+			l.server.ID, snapshot.Index, snapshot.Term, term)
 	}
 	room := l.server.Disk.Room()
 	if uint64(len(l.entries))+uint64(room.Entries) > uint64(o.StoreEntries) || l.size+uint64(room.Bytes) > uint64(o.StoreBytes) {
-		w.Fail("scan-room", "the store of server %d says that %d entries with %d bytes fit beside the %d with %d that it holds, but only %d with %d do in all",
+		c.Fail("scan-room",
+			"the store of server %d says that %d entries with %d bytes fit beside the %d with %d that it holds, but only %d with %d do in all",
 			l.server.ID, room.Entries, room.Bytes, len(l.entries), l.size, o.StoreEntries, o.StoreBytes)
 	}
 }
@@ -185,21 +192,25 @@ func (s *StoreScan) checkStore(l *scannedLog) {
 // checkNode compares what a node believes with what its store holds: the hard state, the
 // ends of the log, and the configuration, which is the last one in the log (§4.1).
 func (s *StoreScan) checkNode(l *scannedLog) {
-	w, n := s.cluster, l.server.Driver.Node()
+	c := s.cluster
+	n := l.server.Driver.Node()
 	if n.Role() == raft.Stopped {
 		return
 	}
 	if n.Term() != l.stored.HardState.Term || n.Vote() != l.stored.HardState.Vote || n.Last() != l.stored.Last {
-		w.Fail("scan-node", "server %d is in term %d with vote %v and last index %d, but its store says %d, %v and %d", l.server.ID,
+		c.Fail("scan-node", "server %d is in term %d with vote %v and last index %d, but its store says %d, %v and %d",
+			l.server.ID,
 			n.Term(), n.Vote(), n.Last(), l.stored.HardState.Term, l.stored.HardState.Vote, l.stored.Last)
 	}
-	if n.Commit() > n.Last() || n.Durable() > n.Last() || n.Commit() < l.stored.Snapshot.Index || l.server.Machine.Index > n.Commit() {
-		w.Fail("scan-node", "server %d has its log up to %d, up to %d durable, takes %d to be committed and has applied %d, with a snapshot at %d",
+	if n.Commit() > n.Last() || n.Durable() > n.Last() || n.Commit() < l.stored.Snapshot.Index ||
+		l.server.Machine.Index > n.Commit() {
+		c.Fail("scan-node",
+			"server %d has its log up to %d, up to %d durable, takes %d to be committed and has applied %d, with a snapshot at %d",
 			l.server.ID, n.Last(), n.Durable(), n.Commit(), l.server.Machine.Index, l.stored.Snapshot.Index)
 	}
 	found, at := l.configuration(l.stored.Last)
 	if believed, index := n.Configuration(); index != at || *believed != *found {
-		w.Fail("scan-configuration", "server %d uses the configuration %s of index %d, but the last in its log is %s of index %d",
+		c.Fail("scan-configuration", "server %d uses the configuration %s of index %d, but the last in its log is %s of index %d",
 			l.server.ID, membership.Describe(believed), index, membership.Describe(found), at)
 	}
 }
@@ -233,7 +244,8 @@ func snapshotConfiguration(logs []scannedLog, through raft.Index) (*raft.Configu
 // checkLogMatching checks Log Matching (§3.5): where two logs have an entry of the same index
 // and term, that entry and all before it are the same.
 func (s *StoreScan) checkLogMatching(a, b *scannedLog) {
-	low, index := max(a.stored.Base, b.stored.Base), min(a.stored.Last, b.stored.Last)
+	low := max(a.stored.Base, b.stored.Base)
+	index := min(a.stored.Last, b.stored.Last)
 	for index > low && a.entry(index).term != b.entry(index).term {
 		index--
 	}
@@ -242,9 +254,11 @@ func (s *StoreScan) checkLogMatching(a, b *scannedLog) {
 	}
 	inA, _ := a.term(low)
 	inB, _ := b.term(low)
-	x, y := a.entries[low-a.stored.Base:index-a.stored.Base], b.entries[low-b.stored.Base:index-b.stored.Base]
+	x := a.entries[low-a.stored.Base : index-a.stored.Base]
+	y := b.entries[low-b.stored.Base : index-b.stored.Base]
 	if differing := firstDifference(a, b, x, y); inA != inB || differing < len(x) {
-		s.cluster.Fail("scan-log-matching", "servers %d and %d have the same entry %d of term %d, but not the same entry %d before it, or one with another body",
+		s.cluster.Fail("scan-log-matching",
+			"servers %d and %d have the same entry %d of term %d, but not the same entry %d before it, or one with another body",
 			a.server.ID, b.server.ID, index, a.entry(index).term, low+1+raft.Index(differing))
 	}
 }
@@ -254,10 +268,11 @@ func (s *StoreScan) checkLogMatching(a, b *scannedLog) {
 func firstDifference(a, b *scannedLog, x, y []scannedEntry) int {
 	lost := false
 	for i := range x {
-		l, r := &x[i], &y[i]
+		l := &x[i]
+		r := &y[i]
 		lost = lost || l.lost || r.lost
-		if l.term != r.term || l.kind != r.kind || !l.lost && !r.lost && l.to-l.from != r.to-r.from ||
-			l.configuration != 0 && r.configuration != 0 && a.changes[l.configuration-1] != b.changes[r.configuration-1] {
+		if l.term != r.term || l.kind != r.kind || (!l.lost && !r.lost && l.to-l.from != r.to-r.from) ||
+			(l.configuration != 0 && r.configuration != 0 && a.changes[l.configuration-1] != b.changes[r.configuration-1]) {
 			return i
 		}
 	}
@@ -275,20 +290,20 @@ func firstDifference(a, b *scannedLog, x, y []scannedEntry) int {
 // checkCommitted checks that the entry at the highest commit index of any server is held by a
 // quorum, and by the leader of the highest term (§3.6.3).
 func (s *StoreScan) checkCommitted(logs []scannedLog) {
-	var far *scannedLog
+	var ahead *scannedLog
 	highest := raft.Term(0)
 	for i := range logs {
 		l := &logs[i]
 		highest = max(highest, l.stored.HardState.Term)
-		if l.server.Up && (far == nil || l.server.Driver.Node().Commit() > far.server.Driver.Node().Commit()) {
-			far = l
+		if l.server.Up && (ahead == nil || l.server.Driver.Node().Commit() > ahead.server.Driver.Node().Commit()) {
+			ahead = l
 		}
 	}
-	if far == nil || far.server.Driver.Node().Commit() == 0 {
+	if ahead == nil || ahead.server.Driver.Node().Commit() == 0 {
 		return
 	}
-	commit := far.server.Driver.Node().Commit()
-	configuration, at := far.configuration(commit)
+	commit := ahead.server.Driver.Node().Commit()
+	configuration, at := ahead.configuration(commit)
 	if configuration.Voters == 0 { // a joiner, of a log that says nothing about members
 		configuration, at = snapshotConfiguration(logs, commit)
 		if configuration == nil {
@@ -297,28 +312,31 @@ func (s *StoreScan) checkCommitted(logs []scannedLog) {
 	}
 	for i := range logs {
 		l := &logs[i]
-		if n := l.server.Driver.Node(); l.server.Up && n.Role() == raft.Leader && n.Term() == highest && !l.has(far, commit) {
-			s.cluster.Fail("scan-leader-completeness", "server %d leads in term %d without entry %d, which server %d takes to be committed",
-				l.server.ID, highest, commit, far.server.ID)
+		if n := l.server.Driver.Node(); l.server.Up && n.Role() == raft.Leader && n.Term() == highest && !l.has(ahead, commit) {
+			s.cluster.Fail("scan-leader-completeness",
+				"server %d leads in term %d without entry %d, which server %d takes to be committed",
+				l.server.ID, highest, commit, ahead.server.ID)
 		}
 	}
 	// A joint configuration that is committed may have been left: by a leader whose
 	// entry about that is gone again from every log, too. Then what follows the joint
 	// configuration needs the new half only.
-	if !membership.Majority(holders(logs, far, commit, configuration), configuration.Voters) ||
-		configuration.Outgoing != 0 && at >= far.stored.Base && !membership.Majority(holders(logs, far, at, configuration), configuration.Outgoing) {
-		s.cluster.Fail("scan-committed-quorum", "server %d takes entry %d to be committed, but those who hold it are no quorum of %s",
-			far.server.ID, commit, membership.Describe(configuration))
+	if !membership.Majority(holders(logs, ahead, commit, configuration), configuration.Voters) ||
+		(configuration.Outgoing != 0 && at >= ahead.stored.Base &&
+			!membership.Majority(holders(logs, ahead, at, configuration), configuration.Outgoing)) {
+		s.cluster.Fail("scan-committed-quorum",
+			"server %d takes entry %d to be committed, but those who hold it are no quorum of %s",
+			ahead.server.ID, commit, membership.Describe(configuration))
 	}
 }
 
 // holders are the slots of a configuration whose stores hold the entry that another has
 // at an index, and those of which that is unknown.
-func holders(logs []scannedLog, far *scannedLog, index raft.Index, c *raft.Configuration) raft.MemberSet {
+func holders(logs []scannedLog, ahead *scannedLog, index raft.Index, c *raft.Configuration) raft.MemberSet {
 	set := raft.MemberSet(0)
 	for i := range logs {
 		l := &logs[i]
-		if slot := c.Find(l.server.Member); slot == 0 || l.has(far, index) {
+		if slot := c.Find(l.server.Member); slot == 0 || l.has(ahead, index) {
 			set |= slot | wipedSlot(c, l.server)
 		}
 	}
@@ -331,8 +349,8 @@ func (l *scannedLog) has(other *scannedLog, index raft.Index) bool {
 		return true
 	}
 	mine, known := l.term(index)
-	its, _ := other.term(index)
-	return known && mine == its
+	theirs, _ := other.term(index)
+	return known && mine == theirs
 }
 
 // wipedSlot returns the slot of an earlier incarnation of the server, whose log is unknown.
@@ -349,12 +367,14 @@ func wipedSlot(c *raft.Configuration, s *cluster.Server) raft.MemberSet {
 // after it, and compares it with the one that was brought about step by step (State
 // Machine Safety, §3.6.3); and with what others saved at the same index.
 func (s *StoreScan) Replay(l *scannedLog) {
-	server, w := l.server, s.cluster
-	if !server.Up || server.Custom != nil || !server.Disk.ReadsHaveNoSideEffects() || server.Machine.Index < l.stored.Snapshot.Index {
+	server := l.server
+	c := s.cluster
+	if !server.Up || server.Custom != nil || !server.Disk.ReadsHaveNoSideEffects() ||
+		server.Machine.Index < l.stored.Snapshot.Index {
 		return
 	}
-	w.Evaluated[rules.AtReplay]++
-	s.replayed.Format(w.Options.Sessions)
+	c.Evaluated[rules.AtReplay]++
+	s.replayed.Format(c.Options.Sessions)
 	if snapshot := &l.stored.Snapshot; snapshot.Index > 0 {
 		s.state = append(s.state[:0], server.Disk.Chunk(0, uint32(snapshot.Size))...)
 		if uint64(len(s.state)) != snapshot.Size {
@@ -364,7 +384,8 @@ func (s *StoreScan) Replay(l *scannedLog) {
 			return
 		}
 		if damage := s.replayed.Load(s.state); damage != statemachine.Intact || s.replayed.Index != snapshot.Index {
-			w.Fail("scan-snapshot", "server %d holds a snapshot at %d that is one at %d, and %v", server.ID, snapshot.Index, s.replayed.Index, damage)
+			c.Fail("scan-snapshot", "server %d holds a snapshot at %d that is one at %d, and %v",
+				server.ID, snapshot.Index, s.replayed.Index, damage)
 			return
 		}
 	}
@@ -376,9 +397,10 @@ func (s *StoreScan) Replay(l *scannedLog) {
 		s.replayed.Apply(&raft.Entry{Index: index, Term: e.term, Kind: e.kind, Data: l.bytes[e.from:e.to]})
 	}
 	s.replayed.Index = server.Machine.Index
-	s.state, s.other = s.replayed.Save(s.state[:0], 0), server.Machine.Save(s.other[:0], 0)
+	s.state = s.replayed.Save(s.state[:0], 0)
+	s.other = server.Machine.Save(s.other[:0], 0)
 	if !bytes.Equal(s.state, s.other) {
-		w.Fail("scan-state-machine", "server %d has another state at %d than its snapshot at %d and its log make",
+		c.Fail("scan-state-machine", "server %d has another state at %d than its snapshot at %d and its log make",
 			server.ID, server.Machine.Index, l.stored.Snapshot.Index)
 	}
 	s.compareSnapshots(l)
@@ -394,13 +416,16 @@ func (s *StoreScan) compareSnapshots(l *scannedLog) {
 	s.state = append(s.state[:0], l.server.Disk.Chunk(0, uint32(mine.Size))...)
 	for i := range s.cluster.Count {
 		other := &s.Logs[i]
-		its := &other.stored.Snapshot
-		if other == l || !other.server.Disk.ReadsHaveNoSideEffects() || its.Index != mine.Index || uint64(len(s.state)) != mine.Size {
+		theirs := &other.stored.Snapshot
+		if other == l || !other.server.Disk.ReadsHaveNoSideEffects() || theirs.Index != mine.Index ||
+			uint64(len(s.state)) != mine.Size {
 			continue
 		}
-		s.other = append(s.other[:0], other.server.Disk.Chunk(0, uint32(its.Size))...)
-		if *its != *mine || !l.server.Disk.MayCorruptSnapshots() && uint64(len(s.other)) == its.Size && !bytes.Equal(s.state, s.other) {
-			s.cluster.Fail("scan-snapshot", "servers %d and %d have different snapshots at %d", l.server.ID, other.server.ID, mine.Index)
+		s.other = append(s.other[:0], other.server.Disk.Chunk(0, uint32(theirs.Size))...)
+		if *theirs != *mine ||
+			(!l.server.Disk.MayCorruptSnapshots() && uint64(len(s.other)) == theirs.Size && !bytes.Equal(s.state, s.other)) {
+			s.cluster.Fail("scan-snapshot", "servers %d and %d have different snapshots at %d",
+				l.server.ID, other.server.ID, mine.Index)
 		}
 	}
 }

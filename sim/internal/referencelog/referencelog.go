@@ -26,7 +26,10 @@ type Log struct {
 
 // Reset makes the log an empty one.
 func (l *Log) Reset() {
-	l.Hard, l.Snapshot, l.Base, l.Last = raft.HardState{}, 0, 0, 0
+	l.Hard = raft.HardState{}
+	l.Snapshot = 0
+	l.Base = 0
+	l.Last = 0
 	l.Entries = append(l.Entries[:0], Entry{})
 }
 
@@ -54,13 +57,17 @@ func (l *Log) set(index raft.Index, e Entry) {
 
 // install replaces the log by a snapshot that ends at an index.
 func (l *Log) install(index raft.Index, e Entry) {
-	l.Base, l.Last = index, index
+	l.Base = index
+	l.Last = index
 	l.set(index, e)
 }
 
 // CopyFrom makes the log equal to another.
 func (l *Log) CopyFrom(other *Log) {
-	l.Hard, l.Snapshot, l.Base, l.Last = other.Hard, other.Snapshot, other.Base, other.Last
+	l.Hard = other.Hard
+	l.Snapshot = other.Snapshot
+	l.Base = other.Base
+	l.Last = other.Last
 	l.Entries = append(l.Entries[:0], other.Entries[:other.Last+1]...)
 }
 

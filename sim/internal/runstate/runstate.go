@@ -71,26 +71,38 @@ func (p *Process) CrashPoint() {
 }
 
 // Start prepares the state for a run.
-func (r *RunState) Start(o *options.Options, t decisions.Source) {
-	r.Options, r.Decisions, r.Now, r.Healed, r.Degraded = *o, t, 1, false, false
+func (r *RunState) Start(o *options.Options, source decisions.Source) {
+	r.Options = *o
+	r.Decisions = source
+	r.Now = 1
+	r.Healed = false
+	r.Degraded = false
 	if o.BlackBoxOnly {
-		r.Options.Spec, r.Options.ScanStores = false, false
+		r.Options.Spec = false
+		r.Options.ScanStores = false
 	}
 	r.Queue.Reset()
-	r.Events, r.Hash, r.Acting = 0, 0, nil
-	r.Coverage, r.Rare, r.Evaluated, r.Failure = coverage.Counts{}, [coverage.RareEventsMax]uint64{}, rules.Evaluations{}, nil
+	r.Events = 0
+	r.Hash = 0
+	r.Acting = nil
+	r.Coverage = coverage.Counts{}
+	r.Rare = [coverage.RareEventsMax]uint64{}
+	r.Evaluated = rules.Evaluations{}
+	r.Failure = nil
 }
 
 // Fail records that a rule is broken. The first failure counts: others follow
 // from it. Where only outcomes count, an invariant may be broken.
 func (r *RunState) Fail(rule, format string, arguments ...any) {
-	if r.Failure != nil || r.Options.BlackBoxOnly && rules.Classes[rule] == rules.Invariant {
+	if r.Failure != nil || (r.Options.BlackBoxOnly && rules.Classes[rule] == rules.Invariant) {
 		return
 	}
 	r.Failure = &rules.Failure{Rule: rule, What: fmt.Sprintf(format, arguments...), At: r.Now}
 	if r.Emit != nil {
 		shown := r.Event(trace.Verdict, nil)
-		shown.Rule, shown.Text, shown.Why = rule, r.Failure.What, rules.Why(rule)
+		shown.Rule = rule
+		shown.Text = r.Failure.What
+		shown.Why = rules.Why(rule)
 		r.Emit(&shown)
 	}
 }

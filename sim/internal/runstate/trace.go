@@ -7,14 +7,16 @@ import (
 
 // TraceWrite emits a write.
 func (r *RunState) TraceWrite(p *Process, wr *raft.Write) {
-	shown, write := r.Event(trace.Write, p), trace.WriteOf(wr)
+	shown := r.Event(trace.Write, p)
+	write := trace.WriteOf(wr)
 	shown.Write = &write
 	r.Emit(&shown)
 }
 
 // TraceDurable emits that a write is durable.
 func (r *RunState) TraceDurable(p *Process, number uint64, kind raft.WriteKind) {
-	shown, write := r.Event(trace.Durable, p), trace.WriteOf(&raft.Write{Number: number, Kind: kind})
+	shown := r.Event(trace.Durable, p)
+	write := trace.WriteOf(&raft.Write{Number: number, Kind: kind})
 	shown.Write = &write
 	r.Emit(&shown)
 }

@@ -28,39 +28,41 @@ type Recorder struct {
 }
 
 // add appends an action with the choices drawn from position since on.
-func (r *Recorder) add(w *Simulation, a *trace.Action, since int) {
-	a.Choices = slices.Clone(w.Decisions.Choices[since:])
+func (r *Recorder) add(sim *Simulation, a *trace.Action, since int) {
+	a.Choices = slices.Clone(sim.Decisions.Choices[since:])
 	r.Actions = append(r.Actions, *a)
 }
 
 // bootstrapped is called when the first servers run.
-func (r *Recorder) bootstrapped(w *Simulation) {
-	r.add(w, &trace.Action{Kind: BootstrapAction, At: w.Now}, 0)
+func (r *Recorder) bootstrapped(sim *Simulation) {
+	r.add(sim, &trace.Action{Kind: BootstrapAction, At: sim.Now}, 0)
 }
 
 // beginHealing is called when some or all faults are about to end.
-func (r *Recorder) beginHealing(w *Simulation) { r.healing = len(w.Decisions.Choices) }
+func (r *Recorder) beginHealing(sim *Simulation) { r.healing = len(sim.Decisions.Choices) }
 
 // beginEndOfFaults is called when the faults end. The caller calls the result once they have ended.
-func (r *Recorder) beginEndOfFaults(w *Simulation) func() {
-	since := len(w.Decisions.Choices)
-	return func() { r.add(w, &trace.Action{Kind: EndFaultsAction, At: w.Now}, since) }
+func (r *Recorder) beginEndOfFaults(sim *Simulation) func() {
+	since := len(sim.Decisions.Choices)
+	return func() { r.add(sim, &trace.Action{Kind: EndFaultsAction, At: sim.Now}, since) }
 }
 
 // dispatch dispatches an event and records it, unless it has no effect.
-func (r *Recorder) dispatch(w *Simulation, e *events.Event) {
+func (r *Recorder) dispatch(sim *Simulation, e *events.Event) {
 	if r.healing > 0 {
-		r.Heal, r.healing = slices.Clone(w.Decisions.Choices[r.healing:]), 0
+		r.Heal = slices.Clone(sim.Decisions.Choices[r.healing:])
+		r.healing = 0
 	}
-	a := w.actionOf(e)
-	since, before := len(w.Decisions.Choices), w.Hash
-	inactive := w.isForInactiveProcess(e)
-	w.dispatch(e)
-	quiet := w.Hash == before && len(w.Decisions.Choices) == since
-	if inactive || quiet && (e.Kind == events.Deliver || e.Kind == events.Wake || e.Kind == events.AbortTransfer) {
+	a := sim.actionOf(e)
+	since := len(sim.Decisions.Choices)
+	before := sim.Hash
+	inactive := sim.isForInactiveProcess(e)
+	sim.dispatch(e)
+	quiet := sim.Hash == before && len(sim.Decisions.Choices) == since
+	if inactive || (quiet && (e.Kind == events.Deliver || e.Kind == events.Wake || e.Kind == events.AbortTransfer)) {
 		return
 	}
-	r.add(w, &a, since)
+	r.add(sim, &a, since)
 }
 
 // isForInactiveProcess reports whether an event is for a process that has ended or is paused.
@@ -70,7 +72,7 @@ func (s *Simulation) isForInactiveProcess(e *events.Event) bool {
 		return false
 	}
 	server := s.Servers[e.Server]
-	return e.Kind != events.Deliver && e.Boot != server.Boot || server.Up && server.PausedUntil > s.Now
+	return (e.Kind != events.Deliver && e.Boot != server.Boot) || (server.Up && server.PausedUntil > s.Now)
 }
 
 // actionOf is an event as an action, without its choices.
@@ -80,7 +82,8 @@ func (s *Simulation) actionOf(e *events.Event) trace.Action {
 	case events.Deliver:
 		describeDelivery(&a, s.Network.Packets.All[uint32(e.Value)])
 	case events.Client:
-		a.Server, a.Value = 0, 0
+		a.Server = 0
+		a.Value = 0
 		if s.Workload.Quiet {
 			a.Value = 1
 		}
@@ -95,8 +98,12 @@ func (s *Simulation) actionOf(e *events.Event) trace.Action {
 }
 
 // describeDelivery names the message that an action delivers.
-func describeDelivery(a *trace.Action, k *network.Packet) {
-	m := &k.Message
-	a.Value, a.From, a.Message = k.Number, uint8(m.From.ID), trace.MessageOf(m, 0).Kind
-	a.Term, a.Index, a.Last = uint64(m.Term), uint64(m.Index), uint64(m.Last)
+func describeDelivery(a *trace.Action, packet *network.Packet) {
+	m := &packet.Message
+	a.Value = packet.Number
+	a.From = uint8(m.From.ID)
+	a.Message = trace.MessageOf(m, 0).Kind
+	a.Term = uint64(m.Term)
+	a.Index = uint64(m.Index)
+	a.Last = uint64(m.Last)
 }

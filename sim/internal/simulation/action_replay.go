@@ -28,7 +28,8 @@ func (r *actionReplay) push(e events.Event) {
 	switch e.Kind {
 	case events.Deliver:
 		r.sent[e.Server] = append(r.sent[e.Server], e)
-	case events.Wake, events.Apply, events.Restart, events.Client, events.Request, events.ReadAtDeposedLeader, events.Operator, events.AbortTransfer, events.Fault:
+	case events.Wake, events.Apply, events.Restart, events.Client, events.Request, events.ReadAtDeposedLeader,
+		events.Operator, events.AbortTransfer, events.Fault:
 		// These happen whenever an action says so.
 	default:
 		r.pending = append(r.pending, e)
@@ -40,12 +41,15 @@ func (r *actionReplay) push(e events.Event) {
 func (s *Simulation) Perform(o *options.Options, actions []trace.Action) []trace.Action {
 	s.replay = &actionReplay{simulation: s}
 	s.Queue.Divert = s.replay.push
-	defer func() { s.replay, s.Queue.Divert = nil, nil }()
-	var founding []uint64
+	defer func() {
+		s.replay = nil
+		s.Queue.Divert = nil
+	}()
+	var bootstrapChoices []uint64
 	if len(actions) > 0 && actions[0].Kind == BootstrapAction {
-		founding = actions[0].Choices
+		bootstrapChoices = actions[0].Choices
 	}
-	s.Reset(o, decisions.Recorded(founding))
+	s.Reset(o, decisions.Recorded(bootstrapChoices))
 	s.Sent = s.Sent[:0]
 	taken := make([]trace.Action, 0, len(actions))
 	defer s.RecoverPanic()
@@ -91,7 +95,8 @@ func (s *Simulation) performAction(a *trace.Action) bool {
 	var server *cluster.Server
 	if a.Server > 0 {
 		server = s.Servers[a.Server-1]
-		e.Server, e.Boot = server.Slot, server.Boot
+		e.Server = server.Slot
+		e.Boot = server.Boot
 	}
 	now := max(s.Now, a.At)
 	if server != nil && server.Up && server.PausedUntil > now && e.Kind != events.Fault {
@@ -103,12 +108,12 @@ func (s *Simulation) performAction(a *trace.Action) bool {
 
 // dispatch finds an action's event and dispatches it.
 func (r *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Server) bool {
-	w := r.simulation
+	sim := r.simulation
 	switch e.Kind {
 	case events.Client:
-		w.Workload.Quiet = a.Value == 1
+		sim.Workload.Quiet = a.Value == 1
 	case events.Request:
-		if a.Value >= uint64(len(w.Workload.Late)) {
+		if a.Value >= uint64(len(sim.Workload.Late)) {
 			return false
 		}
 	case events.Fault:
@@ -121,12 +126,12 @@ func (r *actionReplay) dispatch(a *trace.Action, e *events.Event, s *cluster.Ser
 			return false
 		}
 	}
-	w.Events++
-	w.Steps = 0
-	e.At = w.Now
-	w.dispatch(e)
-	if w.Options.ScanStores && w.Failure == nil {
-		w.scan.Run(&w.Cluster)
+	sim.Events++
+	sim.Steps = 0
+	e.At = sim.Now
+	sim.dispatch(e)
+	if sim.Options.ScanStores && sim.Failure == nil {
+		sim.scan.Run(&sim.Cluster)
 	}
 	return true
 }
@@ -165,38 +170,40 @@ func (s *Simulation) advanceToTimer(server *cluster.Server) bool {
 // takeMessage removes the sent message that best matches an action, and updates the action to it.
 // Numbers shift when earlier actions are omitted.
 func (r *actionReplay) takeMessage(a *trace.Action, e *events.Event, s *cluster.Server) bool {
-	best, least := -1, ^uint64(0)
+	best := -1
+	least := ^uint64(0)
 	sent := r.sent[s.Slot]
 	for i := range sent {
-		k := r.simulation.Network.Packets.All[uint32(sent[i].Value)]
-		if mismatch := r.mismatch(a, k); mismatch < least {
-			best, least = i, mismatch
+		packet := r.simulation.Network.Packets.All[uint32(sent[i].Value)]
+		if mismatch := r.mismatch(a, packet); mismatch < least {
+			best = i
+			least = mismatch
 		}
 	}
 	if best < 0 {
 		return false
 	}
 	e.Value = sent[best].Value & (1<<network.TicketShift - 1)
-	k := r.simulation.Network.Packets.All[uint32(e.Value)]
-	r.shift = k.Number - a.Value
-	describeDelivery(a, k)
+	packet := r.simulation.Network.Packets.All[uint32(e.Value)]
+	r.shift = packet.Number - a.Value
+	describeDelivery(a, packet)
 	r.sent[s.Slot] = slices.Delete(sent, best, best+1)
 	return true
 }
 
 // mismatch is how badly a message fits an action: it should be of the same term, and
 // its number as far from the action's as was the one delivered before.
-func (r *actionReplay) mismatch(a *trace.Action, k *network.Packet) uint64 {
-	m := &k.Message
+func (r *actionReplay) mismatch(a *trace.Action, packet *network.Packet) uint64 {
+	m := &packet.Message
 	if uint8(m.From.ID) != a.From || trace.MessageOf(m, 0).Kind != a.Message {
 		return ^uint64(0)
 	}
-	distance := int64(k.Number - a.Value - r.shift)
-	unlikeness := uint64(max(distance, -distance))
+	distance := int64(packet.Number - a.Value - r.shift)
+	cost := uint64(max(distance, -distance))
 	if m.Term != raft.Term(a.Term) {
-		unlikeness |= 1 << 62
+		cost |= 1 << 62
 	}
-	return unlikeness
+	return cost
 }
 
 // takePending removes the pending event that equals e, or else the first of its kind.
@@ -225,29 +232,30 @@ func (r *actionReplay) takePending(e *events.Event) bool {
 
 // end returns to normal scheduling. Messages that are overdue are lost.
 func (r *actionReplay) end() {
-	w := r.simulation
-	w.replay, w.Queue.Divert = nil, nil
+	sim := r.simulation
+	sim.replay = nil
+	sim.Queue.Divert = nil
 	for _, e := range r.pending {
-		e.At = max(e.At, w.Now)
-		w.Queue.Push(e)
+		e.At = max(e.At, sim.Now)
+		sim.Queue.Push(e)
 	}
 	for _, sent := range r.sent {
 		for _, e := range sent {
-			if e.At > w.Now {
-				w.Queue.Push(e)
+			if e.At > sim.Now {
+				sim.Queue.Push(e)
 			}
 		}
 	}
-	for _, s := range w.Servers[:w.Count] {
+	for _, s := range sim.Servers[:sim.Count] {
 		s.WakeAt = 0
 		if !s.Up {
 			continue
 		}
 		if s.Applies {
-			w.Queue.Push(events.Event{At: w.Now, Kind: events.Apply, Server: s.Slot, Boot: s.Boot})
+			sim.Queue.Push(events.Event{At: sim.Now, Kind: events.Apply, Server: s.Slot, Boot: s.Boot})
 		}
 		s.Schedule()
 	}
-	w.Queue.Push(events.Event{At: w.Now, Kind: events.Client})
-	w.Queue.Push(events.Event{At: w.Now, Kind: events.Operator})
+	sim.Queue.Push(events.Event{At: sim.Now, Kind: events.Client})
+	sim.Queue.Push(events.Event{At: sim.Now, Kind: events.Operator})
 }

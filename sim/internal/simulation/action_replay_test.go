@@ -12,18 +12,18 @@ func TestPerformingAllThatHappenedIsTheSameRun(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= slow.Pick[uint64](4, 20); seed++ {
 		options := options.FromSeed(seed, 0)
-		w := Simulation{Recorder: &Recorder{}}
-		tape := decisions.Random(seed)
-		tape.Record = true
-		w.Reset(&options, tape)
-		w.begin()
-		w.Recorder.bootstrapped(&w)
-		w.Until(options.FaultPhase)
+		sim := Simulation{Recorder: &Recorder{}}
+		source := decisions.Random(seed)
+		source.Record = true
+		sim.Reset(&options, source)
+		sim.begin()
+		sim.Recorder.bootstrapped(&sim)
+		sim.Until(options.FaultPhase)
 		var again Simulation
-		taken := again.Perform(&options, w.Recorder.Actions)
-		if again.Hash != w.Hash || len(taken) != len(w.Recorder.Actions) || again.Messages != w.Messages {
+		taken := again.Perform(&options, sim.Recorder.Actions)
+		if again.Hash != sim.Hash || len(taken) != len(sim.Recorder.Actions) || again.Messages != sim.Messages {
 			t.Errorf("seed %d: %d actions and %d messages with hash %016x, then %d and %d with %016x", seed,
-				len(w.Recorder.Actions), w.Messages, w.Hash, len(taken), again.Messages, again.Hash)
+				len(sim.Recorder.Actions), sim.Messages, sim.Hash, len(taken), again.Messages, again.Hash)
 		}
 	}
 }

@@ -11,24 +11,25 @@ import (
 )
 
 // perturbClock changes a clock in some way and lets a little time pass.
-func perturbClock(c *clock.Clock, now *uint64, t *decisions.Source) {
-	switch t.Draw(4) {
+func perturbClock(c *clock.Clock, now *uint64, source *decisions.Source) {
+	switch source.Draw(4) {
 	case 0:
-		c.SetRate(int64(t.Draw(1_000_000)) - 500_000)
+		c.SetRate(int64(source.Draw(1_000_000)) - 500_000)
 	case 1:
-		c.Jump(t.Draw(1 << 30))
+		c.Jump(source.Draw(1 << 30))
 	case 2:
-		c.StopUntil(*now + t.Draw(1<<30))
+		c.StopUntil(*now + source.Draw(1<<30))
 	}
-	*now += t.Draw(1 << 20)
+	*now += source.Draw(1 << 20)
 }
 
 func TestAClockNeverGoesBack(t *testing.T) {
-	tape, now := decisions.Random(1), uint64(1)
-	c := clock.Clock{Time: &now, Decisions: &tape}
+	source := decisions.Random(1)
+	now := uint64(1)
+	c := clock.Clock{Time: &now, Decisions: &source}
 	before := c.Now()
 	for range 100_000 {
-		perturbClock(&c, &now, &tape)
+		perturbClock(&c, &now, &source)
 		if after := c.Now(); after < before {
 			t.Fatalf("it showed %d, and then %d", before, after)
 		}
@@ -37,11 +38,12 @@ func TestAClockNeverGoesBack(t *testing.T) {
 }
 
 func TestAClockShowsAnInstantNotBeforeTheTimeThatWasWorkedOut(t *testing.T) {
-	tape, now := decisions.Random(2), uint64(1)
-	c := clock.Clock{Time: &now, Decisions: &tape}
+	source := decisions.Random(2)
+	now := uint64(1)
+	c := clock.Clock{Time: &now, Decisions: &source}
 	for range 100_000 {
-		perturbClock(&c, &now, &tape)
-		shown := c.Now() + 1 + raft.Instant(tape.Draw(1<<40))
+		perturbClock(&c, &now, &source)
+		shown := c.Now() + 1 + raft.Instant(source.Draw(1<<40))
 		at := c.TrueTime(shown)
 		if c.Local(at) < shown || c.Local(at-1) >= shown {
 			t.Fatalf("at %d it shows %d, a nanosecond earlier %d; asked was %d", at, c.Local(at), c.Local(at-1), shown)
@@ -51,15 +53,15 @@ func TestAClockShowsAnInstantNotBeforeTheTimeThatWasWorkedOut(t *testing.T) {
 
 func TestTheRatesOfTwoClocksDifferByNoMoreThanTheNodesAreTold(t *testing.T) {
 	skipShort(t)
-	var w Simulation
+	var sim Simulation
 	for seed := uint64(1); seed <= 50; seed++ {
 		options := options.FromSeed(seed, 0)
 		if !options.ClocksWithinBound() {
 			continue
 		}
-		w.Run(seed, &options, decisions.Random(seed))
-		for i := range w.Count {
-			if rate := w.Servers[i].Clock.RatePPM; rate < -int64(options.ClockErrorPPM) || rate > int64(options.ClockErrorPPM) {
+		sim.Run(seed, &options, decisions.Random(seed))
+		for i := range sim.Count {
+			if rate := sim.Servers[i].Clock.RatePPM; rate < -int64(options.ClockErrorPPM) || rate > int64(options.ClockErrorPPM) {
 				t.Errorf("seed %d: server %d's clock errs by %d parts per million", seed, i+1, rate)
 			}
 		}
@@ -73,8 +75,11 @@ func TestLeasesBreakWhereClocksErrMoreThanTheNodesAreTold(t *testing.T) {
 	broken := uint64(0)
 	for seed := uint64(1); seed <= 60; seed++ {
 		options := options.FromSeed(seed, 3)
-		options.LeaseReads, options.ClocksStopInPause = true, 0
-		options.ClockExcessPPM, options.ClockJumps, options.ReadAtDeposedLeader = 300_000, 30, decisions.Million
+		options.LeaseReads = true
+		options.ClocksStopInPause = 0
+		options.ClockExcessPPM = 300_000
+		options.ClockJumps = 30
+		options.ReadAtDeposedLeader = decisions.Million
 		result := Run(seed, options)
 		if result.Failure != nil {
 			t.Errorf("seed %d breaks %s: %s", seed, result.Failure.Rule, result.Failure.What)

@@ -49,10 +49,12 @@ func (s *Simulation) degrade() {
 		}
 	}
 	// The logs are small. The load is one with which the slowest server can keep up.
-	s.Degraded, s.Options.ClientEvery = true, d.unit*s.Options.ElectionTimeout/4
+	s.Degraded = true
+	s.Options.ClientEvery = d.unit * s.Options.ElectionTimeout / 4
 	if dead := [...]*cluster.Server{nil, leader, s.SpareFollower(leader)}[s.Decisions.Draw(3)]; dead != nil {
 		for other := range s.Count {
-			s.Network.Links[dead.Slot][other].Cut, s.Network.Links[other][dead.Slot].Cut = true, true
+			s.Network.Links[dead.Slot][other].Cut = true
+			s.Network.Links[other][dead.Slot].Cut = true
 		}
 	}
 	d.expectSteadyCommits()
@@ -91,13 +93,15 @@ func (d *degradation) expectSteadyCommits() {
 		terms[d.Invariants.Elected] = true
 	}
 	if len(terms) > leadersMax {
-		d.Fail("slow-elections", "%d commits took %d leaders, with slowness %+v (%s)", commits, len(terms), d.slowness, d.status())
+		d.Fail("slow-elections", "%d commits took %d leaders, with slowness %+v (%s)",
+			commits, len(terms), d.slowness, d.status())
 	}
 }
 
 func (d *degradation) expectCatchingUp() {
 	for _, voter := range membership.Voters(&d.Leader.LastState.Configuration) {
-		s, committed := d.Find(voter.ID), d.Invariants.CommitIndex()
+		s := d.Find(voter.ID)
+		committed := d.Invariants.CommitIndex()
 		d.expect("slow-catch-up", convergenceBound, fmt.Sprintf("server %d to apply entry %d", s.ID, committed),
 			func() bool { return s.Machine.Index >= committed })
 	}
@@ -107,7 +111,8 @@ func (d *degradation) expectCatchingUp() {
 func (d *degradation) expectRole(s *cluster.Server, voter bool) {
 	d.expect("slow-membership", membershipBound, fmt.Sprintf("a change of the vote of server %d", s.ID), func() bool {
 		leader := d.EstablishedLeader()
-		if leader == nil || leader.LastState.Configuration.Outgoing != 0 || leader.LastState.Configured > leader.LastState.Commit {
+		if leader == nil || leader.LastState.Configuration.Outgoing != 0 ||
+			leader.LastState.Configured > leader.LastState.Commit {
 			return false
 		}
 		next := leader.LastState.Configuration
@@ -115,7 +120,8 @@ func (d *degradation) expectRole(s *cluster.Server, voter bool) {
 		if voter == (next.Voters&slot != 0) {
 			return true
 		}
-		next.Voters, next.Learners = next.Voters^slot, next.Learners^slot
+		next.Voters = next.Voters ^ slot
+		next.Learners = next.Learners ^ slot
 		list := membership.List(&next)
 		d.Workload.Change(leader, &list)
 		return false

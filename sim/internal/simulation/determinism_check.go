@@ -28,7 +28,8 @@ func (r *Result) rerun() {
 // compare fails a result if its rerun differs: then the run is nondeterministic, and failures may
 // not be reproducible.
 func (r *Result) compare(again Result) {
-	r.reruns, r.rerunMessages = 1, again.Messages
+	r.reruns = 1
+	r.rerunMessages = again.Messages
 	if r.Hash == again.Hash && r.Messages == again.Messages && r.Failure.Same(again.Failure) {
 		return
 	}

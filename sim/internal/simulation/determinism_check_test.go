@@ -19,7 +19,8 @@ func TestOneSeedOfTwentyIsRunAgain(t *testing.T) {
 }
 
 func TestEveryFailureIsRunAgain(t *testing.T) {
-	failed, passed := Result{Seed: 1, Failure: &rules.Failure{}}, 0
+	failed := Result{Seed: 1, Failure: &rules.Failure{}}
+	passed := 0
 	if !failed.rerunDue() {
 		t.Error("a failure is not to be run again")
 	}
@@ -42,7 +43,12 @@ func TestARunThatDoesNotComeOutTheSameAgainFails(t *testing.T) {
 		differs       bool
 	}{
 		{"the same", Result{Hash: 1, Messages: 2}, Result{Hash: 1, Messages: 2}, false},
-		{"the same failure", Result{Hash: 1, Failure: broken}, Result{Hash: 1, Failure: &rules.Failure{Rule: "lease", What: "a sentence", At: 1}}, false},
+		{
+			"the same failure",
+			Result{Hash: 1, Failure: broken},
+			Result{Hash: 1, Failure: &rules.Failure{Rule: "lease", What: "a sentence", At: 1}},
+			false,
+		},
 		{"another hash", Result{Hash: 1}, Result{Hash: 2}, true},
 		{"other messages", Result{Hash: 1, Messages: 2}, Result{Hash: 1, Messages: 3}, true},
 		{"a failure that is gone", Result{Hash: 1, Failure: broken}, Result{Hash: 1}, true},

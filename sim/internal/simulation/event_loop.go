@@ -8,7 +8,7 @@ import (
 // Until lets events happen up to a time, or until a rule is broken.
 func (s *Simulation) Until(time uint64) {
 	for s.Failure == nil && len(s.Queue.Heap) > 0 && s.Queue.Heap[0].At <= time {
-		if s.halt != nil && s.halt.reached(s, s.Queue.Heap[0].At) || !s.Step() {
+		if (s.halt != nil && s.halt.reached(s, s.Queue.Heap[0].At)) || !s.Step() {
 			return
 		}
 	}
@@ -19,7 +19,8 @@ func (s *Simulation) Until(time uint64) {
 func (s *Simulation) Step() bool {
 	e := s.Queue.Take(&s.Decisions)
 	if e.At > s.Now {
-		s.Now, s.instant = e.At, s.Events
+		s.Now = e.At
+		s.instant = s.Events
 	}
 	s.Events++
 	s.Steps = 0

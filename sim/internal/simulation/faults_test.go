@@ -30,16 +30,28 @@ var switches = []faultSwitch{
 	{"filters", func(o *options.Options) { o.MessageFilters = 1 }, coverage.HeldMessages},
 	{"crashes", func(o *options.Options) { o.Crashes = 1 }, coverage.Crashes},
 	{"pauses", func(o *options.Options) { o.Pauses = 1 }, coverage.Pauses},
-	{"clocks that stand", func(o *options.Options) { o.Pauses, o.ClocksStopInPause = 1, decisions.Million }, coverage.StoppedClocks},
+	{"clocks that stand", func(o *options.Options) {
+		o.Pauses = 1
+		o.ClocksStopInPause = decisions.Million
+	}, coverage.StoppedClocks},
 	{"unfit clocks", func(o *options.Options) { o.ClocksStopInPause = decisions.Million }, coverage.ClocksStopInPause},
 	{"slow nodes", func(o *options.Options) { o.SlowNodes = 1 }, coverage.SlowNodes},
-	{"drift", func(o *options.Options) { o.ClockErrorPPM, o.ClockDrifts = 200_000, 1 }, coverage.ClockDrifts},
+	{"drift", func(o *options.Options) {
+		o.ClockErrorPPM = 200_000
+		o.ClockDrifts = 1
+	}, coverage.ClockDrifts},
 	{"jumps", func(o *options.Options) { o.ClockJumps = 1 }, coverage.ClockJumps},
 	{"power failures", func(o *options.Options) { o.PowerFailures = 1 }, coverage.PowerFailures},
 	{"power failures after answers", func(o *options.Options) { o.PowerFailureOnAnswer = 20_000 }, coverage.PowerFailures},
 	{"idle periods", func(o *options.Options) { o.IdlePeriods = 1 }, coverage.IdlePeriods},
-	{"restarts before a vote", func(o *options.Options) { o.OneWayLeaderCuts, o.RestartOnVote = 1, decisions.Million }, coverage.RestartsOnVote},
-	{"aborted transfers", func(o *options.Options) { o.Transfers, o.AbortedTransfers = 1, decisions.Million }, coverage.AbortedTransfers},
+	{"restarts before a vote", func(o *options.Options) {
+		o.OneWayLeaderCuts = 1
+		o.RestartOnVote = decisions.Million
+	}, coverage.RestartsOnVote},
+	{"aborted transfers", func(o *options.Options) {
+		o.Transfers = 1
+		o.AbortedTransfers = decisions.Million
+	}, coverage.AbortedTransfers},
 }
 
 func TestEveryFaultCanBeSwitchedOnByItself(t *testing.T) {

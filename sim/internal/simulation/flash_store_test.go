@@ -14,16 +14,24 @@ import (
 // flashOptions are those of a calm cluster of boards.
 func flashOptions() options.Options {
 	o := calmOptions()
-	o.Store, o.Reserve = options.FlashStore, options.ReserveMin
+	o.Store = options.FlashStore
+	o.Reserve = options.ReserveMin
 	o.FaultPhase *= 2
 	return o
 }
 
 // flashSwitches are the faults of a board's flash.
 var flashSwitches = []faultSwitch{
-	{"power failures within a program or an erase", func(o *options.Options) { o.Crashes, o.CrashInStep = 9, decisions.Million }, coverage.FlashPowerFailures},
+	{"power failures within a program or an erase", func(o *options.Options) {
+		o.Crashes = 9
+		o.CrashInStep = decisions.Million
+	}, coverage.FlashPowerFailures},
 	{"rot", func(o *options.Options) { o.EntryCorruptions = 3 }, coverage.CorruptEntries},
-	{"rot that is repaired", func(o *options.Options) { o.EntryCorruptions, o.Crashes, o.CrashInStep = 3, 3, decisions.Million }, coverage.Repairs},
+	{"rot that is repaired", func(o *options.Options) {
+		o.EntryCorruptions = 3
+		o.Crashes = 3
+		o.CrashInStep = decisions.Million
+	}, coverage.Repairs},
 }
 
 func TestEveryFaultOfABoardsFlashCanBeSwitchedOnByItselfAndIsSurvived(t *testing.T) {
@@ -48,7 +56,9 @@ func TestTheOraclesNoticeAFlashThatIsNotWhatItSaid(t *testing.T) {
 		want string
 	}{
 		"a write that was acknowledged is gone": {func(s *cluster.Server) { s.Disk.Number++ }, "were acknowledged"},
-		"another vote":                          {func(s *cluster.Server) { s.Disk.DurableLog.Hard.Vote.ID += 7 }, "were durable"},
+		"another vote": {func(s *cluster.Server) {
+			s.Disk.DurableLog.Hard.Vote.ID += 7
+		}, "were durable"},
 		"what is programmed twice": {func(s *cluster.Server) {
 			f := s.Disk.Flash
 			f.Device.WriteAt(make([]byte, storage.FlashBlockBytes), f.Device.Size()-storage.FlashBlockBytes)
@@ -63,21 +73,21 @@ func TestTheOraclesNoticeAFlashThatIsNotWhatItSaid(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			options := flashOptions()
-			w := &Simulation{}
-			w.Reset(&options, decisions.Random(1))
-			w.begin()
-			w.Until(options.FaultPhase)
-			if w.Failure != nil || w.Invariants.CommitIndex() < 20 {
-				t.Fatalf("the cluster is not steady: %v", w.Failure)
+			sim := &Simulation{}
+			sim.Reset(&options, decisions.Random(1))
+			sim.begin()
+			sim.Until(options.FaultPhase)
+			if sim.Failure != nil || sim.Invariants.CommitIndex() < 20 {
+				t.Fatalf("the cluster is not steady: %v", sim.Failure)
 			}
-			s := w.Servers[0]
+			s := sim.Servers[0]
 			c.lie(s)
 			s.EndProcess()
 			s.Disk.Crash()
-			if w.Failure == nil {
+			if sim.Failure == nil {
 				s.Start()
 			}
-			if f := w.Failure; f == nil || f.Rule != "store" || !strings.Contains(f.What, c.want) {
+			if f := sim.Failure; f == nil || f.Rule != "store" || !strings.Contains(f.What, c.want) {
 				t.Errorf("got %+v, want one of the store that says %q", f, c.want)
 			}
 		})

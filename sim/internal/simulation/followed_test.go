@@ -43,7 +43,8 @@ func TestTheJournalsOfARunFollowTheSpecification(t *testing.T) {
 
 func TestTheLemmasHoldInARun(t *testing.T) {
 	o := options.FromSeed(1, 3)
-	o.Spec, o.Lemmas = true, true
+	o.Spec = true
+	o.Lemmas = true
 	if r := Run(1, o); r.Failure != nil {
 		t.Errorf("%s: %s", r.Failure.Rule, r.Failure.What)
 	}

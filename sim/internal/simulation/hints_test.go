@@ -10,10 +10,17 @@ import (
 
 func TestHintsReachFollowersAndRefineTheSpecification(t *testing.T) {
 	for hint, enable := range map[coverage.RareEvent]func(*options.Options){
-		coverage.TrueHint:  func(o *options.Options) { o.Crashes, o.HintOnCrash = 1, decisions.Million },
-		coverage.FalseHint: func(o *options.Options) { o.FalseHints, o.StartsWithoutLeases = 1, decisions.Million/2 },
+		coverage.TrueHint: func(o *options.Options) {
+			o.Crashes = 1
+			o.HintOnCrash = decisions.Million
+		},
+		coverage.FalseHint: func(o *options.Options) {
+			o.FalseHints = 1
+			o.StartsWithoutLeases = decisions.Million / 2
+		},
 	} {
-		o, count := calmOptions(), uint64(0)
+		o := calmOptions()
+		count := uint64(0)
 		o.Spec = true
 		enable(&o)
 		for seed := range uint64(5) {

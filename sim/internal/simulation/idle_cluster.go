@@ -19,11 +19,11 @@ func idleOptions() options.Options {
 // Idle runs five nodes that only exchange heartbeats, for a number of simulated seconds and with
 // the usual checks. Its speed measures the cost of an idle cluster.
 func Idle(seconds uint64) Result {
-	var w Simulation
+	var sim Simulation
 	o := idleOptions()
-	w.Reset(&o, decisions.Random(1))
-	w.idle(seconds * 1000 * options.Millisecond)
-	r := w.result()
+	sim.Reset(&o, decisions.Random(1))
+	sim.idle(seconds * 1000 * options.Millisecond)
+	r := sim.result()
 	r.Options = o.Released()
 	return r
 }

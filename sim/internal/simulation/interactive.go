@@ -25,12 +25,12 @@ type InteractiveRun struct {
 func Play(seed uint64, options options.Options, emit func(*trace.Event)) *InteractiveRun {
 	options.Interactive = true
 	s := &InteractiveRun{seed: seed, options: options}
-	w := &s.Simulation
-	w.Emit = emit
-	t := decisions.Random(seed)
-	t.Record = true
-	w.Reset(&options, t)
-	w.begin()
+	sim := &s.Simulation
+	sim.Emit = emit
+	source := decisions.Random(seed)
+	source.Record = true
+	sim.Reset(&options, source)
+	sim.begin()
 	return s
 }
 
@@ -51,13 +51,13 @@ func (r *InteractiveRun) Wait() { r.choose(waitMove) }
 
 // choose has a move come next; the first choices drawn in it are these.
 func (r *InteractiveRun) choose(choices ...uint64) {
-	w := &r.Simulation
-	if w.Failure != nil {
+	sim := &r.Simulation
+	if sim.Failure != nil {
 		return
 	}
-	w.Decisions.Overrides = choices
-	w.nextMove()
-	w.Decisions.Overrides = nil
+	sim.Decisions.Overrides = choices
+	sim.nextMove()
+	sim.Decisions.Overrides = nil
 }
 
 // Do makes a move at a true time, which can't be after the next event. The choices are what
@@ -89,15 +89,18 @@ func (r *InteractiveRun) Do(at uint64, name string, choices ...uint64) error {
 // Result returns the result that the session would have if it ended now. The session can
 // continue.
 func (r *InteractiveRun) Result() Result {
-	w := &r.Simulation
-	tape, hash := w.Decisions, w.Hash
-	if w.Failure == nil {
-		w.Decisions.Overrides = []uint64{endMove}
-		w.nextMove()
+	sim := &r.Simulation
+	source := sim.Decisions
+	hash := sim.Hash
+	if sim.Failure == nil {
+		sim.Decisions.Overrides = []uint64{endMove}
+		sim.nextMove()
 	}
-	result := w.result()
-	w.Decisions, w.Hash = tape, hash
-	result.Seed, result.Options = r.seed, r.options.Released()
+	result := sim.result()
+	sim.Decisions = source
+	sim.Hash = hash
+	result.Seed = r.seed
+	result.Options = r.options.Released()
 	return result
 }
 
@@ -118,10 +121,10 @@ type InFlightMessage struct {
 // InFlight appends the messages in flight, once for each duplicate. It omits those that wait at a
 // paused server.
 func (r *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
-	w := &r.Simulation
-	for i := range w.Queue.Heap {
-		if e := &w.Queue.Heap[i]; e.Kind == events.Deliver && e.At < events.Never {
-			list = append(list, InFlightMessage{w.Network.Packets.All[uint32(e.Value)].Number, e.At})
+	sim := &r.Simulation
+	for i := range sim.Queue.Heap {
+		if e := &sim.Queue.Heap[i]; e.Kind == events.Deliver && e.At < events.Never {
+			list = append(list, InFlightMessage{sim.Network.Packets.All[uint32(e.Value)].Number, e.At})
 		}
 	}
 	return list
@@ -129,12 +132,12 @@ func (r *InteractiveRun) InFlight(list []InFlightMessage) []InFlightMessage {
 
 // ElectionDeadline returns a server's election deadline in nanoseconds of true time, or 0 if it has none.
 func (r *InteractiveRun) ElectionDeadline(server int) uint64 {
-	one := r.Simulation.Servers[server-1]
-	if !one.Up || one.LastState.Role == raft.Leader {
+	s := r.Simulation.Servers[server-1]
+	if !s.Up || s.LastState.Role == raft.Leader {
 		return 0
 	}
-	if deadline := one.Driver.Deadline(); deadline != 1<<64-1 {
-		return one.Clock.TrueTime(deadline)
+	if deadline := s.Driver.Deadline(); deadline != 1<<64-1 {
+		return s.Clock.TrueTime(deadline)
 	}
 	return 0
 }

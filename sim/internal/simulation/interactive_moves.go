@@ -145,7 +145,8 @@ func (s *Simulation) playResume() {
 		server.Resume()
 		if s.Emit != nil {
 			e := s.Event(trace.Fault, &server.Process)
-			e.Text, e.Until = "resumes", s.Now
+			e.Text = "resumes"
+			e.Until = s.Now
 			s.Emit(&e)
 		}
 	}
@@ -168,7 +169,8 @@ func (s *Simulation) playReleaseDisk() {
 
 // playClockSkew has a clock run as fast or as slowly as clocks may.
 func (s *Simulation) playClockSkew() {
-	server, bound := s.AnyServer(), s.ClockError()
+	server := s.AnyServer()
+	bound := s.ClockError()
 	rate := [...]int64{0, bound, -bound}[s.Decisions.Draw(3)]
 	server.SetClockRate(rate)
 	s.Tracef(&server.Process, "has a clock that is %+d %% fast", rate*100/decisions.Million)
@@ -186,13 +188,15 @@ func (s *Simulation) playIsolate() {
 }
 
 func (s *Simulation) playCut() {
-	from, to := s.AnyServer(), s.AnyServer()
+	from := s.AnyServer()
+	to := s.AnyServer()
 	s.Cut(from, to)
 	s.traceLinks("server %d no longer hears server %d", to.ID, from.ID)
 }
 
 func (s *Simulation) playReconnect() {
-	from, to := s.AnyServer(), s.AnyServer()
+	from := s.AnyServer()
+	to := s.AnyServer()
 	s.Network.Links[from.Slot][to.Slot].Cut = false
 	s.traceLinks("server %d hears server %d again", to.ID, from.ID)
 }

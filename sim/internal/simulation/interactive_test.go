@@ -13,11 +13,21 @@ import (
 // playable are options in which nothing happens but what the player does.
 func playable() options.Options {
 	o := options.ForScenarios(options.QueueStore)
-	o.Nodes, o.Spares = 3, 2
-	o.Clients, o.Sessions, o.RequestTimeout, o.ClientEvery, o.BatchMax, o.CommandMax = 4, 8, o.ElectionTimeout, o.ElectionTimeout/4, 1, 8
-	o.FaultEvery, o.FaultLength, o.OperatorEvery = 1<<50, o.ElectionTimeout, 1<<50
+	o.Nodes = 3
+	o.Spares = 2
+	o.Clients = 4
+	o.Sessions = 8
+	o.RequestTimeout = o.ElectionTimeout
+	o.ClientEvery = o.ElectionTimeout / 4
+	o.BatchMax = 1
+	o.CommandMax = 8
+	o.FaultEvery = 1 << 50
+	o.FaultLength = o.ElectionTimeout
+	o.OperatorEvery = 1 << 50
 	o.ClockErrorPPM = 100_000
-	o.CheckHistories, o.ScanStores, o.Spec = true, true, true
+	o.CheckHistories = true
+	o.ScanStores = true
+	o.Spec = true
 	return o
 }
 
@@ -35,7 +45,8 @@ func TestAReplayOfASessionHasTheSameHash(t *testing.T) {
 				continue
 			}
 			move := moves[player.Between(firstPlayerMove, uint64(len(moves))-1)]
-			at, what := s.Now()+player.Draw(s.Due()-s.Now()+1), player.Draw(5)
+			at := s.Now() + player.Draw(s.Due()-s.Now()+1)
+			what := player.Draw(5)
 			if flights := s.InFlight(nil); len(flights) > 0 && slices.Contains([]string{"lose", "delay", "repeat"}, move.name) {
 				what = flights[player.Draw(uint64(len(flights)))].Number
 			}
@@ -56,7 +67,8 @@ func TestAReplayOfASessionHasTheSameHash(t *testing.T) {
 			t.Fatal(err)
 		}
 		if r := s.Result(); replayed.Hash != r.Hash || replayed.Events != r.Events || r.Hash != tape.Hash {
-			t.Errorf("seed %d: hash %016x after %d events, replayed %016x after %d", seed, r.Hash, r.Events, replayed.Hash, replayed.Events)
+			t.Errorf("seed %d: hash %016x after %d events, replayed %016x after %d",
+				seed, r.Hash, r.Events, replayed.Hash, replayed.Events)
 		}
 	}
 }
@@ -67,13 +79,13 @@ func TestARuleThatBreaksWhereAReplayIsToEndIsBroken(t *testing.T) {
 		s.Wait()
 	}
 	const last = 200
-	w := &Simulation{halt: &stopReplay{ReplayOptions: ReplayOptions{UntilEvent: last}}}
-	w.Emit = func(e *trace.Event) {
+	sim := &Simulation{halt: &stopReplay{ReplayOptions: ReplayOptions{UntilEvent: last}}}
+	sim.Emit = func(e *trace.Event) {
 		if e.Step == last {
-			w.Fail("planted", "so that there is something to find")
+			sim.Fail("planted", "so that there is something to find")
 		}
 	}
-	if r := w.Run(s.seed, &s.options, decisions.Recorded(s.Tape().Choices)); r.Failure == nil || r.Failure.Rule != "planted" {
+	if r := sim.Run(s.seed, &s.options, decisions.Recorded(s.Tape().Choices)); r.Failure == nil || r.Failure.Rule != "planted" {
 		t.Errorf("after %d events the replay came to %+v", r.Events, r.Failure)
 	}
 }

@@ -32,8 +32,8 @@ func (s *Simulation) checkLiveness() {
 		s.faults.CorruptCompacted()
 	}
 	if s.Decisions.Chance(s.Options.HealQuorumOnly) {
-		if inside := s.chooseSurvivors(); inside != 0 {
-			s.expectQuorumRecovers(inside)
+		if survivors := s.chooseSurvivors(); survivors != 0 {
+			s.expectQuorumRecovers(survivors)
 			return
 		}
 		s.Coverage[coverage.NoSurvivingQuorum]++
@@ -73,14 +73,16 @@ func (s *Simulation) endFaults() {
 		if server := s.Servers[i]; s.Survives(server) {
 			s.healServer(server)
 		} else {
-			server.Lag, server.CrashAfter = 0, -1
+			server.Lag = 0
+			server.CrashAfter = -1
 		}
 	}
 }
 
 func (s *Simulation) healServer(server *cluster.Server) {
 	defer s.RecoverPanic()
-	server.Lag, server.CrashAfter = 0, -1
+	server.Lag = 0
+	server.CrashAfter = -1
 	server.Disk.EndFaults()
 	server.PausedUntil = min(server.PausedUntil, s.Now+s.Options.ElectionTimeout)
 	server.Clock.Since = min(server.Clock.Since, max(server.PausedUntil, s.Now))
@@ -139,7 +141,8 @@ func (s *Simulation) expectMembership() {
 	s.Evaluated[rules.AtMembershipAwaited]++
 	if !s.await(membershipBound, func() bool {
 		server := s.EstablishedLeader()
-		return server != nil && !s.Unreplaced && server.IsVoter() && server.LastState.Configuration.Outgoing == 0 && server.LastState.Configured <= server.LastState.Commit &&
+		return server != nil && !s.Unreplaced && server.IsVoter() && server.LastState.Configuration.Outgoing == 0 &&
+			server.LastState.Configured <= server.LastState.Commit &&
 			(server.LastState.Configuration.Learners == 0 || len(membership.Voters(&server.LastState.Configuration)) >= 3)
 	}) {
 		s.Fail("liveness-membership", "%d election timeouts after all was healed the membership has not settled (%s)",
@@ -221,13 +224,15 @@ func (s *Simulation) converged() bool {
 	if leader == nil || leader.LastState.Commit != leader.LastState.Last {
 		return false
 	}
-	c := &leader.LastState.Configuration
-	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
-		server := s.Find(c.Members[membership.FirstSlot(rest)].ID)
-		if server != nil && (!s.Survives(server) || server.Member != c.Members[membership.FirstSlot(rest)] && s.Surviving != 0) {
+	config := &leader.LastState.Configuration
+	for rest := config.AllMembers(); rest != 0; rest &= rest - 1 {
+		server := s.Find(config.Members[membership.FirstSlot(rest)].ID)
+		if server != nil &&
+			(!s.Survives(server) || (server.Member != config.Members[membership.FirstSlot(rest)] && s.Surviving != 0)) {
 			continue
 		}
-		if server == nil || !server.Up || server.LastState.Term != leader.LastState.Term || server.LastState.Commit != leader.LastState.Commit ||
+		if server == nil || !server.Up || server.LastState.Term != leader.LastState.Term ||
+			server.LastState.Commit != leader.LastState.Commit ||
 			server.LastState.Last != leader.LastState.Last || server.Machine.Index != leader.LastState.Commit ||
 			server.Machine.Result() != leader.Machine.Result() {
 			return false
@@ -240,7 +245,8 @@ func (s *Simulation) converged() bool {
 // and writes have completed.
 func (s *Simulation) expectStableLeader() {
 	s.Until(max(s.Now, s.Options.FaultPhase+4*s.Options.FaultLength))
-	leader, term := s.EstablishedLeader(), s.highestTerm()
+	leader := s.EstablishedLeader()
+	term := s.highestTerm()
 	if leader == nil {
 		s.Fail("stability", "the leader was lost although all is well (%s)", s.status())
 		return
@@ -252,7 +258,8 @@ func (s *Simulation) expectStableLeader() {
 // isolateFollower cuts a voter off for several election timeouts. When it comes
 // back it must not disturb the cluster (PreVote, §9.6).
 func (s *Simulation) isolateFollower() {
-	leader, term := s.EstablishedLeader(), s.highestTerm()
+	leader := s.EstablishedLeader()
+	term := s.highestTerm()
 	follower := s.SpareFollower(leader)
 	if follower == nil {
 		return
@@ -275,7 +282,8 @@ func (s *Simulation) isolateFollower() {
 // proposals, so that its log stays as good as any. It will campaign; but the
 // others hear the leader and must not help (leader stickiness, §4.2.3).
 func (s *Simulation) cutLeaderToFollower() {
-	leader, term := s.EstablishedLeader(), s.highestTerm()
+	leader := s.EstablishedLeader()
+	term := s.highestTerm()
 	follower := s.SpareFollower(leader)
 	if follower == nil {
 		return
@@ -333,9 +341,9 @@ func (s *Simulation) highestTerm() raft.Term {
 	if s.Leader == nil {
 		return 0
 	}
-	c := &s.Leader.LastState.Configuration
-	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
-		if server := s.Find(c.Members[membership.FirstSlot(rest)].ID); server != nil && server.Up && s.Survives(server) {
+	config := &s.Leader.LastState.Configuration
+	for rest := config.AllMembers(); rest != 0; rest &= rest - 1 {
+		if server := s.Find(config.Members[membership.FirstSlot(rest)].ID); server != nil && server.Up && s.Survives(server) {
 			highest = max(highest, server.LastState.Term)
 		}
 	}

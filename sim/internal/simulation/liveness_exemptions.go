@@ -38,10 +38,10 @@ func (s *Simulation) logsFull() bool {
 	if s.Leader == nil {
 		return false
 	}
-	c := &s.Leader.LastState.Configuration
-	all := s.VotersOf(c, s.Survives)
-	able := s.VotersOf(c, func(server *cluster.Server) bool { return s.Survives(server) && !s.logIsFull(server) })
-	return able != all && !membership.IsQuorum(able, c)
+	config := &s.Leader.LastState.Configuration
+	all := s.VotersOf(config, s.Survives)
+	able := s.VotersOf(config, func(server *cluster.Server) bool { return s.Survives(server) && !s.logIsFull(server) })
+	return able != all && !membership.IsQuorum(able, config)
 }
 
 // logIsFull reports whether a server's log is full to the last entry, reserve and all, with
@@ -50,8 +50,11 @@ func (s *Simulation) logsFull() bool {
 // may also be full of entries that it committed without telling them.
 func (s *Simulation) logIsFull(server *cluster.Server) bool {
 	log := &server.Disk.WrittenLog
-	full := server.Up && server.Disk.Room().Entries == 0 && log.Base == server.LastState.Commit && server.LastState.Commit < log.Last
-	return full && (s.countNonCommands(server) >= min(options.ReserveMin, s.Options.Reserve) || s.Unreplaced || s.DamagedServers() > 0 || s.Coverage[coverage.SurvivingQuorums] > 0)
+	full := server.Up && server.Disk.Room().Entries == 0 && log.Base == server.LastState.Commit &&
+		server.LastState.Commit < log.Last
+	return full &&
+		(s.countNonCommands(server) >= min(options.ReserveMin, s.Options.Reserve) || s.Unreplaced ||
+			s.DamagedServers() > 0 || s.Coverage[coverage.SurvivingQuorums] > 0)
 }
 
 // countNonCommands counts the entries in a log that are not commands.
@@ -102,9 +105,11 @@ func (s *Simulation) lostForGood(server *cluster.Server) bool {
 
 // electable reports whether a quorum of a server's configuration could vote for it.
 func (s *Simulation) electable(server *cluster.Server) bool {
-	c := &server.LastState.Configuration
-	return membership.IsQuorum(s.VotersOf(c, func(other *cluster.Server) bool {
-		mine, its := server.LastTerm(), other.LastTerm()
-		return other.Up && s.Survives(other) && (mine > its || mine == its && server.Disk.WrittenLog.Last >= other.Disk.WrittenLog.Last)
-	}), c)
+	config := &server.LastState.Configuration
+	return membership.IsQuorum(s.VotersOf(config, func(other *cluster.Server) bool {
+		mine := server.LastTerm()
+		theirs := other.LastTerm()
+		return other.Up && s.Survives(other) &&
+			(mine > theirs || (mine == theirs && server.Disk.WrittenLog.Last >= other.Disk.WrittenLog.Last))
+	}), config)
 }

@@ -14,54 +14,57 @@ import (
 )
 
 func TestACoreIsAQuorumOfEveryConfigurationThatItGoesBy(t *testing.T) {
-	w, leader, follower := steady(t)
+	sim, leader, follower := steady(t)
 	for range 20 {
-		if c := w.chooseSurvivors(); bits.OnesCount16(uint16(c)) < 2 {
+		if c := sim.chooseSurvivors(); bits.OnesCount16(uint16(c)) < 2 {
 			t.Errorf("of three servers the core is %b", c)
 		}
 	}
 	leader.LastState.Configuration.Outgoing = 1<<leader.Slot | 1<<5 | 1<<6 // two of them are unknown
-	if c := w.chooseSurvivors(); c != 0 {
+	if c := sim.chooseSurvivors(); c != 0 {
 		t.Errorf("the core is %b although most of the outgoing voters are outside", c)
 	}
 	leader.LastState.Configuration.Outgoing = 0
 	follower.Disk.LostBodies = append(follower.Disk.LostBodies, 1)
-	if c := w.chooseSurvivors(); c.Has(follower) {
+	if c := sim.chooseSurvivors(); c.Has(follower) {
 		t.Errorf("the core is %b although server %d has lost a body", c, follower.ID)
 	}
 }
 
 func TestAServerWithoutAConfigurationIsNoQuorum(t *testing.T) {
-	w, leader, _ := steady(t)
+	sim, leader, _ := steady(t)
 	leader.LastState.Configuration = raft.Configuration{}
-	if w.IsSurvivingQuorum(1 << leader.Slot) {
+	if sim.IsSurvivingQuorum(1 << leader.Slot) {
 		t.Error("a server that knows no configuration decides alone")
 	}
 }
 
 func TestABrokenServerStaysAsItIs(t *testing.T) {
 	for kind := range uint64(hungForGood) { // a store of blocks can't hang
-		w, outside, _ := steady(t)
-		w.Surviving = (1<<w.Count - 1) &^ (1 << outside.Slot)
-		w.Decisions = decisions.Recorded([]uint64{kind})
-		w.Healed = true
-		w.breakForGood(outside)
-		w.pass(5)
-		in, out := 0, 0 // servers of the core that can talk to it, and to which it can
-		for slot := range w.Count {
-			if w.Surviving>>slot&1 != 0 && !w.Network.Links[slot][outside.Slot].Cut {
+		sim, outside, _ := steady(t)
+		sim.Surviving = (1<<sim.Count - 1) &^ (1 << outside.Slot)
+		sim.Decisions = decisions.Recorded([]uint64{kind})
+		sim.Healed = true
+		sim.breakForGood(outside)
+		sim.pass(5)
+		in := 0
+		out := 0 // servers of the core that can talk to it, and to which it can
+		for slot := range sim.Count {
+			if sim.Surviving>>slot&1 != 0 && !sim.Network.Links[slot][outside.Slot].Cut {
 				in++
 			}
-			if w.Surviving>>slot&1 != 0 && !w.Network.Links[outside.Slot][slot].Cut {
+			if sim.Surviving>>slot&1 != 0 && !sim.Network.Links[outside.Slot][slot].Cut {
 				out++
 			}
 		}
-		hears, talks := kind == sendsNothingForGood || kind == goneForGood, kind == receivesNothingForGood || kind == goneForGood
-		if (in == 2) != hears || (out == 2) != talks || outside.Up == (kind == goneForGood) || (outside.PausedUntil == events.Never) != (kind == pausedForGood) {
+		hears := kind == sendsNothingForGood || kind == goneForGood
+		talks := kind == receivesNothingForGood || kind == goneForGood
+		if (in == 2) != hears || (out == 2) != talks || outside.Up == (kind == goneForGood) ||
+			(outside.PausedUntil == events.Never) != (kind == pausedForGood) {
 			t.Errorf("broken by %d: it is up: %v, %d can talk to it, it can talk to %d, it is paused until %d",
 				kind, outside.Up, in, out, outside.PausedUntil)
 		}
-		if leader := w.EstablishedLeader(); leader == nil || leader == outside {
+		if leader := sim.EstablishedLeader(); leader == nil || leader == outside {
 			t.Errorf("broken by %d: the others have no leader", kind)
 		}
 	}
@@ -72,14 +75,16 @@ func TestASurvivingQuorumRecoversAlone(t *testing.T) {
 	for seed := uint64(1); seed <= 30; seed++ {
 		options := options.FromSeed(seed, 0)
 		options.HealQuorumOnly = decisions.Million
-		var w Simulation
-		r := w.Run(seed, &options, decisions.Random(seed))
+		var sim Simulation
+		r := sim.Run(seed, &options, decisions.Random(seed))
 		if r.Failure != nil {
 			t.Errorf("seed %d breaks %s: %s", seed, r.Failure.Rule, r.Failure.What)
 		}
-		for _, s := range w.Servers[:w.Count] {
-			if leads := w.EstablishedLeader(); w.Surviving != 0 && leads != nil && s.Up && w.Survives(s) && s.IsVoter() && s.LastState.Term != leads.LastState.Term {
-				t.Errorf("seed %d: server %d of the core is in term %d at the end, its leader in term %d", seed, s.ID, s.LastState.Term, leads.LastState.Term)
+		for _, s := range sim.Servers[:sim.Count] {
+			if leads := sim.EstablishedLeader(); sim.Surviving != 0 && leads != nil && s.Up && sim.Survives(s) &&
+				s.IsVoter() && s.LastState.Term != leads.LastState.Term {
+				t.Errorf("seed %d: server %d of the core is in term %d at the end, its leader in term %d",
+					seed, s.ID, s.LastState.Term, leads.LastState.Term)
 			}
 		}
 	}
@@ -109,20 +114,23 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 	ahead := func(s *cluster.Server) { s.Disk.WrittenLog.Put(referencelog.Entry{Term: s.LastTerm() + 1, Hash: 1}) }
 	for _, c := range []struct {
 		name    string
-		happen  func(w *Simulation, leader, follower, other *cluster.Server)
+		happen  func(sim *Simulation, leader, follower, other *cluster.Server)
 		excuse  int
 		excused bool
 	}{
 		{"nothing", func(_ *Simulation, _, _, _ *cluster.Server) {}, 0, false},
 		{"one full log of three", func(_ *Simulation, _, follower, _ *cluster.Server) { fillReserve(follower) }, 0, false},
-		{"two full logs of three", func(_ *Simulation, _, follower, other *cluster.Server) { fillReserve(follower); fillReserve(other) }, coverage.ExemptFullLogs, true},
+		{"two full logs of three", func(_ *Simulation, _, follower, other *cluster.Server) {
+			fillReserve(follower)
+			fillReserve(other)
+		}, coverage.ExemptFullLogs, true},
 		{"two logs full of commands", func(_ *Simulation, _, follower, other *cluster.Server) {
 			fillWithCommands(follower)
 			fillWithCommands(other)
 		}, 0, false},
-		{"one full log, and another server outside", func(w *Simulation, _, follower, other *cluster.Server) {
+		{"one full log, and another server outside", func(sim *Simulation, _, follower, other *cluster.Server) {
 			fillReserve(follower)
-			w.Surviving = (1<<w.Count - 1) &^ (1 << other.Slot)
+			sim.Surviving = (1<<sim.Count - 1) &^ (1 << other.Slot)
 		}, coverage.ExemptFullLogs, true},
 		{"full logs of what is committed", func(_ *Simulation, _, follower, other *cluster.Server) {
 			for _, s := range []*cluster.Server{follower, other} {
@@ -130,7 +138,10 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 				s.LastState.Commit = s.Disk.WrittenLog.Last
 			}
 		}, 0, false},
-		{"a lost body that others have", func(_ *Simulation, _, follower, other *cluster.Server) { loseLastBody(follower); loseLastBody(other) }, 0, false},
+		{"a lost body that others have", func(_ *Simulation, _, follower, other *cluster.Server) {
+			loseLastBody(follower)
+			loseLastBody(other)
+		}, 0, false},
 		{"a lost body that no peer has, on the only server that is ahead", func(_ *Simulation, _, follower, _ *cluster.Server) {
 			ahead(follower)
 			loseLastBody(follower)
@@ -146,23 +157,25 @@ func TestNoExcuseIsGivenLightly(t *testing.T) {
 			loseLastBody(follower)
 			ahead(other)
 		}, 0, false},
-		{"a core that decides", func(w *Simulation, leader, follower, _ *cluster.Server) {
-			w.Surviving = 1<<leader.Slot | 1<<follower.Slot
+		{"a core that decides", func(sim *Simulation, leader, follower, _ *cluster.Server) {
+			sim.Surviving = 1<<leader.Slot | 1<<follower.Slot
 		}, 0, false},
-		{"survivors that receive a configuration of which they are no quorum", func(w *Simulation, leader, follower, other *cluster.Server) {
-			w.Surviving = 1<<leader.Slot | 1<<follower.Slot
-			c := &follower.LastState.Configuration
-			c.Outgoing, c.Voters = c.Voters, c.Find(other.Member)|c.Find(follower.Member)
+		{"survivors that receive a configuration of which they are no quorum", func(sim *Simulation, leader, follower, other *cluster.Server) {
+			sim.Surviving = 1<<leader.Slot | 1<<follower.Slot
+			config := &follower.LastState.Configuration
+			config.Outgoing = config.Voters
+			config.Voters = config.Find(other.Member) | config.Find(follower.Member)
 		}, coverage.ExemptQuorumReplaced, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w, leader, follower := steady(t)
-			w.Workload.Quiet = true
-			w.pass(2)
-			other := w.Servers[3-leader.Slot-follower.Slot]
-			c.happen(w, leader, follower, other)
-			if w.isExemptFromLiveness() != c.excused || c.excused && w.Coverage[c.excuse] != 1 {
-				t.Errorf("excused: %v, by %d full logs and %d stalemates", !c.excused, w.Coverage[coverage.ExemptFullLogs], w.Coverage[coverage.ExemptNoneElectable])
+			sim, leader, follower := steady(t)
+			sim.Workload.Quiet = true
+			sim.pass(2)
+			other := sim.Servers[3-leader.Slot-follower.Slot]
+			c.happen(sim, leader, follower, other)
+			if sim.isExemptFromLiveness() != c.excused || (c.excused && sim.Coverage[c.excuse] != 1) {
+				t.Errorf("excused: %v, by %d full logs and %d stalemates",
+					!c.excused, sim.Coverage[coverage.ExemptFullLogs], sim.Coverage[coverage.ExemptNoneElectable])
 			}
 		})
 	}

@@ -19,8 +19,11 @@ import (
 // caches, so that bodies are read from disks that have nothing wrong yet.
 func logOptions() options.Options {
 	o := calmOptions()
-	o.Store, o.Reserve, o.LogCacheBytes = options.LogStore, 16, 1
-	o.DiskDelayMin, o.DiskDelayMax = options.Millisecond, 10*options.Millisecond
+	o.Store = options.LogStore
+	o.Reserve = 16
+	o.LogCacheBytes = 1
+	o.DiskDelayMin = options.Millisecond
+	o.DiskDelayMax = 10 * options.Millisecond
 	o.FaultPhase *= 2
 	o.Crashes = 1
 	return o
@@ -39,13 +42,22 @@ var diskSwitches = []faultSwitch{
 	{"misdirected writes", func(o *options.Options) { o.MisdirectedWrites = 3 }, coverage.MisdirectedWrites},
 	{"lost writes", func(o *options.Options) { o.MisdirectedWrites = 3 }, coverage.LostWrites},
 	{"rot", func(o *options.Options) { o.EntryCorruptions = 3 }, coverage.CorruptEntries},
-	{"stale reads", func(o *options.Options) { o.EntryCorruptions, o.TransientCorruption = 3, 1 }, coverage.TransientCorruptions},
+	{"stale reads", func(o *options.Options) {
+		o.EntryCorruptions = 3
+		o.TransientCorruption = 1
+	}, coverage.TransientCorruptions},
 	{"rotten headers", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptHeaders},
 	{"rotten markers", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptIdentityFiles},
 	{"rotten unused space", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.CorruptUnusedSpace},
 	{"headers lost in both copies", func(o *options.Options) { o.MetadataCorruptions = 3 }, coverage.LostHeaders},
-	{"rotten snapshots", func(o *options.Options) { o.MetadataCorruptions, o.Compactions = 3, 1 }, coverage.CorruptSnapshots},
-	{"refused stores", func(o *options.Options) { o.MetadataCorruptions, o.Crashes = 3, 3 }, coverage.RefusedStores},
+	{"rotten snapshots", func(o *options.Options) {
+		o.MetadataCorruptions = 3
+		o.Compactions = 1
+	}, coverage.CorruptSnapshots},
+	{"refused stores", func(o *options.Options) {
+		o.MetadataCorruptions = 3
+		o.Crashes = 3
+	}, coverage.RefusedStores},
 }
 
 func TestEveryFaultOfALogsDiskCanBeSwitchedOnByItselfAndIsSurvived(t *testing.T) {
@@ -55,7 +67,10 @@ func TestEveryFaultOfALogsDiskCanBeSwitchedOnByItselfAndIsSurvived(t *testing.T)
 
 func TestADiskFailureIsTracedWhereItHappens(t *testing.T) {
 	options := logOptions()
-	options.Crashes, options.FailedSyncs, options.FailedWrites, options.MisdirectedWrites = 0, 1, 1, 1
+	options.Crashes = 0
+	options.FailedSyncs = 1
+	options.FailedWrites = 1
+	options.MisdirectedWrites = 1
 	told := uint64(0)
 	result := Trace(1, options, func(e *trace.Event) {
 		if e.Kind == trace.Fault && e.Server != 0 && strings.HasPrefix(e.Text, "has a disk that") {
@@ -64,7 +79,8 @@ func TestADiskFailureIsTracedWhereItHappens(t *testing.T) {
 	})
 	c := &result.Coverage
 	if failed := c[coverage.FailedSyncs] + c[coverage.FailedWrites]; failed == 0 || told < failed {
-		t.Errorf("%d syncs and %d other operations have failed, and %d were told of", c[coverage.FailedSyncs], c[coverage.FailedWrites], told)
+		t.Errorf("%d syncs and %d other operations have failed, and %d were told of",
+			c[coverage.FailedSyncs], c[coverage.FailedWrites], told)
 	}
 }
 
@@ -72,8 +88,13 @@ func TestBeyondTheDamageLimitsNodesRefuseRatherThanLie(t *testing.T) {
 	refused := uint64(0)
 	for seed := uint64(1); seed <= 30; seed++ {
 		options := logOptions()
-		options.UnsurvivableDamage, options.Spec = true, true
-		options.EntryCorruptions, options.MetadataCorruptions, options.MisdirectedWrites, options.Crashes, options.Compactions = 9, 9, 3, 9, 1
+		options.UnsurvivableDamage = true
+		options.Spec = true
+		options.EntryCorruptions = 9
+		options.MetadataCorruptions = 9
+		options.MisdirectedWrites = 3
+		options.Crashes = 9
+		options.Compactions = 1
 		result := Run(seed, options)
 		if result.Failure != nil {
 			t.Errorf("seed %d breaks %s: %s", seed, result.Failure.Rule, result.Failure.What)
@@ -86,7 +107,8 @@ func TestBeyondTheDamageLimitsNodesRefuseRatherThanLie(t *testing.T) {
 }
 
 func TestASeedInAboutThreeRunsOnTheLogEngineAndAFewGoBeyondTheDamageLimits(t *testing.T) {
-	logs, beyond := 0, 0
+	logs := 0
+	beyond := 0
 	for seed := uint64(1); seed <= 3000; seed++ {
 		o := options.FromSeed(seed, 0)
 		if o.Store == options.LogStore {
@@ -102,39 +124,40 @@ func TestASeedInAboutThreeRunsOnTheLogEngineAndAFewGoBeyondTheDamageLimits(t *te
 }
 
 // logCluster is a calm cluster on the log engine, some of whose log is durable.
-func logCluster(t *testing.T) (w *Simulation, follower *cluster.Server) {
+func logCluster(t *testing.T) (sim *Simulation, follower *cluster.Server) {
 	t.Helper()
 	options := logOptions()
 	options.Crashes = 0
-	w = &Simulation{}
-	w.Reset(&options, decisions.Random(1))
-	w.begin()
-	w.Until(options.FaultPhase)
-	leader := w.EstablishedLeader()
-	if w.Failure != nil || leader == nil || w.Invariants.CommitIndex() < 20 {
-		t.Fatalf("the cluster is not steady: %v", w.Failure)
+	sim = &Simulation{}
+	sim.Reset(&options, decisions.Random(1))
+	sim.begin()
+	sim.Until(options.FaultPhase)
+	leader := sim.EstablishedLeader()
+	if sim.Failure != nil || leader == nil || sim.Invariants.CommitIndex() < 20 {
+		t.Fatalf("the cluster is not steady: %v", sim.Failure)
 	}
-	return w, w.Servers[(leader.Slot+1)%3]
+	return sim, sim.Servers[(leader.Slot+1)%3]
 }
 
 func TestAClusterWhoseDisksAreAllFullContinuesOnceThereIsSpace(t *testing.T) {
-	w, _ := logCluster(t)
+	sim, _ := logCluster(t)
 	limit := func(space func(l *storage.LogStore) uint64) {
-		for _, s := range w.Servers[:w.Count] {
+		for _, s := range sim.Servers[:sim.Count] {
 			s.Disk.Wal.Device.Limit(space(s.Disk.Wal))
 		}
 	}
 	limit(func(l *storage.LogStore) uint64 { return l.Device.Used() })
-	w.Until(w.Now + 30*w.Options.ElectionTimeout)
-	w.Servers[0].EndProcess() // it is as badly off when it comes back
-	w.Servers[0].Disk.Crash()
-	w.Servers[0].Start()
-	w.Until(w.Now + 30*w.Options.ElectionTimeout)
-	full := w.Invariants.CommitIndex()
+	sim.Until(sim.Now + 30*sim.Options.ElectionTimeout)
+	sim.Servers[0].EndProcess() // it is as badly off when it comes back
+	sim.Servers[0].Disk.Crash()
+	sim.Servers[0].Start()
+	sim.Until(sim.Now + 30*sim.Options.ElectionTimeout)
+	full := sim.Invariants.CommitIndex()
 	limit(func(*storage.LogStore) uint64 { return 0 })
-	w.Until(w.Now + 30*w.Options.ElectionTimeout)
-	if w.Failure != nil || w.Invariants.CommitIndex() < full+10 {
-		t.Errorf("%d entries were committed until the disks had space again, and %d in all: %v", full, w.Invariants.CommitIndex(), w.Failure)
+	sim.Until(sim.Now + 30*sim.Options.ElectionTimeout)
+	if sim.Failure != nil || sim.Invariants.CommitIndex() < full+10 {
+		t.Errorf("%d entries were committed until the disks had space again, and %d in all: %v",
+			full, sim.Invariants.CommitIndex(), sim.Failure)
 	}
 }
 
@@ -154,13 +177,13 @@ func TestTheOraclesNoticeAStoreThatIsNotWhatItSaid(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, s := logCluster(t)
+			sim, s := logCluster(t)
 			s.EndProcess()
 			lie(s)
 			s.Disk.Crash()
 			s.Start()
-			if w.Failure == nil || w.Failure.Rule != "store" {
-				t.Errorf("the failure is %+v", w.Failure)
+			if sim.Failure == nil || sim.Failure.Rule != "store" {
+				t.Errorf("the failure is %+v", sim.Failure)
 			}
 		})
 	}
@@ -169,18 +192,18 @@ func TestTheOraclesNoticeAStoreThatIsNotWhatItSaid(t *testing.T) {
 // Damage limit 5: damage to the last batch looks like a torn write.
 func TestTheDamageLimitsSpareTheLastBatchThatIsKnownToBeDurable(t *testing.T) {
 	_, s := logCluster(t)
-	l := s.Disk.Wal
-	last := l.Layout.Last()
-	if last == nil || len(l.Layout.Proven()) < 5 {
-		t.Fatalf("%d batches are known", len(l.Layout.Batches))
+	store := s.Disk.Wal
+	last := store.Layout.Last()
+	if last == nil || len(store.Layout.Proven()) < 5 {
+		t.Fatalf("%d batches are known", len(store.Layout.Batches))
 	}
-	if l.Layout.Proves(last.File, last.Offset) {
+	if store.Layout.Proves(last.File, last.Offset) {
 		t.Error("the last batch may be damaged")
 	}
 	for index := s.Disk.DurableLog.Base + 1; index <= s.Disk.DurableLog.Last; index++ {
 		before := len(s.Disk.LostBodies)
-		file, offset, _, _ := l.Log.Body(index)
-		if l.CorruptBody(index, func(raft.Index) bool { return true }) && !l.Layout.Proves(file, offset) {
+		file, offset, _, _ := store.Log.Body(index)
+		if store.CorruptBody(index, func(raft.Index) bool { return true }) && !store.Layout.Proves(file, offset) {
 			t.Errorf("entry %d stands in the last batch, or after it, and was damaged", index)
 		}
 		if len(s.Disk.LostBodies) > before {
@@ -192,45 +215,47 @@ func TestTheDamageLimitsSpareTheLastBatchThatIsKnownToBeDurable(t *testing.T) {
 // A log numbers its operations anew whenever it is opened.
 func TestOperationsOfOneLifeAreNotTakenForThoseOfAnother(t *testing.T) {
 	_, s := logCluster(t)
-	l := s.Disk.Wal
-	before := l.Layout.Syncing
+	store := s.Disk.Wal
+	before := store.Layout.Syncing
 	s.EndProcess()
 	s.Disk.Crash()
-	if submitted := uint64(len(l.Device.Waiting())); before <= submitted || l.Layout.Syncing > submitted {
-		t.Errorf("operation %d of the new life, which has come to %d, is taken for the sync that was %d", l.Layout.Syncing, submitted, before)
+	if submitted := uint64(len(store.Device.Waiting())); before <= submitted || store.Layout.Syncing > submitted {
+		t.Errorf("operation %d of the new life, which has come to %d, is taken for the sync that was %d",
+			store.Layout.Syncing, submitted, before)
 	}
 }
 
 func TestABodyIsLostOnlyIfTwoOtherServersHaveIt(t *testing.T) {
-	w, s := logCluster(t)
+	sim, s := logCluster(t)
 	index := raft.Index(0)
-	for i := s.Disk.DurableLog.Base + 1; i <= min(s.Disk.DurableLog.Last, w.Invariants.CommitIndex()); i++ {
-		if w.faults.MayLoseBody(s, i) {
+	for i := s.Disk.DurableLog.Base + 1; i <= min(s.Disk.DurableLog.Last, sim.Invariants.CommitIndex()); i++ {
+		if sim.faults.MayLoseBody(s, i) {
 			index = i
 			break
 		}
 	}
-	if index == 0 || !w.ToleratesDamage() {
+	if index == 0 || !sim.ToleratesDamage() {
 		t.Fatal("nothing may be damaged")
 	}
-	other := w.Servers[(s.Slot+1)%3]
+	other := sim.Servers[(s.Slot+1)%3]
 	other.Disk.MarkBodyLost(index)
-	if w.faults.MayLoseBody(s, index) {
+	if sim.faults.MayLoseBody(s, index) {
 		t.Errorf("the body of entry %d may be lost, although of the others only one has it", index)
 	}
-	if w.ToleratesDamage() || w.ToleratesDiskLoss() {
+	if sim.ToleratesDamage() || sim.ToleratesDiskLoss() {
 		t.Error("two of three may miss something")
 	}
 	other.Disk.LostBodies = other.Disk.LostBodies[:0]
 	other.Disk.Unrecoverable = true
-	if w.faults.MayLoseBody(s, index) || w.ToleratesDamage() || w.ToleratesDiskLoss() {
+	if sim.faults.MayLoseBody(s, index) || sim.ToleratesDamage() || sim.ToleratesDiskLoss() {
 		t.Error("something may be damaged while a server is about to lose its disk")
 	}
 }
 
 func TestLogsGoOnAfterTheirDisksWereFull(t *testing.T) {
 	o := logOptions()
-	o.FullDisks, o.Compactions = 9, 1
+	o.FullDisks = 9
+	o.Compactions = 1
 	sum := Sweep(context.Background(), 1, 20, func(uint64) options.Options { return o }, nil)
 	if sum.First != nil {
 		t.Errorf("seed %d breaks %s: %s", sum.First.Seed, sum.First.Failure.Rule, sum.First.Failure.What)
@@ -243,9 +268,9 @@ func TestLogsGoOnAfterTheirDisksWereFull(t *testing.T) {
 }
 
 func TestAScrubFindsWhatHasRotted(t *testing.T) {
-	w, s := logCluster(t)
+	sim, s := logCluster(t)
 	for index := s.Disk.DurableLog.Base + 1; index <= s.Disk.DurableLog.Last && len(s.Disk.LostBodies) == 0; index++ {
-		if w.faults.MayLoseBody(s, index) {
+		if sim.faults.MayLoseBody(s, index) {
 			s.Disk.Wal.CorruptBody(index, func(raft.Index) bool { return true })
 		}
 	}

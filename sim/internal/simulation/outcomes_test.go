@@ -56,20 +56,21 @@ func TestEveryRuleThatCanFailIsListedAndNoOther(t *testing.T) {
 func TestWhereOnlyOutcomesCountInvariantsMayBeBroken(t *testing.T) {
 	for _, v := range violations {
 		t.Run(v.name, func(t *testing.T) {
-			w, leader, follower := steady(t)
-			w.Options.BlackBoxOnly = true
+			sim, leader, follower := steady(t)
+			sim.Options.BlackBoxOnly = true
 			func() {
 				defer func() { _ = recover() }() // what is made to believe it broke may well panic
-				v.violate(w, leader, follower)
+				v.violate(sim, leader, follower)
 			}()
-			f, want := w.Failure, ""
+			f := sim.Failure
+			want := ""
 			switch {
 			case v.name == "a state machine of its own": // which clients were told of
 				want = "durability"
 			case rules.Classes[v.rule] != rules.Invariant:
 				want = v.rule
 			}
-			if want == "" && f != nil || want != "" && (f == nil || f.Rule != want) {
+			if (want == "" && f != nil) || (want != "" && (f == nil || f.Rule != want)) {
 				t.Errorf("%q was to be noticed, but what was is %v", want, f)
 			}
 		})
@@ -77,18 +78,18 @@ func TestWhereOnlyOutcomesCountInvariantsMayBeBroken(t *testing.T) {
 }
 
 func TestWhereOnlyOutcomesCountAnAssertionEndsAProcessThatStartsAgain(t *testing.T) {
-	w, _, follower := steady(t)
-	w.Options.BlackBoxOnly = true
+	sim, _, follower := steady(t)
+	sim.Options.BlackBoxOnly = true
 	boot := follower.Boot
 	func() {
-		defer w.RecoverPanic()
-		w.Acting = &follower.Process
+		defer sim.RecoverPanic()
+		sim.Acting = &follower.Process
 		panic("it does not hold")
 	}()
-	if follower.Up || w.Failure != nil {
-		t.Fatalf("up: %v, failure: %v", follower.Up, w.Failure)
+	if follower.Up || sim.Failure != nil {
+		t.Fatalf("up: %v, failure: %v", follower.Up, sim.Failure)
 	}
-	if !w.await(10, func() bool { return follower.Up }) || follower.Boot == boot {
+	if !sim.await(10, func() bool { return follower.Up }) || follower.Boot == boot {
 		t.Error("it did not start again")
 	}
 }

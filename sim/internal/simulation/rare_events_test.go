@@ -15,7 +15,8 @@ import (
 
 func TestTheRareEventsAreManyAndHaveNames(t *testing.T) {
 	var sum Summary
-	if all := sum.RareEvents(); len(all) != len(coverage.RareNames)+len(coverage.Counted) || len(all) < 40 || len(sum.MissingRareEvents()) != len(all) {
+	if all := sum.RareEvents(); len(all) != len(coverage.RareNames)+len(coverage.Counted) || len(all) < 40 ||
+		len(sum.MissingRareEvents()) != len(all) {
 		t.Errorf("%d names of %d rare events, of which %d are missing where nothing happened",
 			len(all), len(coverage.RareNames)+len(coverage.Counted), len(sum.MissingRareEvents()))
 	}
@@ -29,7 +30,7 @@ func TestASweepTellsInWhichSeedsARareEventOccurred(t *testing.T) {
 		sum.rare.Add(seed, &counts, new(coverage.Counts))
 	}
 	met := sum.RareEvents()["split vote"]
-	if met.Count != 3 || met.Seeds != 2 || met.First != 7 && met.First != 9 {
+	if met.Count != 3 || met.Seeds != 2 || (met.First != 7 && met.First != 9) {
 		t.Errorf("%+v, want 3 in 2 seeds", met)
 	}
 }
@@ -39,8 +40,10 @@ func TestRareEventsOccurInAFewHundredSeeds(t *testing.T) {
 	skipShort(t)
 	sum := Sweep(context.Background(), 1, 600, func(seed uint64) options.Options { return options.FromSeed(seed, 0) }, nil)
 	rarer := map[string]bool{ // which take hundreds or thousands
-		coverage.RareNames[coverage.OldTermOverwritten]: true, coverage.RareNames[coverage.LeaderOutside]: true, coverage.RareNames[coverage.LeaseJump]: true,
-		"lease broken by wrong clocks": true, "snapshot adopted, log kept": true,
+		coverage.RareNames[coverage.OldTermOverwritten]: true,
+		coverage.RareNames[coverage.LeaderOutside]:      true,
+		coverage.RareNames[coverage.LeaseJump]:          true,
+		"lease broken by wrong clocks":                  true, "snapshot adopted, log kept": true,
 	}
 	for _, name := range sum.MissingRareEvents() {
 		if !rarer[name] {
@@ -54,109 +57,124 @@ var occurrences = []struct {
 	name   string
 	event  coverage.RareEvent
 	meets  bool
-	happen func(w *Simulation, leader, follower *cluster.Server)
+	happen func(sim *Simulation, leader, follower *cluster.Server)
 }{
-	{"two candidates with votes and no leader", rareNamed("split vote"), true, func(w *Simulation, leader, follower *cluster.Server) {
+	{"two candidates with votes and no leader", rareNamed("split vote"), true, func(sim *Simulation, leader, follower *cluster.Server) {
 		term := leader.LastState.Term + 1
-		w.Invariants.Ballots.Add(term, leader.Member, leader.Incarnation)
-		w.Invariants.Ballots.Add(term, follower.Member, follower.Incarnation)
-		campaignAgain(w, follower, term)
+		sim.Invariants.Ballots.Add(term, leader.Member, leader.Incarnation)
+		sim.Invariants.Ballots.Add(term, follower.Member, follower.Incarnation)
+		campaignAgain(sim, follower, term)
 	}},
-	{"one candidate with votes and no leader", rareNamed("split vote"), false, func(w *Simulation, _, follower *cluster.Server) {
+	{"one candidate with votes and no leader", rareNamed("split vote"), false, func(sim *Simulation, _, follower *cluster.Server) {
 		term := follower.LastState.Term + 1
-		w.Invariants.Ballots.Add(term, follower.Member, follower.Incarnation)
-		campaignAgain(w, follower, term)
+		sim.Invariants.Ballots.Add(term, follower.Member, follower.Incarnation)
+		campaignAgain(sim, follower, term)
 	}},
-	{"a vote refused to who lacks an entry", rareNamed("vote refused for a shorter log"), true, func(w *Simulation, leader, follower *cluster.Server) {
-		replyToCandidate(w, follower, leader, raft.Vote, true, follower.Disk.WrittenLog.Last-1)
+	{"a vote refused to who lacks an entry", rareNamed("vote refused for a shorter log"), true, func(sim *Simulation, leader, follower *cluster.Server) {
+		replyToCandidate(sim, follower, leader, raft.Vote, true, follower.Disk.WrittenLog.Last-1)
 	}},
-	{"a vote refused to who lacks nothing", rareNamed("vote refused for a shorter log"), false, func(w *Simulation, leader, follower *cluster.Server) {
-		replyToCandidate(w, follower, leader, raft.Vote, true, follower.Disk.WrittenLog.Last)
+	{"a vote refused to who lacks nothing", rareNamed("vote refused for a shorter log"), false, func(sim *Simulation, leader, follower *cluster.Server) {
+		replyToCandidate(sim, follower, leader, raft.Vote, true, follower.Disk.WrittenLog.Last)
 	}},
-	{"a pre-vote refused to who lacks nothing", rareNamed("pre-vote refused, a leader is alive"), true, func(w *Simulation, leader, follower *cluster.Server) {
-		replyToCandidate(w, follower, leader, raft.PreVote, true, follower.Disk.WrittenLog.Last)
+	{"a pre-vote refused to who lacks nothing", rareNamed("pre-vote refused, a leader is alive"), true, func(sim *Simulation, leader, follower *cluster.Server) {
+		replyToCandidate(sim, follower, leader, raft.PreVote, true, follower.Disk.WrittenLog.Last)
 	}},
-	{"a pre-vote granted", rareNamed("pre-vote refused, a leader is alive"), false, func(w *Simulation, leader, follower *cluster.Server) {
-		replyToCandidate(w, follower, leader, raft.PreVote, false, follower.Disk.WrittenLog.Last)
+	{"a pre-vote granted", rareNamed("pre-vote refused, a leader is alive"), false, func(sim *Simulation, leader, follower *cluster.Server) {
+		replyToCandidate(sim, follower, leader, raft.PreVote, false, follower.Disk.WrittenLog.Last)
 	}},
-	{"a hint behind two terms", rareNamed("back-up over several terms"), true, func(w *Simulation, leader, follower *cluster.Server) { rejectWithHint(w, leader, follower, 2) }},
-	{"a hint behind one term", rareNamed("back-up over several terms"), false, func(w *Simulation, leader, follower *cluster.Server) { rejectWithHint(w, leader, follower, 1) }},
-	{"a chunk that is sent again", coverage.SnapshotResumed, true, func(w *Simulation, leader, follower *cluster.Server) {
+	{"a hint behind two terms", rareNamed("back-up over several terms"), true, func(sim *Simulation, leader, follower *cluster.Server) {
+		rejectWithHint(sim, leader, follower, 2)
+	}},
+	{"a hint behind one term", rareNamed("back-up over several terms"), false, func(sim *Simulation, leader, follower *cluster.Server) {
+		rejectWithHint(sim, leader, follower, 1)
+	}},
+	{"a chunk that is sent again", coverage.SnapshotResumed, true, func(sim *Simulation, leader, follower *cluster.Server) {
 		for range 2 {
-			w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.SnapshotChunk, Index: 9, Offset: 64}, follower.Slot)
+			sim.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.SnapshotChunk, Index: 9, Offset: 64}, follower.Slot)
 		}
 	}},
-	{"a chunk after another", coverage.SnapshotResumed, false, func(w *Simulation, leader, follower *cluster.Server) {
+	{"a chunk after another", coverage.SnapshotResumed, false, func(sim *Simulation, leader, follower *cluster.Server) {
 		for offset := range uint64(3) {
-			w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.SnapshotChunk, Index: 9, Offset: offset}, follower.Slot)
+			sim.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.SnapshotChunk, Index: 9, Offset: offset},
+				follower.Slot)
 		}
 	}},
-	{"a proposal that does not go to a peer in full stream", rareNamed("in-flight window full"), true, func(w *Simulation, leader, follower *cluster.Server) {
-		w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.Append}, follower.Slot)
-		w.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
+	{"a proposal that does not go to a peer in full stream", rareNamed("in-flight window full"), true, func(sim *Simulation, leader, follower *cluster.Server) {
+		sim.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.Append}, follower.Slot)
+		sim.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
 	}},
-	{"a proposal that does not go to a peer that is probed", rareNamed("in-flight window full"), false, func(w *Simulation, leader, follower *cluster.Server) {
+	{"a proposal that does not go to a peer that is probed", rareNamed("in-flight window full"), false, func(sim *Simulation, leader, follower *cluster.Server) {
 		leader.RareEventState.Pipelining = 0
-		w.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.Append, Probe: true}, follower.Slot)
-		w.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
+		sim.Invariants.CountRareInSent(leader, &raft.Message{Kind: raft.Append, Probe: true}, follower.Slot)
+		sim.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Propose}, &raft.Effects{})
 	}},
-	{"an entry removed that a quorum has", coverage.OldTermOverwritten, true, func(w *Simulation, _, follower *cluster.Server) {
-		w.Invariants.CountRareInTruncation(follower, follower.Disk.WrittenLog.Last)
+	{"an entry removed that a quorum has", coverage.OldTermOverwritten, true, func(sim *Simulation, _, follower *cluster.Server) {
+		sim.Invariants.CountRareInTruncation(follower, follower.Disk.WrittenLog.Last)
 	}},
-	{"an entry removed that no other server has", coverage.OldTermOverwritten, false, func(w *Simulation, _, follower *cluster.Server) {
-		k := referencelog.Entry{Term: follower.LastState.Term, Hash: 1}
-		follower.Disk.WrittenLog.Put(k)
-		follower.Disk.DurableLog.Put(k)
-		w.Invariants.CountRareInTruncation(follower, follower.Disk.WrittenLog.Last)
+	{"an entry removed that no other server has", coverage.OldTermOverwritten, false, func(sim *Simulation, _, follower *cluster.Server) {
+		entry := referencelog.Entry{Term: follower.LastState.Term, Hash: 1}
+		follower.Disk.WrittenLog.Put(entry)
+		follower.Disk.DurableLog.Put(entry)
+		sim.Invariants.CountRareInTruncation(follower, follower.Disk.WrittenLog.Last)
 	}},
-	{"a lease that was served by and is gone", coverage.LeaseExpired, true, func(w *Simulation, leader, _ *cluster.Server) {
+	{"a lease that was served by and is gone", coverage.LeaseExpired, true, func(sim *Simulation, leader, _ *cluster.Server) {
 		leader.RareEventState.LeaseTerm = leader.LastState.Term
-		w.Invariants.CountRareInLease(leader)
+		sim.Invariants.CountRareInLease(leader)
 	}},
-	{"a lease that was never served by", coverage.LeaseExpired, false, func(w *Simulation, leader, _ *cluster.Server) {
+	{"a lease that was never served by", coverage.LeaseExpired, false, func(sim *Simulation, leader, _ *cluster.Server) {
 		leader.RareEventState.LeaseTerm = leader.LastState.Term - 1
-		w.Invariants.CountRareInLease(leader)
+		sim.Invariants.CountRareInLease(leader)
 	}},
 }
 
 // campaignAgain has a server that campaigned in a term without success go on to the next.
-func campaignAgain(w *Simulation, s *cluster.Server, term raft.Term) {
+func campaignAgain(sim *Simulation, s *cluster.Server, term raft.Term) {
 	s.LastState.Term = term
-	in := raft.Input{Kind: raft.Receive, Message: raft.Message{Kind: raft.TimeoutNow, From: w.EstablishedLeader().Member, Term: term}}
-	in.Message.Cluster, in.Message.To = cluster.ClusterNumber, s.Member
+	in := raft.Input{
+		Kind: raft.Receive, Message: raft.Message{Kind: raft.TimeoutNow, From: sim.EstablishedLeader().Member, Term: term},
+	}
+	in.Message.Cluster = cluster.ClusterNumber
+	in.Message.To = s.Member
 	in.Room = s.Disk.Room()
 	var out raft.Effects
 	s.Driver.Node().Step(s.Clock.Now(), &in, &out) // it campaigns at once
-	w.Invariants.CountRareEvents(s, &in, &out)
+	sim.Invariants.CountRareEvents(s, &in, &out)
 }
 
 // replyToCandidate shows the detectors a reply to a vote or pre-vote request.
-func replyToCandidate(w *Simulation, s, candidate *cluster.Server, kind raft.MessageKind, reject bool, last raft.Index) {
+func replyToCandidate(sim *Simulation, s, candidate *cluster.Server, kind raft.MessageKind, reject bool, last raft.Index) {
 	m := raft.Message{Kind: kind, From: candidate.Member, Term: s.LastState.Term + 1, Index: last, LogTerm: s.LastTerm()}
 	out := raft.Effects{Count: 1}
 	out.Messages[0].Reject = reject
 	free := *s // one that has not voted
 	free.Driver = raft.Driver{}
-	w.Invariants.CountRareEvents(&free, &raft.Input{Kind: raft.Receive, Message: m}, &out)
+	sim.Invariants.CountRareEvents(&free, &raft.Input{Kind: raft.Receive, Message: m}, &out)
 }
 
 // rejectWithHint has a follower reject an Append and hint at a place so many terms before.
-func rejectWithHint(w *Simulation, leader, follower *cluster.Server, terms raft.Term) {
+func rejectWithHint(sim *Simulation, leader, follower *cluster.Server, terms raft.Term) {
 	hint := leader.Disk.WrittenLog.Last
 	for next := range terms {
 		leader.Disk.WrittenLog.Put(referencelog.Entry{Term: leader.LastState.Term + 1 + next, Hash: 1})
 	}
-	m := raft.Message{Kind: raft.AppendReply, From: follower.Member, Term: leader.LastState.Term, Reject: true, Index: leader.Disk.WrittenLog.Last, Last: hint}
-	w.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Receive, Message: m}, &raft.Effects{})
+	m := raft.Message{
+		Kind:   raft.AppendReply,
+		From:   follower.Member,
+		Term:   leader.LastState.Term,
+		Reject: true,
+		Index:  leader.Disk.WrittenLog.Last,
+		Last:   hint,
+	}
+	sim.Invariants.CountRareEvents(leader, &raft.Input{Kind: raft.Receive, Message: m}, &raft.Effects{})
 }
 
 func TestARareEventIsDistinguishedFromWhatLooksLikeIt(t *testing.T) {
 	for _, o := range occurrences {
 		t.Run(o.name, func(t *testing.T) {
-			w, leader, follower := steady(t)
-			w.Rare = [coverage.RareEventsMax]uint64{}
-			o.happen(w, leader, follower)
-			if met := w.Rare[o.event] != 0; met != o.meets {
+			sim, leader, follower := steady(t)
+			sim.Rare = [coverage.RareEventsMax]uint64{}
+			o.happen(sim, leader, follower)
+			if met := sim.Rare[o.event] != 0; met != o.meets {
 				t.Errorf("taken for %q: %v", coverage.RareNames[o.event], met)
 			}
 		})

@@ -16,7 +16,8 @@ import (
 func TestFollowingTheSpecificationChangesNothingElse(t *testing.T) {
 	skipShort(t)
 	for i, followed := range specSweep().results {
-		plain, seed := plainSweep().results[i], followed.Seed
+		plain := plainSweep().results[i]
+		seed := followed.Seed
 		if plain.Hash != followed.Hash || plain.Coverage != followed.Coverage {
 			t.Errorf("seed %d: hash %016x without the specification, %016x with it", seed, plain.Hash, followed.Hash)
 		}
@@ -40,7 +41,10 @@ var unexplainable = []struct {
 }{
 	{"a vote without a request", "HandleRequestVote", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		reincarnate(r, follower)
-		r.Stepped(follower, received(raft.Message{Kind: raft.Vote, From: leader.Member, To: follower.Member, Term: follower.LastState.Term}), &raft.Effects{})
+		r.Stepped(follower,
+			received(raft.Message{
+				Kind: raft.Vote, From: leader.Member, To: follower.Member, Term: follower.LastState.Term,
+			}), &raft.Effects{})
 	}},
 	{"a term that no message carried", "UpdateTerm", func(r *invariants.Refinement, _, follower *cluster.Server) {
 		m := raft.Message{Kind: raft.Heartbeat, From: raft.Member{ID: 77}, To: follower.Member, Term: follower.LastState.Term}
@@ -61,16 +65,32 @@ var unexplainable = []struct {
 		r.Sent(follower, &raft.Message{Kind: raft.Vote, To: leader.Member, Term: follower.LastState.Term})
 	}},
 	{"entries that the leader has not", "AppendEntries", func(r *invariants.Refinement, leader, follower *cluster.Server) {
-		r.Sent(leader, &raft.Message{Kind: raft.Append, To: follower.Member, Term: leader.LastState.Term, Index: leader.LastState.Last + 1, Last: leader.LastState.Last + 1})
+		r.Sent(leader,
+			&raft.Message{
+				Kind:  raft.Append,
+				To:    follower.Member,
+				Term:  leader.LastState.Term,
+				Index: leader.LastState.Last + 1,
+				Last:  leader.LastState.Last + 1,
+			})
 	}},
 	{"a heartbeat that commits too much", "Heartbeat", func(r *invariants.Refinement, leader, follower *cluster.Server) {
-		r.Sent(leader, &raft.Message{Kind: raft.Heartbeat, To: follower.Member, Term: leader.LastState.Term, Commit: leader.LastState.Commit + 1})
+		r.Sent(leader,
+			&raft.Message{
+				Kind: raft.Heartbeat, To: follower.Member, Term: leader.LastState.Term, Commit: leader.LastState.Commit + 1,
+			})
 	}},
 	{"a snapshot of what is not committed", "SendSnapshot", func(r *invariants.Refinement, leader, follower *cluster.Server) {
-		r.Sent(leader, &raft.Message{Kind: raft.SnapshotChunk, To: follower.Member, Term: leader.LastState.Term, Index: leader.LastState.Commit + 1})
+		r.Sent(leader,
+			&raft.Message{
+				Kind: raft.SnapshotChunk, To: follower.Member, Term: leader.LastState.Term, Index: leader.LastState.Commit + 1,
+			})
 	}},
 	{"an answer to a read that misses something", "ReadIndex", func(r *invariants.Refinement, leader, follower *cluster.Server) {
-		r.Sent(leader, &raft.Message{Kind: raft.ReadIndexReply, To: follower.Member, Term: leader.LastState.Term, Index: leader.LastState.Commit - 1})
+		r.Sent(leader,
+			&raft.Message{
+				Kind: raft.ReadIndexReply, To: follower.Member, Term: leader.LastState.Term, Index: leader.LastState.Commit - 1,
+			})
 	}},
 	{"a lease read after a transfer began", "AcceptLeaseRead", func(r *invariants.Refinement, leader, _ *cluster.Server) {
 		r.Stepped(leader, &raft.Input{Kind: raft.Tick}, sending(raft.Message{Kind: raft.TimeoutNow}))
@@ -86,7 +106,10 @@ var unexplainable = []struct {
 		r.Reported(server, seen.Commit, seen.Term, raft.Superseded)
 	}},
 	{"an acknowledgement of what was not taken in", "SendAcknowledgement", func(r *invariants.Refinement, leader, follower *cluster.Server) {
-		r.Sent(follower, &raft.Message{Kind: raft.AppendReply, To: leader.Member, Term: follower.LastState.Term, Index: follower.LastState.Last + 1})
+		r.Sent(follower,
+			&raft.Message{
+				Kind: raft.AppendReply, To: leader.Member, Term: follower.LastState.Term, Index: follower.LastState.Last + 1,
+			})
 	}},
 	{"a message that was never sent", "HandleAppendEntries", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		r.Stepped(follower, received(raft.Message{
@@ -96,12 +119,20 @@ var unexplainable = []struct {
 	}},
 	{"a heartbeat that was never sent", "HandleHeartbeat", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		r.Stepped(follower, received(raft.Message{
-			Kind: raft.Heartbeat, From: leader.Member, To: follower.Member, Term: leader.LastState.Term, Commit: leader.LastState.Last + 1,
+			Kind:   raft.Heartbeat,
+			From:   leader.Member,
+			To:     follower.Member,
+			Term:   leader.LastState.Term,
+			Commit: leader.LastState.Last + 1,
 		}), &raft.Effects{})
 	}},
 	{"an acknowledgement that was never sent", "HandleAcknowledgement", func(r *invariants.Refinement, leader, follower *cluster.Server) {
 		r.Stepped(leader, received(raft.Message{
-			Kind: raft.AppendReply, From: follower.Member, To: leader.Member, Term: leader.LastState.Term, Index: leader.LastState.Last + 1,
+			Kind:  raft.AppendReply,
+			From:  follower.Member,
+			To:    leader.Member,
+			Term:  leader.LastState.Term,
+			Index: leader.LastState.Last + 1,
 		}), &raft.Effects{})
 	}},
 	{"an entry written by a follower of its own accord", "ClientRequest", func(r *invariants.Refinement, _, follower *cluster.Server) {
@@ -109,7 +140,10 @@ var unexplainable = []struct {
 	}},
 	{"a configuration written by a follower of its own accord", "ChangeConfiguration", func(r *invariants.Refinement, _, follower *cluster.Server) {
 		r.Wrote(follower, &raft.Entry{
-			Index: follower.LastState.Last + 1, Term: follower.LastState.Term, Kind: raft.ConfigurationChange, Configuration: &follower.LastState.Configuration,
+			Index:         follower.LastState.Last + 1,
+			Term:          follower.LastState.Term,
+			Kind:          raft.ConfigurationChange,
+			Configuration: &follower.LastState.Configuration,
 		}, 1)
 	}},
 	{"another entry than was sent", "writes an entry", func(r *invariants.Refinement, _, follower *cluster.Server) {
@@ -119,7 +153,11 @@ var unexplainable = []struct {
 		follower.Disk.DurableLog.Hard.Term++
 		r.Persisted(follower)
 	}},
-	{"a start of a server that is up", "Restart", func(r *invariants.Refinement, _, follower *cluster.Server) { r.Started(follower) }},
+	{
+		"a start of a server that is up",
+		"Restart",
+		func(r *invariants.Refinement, _, follower *cluster.Server) { r.Started(follower) },
+	},
 	{"a term that falls", "UpdateTerm and Timeout alone", func(r *invariants.Refinement, _, follower *cluster.Server) {
 		follower.LastState.Term--
 		r.Settled(follower)
@@ -171,10 +209,10 @@ func readByLease(r *invariants.Refinement, leader *cluster.Server) {
 }
 
 func TestTheCheckerEndsALeaseOnceItsSupportersHaveCampaigned(t *testing.T) {
-	w, leader, _ := steadyWithSpec(t)
-	r := w.Invariants.Refinement
+	sim, leader, _ := steadyWithSpec(t)
+	r := sim.Invariants.Refinement
 	readByLease(r, leader)
-	for _, s := range w.Servers[:w.Count] {
+	for _, s := range sim.Servers[:sim.Count] {
 		if s == leader {
 			continue
 		}
@@ -183,15 +221,16 @@ func TestTheCheckerEndsALeaseOnceItsSupportersHaveCampaigned(t *testing.T) {
 			Kind: raft.TimeoutNow, Cluster: cluster.ClusterNumber, From: leader.Member, To: s.Member, Term: s.LastState.Term,
 		})
 		order.Room = s.Disk.Room()
-		node, out := *s.Driver.Node(), &raft.Effects{}
+		node := *s.Driver.Node()
+		out := &raft.Effects{}
 		node.Step(s.Clock.Now(), order, out)
 		r.Checker.Stepped(refinement.Server{Member: s.Member, Number: invariants.SpecServer(s)}, &node, order, out)
 	}
-	if w.Failure != nil {
-		t.Fatalf("the lease may have expired after the first read, but %v", w.Failure)
+	if sim.Failure != nil {
+		t.Fatalf("the lease may have expired after the first read, but %v", sim.Failure)
 	}
 	readByLease(r, leader)
-	if f := w.Failure; f == nil || !strings.Contains(f.What, "no quorum supports") {
+	if f := sim.Failure; f == nil || !strings.Contains(f.What, "no quorum supports") {
 		t.Errorf("the second read was to be refused, but what was noticed is %v", f)
 	}
 }
@@ -199,9 +238,9 @@ func TestTheCheckerEndsALeaseOnceItsSupportersHaveCampaigned(t *testing.T) {
 func TestWhatTheSpecificationDoesNotAllowIsNoticed(t *testing.T) {
 	for _, u := range unexplainable {
 		t.Run(u.name, func(t *testing.T) {
-			w, leader, follower := steadyWithSpec(t)
-			u.happens(w.Invariants.Refinement, leader, follower)
-			if f := w.Failure; f == nil || f.Rule != "refinement" || !strings.Contains(f.What, u.action) {
+			sim, leader, follower := steadyWithSpec(t)
+			u.happens(sim.Invariants.Refinement, leader, follower)
+			if f := sim.Failure; f == nil || f.Rule != "refinement" || !strings.Contains(f.What, u.action) {
 				t.Errorf("%s was to be missing, but what was noticed is %v", u.action, f)
 			}
 		})

@@ -43,29 +43,30 @@ func Replay(t *trace.Tape, p ReplayOptions) (replayed *Replayed, err error) {
 	if err != nil {
 		return nil, err
 	}
-	w := Simulation{halt: &stopReplay{ReplayOptions: p}}
-	w.Emit = p.Tell
+	sim := Simulation{halt: &stopReplay{ReplayOptions: p}}
+	sim.Emit = p.Tell
 	if p.Journal != nil {
 		for i := range int(options.Nodes) + int(options.Spares) {
-			w.Servers = append(w.Servers, &cluster.Server{Journal: p.Journal(raft.ID(i + 1))})
+			sim.Servers = append(sim.Servers, &cluster.Server{Journal: p.Journal(raft.ID(i + 1))})
 		}
 	}
 	defer func() {
 		if broken := recover(); broken != nil {
-			replayed, err = nil, fmt.Errorf("no run can be made of the tape's options: %v", broken)
+			replayed = nil
+			err = fmt.Errorf("no run can be made of the tape's options: %v", broken)
 		}
 	}()
 	replayed = &Replayed{}
 	if len(t.Actions) > 0 {
-		replayed.Result = w.RunActions(t.Seed, &options, t.Actions)
+		replayed.Result = sim.RunActions(t.Seed, &options, t.Actions)
 	} else {
-		replayed.Result = w.Run(t.Seed, &options, decisions.Recorded(t.Choices))
+		replayed.Result = sim.Run(t.Seed, &options, decisions.Recorded(t.Choices))
 	}
-	replayed.Halted = w.halt.over
+	replayed.Halted = sim.halt.over
 	if replayed.Halted {
 		replayed.Failure = nil
 	}
-	replayed.Servers = w.replayedServers()
+	replayed.Servers = sim.replayedServers()
 	return replayed, nil
 }
 
@@ -79,7 +80,8 @@ func Perform(options options.Options, actions []trace.Action) Result {
 func Heading(t *trace.Tape, tool string) trace.Heading {
 	h := trace.Heading{Core: raft.Fingerprint, Tool: tool, Seed: t.Seed}
 	if o, err := options.Parse(t.Options); err == nil {
-		h.Options, h.Servers = o.String(), int(o.Nodes)+int(o.Spares)
+		h.Options = o.String()
+		h.Servers = int(o.Nodes) + int(o.Spares)
 	}
 	return h
 }
@@ -89,7 +91,9 @@ func (s *Simulation) RunActions(seed uint64, o *options.Options, actions []trace
 	s.Perform(o, actions)
 	hash := s.Hash
 	r := s.result()
-	r.Seed, r.Options, r.Hash = seed, o.Released(), hash
+	r.Seed = seed
+	r.Options = o.Released()
+	r.Hash = hash
 	return r
 }
 
@@ -113,10 +117,10 @@ type stopReplay struct {
 }
 
 // reached ends the run at its limit. It sets a failure, because that stops every loop.
-func (r *stopReplay) reached(w *Simulation, next uint64) bool {
-	if r.UntilEvent > 0 && w.Events >= r.UntilEvent || r.UntilTime > 0 && next > r.UntilTime {
+func (r *stopReplay) reached(sim *Simulation, next uint64) bool {
+	if (r.UntilEvent > 0 && sim.Events >= r.UntilEvent) || (r.UntilTime > 0 && next > r.UntilTime) {
 		r.over = true
-		w.Failure = &rules.Failure{Rule: "halted", What: "the replay ends here", At: w.Now}
+		sim.Failure = &rules.Failure{Rule: "halted", What: "the replay ends here", At: sim.Now}
 	}
 	return r.over
 }

@@ -15,14 +15,14 @@ import (
 
 func TestAReplayEndsWhereItShouldAndShowsAllServers(t *testing.T) {
 	options := options.FromSeed(5, 3)
-	var w Simulation
+	var sim Simulation
 	recording := decisions.Random(5)
 	recording.Record = true
-	whole := w.Run(5, &options, recording)
+	whole := sim.Run(5, &options, recording)
 	tape := whole.Tape()
-	tape.Choices = w.Decisions.Choices
+	tape.Choices = sim.Decisions.Choices
 	r, err := Replay(&tape, ReplayOptions{UntilEvent: 500})
-	if err != nil || !r.Halted || r.Events != 500 || r.Failure != nil || len(r.Servers) != w.Count {
+	if err != nil || !r.Halted || r.Events != 500 || r.Failure != nil || len(r.Servers) != sim.Count {
 		t.Errorf("halted %v after %d events with %d servers, %v", r.Halted, r.Events, len(r.Servers), err)
 	}
 	last := uint64(0)
@@ -74,20 +74,20 @@ func journalFor(id raft.ID, j *trace.Journal) func(raft.ID) *trace.Journal {
 }
 
 // tapeOf runs a seed with three nodes and returns its tape.
-func tapeOf(w *Simulation, seed uint64) *trace.Tape {
+func tapeOf(sim *Simulation, seed uint64) *trace.Tape {
 	options := options.FromSeed(seed, 3)
 	recording := decisions.Random(seed)
 	recording.Record = true
-	whole := w.Run(seed, &options, recording)
+	whole := sim.Run(seed, &options, recording)
 	tape := whole.Tape()
-	tape.Choices = w.Decisions.Choices
+	tape.Choices = sim.Decisions.Choices
 	return &tape
 }
 
 func TestAllThatHappensToANodeReplaysFromItsJournal(t *testing.T) {
 	for _, seed := range []uint64{1, 2, 6} {
-		var w Simulation
-		tape := tapeOf(&w, seed)
+		var sim Simulation
+		tape := tapeOf(&sim, seed)
 		var file bytes.Buffer
 		j := trace.NewJournal(&file, "test")
 		if r, err := Replay(tape, ReplayOptions{Journal: journalFor(1, j)}); err != nil || r.Hash != tape.Hash {
@@ -100,7 +100,7 @@ func TestAllThatHappensToANodeReplaysFromItsJournal(t *testing.T) {
 		if err != nil || r.Inputs < 100 || r.Segments < 2 || r.Cut {
 			t.Errorf("seed %d: %d inputs in %d segments, %v", seed, r.Inputs, r.Segments, err)
 		}
-		if node := w.Servers[0].Driver.Node(); r.Node.Term() != node.Term() || r.Node.Commit() != node.Commit() {
+		if node := sim.Servers[0].Driver.Node(); r.Node.Term() != node.Term() || r.Node.Commit() != node.Commit() {
 			t.Errorf("seed %d: the journal ends in term %d with %d committed, the run in %d with %d", seed,
 				r.Node.Term(), r.Node.Commit(), node.Term(), node.Commit())
 		}
@@ -122,7 +122,8 @@ func TestTheJournalsOfServersThatRestartTellOfEveryLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := finish()
-	up, starts := map[uint32]bool{}, 0
+	up := map[uint32]bool{}
+	starts := 0
 	inputs, err := trace.Merge(names, func(e *trace.Event) {
 		switch {
 		case e.Kind == trace.Start:

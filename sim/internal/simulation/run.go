@@ -37,13 +37,13 @@ type Result struct {
 
 // Run runs one seed with the given options, usually those of [FromSeed].
 func Run(seed uint64, options options.Options) Result {
-	var w Simulation
-	return w.Run(seed, &options, decisions.Random(seed))
+	var sim Simulation
+	return sim.Run(seed, &options, decisions.Random(seed))
 }
 
 // Run runs one seed, or recording, from the beginning to the end.
-func (s *Simulation) Run(seed uint64, options *options.Options, t decisions.Source) Result {
-	s.Reset(options, t)
+func (s *Simulation) Run(seed uint64, options *options.Options, source decisions.Source) Result {
+	s.Reset(options, source)
 	return s.finish(seed, options)
 }
 
@@ -51,7 +51,8 @@ func (s *Simulation) Run(seed uint64, options *options.Options, t decisions.Sour
 func (s *Simulation) finish(seed uint64, options *options.Options) Result {
 	s.runPhases()
 	r := s.result()
-	r.Seed, r.Options = seed, options.Released()
+	r.Seed = seed
+	r.Options = options.Released()
 	return r
 }
 
@@ -60,7 +61,13 @@ func (s *Simulation) result() Result {
 	return Result{
 		Failure: s.Failure, Hash: s.Hash,
 		Messages: s.Messages, Events: s.Events, Simulated: s.Now,
-		Searches: s.Workload.Searches, Undecided: s.Workload.Undecided, Scans: s.scan.Count, Coverage: s.Coverage, rare: s.Rare, states: s.samples.listed, evaluated: s.Evaluated,
+		Searches:  s.Workload.Searches,
+		Undecided: s.Workload.Undecided,
+		Scans:     s.scan.Count,
+		Coverage:  s.Coverage,
+		rare:      s.Rare,
+		states:    s.samples.listed,
+		evaluated: s.Evaluated,
 	}
 }
 
@@ -126,14 +133,17 @@ func (s *Simulation) status() string {
 			fmt.Fprintf(&b, "server %d down", server.ID)
 			continue
 		}
-		fmt.Fprintf(&b, "server %d %v term %d commit %d last %d applied %d %s", server.ID, server.LastState.Role, server.LastState.Term,
-			server.LastState.Commit, server.LastState.Last, server.Machine.Index, membership.Describe(&server.LastState.Configuration))
+		fmt.Fprintf(&b, "server %d %v term %d commit %d last %d applied %d %s",
+			server.ID, server.LastState.Role, server.LastState.Term,
+			server.LastState.Commit, server.LastState.Last, server.Machine.Index,
+			membership.Describe(&server.LastState.Configuration))
 		r := &s.Workload.Requests[server.Slot]
 		if waiting := r.Proposals.Waiting(); len(waiting) > 0 {
 			fmt.Fprintf(&b, ", %d proposals wait, the first at %d of term %d", len(waiting), waiting[0].Index, waiting[0].Term)
 		}
 		if len(r.StaleTerm) > 0 {
-			fmt.Fprintf(&b, ", %d proposals of earlier terms wait, the first at %d of term %d", len(r.StaleTerm), r.StaleTerm[0].Index, r.StaleTerm[0].Term)
+			fmt.Fprintf(&b, ", %d proposals of earlier terms wait, the first at %d of term %d",
+				len(r.StaleTerm), r.StaleTerm[0].Index, r.StaleTerm[0].Term)
 		}
 		if len(r.Queries) > 0 {
 			fmt.Fprintf(&b, ", %d reads wait, the first at %+v", len(r.Queries), r.Queries[0].Point)
@@ -149,7 +159,8 @@ func (s *Simulation) status() string {
 func (r *Result) Tape() trace.Tape {
 	t := trace.Tape{Core: raft.Fingerprint, Seed: r.Seed, Options: options.Internal(&r.Options).Listed(), Hash: r.Hash}
 	if r.Failure != nil {
-		t.Rule, t.What = r.Failure.Rule, r.Failure.What
+		t.Rule = r.Failure.Rule
+		t.What = r.Failure.What
 	}
 	return t
 }
@@ -157,18 +168,19 @@ func (r *Result) Tape() trace.Tape {
 // RunCustom runs one seed with a custom workload. Options.Clients is the number of its clients,
 // and Options.SnapshotBytes must be enough for its state.
 func RunCustom(seed uint64, options options.Options, custom workload.Custom) Result {
-	var w Simulation
-	options.CheckHistories, options.ScanStores = false, false // there are no registers, and stores are not what is tested
-	w.Reset(&options, decisions.Random(seed))
-	w.Workload.Custom = custom
-	w.Custom = custom.Machine
-	custom.Begin(&workload.Run{Workload: &w.Workload})
-	return w.finish(seed, &options)
+	var sim Simulation
+	options.CheckHistories = false
+	options.ScanStores = false // there are no registers, and stores are not what is tested
+	sim.Reset(&options, decisions.Random(seed))
+	sim.Workload.Custom = custom
+	sim.Custom = custom.Machine
+	custom.Begin(&workload.Run{Workload: &sim.Workload})
+	return sim.finish(seed, &options)
 }
 
 // Trace is like [Run], and passes every event to emit. An event is valid only during that call.
 func Trace(seed uint64, options options.Options, emit func(*trace.Event)) Result {
-	var w Simulation
-	w.Emit = emit
-	return w.Run(seed, &options, decisions.Random(seed))
+	var sim Simulation
+	sim.Emit = emit
+	return sim.Run(seed, &options, decisions.Random(seed))
 }

@@ -61,7 +61,7 @@ func installLiar(s *cluster.Server, l lyingStore) {
 // misstatements are what a scan must see, by the rule that says so.
 var misstatements = []struct {
 	name, rule string
-	corrupt    func(w *Simulation, leader, follower *cluster.Server)
+	corrupt    func(sim *Simulation, leader, follower *cluster.Server)
 }{
 	{"another body of an entry", "scan-log-matching", func(_ *Simulation, _, follower *cluster.Server) {
 		installLiar(follower, lyingStore{entry: func(e *raft.Entry) {
@@ -74,7 +74,8 @@ var misstatements = []struct {
 	{"another kind of entry", "scan-log-matching", func(_ *Simulation, _, follower *cluster.Server) {
 		installLiar(follower, lyingStore{entry: func(e *raft.Entry) {
 			if e.Index == 5 {
-				e.Kind, e.Data = raft.NoOp, nil
+				e.Kind = raft.NoOp
+				e.Data = nil
 			}
 		}})
 	}},
@@ -94,9 +95,13 @@ var misstatements = []struct {
 	{"a log that is shorter than the node believes", "scan-node", func(_ *Simulation, _, follower *cluster.Server) {
 		installLiar(follower, lyingStore{stored: func(s *raft.Stored) { s.Last-- }})
 	}},
-	{"a state beyond what is committed", "scan-node", func(_ *Simulation, _, follower *cluster.Server) { follower.Machine.Index++ }},
-	{"a committed entry on one disk only", "scan-committed-quorum", func(w *Simulation, leader, _ *cluster.Server) {
-		for _, s := range w.Servers[:w.Count] {
+	{
+		"a state beyond what is committed",
+		"scan-node",
+		func(_ *Simulation, _, follower *cluster.Server) { follower.Machine.Index++ },
+	},
+	{"a committed entry on one disk only", "scan-committed-quorum", func(sim *Simulation, leader, _ *cluster.Server) {
+		for _, s := range sim.Servers[:sim.Count] {
 			if s != leader {
 				s.Up = false
 				installLiar(s, lyingStore{stored: func(s *raft.Stored) { s.Last = 1 }})
@@ -135,32 +140,33 @@ var misstatements = []struct {
 }
 
 // scanAll scans the cluster and builds every state machine anew.
-func scanAll(w *Simulation) {
-	w.scan.Run(&w.Cluster)
-	for i := range w.Count {
-		w.scan.Replay(&w.scan.Logs[i])
+func scanAll(sim *Simulation) {
+	sim.scan.Run(&sim.Cluster)
+	for i := range sim.Count {
+		sim.scan.Replay(&sim.scan.Logs[i])
 	}
 }
 
 func TestAScanSeesWhatTheOtherOraclesDoNotLookAt(t *testing.T) {
 	for _, c := range misstatements {
 		t.Run(c.name, func(t *testing.T) {
-			w, leader, follower := steady(t)
-			w.Workload.Quiet = true
-			w.pass(2)
-			if scanAll(w); w.Failure != nil {
-				t.Fatalf("a steady cluster is found to break %v", w.Failure)
+			sim, leader, follower := steady(t)
+			sim.Workload.Quiet = true
+			sim.pass(2)
+			if scanAll(sim); sim.Failure != nil {
+				t.Fatalf("a steady cluster is found to break %v", sim.Failure)
 			}
-			c.corrupt(w, leader, follower)
-			if scanAll(w); w.Failure == nil || w.Failure.Rule != c.rule {
-				t.Errorf("%s was to be noticed, but what was is %v", c.rule, w.Failure)
+			c.corrupt(sim, leader, follower)
+			if scanAll(sim); sim.Failure == nil || sim.Failure.Rule != c.rule {
+				t.Errorf("%s was to be noticed, but what was is %v", c.rule, sim.Failure)
 			}
 		})
 	}
 }
 
 func TestScansChangeNothingElseAndFollowOneEventOfAHundred(t *testing.T) {
-	scanned, left := plainSweep(), sweepWith(sharedSeeds, func(o *options.Options) { o.ScanStores = false })
+	scanned := plainSweep()
+	left := sweepWith(sharedSeeds, func(o *options.Options) { o.ScanStores = false })
 	if scanned.Hash != left.Hash || left.Scans != 0 {
 		t.Errorf("hash %016x, without scans %016x and %d of them", scanned.Hash, left.Hash, left.Scans)
 	}

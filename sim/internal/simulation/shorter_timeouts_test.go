@@ -8,7 +8,10 @@ import (
 
 func TestLeasesHoldWhileFollowersRestartWithShorterTimeouts(t *testing.T) {
 	o := calmOptions()
-	o.Spec, o.LeaseReads, o.Reads, o.ShorterTimeouts = true, true, 900_000, 1
+	o.Spec = true
+	o.LeaseReads = true
+	o.Reads = 900_000
+	o.ShorterTimeouts = 1
 	restarts := uint64(0)
 	for seed := range uint64(20) {
 		r := Run(seed, o)

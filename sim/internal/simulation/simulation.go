@@ -31,12 +31,13 @@ type Simulation struct {
 }
 
 // Reset prepares a run.
-func (s *Simulation) Reset(o *options.Options, t decisions.Source) {
-	s.Start(o, t)
+func (s *Simulation) Reset(o *options.Options, source decisions.Source) {
+	s.Start(o, source)
 	s.Invariants.Reset(&s.Cluster)
 	s.faults = faults.Faults{Cluster: &s.Cluster, Invariants: &s.Invariants}
 	s.Workload.Reset(&s.Cluster, &s.faults, &s.Invariants)
-	s.scan.Count, s.instant = 0, 0
+	s.scan.Count = 0
+	s.instant = 0
 	s.samples.reset()
 	s.Cluster.Reset(&s.Invariants, &s.Workload)
 }

@@ -66,11 +66,11 @@ func TestARecordedTapeReplaysToTheSameHash(t *testing.T) {
 	skipShort(t)
 	for seed := uint64(1); seed <= 5; seed++ {
 		options := options.FromSeed(seed, 0)
-		var w Simulation
+		var sim Simulation
 		recording := decisions.Random(seed)
 		recording.Record = true
-		recorded := w.Run(seed, &options, recording)
-		replayed := new(Simulation).Run(seed, &options, decisions.Recorded(w.Decisions.Choices))
+		recorded := sim.Run(seed, &options, recording)
+		replayed := new(Simulation).Run(seed, &options, decisions.Recorded(sim.Decisions.Choices))
 		if recorded.Hash != replayed.Hash {
 			t.Errorf("seed %d: recorded %016x, replayed %016x", seed, recorded.Hash, replayed.Hash)
 		}
@@ -101,14 +101,17 @@ func TestWhatTheOraclesWatchDoesHappen(t *testing.T) {
 	skipShort(t)
 	sum := Sweep(context.Background(), 1, 300, expand(0), nil)
 	for i, count := range sum.Coverage {
-		if count == 0 && i != coverage.ExemptFullLogs && i != coverage.ExemptNoneElectable && i != coverage.ExemptQuorumReplaced && i != coverage.NoSurvivingQuorum && i != coverage.BrokenLeases && i != coverage.SnapshotsGivenUp && i != coverage.InstallsKeepingLog { // which take hundreds or thousands of seeds
+		if count == 0 && i != coverage.ExemptFullLogs && i != coverage.ExemptNoneElectable &&
+			i != coverage.ExemptQuorumReplaced && i != coverage.NoSurvivingQuorum && i != coverage.BrokenLeases &&
+			i != coverage.SnapshotsGivenUp && i != coverage.InstallsKeepingLog { // which take hundreds or thousands of seeds
 			t.Errorf("in 300 seeds there were no %s", coverage.Names[i])
 		}
 	}
 }
 
 func TestJudgingHistoriesChangesNothingElse(t *testing.T) {
-	judged, left := plainSweep(), sweepWith(sharedSeeds, func(o *options.Options) { o.CheckHistories = false })
+	judged := plainSweep()
+	left := sweepWith(sharedSeeds, func(o *options.Options) { o.CheckHistories = false })
 	if judged.Hash != left.Hash || left.Searches != 0 || judged.Searches == 0 {
 		t.Errorf("%d searches and hash %016x, without %d and %016x", judged.Searches, judged.Hash, left.Searches, left.Hash)
 	}
@@ -133,13 +136,13 @@ func TestATraceTellsTheSameRun(t *testing.T) {
 
 func BenchmarkRun(b *testing.B) {
 	b.ReportAllocs()
-	var w Simulation
+	var sim Simulation
 	messages := uint64(0)
 	seed := uint64(0)
 	for b.Loop() {
 		seed++
 		options := options.FromSeed(seed, 0)
-		r := w.Run(seed, &options, decisions.Random(seed))
+		r := sim.Run(seed, &options, decisions.Random(seed))
 		messages += r.Messages
 	}
 	b.ReportMetric(float64(messages)/b.Elapsed().Seconds(), "messages/s")

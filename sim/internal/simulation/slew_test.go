@@ -12,11 +12,18 @@ import (
 // slewedOptions have the leader cut off with a slow clock, while those of its voters are fast.
 func slewedOptions(slewPPM, toldPPM uint32) options.Options {
 	o := calmOptions()
-	o.ClockSlewPPM, o.ClockErrorPPM, o.ClockDrifts = slewPPM, toldPPM, 1
+	o.ClockSlewPPM = slewPPM
+	o.ClockErrorPPM = toldPPM
+	o.ClockDrifts = 1
 	o.Heartbeat = o.ElectionTimeout / 20 // the shorter it is, the sooner after the end of a lease do elections begin
-	o.DelayMin, o.DelayMax = o.DelayMin/10, o.DelayMax/10
-	o.Clients, o.Sessions, o.ClientEvery, o.RequestTimeout = 24, 16, o.ClientEvery/5, o.RequestTimeout/4
-	o.Reads, o.ReadAtDeposedLeader = 300_000, decisions.Million
+	o.DelayMin = o.DelayMin / 10
+	o.DelayMax = o.DelayMax / 10
+	o.Clients = 24
+	o.Sessions = 16
+	o.ClientEvery = o.ClientEvery / 5
+	o.RequestTimeout = o.RequestTimeout / 4
+	o.Reads = 300_000
+	o.ReadAtDeposedLeader = decisions.Million
 	return o
 }
 

@@ -57,7 +57,8 @@ func (c *StateCoverage) put(state uint64) {
 
 func (c *StateCoverage) grow() {
 	before := c.slots
-	c.slots, c.count = make([]uint64, max(1<<12, 2*len(before))), 0
+	c.slots = make([]uint64, max(1<<12, 2*len(before)))
+	c.count = 0
 	for _, state := range before {
 		if state != 0 {
 			c.put(state)
@@ -75,11 +76,14 @@ type abstractStates struct {
 	recent [recentStates]uint64
 }
 
-func (a *abstractStates) reset() { a.listed, a.recent = nil, [recentStates]uint64{} }
+func (a *abstractStates) reset() {
+	a.listed = nil
+	a.recent = [recentStates]uint64{}
+}
 
 // take lists the present state, unless it was listed lately.
-func (a *abstractStates) take(w *Simulation) {
-	state := w.abstractStateHash()
+func (a *abstractStates) take(sim *Simulation) {
+	state := sim.abstractStateHash()
 	if place := &a.recent[state%recentStates]; *place != state {
 		*place = state
 		a.listed = append(a.listed, state)
@@ -104,17 +108,21 @@ func (s *Simulation) abstractServer(server *cluster.Server, all []*cluster.Serve
 		if other.LastState.Term < server.LastState.Term {
 			terms++
 		}
-		its := other.LastTerm()
-		if its < mine {
+		theirs := other.LastTerm()
+		if theirs < mine {
 			logs++
 		}
-		if its == mine && other.LastState.Last < server.LastState.Last {
+		if theirs == mine && other.LastState.Last < server.LastState.Last {
 			lasts++
 		}
 	}
 	shape := terms | logs<<4 | lasts<<8 | uint64(server.LastState.Role)<<12
 	for i, holds := range [...]bool{
-		server.Up, server.LastState.Commit == server.LastState.Last, mine == server.LastState.Term, server.LastState.Configuration.Outgoing != 0, server.IsVoter(),
+		server.Up,
+		server.LastState.Commit == server.LastState.Last,
+		mine == server.LastState.Term,
+		server.LastState.Configuration.Outgoing != 0,
+		server.IsVoter(),
 	} {
 		if holds {
 			shape |= 1 << (16 + i)

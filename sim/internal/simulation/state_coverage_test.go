@@ -36,18 +36,18 @@ func TestASurveyThatIsFullSaysSo(t *testing.T) {
 }
 
 func TestAnAbstractStateDoesNotDependOnNamesOrNumbers(t *testing.T) {
-	w, leader, follower := steady(t)
-	before := w.abstractStateHash()
-	w.Servers[0], w.Servers[2] = w.Servers[2], w.Servers[0]
-	for _, s := range w.Servers[:w.Count] {
+	sim, leader, follower := steady(t)
+	before := sim.abstractStateHash()
+	sim.Servers[0], sim.Servers[2] = sim.Servers[2], sim.Servers[0]
+	for _, s := range sim.Servers[:sim.Count] {
 		s.LastState.Commit += 5
 		s.LastState.Last += 5
 	}
-	if w.abstractStateHash() != before {
+	if sim.abstractStateHash() != before {
 		t.Error("servers that change places, or longer logs, make another state")
 	}
 	follower.LastState.Last = leader.LastState.Last - 1
-	if w.abstractStateHash() == before {
+	if sim.abstractStateHash() == before {
 		t.Error("a follower that falls behind makes no other state")
 	}
 }

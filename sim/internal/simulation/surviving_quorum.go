@@ -13,7 +13,7 @@ import (
 func (s *Simulation) chooseSurvivors() cluster.SurvivingQuorum {
 	var chosen cluster.SurvivingQuorum
 	for _, server := range s.Servers[:s.Count] {
-		if (server.Intact() || s.Options.LoseAllButOneCopy && server.DiskUsable()) && s.isMember(server) {
+		if (server.Intact() || (s.Options.LoseAllButOneCopy && server.DiskUsable())) && s.isMember(server) {
 			chosen |= 1 << server.Slot
 		}
 	}
@@ -67,21 +67,21 @@ const (
 
 // healOnly ends all faults within the surviving quorum, and leaves the other servers broken for
 // good, each in a way that keeps it from leading.
-func (s *Simulation) healOnly(inside cluster.SurvivingQuorum) {
+func (s *Simulation) healOnly(survivors cluster.SurvivingQuorum) {
 	before := s.Network.Links
-	s.Surviving = inside
+	s.Surviving = survivors
 	s.faults.Cuts++ // nothing heals what is cut now
 	s.endFaults()
 	defer s.RecoverPanic()
 	for from := range s.Count {
 		for to := range s.Count {
-			if inside>>from&1 == 0 || inside>>to&1 == 0 {
+			if survivors>>from&1 == 0 || survivors>>to&1 == 0 {
 				s.Network.Links[from][to].Cut = before[from][to].Cut || before[from][to].Flapping.Down(s.Now)
 			}
 		}
 	}
 	for _, server := range s.Servers[:s.Count] {
-		if !inside.Has(server) {
+		if !survivors.Has(server) {
 			s.breakForGood(server)
 		}
 	}
@@ -142,11 +142,15 @@ func (s *Simulation) cutFromSurvivors(server *cluster.Server, in, out bool) {
 // expectQuorumRecovers checks that the surviving quorum recovers whatever the other servers do:
 // it elects a leader, answers what is pending at its members, comes to one log, and then keeps
 // the leader and the term although some other servers still send messages to it.
-func (s *Simulation) expectQuorumRecovers(inside cluster.SurvivingQuorum) {
+func (s *Simulation) expectQuorumRecovers(survivors cluster.SurvivingQuorum) {
 	s.Coverage[coverage.SurvivingQuorums]++
-	s.healOnly(inside)
+	s.healOnly(survivors)
 	steps := [...]func(*Simulation){
-		(*Simulation).expectLeader, (*Simulation).expectAnswers, (*Simulation).expectConvergence, (*Simulation).expectStableLeader, (*Simulation).expectConvergence,
+		(*Simulation).expectLeader,
+		(*Simulation).expectAnswers,
+		(*Simulation).expectConvergence,
+		(*Simulation).expectStableLeader,
+		(*Simulation).expectConvergence,
 	}
 	for _, step := range steps {
 		if s.Failure != nil || s.wasExempted() {

@@ -79,22 +79,22 @@ type Summary struct {
 // but the decisions has an influence. Each result is given to watch,
 // if that is not nil, in the order of the seeds; watch returns false to stop, as
 // does the end of the context.
-func Sweep(c context.Context, first, last uint64, expand func(seed uint64) options.Options, watch func(*Result) bool) Summary {
-	c, stop := context.WithCancel(c)
+func Sweep(ctx context.Context, first, last uint64, expand func(seed uint64) options.Options, watch func(*Result) bool) Summary {
+	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	results := make(chan Result, runtime.GOMAXPROCS(0))
 	var next atomic.Uint64
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
-			var w Simulation
-			for c.Err() == nil {
+			var sim Simulation
+			for ctx.Err() == nil {
 				seed := first + next.Add(1) - 1
 				if seed > last || seed < first {
 					return
 				}
 				options := expand(seed)
-				r := w.Run(seed, &options, decisions.Random(seed))
+				r := sim.Run(seed, &options, decisions.Random(seed))
 				if r.rerunDue() {
 					r.rerun()
 				}
