@@ -34,7 +34,7 @@ func TestEveryLabFailsAsItIsHandedOutAndPassesWithTheTrueCode(t *testing.T) {
 				t.Fatal(fresh, err)
 			}
 			verdict, holds, err := w.judge(seeds)
-			if err != nil || holds || !strings.Contains(verdict, "is broken") || !strings.Contains(verdict, "report.html") {
+			if err != nil || holds || !strings.Contains(verdict, "is violated") || !strings.Contains(verdict, "report.html") {
 				t.Fatalf("handed out: %q, %t, %v", verdict, holds, err)
 			}
 			if err := os.Remove(filepath.Join(w.directory, "report.html")); err != nil {
@@ -62,7 +62,7 @@ func TestEveryLabFailsAsItIsHandedOutAndPassesWithTheTrueCode(t *testing.T) {
 	}
 }
 
-func TestEveryLabsRuleIsAStopOfTheTourThatDoesNotNameItsBug(t *testing.T) {
+func TestTheTourCitesEveryLabsSectionWithoutNamingItsBug(t *testing.T) {
 	tour, err := os.ReadFile("../../docs/internals/tour.md")
 	if err != nil {
 		t.Fatal(err)

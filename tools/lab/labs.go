@@ -2,9 +2,9 @@ package main
 
 // A lab is a bug from the corpus for a student to find and fix.
 type lab struct {
-	bug     string // its name in tools/bugs/corpus
-	title   string // the symptom
-	section string // the dissertation's section with the broken rule, as in docs/internals/tour.md
+	bug     string // the name of the bug's diff in tools/bugs/corpus
+	title   string // describes the symptom, without giving away the cause
+	section string // the section of the dissertation that the bug breaks, as docs/internals/tour.md cites it
 	hints   []string
 }
 
@@ -12,7 +12,7 @@ type lab struct {
 var labs = []lab{
 	{"vote-twice-in-a-term", "An election with too many votes", "3.4", []string{
 		"List each server's votes in the term of the failure.",
-		"The broken rule is about voters, not about candidates: when may a server give its vote?",
+		"The bug is in the voters, not in the candidates: when may a server give its vote?",
 		"In raft/election.go, receiveVote: what does a server have to remember between two requests?",
 	}},
 	{"restart-forgets-the-vote", "A server is not the same after a crash", "3.8", []string{

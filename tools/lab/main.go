@@ -1,4 +1,5 @@
-// Command lab hands out Raft with a bug in it, to be found and repaired. README.md says how.
+// Command lab gives a student a copy of the Raft core with one bug in it, and checks the student's fix. README.md
+// explains how to use it.
 package main
 
 import (
@@ -14,9 +15,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
-// The exit codes; 2 is bad usage.
+// These are the exit codes, besides 0 for success and 2 for bad usage.
 const (
-	exitBroken = 1 // a rule still breaks, or the answer is wrong
+	exitBroken = 1 // the student's code still violates an invariant, or the guess with --rule is wrong
 	exitFailed = 3 // the lab could not be run
 )
 
@@ -24,7 +25,7 @@ const (
 type options struct {
 	Number int    `arg:"" optional:"" name:"N" help:"The lab; without one they are listed."`
 	Hint   int    `placeholder:"K" xor:"what" help:"Show the lab's Kth hint."`
-	Rule   string `placeholder:"SECTION" xor:"what" help:"Name the broken rule by its section of the dissertation, such as 6.2; docs/internals/tour.md has them all."`
+	Rule   string `placeholder:"SECTION" xor:"what" help:"Guess the section of the dissertation that the bug breaks, such as 6.2."`
 }
 
 func main() {
@@ -55,12 +56,13 @@ func main() {
 	}
 }
 
-// isSection reports whether a section, written in whatever way, is that of the broken rule.
+// isSection reports whether the student's guess, such as "6.2" or "§6.2", names the section that the lab's bug breaks.
 func (l *lab) isSection(section string) bool {
 	return strings.Trim(section, "§. ") == l.section
 }
 
-// checkAnswer says whether the rule of a section is the broken one, and returns the exit code.
+// checkAnswer tells the student whether the lab's bug breaks the given section of the dissertation, and returns the
+// exit code.
 func (l *lab) checkAnswer(section string) int {
 	builder, err := seeded.NewBuilder(context.Background())
 	if err != nil {
@@ -71,12 +73,13 @@ func (l *lab) checkAnswer(section string) int {
 	case err != nil:
 		return failed(err)
 	case l.isSection(section):
-		fmt.Printf("Yes, the rule of §%s is broken. Now fix it.\n", l.section)
+		fmt.Printf("Yes, the bug breaks §%s. Now fix it.\n", l.section)
 		return 0
 	case !slices.Contains(known, strings.Trim(section, "§. ")):
-		fmt.Printf("No rule of docs/internals/tour.md has the section %s. They go by the dissertation, not by the paper: %s.\n", section, strings.Join(known, ", "))
+		fmt.Printf("docs/internals/tour.md cites no section %s. Its sections are numbered as in the dissertation, not the paper: %s.\n",
+			section, strings.Join(known, ", "))
 	default:
-		fmt.Println("No, it is another one. docs/internals/tour.md has the sections of all rules.")
+		fmt.Println("No, the bug breaks another section. docs/internals/tour.md lists them all.")
 	}
 	return exitBroken
 }
@@ -100,11 +103,12 @@ func run(number int, l *lab) int {
 	fmt.Print(verdict)
 	switch {
 	case holds:
-		fmt.Printf("\nSolved. This was wrong, and this is how it came in:\n\n%s\n", w.answer(l))
+		fmt.Printf("\nSolved. This was the bug, and the diff that introduced it:\n\n%s\n", w.answer(l))
 		if number < len(labs) {
 			fmt.Printf("The next one: go run ./tools/lab %d\n", number+1)
 		}
-		if err := os.RemoveAll(filepath.Join(w.directory, "report.html")); err != nil { // it is out of date
+		// The report describes a failure that no longer happens.
+		if err := os.RemoveAll(filepath.Join(w.directory, "report.html")); err != nil {
 			return failed(err)
 		}
 		return 0
@@ -114,9 +118,9 @@ func run(number int, l *lab) int {
 	fmt.Printf(`
 Lab %[1]d: %[2]s. Open the report in a browser, and find out why.
 
-  go run ./tools/lab %[1]d --rule 6.2   is it this rule? docs/internals/tour.md has them all
+  go run ./tools/lab %[1]d --rule 6.2   does the bug break this section? docs/internals/tour.md lists them all
   go run ./tools/lab %[1]d --hint 1     there are %[3]d hints
-  go run ./tools/lab %[1]d              judges what you have changed in _lab/%[1]d/raft
+  go run ./tools/lab %[1]d              checks what you have changed in _lab/%[1]d/raft
 `, number, l.title, len(l.hints))
 	return 0
 }

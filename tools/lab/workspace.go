@@ -18,7 +18,7 @@ import (
 const (
 	// seeds is how many runs a fix must pass.
 	seeds = 2000
-	// judgeTimeout is how long they may take: a loop without end is a bug, too.
+	// judgeTimeout limits the time for all those runs together, because a student's change may cause an endless loop.
 	judgeTimeout = 10 * time.Minute
 )
 
@@ -41,13 +41,13 @@ func sourceFiles(directory string) ([]string, error) {
 	return files, err
 }
 
-// create copies the core and puts the lab's bug into the copy. It returns false if that was
-// done before.
+// create copies the core and puts the lab's bug into the copy. If the workspace already exists, create leaves it
+// unchanged and returns false.
 func (w *workspace) create(l *lab) (fresh bool, err error) {
 	if _, err := os.Stat(w.directory); err == nil {
 		return false, nil
 	}
-	// Half a lab would be taken for a whole one the next time.
+	// Remove the directory after an error, because the next run would mistake it for a complete workspace.
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, os.RemoveAll(w.directory))
@@ -88,7 +88,7 @@ func (w *workspace) copyCore() error {
 	return nil
 }
 
-// report is where the report about the last failure is, from the root of the repository.
+// report returns the path of the last failure's report, relative to the root of the repository if possible.
 func (w *workspace) report() string {
 	name := filepath.Join(w.directory, "report.html")
 	if inside, err := filepath.Rel(w.Root, name); err == nil {
@@ -101,7 +101,7 @@ func (w *workspace) diff(l *lab) string {
 	return filepath.Join(w.Root, "tools", "bugs", "corpus", l.bug+".diff")
 }
 
-// answer is what the corpus says about the lab's bug.
+// answer returns the lab's solution: the description of the bug in the corpus, followed by its diff.
 func (w *workspace) answer(l *lab) string {
 	text, err := os.ReadFile(w.diff(l))
 	if err != nil {
@@ -112,7 +112,8 @@ func (w *workspace) answer(l *lab) string {
 	return about + "\n\n" + diff
 }
 
-// sections are those of the rules that a lab may be about, by the headings of the tour.
+// sections returns the sections of the dissertation that the headings of the tour cite. They are the possible answers
+// to --rule.
 func (w *workspace) sections() ([]string, error) {
 	tour, err := os.ReadFile(filepath.Join(w.Root, "docs", "internals", "tour.md"))
 	if err != nil {
@@ -130,8 +131,8 @@ func (w *workspace) sections() ([]string, error) {
 	return sections, nil
 }
 
-// judge runs the simulator on the copy of the core: first the last failure, then the
-// given number of seeds. It returns a message, and whether every rule holds.
+// judge runs the simulator on the copy of the core: first the last failure, then the given number of seeds. It returns
+// a message for the student, and whether every invariant holds.
 func (w *workspace) judge(seeds int) (verdict string, holds bool, err error) {
 	work, err := os.MkdirTemp("", "lab")
 	if err != nil {
@@ -148,13 +149,13 @@ func (w *workspace) judge(seeds int) (verdict string, holds bool, err error) {
 	if err != nil {
 		return fmt.Sprintf("It does not compile:\n%v\n", err), false, nil
 	}
-	c, stop := context.WithTimeout(context.Background(), judgeTimeout)
+	ctx, stop := context.WithTimeout(context.Background(), judgeTimeout)
 	defer stop()
-	trial := exec.CommandContext(c, program, w.directory, strconv.Itoa(seeds))
-	trial.Stderr = os.Stderr // how far it is
+	trial := exec.CommandContext(ctx, program, w.directory, strconv.Itoa(seeds))
+	trial.Stderr = os.Stderr // The student sees the trial's progress messages.
 	output, err := trial.Output()
 	switch ended, ok := errors.AsType[*exec.ExitError](err); {
-	case c.Err() != nil:
+	case ctx.Err() != nil:
 		return fmt.Sprintf("%sIt did not finish in %v: is there a loop that never ends?\n", output, judgeTimeout), false, nil
 	case ok && ended.ExitCode() == exitBroken:
 		return fmt.Sprintf("%s\n%s shows how.\n", output, w.report()), false, nil
@@ -164,7 +165,8 @@ func (w *workspace) judge(seeds int) (verdict string, holds bool, err error) {
 	return string(output), true, nil
 }
 
-// overlay replaces the core with the copy itself, so that the compiler's errors name the student's files.
+// overlay makes the go command build the student's files in place of package raft. It points at those files themselves,
+// not at temporary copies, so that compiler errors name the files that the student edits.
 func (w *workspace) overlay() (seeded.Overlay, error) {
 	replace := seeded.Overlay{}
 	originals, err := sourceFiles(filepath.Join(w.Root, "raft"))
@@ -172,7 +174,7 @@ func (w *workspace) overlay() (seeded.Overlay, error) {
 		return nil, err
 	}
 	for _, file := range originals {
-		replace[file] = "" // gone, unless the copy has it
+		replace[file] = "" // An empty name hides the file, unless the next loop finds the student's copy of it.
 	}
 	copies, err := sourceFiles(filepath.Join(w.directory, "raft"))
 	if err != nil {

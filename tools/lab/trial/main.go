@@ -1,5 +1,6 @@
-// Command trial judges the core that it was built with: it repeats the failure that a lab's
-// directory holds, then runs seeds, and leaves the tape and the report of what fails there.
+// Command trial tests the Raft core that it was built with. It first replays the failure that is saved in a lab's
+// directory, and then runs the simulator with many seeds. If a run fails, it saves that run's tape and report in the
+// directory.
 package main
 
 import (
@@ -37,26 +38,27 @@ func main() {
 		fmt.Fprintf(os.Stderr, "trial: %v\n", err)
 		os.Exit(3)
 	case failure != nil:
-		fmt.Printf("%s is broken:\n  %s\n", failure.Rule, failure.What)
+		fmt.Printf("The invariant %s is violated:\n  %s\n", failure.Rule, failure.What)
 		os.Exit(1)
 	}
-	fmt.Printf("Every rule holds in %d seeds.\n", seeds)
+	fmt.Printf("Every invariant holds in %d seeds.\n", seeds)
 }
 
-// judge returns what fails, or nil.
+// judge replays the saved failure, and runs the seeds if the replay passes. It returns the first failure, or nil if
+// every run passes.
 func judge(directory string, seeds uint64) (*sim.Failure, error) {
 	known := filepath.Join(directory, "failure.tape")
 	tape, failure, err := repeat(known)
 	if failure == nil && err == nil {
 		if tape != nil {
-			fmt.Fprintln(os.Stderr, "What failed before does not any more.")
+			fmt.Fprintln(os.Stderr, "The run that failed before now passes.")
 		}
 		tape, failure, err = search(seeds)
 	}
 	if failure == nil || err != nil {
 		return nil, err
 	}
-	fmt.Fprintln(os.Stderr, "A rule is broken. Finding out what was necessary for that …")
+	fmt.Fprintln(os.Stderr, "An invariant is violated. Finding out which steps led to the violation …")
 	if err := write(known, tape.Write); err != nil {
 		return nil, err
 	}
@@ -68,7 +70,8 @@ func judge(directory string, seeds uint64) (*sim.Failure, error) {
 	return failure, write(filepath.Join(directory, "report.html"), report.Write)
 }
 
-// repeat runs the tape of the failure before, if there is one.
+// repeat replays the tape of an earlier failure. It returns a nil tape if the file does not exist, and a nil failure if
+// the run now passes.
 func repeat(name string) (*trace.Tape, *sim.Failure, error) {
 	recorded, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -88,7 +91,7 @@ func repeat(name string) (*trace.Tape, *sim.Failure, error) {
 	return tape, replayed.Failure, nil
 }
 
-// search runs seeds until one fails, and returns the shortest tape that does.
+// search runs seeds until a run fails, shrinks that run, and returns its tape. The tape is nil if all seeds pass.
 func search(seeds uint64) (*trace.Tape, *sim.Failure, error) {
 	fmt.Fprintf(os.Stderr, "Running up to %d seeds …\n", seeds)
 	bar := progress.New(os.Stderr, seeds, "seeds")
@@ -115,7 +118,7 @@ func search(seeds uint64) (*trace.Tape, *sim.Failure, error) {
 	return tape, &shrunk.Failure, nil
 }
 
-// write writes a file.
+// write creates a file, and lets the function content fill it.
 func write(name string, content func(io.Writer) error) error {
 	file, err := os.Create(name)
 	if err != nil {
