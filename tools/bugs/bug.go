@@ -11,31 +11,31 @@ import (
 	"github.com/driftless-raft/driftless/tools/internal/patch"
 )
 
-// A bug is one diff with what its header says about it.
+// A bug is one seeded bug: a diff, and the fields of the header that precedes the diff.
 type bug struct {
-	file     string
-	name     string
-	kind     kind
-	expected []string // oracles, of which one must notice; none: any will do
-	sentence string
-	source   string
-	seed     uint64 // a seed that shows it, where the first one is far away; else 0
-	symptom  string // the client-visible invariant that --explain shows; empty: the first that is violated
-	test     string // the test that notices it, where the simulator can't; empty: any of its package
-	patch    patch.Patch
+	file        string
+	name        string
+	kind        kind
+	expected    []string // the oracles of which at least one must detect the bug; if empty, any oracle may
+	description string
+	source      string // where the bug happened, or which known bug it is a variant of
+	seed        uint64 // a failing seed for --explain to try first, or 0
+	symptom     string // the client-visible invariant that --explain shows; if empty, the first invariant that is violated
+	test        string // the test that detects a bug which the simulator can't; if empty, any test of the package
+	patch       patch.Patch
 }
 
-// A kind is what a diff breaks.
+// A kind says whether a bug breaks safety or liveness.
 type kind string
 
 const (
-	unspecified kind = "" // nothing is expected of it
+	unspecified kind = "" // the header names neither kind
 	safety      kind = "safety"
 	liveness    kind = "liveness"
 )
 
-// readBugs reads the diffs of a directory, in the order of their names. Those that
-// can't be read are returned as errors, each of which names its file.
+// readBugs reads the diffs in a directory, in the order of their names. For each diff that can't be read, it returns an
+// error that names the file.
 func readBugs(directory string) (bugs []*bug, failures []error) {
 	entries, err := os.ReadDir(directory)
 	if err != nil {
@@ -43,7 +43,7 @@ func readBugs(directory string) (bugs []*bug, failures []error) {
 	}
 	for _, entry := range entries {
 		extension := filepath.Ext(entry.Name())
-		if entry.IsDir() || extension != ".diff" && extension != ".patch" {
+		if entry.IsDir() || (extension != ".diff" && extension != ".patch") {
 			continue
 		}
 		b, err := readBug(filepath.Join(directory, entry.Name()))
@@ -56,7 +56,7 @@ func readBugs(directory string) (bugs []*bug, failures []error) {
 	return bugs, failures
 }
 
-// readBug reads one file.
+// readBug reads one diff and its header. If the header has no name, the bug is named after the file.
 func readBug(file string) (*bug, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -109,11 +109,14 @@ func (b *bug) parseHeader(lines []string) {
 			values[key] = strings.TrimSpace(values[key] + " " + strings.TrimSpace(line))
 		}
 	}
-	b.name, b.sentence, b.source, b.test = values["name"], values["bug"], values["source"], values["test"]
+	b.name = values["name"]
+	b.description = values["bug"]
+	b.source = values["source"]
+	b.test = values["test"]
 	b.symptom = values["symptom"]
 	b.expected = oracleNames(values["expected"])
 	b.kind = kindOf(strings.ToLower(values["kind"]))
-	b.seed, _ = strconv.ParseUint(values["seed"], 10, 64) // without one it is searched for
+	b.seed, _ = strconv.ParseUint(values["seed"], 10, 64) // A missing or invalid seed becomes 0, which means none.
 }
 
 // keyOf maps the accepted header names to the canonical ones.
@@ -138,7 +141,7 @@ func kindOf(text string) kind {
 	return unspecified
 }
 
-// oracleNames are the names in a list, as the simulator writes them.
+// oracleNames splits a list of oracles, and spells each name as the simulator does: in lower case, with hyphens.
 func oracleNames(list string) []string {
 	var names []string
 	for name := range strings.FieldsFuncSeq(list, func(r rune) bool { return strings.ContainsRune(",;|[]{}", r) }) {

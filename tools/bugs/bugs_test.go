@@ -27,8 +27,8 @@ func TestEveryDiffAppliesAndSaysWhatItIsAbout(t *testing.T) {
 		if b.name+".diff" != filepath.Base(b.file) {
 			t.Errorf("%s calls itself %s", b.file, b.name)
 		}
-		if b.sentence == "" || b.kind == unspecified {
-			t.Errorf("%s: the kind is %q, the sentence %q", b.file, b.kind, b.sentence)
+		if b.description == "" || b.kind == unspecified {
+			t.Errorf("%s: the kind is %q, the description %q", b.file, b.kind, b.description)
 		}
 		if b.source == "" || len(b.expected) == 0 {
 			t.Errorf("%s: the source is %q, expected are %q", b.file, b.source, b.expected)
@@ -84,7 +84,7 @@ func TestAHeaderMayBeSparse(t *testing.T) {
 	for head, want := range map[string]bug{
 		"": {name: "found"},
 		"name: other\nkind: Safety\nexpected: one-vote,\n vote quorum\nbug: It is\n wrong.\nsource: me\n\n": {
-			name: "other", kind: safety, expected: []string{"one-vote", "vote-quorum"}, sentence: "It is wrong.", source: "me",
+			name: "other", kind: safety, expected: []string{"one-vote", "vote-quorum"}, description: "It is wrong.", source: "me",
 		},
 		"# class: liveness bug\n# oracles: [liveness_leader]\nthe author wrote: this\n": {name: "found", kind: liveness, expected: []string{"liveness-leader"}},
 		"From: the author\nSubject: nothing\n\nkind: safety\n\n":                        {name: "found", kind: safety},
@@ -94,7 +94,8 @@ func TestAHeaderMayBeSparse(t *testing.T) {
 			t.Errorf("%q: %v", head, err)
 			continue
 		}
-		if b.name != want.name || b.kind != want.kind || !slices.Equal(b.expected, want.expected) || b.sentence != want.sentence || b.source != want.source {
+		if b.name != want.name || b.kind != want.kind || !slices.Equal(b.expected, want.expected) ||
+			b.description != want.description || b.source != want.source {
 			t.Errorf("%q is read as %+v", head, b)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/browser"
 )
 
-// The exit codes; 2 is bad usage.
+// These are the exit codes, besides 0 for success and 2 for bad usage.
 const (
 	exitMissed = 1 // with --strict: a bug was missed
 	exitBroken = 3 // a diff can't be read, applied or compiled
@@ -41,7 +41,7 @@ type options struct {
 	Strict    bool          `help:"Exit with 1 if a bug is missed by the oracles expected to notice."`
 }
 
-// A sample is every of-th bug, from a number on.
+// A sample is the value of --sample N/M, which selects every Mth bug from the Nth on.
 type sample struct{ number, of int }
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
@@ -128,12 +128,13 @@ func (o *options) single() func(w *mutantBuilder, b *bug, output string) error {
 	return nil
 }
 
-// choose reads the bugs that are asked for.
+// choose reads all diffs, and returns the bugs that --only and --sample select.
 func (o *options) choose() (chosen []*bug, failures []error) {
 	var bugs []*bug
 	for _, directory := range o.Dir {
 		more, err := readBugs(directory)
-		bugs, failures = append(bugs, more...), append(failures, err...)
+		bugs = append(bugs, more...)
+		failures = append(failures, err...)
 	}
 	for i, b := range bugs {
 		inSample := o.Sample.of == 0 || i%o.Sample.of == o.Sample.number%o.Sample.of
@@ -149,7 +150,7 @@ func (o *options) choose() (chosen []*bug, failures []error) {
 	return chosen, failures
 }
 
-// try tries bugs, some at the same time, and yields the results in the bugs' order.
+// try tests up to --jobs bugs in parallel, and delivers the results in the order of the bugs.
 func (o *options) try(w *mutantBuilder, bugs []*bug) <-chan *result {
 	jobs := o.Jobs
 	if jobs <= 0 {

@@ -18,18 +18,20 @@ import (
 	"github.com/driftless-raft/driftless/tools/internal/seeded"
 )
 
-// The harness as one program, by its package in the repository.
+// trialPackage is the harness: one program that contains the simulator, the conformance suite and the explorer.
 const trialPackage = "./tools/bugs/trial"
 
 // A mutantBuilder builds programs with bugs in them.
 type mutantBuilder struct {
 	*seeded.Builder
-	directory string // temporary, for all outputs
-	budget    time.Duration
-	known     map[string]bool // the packages that the harness is made of
+	directory string          // a temporary directory for everything that is built
+	budget    time.Duration   // the CPU time that each search may use
+	inHarness map[string]bool // the packages that the harness imports, directly or indirectly
 
-	unmutated func() (string, error) // the harness without a bug, built once
-	baseline  func() []finding       // what that finds in scenarios and by exploring
+	// unmutated builds the harness without a bug on the first call, and returns the binary's path.
+	unmutated func() (string, error)
+	// baseline returns what the scenarios and the explorer find even without a bug.
+	baseline func() []finding
 }
 
 func newMutantBuilder(budget time.Duration) (*mutantBuilder, error) {
@@ -37,7 +39,7 @@ func newMutantBuilder(budget time.Duration) (*mutantBuilder, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &mutantBuilder{Builder: builder, budget: budget, known: map[string]bool{}}
+	w := &mutantBuilder{Builder: builder, budget: budget, inHarness: map[string]bool{}}
 	if w.directory, err = os.MkdirTemp("", "bugs"); err != nil {
 		return nil, err
 	}
@@ -47,7 +49,7 @@ func newMutantBuilder(budget time.Duration) (*mutantBuilder, error) {
 	}
 	for directory := range strings.Lines(list) {
 		if pkg, err := filepath.Rel(w.Root, strings.TrimSpace(directory)); err == nil {
-			w.known[filepath.ToSlash(pkg)] = true
+			w.inHarness[filepath.ToSlash(pkg)] = true
 		}
 	}
 	w.unmutated = sync.OnceValues(func() (string, error) {
@@ -80,15 +82,15 @@ func (w *mutantBuilder) compile(mutant *build, output, pkg string, flags ...stri
 	return nil
 }
 
-// A build is a bug's changed files, and what is built with them.
+// A build describes the code with one bug applied to it, and the binary that is built from that code.
 type build struct {
 	overlay   seeded.Overlay
 	program   string
-	packages  []string // of the changed files, as paths in the repository
-	simulated bool     // the harness contains one of them
+	packages  []string // the packages that the bug changes, as paths in the repository
+	simulated bool     // whether the harness imports any of those packages
 }
 
-// The simulator, with a report about the first seed that fails, as a program.
+// reportPackage is the program that runs the simulator and writes a report about the first seed that fails.
 const reportPackage = "./tools/bugs/report"
 
 // explain builds the simulator with a bug and writes a report on its first failure.
@@ -101,9 +103,10 @@ func (w *mutantBuilder) explain(b *bug, report string) error {
 	if err := w.compile(mutant, mutant.program, reportPackage); err != nil {
 		return err
 	}
-	command := exec.Command(mutant.program, "-name", b.name, "-description", b.sentence, "-symptom", b.symptom,
+	command := exec.Command(mutant.program, "-name", b.name, "-description", b.description, "-symptom", b.symptom,
 		"-seed", strconv.FormatUint(b.seed, 10), "-o", cmp.Or(report, b.name+".html"))
-	command.Stdout, command.Stderr = os.Stdout, os.Stderr
+	command.Stdout = os.Stdout
+	command.Stderr = os.Stderr
 	return command.Run()
 }
 
@@ -130,7 +133,8 @@ func (w *mutantBuilder) build(b *bug) (*build, error) {
 	if err != nil {
 		return nil, err
 	}
-	if mutant.simulated = slices.ContainsFunc(mutant.packages, func(pkg string) bool { return w.known[pkg] }); mutant.simulated {
+	mutant.simulated = slices.ContainsFunc(mutant.packages, func(pkg string) bool { return w.inHarness[pkg] })
+	if mutant.simulated {
 		if err := w.compile(mutant, mutant.program, trialPackage); err != nil {
 			return nil, err
 		}

@@ -32,7 +32,7 @@ func (o *options) printer() printer {
 func printJSON(r *result) {
 	line, err := json.Marshal(r)
 	if err != nil {
-		panic(err) // a result holds nothing that JSON can't
+		panic(err) // Every field of a result can be encoded as JSON.
 	}
 	fmt.Printf("%s\n", line)
 }
@@ -48,7 +48,7 @@ func printLine(r *result) {
 		r.outcomeVerdict(), count(r.OutcomeSeeds), seconds(r.OutcomeCPUSeconds))
 }
 
-// verdict is the oracle that noticed, or what else happened.
+// verdict returns the name of the oracle that detected the bug. ERROR, MISSED and UNEXPECTED mark the other outcomes.
 func (r *result) verdict() string {
 	switch {
 	case r.err != nil:

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// A finding is a line that a trial writes.
+// A finding is one line of JSON that the trial program prints. The fields are documented in trial/main.go.
 type finding struct {
 	Oracle     string  `json:"oracle"`
 	Rule       string  `json:"rule"`
@@ -29,17 +29,17 @@ type finding struct {
 // A trialResult is the output of one run of the trial program.
 type trialResult struct {
 	findings []finding
-	last     finding // how much was tried
+	last     finding // the final line, which has the totals of seeds and CPU time
 	err      error
 }
 
 // runTrial runs the trial program. An abnormal exit, such as a stack overflow, is
 // reported as a crash finding.
 func (w *mutantBuilder) runTrial(program string, arguments ...string) *trialResult {
-	// The trial limits its own CPU time. This timeout is the fallback.
-	c, stop := context.WithTimeout(context.Background(), 20*w.budget+5*time.Minute)
+	// The trial stops by itself when its CPU budget is spent. This timeout only ends a trial that fails to stop.
+	ctx, stop := context.WithTimeout(context.Background(), 20*w.budget+5*time.Minute)
 	defer stop()
-	command := exec.CommandContext(c, program, append(arguments, "-budget", w.budget.String())...)
+	command := exec.CommandContext(ctx, program, append(arguments, "-budget", w.budget.String())...)
 	var stderr bytes.Buffer
 	command.Stderr = &stderr
 	out, err := command.StdoutPipe()
@@ -49,59 +49,62 @@ func (w *mutantBuilder) runTrial(program string, arguments ...string) *trialResu
 	if err := command.Start(); err != nil {
 		return &trialResult{err: err}
 	}
-	h := &trialResult{}
+	trial := &trialResult{}
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		var f finding
 		switch err := json.Unmarshal(lines.Bytes(), &f); {
-		case err != nil: // output from the code under test
+		case err != nil: // Ignore a line that is not JSON, because the code under test has printed it.
 		case f.Over:
-			h.last = f
+			trial.last = f
 		default:
-			h.findings = append(h.findings, f)
+			trial.findings = append(trial.findings, f)
 		}
 	}
 	err = command.Wait()
 	var failed *exec.ExitError
 	switch {
-	case c.Err() != nil:
-		h.err = errors.New("the trial did not end")
+	case ctx.Err() != nil:
+		trial.err = errors.New("the trial did not end")
 	case errors.As(err, &failed):
 		spent := command.ProcessState.UserTime() + command.ProcessState.SystemTime()
-		sentence, _, _ := strings.Cut(stderr.String(), "\n")
-		h.findings = append(h.findings, finding{Oracle: "crash", Rule: "crash", What: sentence, CPUSeconds: spent.Seconds()})
+		firstLine, _, _ := strings.Cut(stderr.String(), "\n")
+		trial.findings = append(trial.findings, finding{Oracle: "crash", Rule: "crash", What: firstLine, CPUSeconds: spent.Seconds()})
 	case err != nil:
-		h.err = err
+		trial.err = err
 	}
-	return h
+	return trial
 }
 
 // trialsMax limits how often a trial is repeated because of false alarms.
 const trialsMax = 20
 
-// search repeats a trial until it has no false alarms. Each repetition skips the seeds
-// that also fail without the bug.
-func (w *mutantBuilder) search(program string, outcomes bool, arguments ...string) (h *trialResult, warnings []string) {
+// search runs a trial, and drops the false alarms, which are findings that also occur without the bug. If a seed caused
+// a false alarm, search repeats the trial and skips that seed.
+func (w *mutantBuilder) search(program string, outcomes bool, arguments ...string) (trial *trialResult, warnings []string) {
 	if outcomes {
 		arguments = append(arguments, "-outcomes")
 	}
 	for range trialsMax {
-		h = w.runTrial(program, arguments...)
-		kept, again := h.findings[:0], false
-		for _, f := range h.findings {
+		trial = w.runTrial(program, arguments...)
+		kept := trial.findings[:0]
+		again := false
+		for _, f := range trial.findings {
 			if !w.falseAlarm(&f, outcomes) {
 				kept = append(kept, f)
 				continue
 			}
 			warnings = append(warnings, fmt.Sprintf("the code without it breaks %s too, at seed %d", f.Oracle, f.Seed))
 			if f.Seed != 0 {
-				arguments, again = append(arguments, "-skip", fmt.Sprint(f.Seed)), true
+				arguments = append(arguments, "-skip", fmt.Sprint(f.Seed))
+				again = true
 			}
 		}
-		if h.findings = kept; !again {
+		trial.findings = kept
+		if !again {
 			break
 		}
 	}
-	return h, warnings
+	return trial, warnings
 }
 
 // falseAlarm reports whether the code without the bug has the same finding.
@@ -136,8 +139,8 @@ var (
 // testTimeout is longer than the tests of any package take on a busy machine.
 const testTimeout = 10 * time.Minute
 
-// runTests runs the tests of a mutated package that the simulator does not use, or the named one, and
-// returns the first failure. It is an error if they fail without the bug, too.
+// runTests runs the tests of a package that has the bug, and returns the first failure. If test is not empty, only that
+// test runs. It returns an error if the tests also fail without the bug.
 func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, failed bool, err error) {
 	program := filepath.Join(filepath.Dir(mutant.program), "tests")
 	ctx := context.Background()
@@ -154,7 +157,7 @@ func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, fa
 	out, err := command.CombinedOutput()
 	var exited *exec.ExitError
 	if err == nil || !errors.As(err, &exited) {
-		return finding{}, false, nil // there are none, or they can't run here
+		return finding{}, false, nil // The tests passed, the package has no tests, or the binary could not start.
 	}
 	name := "crash"
 	if match := testFailure.FindSubmatch(out); match != nil {

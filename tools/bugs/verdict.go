@@ -20,14 +20,15 @@ type result struct {
 	Caught     bool     `json:"caught"`
 	Oracle     string   `json:"oracle"`
 	Expected   []string `json:"expected"`
-	AsExpected bool     `json:"as_expected"` // caught, by an oracle that was expected to
-	Seeds      uint64   `json:"seeds"`       // of the simulator, until it was caught
-	CPUSeconds float64  `json:"cpu_seconds"` // of the harness, likewise
+	AsExpected bool     `json:"as_expected"` // whether an expected oracle caught the bug
+	Seeds      uint64   `json:"seeds"`       // how many seeds ran until the bug was caught or the search ended
+	CPUSeconds float64  `json:"cpu_seconds"` // how much CPU time the search used
 	Seed       uint64   `json:"seed,omitempty"`
 	What       string   `json:"what,omitempty"`
 
-	ShrunkSteps int `json:"shrunk_steps"` // that show the failure; 0: no short list does
+	ShrunkSteps int `json:"shrunk_steps"` // the length of the shrunk failure, or 0 if there is none
 
+	// These fields describe the second search, which checks only what clients can observe.
 	OutcomeCaught     bool    `json:"outcome_caught"`
 	OutcomeOracle     string  `json:"outcome_oracle"`
 	OutcomeSeeds      uint64  `json:"outcome_seeds"`
@@ -37,8 +38,8 @@ type result struct {
 	Error string `json:"error,omitempty"`
 }
 
-// try builds a bug and has the harness look for it, twice: with all oracles, and by
-// outcomes alone.
+// try builds the harness with a bug, and searches for the bug with all oracles. If outcomes is true, it searches again
+// with only the checks of what clients can observe. A bug in code outside the harness is left to its package's tests.
 func (w *mutantBuilder) try(b *bug, outcomes bool) *result {
 	r := &result{bug: b, Name: b.name, Kind: string(b.kind), Expected: b.expected}
 	if r.Expected == nil {
@@ -61,23 +62,30 @@ func (w *mutantBuilder) try(b *bug, outcomes bool) *result {
 	return r
 }
 
-// tryAll has all oracles look for the bug.
+// tryAll searches for the bug with all oracles, and falls back on the tests if no oracle detects it.
 func (r *result) tryAll(w *mutantBuilder, mutant *build) error {
 	wanted, unknown := oraclesOf(r.bug.expected)
 	for _, name := range unknown {
 		r.warnings = append(r.warnings, fmt.Sprintf("%q is not an oracle or a set of oracles", name))
 	}
-	h, warnings := w.search(mutant.program, false, "-shrink", "2s", "-wanted", strings.Join(wanted, ","))
+	trial, warnings := w.search(mutant.program, false, "-shrink", "2s", "-wanted", strings.Join(wanted, ","))
 	r.warnings = append(r.warnings, warnings...)
-	if h.err != nil {
-		return h.err
+	if trial.err != nil {
+		return trial.err
 	}
-	r.Seeds, r.CPUSeconds, r.ShrunkSteps = h.last.Seeds, h.last.CPUSeconds, h.last.Steps
-	for i := range h.findings {
-		f := &h.findings[i]
+	r.Seeds = trial.last.Seeds
+	r.CPUSeconds = trial.last.CPUSeconds
+	r.ShrunkSteps = trial.last.Steps
+	for i := range trial.findings {
+		f := &trial.findings[i]
 		if expected := len(r.bug.expected) == 0 || slices.Contains(wanted, f.Rule); expected || !r.Caught {
-			r.Caught, r.AsExpected = true, expected
-			r.Oracle, r.Seeds, r.CPUSeconds, r.Seed, r.What = f.Oracle, f.Seeds, f.CPUSeconds, f.Seed, f.What
+			r.Caught = true
+			r.AsExpected = expected
+			r.Oracle = f.Oracle
+			r.Seeds = f.Seeds
+			r.CPUSeconds = f.CPUSeconds
+			r.Seed = f.Seed
+			r.What = f.What
 		}
 		if r.AsExpected {
 			return nil
@@ -89,16 +97,17 @@ func (r *result) tryAll(w *mutantBuilder, mutant *build) error {
 	return r.tryTests(w, mutant)
 }
 
-// tryTests has the tests look for a bug where the simulator can't.
+// tryTests runs the tests of those changed packages that the harness does not import, until a test detects the bug.
 func (r *result) tryTests(w *mutantBuilder, mutant *build) error {
 	tested := slices.Clone(mutant.packages)
-	for _, pkg := range mutant.packages { // A package's tests also cover its own internal parts.
+	// An internal package, such as a/internal/b, is also covered by the tests of its parent package a.
+	for _, pkg := range mutant.packages {
 		if whole, _, isPart := strings.Cut(pkg, "/internal/"); isPart && !slices.Contains(tested, whole) {
 			tested = append(tested, whole)
 		}
 	}
 	for _, pkg := range tested {
-		if w.known[pkg] {
+		if w.inHarness[pkg] {
 			continue
 		}
 		f, failed, err := w.runTests(mutant, pkg, r.bug.test)
@@ -106,8 +115,11 @@ func (r *result) tryTests(w *mutantBuilder, mutant *build) error {
 			return err
 		}
 		if failed {
-			r.Caught, r.AsExpected = true, len(r.bug.expected) == 0 || slices.Contains(r.bug.expected, "test")
-			r.Oracle, r.What, r.CPUSeconds = f.Oracle, f.What, r.CPUSeconds+f.CPUSeconds
+			r.Caught = true
+			r.AsExpected = len(r.bug.expected) == 0 || slices.Contains(r.bug.expected, "test")
+			r.Oracle = f.Oracle
+			r.What = f.What
+			r.CPUSeconds = r.CPUSeconds + f.CPUSeconds
 			return nil
 		}
 	}
@@ -116,29 +128,34 @@ func (r *result) tryTests(w *mutantBuilder, mutant *build) error {
 
 // tryOutcomes looks for the bug by client-visible outcomes alone.
 func (r *result) tryOutcomes(w *mutantBuilder, mutant *build) error {
-	h, _ := w.search(mutant.program, true)
-	if h.err != nil {
-		return h.err
+	trial, _ := w.search(mutant.program, true)
+	if trial.err != nil {
+		return trial.err
 	}
-	r.OutcomeSeeds, r.OutcomeCPUSeconds = h.last.Seeds, h.last.CPUSeconds
-	for i := range h.findings {
-		f := &h.findings[i]
+	r.OutcomeSeeds = trial.last.Seeds
+	r.OutcomeCPUSeconds = trial.last.CPUSeconds
+	for i := range trial.findings {
+		f := &trial.findings[i]
 		if f.Rule != "crash" {
-			r.OutcomeCaught, r.OutcomeOracle, r.OutcomeWhat = true, f.Oracle, f.What
-			r.OutcomeSeeds, r.OutcomeCPUSeconds = f.Seeds, f.CPUSeconds
+			r.OutcomeCaught = true
+			r.OutcomeOracle = f.Oracle
+			r.OutcomeWhat = f.What
+			r.OutcomeSeeds = f.Seeds
+			r.OutcomeCPUSeconds = f.CPUSeconds
 			return nil
 		}
 	}
 	return nil
 }
 
-// otherOracles are the findings besides the simulator's rules: an endless loop, a crash,
-// a failed scenario, and a failed test of a package that the simulator does not use.
+// otherOracles are the ways to detect a bug besides the simulator's invariants: an endless loop, a crash, a failed
+// scenario, and a failed test of a package that the simulator does not use.
 var otherOracles = map[string]sim.Class{
 	"hang": sim.Liveness, "crash": sim.Invariant, "contract": sim.Invariant, "test": sim.Invariant,
 }
 
-// oraclesOf expands names of oracles and sets, and also returns the unknown names.
+// oraclesOf returns the oracles that the given names select, where a name such as "safety" stands for a set of oracles.
+// It also returns the names that select nothing.
 func oraclesOf(names []string) (oracles, unknown []string) {
 	all := maps.Clone(sim.Rules)
 	maps.Copy(all, otherOracles)
@@ -146,7 +163,8 @@ func oraclesOf(names []string) (oracles, unknown []string) {
 		found := false
 		for rule, class := range all {
 			if selects(name, rule, class) {
-				oracles, found = append(oracles, rule), true
+				oracles = append(oracles, rule)
+				found = true
 			}
 		}
 		if !found {
@@ -156,12 +174,12 @@ func oraclesOf(names []string) (oracles, unknown []string) {
 	slices.Sort(oracles)
 	oracles = slices.Compact(oracles)
 	if len(names) > 0 && len(oracles) == 0 {
-		oracles = unknown // that nothing will satisfy
+		oracles = unknown // No finding has these names, whereas an empty list would accept every finding.
 	}
 	return oracles, unknown
 }
 
-// selects reports whether the name of an oracle or a set includes a rule.
+// selects reports whether a name from a bug's header, which may stand for a set of oracles, covers the given invariant.
 func selects(name, rule string, class sim.Class) bool {
 	name = strings.TrimPrefix(strings.TrimPrefix(name, "sim:"), "explore:")
 	switch name {

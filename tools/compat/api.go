@@ -14,13 +14,14 @@ import (
 
 const (
 	modulePath = "github.com/driftless-raft/driftless"
-	// apidiffFolder pins apidiff, and has a file of accepted differences for each release.
+	// apidiffFolder has the go.mod that pins the version of apidiff, and a file of accepted differences for each
+	// release.
 	apidiffFolder = "tools/compat/apidiff"
 )
 
 var withoutWorkspace = []string{"GOWORK=off"}
 
-// api has apidiff compare the exported names of the release's modules with today's.
+// api uses apidiff to compare the exported API of the release's modules with the current API.
 func (t *comparison) api(ctx context.Context) error {
 	t.logf("Go packages")
 	apidiff, err := output(ctx, filepath.Join(t.new.source, apidiffFolder), withoutWorkspace, "go", "tool", "-n", "apidiff")
@@ -30,7 +31,7 @@ func (t *comparison) api(ctx context.Context) error {
 	var changes, modules []string
 	for _, module := range []string{".", "adapters"} {
 		if _, err := os.Stat(filepath.Join(t.old.source, module, "go.mod")); errors.Is(err, fs.ErrNotExist) {
-			continue // it came with a later release
+			continue // The module was added after this release.
 		}
 		if module != "." {
 			err := t.buildWithToday(ctx, module)
@@ -43,7 +44,8 @@ func (t *comparison) api(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		changes, modules = append(changes, found...), append(modules, path.Join("driftless", module))
+		changes = append(changes, found...)
+		modules = append(modules, path.Join("driftless", module))
 	}
 	list := path.Join(apidiffFolder, t.old.name+".txt")
 	accepted, err := os.ReadFile(filepath.Join(t.new.source, list))
@@ -56,8 +58,9 @@ func (t *comparison) api(ctx context.Context) error {
 	return nil
 }
 
-// buildWithToday compiles a released module for a user who has upgraded only the main one. It may import internal
-// packages, which apidiff leaves out.
+// buildWithToday compiles a released module against the current main module, as happens when a user upgrades only the
+// main module. That needs its own check, because the released module may import internal packages, which apidiff
+// ignores.
 func (t *comparison) buildWithToday(ctx context.Context, module string) error {
 	folder := filepath.Join(t.old.source, module)
 	_, err := output(ctx, folder, withoutWorkspace, "go", "mod", "edit", "-replace="+modulePath+"="+t.new.source)
@@ -67,25 +70,28 @@ func (t *comparison) buildWithToday(ctx context.Context, module string) error {
 	return err
 }
 
-// incompatibleChanges returns what apidiff says of the module in a folder. Packages are named from the repository's root.
+// incompatibleChanges returns the incompatible changes that apidiff finds in the module in the given folder. Packages
+// are named by their paths from the repository's root.
 func (t *comparison) incompatibleChanges(ctx context.Context, apidiff, module string) ([]string, error) {
-	name, exported := path.Join(modulePath, module), filepath.Join(t.folder, "exported")
+	name := path.Join(modulePath, module)
+	exported := filepath.Join(t.folder, "exported")
 	_, err := output(ctx, filepath.Join(t.old.source, module), withoutWorkspace, apidiff, "-m", "-w", exported, name)
 	if err != nil {
 		return nil, t.baselineError(err)
 	}
 	today := filepath.Join(t.new.source, module)
-	said, err := output(ctx, today, withoutWorkspace, apidiff, "-m", "-incompatible", exported, name)
+	printed, err := output(ctx, today, withoutWorkspace, apidiff, "-m", "-incompatible", exported, name)
 	shorten := strings.NewReplacer(modulePath+"/", "", "- ./", strings.TrimPrefix(module+"/", "./"), "- ", "")
 	var changes []string
-	for line := range strings.Lines(said) {
+	for line := range strings.Lines(printed) {
 		changes = append(changes, strings.TrimSpace(shorten.Replace(line)))
 	}
 	return changes, err
 }
 
-// unexplained compares changes with a list of accepted ones. Each paragraph of the list is a reason, in lines that
-// begin with #, and the changes that it explains. A line accepts one change; "…" at its end stands for any text.
+// unexplained returns the changes that a list does not accept, followed by the list's lines that match no change. Each
+// paragraph of the list gives a reason, in lines that begin with #, and then the changes that the reason explains. Each
+// line accepts one change, and "…" at the end of a line matches any text.
 func unexplained(changes []string, list string) (found []string) {
 	changes = slices.Clone(changes)
 	for paragraph := range strings.SplitSeq(list, "\n\n") {
@@ -93,8 +99,8 @@ func unexplained(changes []string, list string) (found []string) {
 			if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
 				continue
 			}
-			start, open := strings.CutSuffix(line, "…")
-			i := slices.IndexFunc(changes, func(c string) bool { return c == line || open && strings.HasPrefix(c, start) })
+			start, isPrefix := strings.CutSuffix(line, "…")
+			i := slices.IndexFunc(changes, func(c string) bool { return c == line || (isPrefix && strings.HasPrefix(c, start)) })
 			switch {
 			case i < 0:
 				found = append(found, "accepted, but no longer so: "+line)

@@ -31,12 +31,12 @@ type changeRecorder struct {
 	tasks     sync.WaitGroup
 
 	mutex        sync.Mutex
-	acknowledged map[uint64]client.Event   // by revision
-	watched      []map[uint64]client.Event // by library and revision
-	failed       error                     // of a watch
+	acknowledged map[uint64]client.Event   // the acknowledged changes, by revision
+	watched      []map[uint64]client.Event // for each library, the changes that its watch has reported, by revision
+	failed       error                     // the errors of all watches that have failed
 }
 
-// newChangeRecorder begins to watch with each library.
+// newChangeRecorder returns a recorder, and starts a watch of all keys with each library.
 func newChangeRecorder(libraries ...library) *changeRecorder {
 	l := &changeRecorder{libraries: libraries, acknowledged: map[uint64]client.Event{}}
 	var ctx context.Context
@@ -69,7 +69,7 @@ func (l *changeRecorder) watch(ctx context.Context, number int, with library) {
 	}
 }
 
-// next is the library for the next call.
+// next returns the library for the next call, in round-robin order.
 func (l *changeRecorder) next() library {
 	return l.libraries[int(l.turn.Add(1))%len(l.libraries)]
 }
@@ -87,7 +87,7 @@ func digest(value []byte) []byte {
 	return sum[:8]
 }
 
-// Put implements [callers.Store], as do the others.
+// Put stores a value. Like the methods below, it implements [callers.Store] by passing the call to the next library.
 func (l *changeRecorder) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	revision, err := l.next().Put(ctx, key, value)
 	if err == nil {
@@ -114,29 +114,29 @@ func (l *changeRecorder) CompareAndSwap(ctx context.Context, key string, expecte
 	return swapped, revision, err
 }
 
-// Get reads a key.
+// Get reads a key with the next library. Reads are not recorded.
 func (l *changeRecorder) Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error) {
 	return l.next().Get(ctx, key, freshness)
 }
 
-// Range reads a page.
-func (l *changeRecorder) Range(ctx context.Context, r client.Range) (client.Page, error) {
-	return l.next().Range(ctx, r)
+// Range reads a page of keys with the next library.
+func (l *changeRecorder) Range(ctx context.Context, request client.Range) (client.Page, error) {
+	return l.next().Range(ctx, request)
 }
 
-// awaitRevision waits until all watches reach a revision, and stops them. It returns
-// the store's expected contents.
+// awaitRevision waits until all watches have reached a revision, and stops them. It checks that each watch has reported
+// every acknowledged change, and returns the contents that the store should have at that revision.
 func (l *changeRecorder) awaitRevision(ctx context.Context, revision uint64) (map[string]client.Item, error) {
 	defer l.tasks.Wait()
 	defer l.stop()
 	err := proccluster.Until(ctx, fmt.Sprintf("watches do not come to revision %d", revision), func(context.Context) bool {
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
-		there := l.failed == nil
+		caughtUp := l.failed == nil
 		for _, watched := range l.watched {
-			there = there && uint64(len(watched)) == revision
+			caughtUp = caughtUp && uint64(len(watched)) == revision
 		}
-		return there || l.failed != nil
+		return caughtUp || l.failed != nil
 	})
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -145,8 +145,10 @@ func (l *changeRecorder) awaitRevision(ctx context.Context, revision uint64) (ma
 	}
 	for at, change := range l.acknowledged {
 		for _, watched := range l.watched {
-			if told := watched[at]; told.Key != change.Key || string(told.Value) != string(change.Value) || told.Deleted != change.Deleted {
-				return nil, verdict.FindingError(fmt.Sprintf("revision %d was acknowledged as %+v, and watched as %+v", at, change, told))
+			reported := watched[at]
+			if reported.Key != change.Key || string(reported.Value) != string(change.Value) || reported.Deleted != change.Deleted {
+				return nil, verdict.FindingError(
+					fmt.Sprintf("revision %d was acknowledged as %+v, and watched as %+v", at, change, reported))
 			}
 		}
 	}

@@ -9,7 +9,8 @@ import (
 
 const chart = "deploy/helm/driftless"
 
-// chart upgrades the released Helm chart to today's with the same values.
+// chart renders the released Helm chart and the current chart with the same values, and checks that an upgrade between
+// them would work.
 func (t *comparison) chart(ctx context.Context) error {
 	what := "today's chart upgrades the released one"
 	if t.Helm == "" {

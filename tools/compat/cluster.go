@@ -14,7 +14,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
-// The ports of each server, which has a loopback address of its own.
+// Every server uses these ports, which is possible because each server has its own loopback address.
 const (
 	peerPort   = 7300
 	clientPort = 7400
@@ -24,7 +24,7 @@ const (
 // segmentBytes is the smallest allowed size of a log segment.
 const segmentBytes = 4 << 20
 
-// A cluster is servers of released or present programs, each `driftless serve`.
+// A cluster is a set of `driftless serve` processes, each of which runs a released binary or the current binary.
 type cluster struct {
 	*proccluster.Cluster
 	members []*member
@@ -33,8 +33,8 @@ type cluster struct {
 // A member is one server, with its own directory.
 type member struct {
 	*proccluster.Server
-	home     string   // its working directory; empty: that of this process
-	settings []string // flags beside the addresses
+	home     string   // the server's working directory; if empty, the working directory of this process
+	settings []string // flags in addition to the addresses and other flags that every server gets
 }
 
 // newCluster makes an empty cluster in a folder.
@@ -52,14 +52,14 @@ func newCluster(folder string) (*cluster, error) {
 	return c, errors.Join(free.Close(), os.MkdirAll(folder, 0o700))
 }
 
-// add prepares another server.
+// add adds a server to the cluster, but does not start it.
 func (c *cluster) add(settings ...string) *member {
 	m := &member{Server: c.Add(), settings: settings}
 	c.members = append(c.members, m)
 	return m
 }
 
-// flags are those with which a server is started.
+// flags returns the command-line flags with which the server is started.
 func (m *member) flags() []string {
 	return append([]string{
 		"--address=" + m.ClientAddress, "--peer-address=" + m.PeerAddress, "--admin-address=" + m.AdminAddress,
@@ -72,15 +72,17 @@ func (m *member) start(ctx context.Context, program string) error {
 	return m.launch(ctx, nil, append([]string{program, "serve"}, m.flags()...)...)
 }
 
-// launch starts a server command that exits with this process, and waits until
-// it serves.
+// launch runs a command that starts the server, and waits until the server is serving. The flag --with-parent makes the
+// server exit when this process does.
 func (m *member) launch(ctx context.Context, environment []string, words ...string) error {
 	command := exec.Command(words[0], append(words[1:], "--with-parent")...)
-	command.Dir, command.Env = m.home, append(withoutSettings(os.Environ()), environment...)
+	command.Dir = m.home
+	command.Env = append(withoutSettings(os.Environ()), environment...)
 	return m.Start(ctx, command, "serving")
 }
 
-// newOperator returns an operator who runs a program, and has none of this machine's settings.
+// newOperator returns an operator that runs the given binary. The operator does not inherit DRIFTLESS_ variables, so
+// that the settings of whoever runs this tool can't affect a check.
 func newOperator(program, home string) *proccluster.Operator {
 	return &proccluster.Operator{Program: program, Home: home, Environment: withoutSettings(os.Environ())}
 }

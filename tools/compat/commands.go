@@ -15,22 +15,24 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
-// A command is a line that users and scripts type. {1} is where server 1 serves clients.
+// A command is a command line of driftless, without the binary's name. In the line, {N} stands for the client address
+// of server N.
 type command struct {
 	line    string
-	input   string
-	lines   int   // output lines to read before sending Ctrl-C; 0 if it exits by itself
-	text    bool  // what it prints is compared, although it is not JSON
-	loose   bool  // compare only the types of values
-	retry   bool  // it may fail on a busy machine
-	kill    int   // a server that is killed before
-	members []int // the members from now on; nil: as before
+	input   string // the command's standard input
+	lines   int    // output lines to read before sending Ctrl-C; 0 if it exits by itself
+	text    bool   // whether to compare the output as text, instead of as JSON or not at all
+	loose   bool   // whether to compare only the types of JSON values
+	retry   bool   // whether to retry after a failure, which a busy machine can cause
+	kill    int    // the number of a server to kill before the command runs, or 0
+	members []int  // the cluster's members after the command; nil if they don't change
 
 	environment []string
 }
 
-// clusterCommands are those of docs/reference/commands.md about clusters, in an order in which each finds what it
-// needs. Servers 1 to 3 become a cluster; 4 to 7 are empty.
+// clusterCommands are the commands in docs/reference/commands.md that act on a cluster. The order matters, because each
+// command relies on the state that the earlier commands have left. Servers 1 to 3 become a cluster, and servers 4 to 7
+// start empty.
 var clusterCommands = []command{
 	{line: "kv get name --json"},
 	{line: "context add prod {1} {2} {3} --json"},
@@ -138,7 +140,7 @@ func (u *user) awaitLeader(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.Close() //nolint:errcheck // all that was asked has been answered
+	defer c.Close() //nolint:errcheck // No request is pending, so an error would not matter.
 	_, err = proccluster.Leader(ctx, c, addresses)
 	return err
 }
@@ -153,7 +155,8 @@ func (u *user) run(ctx context.Context, c *command) (*outcome, error) {
 	}
 	words := strings.Fields(strings.NewReplacer(places...).Replace(c.line))
 	process := newOperator(u.program, u.home).Command(ctx, words...)
-	process.Dir, process.Env = u.home, slices.Concat(process.Env, []string{"HOME=" + u.home}, c.environment)
+	process.Dir = u.home
+	process.Env = slices.Concat(process.Env, []string{"HOME=" + u.home}, c.environment)
 	process.Stdin = strings.NewReader(c.input)
 	var out, stderr bytes.Buffer
 	process.Stderr = &stderr
@@ -190,7 +193,8 @@ func collect(process *exec.Cmd, out *bytes.Buffer, lines int) error {
 	}
 	for printed := bufio.NewScanner(from); printed.Scan(); {
 		fmt.Fprintln(out, printed.Text())
-		if lines--; lines == 0 {
+		lines--
+		if lines == 0 {
 			if err := process.Process.Signal(os.Interrupt); err != nil {
 				return err
 			}

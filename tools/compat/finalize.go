@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
-// finalize finalizes an upgrade. If that raises the cluster's release, the old
-// binary must refuse to run and say why. Otherwise it must keep working.
+// finalize checks 'cluster finalize-upgrade'. If that command raises the cluster's feature level, the released binary
+// must refuse to run and say why. Otherwise the released binary must keep working.
 func (t *comparison) finalize(ctx context.Context) error {
 	t.logf("the end of an upgrade")
 	c, err := newCluster(filepath.Join(t.folder, "finalize"))
@@ -40,8 +40,8 @@ func (t *comparison) finalize(ctx context.Context) error {
 	return nil
 }
 
-// finalize upgrades the server, finalizes, and reports whether the cluster's
-// release was raised.
+// finalize restarts the server with the given binary, finalizes the upgrade, and reports whether the cluster's feature
+// level was raised.
 func (u *user) finalize(ctx context.Context, m *member, program string) (raised bool, err error) {
 	if err := errors.Join(m.Stop(ctx), m.start(ctx, program)); err != nil {
 		return false, err
@@ -62,7 +62,8 @@ func (u *user) finalize(ctx context.Context, m *member, program string) (raised 
 	return releases[0] != releases[2], nil
 }
 
-// downgrade restarts the server with a released binary.
+// downgrade restarts the server with a released binary. If refused is true, the server must stop and ask for a newer
+// binary. Otherwise it must still serve the key that was written earlier.
 func (u *user) downgrade(ctx context.Context, m *member, program string, refused bool) error {
 	if err := m.Stop(ctx); err != nil {
 		return err
@@ -72,7 +73,8 @@ func (u *user) downgrade(ctx context.Context, m *member, program string, refused
 	if refused {
 		within, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 		defer cancel()
-		select { // it may serve until it has read the rule in its log
+		// The old binary may serve for a moment, until it reaches the log entry that raised the feature level.
+		select {
 		case <-m.Exited():
 		case <-within.Done():
 		}

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
-// messages asks a server for its RPC services and their messages, and returns all that programs in
-// any language rely on: each method with its types, each field with its number and type.
+// messages reads a server's gRPC schema through reflection. The outcome has everything that clients in any language
+// rely on: each method with its types, each enum value, and each field with its number and type.
 func messages(ctx context.Context, connection grpc.ClientConnInterface) (*outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

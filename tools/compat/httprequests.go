@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// A request is what curl would send to a server.
+// A request is an HTTP request, such as a user would send with curl.
 type request struct {
 	method, path string
 	body         string
-	header       string // as in curl's -H
-	lines        int    // of an answer that never ends
-	plain        bool   // the answer is for people: only the status and the kind are compared
+	header       string // one header, written as for curl's -H
+	lines        int    // how many lines to read from a streaming response; 0 reads the whole response
+	plain        bool   // whether the body is meant for people, and therefore not compared
 }
 
-// storeRequests are those of docs/reference/api.md.
+// storeRequests are the requests to the key-value store that docs/reference/api.md describes.
 var storeRequests = []request{
 	{method: "PUT", path: "/v1/keys/http/name", body: "Ada"},
 	{method: "GET", path: "/v1/keys/http/name"},
@@ -46,10 +46,11 @@ var storeRequests = []request{
 	{method: "GET", path: "/v1/watch?prefix=http/&after=0", lines: 3},
 	{method: "GET", path: "/v1/watch?after=soon"},
 	{method: "GET", path: "/health"},
-	{method: "POST", path: "/v1/nowhere"}, // not a wrong method: 0.6.0 answered that with 404 too, against RFC 9110
+	// This tests an unknown path. A wrong method is not tested, because 0.6.0 answers it with 404 instead of 405.
+	{method: "POST", path: "/v1/nowhere"},
 }
 
-// adminRequests are those of docs/operate/monitoring.md.
+// adminRequests are the requests to the admin port that docs/operate/monitoring.md describes.
 var adminRequests = []request{
 	{method: "GET", path: "/", plain: true},
 	{method: "GET", path: "/livez", plain: true},
@@ -86,7 +87,7 @@ func (r *request) send(ctx context.Context, address string) (*outcome, error) {
 		return nil, err
 	}
 	if r.body != "" {
-		asked.Header.Set("Content-Type", "application/x-www-form-urlencoded") // as curl's -d does
+		asked.Header.Set("Content-Type", "application/x-www-form-urlencoded") // curl's -d sends this type too.
 	}
 	if name, value, given := strings.Cut(r.header, ": "); given {
 		asked.Header.Set(name, value)
@@ -95,7 +96,7 @@ func (r *request) send(ctx context.Context, address string) (*outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close() //nolint:errcheck // it was read
+	defer answer.Body.Close() //nolint:errcheck // The body is only read, so an error would not matter.
 	o := &outcome{name: fmt.Sprintf("%s %.60s", r.method, r.path), code: answer.StatusCode, headers: map[string]string{}}
 	for _, name := range []string{"Content-Type", "ETag", "Retry-After"} {
 		if value := answer.Header.Get(name); value != "" {
@@ -119,7 +120,7 @@ func (r *request) send(ctx context.Context, address string) (*outcome, error) {
 	return o, nil
 }
 
-// read reads an answer, or so many lines of it.
+// read reads the given number of lines from a response, or the whole response if lines is 0.
 func read(from io.Reader, lines int) ([]byte, error) {
 	if lines == 0 {
 		return io.ReadAll(from)
@@ -136,14 +137,14 @@ func read(from io.Reader, lines int) ([]byte, error) {
 	return text, nil
 }
 
-// metrics are the names of metrics, each with its type and its labels. Dashboards rely on these.
-// Those of the Go runtime are Go's.
+// metrics returns the names, types and labels in a page of Prometheus metrics, because dashboards rely on those. It
+// leaves out the metrics of the Go runtime, which depend on the version of Go.
 func metrics(text []byte) map[string]any {
 	found := map[string]any{}
 	for line := range bytes.Lines(text) {
 		words := strings.Fields(string(line))
 		switch {
-		case len(words) > 2 && strings.HasPrefix(words[2], "go_") || len(words) > 0 && strings.HasPrefix(words[0], "go_"):
+		case len(words) > 2 && strings.HasPrefix(words[2], "go_"), len(words) > 0 && strings.HasPrefix(words[0], "go_"):
 		case len(words) == 4 && words[0] == "#" && words[1] == "TYPE":
 			found[words[2]] = map[string]any{"type": words[3]}
 		case len(words) > 1 && words[0] != "#":

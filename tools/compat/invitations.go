@@ -17,10 +17,11 @@ import (
 	"github.com/driftless-raft/driftless/statemachine/register"
 )
 
-// memberSource is a program that runs a server of package server.
+// memberSource is the folder of a small program that runs one server with package server.
 const memberSource = "internal/harness/memberprocess"
 
-// invitations checks that today's Server.Invite works beside the servers of a release, which are real processes.
+// invitations checks that the current Server.Invite works in a cluster with released servers, which run as separate
+// processes.
 func (t *comparison) invitations(ctx context.Context) error {
 	if slices.Contains([]string{"0.6.0", "0.7.0"}, t.old.name) {
 		return nil // A new cluster's feature level is too high for these releases.
@@ -33,7 +34,7 @@ func (t *comparison) invitations(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer c.stop(ctx)
-	defer cancel() // No server waits to hand over its leadership.
+	defer cancel() // This runs before stop, so that no server waits to transfer its leadership.
 	first, err := c.startNew(1)
 	if err != nil {
 		return err
@@ -62,7 +63,8 @@ func (c *libraryCluster) startNew(id raft.ID) (*server.Server, error) {
 	return s, err
 }
 
-// startOld starts a released server that joins a cluster, unless that is 0, and returns the server's address.
+// startOld starts a released server, and returns its address. The server joins the cluster with the given ID, or stays
+// empty if that ID is 0.
 func (c *libraryCluster) startOld(ctx context.Context, cluster uint64, id raft.ID) (address string, _ error) {
 	process := exec.CommandContext(ctx, c.program, filepath.Join(c.folder, fmt.Sprint("old", id)), fmt.Sprint(cluster), fmt.Sprint(id))
 	process.Stderr = os.Stderr
@@ -76,13 +78,14 @@ func (c *libraryCluster) startOld(ctx context.Context, cluster uint64, id raft.I
 	return address, err
 }
 
-// stop waits for all servers. Its context, which is also that of the processes, must have ended.
+// stop closes all servers, and waits for the processes to exit. The context must already be cancelled, because its
+// cancellation is what kills the processes.
 func (c *libraryCluster) stop(ended context.Context) {
 	for _, s := range c.servers {
-		_ = s.Close(ended) // The checks have seen whether the server has worked.
+		_ = s.Close(ended) // The checks are over, so an error no longer matters.
 	}
 	for _, process := range c.processes {
-		_ = process.Wait() // The process was killed.
+		_ = process.Wait() // An error is expected, because the process was killed.
 	}
 }
 
@@ -116,7 +119,7 @@ func (c *libraryCluster) inviteBesideOld(ctx context.Context, first *server.Serv
 		return err
 	}
 	err = proccluster.Until(ctx, "the released member does not take over", func(ctx context.Context) bool {
-		_ = first.Transfer(ctx, old) // It is refused once the transfer has begun.
+		_ = first.Transfer(ctx, old) // The loop repeats this call, which fails once the first transfer has begun.
 		now, err := invited.Status(ctx)
 		return err == nil && now.Leader == old
 	})

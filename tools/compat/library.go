@@ -11,7 +11,8 @@ import (
 	"sync"
 )
 
-// librarySource is a program that prints the outcomes of exported calls of server, service and client.
+// librarySource is the folder of a program that calls the exported API of the packages server, service and client, and
+// prints the outcomes.
 const librarySource = "tools/compat/librarycalls"
 
 //go:embed corrected.txt
@@ -66,7 +67,8 @@ func (t *comparison) callLibrary(ctx context.Context, r *release, tags []string)
 	return output(ctx, c.Folder, nil, program, c.Folder, c.Subnet)
 }
 
-// changedOutcomes compares two outputs, whose lines have a call, a colon and the call's outcome.
+// changedOutcomes compares two outputs of librarycalls, and describes each call whose outcome differs. Each line of an
+// output has the form "call: outcome".
 func changedOutcomes(was, is string) (changes []string) {
 	outcomes := map[string]string{}
 	for line := range strings.Lines(is) {
@@ -82,9 +84,9 @@ func changedOutcomes(was, is string) (changes []string) {
 	return changes
 }
 
-// correctionsOf returns the part of a list that concerns one of the releases, in the form that [unexplained] reads. A
-// line of the list begins with a release, or with a range such as 0.6.0-0.9.0. A line that does not is kept whole, so
-// that it is reported.
+// correctionsOf returns the lines of a list that apply to the given release, in the form that [unexplained] reads. Each
+// change in the list begins with a release, or with a range such as 0.6.0-0.9.0, which is removed. Every other line is
+// kept unchanged, so comments survive and a mistyped release is reported.
 func correctionsOf(list, release string, releases []string) string {
 	var kept strings.Builder
 	at := slices.Index(releases, release)

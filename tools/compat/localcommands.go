@@ -14,9 +14,9 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/verdict"
 )
 
-// machineCommands are those of docs/reference/commands.md that need no cluster. What they measure and simulate is
-// not the same each time.
-var machineCommands = []command{
+// localCommands are the commands in docs/reference/commands.md that need no cluster. Their measurements and
+// simulations vary between runs, so only the types of their JSON values are compared.
+var localCommands = []command{
 	{line: "version --json", loose: true},
 	{line: "config example"},
 	{line: "config check missing.yaml --json"},
@@ -31,7 +31,8 @@ var machineCommands = []command{
 	{line: "frobnicate"},
 }
 
-// defaultPorts is held while 'check ports' may run: two at once would find each other's listeners.
+// defaultPorts is held while 'check ports' may run, because two concurrent runs would each find the other's ports in
+// use.
 var defaultPorts sync.Mutex
 
 // local compares the commands that need no cluster, and checks that both
@@ -50,7 +51,7 @@ func (t *comparison) local(ctx context.Context) error {
 		if err := os.Mkdir(u.home, 0o700); err != nil {
 			return err
 		}
-		if outcomes[i], err = u.runAll(ctx, machineCommands); err != nil {
+		if outcomes[i], err = u.runAll(ctx, localCommands); err != nil {
 			return err
 		}
 	}
@@ -79,7 +80,8 @@ func (t *comparison) local(ctx context.Context) error {
 	return nil
 }
 
-// up restarts the cluster, checks the keys of earlier runs and writes another.
+// up starts the cluster with 'driftless up', checks that it has the keys from all earlier starts, writes another key,
+// and stops the cluster. The parameter times is the number of earlier starts.
 func (u *user) up(ctx context.Context, port, times int) (*outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -1,6 +1,6 @@
-// Command compat checks backward compatibility: released programs, clients,
-// settings and data must keep working. It builds the released programs from
-// the repository's history, and runs them together with today's.
+// Command compat checks backward compatibility: released binaries, clients, settings and data must keep working. It
+// builds the released binaries from the repository's history, and runs them together with today's binaries, which are
+// built from the working tree.
 //
 //	go run ./tools/compat
 package main
@@ -40,7 +40,7 @@ Exit codes: 0 passed, 1 a check failed, 2 bad usage, 3 no verdict because someth
 machine has failed, 130 interrupted.`
 }
 
-// Validate is called by kong.
+// Validate rejects invalid flag values. Package kong calls it after parsing the command line.
 func (o *options) Validate() error {
 	if o.Rounds < 1 {
 		return fmt.Errorf("--rounds is %d, but must be at least 1", o.Rounds)
@@ -61,26 +61,28 @@ func run(arguments []string, out io.Writer, terminal *os.File) int {
 	return verdict.Run("compat", "Run released programs together with today's, and compare.", new(options), arguments, out, terminal)
 }
 
-// A check compares one aspect of a release with today's source and records the
-// results. An error other than a finding means that it could not run.
+// A check compares one aspect of a release with today's source, and records the results. If it returns a
+// [verdict.FindingError], it has found an incompatibility. Any other error means that the check could not run.
 type check struct {
 	name     string
 	run      func(*comparison, context.Context) error
-	programs bool // it needs the binaries
+	programs bool // whether the check needs the binaries of both releases to be built
 }
 
-// testsCheck keeps all processors busy, so it has the machine to itself. The other checks share it.
+// testsCheck names the check that runs a release's tests. It keeps all CPUs busy, so it must not run at the same time
+// as any other check.
 const testsCheck = "tests"
 
-var machine sync.RWMutex
+// cpuLock is locked exclusively by testsCheck, and shared by the other checks.
+var cpuLock sync.RWMutex
 
 func (c check) runInTurn(ctx context.Context, t *comparison) error {
-	turn := machine.RLocker()
+	lock := cpuLock.RLocker()
 	if c.name == testsCheck {
-		turn = &machine
+		lock = &cpuLock
 	}
-	turn.Lock()
-	defer turn.Unlock()
+	lock.Lock()
+	defer lock.Unlock()
 	return c.run(t, ctx)
 }
 
@@ -136,8 +138,8 @@ func (t *comparison) recordError(what string, err error) {
 	t.record(what, differences)
 }
 
-// baselineError wraps a failure of the released programs alone, which says
-// nothing about today's.
+// baselineError wraps a failure that involves only the released binaries. Such a failure says nothing about
+// compatibility, so it must not count as a finding.
 func (t *comparison) baselineError(err error) error {
 	return errors.New("release " + t.old.name + " does not work by itself here: " + err.Error())
 }
@@ -165,7 +167,8 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 	}
 	today := &release{name: "today's", source: repository}
 	// Releases are compared at the same time, since much of a comparison is waiting for elections.
-	reports, failures := make([]report, len(old)), make([]error, len(old))
+	reports := make([]report, len(old))
+	failures := make([]error, len(old))
 	var tasks sync.WaitGroup
 	for i, one := range old {
 		t := &comparison{
@@ -181,7 +184,7 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 	return cmp.Or(failures...)
 }
 
-// run runs the selected checks, and continues after findings.
+// run runs the selected checks. It continues after a check has found an incompatibility, but stops at any other error.
 func (t *comparison) run(ctx context.Context, repository string) error {
 	if err := t.old.checkOut(ctx, repository, filepath.Join(t.folder, "old")); err != nil {
 		return err
@@ -191,7 +194,7 @@ func (t *comparison) run(ctx context.Context, repository string) error {
 			continue
 		}
 		var err error
-		judged := len(t.report.Results)
+		resultsBefore := len(t.report.Results)
 		for _, r := range []*release{t.old, t.new} {
 			if c.programs && err == nil {
 				r.built.Do(func() {
@@ -207,7 +210,7 @@ func (t *comparison) run(ctx context.Context, repository string) error {
 		var finding verdict.FindingError
 		switch {
 		case ctx.Err() != nil:
-			t.report.Results = t.report.Results[:judged] // what was interrupted has no result
+			t.report.Results = t.report.Results[:resultsBefore] // Discard the results of the interrupted check.
 			return context.Cause(ctx)
 		case errors.As(err, &finding):
 			t.recordError("the check "+c.name, err)

@@ -34,13 +34,13 @@ func (o object) text(path ...string) string {
 	return ""
 }
 
-// part is the object at a path.
+// part returns the nested object at a path of fields, or nil.
 func (o object) part(path ...string) object {
 	fields, _ := o.at(path...).(map[string]any)
 	return fields
 }
 
-// list is the objects at a path.
+// list returns the list of objects at a path of fields.
 func (o object) list(path ...string) []object {
 	var objects []object
 	values, _ := o.at(path...).([]any)
@@ -51,7 +51,7 @@ func (o object) list(path ...string) []object {
 	return objects
 }
 
-// manifests reads objects, by kind and name.
+// manifests parses YAML documents, and returns the objects by their kind and name, such as "Service driftless".
 func manifests(text []byte) (map[string]object, error) {
 	objects := map[string]object{}
 	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
@@ -69,17 +69,19 @@ func manifests(text []byte) (map[string]object, error) {
 	}
 }
 
-// changeable are the fields of a StatefulSet that Kubernetes allows to be changed: it refuses any
-// other change.
-var changeable = []string{"replicas", "ordinals", "template", "updateStrategy", "revisionHistoryLimit", "persistentVolumeClaimRetentionPolicy", "minReadySeconds"}
+// mutableStatefulSetFields lists the only fields of a StatefulSet's spec that Kubernetes allows an update to change.
+var mutableStatefulSetFields = []string{
+	"replicas", "ordinals", "template", "updateStrategy", "revisionHistoryLimit",
+	"persistentVolumeClaimRetentionPolicy", "minReadySeconds",
+}
 
-// immutable lists the fields of other kinds that Kubernetes refuses to change.
-var immutable = map[string][][]string{
+// immutableFields lists, for kinds other than StatefulSet, the fields that Kubernetes refuses to change.
+var immutableFields = map[string][][]string{
 	"Service":      {{"spec", "clusterIP"}},
 	"StorageClass": {{"provisioner"}, {"parameters"}, {"reclaimPolicy"}, {"volumeBindingMode"}},
 }
 
-// versionLabels change with every release.
+// versionLabels are the labels that change with every release, and are therefore not compared.
 var versionLabels = []string{"app.kubernetes.io/version", "helm.sh/chart"}
 
 // upgradeProblems lists the problems of applying new manifests over earlier
@@ -87,17 +89,18 @@ var versionLabels = []string{"app.kubernetes.io/version", "helm.sh/chart"}
 func upgradeProblems(was, is map[string]object) []string {
 	var found []string
 	for _, name := range slices.Sorted(maps.Keys(was)) {
-		before, after := was[name], is[name]
+		before := was[name]
+		after := is[name]
 		kind := before.text("kind")
 		if kind == "Job" || before.at("metadata", "annotations", "helm.sh/hook") != nil {
-			continue // it has run, or is created anew
+			continue // Jobs and Helm hooks run once or are recreated, so they are not updated in place.
 		}
 		if after == nil {
 			found = append(found, name+" is missing")
 			continue
 		}
 		differences := changedKeys(before.part("metadata", "labels"), after.part("metadata", "labels"), "label", versionLabels...)
-		for _, path := range immutable[kind] {
+		for _, path := range immutableFields[kind] {
 			if !reflect.DeepEqual(before.at(path...), after.at(path...)) {
 				differences = append(differences, fmt.Sprintf("%s was changed, which Kubernetes refuses", strings.Join(path, ".")))
 			}
@@ -115,31 +118,34 @@ func upgradeProblems(was, is map[string]object) []string {
 	return found
 }
 
-// changedKeys lists the keys that are missing or have another value.
-func changedKeys(was, is map[string]any, what string, but ...string) []string {
+// changedKeys describes each key of the old map that is missing from the new map or has another value there, except for
+// the ignored keys.
+func changedKeys(was, is map[string]any, what string, ignored ...string) []string {
 	var found []string
 	for _, name := range slices.Sorted(maps.Keys(was)) {
-		if !slices.Contains(but, name) && !reflect.DeepEqual(was[name], is[name]) {
+		if !slices.Contains(ignored, name) && !reflect.DeepEqual(was[name], is[name]) {
 			found = append(found, fmt.Sprintf("%s %s is %v, and was %v", what, name, is[name], was[name]))
 		}
 	}
 	return found
 }
 
-// statefulSet compares the servers.
+// statefulSet lists the changes of a StatefulSet that Kubernetes would refuse, or that could break what relies on the
+// pods' labels and containers.
 func statefulSet(was, is object) []string {
 	var found []string
 	for _, name := range slices.Sorted(maps.Keys(was.part("spec"))) {
-		if !slices.Contains(changeable, name) && !reflect.DeepEqual(was.at("spec", name), is.at("spec", name)) {
+		if !slices.Contains(mutableStatefulSetFields, name) && !reflect.DeepEqual(was.at("spec", name), is.at("spec", name)) {
 			found = append(found, fmt.Sprintf("spec.%s was changed, which Kubernetes refuses", name))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(is.part("spec"))) {
-		if !slices.Contains(changeable, name) && was.at("spec", name) == nil {
+		if !slices.Contains(mutableStatefulSetFields, name) && was.at("spec", name) == nil {
 			found = append(found, fmt.Sprintf("spec.%s is new, which Kubernetes refuses", name))
 		}
 	}
-	before, after := was.part("spec", "template"), is.part("spec", "template")
+	before := was.part("spec", "template")
+	after := is.part("spec", "template")
 	found = append(found, changedKeys(before.part("metadata", "labels"), after.part("metadata", "labels"), "label")...)
 	containers := map[string]object{}
 	for _, c := range after.list("spec", "containers") {
@@ -151,8 +157,8 @@ func statefulSet(was, is object) []string {
 	return found
 }
 
-// container returns the properties that monitoring, patches and scripts rely
-// on.
+// container returns a container's ports, mounts and probes, because users' monitoring, patches and scripts rely on
+// those.
 func container(c object) map[string]any {
 	relied := map[string]any{}
 	for _, port := range c.list("ports") {

@@ -11,10 +11,12 @@ import (
 	"sync"
 )
 
-// linesAtOnce is above the number of processors, because a line mostly waits for its cluster's first election.
+// linesAtOnce is how many command lines of the manual run in parallel. It may exceed the number of CPUs, because a line
+// spends most of its time waiting for its cluster's first election.
 const linesAtOnce = 6
 
-// manual runs the command lines of the release's manual with its own program and with today's, and compares.
+// manual runs each command line in the release's manual with the released binary and with today's binary, and compares
+// the outcomes.
 func (t *comparison) manual(ctx context.Context) error {
 	t.logf("the command lines of its manual")
 	m, err := readManual(os.DirFS(t.old.source))
@@ -25,8 +27,10 @@ func (t *comparison) manual(ctx context.Context) error {
 	if err != nil {
 		return t.baselineError(err)
 	}
-	notRun, ran := map[string][]string{}, 0
-	differences, failures := make([][]string, len(m.lines)), make([]error, len(m.lines))
+	notRun := map[string][]string{}
+	ran := 0
+	differences := make([][]string, len(m.lines))
+	failures := make([]error, len(m.lines))
 	var tasks sync.WaitGroup
 	turns := make(chan struct{}, linesAtOnce)
 	for i, line := range m.lines {
@@ -60,14 +64,15 @@ func (t *comparison) manual(ctx context.Context) error {
 	return nil
 }
 
-// helpPlan has a line parsed and not run: unknown commands and flags are refused before --help is looked at.
+// helpPlan returns a plan that only checks a line's syntax, by appending --help. That works because the binary rejects
+// unknown commands and flags before it acts on --help.
 func helpPlan(line string) *plan {
 	missingValues := map[string]string{"--from": "HOST:PORT ", "--ttl": "1m ", "--once": "NAME ", "--backup": "FILE "}
 	return &plan{flags: missingValues[line[strings.LastIndex(line, " ")+1:]] + "--help"}
 }
 
-// compareLine runs a line with both programs. It is an error if the release's own fails, since two programs that
-// both lack what a line needs would agree.
+// compareLine runs a line with both binaries, and returns the differences. It returns an error if the line fails with
+// the released binary, because two binaries that both fail for lack of some setup would seem to agree.
 func (t *comparison) compareLine(
 	ctx context.Context, folder string, line manualLine, p *plan, files *manualFiles,
 ) ([]string, error) {
@@ -81,12 +86,13 @@ func (t *comparison) compareLine(
 		return []string{fmt.Sprintf("%s: %v", name, err)}, nil
 	}
 	was.name = name
-	// 'kv list --watch' of 0.8.0 may miss Ctrl-C or die of it, depending on the moment.
+	// In 0.8.0, 'kv list --watch' either handles Ctrl-C (code 130) or is killed by the signal (code -1), depending on
+	// timing.
 	if was.code == -1 && is.code == 130 {
 		was.code = is.code
 	}
 	if differences := was.differences(is); len(differences) > 0 {
 		return differences, nil
 	}
-	return nil, os.RemoveAll(folder) // the servers of all lines together reserve gigabytes
+	return nil, os.RemoveAll(folder) // Free the disk now, because the servers of all lines together reserve gigabytes.
 }

@@ -14,12 +14,13 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 )
 
-// manualFiles are the files that a manual's reader has. The release's own program has written them.
+// manualFiles holds the files that the manual's commands expect to exist. The backup, the tape and the data directories
+// were written by the release's own code.
 type manualFiles struct {
-	program      string // of the release
-	settings     string
+	program      string // the path of the released binary
+	settings     string // the text of the configuration file that the manual shows
 	backup, tape []byte
-	directories  []string // of three stopped servers
+	directories  []string // the data directories of three stopped servers
 }
 
 func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *manualFiles, err error) {
@@ -44,7 +45,8 @@ func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *
 	if f.backup, err = os.ReadFile(filepath.Join(s.home, "saved.backup")); err != nil {
 		return nil, err
 	}
-	// The program writes a tape only of a seed that fails, and a release has none.
+	// The binary writes a tape only when a seed fails, and no seed fails in a release, so use the release's stored
+	// sample.
 	f.tape, err = readCompressed(filepath.Join(t.new.source, "internal/checks/released/testdata", t.old.name, "played.tape.gz"))
 	return f, err
 }
@@ -63,10 +65,10 @@ func readCompressed(name string) ([]byte, error) {
 
 var nodeDirectory = regexp.MustCompile(`^node-[1-3]/$`)
 
-// readsBackup matches a line up to the name of a backup that it reads.
+// readsBackup matches the beginning of a command line if its last word names a backup that the command reads.
 var readsBackup = regexp.MustCompile(` (restore|inspect|export --backup) [^-\s]\S*$`)
 
-// provide puts the files that a line reads where it names them.
+// provide creates the files that a command line reads, at the paths that the line names.
 func (f *manualFiles) provide(s *setup, line string) (err error) {
 	words := strings.Fields(line)
 	for i, word := range words[1:] {
@@ -99,7 +101,8 @@ func (f *manualFiles) provide(s *setup, line string) (err error) {
 	return s.writeCertificates(s.home, line)
 }
 
-// writeSettings writes the manual's settings file, which is that of server 1, and the files that it names.
+// writeSettings writes the manual's configuration file, and the files that it refers to. The file configures server 1.
+// If joins is true, it gets the addresses of server 4 instead.
 func (f *manualFiles) writeSettings(s *setup, path string, joins bool) error {
 	text, err := relocate(f.settings, s.cluster.Subnet, s.home)
 	if err != nil {
@@ -116,7 +119,8 @@ func (f *manualFiles) writeSettings(s *setup, path string, joins bool) error {
 
 var certificateName = regexp.MustCompile(`[\w/-]+\.(pem|key)\b`)
 
-// writeCertificates writes the certificates and keys that a text names. Their names say what they are.
+// writeCertificates writes each certificate and key file that a text names. A file's name determines whether it is for
+// peers or for clients, and whether it holds the CA's certificate.
 func (s *setup) writeCertificates(folder, text string) (err error) {
 	var hosts []string
 	for _, m := range s.cluster.members {

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// A manual is what the pages of a release tell users to type.
+// A manual holds the command lines and the configuration file from a release's documentation.
 type manual struct {
-	lines    []manualLine // each only once
-	settings string       // the longest settings file that the pages show, since the others are excerpts
+	lines    []manualLine // the command lines, without duplicates
+	settings string       // the longest configuration file that the pages show, since the others are excerpts
 }
 
 // A manualLine is one command, without pipes, redirections or quotes.
@@ -18,17 +18,18 @@ type manualLine struct{ page, text string }
 
 var (
 	codeBlock = regexp.MustCompile("(?ms)^ *```(\\w*)\n(.*?)^ *```$")
-	// inlineCommand is a command within a sentence. Some leave out the program's name.
+	// inlineCommand matches a command in backquotes within a sentence. Such a command may omit the word driftless.
 	inlineCommand = regexp.MustCompile("`((?:driftless|k|kubectl|helm|curl|kv|cluster|context|config)\\s[^`]+)`")
 	settingsFile  = regexp.MustCompile(`^ *# \S*driftless\.yaml\n`)
-	// promptedCommand is a command in a block that also shows what is printed.
+	// promptedCommand matches a command after a $ prompt, in a code block that also shows the command's output.
 	promptedCommand = regexp.MustCompile(`(?m)^ *\$ ((?:.*[\\|]\n)*.*)`)
 
 	shellComment   = regexp.MustCompile(`(?m)(^|\s)#.*`)
 	shellSeparator = regexp.MustCompile(`\n|\s(&&|\|\|?)\s`)
 	// shellSyntax matches quotes, redirections, and the & of a command in the background.
 	shellSyntax = regexp.MustCompile(`['"]|\s[<>] ?\S+|\s&\s*$`)
-	// programName matches the ways in which pages start the program. They define k as kubectl exec.
+	// programName matches the ways in which the manual starts driftless. The manual defines k as a shorthand for
+	// kubectl exec.
 	programName = regexp.MustCompile(`^(sudo (-u \S+ )?driftless|go run \./cmd/driftless|k|kubectl exec .* -- /driftless) `)
 	withoutName = regexp.MustCompile(`^(kv|cluster|context|config) `)
 )

@@ -6,24 +6,24 @@ import (
 	"strings"
 )
 
-// A plan says what the lines of a manual that match a pattern take for granted, or why they can't run here.
+// A plan describes the setup that some command lines of the manual need, or says why those lines can't run here.
 type plan struct {
-	pattern string
-	notRun  string // the reason
+	pattern string // a regular expression that selects the lines
+	notRun  string // if not empty, the reason why the lines can't run
 
-	members []int  // servers that are a cluster, with some keys
-	empty   []int  // servers that wait
-	lost    int    // a member that is killed
-	before  string // commands that have run, between semicolons; $1 is the pattern's first group
-	up      bool   // 'driftless up' is running
-	secure  bool   // servers and clients have certificates
+	members []int  // the servers that form a cluster, which holds two keys
+	empty   []int  // the servers that are running but belong to no cluster
+	lost    int    // a member that is killed and loses its data, or 0
+	before  string // commands to run first, separated by "; ", in which $1 is the pattern's first group
+	up      bool   // whether 'driftless up' is running
+	secure  bool   // whether servers and clients use mutual TLS
 
-	flags string // are appended, mostly to make a long run short
-	lines int    // of output, after which the command is interrupted
+	flags string // flags to append to the line, mostly to shorten a long run
+	lines int    // if not 0, the command is interrupted after this many lines of output
 }
 
-// plans are tried in order. A line of the program that needs something and has no plan fails with the release's own
-// program, which ends the check without a verdict.
+// plans lists the plans, and the first plan that matches a line applies. If a line needs a setup that its plan lacks,
+// the line already fails with the released binary, and the check ends with an error instead of a verdict.
 var plans = []plan{
 	{pattern: `--help$`},
 	{pattern: `^driftless (kv (put|get|del|cas)|context (add|use|remove)|config check|completion|replay|explain|serve|` +
@@ -70,7 +70,7 @@ var plans = []plan{
 	{pattern: `^driftless kv transact --if ([\w/]+)`, members: []int{1}, before: "kv put $1 1"},
 	{pattern: `^driftless kv list (\S+) --watch`, members: []int{1}, before: "kv put ${1}a 1", lines: 1},
 	{pattern: `^driftless kv list --watch`, members: []int{1}, lines: 2},
-	{pattern: `^driftless lock .* sh -ec$`, members: []int{1}, flags: "true"}, // The script's lines run one by one.
+	{pattern: `^driftless lock .* sh -ec$`, members: []int{1}, flags: "true"}, // The lines of the quoted script are tested separately.
 	{pattern: `^driftless kv watch`, members: []int{1}, flags: "--after=0", lines: 2},
 	{pattern: `^driftless bench`, members: []int{1}, flags: "--for=200ms"},
 	{pattern: `^driftless (kv|cluster|lock) `, members: []int{1}},
@@ -100,8 +100,9 @@ func planFor(line string) *plan {
 	return &plan{notRun: "they are commands of the shell or the system"}
 }
 
-// places replace the hosts, the absolute paths and the placeholders of the pages. {net} is a cluster's subnet.
-var places = [][2]string{
+// substitutions lists patterns and their replacements, which adapt the manual's hosts, absolute paths and placeholders to a
+// test cluster. {net} stands for the cluster's subnet, and {home} for the user's home directory.
+var substitutions = [][2]string{
 	{`driftless-(\d)\.driftless-peers[\w.]*`, "{net}.$1"},
 	{`10\.0\.\d\.(\d)`, "{net}.$1"},
 	{`\b(127\.0\.0\.1|localhost|host):`, "{net}.1:"},
@@ -112,8 +113,8 @@ var places = [][2]string{
 	{`ADDRESS…`, "{net}.1:7400"},
 	{`--(ca|certificate) FILE`, "--$1 $1.pem"},
 	{`\$CERTS(\.old)?`, "certificates"},
-	{`sh -c driftless .*`, "echo"}, // The script has lost its quotes, and the program is not in its PATH.
-	// Every cluster begins with two keys, so the one that a plan adds has revision 3.
+	{`sh -c driftless .*`, "echo"}, // The script's quotes were stripped and driftless is not in PATH, so run echo instead.
+	// Every cluster starts with two keys, so the key that a plan adds has revision 3.
 	{`(--if [\w/]+=|cas (?:db/host|KEY) )\S+`, "${1}3"},
 	{`--revision N\b`, "--revision 3"},
 	{`\bID\b`, "2"},
@@ -123,16 +124,16 @@ var places = [][2]string{
 	{` /`, " {home}/"},
 }
 
-// address matches what could make a program connect to somewhere.
+// address matches a URL or a host with a port, to which a command might connect.
 var address = regexp.MustCompile(`\w+://\S*|[^\s=,]+:\d+`)
 
 var ownAddress = regexp.MustCompile(`^(https?://)?\{net}\.`)
 
-// relocate returns a line, or a settings file, with a cluster's addresses and with paths below a folder. It refuses
-// one that would still name any other host.
+// relocate rewrites a command line or a configuration file to use the addresses in subnet and paths below home. It
+// returns an error if any other address remains, so that no command from the manual contacts a real host.
 func relocate(text, subnet, home string) (string, error) {
-	for _, place := range places {
-		text = regexp.MustCompile(place[0]).ReplaceAllString(text, place[1])
+	for _, substitution := range substitutions {
+		text = regexp.MustCompile(substitution[0]).ReplaceAllString(text, substitution[1])
 	}
 	for _, found := range address.FindAllString(text, -1) {
 		if !ownAddress.MatchString(found) {

@@ -16,13 +16,14 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/proccluster"
 )
 
-// A setup is the home directory and the servers for one line of a manual. No line sees what another has done.
+// A setup is a new home directory and a set of servers for one command line of the manual, so that the lines can't
+// affect each other.
 type setup struct {
 	user
 	certificates map[string][]byte
 }
 
-// manualServers is the highest number that the pages give a server.
+// manualServers is the highest server ID that the manual uses.
 const manualServers = 5
 
 func newSetup(folder, program string) (*setup, error) {
@@ -34,14 +35,15 @@ func newSetup(folder, program string) (*setup, error) {
 	for range manualServers {
 		c.add().home = s.home
 	}
-	// The PATH of the lines has nothing else, so --open starts no browser.
+	// These three links are the only commands in a line's PATH. xdg-open points to true, so that --open starts no
+	// browser.
 	for name, target := range map[string]string{"xdg-open": "true", "echo": "echo", "sh": "sh"} {
 		err = errors.Join(err, linkProgram(target, filepath.Join(folder, name)))
 	}
 	return s, errors.Join(err, os.Mkdir(s.home, 0o700))
 }
 
-// linkProgram makes a program of this machine available at a path.
+// linkProgram looks up a command in PATH, and creates a symbolic link to it at the given path.
 func linkProgram(name, path string) error {
 	found, err := exec.LookPath(name)
 	if err != nil {
@@ -50,7 +52,8 @@ func linkProgram(name, path string) error {
 	return os.Symlink(found, path)
 }
 
-// tryLine runs a line, which has to succeed, in a new setup. The outcome's last answer is what the line has left behind.
+// tryLine runs a command line in a new setup, and returns an error if the command fails. It appends a description of
+// the resulting files, keys and members to the outcome's answers.
 func tryLine(ctx context.Context, folder, program, line string, p *plan, files *manualFiles) (_ *outcome, err error) {
 	s, err := newSetup(folder, program)
 	if err != nil {
@@ -75,12 +78,13 @@ func tryLine(ctx context.Context, folder, program, line string, p *plan, files *
 	return o, err
 }
 
-// withPort fills in a port for 'driftless up', which can't use a subnet of its own.
+// withPort replaces {port} with a random port. 'driftless up' needs that because it can't be given its own loopback
+// subnet.
 func withPort(flags string) string {
 	return strings.ReplaceAll(flags, "{port}", fmt.Sprint(20_000+rand.IntN(10_000)))
 }
 
-// mustRun runs commands of the program that have to succeed.
+// mustRun runs commands of driftless, and returns an error for the first command that fails.
 func (s *setup) mustRun(ctx context.Context, lines ...string) error {
 	for _, line := range lines {
 		o, err := s.run(ctx, &command{line: line})
@@ -94,7 +98,7 @@ func (s *setup) mustRun(ctx context.Context, lines ...string) error {
 	return nil
 }
 
-// prepare brings about what a plan takes for granted.
+// prepare starts the servers and runs the commands that a plan asks for.
 func (s *setup) prepare(ctx context.Context, p *plan) error {
 	if p.up {
 		return s.startUp(ctx)
@@ -118,7 +122,7 @@ func (s *setup) prepare(ctx context.Context, p *plan) error {
 	return s.mustRun(ctx, lines...)
 }
 
-// bootstrap makes a plan's cluster, with the keys that the pages ask for.
+// bootstrap starts a plan's cluster, and writes the two keys that the manual's examples read.
 func (s *setup) bootstrap(ctx context.Context, p *plan) error {
 	var clientFlags, serverFlags, addresses, members string
 	if p.secure {
@@ -148,7 +152,7 @@ func (s *setup) bootstrap(ctx context.Context, p *plan) error {
 	if err != nil || p.secure {
 		return err
 	}
-	// Lines that read from one server must find it caught up.
+	// Wait until all members have caught up, because some lines read from one particular server.
 	s.members = slices.DeleteFunc(slices.Clone(p.members), func(number int) bool { return number == p.lost })
 	return s.awaitLeader(ctx)
 }
@@ -163,7 +167,8 @@ func (s *setup) startUp(ctx context.Context) error {
 	})
 }
 
-// printsData matches the commands whose text is read by scripts. What others print is for people, and may change.
+// printsData matches the commands whose text output is parsed by scripts. The text of other commands is meant for
+// people, so it may change between releases.
 var printsData = regexp.MustCompile(`^kv (get|list|watch|export)`)
 
 func (s *setup) runLine(ctx context.Context, line string, p *plan, backup []byte) (*outcome, error) {
@@ -178,31 +183,38 @@ func (s *setup) runLine(ctx context.Context, line string, p *plan, backup []byte
 	case strings.HasPrefix(arguments, "cluster restore - "):
 		c.input = string(backup)
 	default:
-		c.text, c.loose = printsData.MatchString(arguments), strings.Contains(arguments, "--json")
+		c.text = printsData.MatchString(arguments)
+		c.loose = strings.Contains(arguments, "--json")
 	}
 	return s.run(ctx, c)
 }
 
 func (s *setup) curl(ctx context.Context, c *command) (*outcome, error) {
 	u := s.user
-	u.program, c.line, c.text = "curl", "--disable --noproxy * --silent --show-error --fail "+c.line, true
+	u.program = "curl"
+	c.line = "--disable --noproxy * --silent --show-error --fail " + c.line
+	c.text = true
 	o, err := u.run(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	o.answers, _ = decode([]byte(o.text))                      // what is not JSON is for people
-	o.answers, o.text = o.answers[:min(1, len(o.answers))], "" // more lines of a watch may have come before Ctrl-C
+	// A body that is not JSON is meant for people, and is not compared.
+	o.answers, _ = decode([]byte(o.text))
+	o.text = ""
+	// Keep only the first value, because a watch may print any number of further events before Ctrl-C arrives.
+	o.answers = o.answers[:min(1, len(o.answers))]
 	return o, nil
 }
 
-// serve starts a server and waits until it serves, or has joined.
+// serve starts a server and waits until it is serving. With --join, serve also waits until the server has joined its
+// cluster.
 func (s *setup) serve(ctx context.Context, arguments string) error {
 	ctx, cancel := context.WithTimeout(ctx, proccluster.Timeout)
 	defer cancel()
 	m := s.cluster.add()
 	m.home = s.home
 	environment := []string{"DRIFTLESS_LOG_FORMAT=json"}
-	if !strings.Contains(arguments, "--config") { // the default addresses may be in use
+	if !strings.Contains(arguments, "--config") { // Avoid the default addresses, which may be in use.
 		environment = append(environment,
 			"DRIFTLESS_ADDRESS="+s.cluster.Address(1, clientPort),
 			"DRIFTLESS_PEER_ADDRESS="+s.cluster.Address(1, peerPort))
@@ -240,6 +252,7 @@ func (s *setup) leftBehind(ctx context.Context, hasCluster bool) (map[string]any
 		members = append(members, server.text("id")+" "+server.text("part"))
 	}
 	slices.Sort(members)
-	left["the list of keys"], left["the list of members"] = strconv.Quote(keys.text), strings.Join(members, ", ")
+	left["the list of keys"] = strconv.Quote(keys.text)
+	left["the list of members"] = strings.Join(members, ", ")
 	return left, nil
 }

@@ -29,20 +29,20 @@ const (
 // testName matches the functions that go test runs, and TestMain.
 var testName = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`)
 
-// A suite is the tests of a release, laid over today's source.
+// A suite is a release's tests, prepared as an overlay so that they run against today's source.
 type suite struct {
-	overlay  map[string]string   // as for go test -overlay
-	folders  []string            // of the packages that have tests to run, from the repository's root
-	notRun   map[string][]string // by the reason
-	excepted []string
-	count    int
+	overlay  map[string]string   // the replacements for go test -overlay
+	folders  []string            // the packages that have tests to run, as paths from the repository's root
+	notRun   map[string][]string // the tests that are left out, grouped by the reason
+	excepted []string            // the tests that exceptions.txt excludes
+	count    int                 // the number of the release's external tests, including those that are left out
 }
 
-// oldTests runs the release's tests that use only its exported API against today's code. So editing a test does not make
-// a break pass, while private code remains free to change.
+// oldTests runs the release's tests that use only its exported API against today's code. An incompatible change
+// therefore can't be hidden by editing a test, while private code remains free to change.
 func (t *comparison) oldTests(ctx context.Context) error {
 	if t.old.name == "0.6.0" || t.old.name == "0.7.0" {
-		return nil // internal/checks/surface keeps their programs, and runs them.
+		return nil // For these releases, internal/checks/surface keeps sample programs and runs them instead.
 	}
 	t.logf("its own tests")
 	excepted, differences := readExceptions(exceptions, t.old.name, t.new.source)
@@ -72,7 +72,8 @@ func (t *comparison) oldTests(ctx context.Context) error {
 	return nil
 }
 
-// readExceptions returns the excepted tests of a release, and a complaint for each exception that lacks its evidence.
+// readExceptions returns the tests of a release that the list excludes. It also returns a complaint for each exception
+// that does not name an existing test as the replacement.
 func readExceptions(list, release, today string) (excepted, complaints []string) {
 	for line := range strings.Lines(list) {
 		switch words := strings.Fields(line); {
@@ -86,12 +87,12 @@ func readExceptions(list, release, today string) (excepted, complaints []string)
 	return excepted, complaints
 }
 
-// hasTest reports whether a source has a test such as storage/wal.TestX.
+// hasTest reports whether a source tree contains the test with a name such as storage/wal.TestX.
 func hasTest(source, name string) bool {
 	folder, _, _ := strings.Cut(name, ".")
 	files, _ := filepath.Glob(filepath.Join(source, folder, "*_test.go"))
 	return slices.ContainsFunc(files, func(file string) bool {
-		text, _ := os.ReadFile(file) // A file that can't be read is no evidence.
+		text, _ := os.ReadFile(file) // An unreadable file counts as not containing the test.
 		return slices.Contains(testsIn(folder, text), name)
 	})
 }
@@ -176,44 +177,48 @@ func (t *comparison) addPackage(ctx context.Context, s *suite, exported *pruner,
 	return err
 }
 
-// A testResult is that of a test, or of a package that has failed outside of its tests.
+// A testResult is the result of a test, or of a package that failed outside of its tests, for example by not compiling.
 type testResult struct{ action, output string }
 
-// runSuite runs each test in the release's own folder, where it finds its data.
+// runSuite builds the release's tests with today's code. It runs them in the release's own folders, so that they find
+// their own test data.
 func (t *comparison) runSuite(ctx context.Context, s *suite) (map[string]*testResult, error) {
 	overlay := filepath.Join(t.folder, "tests", "overlay.json")
-	text, _ := json.Marshal(map[string]any{"Replace": s.overlay}) // Strings can't fail.
+	text, _ := json.Marshal(map[string]any{"Replace": s.overlay}) // Encoding a map of strings can't fail.
 	if err := writeFile(overlay, text); err != nil || len(s.folders) == 0 {
 		return nil, err
 	}
-	// Tests compare this page with the product's metrics, to which a later version may add.
+	// Some tests compare this page with the metrics that the code exports. Today's code may export more metrics, so the
+	// tests get today's page.
 	const page = "docs/reference/metrics.md"
 	metrics, err := os.ReadFile(filepath.Join(t.new.source, page))
 	if err := errors.Join(err, writeFile(filepath.Join(t.old.source, page), metrics)); err != nil {
 		return nil, err
 	}
 	environment := append([]string{"CI=", "OLD=" + t.old.source, "NEW=" + t.new.source}, withoutWorkspace...)
-	said, err := output(ctx, t.new.source, environment, append([]string{
+	printed, err := output(ctx, t.new.source, environment, append([]string{
 		"go", "test", "-json", "-vet=off", "-count=1", "-overlay", overlay,
 		"-exec", `sh -c 'cd "$OLD${PWD#"$NEW"}" && exec "$0" "$@"'`,
 	}, s.folders...)...)
-	results, hasFailed := readTestEvents(said)
-	if hasFailed { // That explains the exit code.
+	results, hasFailed := readTestEvents(printed)
+	if hasFailed { // A failed test explains why go test exited with an error, and is reported in the results.
 		err = nil
 	}
 	return results, err
 }
 
-// routineLine matches those of go test and of a server's log, which would hide why a test has failed.
+// routineLine matches the progress lines of go test and the lines of a server's log. They are dropped, because they
+// would bury the message of a failed test.
 var routineLine = regexp.MustCompile(`^\s*(=== |--- PASS|time=)`)
 
 // readTestEvents reads the output of go test -json.
 func readTestEvents(text string) (results map[string]*testResult, hasFailed bool) {
 	results = map[string]*testResult{}
-	outputs, hasFailedTest := map[string]string{}, map[string]bool{}
+	outputs := map[string]string{}
+	hasFailedTest := map[string]bool{}
 	for line := range strings.Lines(text) {
 		var e struct{ Action, Package, Test, Output string }
-		_ = json.Unmarshal([]byte(line), &e) // Other lines are no events.
+		_ = json.Unmarshal([]byte(line), &e) // A line that is not JSON leaves the event empty, and is ignored.
 		folder := strings.TrimPrefix(e.Package, modulePath+"/")
 		test, _, isSubtest := strings.Cut(e.Test, "/")
 		name := strings.TrimSuffix(folder+"."+test, ".")
@@ -228,7 +233,8 @@ func readTestEvents(text string) (results map[string]*testResult, hasFailed bool
 		case e.Action == "fail":
 			hasFailed = true
 			if !hasFailedTest[folder] {
-				results[name] = &testResult{e.Action, outputs[""] + outputs[name]} // The compiler's events name no package.
+				// The compiler's errors are in outputs[""], because their events have no Package field.
+				results[name] = &testResult{e.Action, outputs[""] + outputs[name]}
 			}
 		}
 	}

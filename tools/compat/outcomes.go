@@ -16,27 +16,27 @@ import (
 type outcome struct {
 	name    string
 	code    int               // the exit code or the HTTP status
-	headers map[string]string // of HTTP
-	answers []any             // values in JSON
+	headers map[string]string // selected headers of an HTTP response
+	answers []any             // the JSON values in the output
 	text    string            // output that is not JSON but is read by programs
-	stderr  string            // for people; not compared
-	loose   bool              // compare only the types of values
+	stderr  string            // is shown in reports, but not compared
+	loose   bool              // whether to compare only the types of JSON values
 }
 
-// variable lists fields whose value depends on the run or is meant for people.
+// varyingFields lists fields whose value depends on the run or is meant for people.
 // Only their presence and type are compared.
-var variable = map[string]bool{
+var varyingFields = map[string]bool{
 	"cluster": true, "leader": true, "term": true, "role": true, "applied": true, "last": true, "durable": true, "commit": true, "match": true, "first": true,
 	"incarnation": true, "index": true, "bytes": true, "version": true, "core": true, "release": true, "message": true, "problem": true, "go": true,
 	"Cluster": true, "process": true, "newest_release": true, "supported_release": true,
 	"time_us": true, "free_bytes": true, "uptime_ms": true, "restarts": true, "lasted_ms": true,
 }
 
-// counted lists fields that map event names to counts. Their keys vary between
+// counterFields lists fields that map event names to counts. Their keys vary between
 // runs.
-var counted = map[string]bool{"sometimes": true, "faults": true, "checks": true}
+var counterFields = map[string]bool{"sometimes": true, "faults": true, "checks": true}
 
-// decode reads values in JSON, one after the other.
+// decode parses a sequence of JSON values.
 func decode(text []byte) (values []any, err error) {
 	for from := json.NewDecoder(bytes.NewReader(text)); ; {
 		var value any
@@ -78,7 +78,8 @@ func (o *outcome) differences(got *outcome) []string {
 	return found
 }
 
-// excerpt is the beginning of an outcome, to say what went wrong.
+// excerpt returns the beginning of an outcome's standard error, or else of its first JSON value, for use in an error
+// message.
 func excerpt(o *outcome) string {
 	text := []byte(o.stderr)
 	if len(text) == 0 && len(o.answers) > 0 {
@@ -90,11 +91,12 @@ func excerpt(o *outcome) string {
 	return fmt.Sprintf(": %.300s", text)
 }
 
-// compare appends the missing and changed parts of a JSON value to found.
+// compare compares an old JSON value with a new value, and appends to found a description of each part that is missing
+// or different. Unless valuesMatter is true, only the types are compared.
 func compare(path string, was, is any, valuesMatter bool, found *[]string) {
 	place := cmp.Or(strings.TrimPrefix(path, "."), "the answer")
 	if was == nil {
-		return // programs could not rely on a null
+		return // No client can have relied on a null, so any new value is compatible.
 	}
 	if kind(was) != kind(is) {
 		*found = append(*found, fmt.Sprintf("%s is %s, and was %s", place, kind(is), kind(was)))
@@ -104,17 +106,18 @@ func compare(path string, was, is any, valuesMatter bool, found *[]string) {
 	case map[string]any:
 		is, _ := is.(map[string]any)
 		for _, name := range slices.Sorted(maps.Keys(was)) {
-			before, inner := was[name], is[name]
-			if _, there := is[name]; !there {
+			before := was[name]
+			inner := is[name]
+			if _, present := is[name]; !present {
 				if !dependsOnTiming(path, name) {
 					*found = append(*found, fmt.Sprintf("%s is missing", strings.TrimPrefix(path+"."+name, ".")))
 				}
 				continue
 			}
-			if counted[name] {
+			if counterFields[name] {
 				before = map[string]any{}
 			}
-			compare(path+"."+name, before, inner, valuesMatter && !variable[name], found)
+			compare(path+"."+name, before, inner, valuesMatter && !varyingFields[name], found)
 		}
 	case []any:
 		is, _ := is.([]any)
@@ -131,14 +134,15 @@ func compare(path string, was, is any, valuesMatter bool, found *[]string) {
 	}
 }
 
-// dependsOnTiming reports whether a field is one that every release leaves out of a period of the console's history
-// if it has nothing to tell. Periods begin by the clock, so two runs differ in that.
+// dependsOnTiming reports whether a field may be missing in any release. The console's history omits these fields from
+// a period that has no data for them, and the periods follow the clock, so they differ between runs.
 func dependsOnTiming(path, name string) bool {
 	optional := []string{"summary", "rate", "commit_ms", "fsync_ms"}
 	return strings.HasPrefix(path, ".history[") && slices.Contains(optional, name)
 }
 
-// isLargerQuota reports whether a field is the quota, and has grown. Only a smaller one could stop a program.
+// isLargerQuota reports whether a field is the storage quota and has grown. That is compatible, because only a smaller
+// quota could break an application.
 func isLargerQuota(path string, was, is any) bool {
 	before, _ := was.(float64)
 	now, _ := is.(float64)

@@ -14,7 +14,8 @@ import (
 
 const plainManifests = "deploy/kubernetes/driftless.yaml"
 
-// manifests compares the plain manifests, and runs today's program as the released ones say.
+// manifests checks that today's plain Kubernetes manifests can be applied over the released manifests, and that today's
+// binary starts with the released manifests' settings.
 func (t *comparison) manifests(ctx context.Context) error {
 	t.logf("Kubernetes manifests")
 	var both [2]map[string]object
@@ -84,9 +85,9 @@ const podServers = 3
 // A pod emulates a Kubernetes pod locally: volumes become folders, and DNS
 // names become loopback addresses.
 type pod struct {
-	fields map[string]string // by their paths in manifests
-	places *strings.Replacer
-	etc    string
+	fields map[string]string // the values of the downward API's fields, such as metadata.name
+	places *strings.Replacer // replaces the manifests' paths and host names with local equivalents
+	etc    string            // the folder that stands in for /etc
 }
 
 func newPod(c *cluster, number int) *pod {
@@ -106,7 +107,7 @@ func newPod(c *cluster, number int) *pod {
 	return p
 }
 
-// command writes the files that a container finds, and returns its command and environment.
+// command writes the files of the container's ConfigMap, and returns the container's command line and environment.
 func (p *pod) command(program string, container, files object) (words, environment []string, err error) {
 	for name, path := range map[string]string{"driftless.yaml": "driftless.yaml", "context": "context", "cluster.json": "contexts/cluster.json"} {
 		path = filepath.Join(p.etc, "driftless", path)

@@ -17,7 +17,7 @@ import (
 	"strings"
 )
 
-// A goPackage is what go list says of one.
+// A goPackage is the description of a package that go list -json prints.
 type goPackage struct {
 	ImportPath, Name, Dir, Export string
 	XTestGoFiles, XTestImports    []string
@@ -45,20 +45,21 @@ func readFiles(folder string, names []string) (files map[string][]byte, err erro
 	return files, nil
 }
 
-// A pruner reduces a release's external tests to those that a user of the release could have written. It compiles them
-// against the release's own exported packages, so today's code has no say in which tests are left.
+// A pruner reduces a release's external tests to those that a user of the release could have written. It type-checks
+// the tests against the release's own exported packages, so today's code can't influence which tests remain.
 type pruner struct {
 	positions *token.FileSet
 	compiled  types.Importer
 }
 
-// newPruner compiles the packages of a source that tests import.
+// newPruner compiles the given imports in the release's source, except for internal packages, and returns a pruner that
+// type-checks against them.
 func newPruner(ctx context.Context, source string, imports []string) (*pruner, error) {
 	imports = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(imports))), isInternal)
 	listed, err := listPackages(ctx, source, append([]string{"-export"}, imports...)...)
 	exports := map[string]string{}
 	for _, p := range listed {
-		if p.Error != nil { // Its users would be taken for private tests.
+		if p.Error != nil { // Otherwise the tests that import this package would be pruned without notice.
 			return nil, fmt.Errorf("%s does not compile: %s", p.ImportPath, p.Error.Err)
 		}
 		exports[p.ImportPath] = p.Export
@@ -70,9 +71,9 @@ func newPruner(ctx context.Context, source string, imports []string) (*pruner, e
 	return p, err
 }
 
-// prune blanks the unwanted functions in the files of an external test package, and all that needs an internal package or
-// a name from the package's own test files. It repeats that until the files compile, since each removal may break what
-// has used it.
+// prune overwrites parts of an external test package with spaces. It removes the unwanted functions, and everything
+// that needs an internal package or a name from the package's internal test files. It repeats until the files
+// type-check, because removing a declaration breaks the declarations that use it.
 func (p *pruner) prune(files map[string][]byte, isUnwanted func(function string) bool) error {
 	for {
 		tests, err := p.parse(files)
@@ -85,8 +86,8 @@ func (p *pruner) prune(files map[string][]byte, isUnwanted func(function string)
 				mistakes = append(mistakes, mistake)
 			}
 		}}
-		_, _ = config.Check("tests", p.positions, tests, nil) // It has called Error.
-		unusable := doomed(tests, mistakes, isUnwanted)
+		_, _ = config.Check("tests", p.positions, tests, nil) // The Error callback above collects the errors.
+		unusable := findUnusable(tests, mistakes, isUnwanted)
 		switch {
 		case len(unusable) > 0:
 			p.blank(files, unusable)
@@ -109,19 +110,20 @@ func (p *pruner) parse(files map[string][]byte) (parsed []*ast.File, _ error) {
 	return parsed, nil
 }
 
-// doomed returns the imports and declarations that have to go.
-func doomed(tests []*ast.File, mistakes []types.Error, isUnwanted func(function string) bool) (doomed []ast.Node) {
+// findUnusable returns the imports and declarations that prune must remove in its next round.
+func findUnusable(tests []*ast.File, mistakes []types.Error, isUnwanted func(function string) bool) (unusable []ast.Node) {
 	hasMistake := func(n ast.Node) bool {
 		return slices.ContainsFunc(mistakes, func(m types.Error) bool { return n.Pos() <= m.Pos && m.Pos < n.End() })
 	}
 	declaredTypes := map[string]ast.Node{}
-	// Without an exported method, a type may silently lack an optional interface. So the type goes with the method.
+	// A type that loses an exported method may silently stop implementing an optional interface, so the whole type is
+	// removed with the method.
 	incomplete := map[string]bool{}
 	for _, file := range tests {
 		for _, spec := range file.Imports {
 			// A test that starts a program would build it from the release's source, and say nothing about today's.
 			if name := strings.Trim(spec.Path.Value, `"`); isInternal(name) || name == "os/exec" || hasMistake(spec) {
-				doomed = append(doomed, withKeyword(file, spec))
+				unusable = append(unusable, withKeyword(file, spec))
 			}
 		}
 		for _, declaration := range file.Decls {
@@ -130,13 +132,13 @@ func doomed(tests []*ast.File, mistakes []types.Error, isUnwanted func(function 
 				if !hasMistake(d) && !isUnwanted(d.Name.Name) {
 					continue
 				}
-				doomed = append(doomed, d)
+				unusable = append(unusable, d)
 				if d.Recv != nil && d.Name.IsExported() {
 					incomplete[strings.TrimPrefix(types.ExprString(d.Recv.List[0].Type), "*")] = true
 				}
 			case *ast.GenDecl:
 				if d.Tok != token.IMPORT && hasMistake(d) {
-					doomed = append(doomed, d)
+					unusable = append(unusable, d)
 				}
 				for _, spec := range d.Specs {
 					if t, is := spec.(*ast.TypeSpec); is {
@@ -148,13 +150,14 @@ func doomed(tests []*ast.File, mistakes []types.Error, isUnwanted func(function 
 	}
 	for name := range incomplete {
 		if d := declaredTypes[name]; d != nil {
-			doomed = append(doomed, d)
+			unusable = append(unusable, d)
 		}
 	}
-	return doomed
+	return unusable
 }
 
-// withKeyword returns the whole declaration of an import that stands in no parentheses.
+// withKeyword returns the node to remove for an import. For an import without parentheses that is the whole
+// declaration, because the keyword import can't remain on its own.
 func withKeyword(file *ast.File, spec *ast.ImportSpec) ast.Node {
 	for _, d := range file.Decls {
 		if d.End() == spec.End() {
@@ -164,7 +167,8 @@ func withKeyword(file *ast.File, spec *ast.ImportSpec) ast.Node {
 	return spec
 }
 
-// blank keeps the line breaks, so that a failure names the line in the release's own file.
+// blank overwrites syntax nodes with spaces. It keeps the line breaks, so that the line numbers in a failure match the
+// release's own file.
 func (p *pruner) blank(files map[string][]byte, nodes []ast.Node) {
 	for _, n := range nodes {
 		file := p.positions.File(n.Pos())

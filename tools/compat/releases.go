@@ -18,16 +18,16 @@ import (
 //go:embed released.txt
 var released string
 
-// A release is a state of the repository, and the programs that are built from it.
+// A release is one version of the source, and the binaries that are built from that source.
 type release struct {
 	name   string // such as 0.6.0
-	commit string // empty: the working tree
+	commit string // empty for today's source, which is the working tree
 	source string // the directory with its source
 
-	program string // driftless
-	caller  string // internal/harness/clientprocess/program, with this release's client library
+	program string // the path of the driftless binary
+	caller  string // the path of internal/harness/clientprocess/program, built with this release's client library
 
-	built      sync.Once // today's programs serve all comparisons
+	built      sync.Once // Concurrent comparisons share today's binaries, which must be built only once.
 	buildError error
 }
 
@@ -38,7 +38,8 @@ func releases(list string, wanted ...string) ([]*release, error) {
 	var names []string
 	for line := range strings.Lines(list) {
 		if words := strings.Fields(line); len(words) == 2 && !strings.HasPrefix(line, "#") {
-			all, names = append(all, &release{name: words[0], commit: words[1]}), append(names, words[0])
+			all = append(all, &release{name: words[0], commit: words[1]})
+			names = append(names, words[0])
 		}
 	}
 	if len(all) == 0 {
@@ -60,7 +61,8 @@ func releases(list string, wanted ...string) ([]*release, error) {
 // output runs a command in a directory and returns what it prints.
 func output(ctx context.Context, directory string, environment []string, words ...string) (string, error) {
 	command := exec.CommandContext(ctx, words[0], words[1:]...)
-	command.Dir, command.Env = directory, append(os.Environ(), environment...)
+	command.Dir = directory
+	command.Env = append(os.Environ(), environment...)
 	out, err := command.Output()
 	if ended := (*exec.ExitError)(nil); errors.As(err, &ended) {
 		err = fmt.Errorf("%s %s: %w: %s", filepath.Base(words[0]), words[1], err, strings.TrimSpace(string(ended.Stderr)))
@@ -68,7 +70,8 @@ func output(ctx context.Context, directory string, environment []string, words .
 	return strings.TrimSpace(string(out)), err
 }
 
-// checkOut writes a release's source into a folder. The repository stays as it is.
+// checkOut writes a release's source into a folder. It uses a temporary git index, so the repository's own index and
+// working tree stay unchanged.
 func (r *release) checkOut(ctx context.Context, repository, folder string) error {
 	if _, err := output(ctx, repository, nil, "git", "cat-file", "-e", r.commit+"^{commit}"); err != nil {
 		way := "git fetch origin " + r.commit
@@ -89,24 +92,27 @@ func (r *release) checkOut(ctx context.Context, repository, folder string) error
 	return err
 }
 
-// callerSource is a program that uses the client library.
+// callerSource is the folder of a program that makes calls with the client library.
 const callerSource = "internal/harness/clientprocess"
 
 // build builds the release's programs in a folder. The caller is always
 // today's source, and must compile against each release's client library.
 func (r *release) build(ctx context.Context, repository, folder string) error {
-	program, caller := filepath.Join(folder, "driftless"), filepath.Join(folder, "caller")
+	program := filepath.Join(folder, "driftless")
+	caller := filepath.Join(folder, "caller")
 	if err := r.compile(ctx, "cmd/driftless", program); err != nil {
 		return err
 	}
 	if err := r.buildWithOwnLibrary(ctx, repository, callerSource, "program", caller); err != nil {
 		return err
 	}
-	r.program, r.caller = program, caller
+	r.program = program
+	r.caller = caller
 	return nil
 }
 
-// buildWithOwnLibrary copies a folder of today's source into the release, and builds the command in that folder.
+// buildWithOwnLibrary builds one of today's programs with the release's library. It copies the folder source from the
+// repository into the release's tree, and builds the package at the path command within that folder.
 func (r *release) buildWithOwnLibrary(ctx context.Context, repository, source, command, program string, tags ...string) error {
 	if r.source != repository {
 		own := filepath.Join(r.source, source)
@@ -118,7 +124,8 @@ func (r *release) buildWithOwnLibrary(ctx context.Context, repository, source, c
 }
 
 func (r *release) compile(ctx context.Context, source, program string, tags ...string) error {
-	// No flags for the compiler: dependencies are those that this program was built with, and in the cache.
+	// Pass no compiler flags, so that the dependencies which were compiled for this tool are reused from the build
+	// cache.
 	_, err := output(ctx, r.source, withoutWorkspace,
 		"go", "build", "-buildvcs=false", "-ldflags=-w", "-tags="+strings.Join(tags, ","), "-o", program, "./"+source)
 	return err

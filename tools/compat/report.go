@@ -21,10 +21,10 @@ type report struct {
 type result struct {
 	Release     string   `json:"release"`
 	What        string   `json:"what"`
-	Differences []string `json:"differences,omitempty"` // none: it passed
-	Elsewhere   string   `json:"elsewhere,omitempty"`   // what makes this comparison instead
+	Differences []string `json:"differences,omitempty"` // empty if the comparison passed
+	Elsewhere   string   `json:"elsewhere,omitempty"`   // if the comparison was skipped, the script that makes it instead
 
-	// NotRun has the command lines or tests that can't run here, by the reason.
+	// NotRun lists the command lines or tests that can't run here, grouped by the reason.
 	NotRun map[string][]string `json:"not_run,omitempty"`
 }
 
@@ -38,12 +38,12 @@ func (r *report) failed() int {
 	return failed
 }
 
-// maxShown limits the differences printed for a check; --json has all.
+// maxShown limits how many differences are printed for one result. The output of --json has all differences.
 const maxShown = 12
 
 // WriteText writes the report for people.
 func (r *report) WriteText(out io.Writer) {
-	// Failures come last, where they survive if a long log is cut.
+	// Failures come last, so that they remain visible if only the end of a long log is kept.
 	byDifferences := func(a, b result) int { return len(a.Differences) - len(b.Differences) }
 	for _, one := range slices.SortedStableFunc(slices.Values(r.Results), byDifferences) {
 		if one.Elsewhere != "" {

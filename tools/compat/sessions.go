@@ -23,11 +23,11 @@ type session struct {
 // second cluster.
 const emptyServers = 8
 
-// Few clients would take seconds to delete the benchmark's 1,000 keys.
+// benchCommand uses many clients, because a few clients would take seconds to delete the benchmark's 1,000 keys.
 var benchCommand = command{line: "bench --clients=64 --for=200ms --reads=50 --bytes=16 --json", loose: true, retry: true}
 
-// runSession starts servers of one release and runs all commands, requests and
-// calls of another. On error it returns the outcomes so far.
+// runSession starts servers with the binary in serving, and tests them with the commands and the client library in
+// programs, and with HTTP requests. After an error it returns the outcomes so far.
 func runSession(ctx context.Context, folder string, programs, serving *release) (s *session, err error) {
 	s = &session{}
 	c, err := newCluster(folder)
@@ -71,7 +71,7 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 	if err != nil {
 		return s, err
 	}
-	defer asked.Close() //nolint:errcheck // all that was asked has been answered
+	defer asked.Close() //nolint:errcheck // No request is pending, so an error would not matter.
 	connection, err := asked.At(c.Address(1, clientPort))
 	if err != nil {
 		return s, err
@@ -80,7 +80,7 @@ func runSession(ctx context.Context, folder string, programs, serving *release) 
 	return s, err
 }
 
-// call has the client library's program make every call there is.
+// call runs a program that exercises the client library's calls, and returns an outcome for each call.
 func (u *user) call(ctx context.Context, program string) ([]*outcome, error) {
 	addresses := u.cluster.ClientAddresses()
 	arguments := []string{"calls", addresses[emptyServers-1], addresses[0], addresses[1]}
@@ -100,11 +100,13 @@ func (u *user) call(ctx context.Context, program string) ([]*outcome, error) {
 	return outcomes, nil
 }
 
-// sessions compares what programs of both releases do with servers of both.
+// sessions runs old and new clients against old and new servers, and compares each combination with the session in
+// which both are old.
 func (t *comparison) sessions(ctx context.Context) error {
 	t.logf("commands, calls and requests, with old and new servers")
 	pairs := [][2]*release{{t.old, t.old}, {t.old, t.new}, {t.new, t.old}, {t.new, t.new}}
-	sessions, failures := make([]*session, len(pairs)), make([]error, len(pairs))
+	sessions := make([]*session, len(pairs))
+	failures := make([]error, len(pairs))
 	var tasks sync.WaitGroup
 	for i, pair := range pairs {
 		tasks.Go(func() {
@@ -118,7 +120,8 @@ func (t *comparison) sessions(ctx context.Context) error {
 	was := sessions[0]
 	for i, pair := range pairs[1:] {
 		on := fmt.Sprintf("%s %%s on %s servers", pair[0].name, pair[1].name)
-		is, err := sessions[i+1], failures[i+1]
+		is := sessions[i+1]
+		err := failures[i+1]
 		if err != nil {
 			done := min(len(was.commands), len(is.commands))
 			t.record(fmt.Sprintf(on, "programs"), append(compareAll(was.commands[:done], is.commands[:done]), err.Error()))

@@ -19,8 +19,8 @@ import (
 // settings are a server's settings, by their names in docs/reference/commands.md.
 type settings map[string]string
 
-// settingsOf are those of four servers, which together have every setting that there is: the first is
-// to become a cluster, the second joins it, the third replaces that one, and the last has certificates.
+// settingsOf returns the settings of four servers, which together use every setting. Server 1 bootstraps a cluster,
+// server 2 joins that cluster, server 3 replaces server 2, and server 4 uses TLS.
 func settingsOf(c *cluster) []settings {
 	var all []settings
 	for number := 1; number <= 4; number++ {
@@ -52,7 +52,8 @@ func certificateFile(c *cluster, name string) string { return filepath.Join(c.Fo
 
 func rulesFile(c *cluster) string { return filepath.Join(c.Folder, "access.txt") }
 
-// writeCertificates writes certificates of two authorities, and access rules.
+// writeCertificates writes a CA and a certificate for the client port, the same for the peer port, and a file of access
+// rules.
 func writeCertificates(c *cluster) error {
 	for authority, owner := range map[string]string{"ca": "server", "peer-ca": "peer"} {
 		signing, err := certificate.NewAuthority(authority)
@@ -67,9 +68,9 @@ func writeCertificates(c *cluster) error {
 	return os.WriteFile(rulesFile(c), []byte("shop write shop/\n"), 0o600)
 }
 
-// ways maps each source of settings to a function that builds the server's
+// waysToConfigure maps each source of settings to a function that builds the server's
 // arguments and environment.
-var ways = map[string]func(s settings, file string) (arguments, environment []string, err error){
+var waysToConfigure = map[string]func(s settings, file string) (arguments, environment []string, err error){
 	"flags": func(s settings, _ string) (arguments, _ []string, _ error) {
 		for name, value := range s {
 			arguments = append(arguments, "--"+name+"="+value)
@@ -85,7 +86,7 @@ var ways = map[string]func(s settings, file string) (arguments, environment []st
 	"a file": func(s settings, file string) (arguments, _ []string, _ error) {
 		var text strings.Builder
 		for name, value := range s {
-			if name == "peers" { // the one that is a list
+			if name == "peers" { // This setting is a YAML mapping, whereas all others are scalars.
 				value = "\n  " + strings.NewReplacer("=", ": ", ",", "\n  ").Replace(value)
 			}
 			fmt.Fprintf(&text, "%s: %s\n", name, value)
@@ -98,7 +99,8 @@ func variableOf(name string) string {
 	return "DRIFTLESS_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
-// configure starts today's servers with all settings of a release, in every way.
+// configure checks that today's servers accept every setting of the release, whether it is given as a flag, as an
+// environment variable or in a configuration file.
 func (t *comparison) configure(ctx context.Context) error {
 	t.logf("settings by flags, by variables and in files")
 	example, err := output(ctx, t.folder, nil, t.old.program, "config", "example")
@@ -109,10 +111,10 @@ func (t *comparison) configure(ctx context.Context) error {
 	for _, found := range regexp.MustCompile(`(?m)^#?([a-z][a-z-]*):`).FindAllStringSubmatch(example, -1) {
 		names = append(names, found[1])
 	}
-	told := slices.Sorted(maps.Keys(ways))
-	failures := make([]error, len(told))
+	wayNames := slices.Sorted(maps.Keys(waysToConfigure))
+	failures := make([]error, len(wayNames))
 	var tasks sync.WaitGroup
-	for i, way := range told {
+	for i, way := range wayNames {
 		c, err := newCluster(filepath.Join(t.folder, "settings", strings.ReplaceAll(way, " ", "-")))
 		if err != nil {
 			return err
@@ -126,26 +128,27 @@ func (t *comparison) configure(ctx context.Context) error {
 		tasks.Go(func() { failures[i] = errors.Join(t.startWith(ctx, c, given, way), c.Close()) })
 	}
 	tasks.Wait()
-	for i, way := range told {
+	for i, way := range wayNames {
 		t.recordError(fmt.Sprintf("today's servers take all %d settings by %s", len(names), way), failures[i])
 	}
 	return t.misconfigure(ctx, names)
 }
 
-// startWith starts today's servers with settings.
+// startWith starts one of today's servers for each element of given. The parameter way is a key of [waysToConfigure], and says how
+// the settings are passed.
 func (t *comparison) startWith(ctx context.Context, c *cluster, given []settings, way string) error {
 	if err := writeCertificates(c); err != nil {
 		return err
 	}
 	for i, s := range given {
 		m := c.add()
-		arguments, environment, err := ways[way](s, m.Directory+".yaml")
+		arguments, environment, err := waysToConfigure[way](s, m.Directory+".yaml")
 		if err != nil {
 			return err
 		}
-		environment = append(environment, "XDG_STATE_HOME="+c.Folder) // for the record of a join
+		environment = append(environment, "XDG_STATE_HOME="+c.Folder) // A server with join-once records there that it has joined.
 		before := c.Logs.Length()
-		if i == 2 { // which replaces it
+		if i == 2 { // Server 3 replaces server 2, so server 2 must be down.
 			if err := c.members[1].Kill(); err != nil {
 				return err
 			}
@@ -181,19 +184,22 @@ func (t *comparison) misconfigure(ctx context.Context, names []string) error {
 	if err := writeCertificates(c); err != nil {
 		return err
 	}
-	// Certificates and membership are both given, so that values for them matter.
+	// Merge the settings of all four servers, so that the settings for TLS and for joining are in effect and get
+	// validated.
 	all := settings{}
 	for _, s := range settingsOf(c) {
 		maps.Copy(all, s)
 	}
-	maps.DeleteFunc(all, func(name, _ string) bool { return !slices.Contains(names, name) }) // those of later releases
+	// Drop the settings that were added after this release.
+	maps.DeleteFunc(all, func(name, _ string) bool { return !slices.Contains(names, name) })
 	file := filepath.Join(c.Folder, "settings.yaml")
-	if _, _, err := ways["a file"](all, file); err != nil {
+	if _, _, err := waysToConfigure["a file"](all, file); err != nil {
 		return err
 	}
 	check := &user{home: c.Folder, cluster: c}
 	var differences []string
-	for _, name := range append([]string{"nothing"}, names...) { // "nothing" is the control: the file alone is valid
+	// The first run sets a variable that is no setting, to check that the file is valid by itself.
+	for _, name := range append([]string{"nothing"}, names...) {
 		var codes [2]int
 		for i, r := range []*release{t.old, t.new} {
 			check.program = r.program

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// shapeStates are commands that lead from one state of a cluster to the next. Every answer is compared in each state,
-// because a field or a list is most easily lost where it is empty.
+// shapeStates lists states of the store, each with the command that leads to it from the previous state. Every JSON
+// response is compared in each state, because a field or a list is most easily dropped by mistake when it is empty.
 var shapeStates = []struct {
 	name string
 	line string
@@ -22,7 +22,8 @@ var shapeStates = []struct {
 	{"with a key that expires", "kv put a text --ttl=1h"},
 }
 
-// shapeCommands get the flag --json, and change no key. With the other tables they cover every command that has that flag.
+// shapeCommands are run with --json in each state, and change no key. Together with the other lists of commands in this
+// package, they cover every command that has --json.
 var shapeCommands = []string{
 	"kv get a", "kv list", "kv list --keys", "kv export", "kv export --backup=a.backup", "kv import -",
 	"kv diff a.backup", "kv revert a.backup --all --delete", "kv renew a", "kv del missing", "kv del a --prefix",
@@ -31,7 +32,7 @@ var shapeCommands = []string{
 	"explain --cluster", "explain --cluster --until=1h",
 }
 
-// stoppedCommands run in the end, when the server has stopped.
+// stoppedCommands run last, after the server has stopped.
 var stoppedCommands = []string{
 	"cluster recover ../server-1 --backup=recovered.backup", "explain ../server-1", "replay ../server-1",
 	"certificates --client=admin", "certificates --renew",
@@ -49,8 +50,8 @@ var shapeRequests = []request{
 	{method: "DELETE", path: "/v1/keys/lock"},
 }
 
-// shapes compares the fields and types of JSON answers. It also gives each answer about keys to 'kv import', since scripts
-// pass what one command prints to another.
+// shapes compares the field names and types of JSON responses. It also feeds each response about keys to 'kv import',
+// because scripts pipe the output of one command into another.
 func (t *comparison) shapes(ctx context.Context) error {
 	t.logf("the shapes of JSON answers")
 	was, err := collectShapes(ctx, filepath.Join(t.folder, "shapes", "old"), t.old.program)
@@ -63,19 +64,22 @@ func (t *comparison) shapes(ctx context.Context) error {
 		return nil
 	}
 	var differences []string
-	compared, notRun := 0, map[string][]string{}
+	compared := 0
+	notRun := map[string][]string{}
 	for state := range was {
 		for i, o := range was[state] {
 			if now := is[state][i]; isUnknown(o) && isUnknown(now) && !strings.HasPrefix(now.name, importOf) {
 				differences = append(differences, now.name+": no release knows this"+excerpt(now))
 			}
-			// The first outcome of a state is that of the command that leads to it.
+			// The first outcome belongs to the command that sets up the state. If the release lacks that command, the
+			// whole state is skipped.
 			if isUnknown(o) || isUnknown(was[state][0]) {
 				const reason = "the release lacks the command or route, or refuses the input"
 				notRun[reason] = append(notRun[reason], o.name)
 				continue
 			}
-			o.loose, o.headers = true, nil
+			o.loose = true
+			o.headers = nil
 			compared++
 			differences = append(differences, o.differences(is[state][i])...)
 		}
@@ -89,12 +93,13 @@ func (t *comparison) shapes(ctx context.Context) error {
 
 const importOf = "the import of "
 
-// isUnknown reports bad usage of a command, or a route that does not exist.
+// isUnknown reports whether the binary rejected a command as bad usage, or the server had no such HTTP route.
 func isUnknown(o *outcome) bool {
-	return o.code == 2 || o.code == 404 && !strings.Contains(o.name, "/v1/keys")
+	return o.code == 2 || (o.code == 404 && !strings.Contains(o.name, "/v1/keys"))
 }
 
-// collectShapes returns the outcomes for each state.
+// collectShapes runs a server with the given binary, and returns the outcomes for each of shapeStates, followed by the
+// outcomes of stoppedCommands.
 func collectShapes(ctx context.Context, folder, program string) (states [][]*outcome, err error) {
 	s, err := newSetup(folder, program)
 	if err != nil {
@@ -144,7 +149,7 @@ func (s *setup) shapesAfter(ctx context.Context, line string) ([]*outcome, error
 		}
 		var saved bytes.Buffer
 		for _, answer := range o.answers {
-			_ = json.NewEncoder(&saved).Encode(answer) // It was decoded from JSON.
+			_ = json.NewEncoder(&saved).Encode(answer) // The value was decoded from JSON, so encoding it can't fail.
 		}
 		imported, err := s.run(ctx, &command{line: "kv import - --json", input: saved.String()})
 		if err != nil {

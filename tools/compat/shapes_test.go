@@ -9,7 +9,7 @@ import (
 )
 
 func TestEveryReleasedCommandWithJSONIsCompared(t *testing.T) {
-	compared := slices.Concat(clusterCommands, machineCommands, withJSON("up", slices.Concat(shapeCommands, stoppedCommands)))
+	compared := slices.Concat(clusterCommands, localCommands, withJSON("up", slices.Concat(shapeCommands, stoppedCommands)))
 	compared = append(compared, benchCommand)
 	found := 0
 	for promise := range surface.Released(t, "commands") {

@@ -8,15 +8,15 @@ import (
 	"path/filepath"
 )
 
-// storedData checks that both releases can read the backup and the recordings from
-// the released programs' session.
+// storedData checks that both binaries can restore the backup and replay the recordings that the released servers wrote
+// in the first session.
 func (t *comparison) storedData(ctx context.Context) (err error) {
 	c, err := newCluster(filepath.Join(t.folder, "stored"))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	const session = "../../session-1" // as a user's home sees it
+	const session = "../../session-1" // The path is relative to the home directories below.
 	var outcomes [2][]*outcome
 	for i, r := range []*release{t.old, t.new} {
 		m := c.add()
@@ -30,7 +30,7 @@ func (t *comparison) storedData(ctx context.Context) (err error) {
 		outcomes[i], err = u.runAll(ctx, []command{
 			{line: fmt.Sprintf("context add own {%d}", m.Number)},
 			{line: fmt.Sprintf("cluster restore %s 1={%d} --json", session+"/home/a.backup", m.Number), members: []int{m.Number}},
-			{line: "kv list", text: true}, // without revisions, which a restore gives anew
+			{line: "kv list", text: true}, // The text output omits the revisions, which a restore assigns anew.
 			{line: fmt.Sprintf("replay %[1]s/server-1 %[1]s/server-2 %[1]s/server-6 --json", session)},
 		})
 		if err != nil {

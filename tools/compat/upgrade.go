@@ -40,7 +40,7 @@ func (t *comparison) upgrade(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.Close() //nolint:errcheck // they were killed
+	defer c.Close() //nolint:errcheck // Close only kills the servers that are still running.
 	for range upgradedServers {
 		if err := c.add("--lease-reads", "--events=1000000", "--log-level=debug").start(ctx, t.old.program); err != nil {
 			return t.baselineError(err)
@@ -50,7 +50,7 @@ func (t *comparison) upgrade(ctx context.Context) error {
 	if u.Client, err = client.New(&client.Config{Servers: c.ClientAddresses()}); err != nil {
 		return err
 	}
-	defer u.Client.Close() //nolint:errcheck // all that was asked has been answered
+	defer u.Client.Close() //nolint:errcheck // No request is pending, so an error would not matter.
 	if err := u.bootstrap(ctx); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (t *comparison) rounds(ctx context.Context, u *rollingUpgrade) error {
 	return u.verify(ctx)
 }
 
-// bootstrap makes a cluster of the servers.
+// bootstrap forms a new cluster from the running servers.
 func (u *rollingUpgrade) bootstrap(ctx context.Context) error {
 	var members []*api.Member
 	for _, m := range u.members {
@@ -101,7 +101,8 @@ func (u *rollingUpgrade) bootstrap(ctx context.Context) error {
 	return u.Bootstrap(ctx, u.Client, 7, members)
 }
 
-// otherLibrary starts the program with a released client library.
+// otherLibrary starts a process that uses the released client library, and returns a proxy that forwards calls to that
+// process. The function end stops the process.
 func (u *rollingUpgrade) otherLibrary(program string) (_ library, end func(), err error) {
 	process := exec.Command(program, append([]string{"serve"}, u.ClientAddresses()...)...)
 	requests, err := process.StdinPipe()
@@ -118,8 +119,9 @@ func (u *rollingUpgrade) otherLibrary(program string) (_ library, end func(), er
 	}, process.Start()
 }
 
-// rollingRestart restarts one server after the other with another program. Some are killed and some stopped;
-// leadership is transferred between servers of both programs, and so is a snapshot.
+// rollingRestart restarts the servers one by one with the binary of the given release. It alternates between killing a
+// server and stopping it gracefully. While the cluster runs both versions, it also forces a leadership transfer and the
+// transfer of a snapshot.
 func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error {
 	first := u.random.IntN(2)
 	for i, number := range u.random.Perm(upgradedServers) {
@@ -143,7 +145,7 @@ func (u *rollingUpgrade) rollingRestart(ctx context.Context, to *release) error 
 		if err := errors.Join(u.fill(ctx), u.awaitProgress(ctx, fmt.Sprintf("without server %d", m.Number))); err != nil {
 			return err
 		}
-		if i > 0 { // compact the other logs, so that it needs a snapshot
+		if i > 0 { // Compact the other servers' logs, so that the restarted server needs a snapshot.
 			if err := u.snapshot(ctx, m); err != nil {
 				return err
 			}
@@ -175,7 +177,7 @@ func (u *rollingUpgrade) fill(ctx context.Context) error {
 	return nil
 }
 
-// awaitProgress waits until callers have been answered for a while.
+// awaitProgress waits until the callers have completed another progressBetween operations.
 func (u *rollingUpgrade) awaitProgress(ctx context.Context, where string) error {
 	done := u.group.Progress()
 	return proccluster.Until(ctx, "clients make no progress "+where, func(context.Context) bool {
@@ -183,7 +185,7 @@ func (u *rollingUpgrade) awaitProgress(ctx context.Context, where string) error 
 	})
 }
 
-// snapshot has all servers but one take a snapshot and cut their logs.
+// snapshot makes every server except the given member take a snapshot and compact its log.
 func (u *rollingUpgrade) snapshot(ctx context.Context, without *member) error {
 	for _, m := range u.members {
 		if m == without {

@@ -3,8 +3,8 @@
 // Command mutate changes the code in many small ways, one at a time, and reports the
 // changes that no test notices. tools/mutate/README.md explains its use.
 //
-// All drawn mutations are in one build, and a variable of the environment chooses among them. Each test first runs
-// without a mutation, which shows its cost and the mutations that it reaches.
+// All sampled mutations are compiled into one build, and an environment variable switches on one mutation at a time.
+// Each test first runs without a mutation, to measure how long it takes and which mutations it reaches.
 package main
 
 import (
@@ -44,7 +44,7 @@ type options struct {
 	List      bool           `help:"Print the mutations that are drawn, and try none."`
 }
 
-// Validate is called by kong.
+// Validate rejects flag values that are out of range. Package kong calls it after parsing the command line.
 func (o *options) Validate() error {
 	if o.Jobs < 1 || o.Sample < 0 || o.Budget <= 0 {
 		return errors.New("--jobs, --sample and --budget have to be positive")
@@ -131,7 +131,8 @@ func (r *runner) tryAll(ctx context.Context, all, drawn []*mutation) (verdicts m
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	r.State, r.temporary = cmp.Or(r.State, scratch), filepath.Join(scratch, "t")
+	r.State = cmp.Or(r.State, scratch)
+	r.temporary = filepath.Join(scratch, "t")
 	if err := errors.Join(os.MkdirAll(r.State, 0o700), os.Mkdir(r.temporary, 0o700)); err != nil {
 		return nil, err
 	}
@@ -158,7 +159,8 @@ func (r *runner) tryAll(ctx context.Context, all, drawn []*mutation) (verdicts m
 		}
 		r.mutex.Lock()
 		defer r.mutex.Unlock()
-		if verdicts[v.Mutation] = v; len(verdicts)%20 == 0 {
+		verdicts[v.Mutation] = v
+		if len(verdicts)%20 == 0 {
 			fmt.Fprintf(r.out, "# %d are done.\n", len(verdicts))
 		}
 		return appendVerdict(file, v)

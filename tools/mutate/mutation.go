@@ -13,23 +13,24 @@ import (
 
 // A mutation is one small change of a function.
 type mutation struct {
-	// name is the package, the function, the kind and the code, so it outlives changes
-	// elsewhere in the file.
+	// name consists of the package, the function, the kind of mutation and the mutated code. It has no line number, so
+	// that it stays valid when other parts of the file change.
 	name     string
-	lock     bool // only the race detector is likely to notice it
+	lock     bool // whether it omits locking, which usually only the race detector notices
 	file     *sourceFile
 	line     int
-	function string // the source of the declaration that holds it
+	function string // the source text of the enclosing declaration
 	edits    []edit
-	number   int // in the build, from 1
+	number   int // identifies the mutation within one build, counting from 1
 }
 
-// A finder lists the mutations of one file, outer ones before those inside of them.
+// A finder lists the mutations of a package, file by file. A mutation of an outer statement or expression comes before
+// the mutations nested in it.
 type finder struct {
 	file      *sourceFile
 	types     *types.Info
-	counts    map[string]int // of names in the package
-	declared  ast.Decl
+	counts    map[string]int // how often each name has occurred in the package, for numbering duplicates
+	declared  ast.Decl       // the top-level declaration that is being visited
 	mutations []*mutation
 }
 
@@ -39,7 +40,8 @@ const codeMax = 90
 func (f *finder) add(node ast.Node, kind, code string, edits ...edit) *mutation {
 	name := fmt.Sprintf("%s %s: %s %.*s", f.file.folder, declaredName(f.declared), kind, codeMax, strings.Join(strings.Fields(code), " "))
 	name = strings.TrimSpace(name)
-	if f.counts[name]++; f.counts[name] > 1 {
+	f.counts[name]++
+	if f.counts[name] > 1 {
 		name += fmt.Sprintf(" #%d", f.counts[name])
 	}
 	m := &mutation{name: name, file: f.file, line: f.file.positions.Line(node.Pos()), function: f.file.code(f.declared), edits: edits}
@@ -58,10 +60,11 @@ func declaredName(declared ast.Decl) string {
 	return strings.TrimPrefix(types.ExprString(function.Recv.List[0].Type), "*") + "." + function.Name.Name
 }
 
-// visit is for [ast.Inspect].
+// visit adds the mutations of one syntax node. It is the callback for [ast.Inspect], so it returns false to skip the
+// node's children.
 func (f *finder) visit(node ast.Node) bool {
 	if expression, is := node.(ast.Expr); is && f.types.Types[expression].Value != nil {
-		return false // a constant has to stay one
+		return false // A switch would turn a constant expression into a variable one, which may not compile.
 	}
 	switch n := node.(type) {
 	case *ast.FuncDecl:
@@ -74,7 +77,7 @@ func (f *finder) visit(node ast.Node) bool {
 		f.statements(n.Body)
 	case *ast.IfStmt:
 		if strings.HasPrefix(f.file.code(n.Cond), "probe.Enabled") {
-			return false // only the simulator's build has this code
+			return false // This code runs only in the simulator, so it is not part of the product.
 		}
 		f.falsifyCondition(n.Init, n.Cond)
 	case *ast.SwitchStmt:
@@ -84,7 +87,8 @@ func (f *finder) visit(node ast.Node) bool {
 		f.comparison(n)
 	case *ast.CallExpr:
 		f.swapMinMax(n)
-		return !isAssertion(f.file.code(n)) // no input makes an assertion fail, so no test can miss it
+		// Skip the arguments of an assertion. It holds in correct code, so no test would notice if it were weakened.
+		return !isAssertion(f.file.code(n))
 	}
 	return true
 }
@@ -93,7 +97,7 @@ func isAssertion(code string) bool {
 	return strings.HasPrefix(code, "assert(") || strings.HasPrefix(code, "probe.Invariant(")
 }
 
-// statements leaves out each statement that the compiler can do without.
+// statements adds a mutation that omits a statement, for each statement without which the code still compiles.
 func (f *finder) statements(list []ast.Stmt) {
 	for _, statement := range list {
 		_, method := f.mutexCall(statement)
@@ -123,7 +127,8 @@ func (f *finder) optional(statement ast.Stmt) bool {
 	return false
 }
 
-// mutexCall returns the mutex and the method if a statement locks or unlocks one.
+// mutexCall returns the mutex expression and the method's name if a statement locks or unlocks a mutex. Otherwise both
+// results are empty.
 func (f *finder) mutexCall(node ast.Node) (mutex, method string) {
 	switch node.(type) {
 	case *ast.ExprStmt, *ast.DeferStmt:
@@ -136,7 +141,8 @@ func (f *finder) mutexCall(node ast.Node) (mutex, method string) {
 	return "", ""
 }
 
-// omitLocking leaves out a function's uses of a mutex together: one alone would merely crash.
+// omitLocking adds one mutation that omits all of a function's calls to lock and unlock a mutex. Omitting a single call
+// would only cause a crash or a deadlock, which says nothing about whether the lock is needed.
 func (f *finder) omitLocking(statement ast.Stmt) {
 	mutex, _ := f.mutexCall(statement)
 	var uses []ast.Stmt
@@ -165,7 +171,7 @@ func (f *finder) cases(s *ast.SwitchStmt) {
 	}
 }
 
-// falsifyCondition makes the condition of an if or a case false.
+// falsifyCondition adds a mutation that makes the condition of an if or a case always false.
 func (f *finder) falsifyCondition(before ast.Stmt, condition ast.Expr) {
 	code := f.file.code(condition)
 	if before != nil {
@@ -176,14 +182,14 @@ func (f *finder) falsifyCondition(before ast.Stmt, condition ast.Expr) {
 	}
 }
 
-// isBoolVariable reports whether a condition is a plain bool that is not constant.
+// isBoolVariable reports whether a condition is not constant and has the plain type bool, rather than a named type.
 func (f *finder) isBoolVariable(condition ast.Expr) bool {
 	found := f.types.Types[condition]
 	_, plain := found.Type.(*types.Basic)
 	return plain && found.Value == nil
 }
 
-// dropOperands ignores each operand of && and ||.
+// dropOperands adds a mutation for each operand of && and ||, which makes the expression ignore that operand.
 func (f *finder) dropOperands(e *ast.BinaryExpr) {
 	after, logical := map[token.Token]string{token.LAND: ") || §.On(¶))", token.LOR: ") && !§.On(¶))"}[e.Op]
 	for _, operand := range []ast.Expr{e.X, e.Y} {
@@ -193,30 +199,33 @@ func (f *finder) dropOperands(e *ast.BinaryExpr) {
 	}
 }
 
-// comparisons has, by operator, the function of package switches and the mutated operator.
+// comparisons maps an operator to the function of package switches that replaces it, and to the mutated operator.
 var comparisons = map[token.Token][2]string{
 	token.LSS: {"Less", "<="}, token.GTR: {"Greater", ">="}, token.LEQ: {"AtMost", "<"}, token.GEQ: {"AtLeast", ">"},
 	token.EQL: {"Equal", ">="}, token.NEQ: {"Unequal", ">"},
 }
 
-// comparison moves a boundary, or takes a different term for the same.
+// comparison adds a mutation that moves a boundary, for example from < to <=. It mutates == and != only between Raft
+// terms, so that two different terms are treated as equal.
 func (f *finder) comparison(e *ast.BinaryExpr) {
 	change, is := comparisons[e.Op]
-	if !is || !f.isBoolVariable(e) || (e.Op == token.EQL || e.Op == token.NEQ) && (!f.term(e.X) || !f.term(e.Y)) {
+	isEquality := e.Op == token.EQL || e.Op == token.NEQ
+	if !is || !f.isBoolVariable(e) || (isEquality && (!f.isRaftTerm(e.X) || !f.isRaftTerm(e.Y))) {
 		return
 	}
 	comma := edit{from: e.OpPos, to: e.OpPos + token.Pos(len(e.Op.String())), text: ","}
 	f.add(e, change[1]+" in", f.file.code(e), append(around(e, "§."+change[0]+"(¶, ", ")"), comma)...)
 }
 
-func (f *finder) term(e ast.Expr) bool {
+// isRaftTerm guesses from an expression's type or name whether the expression is a Raft term.
+func (f *finder) isRaftTerm(e ast.Expr) bool {
 	found := f.types.Types[e]
 	basic, is := found.Type.Underlying().(*types.Basic)
 	return is && basic.Info()&types.IsInteger != 0 && found.Value == nil &&
 		(strings.HasSuffix(found.Type.String(), ".Term") || strings.HasSuffix(strings.ToLower(f.file.code(e)), "term"))
 }
 
-// swapMinMax exchanges min and max.
+// swapMinMax adds a mutation that turns a call of the built-in min into max, or the reverse.
 func (f *finder) swapMinMax(call *ast.CallExpr) {
 	if i := slices.Index([]string{"min", "max"}, f.file.code(call.Fun)); i >= 0 && f.types.Types[call.Fun].IsBuiltin() {
 		f.add(call, []string{"max", "min"}[i]+" for", f.file.code(call),

@@ -18,27 +18,28 @@ import (
 	"github.com/driftless-raft/driftless/tools/mutate/internal/switches"
 )
 
-// The overlay adds a copy of package switches that every package of a module may import.
+// switchesSource is the source of package switches. The overlay copies it to the module's top-level internal folder,
+// where every package may import it.
 //
 //go:embed internal/switches/switches.go
 var switchesSource string
 
 const switchesFolder, switchesName = "internal/switches", "_switches"
 
-// An edit replaces a range of a file, which may be empty. It adds no line, so that
-// failures name the lines of the checkout.
+// An edit replaces a range of a file's text, or inserts text if the range is empty. An edit never adds a line, so that
+// the line numbers in a test's failure match the original source.
 type edit struct {
 	from, to token.Pos
 	text     string // § stands for package switches, and ¶ for the mutation's number
-	closes   bool   // what an earlier edit has opened
+	closes   bool   // whether the text closes a bracket that another edit has opened
 }
 
 func around(node ast.Node, before, after string) []edit {
 	return []edit{{node.Pos(), node.Pos(), before, false}, {node.End(), node.End(), after, true}}
 }
 
-// writeOverlay numbers the mutations, and writes files that hold them all into a
-// directory. It returns the file for the go command's -overlay.
+// writeOverlay numbers the mutations, and writes copies of the source files with all those mutations into a directory.
+// It returns the path of the file to pass to the go command's -overlay flag.
 func (m module) writeOverlay(directory string, mutations []*mutation) (string, error) {
 	if len(mutations) > switches.NumberMax {
 		return "", fmt.Errorf("%d mutations are more than the %d of one build: name fewer packages", len(mutations), switches.NumberMax)
@@ -49,8 +50,8 @@ func (m module) writeOverlay(directory string, mutations []*mutation) (string, e
 		byFile[one.file] = append(byFile[one.file], one)
 	}
 	texts := map[string]string{filepath.Join(m.root, switchesFolder, "switches.go"): switchesSource}
-	for file, its := range byFile {
-		texts[file.path] = file.rewrite(m.path+"/"+switchesFolder, its)
+	for file, inFile := range byFile {
+		texts[file.path] = file.rewrite(m.path+"/"+switchesFolder, inFile)
 	}
 	replace := map[string]string{}
 	for path, text := range texts {
@@ -71,7 +72,8 @@ func writeJSON(file string, value any) error {
 	return os.WriteFile(file, text, 0o600)
 }
 
-// rewrite returns the file with mutations, which are in the order of the finder.
+// rewrite returns the file's text with a switch for each of the mutations. They must be in the order in which the
+// finder listed them, so that nested edits open and close correctly.
 func (f *sourceFile) rewrite(switchesPath string, mutations []*mutation) string {
 	end := f.syntax.Name.End()
 	var closing []edit
@@ -86,7 +88,7 @@ func (f *sourceFile) rewrite(switchesPath string, mutations []*mutation) string 
 			}
 		}
 	}
-	slices.Reverse(closing) // at one position, the inner mutation closes first
+	slices.Reverse(closing) // If two mutations end at the same position, the inner mutation must close first.
 	edits := slices.Concat(closing, others)
 	slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Compare(a.from, b.from) })
 	var text strings.Builder

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// layersFile gives each package its tier.
+// layersFile assigns each package to a tier of the architecture, such as "harnesses" or "programs".
 const layersFile = "docs/internals/layers.txt"
 
 // probeFolder is imported by the product, but its code runs only in the simulator.
@@ -30,8 +30,8 @@ type node struct {
 
 // A layout says which packages of a module are the product, and how they import each other.
 type layout struct {
-	packages map[string]node // by folder
-	product  []string        // folders, sorted
+	packages map[string]node // maps a package's folder to its imports
+	product  []string        // the sorted folders of the product's packages
 }
 
 // readLayout derives the product from the tiers and the imports, so that nobody has to add a new package to a list.
@@ -78,7 +78,8 @@ func (m module) folders(importPaths ...string) (folders []string) {
 
 // parseTiers returns the tier of each folder that the text of layersFile lists.
 func parseTiers(text string) map[string]string {
-	tiers, tier := map[string]string{}, ""
+	tiers := map[string]string{}
+	tier := ""
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		for word := range strings.FieldsSeq(line) {
@@ -107,8 +108,8 @@ func mayBeProduct(tiers map[string]string, folder string) bool {
 	return folder != probeFolder
 }
 
-// findProduct takes the commands and the public packages, and what they import. That leaves out the internal packages
-// which only tests and simulators use.
+// findProduct sets l.product to the commands, the public packages, and every package that they import. Internal
+// packages that only tests and simulators use are thereby left out.
 func (l *layout) findProduct(tiers map[string]string) {
 	found := map[string]bool{}
 	var visit func(folder string)
@@ -140,12 +141,13 @@ func (l *layout) usersOf(folder string) (users []string) {
 		}
 	}
 	slices.SortStableFunc(users, func(a, b string) int {
-		return cmp.Or(cmp.Compare(distances[a], distances[b]), cmp.Compare(kinship(b, folder), kinship(a, folder)))
+		return cmp.Or(cmp.Compare(distances[a], distances[b]), cmp.Compare(closeness(b, folder), closeness(a, folder)))
 	})
 	return users
 }
 
-// distance counts the imports that lead from the tests of a package to another package. It is 0 if none do.
+// distance returns the length of the shortest chain of imports from the package from, including its tests, to the
+// package to. It returns 0 if there is no such chain.
 func (l *layout) distance(from, to string) int {
 	seen := map[string]bool{}
 	level := slices.Concat(l.packages[from].imports, l.packages[from].testImports)
@@ -156,7 +158,8 @@ func (l *layout) distance(from, to string) int {
 		var next []string
 		for _, folder := range level {
 			if !seen[folder] {
-				seen[folder], next = true, append(next, l.packages[folder].imports...)
+				seen[folder] = true
+				next = append(next, l.packages[folder].imports...)
 			}
 		}
 		level = next
@@ -164,13 +167,16 @@ func (l *layout) distance(from, to string) int {
 	return 0
 }
 
-// kinship is the depth of the innermost folder that holds two packages. The package of that folder itself, such as
-// service for service/internal/port, counts as closer than any other, since it has the tests of the whole.
-func kinship(user, folder string) int {
+// closeness scores how near two packages are in the folder tree, by the number of leading path elements that they share.
+// If user is a parent of folder, as service is of service/internal/port, it scores higher than any sibling, because a
+// parent's tests also cover its internal packages.
+func closeness(user, folder string) int {
 	if strings.HasPrefix(folder, user+"/") {
 		return len(folder)
 	}
-	a, b, depth := strings.Split(user, "/"), strings.Split(folder, "/"), 0
+	a := strings.Split(user, "/")
+	b := strings.Split(folder, "/")
+	depth := 0
 	for depth < min(len(a), len(b)) && a[depth] == b[depth] {
 		depth++
 	}

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// readVerdicts returns those of earlier runs, by mutation.
+// readVerdicts reads the verdicts of earlier runs, and returns them by the name of the mutation. A missing file has no
+// verdicts.
 func readVerdicts(file string) (map[string]verdict, error) {
 	text, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -24,7 +25,7 @@ func readVerdicts(file string) (map[string]verdict, error) {
 	verdicts := map[string]verdict{}
 	for line := range strings.Lines(string(text)) {
 		var v verdict
-		if json.Unmarshal([]byte(line), &v) == nil { // a run that was killed may leave half a line
+		if json.Unmarshal([]byte(line), &v) == nil { // A run that was killed may have left an incomplete line, which is skipped.
 			verdicts[v.Mutation] = v
 		}
 	}
@@ -39,9 +40,11 @@ func appendVerdict(file string, v verdict) error {
 	return errors.Join(json.NewEncoder(out).Encode(v), out.Close())
 }
 
-// report prints what the list of survivors lacks or wrongly holds, and the rate. It returns
-// the number of survivors that it lacks. It stops at the first mutation without a verdict:
-// catches are quicker than survivals, so later verdicts would flatter the rate.
+// report prints the entries that the list of survivors lacks or no longer needs, and the share of mutations that were
+// caught. It returns the number of survivors that are not listed.
+//
+// It stops at the first mutation without a verdict. A caught mutation finishes sooner than a survivor, so counting the
+// later verdicts of an interrupted run would make the share look too high.
 func report(out io.Writer, drawn []*mutation, verdicts map[string]verdict, remarks map[string]string) int {
 	var caught, harmless, open int
 	var unlisted []string

@@ -14,23 +14,23 @@ import (
 	"time"
 )
 
-// Tests hang if they take hangFactor times their unmutated cost and hangMargin more.
+// A run of tests counts as hung once it has taken hangFactor times as long as without the mutation, plus hangMargin.
 const hangFactor = 4
 
 var hangMargin = cost{2 * time.Second, 30 * time.Second}
 
-// firstGroupWeight is how much of the quickest tests shares one process. Later groups
-// weigh as much as all before them.
+// firstGroupWeight limits the total weight of the first group of tests, which run in one process. Each later group may
+// weigh as much as all earlier groups together, so the groups double in size.
 const firstGroupWeight = 60 * time.Millisecond
 
-// A verdict is what became of a mutation.
+// A verdict records whether a mutation was caught, and by which test.
 type verdict struct {
 	Mutation string
-	TestSet  string `json:",omitempty"` // empty: it survived
+	TestSet  string `json:",omitempty"` // the test set that caught the mutation; empty if the mutation survived
 	Test     string `json:",omitempty"`
 	Hung     bool   `json:",omitempty"`
-	Passed   int    // tests that reach it and noticed nothing
-	Skipped  int    // tests that reach it and were beyond the budget
+	Passed   int    // how many tests reached the mutation and still passed
+	Skipped  int    // how many tests would have reached the mutation, but did not fit the budget
 }
 
 // A runner tries the mutations of one build.
@@ -43,7 +43,7 @@ type runner struct {
 
 	mutex      sync.Mutex
 	suites     map[string]*suite
-	unreliable sync.Map // of *test: it has failed without a mutation
+	unreliable sync.Map // the set of *test values that have failed without a mutation, and no longer run
 	catchers   catchHistory
 }
 
@@ -53,10 +53,13 @@ func (r *runner) printf(format string, arguments ...any) {
 	fmt.Fprintf(r.out, format, arguments...)
 }
 
-// try runs one test set after another with a mutation, until one catches it. A set may spend half of the budget that
-// is left, and the last set all of it. So the nearest sets get the most, and each runs at least its quickest tests.
+// try runs one test set after another with a mutation, until a set catches the mutation. Each set may spend half of the
+// remaining budget, and the last set may spend all that remains. The sets nearest to the mutated package thus get the
+// most time, and later sets still get to run their quickest tests.
 func (r *runner) try(ctx context.Context, m *mutation) (verdict, error) {
-	v, left, sets := verdict{Mutation: m.name}, r.Budget, r.testSetsOf(m)
+	v := verdict{Mutation: m.name}
+	left := r.Budget
+	sets := r.testSetsOf(m)
 	for i, set := range sets {
 		share := left / 2
 		if i == len(sets)-1 {
@@ -113,7 +116,9 @@ func (s *suite) try(ctx context.Context, m *mutation, groups [][]*test, v *verdi
 			suspects := s.suspects(group, result.output)
 			caught, err := s.confirm(ctx, m, suspects, result.hung)
 			if caught || err != nil {
-				v.TestSet, v.Test, v.Hung = s.name, strings.Join(namesOf(suspects), "|"), result.hung
+				v.TestSet = s.name
+				v.Test = strings.Join(namesOf(suspects), "|")
+				v.Hung = result.hung
 				return err
 			}
 			group = slices.DeleteFunc(slices.Clone(group), func(t *test) bool { return slices.Contains(suspects, t) })
@@ -122,11 +127,12 @@ func (s *suite) try(ctx context.Context, m *mutation, groups [][]*test, v *verdi
 	return nil
 }
 
-// groupTests takes tests that are sorted by weight. The likely ones come first, each alone, and then as
-// many of the others as fit the budget. It also returns how many are left out.
+// groupTests divides tests, which must be sorted by weight, into groups that each run in one process. The tests named
+// in likely come first, each in a group of its own. They are followed by as many other tests as fit the budget. It also
+// returns how many tests are left out.
 func groupTests(tests []*test, likely []string, budget time.Duration) (groups [][]*test, skipped int) {
 	var group []*test
-	var before, weight time.Duration // of the earlier groups, and of this one
+	var before, weight time.Duration // the total weights of the finished groups and of the current group
 	var first, others [][]*test
 	for _, t := range tests {
 		switch {
@@ -135,9 +141,13 @@ func groupTests(tests []*test, likely []string, budget time.Duration) (groups []
 		case before+weight+t.weight() > budget:
 			skipped++
 		case len(group) > 0 && weight+t.weight() > max(firstGroupWeight, before):
-			others, group, before, weight = append(others, group), []*test{t}, before+weight, t.weight()
+			others = append(others, group)
+			before += weight
+			group = []*test{t}
+			weight = t.weight()
 		default:
-			group, weight = append(group, t), weight+t.weight()
+			group = append(group, t)
+			weight = weight + t.weight()
 		}
 	}
 	return append(append(first, others...), group), skipped
@@ -145,7 +155,8 @@ func groupTests(tests []*test, likely []string, budget time.Duration) (groups []
 
 var failedTest = regexp.MustCompile(`--- FAIL: (?:\w+/)?(\w+) `)
 
-// suspects returns the test of a group that has failed, or all if the output names none.
+// suspects returns the test that the output reports as failed. If the output names no test, for example after a hang,
+// it returns the whole group.
 func (s *suite) suspects(group []*test, output string) []*test {
 	for _, match := range failedTest.FindAllStringSubmatch(output, -1) {
 		if i := slices.IndexFunc(group, func(t *test) bool { return t.Name == match[1] }); i >= 0 {
@@ -155,8 +166,8 @@ func (s *suite) suspects(group []*test, output string) []*test {
 	return slices.Clone(group)
 }
 
-// confirm reports whether tests that failed did so because of the mutation: they have to
-// pass without it, and then fail twice more with it. A hang is slow, and is repeated once.
+// confirm reports whether the mutation, rather than flakiness, made some tests fail. The tests must pass without the
+// mutation, and then fail twice more with it. A hang is repeated only once, because waiting for it is slow.
 func (s *suite) confirm(ctx context.Context, m *mutation, tests []*test, hung bool) (bool, error) {
 	control, err := s.run(ctx, 0, tests)
 	if err != nil {
@@ -192,7 +203,8 @@ func namesOf(tests []*test) (names []string) {
 	return names
 }
 
-// inParallel calls do with the numbers below count, in order, until a call fails.
+// inParallel calls do for each number from 0 to count-1, with at most jobs calls at a time. After a call has failed, it
+// starts no more calls and returns the first error.
 func inParallel(jobs, count int, do func(int) error) error {
 	var next atomic.Int64
 	var failure atomic.Pointer[error]

@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// draw returns the mutations that the options ask about, in the order of the seed. A
-// mutation's rank depends on its name alone, so a change of the code moves no other.
+// draw returns the mutations that the options select, shuffled by the seed. A mutation's rank depends only on the seed
+// and its name, so a change of the code does not reorder the other mutations.
 func (o *options) draw(ctx context.Context, root string, all []*mutation) (drawn []*mutation, err error) {
 	drawn = slices.Clone(all)
 	if o.Changed != "" {
@@ -55,7 +55,7 @@ func missing(listed map[string]string, all []*mutation) []string {
 	return slices.Sorted(maps.Keys(rest))
 }
 
-// changedSince keeps the mutations of functions that their file did not hold at a commit.
+// changedSince returns the mutations in those functions that are new or have changed since a commit.
 func changedSince(ctx context.Context, root, commit string, all []*mutation) (changed []*mutation, err error) {
 	files, err := output(ctx, root, "git", "ls-tree", "-r", "--name-only", "--end-of-options", commit)
 	if err != nil {
@@ -76,7 +76,7 @@ func changedSince(ctx context.Context, root, commit string, all []*mutation) (ch
 	return changed, nil
 }
 
-// readList reads names of mutations, one a line, each with the remark that follows a tab.
+// readList reads a file with one mutation on each line, and maps the mutation's name to the remark that follows a tab.
 func readList(file string) (map[string]string, error) {
 	text, err := os.ReadFile(file)
 	listed := map[string]string{}

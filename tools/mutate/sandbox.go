@@ -15,28 +15,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Mutated code may do anything, so it runs in namespaces of its own. It can write to one
-// temporary directory and connect to its own loopback interface. Its children end with it.
+// Mutated code may do anything, so it runs in a sandbox of Linux namespaces. It can write only to one temporary
+// directory, and can connect only to its own loopback interface. When it exits, its child processes are killed.
 const (
-	sandboxName      = "mutate-sandbox" // as argument 0, makes this program enter the sandbox
+	sandboxName      = "mutate-sandbox" // If os.Args[0] has this value, the program enters the sandbox.
 	exitNoSandbox    = 125
 	diskMaxBytes     = 2 << 30
-	memoryMaxBytes   = 3 << 30 // of each process
+	memoryMaxBytes   = 3 << 30 // applies to each process separately
 	outputMaxBytes   = 1 << 16
 	recordInSandbox  = "/proc/1/fd/3"
 	processorsOfTest = "2"
 )
 
-// A cost is what a process took, or may take.
+// A cost is the CPU time and the wall-clock time that a process has used, or may use.
 type cost struct{ Processor, Elapsed time.Duration }
 
 // A process is a program to run in the sandbox.
 type process struct {
 	arguments   []string
 	directory   string
-	temporary   string // an existing directory, which the process finds empty and writable
+	temporary   string // an existing directory, over which the sandbox mounts an empty, writable file system
 	environment []string
-	record      *os.File // if given, it is writable as recordInSandbox
+	record      *os.File // if not nil, a file that the process can write through the path recordInSandbox
 	limit       cost
 }
 
@@ -44,7 +44,7 @@ type process struct {
 type outcome struct {
 	cost
 	failed, hung bool
-	output       string // its end
+	output       string // the last outputMaxBytes that the process printed
 }
 
 // A tail keeps the last outputMaxBytes that were written to it.
@@ -56,14 +56,17 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// run returns an error only if the process could not be run.
+// run runs the process in the sandbox. It returns an error only if the sandbox can't start or ctx ends. If the process
+// itself fails, the outcome says so.
 func (p *process) run(ctx context.Context) (outcome, error) {
 	limited, cancel := context.WithTimeout(ctx, p.limit.Elapsed)
 	defer cancel()
 	var out tail
 	command := exec.CommandContext(limited, "/proc/self/exe")
 	command.Args = append([]string{sandboxName, strconv.Itoa(int(p.limit.Processor/time.Second) + 1)}, p.arguments...)
-	command.Dir, command.Stdout, command.Stderr = p.directory, &out, &out
+	command.Dir = p.directory
+	command.Stdout = &out
+	command.Stderr = &out
 	command.Env = append(append(os.Environ(), p.environment...), "TMPDIR="+p.temporary, "GOMAXPROCS="+processorsOfTest)
 	command.ExtraFiles = []*os.File{p.record}
 	command.SysProcAttr = &syscall.SysProcAttr{
@@ -85,7 +88,8 @@ func (p *process) run(ctx context.Context) (outcome, error) {
 	return outcome{took, !state.Success(), !state.Exited(), string(out)}, nil
 }
 
-// enterSandbox does not return if this process was started by [process.run].
+// enterSandbox returns at once, unless [process.run] started this process. In that case it sets up the mounts, the
+// network and the resource limits, and then replaces this process with the program to run.
 func enterSandbox() {
 	if os.Args[0] != sandboxName {
 		return

@@ -22,7 +22,7 @@ import (
 // A sourceFile is a file that can be mutated.
 type sourceFile struct {
 	path      string // absolute
-	folder    string // of the package, from the module's root
+	folder    string // the package's folder, relative to the module's root
 	text      string
 	syntax    *ast.File
 	positions *token.File
@@ -48,14 +48,16 @@ func findModule(ctx context.Context) (module, error) {
 	return module{path, root}, err
 }
 
-// output runs a command in a directory. An error includes what the command complained of.
+// output runs a command in a directory, and returns its standard output. An error includes the command's standard
+// error.
 func output(ctx context.Context, directory, program string, arguments ...string) (string, error) {
-	var complaints bytes.Buffer
+	var stderr bytes.Buffer
 	command := exec.CommandContext(ctx, program, arguments...)
-	command.Dir, command.Stderr = directory, &complaints
+	command.Dir = directory
+	command.Stderr = &stderr
 	out, err := command.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w\n%s", program, strings.Join(arguments, " "), err, &complaints)
+		return "", fmt.Errorf("%s %s: %w\n%s", program, strings.Join(arguments, " "), err, &stderr)
 	}
 	return string(out), nil
 }
@@ -66,15 +68,18 @@ func (m module) mutations(ctx context.Context, patterns []string) ([]*mutation, 
 	if err != nil {
 		return nil, err
 	}
-	files, exports := token.NewFileSet(), map[string]string{}
+	files := token.NewFileSet()
+	exports := map[string]string{}
 	imports := importer.ForCompiler(files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
 	var all []*mutation
-	for decoder := json.NewDecoder(strings.NewReader(out)); decoder.More(); { // dependencies come first
+	// go list prints a package after its dependencies, so their export data is known when the package is type-checked.
+	for decoder := json.NewDecoder(strings.NewReader(out)); decoder.More(); {
 		var p listedPackage
 		if err := decoder.Decode(&p); err != nil {
 			return nil, err
 		}
-		if exports[p.ImportPath] = p.Export; p.DepOnly {
+		exports[p.ImportPath] = p.Export
+		if p.DepOnly {
 			continue
 		}
 		found, err := p.mutations(strings.TrimPrefix(p.ImportPath, m.path+"/"), files, imports)
@@ -99,7 +104,8 @@ func (p *listedPackage) mutations(folder string, files *token.FileSet, imports t
 		if err != nil {
 			return nil, err
 		}
-		sources, trees = append(sources, &sourceFile{path, folder, string(text), tree, files.File(tree.Pos())}), append(trees, tree)
+		sources = append(sources, &sourceFile{path, folder, string(text), tree, files.File(tree.Pos())})
+		trees = append(trees, tree)
 	}
 	f := finder{types: &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}, counts: map[string]int{}}
 	if _, err := (&types.Config{Importer: imports}).Check(p.ImportPath, files, trees, f.types); err != nil {

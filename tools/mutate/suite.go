@@ -24,18 +24,19 @@ import (
 // unmutatedLimit is what one test may take without a mutation.
 var unmutatedLimit = cost{2 * time.Minute, 10 * time.Minute}
 
-// A test is what its run without a mutation showed.
+// A test describes one test function, as measured in a run without any mutation.
 type test struct {
 	Name    string
 	Cost    cost
-	Reaches []int // numbers of mutations, ascending
+	Reaches []int // the numbers of the mutations that the test reaches, in ascending order
 	Fails   bool
-	start   time.Duration // the processor time of a process that runs no test
+	start   time.Duration // the CPU time that the test binary needs just to start
 }
 
-// weight orders tests, and counts against the budget. The start of the process does not count,
-// because tests share one. Waiting counts for little, because other jobs run meanwhile, and its
-// first second for nothing, because a busy machine causes that much.
+// weight returns the cost by which tests are sorted and charged to the budget. It is the test's CPU time without the
+// start of the process, because several tests share a process. Wall-clock time counts for only a twentieth, because
+// other jobs run while a test waits. The first second does not count at all, because a busy machine can delay any test
+// that long.
 func (t *test) weight() time.Duration {
 	return max(t.Cost.Processor-t.start, 0) + max(t.Cost.Elapsed-time.Second, 0)/20
 }
@@ -44,7 +45,7 @@ func (t *test) weight() time.Duration {
 type suite struct {
 	testSet
 	*runner
-	tests   func() ([]*test, error) // quickest first
+	tests   func() ([]*test, error) // builds and measures the tests on the first call, and returns them quickest first
 	program string
 }
 
@@ -64,7 +65,7 @@ func (r *runner) suiteOf(ctx context.Context, set testSet) *suite {
 func (s *suite) prepare(ctx context.Context) ([]*test, error) {
 	tags := s.buildTags()
 	if s.pattern != "" {
-		tags = "slow" // a costly set runs only on request
+		tags = "slow" // An optional set runs only on request, so it may consist of slow tests.
 	}
 	_, err := output(ctx, s.module.root, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-race="+strconv.FormatBool(s.race),
 		"-tags="+tags, "-overlay="+s.overlay, "-o="+s.program, "./"+s.folder)
@@ -96,9 +97,11 @@ func (s *suite) prepare(ctx context.Context) ([]*test, error) {
 // list returns the names of the set's tests that --tests allows.
 func (s *suite) list(ctx context.Context) ([]string, error) {
 	out, err := output(ctx, filepath.Join(s.module.root, s.folder), s.program, "-test.list="+cmp.Or(s.pattern, "^(Test|Fuzz|Example)"))
+	belongsToOptionalSet := func(name string) bool {
+		return slices.ContainsFunc(optionalTestSets(), func(set testSet) bool { return set.folder == s.folder && set.pattern == name })
+	}
 	names := slices.DeleteFunc(strings.Fields(out), func(name string) bool {
-		return !s.Tests.MatchString(name) ||
-			s.pattern == "" && slices.ContainsFunc(costlySets(), func(set testSet) bool { return set.folder == s.folder && set.pattern == name })
+		return !s.Tests.MatchString(name) || (s.pattern == "" && belongsToOptionalSet(name))
 	})
 	if err == nil && out == "" && s.pattern != "" {
 		err = fmt.Errorf("%s has no %s: correct the list of test sets", s.folder, s.pattern)
@@ -109,7 +112,8 @@ func (s *suite) list(ctx context.Context) ([]string, error) {
 	return names, err
 }
 
-// measure runs a test without a mutation, unless a file has the result for this build.
+// measure runs a test without a mutation, to learn its cost and the mutations that it reaches. The result is cached in
+// the given file, so that a resumed run need not measure again.
 func (s *suite) measure(ctx context.Context, name, file string) (*test, error) {
 	t := &test{Name: name}
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, t) == nil && !t.Fails {
@@ -120,7 +124,8 @@ func (s *suite) measure(ctx context.Context, name, file string) (*test, error) {
 		return nil, err
 	}
 	p := s.process(0, []string{name}, unmutatedLimit)
-	p.record, p.environment = record, append(p.environment, switches.ReachedVariable+"="+recordInSandbox)
+	p.record = record
+	p.environment = append(p.environment, switches.ReachedVariable+"="+recordInSandbox)
 	result, err := p.run(ctx)
 	reached, readErr := io.ReadAll(record)
 	if err := errors.Join(err, readErr, record.Close()); err != nil {
@@ -138,7 +143,8 @@ func (s *suite) measure(ctx context.Context, name, file string) (*test, error) {
 	return t, writeJSON(file, t)
 }
 
-// process describes a run of some tests with the mutation of a number.
+// process returns the process that runs the named tests with the mutation of the given number switched on. The number 0
+// switches on no mutation.
 func (s *suite) process(number int, names []string, limit cost) *process {
 	pattern := "^(" + strings.Join(names, "|") + ")$"
 	if s.parts != nil {
@@ -148,8 +154,11 @@ func (s *suite) process(number int, names []string, limit cost) *process {
 		arguments: []string{s.program, "-test.failfast", "-test.paniconexit0", "-test.parallel=4", "-test.run=" + pattern},
 		directory: filepath.Join(s.module.root, s.folder),
 		temporary: s.temporary,
-		// Properties get the same inputs in each run, and a failing input is not shrunk.
-		environment: []string{switches.ChosenVariable + "=" + strconv.Itoa(number), "RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true", "GORACE=atexit_sleep_ms=0"},
-		limit:       limit,
+		// The RAPID variables give property-based tests the same inputs in every run, and stop them from shrinking a failure.
+		environment: []string{
+			switches.ChosenVariable + "=" + strconv.Itoa(number),
+			"RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true", "GORACE=atexit_sleep_ms=0",
+		},
+		limit: limit,
 	}
 }

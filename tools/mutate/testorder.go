@@ -11,12 +11,12 @@ import (
 // catchersMax is how many tests are remembered for a function.
 const catchersMax = 3
 
-// catchHistory remembers which tests have caught mutations. A test that has caught one is likely
-// to catch it again after a change, or another in the same function, so it runs first.
+// A catchHistory remembers which tests have caught which mutations. Such a test is likely to catch the same mutation
+// again after the code has changed, or another mutation in the same function, so it runs first.
 type catchHistory struct {
 	mutex      sync.Mutex
-	ofMutation map[string]string
-	ofFunction map[string][]string // the latest first
+	ofMutation map[string]string   // maps a mutation's name to the test that caught it
+	ofFunction map[string][]string // maps a function to the tests that caught its mutations, most recent first
 }
 
 func functionOf(mutation string) string {
@@ -31,7 +31,8 @@ func (c *catchHistory) add(v verdict) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if c.ofMutation == nil {
-		c.ofMutation, c.ofFunction = map[string]string{}, map[string][]string{}
+		c.ofMutation = map[string]string{}
+		c.ofFunction = map[string][]string{}
 	}
 	function := functionOf(v.Mutation)
 	others := slices.DeleteFunc(c.ofFunction[function], func(name string) bool { return name == v.Test })

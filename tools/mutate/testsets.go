@@ -12,13 +12,13 @@ import (
 type testSet struct {
 	name    string
 	folder  string
-	pattern string   // of the tests; empty: those that no costly set of the folder has
+	pattern string   // the test to run; if empty, all tests in the folder that belong to no optional set
 	parts   []string // subtests of the test that pattern names, to be run one by one
-	race    bool     // built with the race detector, and asked only about locks
+	race    bool     // whether the tests are built with the race detector, for a mutation that omits a lock
 }
 
-// costlySets returns the test sets that run only if --test-sets names them.
-func costlySets() []testSet {
+// optionalTestSets returns the test sets that take so long that they run only if --test-sets names them.
+func optionalTestSets() []testSet {
 	var blocks []string
 	for block := range 40 {
 		blocks = append(blocks, strconv.Itoa(block))
@@ -30,9 +30,10 @@ func costlySets() []testSet {
 	}
 }
 
-// testSetNamed returns a costly set, or else the tests of the package in a folder.
+// testSetNamed returns the optional test set with the given name. Any other name is taken as the folder of a package,
+// and stands for that package's tests.
 func testSetNamed(name string) testSet {
-	for _, set := range costlySets() {
+	for _, set := range optionalTestSets() {
 		if set.name == name {
 			return set
 		}
@@ -40,7 +41,8 @@ func testSetNamed(name string) testSet {
 	return testSet{name: name, folder: name}
 }
 
-// checkTestSets refuses a misspelt name, which would otherwise be noticed only when a mutation has survived.
+// checkTestSets rejects an unknown name in --test-sets at the start. Otherwise the mistake would show only after a
+// mutation had survived its own package's tests.
 func (l *layout) checkTestSets(names []string) error {
 	for _, name := range names {
 		if name != "none" && !l.packages[testSetNamed(name).folder].hasTests {
@@ -52,7 +54,8 @@ func (l *layout) checkTestSets(names []string) error {
 
 // testSetsOf returns the test sets for a mutation, in order: its package's tests come first.
 func (r *runner) testSetsOf(m *mutation) (sets []testSet) {
-	own, others := m.file.folder, r.TestSets
+	own := m.file.folder
+	others := r.TestSets
 	if len(others) == 0 {
 		others = r.layout.usersOf(own)
 	}

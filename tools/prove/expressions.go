@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// A value is a term of a sort, a struct of values, or a pointer to the row of a table.
+// A value is the symbolic result of a Go expression. It has one of three forms: an SMT term (text and sort), a struct
+// (fields), or a pointer to a row of a table (table and keys). A sort is what SMT-LIB calls a type.
 type value struct {
 	text, sort string
 	fields     map[string]value
@@ -17,16 +18,16 @@ type value struct {
 	keys       []value
 }
 
-// A translator executes the text symbolically.
+// A translator turns the Go code of the specification into SMT terms, by executing that code symbolically.
 type translator struct {
 	*source
 	definitions definitions
 	variables   map[types.Object]value
-	versions    map[string]string // the symbol of each field that has been written
-	allZero     bool              // the state is the initial one
-	symbols     int
-	notes       *formula // that hints are collected in
-	reads       func(table *types.Named, at ast.Node)
+	versions    map[string]string                     // the SMT function for the latest value of each assigned field
+	allZero     bool                                  // whether the state is the initial state, in which every field is zero
+	symbols     int                                   // counts the generated symbols, to give each a unique name
+	notes       *formula                              // collects the hints while a formula is being translated; otherwise nil
+	reads       func(table *types.Named, at ast.Node) // if not nil, is called for each read of a table, to reject forbidden reads
 	execution
 }
 
@@ -34,7 +35,7 @@ func newTranslator(s *source) *translator {
 	return &translator{source: s, definitions: definitions{}, variables: map[types.Object]value{}, versions: map[string]string{}}
 }
 
-// sortOf returns the sort of a type. Unsigned integers are unbounded.
+// sortOf returns the SMT sort for a Go type. Integers become mathematical integers, which never overflow.
 func (t *translator) sortOf(kind types.Type, at ast.Node) string {
 	if sort, own := map[string]string{"spec.Server": "Server", "spec.Set": "Servers", "spec.logID": "Log"}[kind.String()]; own {
 		return sort
@@ -49,7 +50,8 @@ func (t *translator) sortOf(kind types.Type, at ast.Node) string {
 	return "Int"
 }
 
-// build makes a value of a type from a term for each of its scalars.
+// build returns a value of the given Go type. It calls scalar to get the SMT term for a simple type, or for each field
+// of a struct.
 func (t *translator) build(name string, kind types.Type, at ast.Node, scalar func(name, sort string) string) value {
 	structure, is := kind.Underlying().(*types.Struct)
 	if !is {
@@ -63,17 +65,19 @@ func (t *translator) build(name string, kind types.Type, at ast.Node, scalar fun
 	return v
 }
 
-// declare introduces a function that nothing is known of, and applies it.
+// declare declares an uninterpreted SMT function, and returns the term that applies the function to the arguments.
 func (t *translator) declare(name, sort string, arguments ...value) value {
 	var sorts, texts []string
 	for _, a := range arguments {
-		sorts, texts = append(sorts, a.sort), append(texts, a.text)
+		sorts = append(sorts, a.sort)
+		texts = append(texts, a.text)
 	}
 	t.definitions[name] = fmt.Sprintf("(declare-fun %s (%s) %s)", name, strings.Join(sorts, " "), sort)
 	return value{text: apply(name, texts...), sort: sort}
 }
 
-// choose introduces a constant with a property that some value is sure to have.
+// choose declares a new constant, and asserts a property of it. Some value must be certain to have that property,
+// because a contradictory assertion would make every goal provable.
 func (t *translator) choose(name, sort string, property func(constant string) string) value {
 	t.symbols++
 	v := t.declare(fmt.Sprintf("%s.%d", name, t.symbols), sort)
@@ -88,7 +92,8 @@ var operators = map[token.Token]string{
 
 func (t *translator) evaluate(expression ast.Expr) value {
 	if known := t.info.Types[expression]; known.Value != nil {
-		sort, text := t.sortOf(known.Type, expression), known.Value.ExactString()
+		sort := t.sortOf(known.Type, expression)
+		text := known.Value.ExactString()
 		if text == "0" {
 			text = zeros[sort]
 		} else if sort != "Int" && sort != "Bool" {
@@ -113,11 +118,13 @@ func (t *translator) evaluate(expression ast.Expr) value {
 		if v := t.evaluate(e.X); e.Op == token.NOT {
 			return value{text: not(v.text), sort: "Bool"}
 		} else if e.Op == token.AND && v.fields != nil {
-			return v // nothing can be assigned through it
+			return v // Nothing can be assigned through a pointer to a struct, so the struct itself can stand for the pointer.
 		}
 	case *ast.BinaryExpr:
-		a, b, operator := t.evaluate(e.X), t.evaluate(e.Y), operators[e.Op]
-		if operator == "" || a.sort == "" || operator != "=" && a.sort != "Int" && a.sort != "Bool" {
+		a := t.evaluate(e.X)
+		b := t.evaluate(e.Y)
+		operator := operators[e.Op]
+		if operator == "" || a.sort == "" || (operator != "=" && a.sort != "Int" && a.sort != "Bool") {
 			break
 		}
 		text := apply(operator, a.text, b.text)
@@ -143,7 +150,8 @@ func (t *translator) field(of value, e *ast.SelectorExpr) value {
 	if t.reads != nil {
 		t.reads(of.table, e)
 	}
-	name, sort := of.table.Obj().Name()+"."+e.Sel.Name, t.sortOf(t.info.TypeOf(e), e)
+	name := of.table.Obj().Name() + "." + e.Sel.Name
+	sort := t.sortOf(t.info.TypeOf(e), e)
 	v := t.declare(name, sort, of.keys...)
 	if t.allZero && t.ownerOf(of.table) != "" {
 		v.text = zeros[sort]
@@ -153,12 +161,14 @@ func (t *translator) field(of value, e *ast.SelectorExpr) value {
 	return v
 }
 
-// ownerOf says what may write a table: events, actions, or nothing.
+// ownerOf returns which code may write a table: "events" for the tables of history.go, "actions" for the tables of
+// state.go, and "" for any other table.
 func (t *translator) ownerOf(table *types.Named) string {
 	return map[string]string{"history.go": "events", "state.go": "actions"}[t.fileOf(table.Obj().Pos())]
 }
 
-// arguments evaluates the receiver, unless it is the state, and the arguments of a call.
+// arguments evaluates the receiver and the arguments of a call. It skips the *State, because the translator itself
+// keeps track of the state.
 func (t *translator) arguments(call *ast.CallExpr) (all []value) {
 	expressions := call.Args
 	if method, is := call.Fun.(*ast.SelectorExpr); is {
@@ -182,7 +192,8 @@ func (t *translator) call(call *ast.CallExpr) value {
 	name, f := t.callee(call)
 	switch {
 	case f == nil && (name == "min" || name == "max") && len(call.Args) == 2 && t.sortOf(t.info.TypeOf(call), call) == "Int":
-		a, b := t.evaluate(call.Args[0]).text, t.evaluate(call.Args[1]).text
+		a := t.evaluate(call.Args[0]).text
+		b := t.evaluate(call.Args[1]).text
 		return value{text: ite(apply(map[string]string{"min": "<", "max": ">"}[name], a, b), a, b), sort: "Int"}
 	case f == nil:
 		t.fail(call, "a call of %s can't be translated", types.ExprString(call.Fun))
@@ -214,7 +225,7 @@ func (v value) scalars() (all []value) {
 	return all
 }
 
-// search translates the two primitives that take a condition.
+// search translates a call of filter or firstTerm, the two primitive functions that take a condition as an argument.
 func (t *translator) search(name string, call *ast.CallExpr) value {
 	if t.notes != nil || t.inLoop {
 		t.fail(call, "%s can't be used in a formula or a loop", name)
@@ -225,7 +236,8 @@ func (t *translator) search(name string, call *ast.CallExpr) value {
 		return t.result(condition.Body.List, condition).text
 	}
 	if name == "filter" {
-		i, set := value{text: "i?", sort: "Server"}, t.evaluate(as[*ast.SelectorExpr](t.source, call.Fun).X)
+		i := value{text: "i?", sort: "Server"}
+		set := t.evaluate(as[*ast.SelectorExpr](t.source, call.Fun).X)
 		return t.choose("chosen", "Servers", func(chosen string) string {
 			has := apply("go.has", chosen, i.text)
 			return forall([]value{i}, apply("=", has, and(t.declare("go.has", "Bool", set, i).text, meets(i))), has)
@@ -239,12 +251,14 @@ func (t *translator) search(name string, call *ast.CallExpr) value {
 	})
 }
 
-// result returns what statements without effects return.
+// result returns the value that a function body without side effects returns. Its early returns become nested
+// if-then-else terms.
 func (t *translator) result(statements []ast.Stmt, of ast.Node) value {
 	if len(statements) == 0 {
 		t.fail(of, "this must end with a return")
 	}
-	first, rest := statements[0], statements[1:]
+	first := statements[0]
+	rest := statements[1:]
 	if r, is := first.(*ast.ReturnStmt); is && len(r.Results) == 1 {
 		return t.evaluate(r.Results[0])
 	}
@@ -262,7 +276,7 @@ func (t *translator) result(statements []ast.Stmt, of ast.Node) value {
 	return v
 }
 
-// A branch is a part of an if or a switch. Only the last may have no condition.
+// A branch is one arm of an if or a switch statement. An else branch has a nil condition.
 type branch struct {
 	condition ast.Expr
 	body      []ast.Stmt

@@ -12,17 +12,18 @@ import (
 type formula struct {
 	variables []value
 	body      string
-	triggers  []string
-	see       []string // assertions about a predicate that occurs nowhere else
-	cases     []string
-	using     []string
+	triggers  []string // the patterns that tell a solver when to instantiate the formula
+	see       []string // assertions that only mention a term, so that the solver's triggers can match that term
+	cases     []string // the conditions by which the proof of a goal is split
+	using     []string // if not nil, the names of the only facts that the proof may use
 }
 
-// fact returns the formula as one that holds for all values of its variables.
+// fact returns the formula, universally quantified over its variables.
 func (f *formula) fact() string { return forall(f.variables, f.body, f.triggers...) }
 
-// formula translates a function. Its parameters take the given values by name, and the others are its
-// variables: bound ones in a fact, and constants that nothing is known of in a goal.
+// formula translates a function literal. A parameter whose name is in given takes that value. Each other parameter
+// becomes a variable of the formula: a quantified variable in a fact, or an arbitrary constant if the formula is a goal
+// to be proven.
 func (t *translator) formula(text *ast.FuncLit, given map[string]value, goal bool) *formula {
 	f := &formula{}
 	t.notes = f
@@ -50,7 +51,8 @@ func (t *translator) formula(text *ast.FuncLit, given map[string]value, goal boo
 	return f
 }
 
-// defineOrHint takes in a definition of variables or a hint, and reports whether the statement is one.
+// defineOrHint translates a statement if it is a short variable declaration (:=) or a hint, and reports whether it was
+// either.
 func (t *translator) defineOrHint(statement ast.Stmt) bool {
 	switch s := statement.(type) {
 	case *ast.AssignStmt:
@@ -79,7 +81,8 @@ func (t *translator) hint(call *ast.CallExpr) bool {
 		for _, v := range t.arguments(call) {
 			terms = append(terms, applications(v.text)...)
 		}
-		// A field that has been written is a macro, which can't be in a trigger.
+		// A symbol with "!" is an assigned field. Such a field is defined as a macro, and a trigger can't contain a
+		// macro.
 		if trigger := strings.Join(terms, " "); trigger != "" && !strings.Contains(trigger, "!") {
 			t.notes.triggers = append(t.notes.triggers, trigger)
 		}
@@ -103,7 +106,7 @@ func splitNames(list string) []string {
 	return slices.DeleteFunc(strings.Split(list, "; "), func(name string) bool { return name == "" })
 }
 
-// isWitness reports whether a table exists for the proof only.
+// isWitness reports whether a table holds witnesses: ghost state that only the proof uses, and that no server has.
 func isWitness(table *types.Named) bool {
 	return slices.Contains([]string{"witness", "holding", "readWitness"}, table.Obj().Name())
 }

@@ -1,6 +1,6 @@
-// Prove shows that the specification in package spec is safe for any number of servers, terms and
-// entries (docs/internals/spec.md). It translates that package's Go source into obligations in SMT-LIB, and has
-// z3 and cvc5 refute the negation of each.
+// Prove shows that the specification in package spec is safe for any number of servers, terms and entries
+// (docs/internals/spec.md). It translates that package's Go source into proof obligations in SMT-LIB. The solvers z3
+// and cvc5 prove an obligation by showing that its negation is unsatisfiable.
 //
 //	go run ./tools/prove                                  # everything
 //	go run ./tools/prove -only 'Crash: ' -solvers z3      # obligations by a regular expression
@@ -8,21 +8,25 @@
 //	go run ./tools/prove -guards > spec/GUARDS.md         # leave out each guard in turn
 //	go run ./tools/prove -lemmas > spec/LEMMAS.md
 //
-// The exit code is 0 if each obligation is proven by at least one solver, 1 if not, and 2 if the
-// text can't be translated or a solver can't be run. It is also 1 if z3 runs and finds no model of the axioms.
+// The exit code is 0 if each obligation is proven by at least one solver, 1 if not, and 2 if the source can't be
+// translated or a solver can't be run. The exit code is also 1 if z3 runs and finds no model of the axioms.
 //
 // # What can be translated
 //
-// An action is a method of State. It has definitions, assignments to fields of rows, calls, if and
-// switch, and may refuse before its first effect. Anything else is an error with its position.
-// Functions of log.go, set.go and tables.go are known by the axioms of axioms.go, and integers do
-// not overflow. That those functions change no row, and that Init leaves all rows zero, is not checked.
+// An action is a method of State. It may contain variable definitions, assignments to the fields of table rows, calls,
+// and if and switch statements. It may return an error, but only before it changes the state. Any other construct is
+// reported with its position in the source.
+//
+// The functions of log.go, set.go and tables.go are not translated. The solvers know only what axioms.go says about
+// them. The proof assumes without checking that those functions change no row, that Init leaves all rows zero, and that
+// integers do not overflow.
 //
 // # When an obligation is open
 //
-// First run `go test ./spec -run Lemma -walks 500` and `driftless sim --lemmas`: if a lemma is false,
-// they give a seed and the values. If it seems true, either the invariant is too weak and needs another
-// lemma, or the solver needs a hint in spec/hints.go. Naming few facts with `using` helps most.
+// An obligation is open if no solver proves it. First run `go test ./spec -run Lemma -walks 500` and `driftless sim
+// --lemmas`, which print a seed and a counterexample if they find a lemma false. If the lemma seems true, either the
+// invariant is too weak and needs another lemma, or the solver needs a hint in spec/hints.go. The most effective hint
+// is `using`, with a short list of facts.
 package main
 
 import (
@@ -125,7 +129,8 @@ func writeScripts(directory string, all []obligation) error {
 	if directory == "" {
 		return nil
 	}
-	err, punctuation := os.MkdirAll(directory, 0o700), regexp.MustCompile(`\W+`)
+	err := os.MkdirAll(directory, 0o700)
+	punctuation := regexp.MustCompile(`\W+`)
 	for n := 0; n < len(all) && err == nil; n++ {
 		name := punctuation.ReplaceAllString(all[n].String(), "-") + ".smt2"
 		err = os.WriteFile(filepath.Join(directory, name), []byte(all[n].script), 0o600)
@@ -133,7 +138,7 @@ func writeScripts(directory string, all []obligation) error {
 	return err
 }
 
-// prove gives each obligation to each solver, and lists those that not all of them have proven.
+// prove gives each obligation to each solver, and prints the obligations that some solver could not prove.
 func (p *prover) prove(ctx context.Context, all []obligation) error {
 	if len(all) == 0 {
 		return fmt.Errorf("no obligation matches %q", p.only)
@@ -150,14 +155,16 @@ func (p *prover) prove(ctx context.Context, all []obligation) error {
 		}
 		return nil
 	})
-	if bar.Finish(); err != nil {
+	bar.Finish()
+	if err != nil {
 		return err
 	}
 	var controls, byAll, bySome, open int
 	for n, o := range all {
 		switch by := refutedBy[n]; {
 		case o.control:
-			if controls++; len(by) > 0 {
+			controls++
+			if len(by) > 0 {
 				err = errOpen
 				fmt.Fprintf(p.out, "CONTRADICTORY: %s finds that what is assumed of %s can never hold\n", by[0], o.action)
 			}
@@ -167,7 +174,8 @@ func (p *prover) prove(ctx context.Context, all []obligation) error {
 			bySome++
 			fmt.Fprintf(p.out, "only by %s: %v\n", by[0], &o)
 		default:
-			open, err = open+1, errOpen
+			open = open + 1
+			err = errOpen
 			fmt.Fprintf(p.out, "OPEN: %v\n", &o)
 		}
 	}
@@ -179,7 +187,8 @@ func (p *prover) prove(ctx context.Context, all []obligation) error {
 	return err
 }
 
-// findModels demands a model of each control that needs one, from each solver that can find models.
+// findModels checks that the axioms are consistent. Each solver that can find models must find a model for each control
+// that has needsModel set.
 func (p *prover) findModels(ctx context.Context, all []obligation) error {
 	for _, o := range all {
 		for _, s := range p.solvers {

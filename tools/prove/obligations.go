@@ -10,14 +10,16 @@ import (
 	"strings"
 )
 
-// An obligation is a script that has to be unsatisfiable.
+// An obligation is an SMT-LIB script that asserts the negation of a goal. The goal is proven if the script is
+// unsatisfiable.
 type obligation struct {
 	action, name string
 	script       string
-	// A control asserts all that the other obligations of an action take for granted. If it is
-	// unsatisfiable, they prove nothing.
+	// A control is a sanity check rather than a goal. It asserts everything that the action's other obligations assume.
+	// If a control is unsatisfiable, those assumptions contradict each other, and the other obligations prove nothing.
 	control bool
-	// A control needs a model if a solver can be expected to find one. For the others, "unknown" is accepted.
+	// needsModel marks a control that is simple enough for a solver to show it satisfiable. For other controls, the
+	// answer "unknown" is accepted.
 	needsModel bool
 }
 
@@ -26,12 +28,12 @@ func (o *obligation) String() string { return o.action + ": " + o.name }
 // A proof collects the obligations of one action or event, of the initial state, or of the theorems.
 type proof struct {
 	*translator
-	action      string
-	locals      map[string]value
-	facts       map[string]string // that may be used so far
-	usual       []string          // the names of those that are used unless a hint names others
-	obligations []obligation
-	hinted      map[*ast.FuncLit]bool
+	action       string
+	locals       map[string]value  // the action's parameters and local variables, by name
+	facts        map[string]string // the facts that are assumed or proven so far, by name
+	defaultFacts []string          // the names of the facts that a goal gets, unless its hint lists other facts
+	obligations  []obligation
+	hinted       map[*ast.FuncLit]bool // the hints that were used, so that an unused hint can be reported
 }
 
 func newProof(s *source, action string) *proof {
@@ -40,18 +42,19 @@ func newProof(s *source, action string) *proof {
 	return p
 }
 
-// assume lets later goals use lemmas.
+// assume adds lemmas to the facts from which later goals may be proven.
 func (p *proof) assume(lemmas ...lemma) {
 	for _, l := range lemmas {
 		if _, taken := p.facts[l.name]; taken {
 			p.fail(l.text, "there is another fact with the name %q", l.name)
 		}
 		p.facts[l.name] = p.formula(l.text, nil, false).fact()
-		p.usual = append(p.usual, l.name)
+		p.defaultFacts = append(p.defaultFacts, l.name)
 	}
 }
 
-// assumeHistory admits lemmas that no action may be able to falsify but by an event.
+// assumeHistory assumes lemmas about the history. It rejects a lemma that reads the state of a server, because these
+// lemmas are proven only for events, so an action must have no other way to falsify them.
 func (p *proof) assumeHistory(lemmas ...lemma) {
 	p.reads = func(table *types.Named, at ast.Node) {
 		if p.ownerOf(table) == "actions" {
@@ -62,20 +65,22 @@ func (p *proof) assumeHistory(lemmas ...lemma) {
 	p.reads = nil
 }
 
-// assumeServers admits serverLemmas, and leaves only those facts in usual use that forServers names.
+// assumeServers assumes the lemmas about servers. Of the facts that were assumed earlier, only those named by the
+// constant forServers in package spec remain in use by default.
 func (p *proof) assumeServers() {
 	if list, is := p.scope.Lookup("forServers").(*types.Const); is {
-		p.usual = splitNames(constant.StringVal(list.Val()))
+		p.defaultFacts = splitNames(constant.StringVal(list.Val()))
 	}
 	p.assume(p.lemmas["serverLemmas"]...)
 }
 
-// prove adds the obligations for a goal: one for each case of its hint, and one for the rest.
+// prove adds the obligations for a goal. If the goal's hint splits it into cases, each case gets an obligation, and a
+// last obligation covers whatever the cases leave out.
 func (p *proof) prove(name string, goal *formula, known []string) {
-	how := p.hintFor(name, goal)
-	names := p.usual
-	if how.using != nil {
-		names = how.using
+	hint := p.hintFor(name, goal)
+	names := p.defaultFacts
+	if hint.using != nil {
+		names = hint.using
 	}
 	var assertions []string
 	for _, fact := range names {
@@ -84,17 +89,19 @@ func (p *proof) prove(name string, goal *formula, known []string) {
 		}
 		assertions = append(assertions, p.facts[fact])
 	}
-	assertions = slices.Concat(assertions, known, how.see, []string{not(goal.body)})
-	for n, c := range append(how.cases, "true") {
+	assertions = slices.Concat(assertions, known, hint.see, []string{not(goal.body)})
+	for n, c := range append(hint.cases, "true") {
 		o := obligation{action: p.action, name: name, script: p.definitions.script(append(assertions, c))}
-		if len(how.cases) > 0 {
+		if len(hint.cases) > 0 {
 			o.name += fmt.Sprintf(", case %d", n+1)
 		}
-		p.obligations, assertions = append(p.obligations, o), append(assertions, not(c))
+		p.obligations = append(p.obligations, o)
+		assertions = append(assertions, not(c))
 	}
 }
 
-// hintFor returns the hint for a goal. It speaks of the state before the action.
+// hintFor returns the hint that spec/hints.go has for a goal, or else the goal itself, which may contain hints. A hint
+// refers to the state before the action.
 func (p *proof) hintFor(name string, goal *formula) *formula {
 	for _, h := range p.hints {
 		if h.action != p.action || h.name != name || h.text.Type.Results != nil {
@@ -106,17 +113,17 @@ func (p *proof) hintFor(name string, goal *formula) *formula {
 			variable, _, _ := strings.Cut(v.text, ".")
 			given[variable] = v
 		}
-		how := p.formula(h.text, given, true)
-		if len(how.variables) > 0 {
-			p.fail(h.text, "neither the action nor the goal has a variable for %s", how.variables[0].text)
+		hint := p.formula(h.text, given, true)
+		if len(hint.variables) > 0 {
+			p.fail(h.text, "neither the action nor the goal has a variable for %s", hint.variables[0].text)
 		}
 		p.hinted[h.text] = true
-		return how
+		return hint
 	}
 	return goal
 }
 
-// finish adds the control, and returns all obligations.
+// finish rejects hints that no goal has used, and returns all obligations, followed by the control.
 func (p *proof) finish() []obligation {
 	for _, h := range p.hints {
 		if h.action == p.action && h.text.Type.Results == nil && !p.hinted[h.text] {
@@ -132,7 +139,7 @@ func (p *proof) finish() []obligation {
 	})
 }
 
-// start returns the obligations that the invariant holds at first.
+// start returns the obligations which show that the invariant holds in the initial state.
 func (s *source) start() []obligation {
 	p := newProof(s, "Init")
 	p.allZero = true
@@ -142,7 +149,7 @@ func (s *source) start() []obligation {
 	return p.finish()
 }
 
-// theorems returns the obligations that the theorems follow from the invariant.
+// theorems returns the obligations which show that the theorems follow from the invariant.
 func (s *source) theorems() []obligation {
 	p := newProof(s, "Theorems")
 	p.assumeHistory(s.lemmas["historyLemmas"]...)
@@ -158,21 +165,22 @@ func (s *source) theorems() []obligation {
 	return p.finish()
 }
 
-// induction returns the obligations that an action or an event keeps its part of the invariant, and
-// the action's guards. One of these may be left out.
+// induction returns the obligations which show that an action or an event preserves its part of the invariant. It also
+// returns the action's guards. If without is not nil, that guard is left out, to find out whether the proof needs it.
 func (s *source) induction(f *ast.FuncDecl, without ast.Expr) ([]obligation, []ast.Expr) {
 	p := newProof(s, f.Name.Name)
 	p.assumeHistory(slices.Concat(s.lemmas["historyLemmas"], s.lemmas["historyTheorems"])...)
-	kept := s.lemmas["historyLemmas"]
+	preserved := s.lemmas["historyLemmas"]
 	if slices.Contains(s.actions, f) {
 		p.assumeServers()
-		kept = s.lemmas["serverLemmas"]
+		preserved = s.lemmas["serverLemmas"]
 	}
 	p.without = without
 	p.locals = p.run(f)
 	after := p.versions
 	p.versions = nil
-	for _, c := range p.preconditions { // before the steps, which may rest on them
+	// The preconditions are proven first, because the steps may depend on them.
+	for _, c := range p.preconditions {
 		p.prove(c.name, c.goal, c.known)
 	}
 	for _, step := range s.stepsOf(p.action) {
@@ -180,22 +188,25 @@ func (s *source) induction(f *ast.FuncDecl, without ast.Expr) ([]obligation, []a
 		if proven := p.formula(step.text, p.locals, false); len(proven.variables) == 0 {
 			p.learn(proven, "true")
 		} else {
-			p.facts[step.name], p.usual = proven.fact(), append(p.usual, step.name)
+			p.facts[step.name] = proven.fact()
+			p.defaultFacts = append(p.defaultFacts, step.name)
 		}
 	}
-	for _, l := range kept {
+	for _, l := range preserved {
 		before := p.formula(l.text, nil, true)
 		p.versions = after
 		goal := p.formula(l.text, nil, true)
 		p.versions = nil
-		if goal.body != before.body { // else it speaks of nothing that has changed
+		// If the goal's text is unchanged, the action writes nothing that the lemma reads, so there is nothing to
+		// prove.
+		if goal.body != before.body {
 			p.prove(l.name, goal, append(slices.Clone(p.known), before.body))
 		}
 	}
 	return p.finish(), p.guards
 }
 
-// obligations returns all of them.
+// obligations returns all obligations of the proof: for the initial state, the theorems, the events and the actions.
 func (s *source) obligations() (all []obligation, err error) {
 	defer recoverSourceError(&err)
 	all = append(s.start(), s.theorems()...)

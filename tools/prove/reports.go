@@ -12,7 +12,7 @@ import (
 	"github.com/driftless-raft/driftless/internal/progress"
 )
 
-// writeLemmas lists the formulas by their sentences.
+// writeLemmas writes spec/LEMMAS.md, which gives each axiom, lemma and theorem as an English sentence.
 func (s *source) writeLemmas(out io.Writer) {
 	fmt.Fprint(out, "# The proof in sentences\n\n`go run ./tools/prove -lemmas` writes this file. [The manual](../docs/internals/spec.md) explains the argument.\n")
 	for _, list := range lemmaLists {
@@ -27,12 +27,13 @@ func (s *source) writeLemmas(out io.Writer) {
 	}
 }
 
-// A removal is an action without one of its guards, or with all of them for comparison.
+// A removal is an attempt to prove an action without one of its guards. If guard is nil, the action keeps all its
+// guards, which serves as the baseline.
 type removal struct {
 	action      string
 	guard       ast.Expr
 	obligations []obligation
-	open        string // the first of them
+	open        string // the name of the first obligation that the solver could not prove, or empty
 }
 
 func (s *source) removals(wanted func(action string) bool) (all []removal, err error) {
@@ -51,7 +52,7 @@ func (s *source) removals(wanted func(action string) bool) (all []removal, err e
 	return all, nil
 }
 
-// removeGuards prints what the proof lacks without each guard.
+// removeGuards writes spec/GUARDS.md, which shows for each guard the first obligation that can't be proven without it.
 func (p *prover) removeGuards(ctx context.Context, text *source) error {
 	all, err := text.removals(p.only.MatchString)
 	if err != nil {
@@ -70,11 +71,13 @@ func (p *prover) removeGuards(ctx context.Context, text *source) error {
 		}
 		return nil
 	})
-	if bar.Finish(); err != nil {
+	bar.Finish()
+	if err != nil {
 		return err
 	}
 	var rows strings.Builder
-	needed, count := 0, 0
+	needed := 0
+	count := 0
 	for _, r := range all {
 		if r.guard == nil && r.open != "" {
 			return fmt.Errorf("%w by %s even with all guards: %s: %s", errOpen, p.solvers[0].name, r.action, r.open)

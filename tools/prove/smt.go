@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// preamble declares the sorts, and the zero of each that has no literal.
+// preamble declares the sorts for servers, sets of servers and logs, and a constant for the zero value of each sort.
 const preamble = `(set-logic ALL)
 (declare-sort Server 0) (declare-sort Servers 0) (declare-sort Log 0)
 (declare-const server0 Server) (declare-const none Servers) (declare-const empty Log)
@@ -14,7 +14,7 @@ const preamble = `(set-logic ALL)
 
 var zeros = map[string]string{"Server": "server0", "Servers": "none", "Log": "empty", "Int": "0", "Bool": "false"}
 
-// apply writes a function with its arguments.
+// apply returns the SMT-LIB term that applies a function to arguments, such as "(f a b)".
 func apply(function string, arguments ...string) string {
 	if len(arguments) == 0 {
 		return function
@@ -49,7 +49,8 @@ func ite(condition, then, otherwise string) string {
 	return apply("ite", condition, then, otherwise)
 }
 
-// forall quantifies a formula. Each trigger is a list of terms.
+// forall quantifies a formula universally over variables. Each trigger is a list of terms, and a solver instantiates
+// the formula when it meets terms that match a trigger.
 func forall(variables []value, body string, triggers ...string) string {
 	if len(variables) == 0 {
 		return body
@@ -68,7 +69,8 @@ func binders(variables []value) string {
 	return strings.Join(all, " ")
 }
 
-// applications returns the outermost terms of a formula that a trigger can be made of.
+// applications returns the outermost function applications in a formula, for use in a trigger. It looks inside and, or,
+// not and =, because a trigger can't contain those operators.
 func applications(term string) (found []string) {
 	if term[0] != '(' {
 		return nil
@@ -77,10 +79,12 @@ func applications(term string) (found []string) {
 	if !slices.Contains([]string{"and", "or", "not", "="}, function) {
 		return []string{term}
 	}
-	depth, start := 0, 0
+	depth := 0
+	start := 0
 	for n, c := range rest {
 		if depth == 0 && (c == ' ' || c == ')') {
-			found, start = append(found, applications(rest[start:n])...), n+1
+			found = append(found, applications(rest[start:n])...)
+			start = n + 1
 		}
 		switch c {
 		case '(':
@@ -92,11 +96,12 @@ func applications(term string) (found []string) {
 	return found
 }
 
-// Definitions introduce symbols. None restricts a symbol that was there before it.
+// definitions maps each symbol to the SMT-LIB commands that declare or define it. A definition never constrains an
+// earlier symbol, so a script can omit the definitions that it does not use.
 type definitions map[string]string
 
-// script returns the assertions with the definitions that they need and no others, so that the text
-// of an obligation changes only with what it depends on.
+// script returns an SMT-LIB script with the assertions and only the definitions that they need. An unrelated change of
+// the specification therefore leaves the script unchanged, and its cached answer stays valid.
 func (d definitions) script(assertions []string) string {
 	var text strings.Builder
 	text.WriteString(preamble)

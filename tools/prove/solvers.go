@@ -17,19 +17,21 @@ import (
 // A solver is a program that reads SMT-LIB.
 type solver struct {
 	name string
-	// attempts are the arguments with which it is tried in turn. Each ends with the option that limits
-	// its work. That limit counts steps, so an answer does not depend on the machine or its load.
+	// attempts are the command lines to try in turn. Each ends with the option that limits the solver's work, to which
+	// limit is appended. The limit counts steps rather than time, so an answer does not depend on the machine or its
+	// load.
 	attempts []string
 	limit    int
-	// modelAttempt is the attempt with which it can find a model of the axioms, if there is one.
+	// modelAttempt is the command line for finding a model of the axioms. It is empty if the solver can't find one.
 	modelAttempt string
 
 	version string
-	cache   string       // a directory, or empty
-	spent   atomic.Int64 // processor time, in nanoseconds
+	cache   string       // the directory of cached answers, or empty for no cache
+	spent   atomic.Int64 // the CPU time that the solver has used, in nanoseconds
 }
 
-// controlShare is the part of the limit that a control gets: it is expected to use all of it.
+// controlShare divides the work limit for a control. A control should not be refutable, so the solver usually works on
+// it until the limit, which would waste time if the limit were high.
 const controlShare = 10
 
 // findSolver returns an installed solver.
@@ -37,10 +39,12 @@ func findSolver(ctx context.Context, name, cache string) (*solver, error) {
 	s := &solver{name: name, cache: cache}
 	switch name {
 	case "z3":
-		s.attempts, s.limit = []string{"-in auto_config=false smt.mbqi=false rlimit=", "-in rlimit="}, 2_000_000
+		s.attempts = []string{"-in auto_config=false smt.mbqi=false rlimit=", "-in rlimit="}
+		s.limit = 2_000_000
 		s.modelAttempt = "-in rlimit="
 	case "cvc5":
-		s.attempts, s.limit = []string{"--lang=smt2 --full-saturate-quant --rlimit="}, 400_000
+		s.attempts = []string{"--lang=smt2 --full-saturate-quant --rlimit="}
+		s.limit = 400_000
 	default:
 		return nil, fmt.Errorf("the solver is %q, but must be z3 or cvc5", name)
 	}
@@ -57,9 +61,11 @@ func findSolver(ctx context.Context, name, cache string) (*solver, error) {
 
 // refutes reports whether the solver finds a script unsatisfiable within its limit.
 func (s *solver) refutes(ctx context.Context, o *obligation) (bool, error) {
-	limit, attempts := s.limit, s.attempts
+	limit := s.limit
+	attempts := s.attempts
 	if o.control {
-		limit, attempts = limit/controlShare, attempts[:1]
+		limit = limit / controlShare
+		attempts = attempts[:1]
 	}
 	for _, attempt := range attempts {
 		answer, err := s.ask(ctx, fmt.Sprint(attempt, limit), o.script)
@@ -82,7 +88,7 @@ func (s *solver) satisfies(ctx context.Context, o *obligation) (bool, error) {
 	return answer == "sat", nil
 }
 
-// ask returns sat, unsat or unknown.
+// ask runs the solver on a script, unless the answer is cached, and returns "sat", "unsat" or "unknown".
 func (s *solver) ask(ctx context.Context, arguments, script string) (string, error) {
 	file := filepath.Join(s.cache, fmt.Sprintf("%x", sha256.Sum256([]byte(s.version+"\n"+arguments+"\n"+script))))
 	if s.cache != "" {
@@ -90,7 +96,8 @@ func (s *solver) ask(ctx context.Context, arguments, script string) (string, err
 			return string(answer), nil
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // for a solver that does not count some of its work
+	// This timeout is a fallback, because a solver may not count all of its work against its limit.
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	command := exec.CommandContext(ctx, s.name, strings.Fields(arguments)...)
 	command.Stdin = strings.NewReader(script)
@@ -98,24 +105,27 @@ func (s *solver) ask(ctx context.Context, arguments, script string) (string, err
 	if state := command.ProcessState; state != nil {
 		s.spent.Add(int64(state.UserTime() + state.SystemTime()))
 	}
-	// A solver may report an error and go on, so nothing but the answer is accepted.
+	// A solver may report an error in the script and still print an answer, so any additional output is treated as a
+	// failure.
 	answer := strings.TrimSpace(string(output))
 	if !isAnswer(answer) {
 		return "", errors.Join(fmt.Errorf("its answer is %q", answer), err, ctx.Err())
 	}
 	if s.cache != "" {
-		_ = os.WriteFile(file, []byte(answer), 0o600) // without it, the solver is asked again
+		_ = os.WriteFile(file, []byte(answer), 0o600) // If caching fails, the next run just asks the solver again.
 	}
 	return answer, nil
 }
 
 func isAnswer(text string) bool { return text == "sat" || text == "unsat" || text == "unknown" }
 
-// inParallel calls a function with each number below a count, until one call fails. It tells how many are done.
-func inParallel(jobs, count int, tell func(done uint64), do func(n int) error) (err error) {
+// inParallel calls do for each number from 0 to count-1, with at most jobs calls at a time, until a call fails. After
+// each call it reports the number of finished calls to progress.
+func inParallel(jobs, count int, progress func(done uint64), do func(n int) error) (err error) {
 	var group sync.WaitGroup
 	var lock sync.Mutex
-	next, done := 0, uint64(0)
+	next := 0
+	done := uint64(0)
 	for range jobs {
 		group.Go(func() {
 			lock.Lock()
@@ -126,10 +136,11 @@ func inParallel(jobs, count int, tell func(done uint64), do func(n int) error) (
 				lock.Unlock()
 				failure := do(n)
 				lock.Lock()
-				if done++; err == nil {
+				done++
+				if err == nil {
 					err = failure
 				}
-				tell(done)
+				progress(done)
 			}
 		})
 	}

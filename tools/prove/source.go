@@ -13,17 +13,18 @@ import (
 	"strings"
 )
 
-// primitiveFiles hold the functions that are not translated. The solvers know them by axioms.
+// primitiveFiles contain the functions that are not translated. The solvers know only what the axioms say about them.
 var primitiveFiles = []string{"log.go", "set.go", "tables.go"}
 
-// notActions are the exported methods of State that are not translated. They may change the state
-// only by calling an action; the two that begin a run set all of it to zero.
+// notActions are the exported methods of State that are not translated. Init and InitAudited reset the whole state to
+// zero, and the others may change the state of servers only by calling an action.
 var notActions = []string{"Audit", "Entry", "Init", "InitAudited", "Persist", "View"}
 
-// assumptions name the axioms about a new entry, which stand where it is made.
+// assumptions names the two axioms about a new log entry. Unlike the other axioms, they are stated in the event that
+// creates the entry.
 var assumptions = []string{"a new entry is as it was ordered", "nothing is between a log and its new entry"}
 
-// lemmaLists are the lists of formulas that the proof knows, with their titles.
+// lemmaLists names the variables of package spec that hold lemmas, each with its heading in spec/LEMMAS.md.
 var lemmaLists = [][2]string{
 	{"theorems", "Theorems"},
 	{"historyLemmas", "The invariant: history"},
@@ -38,27 +39,27 @@ type source struct {
 	info      *types.Info
 	scope     *types.Scope
 	functions map[types.Object]*ast.FuncDecl
-	lemmas    map[string][]lemma // by the name of their list
+	lemmas    map[string][]lemma // the lemmas, by the name of the variable that lists them
 	hints     []lemma
-	events    []*ast.FuncDecl // of the history
+	events    []*ast.FuncDecl // the methods that update the history, which only actions call
 	actions   []*ast.FuncDecl
 }
 
-// A lemma is an element of a list of lemmas or hints.
+// A lemma is a named formula from package spec. The same type also represents a hint.
 type lemma struct {
 	name, says string
-	action     string // of a hint
+	action     string // for a hint: the action to whose proof the hint applies
 	text       *ast.FuncLit
 }
 
-// A sourceError says that the text is outside of what can be translated.
+// A sourceError reports that the specification uses a construct which can't be translated.
 type sourceError struct{ error }
 
 func (s *source) fail(at ast.Node, format string, arguments ...any) {
 	panic(sourceError{fmt.Errorf("%s: %s", s.positions.Position(at.Pos()), fmt.Sprintf(format, arguments...))})
 }
 
-// recoverSourceError turns a call of fail into an error.
+// recoverSourceError must be deferred. It recovers from the panic that fail raises, and stores the error in *err.
 func recoverSourceError(err *error) {
 	switch failure := recover().(type) {
 	case nil:
@@ -76,7 +77,7 @@ func load(directory string) (s *source, err error) {
 		positions: token.NewFileSet(), functions: map[types.Object]*ast.FuncDecl{}, lemmas: map[string][]lemma{},
 		info: &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}},
 	}
-	names, _ := filepath.Glob(filepath.Join(directory, "*.go")) // a bad pattern finds nothing
+	names, _ := filepath.Glob(filepath.Join(directory, "*.go")) // A malformed pattern finds no files, which is reported below.
 	var files []*ast.File
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 		file, err := parser.ParseFile(s.positions, name, nil, parser.SkipObjectResolution)
@@ -91,7 +92,7 @@ func load(directory string) (s *source, err error) {
 			err = errors.Join(err, e)
 		}
 	}}
-	checked, _ := configuration.Check("spec", s.positions, files, s.info) // errors are collected above
+	checked, _ := configuration.Check("spec", s.positions, files, s.info) // The Error callback above collects the errors.
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +111,8 @@ func load(directory string) (s *source, err error) {
 	return s, nil
 }
 
-// collect notes a declaration.
+// collect records a declaration if it is a function, a list of lemmas or a list of hints. It is the callback for
+// [ast.Inspect].
 func (s *source) collect(node ast.Node) bool {
 	switch d := node.(type) {
 	case *ast.FuncDecl:
@@ -119,7 +121,7 @@ func (s *source) collect(node ast.Node) bool {
 		case d.Recv == nil || types.ExprString(d.Recv.List[0].Type) != "*State":
 		case s.fileOf(d.Pos()) == "history.go" && !d.Name.IsExported():
 			s.events = append(s.events, d)
-		case name == "syncWrite" || d.Name.IsExported() && !slices.Contains(notActions, name):
+		case name == "syncWrite" || (d.Name.IsExported() && !slices.Contains(notActions, name)):
 			s.actions = append(s.actions, d)
 		}
 		return false
@@ -134,7 +136,9 @@ func (s *source) collect(node ast.Node) bool {
 		}
 		for _, element := range as[*ast.CompositeLit](s, d.Values[0]).Elts {
 			parts := as[*ast.CompositeLit](s, element).Elts
-			first, second, text := s.stringOf(parts[0]), s.stringOf(parts[1]), as[*ast.FuncLit](s, parts[2])
+			first := s.stringOf(parts[0])
+			second := s.stringOf(parts[1])
+			text := as[*ast.FuncLit](s, parts[2])
 			if kind == "[]spec.hint" {
 				s.hints = append(s.hints, lemma{action: first, name: second, text: text})
 			} else {
@@ -145,7 +149,7 @@ func (s *source) collect(node ast.Node) bool {
 	return true
 }
 
-// as returns a node as the kind that it has to be.
+// as converts a syntax node to the type Kind, and fails the translation if the node has another type.
 func as[Kind ast.Node](s *source, node ast.Node) Kind {
 	kind, is := node.(Kind)
 	if !is {
@@ -164,7 +168,8 @@ func (s *source) stringOf(e ast.Expr) string {
 
 func (s *source) fileOf(at token.Pos) string { return filepath.Base(s.positions.Position(at).Filename) }
 
-// callee returns the name of what a call calls, and its declaration if it is a function of the package.
+// callee returns the name of the called function. It also returns the function's declaration if that is in package
+// spec.
 func (s *source) callee(call *ast.CallExpr) (string, *ast.FuncDecl) {
 	name, _ := call.Fun.(*ast.Ident)
 	if selector, is := call.Fun.(*ast.SelectorExpr); is {
@@ -176,7 +181,8 @@ func (s *source) callee(call *ast.CallExpr) (string, *ast.FuncDecl) {
 	return name.Name, s.functions[s.info.Uses[name]]
 }
 
-// checkReadsOnly fails if code that is not translated changes the state, other than by actions if those are allowed.
+// checkReadsOnly fails if code that the proof does not cover changes the state. If mayAct is true, the code may change
+// the state by calling actions.
 func (s *source) checkReadsOnly(code ast.Node, mayAct bool) {
 	ast.Inspect(code, func(node ast.Node) bool {
 		var changed []ast.Expr

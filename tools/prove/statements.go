@@ -10,30 +10,32 @@ import (
 	"strings"
 )
 
-// An execution is what is known at a point of an action or an event.
+// An execution is the state of the symbolic execution of an action or an event.
 type execution struct {
-	known         []string       // the guards so far, and what has been required or assumed
-	preconditions []precondition // that have to be proven
-	guards        []ast.Expr     // each condition under which the action is refused
-	without       ast.Expr       // one of them that is left out
-	proving       *ast.FuncDecl
+	known         []string       // the facts that hold here: the guards passed so far, and what was required or assumed
+	preconditions []precondition // the calls of require so far, each of which must be proven
+	guards        []ast.Expr     // the conditions under which the action returns an error
+	without       ast.Expr       // a guard to leave out, or nil
+	proving       *ast.FuncDecl  // the action or event that is being executed
 
 	inEvent, inAudit, inLoop bool
 }
 
-// A precondition must follow from what is known where it stands.
+// A precondition is a goal from a call of require. It must follow from the facts that are known at that call.
 type precondition struct {
 	name  string
 	goal  *formula
 	known []string
 }
 
-// row is the first key of a row that is written, and stands for each entry in a loop.
+// row is the variable for a table's first key in the definition of an assigned field. A loop over all logs uses it as
+// the loop variable, so that one assignment covers every row.
 var row = value{text: "key0?", sort: "Log"}
 
-// run executes an action or an event with any arguments, and returns its variables by name.
+// run executes an action or an event symbolically, with arbitrary arguments, and returns its variables by name.
 func (t *translator) run(f *ast.FuncDecl) map[string]value {
-	t.proving, t.inEvent = f, slices.Contains(t.events, f)
+	t.proving = f
+	t.inEvent = slices.Contains(t.events, f)
 	for _, p := range t.parameters(f.Type.Params) {
 		t.variables[p] = t.build("the."+p.Name(), p.Type(), f, func(name, sort string) string {
 			if sort == "Int" && !t.inEvent {
@@ -73,7 +75,7 @@ func (t *translator) variablesOf(f *ast.FuncDecl) map[string]value {
 	return all
 }
 
-// execute runs statements that are reached if a condition holds.
+// execute executes statements symbolically. The SMT term reached is the path condition, under which the statements run.
 func (t *translator) execute(statements []ast.Stmt, reached string) {
 	for _, statement := range statements {
 		switch s := statement.(type) {
@@ -88,11 +90,12 @@ func (t *translator) execute(statements []ast.Stmt, reached string) {
 		case *ast.ExprStmt:
 			t.perform(as[*ast.CallExpr](t.source, s.X), reached)
 		case *ast.RangeStmt:
-			// Only witnesses are written here, so no theorem about servers depends on the order of the rows.
+			// The loop may write only witnesses, so no theorem about servers depends on the order of its iterations.
 			if !t.inAudit || t.inLoop || types.ExprString(s.X) != "s.logs()" {
 				t.fail(s, "the only loop that can be translated is one over s.logs() that writes witnesses")
 			}
-			t.variables[t.info.Defs[as[*ast.Ident](t.source, s.Key)]], t.inLoop = row, true
+			t.variables[t.info.Defs[as[*ast.Ident](t.source, s.Key)]] = row
+			t.inLoop = true
 			t.execute(s.Body.List, reached)
 			t.inLoop = false
 		default:
@@ -101,7 +104,8 @@ func (t *translator) execute(statements []ast.Stmt, reached string) {
 	}
 }
 
-// executeBranches runs an if or a switch. A branch that refuses is not followed: its condition is known to be false.
+// executeBranches executes an if or a switch statement. A branch that only returns an error is a guard. The proof does
+// not follow that branch, and assumes from there on that its condition is false.
 func (t *translator) executeBranches(branches []branch, reached string) {
 	for _, b := range branches {
 		var refusal *ast.ReturnStmt
@@ -141,9 +145,10 @@ func (t *translator) guard(refused ast.Expr, reached string) {
 	}
 }
 
-// named returns a constant that equals a value, if the value is too complex to be repeated or to be in a trigger.
+// named replaces a complex value with a new constant that equals it. A value is complex if it contains an assigned
+// field or an if-then-else term, because those are long to repeat and can't appear in a trigger.
 func (t *translator) named(name string, v value) value {
-	if t.inLoop || !strings.Contains(v.text, "!") && !strings.Contains(v.text, "(ite ") {
+	if t.inLoop || (!strings.Contains(v.text, "!") && !strings.Contains(v.text, "(ite ")) {
 		return v
 	}
 	return t.choose(name, v.sort, func(constant string) string { return apply("=", constant, v.text) })
@@ -163,7 +168,8 @@ func (t *translator) assignAll(s *ast.AssignStmt, reached string) {
 	var places []func(value)
 	var values []value
 	for n, left := range s.Lhs {
-		places, values = append(places, t.assigner(left, reached)), append(values, t.evaluate(s.Rhs[n]))
+		places = append(places, t.assigner(left, reached))
+		values = append(values, t.evaluate(s.Rhs[n]))
 	}
 	for n, assign := range places {
 		assign(values[n])
@@ -185,7 +191,8 @@ func (t *translator) assigner(left ast.Expr, reached string) func(value) {
 		t.fail(left, "%s must not be written here: events write the history, audited code writes witnesses, and actions write the rest", types.ExprString(left))
 	}
 	return func(v value) {
-		each, here := value{table: of.table}, []string{reached}
+		each := value{table: of.table}
+		here := []string{reached}
 		for n, key := range of.keys {
 			each.keys = append(each.keys, value{text: fmt.Sprintf("key%d?", n), sort: key.sort})
 			if key.text != each.keys[n].text {
@@ -203,7 +210,7 @@ func (t *translator) assigner(left ast.Expr, reached string) func(value) {
 	}
 }
 
-// perform runs a call that has no result.
+// perform executes a call that has no result: require, assume, an event, or a helper function, which is inlined.
 func (t *translator) perform(call *ast.CallExpr, reached string) {
 	name, f := t.callee(call)
 	switch {
@@ -237,15 +244,19 @@ func (t *translator) perform(call *ast.CallExpr, reached string) {
 	t.inEvent = true
 	t.execute(f.Body.List, reached)
 	t.inEvent = false
-	// The event's steps are proven from its preconditions, so its callers may use them.
-	after, reads := t.versions, t.reads
-	t.versions, t.reads = before, nil
+	// The steps (intermediate results) of the event's own proof follow from its preconditions, so the caller may assume
+	// them.
+	after := t.versions
+	reads := t.reads
+	t.versions = before
+	t.reads = nil
 	for _, step := range t.stepsOf(name) {
 		if proven := t.formula(step.text, t.variablesOf(f), false); len(proven.variables) == 0 {
 			t.learn(proven, reached)
 		}
 	}
-	t.versions, t.reads = after, reads
+	t.versions = after
+	t.reads = reads
 }
 
 func (t *translator) learn(f *formula, reached string) {

@@ -19,7 +19,10 @@ func pack(contents files, date time.Time) ([]byte, error) {
 			header.Mode = 0o755
 		}
 		if strings.HasSuffix(f.name, "/") {
-			header.Typeflag, header.Mode, header.Uid, header.Gid = tar.TypeDir, 0o700, user, user
+			header.Typeflag = tar.TypeDir
+			header.Mode = 0o700
+			header.Uid = imageUID
+			header.Gid = imageUID
 		}
 		if err := to.WriteHeader(header); err != nil {
 			return nil, err
@@ -32,7 +35,8 @@ func pack(contents files, date time.Time) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// compress cannot fail: it writes to memory at a valid level.
+// compress returns content in gzip format. It ignores errors, because it writes to memory with a valid compression
+// level, which can't fail.
 func compress(content []byte) []byte {
 	var compressed bytes.Buffer
 	to, _ := gzip.NewWriterLevel(&compressed, gzip.BestCompression)

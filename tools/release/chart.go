@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Where the chart is, and what is rendered from it.
+// These are the paths of the Helm chart, and of the plain manifests that are rendered from the chart.
 const (
 	chart          = "deploy/helm/driftless"
 	plainManifests = "deploy/kubernetes/driftless.yaml"
@@ -36,7 +36,7 @@ func (r *release) addChart(to *output) error {
 	return to.write("driftless-"+r.version+"-kubernetes.yaml", []byte(text))
 }
 
-// chartFiles is the chart's files, the description first, as Helm wants it.
+// chartFiles returns the files of the chart. Chart.yaml comes first, as Helm expects in a package.
 func (r *release) chartFiles() (files, error) {
 	description, err := r.readWithVersion(chart + "/Chart.yaml")
 	if err != nil {
@@ -49,15 +49,15 @@ func (r *release) chartFiles() (files, error) {
 		if err != nil || entry.IsDir() || name == "Chart.yaml" {
 			return err
 		}
-		content, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(name))) // the file that a link leads to
+		content, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(name))) // For a symbolic link, this reads the target.
 		contents = append(contents, file{name: name, content: content})
 		return err
 	})
 	return contents, err
 }
 
-// readWithVersion reads a file of the repository, which can't name its own commit, and writes the version of this
-// build into it.
+// readWithVersion reads a file of the repository, and replaces the version number in it with this build's full version.
+// A development version includes the commit's hash, which a committed file can't contain.
 func (r *release) readWithVersion(name string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(r.source, filepath.FromSlash(name)))
 	if err == nil && !strings.Contains(string(text), r.number) {

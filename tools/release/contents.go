@@ -11,12 +11,12 @@ import (
 type file struct {
 	name    string
 	content []byte
-	program bool
+	program bool // whether the file is executable
 }
 
 type files []file
 
-// under is the same files in a directory.
+// under returns a copy of the files, with the directory prefixed to each name.
 func (f files) under(directory string) files {
 	moved := make(files, len(f))
 	for i, one := range f {
@@ -61,7 +61,7 @@ func (r *release) compile(ctx context.Context, p platform, name string) ([]byte,
 	if err != nil {
 		return nil, nil, err
 	}
-	defer os.RemoveAll(folder) //nolint:errcheck // a temporary directory
+	defer os.RemoveAll(folder) //nolint:errcheck // A leftover temporary directory does no harm.
 	overlay, err := r.simulator(ctx, folder)
 	if err != nil {
 		return nil, nil, err

@@ -10,8 +10,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// user is the image's unprivileged UID, chosen to match no user on the host.
-const user = 65532
+// imageUID is the image's unprivileged UID, chosen to match no user on the host.
+const imageUID = 65532
 
 // The following types are from the OCI image specification
 // (https://github.com/opencontainers/image-spec/blob/v1.1.1/spec.md).
@@ -101,10 +101,12 @@ func (r *release) image(p platform, contents files) ([]byte, error) {
 
 func (r *release) configuration(p platform, layer []byte) *imageConfiguration {
 	c := &imageConfiguration{imagePlatform: imagePlatform{p.processor, p.system}, Created: r.date}
-	c.Run.User = fmt.Sprintf("%d:%[1]d", user)
+	c.Run.User = fmt.Sprintf("%d:%[1]d", imageUID)
 	c.Run.Ports = map[string]struct{}{"7300/tcp": {}, "7400/tcp": {}}
-	c.Run.Entrypoint, c.Run.Command = []string{"/driftless"}, []string{"--help"}
-	c.Run.Directory, c.Run.Volumes = "/data", map[string]struct{}{"/data": {}}
+	c.Run.Entrypoint = []string{"/driftless"}
+	c.Run.Command = []string{"--help"}
+	c.Run.Directory = "/data"
+	c.Run.Volumes = map[string]struct{}{"/data": {}}
 	c.Run.Labels = map[string]string{
 		"org.opencontainers.image.title":    "driftless",
 		"org.opencontainers.image.version":  r.version,
@@ -114,11 +116,12 @@ func (r *release) configuration(p platform, layer []byte) *imageConfiguration {
 		"org.opencontainers.image.licenses": "MIT OR Apache-2.0",
 		"driftless.core":                    raft.Fingerprint,
 	}
-	c.Files.Type, c.Files.Layers = "layers", []string{fmt.Sprintf("sha256:%x", sha256.Sum256(layer))}
+	c.Files.Type = "layers"
+	c.Files.Layers = []string{fmt.Sprintf("sha256:%x", sha256.Sum256(layer))}
 	return c
 }
 
-// encode never fails: all that is encoded here is text and numbers.
+// encode returns a value as JSON. The types in this file can always be encoded, so an error would be a bug.
 func encode(value any) []byte {
 	text, err := json.Marshal(value)
 	if err != nil {

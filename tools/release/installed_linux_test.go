@@ -33,7 +33,7 @@ func worksAsAnImage(t *testing.T, dist string) {
 		t.Fatalf("%v: %s", err, said)
 	}
 	own := &machine{T: t, program: c.Run.Entrypoint[0], home: c.Run.Directory, confine: func(command *exec.Cmd) {
-		command.SysProcAttr = &syscall.SysProcAttr{Chroot: root, Credential: &syscall.Credential{Uid: user, Gid: user}}
+		command.SysProcAttr = &syscall.SysProcAttr{Chroot: root, Credential: &syscall.Credential{Uid: imageUID, Gid: imageUID}}
 	}}
 	if said := own.run(strings.Join(c.Run.Command, " ")); !strings.Contains(said, "serve") {
 		t.Errorf("without a command it says\n%s", said)

@@ -59,14 +59,14 @@ func (r *release) licences(ctx context.Context, program *buildinfo.BuildInfo) ([
 	return all.Bytes(), nil
 }
 
-// directoryOf is where a module's source is.
+// directoryOf downloads a module if necessary, and returns the directory with its source.
 func (r *release) directoryOf(ctx context.Context, m *debug.Module) (string, error) {
-	said, err := outputOf(ctx, r.source, "go", "mod", "download", "-json", m.Path+"@"+m.Version)
+	printed, err := outputOf(ctx, r.source, "go", "mod", "download", "-json", m.Path+"@"+m.Version)
 	if err != nil {
 		return "", err
 	}
 	var module struct{ Dir string }
-	return module.Dir, json.Unmarshal([]byte(said), &module)
+	return module.Dir, json.Unmarshal([]byte(printed), &module)
 }
 
 func addLicence(to *bytes.Buffer, of, directory string) error {
@@ -78,7 +78,7 @@ func addLicence(to *bytes.Buffer, of, directory string) error {
 	for _, entry := range entries {
 		name := strings.ToUpper(entry.Name())
 		isLicence := strings.Contains(name, "LICEN") || strings.HasPrefix(name, "COPYING")
-		if entry.IsDir() || !isLicence && !strings.HasPrefix(name, "NOTICE") {
+		if entry.IsDir() || (!isLicence && !strings.HasPrefix(name, "NOTICE")) {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(directory, entry.Name()))

@@ -12,8 +12,8 @@
 //
 // # How to make a release
 //
-//  1. Write the number into internal/version/VERSION, such as 0.8.0, and the section of that name into
-//     CHANGELOG.md. Have the other places follow with "go test ./tools/release -run Version -update" and
+//  1. Write the version number, such as 0.8.0, into internal/version/VERSION, and add its section to CHANGELOG.md.
+//     Update the other files that name the version with "go test ./tools/release -run Version -update" and
 //     "deploy/check/run --update". Move the files of internal/checks/surface/next to released/0.8.0, and commit.
 //  2. If a format has changed, have that commit write samples with internal/checks/released/make, and name it in
 //     docs/internals/formats.md. Add the links of new messages and alerts to
@@ -23,9 +23,9 @@
 //     commit's time in UTC, such as 20261228092719, and twelve digits of its hash. Commit that.
 //  5. Tag the commit as v0.8.0, and again as adapters/v0.8.0 for that module, and push the tags. The workflow
 //     .github/workflows/release.yml then runs this command, and attaches the files to the release.
-//  6. Write the next number with -dev into VERSION, have the other places follow, add the release to
-//     tools/compat/released.txt, name its commit in docs/compatibility.md, and commit. Until then each build of main
-//     calls itself the release.
+//  6. Write the next number with -dev into VERSION, update the other files as in step 1, add the release to
+//     tools/compat/released.txt, name its commit in docs/compatibility.md, and commit. Until then, every build of main
+//     reports the released version.
 //  7. Run "go run ./tools/compat --release newest". It asks for a plan for each new kind of command in the manual.
 package main
 
@@ -40,7 +40,7 @@ import (
 	"syscall"
 )
 
-// A platform is a system and a processor, as Go names them.
+// A platform is an operating system and an architecture, named as in GOOS and GOARCH.
 type platform struct{ system, processor string }
 
 func (p platform) String() string { return p.system + "-" + p.processor }
@@ -53,7 +53,7 @@ var platforms = []platform{
 type options struct {
 	out           string
 	images, chart bool
-	platform      string // empty for all of them
+	platform      string // the only platform to build for; if empty, all platforms
 }
 
 func main() {
@@ -81,7 +81,7 @@ func main() {
 	}
 }
 
-// check refuses a command line for which there is nothing to build.
+// check returns an error if the command line is invalid or selects nothing to build.
 func (c *options) check(arguments []string) error {
 	if len(arguments) > 0 {
 		return fmt.Errorf("unknown argument %q: --help lists the flags", arguments[0])
@@ -98,7 +98,7 @@ func (c *options) check(arguments []string) error {
 	return nil
 }
 
-// platforms are those that programs are built for.
+// platforms returns the platforms that the options select. With --images, only Linux qualifies.
 func (c *options) platforms() []platform {
 	var chosen []platform
 	for _, p := range platforms {
@@ -116,7 +116,7 @@ func (c *options) build(ctx context.Context, from string) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(source) //nolint:errcheck // a temporary directory
+	defer os.RemoveAll(source) //nolint:errcheck // A leftover temporary directory does no harm.
 	r, err := checkOut(ctx, from, source)
 	if err != nil {
 		return err
@@ -145,7 +145,8 @@ func (c *options) build(ctx context.Context, from string) error {
 	return to.publish()
 }
 
-// add builds one platform's archive, if that is wanted, and for Linux its image.
+// add builds the binary for one platform. It writes a .tar.gz file if archive is true, and a container image if the
+// platform is Linux.
 func (r *release) add(ctx context.Context, to *output, p platform, archive bool) error {
 	contents, err := r.contents(ctx, p)
 	if err != nil {

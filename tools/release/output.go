@@ -11,30 +11,31 @@ import (
 	"strings"
 )
 
-// sums is the file that `sha256sum --check` reads.
-const sums = "SHA256SUMS"
+// checksumsFile is the file that `sha256sum --check` reads.
+const checksumsFile = "SHA256SUMS"
 
-// An output is a directory that gets all files at the end, or none.
+// An output collects the files of a release in a staging directory, so that a failed build leaves no partial release in
+// the output directory.
 type output struct {
-	directory  string
-	unfinished string // a directory in it, where they are written
-	names      []string
-	lines      []string // their checksums
+	directory string
+	staging   string // the staging directory, which is inside the output directory
+	names     []string
+	lines     []string // one line of SHA256SUMS for each file in names
 }
 
 func newOutput(directory string) (*output, error) {
 	if err := os.MkdirAll(directory, 0o755); err != nil { //nolint:gosec // release files are public
 		return nil, err
 	}
-	unfinished, err := os.MkdirTemp(directory, ".unfinished-")
-	return &output{directory: directory, unfinished: unfinished}, err
+	staging, err := os.MkdirTemp(directory, ".unfinished-")
+	return &output{directory: directory, staging: staging}, err
 }
 
-// discard removes what was not published.
-func (o *output) discard() { _ = os.RemoveAll(o.unfinished) }
+// discard removes the staging directory, with any files that were not published.
+func (o *output) discard() { _ = os.RemoveAll(o.staging) }
 
 func (o *output) write(name string, content []byte) error {
-	if err := os.WriteFile(filepath.Join(o.unfinished, name), content, 0o644); err != nil { //nolint:gosec // release files are public
+	if err := os.WriteFile(filepath.Join(o.staging, name), content, 0o644); err != nil { //nolint:gosec // release files are public
 		return err
 	}
 	fmt.Printf("%8.2f MB  %s\n", float64(len(content))/1e6, name)
@@ -43,9 +44,10 @@ func (o *output) write(name string, content []byte) error {
 	return nil
 }
 
-// publish moves the files to their directory. Files of other builds stay there, and so do their checksums.
+// publish moves the staged files into the output directory. Files from earlier builds remain there, and keep their
+// lines in SHA256SUMS.
 func (o *output) publish() error {
-	before, err := os.ReadFile(filepath.Join(o.directory, sums))
+	before, err := os.ReadFile(filepath.Join(o.directory, checksumsFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -57,11 +59,12 @@ func (o *output) publish() error {
 		}
 	}
 	text := strings.Join(append(lines, o.lines...), "")
-	if err := os.WriteFile(filepath.Join(o.unfinished, sums), []byte(text), 0o644); err != nil { //nolint:gosec // release files are public
+	staged := filepath.Join(o.staging, checksumsFile)
+	if err := os.WriteFile(staged, []byte(text), 0o644); err != nil { //nolint:gosec // release files are public
 		return err
 	}
-	for _, name := range append(o.names, sums) {
-		if err := os.Rename(filepath.Join(o.unfinished, name), filepath.Join(o.directory, name)); err != nil {
+	for _, name := range append(o.names, checksumsFile) {
+		if err := os.Rename(filepath.Join(o.staging, name), filepath.Join(o.directory, name)); err != nil {
 			return err
 		}
 	}

@@ -33,7 +33,7 @@ func TestARelease(t *testing.T) {
 		mustRun(t, ".", "git", "clone", "--quiet", "--shared", "../..", clone)
 		_, _ = outputOf(t.Context(), clone, "git", "tag", "v0.0.1", "HEAD~1") // of which Go would make another version; not in a shallow clone
 		second := mustBuild(t, clone, options{platform: here.String()})
-		if one, other := read(t, filepath.Join(first, sums)), read(t, filepath.Join(second, sums)); !bytes.Equal(one, other) {
+		if one, other := read(t, filepath.Join(first, checksumsFile)), read(t, filepath.Join(second, sums)); !bytes.Equal(one, other) {
 			t.Errorf("the sums are\n%s, and then\n%s", one, other)
 		}
 	})
@@ -41,7 +41,7 @@ func TestARelease(t *testing.T) {
 		if _, err := exec.LookPath("sha256sum"); err != nil && os.Getenv("CI") != "true" {
 			t.Skip("needs sha256sum, of GNU coreutils")
 		}
-		mustRun(t, first, "sha256sum", "--check", "--strict", sums)
+		mustRun(t, first, "sha256sum", "--check", "--strict", checksumsFile)
 	})
 	t.Run("works unpacked, without the source and the go command", func(t *testing.T) { worksUnpacked(t, first, here) })
 	if asAnImage != nil {

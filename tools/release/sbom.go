@@ -53,7 +53,7 @@ func (r *release) sbom(p platform, program *buildinfo.BuildInfo) ([]byte, error)
 	return json.MarshalIndent(bill, "", "  ")
 }
 
-// packageOf is a module's package URL.
+// packageOf returns a module's package URL (purl), which identifies the module in an SBOM.
 func packageOf(module, version string) string {
 	return "pkg:golang/" + module + "@" + url.PathEscape(version)
 }

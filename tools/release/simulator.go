@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// released is the source file that embeds the playground's simulator.
-const released = `package simulate
+// embedSource is the text of a Go file that embeds the playground's simulator in the released binary.
+const embedSource = `package simulate
 
 import _ "embed"
 
@@ -18,8 +18,8 @@ var simulatorForBrowsers []byte
 func init() { releasedSimulator = simulatorForBrowsers }
 `
 
-// simulator builds the playground's simulator, and returns an overlay that puts it into the
-// program: nothing in the clone may change, or the program would say that it was modified.
+// simulator builds the playground's simulator, and returns an overlay file that adds it to the binary's source. Writing
+// into the clone instead would make Go mark the binary as built from modified source.
 func (r *release) simulator(ctx context.Context, folder string) (overlay string, err error) {
 	path := filepath.Join(folder, "playground.wasm")
 	build := command(ctx, r.source, "go", "build", "-trimpath", "-buildvcs=false", "-buildmode=c-shared", "-gcflags=all=-l", "-ldflags=-s -w -buildid=", "-o", path, "./viewer/playground")
@@ -33,7 +33,7 @@ func (r *release) simulator(ctx context.Context, folder string) (overlay string,
 		return "", err
 	}
 	replace := map[string]string{}
-	for name, content := range map[string][]byte{"playground.wasm.gz": compress(program), "simulator_released.go": []byte(released)} {
+	for name, content := range map[string][]byte{"playground.wasm.gz": compress(program), "simulator_released.go": []byte(embedSource)} {
 		file := filepath.Join(folder, name)
 		if err := os.WriteFile(file, content, 0o600); err != nil {
 			return "", err

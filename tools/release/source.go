@@ -17,14 +17,15 @@ import (
 
 // A release identifies the commit being built.
 type release struct {
-	source  string // a clean clone of the commit
-	number  string // as the source says it, such as 0.7.0 or 0.7.0-dev
-	version string // as the program says it
+	source  string // the directory of a clean clone of the commit
+	number  string // the contents of internal/version/VERSION, such as 0.7.0 or 0.7.0-dev
+	version string // the full version that the binary reports, such as v0.7.0
 	commit  string
-	date    time.Time // of the commit
+	date    time.Time // the time of the commit
 }
 
-// checkOut clones the commit that is checked out in a directory, and reads what it is.
+// checkOut clones the current commit of the repository at from into the directory source, and reads the commit's
+// version, hash and date.
 func checkOut(ctx context.Context, from, source string) (*release, error) {
 	top, err := outputOf(ctx, from, "git", "rev-parse", "--show-toplevel")
 	if err != nil {
@@ -38,11 +39,11 @@ func checkOut(ctx context.Context, from, source string) (*release, error) {
 	if _, err := outputOf(ctx, top, "git", "clone", "--quiet", "--shared", "--no-tags", ".", source); err != nil {
 		return nil, err
 	}
-	said, err := outputOf(ctx, source, "git", "log", "-1", "--format=%H %ct %h %s")
+	printed, err := outputOf(ctx, source, "git", "log", "-1", "--format=%H %ct %h %s")
 	if err != nil {
 		return nil, err
 	}
-	words := strings.SplitN(strings.TrimSpace(said), " ", 3)
+	words := strings.SplitN(strings.TrimSpace(printed), " ", 3)
 	unix, err := strconv.ParseInt(words[1], 10, 64)
 	if err != nil {
 		return nil, err
@@ -62,11 +63,11 @@ func checkOut(ctx context.Context, from, source string) (*release, error) {
 // tag gives the clone the release's tag and no other. Go embeds the tag in the
 // binary, so other tags would break reproducibility.
 func (r *release) tag(ctx context.Context, top string) error {
-	said, err := outputOf(ctx, top, "git", "tag", "--points-at", "HEAD", "--list", "v[0-9]*")
+	printed, err := outputOf(ctx, top, "git", "tag", "--points-at", "HEAD", "--list", "v[0-9]*")
 	if err != nil {
 		return err
 	}
-	if tags := strings.Fields(said); len(tags) > 0 && !slices.Contains(tags, "v"+r.number) {
+	if tags := strings.Fields(printed); len(tags) > 0 && !slices.Contains(tags, "v"+r.number) {
 		return fmt.Errorf("the commit has the tag %s, but internal/version/VERSION in it says %s: tag the commit that has the right number", tags[0], r.number)
 	}
 	if r.version != "v"+r.number {
@@ -80,7 +81,8 @@ func (r *release) tag(ctx context.Context, top string) error {
 // remove its temporary files.
 func command(ctx context.Context, directory, name string, arguments ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, name, arguments...)
-	c.Dir, c.WaitDelay = directory, 10*time.Second
+	c.Dir = directory
+	c.WaitDelay = 10 * time.Second
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }
 	return c
 }
@@ -90,9 +92,9 @@ func outputOf(ctx context.Context, directory, name string, arguments ...string) 
 	var stderr bytes.Buffer
 	c := command(ctx, directory, name, arguments...)
 	c.Stderr = &stderr
-	said, err := c.Output()
+	printed, err := c.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s %s: %w\n%s", name, strings.Join(arguments, " "), err, bytes.TrimSpace(stderr.Bytes()))
 	}
-	return string(said), nil
+	return string(printed), nil
 }

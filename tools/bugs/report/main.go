@@ -19,8 +19,8 @@ import (
 const (
 	seeds      = 10_000
 	shrinkTime = 3 * time.Second
-	// A symptom comes with a seed that shrinks quickly. This limit is generous, so that a busy computer arrives at the
-	// same report.
+	// symptomShrinkTime applies to bugs that name a symptom. Their headers also name a seed that shrinks quickly. The
+	// limit is generous, so that shrinking finishes even on a busy computer and the report is always the same.
 	symptomShrinkTime = time.Minute
 )
 
@@ -61,7 +61,7 @@ func (b *bug) writeReport(file string) error {
 	if err := r.Write(&page); err != nil {
 		return err
 	}
-	// A recording does not know that a bug was injected, so viewer/page/verdict.js reads that from the page.
+	// The recorded run does not say that a bug was injected, so viewer/page/verdict.js learns that from this meta tag.
 	meta := `<meta name="injected-bug" content="` + html.EscapeString(b.description) + "\">\n"
 	if err := os.WriteFile(file, []byte(strings.Replace(page.String(), "</head>", meta+"</head>", 1)), 0o666); err != nil {
 		return err
@@ -70,7 +70,7 @@ func (b *bug) writeReport(file string) error {
 	return nil
 }
 
-// search tries the bug's own seed, if it has one, and then all seeds.
+// search tries the seed from the bug's header first, if there is one, and then the seeds from 1 upwards.
 func (b *bug) search() (*explain.Report, error) {
 	if b.seed != 0 {
 		if r, err := b.explain(b.seed, b.seed, func(uint64) {}); err != nil || r.Rule != "" {
@@ -83,7 +83,8 @@ func (b *bug) search() (*explain.Report, error) {
 	return b.explain(1, seeds, bar.Advance)
 }
 
-// explain reports on the first of some seeds that shows the bug. If none does, the report's Rule is empty.
+// explain returns a report on the first seed between first and last that shows the bug. If no seed does, the report's
+// Rule is empty.
 func (b *bug) explain(first, last uint64, advance func(seeds uint64)) (*explain.Report, error) {
 	ctx := context.Background()
 	r := &explain.Report{Tool: "tools/bugs", Shrink: shrinkTime, Replay: "go run ./tools/bugs --explain " + b.name, Advance: advance}

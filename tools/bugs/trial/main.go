@@ -1,7 +1,6 @@
-// Command trial is the harness as one program, to be built with a bug in it: it runs
-// the simulator, the contract's scenarios and the explorer until an oracle notices,
-// or the processor time it is given is used up. It writes what it found as JSON, one
-// finding a line, and ends with a line about the whole.
+// Command trial searches for a seeded bug that it was built with. It runs the simulator, the scenarios of the
+// conformance suite and the explorer, until an oracle detects the bug or the CPU budget is spent. It prints each
+// finding as a line of JSON, and ends with a line that has the totals.
 package main
 
 import (
@@ -26,38 +25,39 @@ import (
 	"github.com/driftless-raft/driftless/sim/explore"
 )
 
-// A finding is what an oracle has noticed, or, at the end, what was tried.
+// A finding is one line of output. It describes a failure that an oracle has detected, except in the last line, which
+// has the totals.
 type finding struct {
 	Oracle     string  `json:"oracle,omitempty"`
-	Rule       string  `json:"rule,omitempty"` // of the oracle, by its short name
+	Rule       string  `json:"rule,omitempty"` // the short name of the violated invariant, which -wanted is compared with
 	What       string  `json:"what,omitempty"`
-	Seed       uint64  `json:"seed,omitempty"`         // of the simulator
-	Seeds      uint64  `json:"seeds"`                  // run so far
-	CPUSeconds float64 `json:"cpu_seconds"`            // so far
-	Steps      int     `json:"shrunk_steps,omitempty"` // at the end: that show the failure that counts
-	Over       bool    `json:"over,omitempty"`         // nothing follows
+	Seed       uint64  `json:"seed,omitempty"`         // the simulator's seed that failed, or 0
+	Seeds      uint64  `json:"seeds"`                  // how many seeds have run so far
+	CPUSeconds float64 `json:"cpu_seconds"`            // the CPU time used so far
+	Steps      int     `json:"shrunk_steps,omitempty"` // in the last line: the length of the shrunk failure
+	Over       bool    `json:"over,omitempty"`         // marks the last line
 
-	result *sim.Result // of the simulator, to be shrunk
+	result *sim.Result // the failed run, kept for shrinking; nil unless a seed of the simulator failed
 }
 
 // A trial is the search for one bug.
 type trial struct {
-	budget   time.Duration
-	outcomes bool
-	wanted   []string // rules of which one must be found, or any
-	grace    time.Duration
-	only     uint64        // run this seed and nothing else
-	skip     []uint64      // seeds that also fail without the bug
-	shrink   time.Duration // how long a failure may be shrunk
-	baseline bool          // leave the simulator's seeds out
+	budget   time.Duration // the CPU time for the whole search
+	outcomes bool          // whether to check only what clients can observe
+	wanted   []string      // the invariants whose violation ends the search; nil means any invariant
+	grace    time.Duration // how much CPU time the search continues after a finding that is not wanted
+	only     uint64        // if not 0, the only seed to run
+	skip     []uint64      // seeds to ignore, because they also fail without the bug
+	shrink   time.Duration // the time limit for shrinking the failure
+	baseline bool          // whether to run only the scenarios and the explorer
 
-	lock   sync.Mutex
-	seeds  uint64
-	found  time.Duration // when something was found first, or 0
-	over   bool
-	rules  []string
-	failed *sim.Result  // the run that shows the finding that counts, or nil
-	active atomic.Int64 // the processor time when the present piece of work began
+	lock         sync.Mutex
+	seeds        uint64        // how many seeds have run so far
+	firstFinding time.Duration // the CPU time at the first finding, or 0
+	over         bool          // whether a wanted invariant has been violated
+	rules        []string      // the invariants that have been reported, so that each is reported only once
+	failed       *sim.Result   // the run to shrink: the wanted finding's run, or else the first finding's
+	workBegan    atomic.Int64  // the CPU time at the last call of resetWatchdog, or 0 while the watchdog is paused
 }
 
 func main() {
@@ -85,15 +85,16 @@ func main() {
 	t.end()
 }
 
-// run tries one part of the harness after the other: the simulator first, which finds
-// most, then what looks at other situations, then the simulator for the rest.
+// run searches with each part of the harness in turn. The simulator finds the most bugs, so it gets the first quarter
+// of the budget. The scenarios and the explorer follow, and the simulator uses whatever budget remains.
 func (t *trial) run() {
 	if t.only != 0 {
 		t.simulate(t.only, t.only, t.budget)
 		return
 	}
 	if t.baseline {
-		t.wanted, t.grace = []string{}, t.budget
+		t.wanted = []string{}
+		t.grace = t.budget
 		t.runScenarios()
 		t.explore()
 		return
@@ -106,15 +107,15 @@ func (t *trial) run() {
 	t.simulate(t.seeds+1, 0, t.budget)
 }
 
-// done reports whether nothing more is to be tried.
+// done reports whether the search should stop, because the bug was found or because the budget or grace period is over.
 func (t *trial) done(budget time.Duration) bool {
 	t.lock.Lock()
 	defer t.lock.Unlock()
 	now := cputime.Used()
-	return t.over || now >= budget || t.found != 0 && now >= t.found+t.grace
+	return t.over || now >= budget || (t.firstFinding != 0 && now >= t.firstFinding+t.grace)
 }
 
-// report writes a finding, and ends the trial if it is one that is wanted.
+// report prints a finding, unless its invariant was reported before. A wanted finding ends the search.
 func (t *trial) report(f finding) {
 	t.lock.Lock()
 	defer t.lock.Unlock()
@@ -123,18 +124,19 @@ func (t *trial) report(f finding) {
 	}
 	t.rules = append(t.rules, f.Rule)
 	now := cputime.Used()
-	if t.found == 0 {
-		t.found = now
+	if t.firstFinding == 0 {
+		t.firstFinding = now
 	}
 	t.over = t.wanted == nil || slices.Contains(t.wanted, f.Rule)
-	f.Seeds, f.CPUSeconds = t.seeds, now.Seconds()
+	f.Seeds = t.seeds
+	f.CPUSeconds = now.Seconds()
 	write(&f)
 	if t.over || len(t.rules) == 1 {
 		t.failed = f.result
 	}
 }
 
-// end writes the last line.
+// end shrinks the failure, if there is one, and prints the last line with the totals.
 func (t *trial) end() {
 	t.lock.Lock()
 	defer t.lock.Unlock()
@@ -150,29 +152,29 @@ func (t *trial) end() {
 func write(f *finding) {
 	line, err := json.Marshal(f)
 	if err != nil {
-		panic(err) // a finding holds nothing that JSON can't
+		panic(err) // Every exported field of a finding can be encoded as JSON.
 	}
 	fmt.Printf("%s\n", line)
 }
 
-// resetWatchdog marks the start of a piece of work that takes under a second.
-func (t *trial) resetWatchdog() { t.active.Store(int64(cputime.Used())) }
+// resetWatchdog tells the watchdog that a new piece of work begins, such as a seed or a scenario.
+func (t *trial) resetWatchdog() { t.workBegan.Store(int64(cputime.Used())) }
 
 const (
-	// stuckAfter is more processor time than any piece of work takes: it takes
-	// milliseconds.
+	// stuckAfter is the CPU time after which a piece of work counts as an endless loop. A seed or a scenario normally
+	// takes milliseconds.
 	stuckAfter = 4 * time.Second
 	memoryMax  = 2 << 30
 )
 
-// watchdog ends a trial that makes no progress. An endless loop counts as an outcome,
-// because the process stops serving.
+// watchdog ends a trial that loops endlessly or uses too much memory. That counts as a finding even with -outcomes,
+// because clients would notice a server that stops responding.
 func (t *trial) watchdog() {
 	memory := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	for {
 		time.Sleep(time.Second / 4)
 		metrics.Read(memory)
-		began := t.active.Load()
+		began := t.workBegan.Load()
 		switch {
 		case memory[0].Value.Uint64() > memoryMax:
 			t.stuck("memory is used without end")
@@ -192,7 +194,8 @@ func (t *trial) stuck(what string) {
 	os.Exit(0)
 }
 
-// simulate runs seeds of the simulator from one on; up to another, if that is not 0.
+// simulate runs the simulator with the seeds from first to last, until the search is done. If last is 0, there is no
+// upper limit.
 func (t *trial) simulate(first, last uint64, budget time.Duration) {
 	if last == 0 {
 		last = math.MaxUint64 - 1
@@ -212,7 +215,7 @@ func (t *trial) simulate(first, last uint64, budget time.Duration) {
 		}
 		return !t.done(budget)
 	})
-	t.active.Store(0)
+	t.workBegan.Store(0)
 }
 
 func (t *trial) expand(seed uint64) sim.Options {
@@ -221,7 +224,7 @@ func (t *trial) expand(seed uint64) sim.Options {
 	return options
 }
 
-// runScenarios performs the contract's scenarios on both stores.
+// runScenarios runs the scenarios of the conformance suite with two seeds, on both kinds of simulated store.
 func (t *trial) runScenarios() {
 	for seed := uint64(1); seed <= 2; seed++ {
 		for _, store := range []sim.StoreKind{sim.BlockStore, sim.QueueStore} {
@@ -243,7 +246,7 @@ func (t *trial) runScenario(r sim.Runner, scenario *contract.Scenario) {
 	}
 	t.resetWatchdog()
 	err := contract.Check(r, scenario)
-	t.active.Store(0)
+	t.workBegan.Store(0)
 	if err == nil {
 		return
 	}
@@ -255,7 +258,7 @@ func (t *trial) runScenario(r sim.Runner, scenario *contract.Scenario) {
 	t.report(f)
 }
 
-// explore walks the states of three servers.
+// explore runs the state-space explorer on a cluster of three servers, with several limits on elections and faults.
 func (t *trial) explore() {
 	for _, o := range []explore.Options{
 		{Elections: 2, Proposals: 1},
@@ -268,11 +271,13 @@ func (t *trial) explore() {
 		if t.done(t.budget) {
 			return
 		}
-		o.Nodes, o.Seed, o.Memory = 3, 1, memoryMax/2
+		o.Nodes = 3
+		o.Seed = 1
+		o.Memory = memoryMax / 2
 		o.Time = max(t.budget/20, time.Second)
 		t.resetWatchdog()
 		result, err := explore.Run(context.Background(), &o, func(uint64, uint64, int) { t.resetWatchdog() })
-		t.active.Store(0)
+		t.workBegan.Store(0)
 		if err == nil && result.Violation != nil {
 			v := result.Violation
 			t.report(finding{Oracle: "explore:" + v.Rule, Rule: v.Rule, What: v.What})

@@ -10,14 +10,14 @@ import (
 )
 
 func init() {
-	scenarios["client"] = clientLife
+	scenarios["client"] = clientLifecycle
 	scenarios["client-without-cluster"] = clientWithoutCluster
 }
 
 func (s *scenario) startClient(address string) *client.Client {
 	c, err := client.New(&client.Config{Servers: []string{address}})
 	s.must("client.New", err)
-	s.cleanups = append(s.cleanups, func() { _ = c.Close() }) // Scenarios note the calls of Close that matter.
+	s.cleanups = append(s.cleanups, func() { _ = c.Close() }) // A scenario that tests Close calls it explicitly.
 	return c
 }
 
@@ -38,7 +38,7 @@ func first[T any](values iter.Seq2[T, error]) (value T, err error) {
 	return value, err
 }
 
-// itemText names the fields, because a later release may add others.
+// itemText formats an item field by field, so that the text stays the same if a later release adds fields.
 func itemText(item client.Item) string {
 	return fmt.Sprintf("%s=%s@%d", item.Key, item.Value, item.Revision)
 }
@@ -48,8 +48,9 @@ func (s *scenario) noteEvent(call string, events iter.Seq2[client.Event, error])
 	s.note(call, err, itemText(event.Item), event.Deleted)
 }
 
-// clientLife leaves the ordinary reads and writes to the check sessions, which also mixes the releases.
-func clientLife(s *scenario) {
+// clientLifecycle tests a client's edge cases, and its behaviour after Close. Ordinary reads and writes are covered by the
+// check "sessions", which also mixes clients and servers of different releases.
+func clientLifecycle(s *scenario) {
 	c := s.startStore("a", "b")
 	s.note("Put of the longest key and value", errorOf(c.Put(s.ctx, strings.Repeat("k", 1024), make([]byte, 1<<20))))
 	s.note("Put of a key that is not UTF-8", errorOf(c.Put(s.ctx, "\xff", nil)))

@@ -17,7 +17,8 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// sentinels are the errors that programs look for with errors.Is. The files of later releases add theirs.
+// sentinels are the errors that applications test for with errors.Is. Each since*.go file adds the errors that its
+// release introduced.
 var sentinels = map[string]error{
 	"context.Canceled":           context.Canceled,
 	"context.DeadlineExceeded":   context.DeadlineExceeded,

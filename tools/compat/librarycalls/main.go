@@ -3,14 +3,15 @@
 //
 //	librarycalls DIRECTORY SUBNET
 //
-// The servers keep their data below DIRECTORY, and listen in SUBNET, which is the first three numbers of a loopback
+// The servers keep their data below DIRECTORY, and listen in SUBNET, which is the first three octets of a loopback
 // address. The exit code is 1 if a scenario could not be set up.
 //
-// The files named since… have the calls that a release has added, and a build tag such as before0.8.0 leaves them out.
-// The other files use only what 0.6.0 has.
+// Each since*.go file has the calls that one release added, and a build tag such as before0.8.0 excludes that file. The
+// other files use only the API of 0.6.0.
 //
-// Every run must print the same lines, however busy the machine is. So print no message, time or log index, and make
-// no call whose outcome depends on a race, such as one between an election and a deadline.
+// Every run must print the same lines, however busy the machine is. A scenario must therefore not print error messages,
+// times or log indexes, and must avoid calls whose outcome depends on a race, for example between an election and a
+// deadline.
 package main
 
 import (
@@ -23,7 +24,8 @@ import (
 	"sync"
 )
 
-// scenarios has all scenarios by their names. Each file adds its own, since a build may lack some of the files.
+// scenarios maps each scenario's name to its function. Each file registers its own scenarios, because build tags may
+// exclude some files.
 var scenarios = map[string]func(*scenario){}
 
 func main() {

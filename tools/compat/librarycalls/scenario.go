@@ -12,11 +12,12 @@ import (
 )
 
 const (
-	// scenarioTimeout ends a scenario that hangs. No call that is meant to return may come near it.
+	// scenarioTimeout ends a scenario that hangs. It is far longer than any working scenario takes.
 	scenarioTimeout = 3 * time.Minute
-	// briefTimeout ends a call that would wait forever, after it has had the time to reach its server.
+	// briefTimeout ends a call that would otherwise wait forever. It is long enough for the call to reach its server.
 	briefTimeout = 5 * time.Second
-	// firstPort leaves room for the peer ports that service.Config.Members puts 100 below the client ports.
+	// firstPort is the base from which a scenario allocates ports. With service.Config.Members, a peer port is 100
+	// below its client port, so the range below firstPort stays free.
 	firstPort = 7400
 )
 
@@ -24,7 +25,7 @@ const (
 type scenario struct {
 	ctx                context.Context
 	name, folder, host string
-	directories, ports int // how many have been handed out
+	directories, ports int // how many directories and ports have been allocated
 	cleanups           []func()
 	lines              strings.Builder
 	failure            error
@@ -34,7 +35,7 @@ func (s *scenario) run(calls func(*scenario)) {
 	ctx, cancel := context.WithTimeout(context.Background(), scenarioTimeout)
 	s.ctx = ctx
 	defer func() {
-		cancel() // No server waits to hand over its leadership.
+		cancel() // Cancel before the cleanups run, so that no server waits to transfer its leadership.
 		for _, cleanup := range slices.Backward(s.cleanups) {
 			cleanup()
 		}
@@ -42,7 +43,8 @@ func (s *scenario) run(calls func(*scenario)) {
 	calls(s)
 }
 
-// note records the outcome of a call: its error, or else its results. A scenario names each call differently.
+// note records the outcome of a call: its error, or else its results. The name in call must be unique within the
+// scenario, because outcomes are compared by name.
 func (s *scenario) note(call string, err error, results ...any) {
 	outcome := strings.TrimSpace("ok " + fmt.Sprintln(results...))
 	if err != nil {
@@ -51,7 +53,8 @@ func (s *scenario) note(call string, err error, results ...any) {
 	fmt.Fprintf(&s.lines, "%s/%s: %s\n", s.name, call, outcome)
 }
 
-// must ends the scenario after an error. Otherwise two releases could agree only because both have failed to set it up.
+// must aborts the scenario if a step of its setup has failed. Otherwise two releases could agree merely because the
+// setup failed in both.
 func (s *scenario) must(step string, err error) {
 	if err != nil {
 		s.failure = fmt.Errorf("%s/%s: %w", s.name, step, err)
@@ -67,7 +70,7 @@ func (s *scenario) await(what string, holds func() bool) {
 	}
 }
 
-// briefly returns the context for a call that only its deadline can end.
+// briefly returns a context with a short timeout, for a call that is expected to block until its deadline.
 func (s *scenario) briefly() context.Context {
 	ctx, cancel := context.WithTimeout(s.ctx, briefTimeout)
 	s.cleanups = append(s.cleanups, cancel)
@@ -79,7 +82,7 @@ func (s *scenario) newDirectory() string {
 	return filepath.Join(s.folder, fmt.Sprint(s.directories))
 }
 
-// newAddress returns an address at which nothing listens, unless the scenario does so.
+// newAddress returns an unused address on the scenario's own loopback host.
 func (s *scenario) newAddress() string {
 	s.ports++
 	return fmt.Sprint(s.host, ":", firstPort+s.ports)
@@ -97,5 +100,5 @@ func accepts(address string) bool {
 	return err == nil && connection.Close() == nil
 }
 
-// errorOf drops a result that differs between runs, or that says nothing.
+// errorOf returns only the error of a call, for calls whose result is irrelevant or differs between runs.
 func errorOf[T any](_ T, err error) error { return err }

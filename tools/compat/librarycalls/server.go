@@ -52,7 +52,8 @@ func valueOf(response []byte) uint64 {
 	return value
 }
 
-// serverConfig returns settings whose election timeout is long enough for a leader to stay on a busy machine.
+// serverConfig returns a configuration with a new directory and address. Its election timeout is long, so that a busy
+// machine does not cause a change of leader.
 func (s *scenario) serverConfig() *server.Config {
 	return &server.Config{
 		Directory: s.newDirectory(), Address: s.newAddress(), Storage: wal.Options{SegmentBytes: 4 << 20},
@@ -71,7 +72,7 @@ func (s *scenario) startServer(config *server.Config) *node {
 	machine := new(register.Machine)
 	started, err := server.New(config, machine)
 	s.must("server.New", err)
-	s.cleanups = append(s.cleanups, func() { _ = started.Close(s.ctx) }) // Scenarios note the calls of Close that matter.
+	s.cleanups = append(s.cleanups, func() { _ = started.Close(s.ctx) }) // A scenario that tests Close calls it explicitly.
 	return &node{started, config, machine}
 }
 
@@ -113,7 +114,7 @@ func (s *scenario) noteMembers(when string, n *node) {
 	s.note("members "+when, nil, members...)
 }
 
-// noteRequests records the requests that a server refuses unless it leads.
+// noteRequests makes a standard set of requests, most of which only a leader accepts, and records their outcomes.
 func (s *scenario) noteRequests(when string, n *node) {
 	s.note("Propose"+when, errorOf(n.Propose(s.ctx, addition(1))))
 	s.note("Introduce"+when, n.Introduce(s.ctx, 9, s.newAddress(), ""))

@@ -10,7 +10,7 @@ import (
 
 func init() {
 	scenarios["retried-service"] = retriedService
-	scenarios["service"] = serviceLife
+	scenarios["service"] = serviceLifecycle
 }
 
 func (s *scenario) serviceConfig() *service.Config {
@@ -20,7 +20,7 @@ func (s *scenario) serviceConfig() *service.Config {
 func (s *scenario) startService(config *service.Config) *service.Service {
 	started, err := service.New(config)
 	s.must("service.New", err)
-	s.cleanups = append(s.cleanups, func() { _ = started.Close(s.ctx) }) // Scenarios note the calls of Close that matter.
+	s.cleanups = append(s.cleanups, func() { _ = started.Close(s.ctx) }) // A scenario that tests Close calls it explicitly.
 	return started
 }
 
@@ -39,7 +39,8 @@ func (s *scenario) bootstrap(only *service.Service) *service.Service {
 // A customListener stands for an application's own listener, such as one that counts connections.
 type customListener struct{ net.Listener }
 
-// retriedService calls New again after it has failed, with the mistake corrected and the same listener for peers.
+// retriedService calls service.New with an invalid configuration, and then again with the mistake corrected. Both calls
+// get the same listener for peers, which shows whether the failed call has closed that listener.
 func retriedService(s *scenario) {
 	busy := s.newListener().Addr().String()
 	for _, mistake := range []struct {
@@ -63,11 +64,11 @@ func (s *scenario) noteRetry(name string, peers net.Listener, makeMistake func(*
 	retried, err := service.New(config)
 	s.note("peers connect after "+name, err, accepts(peers.Addr().String()))
 	if err == nil {
-		_ = retried.Close(s.ctx) // A closed listener has shown in the outcome already.
+		_ = retried.Close(s.ctx) // Close fails if the listener is already closed, which the outcome above has recorded.
 	}
 }
 
-func serviceLife(s *scenario) {
+func serviceLifecycle(s *scenario) {
 	config := s.serviceConfig()
 	only := s.startService(config)
 	s.note("Address is the configured one", nil, only.Address() == config.Address)

@@ -59,7 +59,7 @@ func lead(s *scenario) {
 		cancel(nil)
 	}))
 
-	// A group of requests often shares a context, which the first error ends.
+	// Cancel a context with another request's error as its cause, as errgroup does when one request of a group fails.
 	ctx, cancel = context.WithCancelCause(s.ctx)
 	cancel(errorOf(s.startJoined().Propose(s.ctx, addition(1))))
 	s.note("Applied that another error has ended", errorOf(n.Applied(ctx, 1<<40)))

@@ -10,8 +10,9 @@ import (
 // A hunk whose lines no longer match a Go file may still match the file's code. This file applies such a hunk, so that
 // rewording a comment breaks no diff.
 
-// codeOf returns the tokens of a line without its comment, or "" if the line is blank or only a comment. Spaces don't
-// count either, because gofmt aligns a line by its neighbours' comments. A directive such as //go:build counts as code.
+// codeOf returns the tokens of a line without its comment, or "" if the line is blank or only a comment. Spacing is
+// ignored too, because gofmt may realign a line when a neighbouring comment changes. A directive such as //go:build
+// counts as code.
 func codeOf(line string) string {
 	if strings.HasPrefix(line, "//go:") {
 		return line
@@ -34,8 +35,9 @@ func codeOf(line string) string {
 
 func isComment(line string) bool { return codeOf(line) == "" && strings.TrimSpace(line) != "" }
 
-// fitToComments returns a hunk that makes the same change to the code as h, but has the file's present comments and blank
-// lines. It looks at or after the line from, and as close to guess as possible.
+// fitToComments returns a hunk that makes the same change to the code as h, but has the file's present comments and
+// blank lines. It also returns the index of the line at which that hunk applies. The match is at or after the index
+// from, and as close to the index guess as possible.
 func fitToComments(lines []string, h *hunk, from, guess int) (fitted hunk, at int, found bool) {
 	var code []string
 	var places []int
@@ -63,8 +65,8 @@ func fitToComments(lines []string, h *hunk, from, guess int) (fitted hunk, at in
 	return refit(h, lines[at:]), at, true
 }
 
-// refit walks through a hunk and through the lines that have its code. Each comment of the hunk stands for the whole comment
-// that the lines have in its place, so a diff that removes a comment still removes it.
+// refit rebuilds the hunk h from the file's lines in rest, which must begin with the same code as h. Each comment in h
+// stands for the whole comment that the file now has in that place, so a diff that removes a comment still removes it.
 func refit(h *hunk, rest []string) (fitted hunk) {
 	take := func(kind byte, while func(string) bool) {
 		for len(rest) > 0 && while(rest[0]) {

@@ -16,14 +16,15 @@ import (
 // A Patch is a unified diff of some files.
 type Patch []filePatch
 
-// A filePatch changes one file. A file that is added has no old name, one that is
-// removed no new one.
+// A filePatch changes one file, whose old and new names are from and to. An added file has no old name, and a removed
+// file has no new name.
 type filePatch struct {
 	from, to string
 	hunks    []hunk
 }
 
-// A hunk replaces some lines. first is their line number when the diff was made.
+// A hunk replaces a range of lines. The field first is the number that the range's first line had when the diff was
+// made.
 type hunk struct {
 	first int
 	edits []edit
@@ -44,7 +45,7 @@ const (
 // old returns the lines that the hunk replaces.
 func (h *hunk) old() []string { return h.linesWithout(added) }
 
-// new returns the lines that take their place.
+// new returns the lines that the hunk puts in place of the old lines.
 func (h *hunk) new() []string { return h.linesWithout(removed) }
 
 func (h *hunk) linesWithout(kind byte) (lines []string) {
@@ -79,7 +80,7 @@ func Parse(lines []string) (Patch, error) {
 			f.hunks = append(f.hunks, h)
 			i += length
 		default:
-			i++ // git's extended headers
+			i++ // Skip other lines, such as git's extended headers.
 		}
 	}
 	if len(p) == 0 {
@@ -88,8 +89,8 @@ func Parse(lines []string) (Patch, error) {
 	return p, nil
 }
 
-// fileName is the name in a line of a diff, without a date and a prefix; "" for
-// none.
+// fileName returns the file name in a "---" or "+++" line, without the date and without a prefix such as "a/". It
+// returns "" for /dev/null.
 func fileName(text, prefix string) string {
 	name, _, _ := strings.Cut(text, "\t")
 	name = strings.TrimSpace(name)
@@ -111,16 +112,17 @@ func parseHunk(lines []string) (hunk, int, error) {
 		return n
 	}
 	h := hunk{first: number(head[1])}
-	before, after := number(head[2]), number(head[4])
+	before := number(head[2])
+	after := number(head[4])
 	at := 1
 	for ; at < len(lines) && (len(h.old()) < before || len(h.new()) < after); at++ {
 		line := lines[at]
 		switch {
-		case line == "": // an editor has taken the space of an empty line
+		case line == "": // An editor has trimmed the leading space of an empty context line.
 			h.edits = append(h.edits, edit{kept, ""})
 		case line[0] == kept, line[0] == removed, line[0] == added:
 			h.edits = append(h.edits, edit{line[0], line[1:]})
-		case line[0] == '\\': // no newline at the end of the file
+		case line[0] == '\\': // This is the marker "\ No newline at end of file".
 		default:
 			return h, 0, fmt.Errorf("%q is not a valid hunk line", line)
 		}
@@ -134,8 +136,8 @@ func parseHunk(lines []string) (hunk, int, error) {
 // FirstFile returns the new name of the first file.
 func (p Patch) FirstFile() string { return p[0].to }
 
-// Apply returns the patched contents of the files below root, by name; nil for a removed
-// file.
+// Apply returns the patched contents of each changed file, by its name relative to root. The contents of a removed file
+// are nil.
 func (p Patch) Apply(root string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for i := range p {
@@ -159,7 +161,7 @@ func (p Patch) Apply(root string) (map[string][]byte, error) {
 	return files, nil
 }
 
-// ApplyFile reads a file with a diff, and returns what [Patch.Apply] does.
+// ApplyFile reads the diff in the named file, and applies it as [Patch.Apply] does.
 func ApplyFile(diff, root string) (map[string][]byte, error) {
 	text, err := os.ReadFile(diff)
 	if err != nil {
@@ -172,7 +174,8 @@ func ApplyFile(diff, root string) (map[string][]byte, error) {
 	return p.Apply(root)
 }
 
-// apply patches one file, which may have been changed already.
+// apply returns the patched contents of one file. If an earlier part of the diff has already changed that file, apply
+// starts from the contents in changed.
 func (f *filePatch) apply(root string, changed map[string][]byte) ([]byte, error) {
 	var lines []string
 	if f.from != "" {
@@ -185,9 +188,11 @@ func (f *filePatch) apply(root string, changed map[string][]byte) ([]byte, error
 		}
 		lines = strings.Split(string(text), "\n")
 	}
-	shift, from := 0, 0
+	shift := 0
+	from := 0
 	for _, h := range f.hunks {
-		first, guess := h.first, h.first-1+shift
+		first := h.first
+		guess := first - 1 + shift
 		at, found := locate(lines, &h, from, guess)
 		if !found && strings.HasSuffix(f.from, ".go") {
 			h, at, found = fitToComments(lines, &h, from, guess)
@@ -195,7 +200,8 @@ func (f *filePatch) apply(root string, changed map[string][]byte) ([]byte, error
 		if !found {
 			return nil, fmt.Errorf("it no longer applies to %s, near line %d: its code must match, apart from comments", f.from, first)
 		}
-		before, after := h.old(), h.new()
+		before := h.old()
+		after := h.new()
 		lines = slices.Replace(lines, at, at+len(before), after...)
 		shift += len(after) - len(before) + at - guess
 		from = at + len(after)
@@ -206,16 +212,19 @@ func (f *filePatch) apply(root string, changed map[string][]byte) ([]byte, error
 	return []byte(strings.Join(lines, "\n")), nil
 }
 
-// locate finds a hunk's old lines, at or after from, and as close to guess as possible.
+// locate returns the index at which lines contains a hunk's old lines. Of the matches at or after the index from, it
+// chooses the closest to guess.
 func locate(lines []string, h *hunk, from, guess int) (int, bool) {
 	old := h.old()
-	if len(old) == 0 { // an insertion without context
+	if len(old) == 0 { // The hunk only inserts lines, and has no context to search for.
 		return min(max(guess+1, from, 0), len(lines)), true
 	}
-	best, found := 0, false
+	best := 0
+	found := false
 	for at := from; at+len(old) <= len(lines); at++ {
 		if slices.Equal(lines[at:at+len(old)], old) && (!found || distance(at, guess) < distance(best, guess)) {
-			best, found = at, true
+			best = at
+			found = true
 		}
 	}
 	return best, found

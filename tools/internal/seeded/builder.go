@@ -1,7 +1,7 @@
 // Package seeded builds programs of the repository with a seeded bug in them.
 //
 // It never writes to the repository. Changed files are stored elsewhere, and the go command gets them as an overlay.
-// No two commands share a file that is written, so any number of bugs can be built at once. Without its errors:
+// Each build writes only its own files, so any number of bugs can be built at once. This example omits error handling:
 //
 //	builder, _ := seeded.NewBuilder(ctx)
 //	files, _ := patch.ApplyFile("a.diff", builder.Root)
@@ -25,12 +25,12 @@ import (
 
 // A Builder runs the go command in the repository.
 type Builder struct {
-	Root        string   // of the repository
-	GoProgram   string   // empty: the one in the PATH
-	Environment []string // of the go command, beside this program's
+	Root        string   // the root directory of the repository
+	GoProgram   string   // the path of the go command; if empty, it is looked up in PATH
+	Environment []string // variables that the go command gets in addition to this process's environment
 }
 
-// NewBuilder returns a builder for the repository around the working directory.
+// NewBuilder returns a builder for the repository that contains the working directory.
 func NewBuilder(ctx context.Context) (*Builder, error) {
 	b := &Builder{}
 	module, err := b.Go(ctx, "env", "GOMOD")
@@ -44,7 +44,8 @@ func NewBuilder(ctx context.Context) (*Builder, error) {
 	return b, nil
 }
 
-// Go runs the go command and returns its output. If that fails, the error is its message.
+// Go runs the go command and returns its standard output. If the command fails, the error holds what it wrote to
+// standard error.
 func (b *Builder) Go(ctx context.Context, arguments ...string) (string, error) {
 	command := exec.CommandContext(ctx, cmp.Or(b.GoProgram, "go"), arguments...)
 	command.Dir = b.Root
@@ -56,7 +57,8 @@ func (b *Builder) Go(ctx context.Context, arguments ...string) (string, error) {
 	return string(out), err
 }
 
-// GoWith runs a subcommand of the go command, such as build or test, on the repository as an overlay changes it.
+// GoWith runs a subcommand of the go command, such as build or test, with the overlay's files in place of the
+// originals.
 func (b *Builder) GoWith(ctx context.Context, overlay Overlay, subcommand string, arguments ...string) error {
 	list, err := os.CreateTemp("", "overlay-*.json")
 	if err != nil {
@@ -69,8 +71,8 @@ func (b *Builder) GoWith(ctx context.Context, overlay Overlay, subcommand string
 	return errors.Join(err, os.Remove(list.Name()))
 }
 
-// An Overlay maps a file, by its absolute path or by that in the repository, to the file that stands in for it. An
-// empty name removes the file.
+// An Overlay maps the path of a source file to the path of its replacement. A source file's path is absolute, or
+// relative to the repository's root. An empty replacement hides the source file from the build.
 type Overlay map[string]string
 
 // Store writes the contents of files into a new folder in a directory, and returns their overlay. A nil content stands

@@ -1,3 +1,3 @@
-// Package seeds offers the simulator's seeds as tests, so that tools/mutate can run those
-// that reach a mutation.
+// Package seeds runs blocks of the simulator's seeds as subtests, so that tools/mutate can run only the blocks that
+// execute the mutated code.
 package seeds

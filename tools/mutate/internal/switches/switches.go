@@ -1,6 +1,6 @@
-// Package switches is what mutated code calls to learn whether a mutation is chosen.
-// Each call is made only where the mutation would change a value or skip a statement, so
-// a run without a mutation can record which ones could make a difference to it.
+// Package switches is called by mutated code to learn whether a mutation is switched on. The code asks only when the
+// mutation would change a value or skip a statement, which is called reaching the mutation. A test that runs without
+// any mutation can therefore record which mutations could affect it.
 package switches
 
 import (
@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 )
 
-// The environment variables, which child processes of a test inherit.
+// The switches are controlled by environment variables, so that the child processes of a test inherit them.
 const (
-	// ChosenVariable is the number of the chosen mutation; 0 chooses none.
+	// ChosenVariable holds the number of the mutation to switch on, or 0 for none.
 	ChosenVariable = "DRIFTLESS_MUTATION"
 	// ReachedVariable names a file in which byte N is set once mutation N is reached.
 	ReachedVariable = "DRIFTLESS_MUTATIONS_REACHED"
@@ -28,7 +28,8 @@ var (
 	set       = []byte{1}
 )
 
-// On reports whether a mutation is the chosen one.
+// On reports whether the mutation with the given number is switched on. If ReachedVariable names a file, On also
+// records there that the mutation was reached.
 func On(number int) bool {
 	if record != nil {
 		reach(number)
@@ -45,22 +46,22 @@ func reach(number int) {
 }
 
 // Less is a < b, or a <= b if mutated.
-func Less[T cmp.Ordered](number int, a, b T) bool { return a < b || a == b && On(number) }
+func Less[T cmp.Ordered](number int, a, b T) bool { return a < b || (a == b && On(number)) }
 
 // Greater is a > b, or a >= b if mutated.
-func Greater[T cmp.Ordered](number int, a, b T) bool { return a > b || a == b && On(number) }
+func Greater[T cmp.Ordered](number int, a, b T) bool { return a > b || (a == b && On(number)) }
 
 // AtMost is a <= b, or a < b if mutated.
-func AtMost[T cmp.Ordered](number int, a, b T) bool { return a < b || a == b && !On(number) }
+func AtMost[T cmp.Ordered](number int, a, b T) bool { return a < b || (a == b && !On(number)) }
 
 // AtLeast is a >= b, or a > b if mutated.
-func AtLeast[T cmp.Ordered](number int, a, b T) bool { return a > b || a == b && !On(number) }
+func AtLeast[T cmp.Ordered](number int, a, b T) bool { return a > b || (a == b && !On(number)) }
 
 // Equal is a == b, or a >= b if mutated.
-func Equal[T cmp.Ordered](number int, a, b T) bool { return a == b || a > b && On(number) }
+func Equal[T cmp.Ordered](number int, a, b T) bool { return a == b || (a > b && On(number)) }
 
 // Unequal is a != b, or a > b if mutated.
-func Unequal[T cmp.Ordered](number int, a, b T) bool { return a > b || a < b && !On(number) }
+func Unequal[T cmp.Ordered](number int, a, b T) bool { return a > b || (a < b && !On(number)) }
 
 // Min is min, or max if mutated.
 func Min[T cmp.Ordered](number int, first T, others ...T) T {
@@ -81,9 +82,11 @@ func Max[T cmp.Ordered](number int, first T, others ...T) T {
 }
 
 func extremes[T cmp.Ordered](first T, others []T) (least, greatest T) {
-	least, greatest = first, first
+	least = first
+	greatest = first
 	for _, other := range others {
-		least, greatest = min(least, other), max(greatest, other)
+		least = min(least, other)
+		greatest = max(greatest, other)
 	}
 	return least, greatest
 }
