@@ -188,13 +188,13 @@ func TestABugIsFoundAndWhatBreaksNothingIsNot(t *testing.T) {
 		Jobs: 1,
 	}
 	bugs, failures := o.choose()
-	w, err := newMutantBuilder(time.Second)
+	m, err := newMutantBuilder(time.Second)
 	if err != nil || len(failures) != 0 || len(bugs) != 4 {
 		t.Fatal(err, failures, len(bugs))
 	}
-	defer w.close()
+	defer m.close()
 	var results []*result
-	for r := range o.try(w, bugs) {
+	for r := range o.try(m, bugs) {
 		results = append(results, r)
 	}
 	found, harmless, broken, other := results[0], results[1], results[2], results[3]

@@ -74,14 +74,14 @@ func (o *options) run() int {
 	if len(bugs) == 0 && len(failures) > 0 {
 		return exitBroken
 	}
-	w, err := newMutantBuilder(o.Budget)
+	m, err := newMutantBuilder(o.Budget)
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "bugs: %v\n", err)
 		return exitBroken
 	}
-	defer w.close()
+	defer m.close()
 	if single != nil {
-		if err := single(w, bugs[0], o.Output); err != nil {
+		if err := single(m, bugs[0], o.Output); err != nil {
 			fmt.Fprintf(os.Stderr, "bugs: %s: %v\n", bugs[0].name, err)
 			return exitBroken
 		}
@@ -96,7 +96,7 @@ func (o *options) run() int {
 	printer := o.printer()
 	printer.begin()
 	var results []*result
-	for r := range o.try(w, bugs) {
+	for r := range o.try(m, bugs) {
 		if r.err != nil {
 			failures = append(failures, r.err)
 			fmt.Fprintf(os.Stderr, "bugs: %v\n", r.err)
@@ -118,7 +118,7 @@ func (o *options) run() int {
 }
 
 // single returns the action for --explain or --simulator, or nil if neither is set.
-func (o *options) single() func(w *mutantBuilder, b *bug, output string) error {
+func (o *options) single() func(m *mutantBuilder, b *bug, output string) error {
 	switch {
 	case o.Explain != "":
 		return (*mutantBuilder).explain
@@ -151,7 +151,7 @@ func (o *options) choose() (chosen []*bug, failures []error) {
 }
 
 // try tests up to --jobs bugs in parallel, and delivers the results in the order of the bugs.
-func (o *options) try(w *mutantBuilder, bugs []*bug) <-chan *result {
+func (o *options) try(m *mutantBuilder, bugs []*bug) <-chan *result {
 	jobs := o.Jobs
 	if jobs <= 0 {
 		jobs = min(2, runtime.NumCPU())
@@ -164,7 +164,7 @@ func (o *options) try(w *mutantBuilder, bugs []*bug) <-chan *result {
 	for range jobs {
 		go func() {
 			for at := taken.Add(1) - 1; at < int64(len(bugs)); at = taken.Add(1) - 1 {
-				results[at] <- w.try(bugs[at], o.Outcomes)
+				results[at] <- m.try(bugs[at], o.Outcomes)
 			}
 		}()
 	}

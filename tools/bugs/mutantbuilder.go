@@ -39,44 +39,44 @@ func newMutantBuilder(budget time.Duration) (*mutantBuilder, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &mutantBuilder{Builder: builder, budget: budget, inHarness: map[string]bool{}}
-	if w.directory, err = os.MkdirTemp("", "bugs"); err != nil {
+	m := &mutantBuilder{Builder: builder, budget: budget, inHarness: map[string]bool{}}
+	if m.directory, err = os.MkdirTemp("", "bugs"); err != nil {
 		return nil, err
 	}
-	list, err := w.Go(context.Background(), "list", "-deps", "-f", "{{if .Module}}{{.Dir}}{{end}}", trialPackage)
+	list, err := m.Go(context.Background(), "list", "-deps", "-f", "{{if .Module}}{{.Dir}}{{end}}", trialPackage)
 	if err != nil {
 		return nil, err
 	}
 	for directory := range strings.Lines(list) {
-		if pkg, err := filepath.Rel(w.Root, strings.TrimSpace(directory)); err == nil {
-			w.inHarness[filepath.ToSlash(pkg)] = true
+		if pkg, err := filepath.Rel(m.Root, strings.TrimSpace(directory)); err == nil {
+			m.inHarness[filepath.ToSlash(pkg)] = true
 		}
 	}
-	w.unmutated = sync.OnceValues(func() (string, error) {
-		program := filepath.Join(w.directory, "unbroken")
-		_, err := w.Go(context.Background(), "build", "-o", program, trialPackage)
+	m.unmutated = sync.OnceValues(func() (string, error) {
+		program := filepath.Join(m.directory, "unbroken")
+		_, err := m.Go(context.Background(), "build", "-o", program, trialPackage)
 		return program, err
 	})
-	w.baseline = sync.OnceValue(func() []finding {
-		program, err := w.unmutated()
+	m.baseline = sync.OnceValue(func() []finding {
+		program, err := m.unmutated()
 		if err != nil {
 			return nil
 		}
-		return w.runTrial(program, "-baseline").findings
+		return m.runTrial(program, "-baseline").findings
 	})
-	return w, nil
+	return m, nil
 }
 
-func (w *mutantBuilder) close() {
-	if err := os.RemoveAll(w.directory); err != nil {
+func (m *mutantBuilder) close() {
+	if err := os.RemoveAll(m.directory); err != nil {
 		fmt.Fprintf(os.Stderr, "bugs: %v\n", err)
 	}
 }
 
 // compile builds a package with a bug.
-func (w *mutantBuilder) compile(mutant *build, output, pkg string, flags ...string) error {
+func (m *mutantBuilder) compile(mutant *build, output, pkg string, flags ...string) error {
 	arguments := slices.Concat(flags, []string{"-ldflags=-s -w", "-o", output, pkg})
-	if err := w.GoWith(context.Background(), mutant.overlay, "build", arguments...); err != nil {
+	if err := m.GoWith(context.Background(), mutant.overlay, "build", arguments...); err != nil {
 		return fmt.Errorf("it does not compile:\n%w", err)
 	}
 	return nil
@@ -94,13 +94,13 @@ type build struct {
 const reportPackage = "./tools/bugs/report"
 
 // explain builds the simulator with a bug and writes a report on its first failure.
-func (w *mutantBuilder) explain(b *bug, report string) error {
-	mutant, err := w.prepare(b)
+func (m *mutantBuilder) explain(b *bug, report string) error {
+	mutant, err := m.prepare(b)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "Building the simulator with this bug …")
-	if err := w.compile(mutant, mutant.program, reportPackage); err != nil {
+	if err := m.compile(mutant, mutant.program, reportPackage); err != nil {
 		return err
 	}
 	command := exec.Command(mutant.program, "-name", b.name, "-description", b.description, "-symptom", b.symptom,
@@ -111,8 +111,8 @@ func (w *mutantBuilder) explain(b *bug, report string) error {
 }
 
 // simulator builds the playground's simulator with a bug in it.
-func (w *mutantBuilder) simulator(b *bug, output string) error {
-	mutant, err := w.prepare(b)
+func (m *mutantBuilder) simulator(b *bug, output string) error {
+	mutant, err := m.prepare(b)
 	if err != nil {
 		return err
 	}
@@ -122,25 +122,25 @@ func (w *mutantBuilder) simulator(b *bug, output string) error {
 	if output, err = filepath.Abs(output); err != nil {
 		return err
 	}
-	w.Environment = []string{"GOOS=wasip1", "GOARCH=wasm"}
-	return w.compile(mutant, output, "./viewer/playground", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l")
+	m.Environment = []string{"GOOS=wasip1", "GOARCH=wasm"}
+	return m.compile(mutant, output, "./viewer/playground", "-trimpath", "-buildmode=c-shared", "-gcflags=all=-l")
 }
 
 // build builds the harness and every changed package with a bug, so that a diff that does
 // not compile is never mistaken for a harmless one.
-func (w *mutantBuilder) build(b *bug) (*build, error) {
-	mutant, err := w.prepare(b)
+func (m *mutantBuilder) build(b *bug) (*build, error) {
+	mutant, err := m.prepare(b)
 	if err != nil {
 		return nil, err
 	}
-	mutant.simulated = slices.ContainsFunc(mutant.packages, func(pkg string) bool { return w.inHarness[pkg] })
+	mutant.simulated = slices.ContainsFunc(mutant.packages, func(pkg string) bool { return m.inHarness[pkg] })
 	if mutant.simulated {
-		if err := w.compile(mutant, mutant.program, trialPackage); err != nil {
+		if err := m.compile(mutant, mutant.program, trialPackage); err != nil {
 			return nil, err
 		}
 	}
 	for _, pkg := range mutant.packages {
-		if err := w.compile(mutant, os.DevNull, "./"+pkg); err != nil {
+		if err := m.compile(mutant, os.DevNull, "./"+pkg); err != nil {
 			return nil, err
 		}
 	}
@@ -148,12 +148,12 @@ func (w *mutantBuilder) build(b *bug) (*build, error) {
 }
 
 // prepare applies a bug's diff to copies of the files that it changes.
-func (w *mutantBuilder) prepare(b *bug) (*build, error) {
-	files, err := b.patch.Apply(w.Root)
+func (m *mutantBuilder) prepare(b *bug) (*build, error) {
+	files, err := b.patch.Apply(m.Root)
 	if err != nil {
 		return nil, err
 	}
-	directory, err := os.MkdirTemp(w.directory, "bug")
+	directory, err := os.MkdirTemp(m.directory, "bug")
 	if err != nil {
 		return nil, err
 	}

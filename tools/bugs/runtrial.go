@@ -35,11 +35,11 @@ type trialResult struct {
 
 // runTrial runs the trial program. An abnormal exit, such as a stack overflow, is
 // reported as a crash finding.
-func (w *mutantBuilder) runTrial(program string, arguments ...string) *trialResult {
+func (m *mutantBuilder) runTrial(program string, arguments ...string) *trialResult {
 	// The trial stops by itself when its CPU budget is spent. This timeout only ends a trial that fails to stop.
-	ctx, stop := context.WithTimeout(context.Background(), 20*w.budget+5*time.Minute)
+	ctx, stop := context.WithTimeout(context.Background(), 20*m.budget+5*time.Minute)
 	defer stop()
-	command := exec.CommandContext(ctx, program, append(arguments, "-budget", w.budget.String())...)
+	command := exec.CommandContext(ctx, program, append(arguments, "-budget", m.budget.String())...)
 	var stderr bytes.Buffer
 	command.Stderr = &stderr
 	out, err := command.StdoutPipe()
@@ -80,16 +80,16 @@ const trialsMax = 20
 
 // search runs a trial, and drops the false alarms, which are findings that also occur without the bug. If a seed caused
 // a false alarm, search repeats the trial and skips that seed.
-func (w *mutantBuilder) search(program string, outcomes bool, arguments ...string) (trial *trialResult, warnings []string) {
+func (m *mutantBuilder) search(program string, outcomes bool, arguments ...string) (trial *trialResult, warnings []string) {
 	if outcomes {
 		arguments = append(arguments, "-outcomes")
 	}
 	for range trialsMax {
-		trial = w.runTrial(program, arguments...)
+		trial = m.runTrial(program, arguments...)
 		kept := trial.findings[:0]
 		again := false
 		for _, f := range trial.findings {
-			if !w.falseAlarm(&f, outcomes) {
+			if !m.falseAlarm(&f, outcomes) {
 				kept = append(kept, f)
 				continue
 			}
@@ -108,20 +108,20 @@ func (w *mutantBuilder) search(program string, outcomes bool, arguments ...strin
 }
 
 // falseAlarm reports whether the code without the bug has the same finding.
-func (w *mutantBuilder) falseAlarm(f *finding, outcomes bool) bool {
-	program, err := w.unmutated()
+func (m *mutantBuilder) falseAlarm(f *finding, outcomes bool) bool {
+	program, err := m.unmutated()
 	if err != nil {
 		return true
 	}
 	var same []finding
 	if f.Seed == 0 {
-		same = w.baseline()
+		same = m.baseline()
 	} else {
 		arguments := []string{"-seed", fmt.Sprint(f.Seed)}
 		if outcomes {
 			arguments = append(arguments, "-outcomes")
 		}
-		same = w.runTrial(program, arguments...).findings
+		same = m.runTrial(program, arguments...).findings
 	}
 	for i := range same {
 		if same[i].Rule == f.Rule {
@@ -141,10 +141,10 @@ const testTimeout = 10 * time.Minute
 
 // runTests runs the tests of a package that has the bug, and returns the first failure. If test is not empty, only that
 // test runs. It returns an error if the tests also fail without the bug.
-func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, failed bool, err error) {
+func (m *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, failed bool, err error) {
 	program := filepath.Join(filepath.Dir(mutant.program), "tests")
 	ctx := context.Background()
-	err = w.GoWith(ctx, mutant.overlay, "test", "-c", "-tags=slow", "-vet=off", "-o", program, "./"+pkg)
+	err = m.GoWith(ctx, mutant.overlay, "test", "-c", "-tags=slow", "-vet=off", "-o", program, "./"+pkg)
 	if err != nil {
 		return finding{}, false, fmt.Errorf("the tests of %s do not compile:\n%w", pkg, err)
 	}
@@ -153,7 +153,7 @@ func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, fa
 		flags = append(flags, "-test.run=^"+test+"$")
 	}
 	command := exec.Command(program, append(flags, "-test.failfast")...)
-	command.Dir = filepath.Join(w.Root, pkg)
+	command.Dir = filepath.Join(m.Root, pkg)
 	out, err := command.CombinedOutput()
 	var exited *exec.ExitError
 	if err == nil || !errors.As(err, &exited) {
@@ -164,7 +164,7 @@ func (w *mutantBuilder) runTests(mutant *build, pkg, test string) (f finding, fa
 		name = string(match[1])
 		flags = append(flags, "-test.run=^"+name+"$")
 	}
-	if _, err := w.Go(ctx, append([]string{"test", "-tags=slow", "-vet=off", "./" + pkg}, flags...)...); err != nil {
+	if _, err := m.Go(ctx, append([]string{"test", "-tags=slow", "-vet=off", "./" + pkg}, flags...)...); err != nil {
 		return finding{}, false, fmt.Errorf("the tests of %s fail without the bug, too (%s)", pkg, name)
 	}
 	spent := command.ProcessState.UserTime() + command.ProcessState.SystemTime()

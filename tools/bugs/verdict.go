@@ -40,19 +40,19 @@ type result struct {
 
 // try builds the harness with a bug, and searches for the bug with all oracles. If outcomes is true, it searches again
 // with only the checks of what clients can observe. A bug in code outside the harness is left to its package's tests.
-func (w *mutantBuilder) try(b *bug, outcomes bool) *result {
+func (m *mutantBuilder) try(b *bug, outcomes bool) *result {
 	r := &result{bug: b, Name: b.name, Kind: string(b.kind), Expected: b.expected}
 	if r.Expected == nil {
 		r.Expected = []string{}
 	}
-	mutant, err := w.build(b)
+	mutant, err := m.build(b)
 	switch {
 	case err != nil:
 	case !mutant.simulated:
-		err = r.tryTests(w, mutant)
+		err = r.tryTests(m, mutant)
 	default:
-		if err = r.tryAll(w, mutant); err == nil && outcomes {
-			err = r.tryOutcomes(w, mutant)
+		if err = r.tryAll(m, mutant); err == nil && outcomes {
+			err = r.tryOutcomes(m, mutant)
 		}
 	}
 	if err != nil {
@@ -63,12 +63,12 @@ func (w *mutantBuilder) try(b *bug, outcomes bool) *result {
 }
 
 // tryAll searches for the bug with all oracles, and falls back on the tests if no oracle detects it.
-func (r *result) tryAll(w *mutantBuilder, mutant *build) error {
+func (r *result) tryAll(m *mutantBuilder, mutant *build) error {
 	wanted, unknown := oraclesOf(r.bug.expected)
 	for _, name := range unknown {
 		r.warnings = append(r.warnings, fmt.Sprintf("%q is not an oracle or a set of oracles", name))
 	}
-	trial, warnings := w.search(mutant.program, false, "-shrink", "2s", "-wanted", strings.Join(wanted, ","))
+	trial, warnings := m.search(mutant.program, false, "-shrink", "2s", "-wanted", strings.Join(wanted, ","))
 	r.warnings = append(r.warnings, warnings...)
 	if trial.err != nil {
 		return trial.err
@@ -94,11 +94,11 @@ func (r *result) tryAll(w *mutantBuilder, mutant *build) error {
 	if r.Caught {
 		return nil
 	}
-	return r.tryTests(w, mutant)
+	return r.tryTests(m, mutant)
 }
 
 // tryTests runs the tests of those changed packages that the harness does not import, until a test detects the bug.
-func (r *result) tryTests(w *mutantBuilder, mutant *build) error {
+func (r *result) tryTests(m *mutantBuilder, mutant *build) error {
 	tested := slices.Clone(mutant.packages)
 	// An internal package, such as a/internal/b, is also covered by the tests of its parent package a.
 	for _, pkg := range mutant.packages {
@@ -107,10 +107,10 @@ func (r *result) tryTests(w *mutantBuilder, mutant *build) error {
 		}
 	}
 	for _, pkg := range tested {
-		if w.inHarness[pkg] {
+		if m.inHarness[pkg] {
 			continue
 		}
-		f, failed, err := w.runTests(mutant, pkg, r.bug.test)
+		f, failed, err := m.runTests(mutant, pkg, r.bug.test)
 		if err != nil {
 			return err
 		}
@@ -127,8 +127,8 @@ func (r *result) tryTests(w *mutantBuilder, mutant *build) error {
 }
 
 // tryOutcomes looks for the bug by client-visible outcomes alone.
-func (r *result) tryOutcomes(w *mutantBuilder, mutant *build) error {
-	trial, _ := w.search(mutant.program, true)
+func (r *result) tryOutcomes(m *mutantBuilder, mutant *build) error {
+	trial, _ := m.search(mutant.program, true)
 	if trial.err != nil {
 		return trial.err
 	}

@@ -22,48 +22,48 @@ const (
 var withoutWorkspace = []string{"GOWORK=off"}
 
 // api uses apidiff to compare the exported API of the release's modules with the current API.
-func (t *comparison) api(ctx context.Context) error {
-	t.logf("Go packages")
-	apidiff, err := output(ctx, filepath.Join(t.new.source, apidiffFolder), withoutWorkspace, "go", "tool", "-n", "apidiff")
+func (comp *comparison) api(ctx context.Context) error {
+	comp.logf("Go packages")
+	apidiff, err := output(ctx, filepath.Join(comp.new.source, apidiffFolder), withoutWorkspace, "go", "tool", "-n", "apidiff")
 	if err != nil {
 		return err
 	}
 	var changes, modules []string
 	for _, module := range []string{".", "adapters"} {
-		if _, err := os.Stat(filepath.Join(t.old.source, module, "go.mod")); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(filepath.Join(comp.old.source, module, "go.mod")); errors.Is(err, fs.ErrNotExist) {
 			continue // The module was added after this release.
 		}
 		if module != "." {
-			err := t.buildWithToday(ctx, module)
-			t.recordError("its module "+module+" compiles with today's main module", err)
+			err := comp.buildWithToday(ctx, module)
+			comp.recordError("its module "+module+" compiles with today's main module", err)
 			if err != nil {
 				continue
 			}
 		}
-		found, err := t.incompatibleChanges(ctx, apidiff, module)
+		found, err := comp.incompatibleChanges(ctx, apidiff, module)
 		if err != nil {
 			return err
 		}
 		changes = append(changes, found...)
 		modules = append(modules, path.Join("driftless", module))
 	}
-	list := path.Join(apidiffFolder, t.old.name+".txt")
-	accepted, err := os.ReadFile(filepath.Join(t.new.source, list))
+	list := path.Join(apidiffFolder, comp.old.name+".txt")
+	accepted, err := os.ReadFile(filepath.Join(comp.new.source, list))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	what := fmt.Sprintf("apidiff finds %d changes in %s, which %s must explain",
 		len(changes), strings.Join(modules, " and "), list)
-	t.record(what, unexplained(changes, string(accepted)))
+	comp.record(what, unexplained(changes, string(accepted)))
 	return nil
 }
 
 // buildWithToday compiles a released module against the current main module, as happens when a user upgrades only the
 // main module. That needs its own check, because the released module may import internal packages, which apidiff
 // ignores.
-func (t *comparison) buildWithToday(ctx context.Context, module string) error {
-	folder := filepath.Join(t.old.source, module)
-	_, err := output(ctx, folder, withoutWorkspace, "go", "mod", "edit", "-replace="+modulePath+"="+t.new.source)
+func (comp *comparison) buildWithToday(ctx context.Context, module string) error {
+	folder := filepath.Join(comp.old.source, module)
+	_, err := output(ctx, folder, withoutWorkspace, "go", "mod", "edit", "-replace="+modulePath+"="+comp.new.source)
 	if err == nil {
 		_, err = output(ctx, folder, withoutWorkspace, "go", "build", "-mod=mod", "./...")
 	}
@@ -72,14 +72,14 @@ func (t *comparison) buildWithToday(ctx context.Context, module string) error {
 
 // incompatibleChanges returns the incompatible changes that apidiff finds in the module in the given folder. Packages
 // are named by their paths from the repository's root.
-func (t *comparison) incompatibleChanges(ctx context.Context, apidiff, module string) ([]string, error) {
+func (comp *comparison) incompatibleChanges(ctx context.Context, apidiff, module string) ([]string, error) {
 	name := path.Join(modulePath, module)
-	exported := filepath.Join(t.folder, "exported")
-	_, err := output(ctx, filepath.Join(t.old.source, module), withoutWorkspace, apidiff, "-m", "-w", exported, name)
+	exported := filepath.Join(comp.folder, "exported")
+	_, err := output(ctx, filepath.Join(comp.old.source, module), withoutWorkspace, apidiff, "-m", "-w", exported, name)
 	if err != nil {
-		return nil, t.baselineError(err)
+		return nil, comp.baselineError(err)
 	}
-	today := filepath.Join(t.new.source, module)
+	today := filepath.Join(comp.new.source, module)
 	printed, err := output(ctx, today, withoutWorkspace, apidiff, "-m", "-incompatible", exported, name)
 	shorten := strings.NewReplacer(modulePath+"/", "", "- ./", strings.TrimPrefix(module+"/", "./"), "- ", "")
 	var changes []string

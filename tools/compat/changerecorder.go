@@ -38,30 +38,30 @@ type changeRecorder struct {
 
 // newChangeRecorder returns a recorder, and starts a watch of all keys with each library.
 func newChangeRecorder(libraries ...library) *changeRecorder {
-	l := &changeRecorder{libraries: libraries, acknowledged: map[uint64]client.Event{}}
+	r := &changeRecorder{libraries: libraries, acknowledged: map[uint64]client.Event{}}
 	var ctx context.Context
-	ctx, l.stop = context.WithCancel(context.Background())
+	ctx, r.stop = context.WithCancel(context.Background())
 	for i, with := range libraries {
-		l.watched = append(l.watched, map[uint64]client.Event{})
-		l.tasks.Go(func() { l.watch(ctx, i, with) })
+		r.watched = append(r.watched, map[uint64]client.Event{})
+		r.tasks.Go(func() { r.watch(ctx, i, with) })
 	}
-	return l
+	return r
 }
 
 // watch records all changes and checks that their revisions have no gaps.
-func (l *changeRecorder) watch(ctx context.Context, number int, with library) {
+func (r *changeRecorder) watch(ctx context.Context, number int, with library) {
 	last := uint64(0)
 	for event, err := range with.Watch(ctx, "", 0) {
 		if err == nil && event.Revision != last+1 {
 			err = verdict.FindingError(fmt.Sprintf("a watch went from revision %d to %d", last, event.Revision))
 		}
-		l.mutex.Lock()
+		r.mutex.Lock()
 		if err != nil && ctx.Err() == nil {
-			l.failed = errors.Join(l.failed, verdict.FindingError("a watch has failed: "+err.Error()))
+			r.failed = errors.Join(r.failed, verdict.FindingError("a watch has failed: "+err.Error()))
 		}
 		event.Value = digest(event.Value)
-		l.watched[number][event.Revision] = event
-		l.mutex.Unlock()
+		r.watched[number][event.Revision] = event
+		r.mutex.Unlock()
 		if err != nil {
 			return
 		}
@@ -70,15 +70,15 @@ func (l *changeRecorder) watch(ctx context.Context, number int, with library) {
 }
 
 // next returns the library for the next call, in round-robin order.
-func (l *changeRecorder) next() library {
-	return l.libraries[int(l.turn.Add(1))%len(l.libraries)]
+func (r *changeRecorder) next() library {
+	return r.libraries[int(r.turn.Add(1))%len(r.libraries)]
 }
 
 // note records an acknowledged change.
-func (l *changeRecorder) note(key string, value []byte, deleted bool, revision uint64) {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	l.acknowledged[revision] = client.Event{Item: client.Item{Key: key, Value: digest(value), Revision: revision}, Deleted: deleted}
+func (r *changeRecorder) note(key string, value []byte, deleted bool, revision uint64) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.acknowledged[revision] = client.Event{Item: client.Item{Key: key, Value: digest(value), Revision: revision}, Deleted: deleted}
 }
 
 // digest hashes a value, which may be too large to keep.
@@ -88,63 +88,65 @@ func digest(value []byte) []byte {
 }
 
 // Put stores a value. Like the methods below, it implements [callers.Store] by passing the call to the next library.
-func (l *changeRecorder) Put(ctx context.Context, key string, value []byte) (uint64, error) {
-	revision, err := l.next().Put(ctx, key, value)
+func (r *changeRecorder) Put(ctx context.Context, key string, value []byte) (uint64, error) {
+	revision, err := r.next().Put(ctx, key, value)
 	if err == nil {
-		l.note(key, value, false, revision)
+		r.note(key, value, false, revision)
 	}
 	return revision, err
 }
 
 // Delete removes a key.
-func (l *changeRecorder) Delete(ctx context.Context, key string) (found bool, revision uint64, err error) {
-	found, revision, err = l.next().Delete(ctx, key)
+func (r *changeRecorder) Delete(ctx context.Context, key string) (found bool, revision uint64, err error) {
+	found, revision, err = r.next().Delete(ctx, key)
 	if err == nil && found {
-		l.note(key, nil, true, revision)
+		r.note(key, nil, true, revision)
 	}
 	return found, revision, err
 }
 
 // CompareAndSwap stores a value if the key's revision is the expected one.
-func (l *changeRecorder) CompareAndSwap(ctx context.Context, key string, expected uint64, value []byte) (swapped bool, revision uint64, err error) {
-	swapped, revision, err = l.next().CompareAndSwap(ctx, key, expected, value)
+func (r *changeRecorder) CompareAndSwap(
+	ctx context.Context, key string, expected uint64, value []byte,
+) (swapped bool, revision uint64, err error) {
+	swapped, revision, err = r.next().CompareAndSwap(ctx, key, expected, value)
 	if err == nil && swapped {
-		l.note(key, value, false, revision)
+		r.note(key, value, false, revision)
 	}
 	return swapped, revision, err
 }
 
 // Get reads a key with the next library. Reads are not recorded.
-func (l *changeRecorder) Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error) {
-	return l.next().Get(ctx, key, freshness)
+func (r *changeRecorder) Get(ctx context.Context, key string, freshness client.Freshness) (client.Item, bool, error) {
+	return r.next().Get(ctx, key, freshness)
 }
 
 // Range reads a page of keys with the next library.
-func (l *changeRecorder) Range(ctx context.Context, request client.Range) (client.Page, error) {
-	return l.next().Range(ctx, request)
+func (r *changeRecorder) Range(ctx context.Context, request client.Range) (client.Page, error) {
+	return r.next().Range(ctx, request)
 }
 
 // awaitRevision waits until all watches have reached a revision, and stops them. It checks that each watch has reported
 // every acknowledged change, and returns the contents that the store should have at that revision.
-func (l *changeRecorder) awaitRevision(ctx context.Context, revision uint64) (map[string]client.Item, error) {
-	defer l.tasks.Wait()
-	defer l.stop()
+func (r *changeRecorder) awaitRevision(ctx context.Context, revision uint64) (map[string]client.Item, error) {
+	defer r.tasks.Wait()
+	defer r.stop()
 	err := proccluster.Until(ctx, fmt.Sprintf("watches do not come to revision %d", revision), func(context.Context) bool {
-		l.mutex.Lock()
-		defer l.mutex.Unlock()
-		caughtUp := l.failed == nil
-		for _, watched := range l.watched {
+		r.mutex.Lock()
+		defer r.mutex.Unlock()
+		caughtUp := r.failed == nil
+		for _, watched := range r.watched {
 			caughtUp = caughtUp && uint64(len(watched)) == revision
 		}
-		return caughtUp || l.failed != nil
+		return caughtUp || r.failed != nil
 	})
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	if err := errors.Join(err, l.failed); err != nil {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if err := errors.Join(err, r.failed); err != nil {
 		return nil, err
 	}
-	for at, change := range l.acknowledged {
-		for _, watched := range l.watched {
+	for at, change := range r.acknowledged {
+		for _, watched := range r.watched {
 			reported := watched[at]
 			if reported.Key != change.Key || string(reported.Value) != string(change.Value) || reported.Deleted != change.Deleted {
 				return nil, verdict.FindingError(
@@ -154,7 +156,7 @@ func (l *changeRecorder) awaitRevision(ctx context.Context, revision uint64) (ma
 	}
 	items := map[string]client.Item{}
 	for at := uint64(1); at <= revision; at++ {
-		if change := l.watched[0][at]; change.Deleted {
+		if change := r.watched[0][at]; change.Deleted {
 			delete(items, change.Key)
 		} else {
 			items[change.Key] = change.Item

@@ -11,36 +11,37 @@ const chart = "deploy/helm/driftless"
 
 // chart renders the released Helm chart and the current chart with the same values, and checks that an upgrade between
 // them would work.
-func (t *comparison) chart(ctx context.Context) error {
+func (comp *comparison) chart(ctx context.Context) error {
 	what := "today's chart upgrades the released one"
-	if t.Helm == "" {
-		t.report.Results = append(t.report.Results, result{Release: t.old.name, What: what, Elsewhere: "deploy/check/run, which has Helm"})
+	if comp.Helm == "" {
+		skipped := result{Release: comp.old.name, What: what, Elsewhere: "deploy/check/run, which has Helm"}
+		comp.report.Results = append(comp.report.Results, skipped)
 		return nil
 	}
-	t.logf("Helm chart")
-	files, err := filepath.Glob(filepath.Join(t.old.source, "deploy/check/values/*.yaml"))
+	comp.logf("Helm chart")
+	files, err := filepath.Glob(filepath.Join(comp.old.source, "deploy/check/values/*.yaml"))
 	if err != nil {
 		return err
 	}
-	for _, values := range append(files, filepath.Join(t.old.source, chart, "values.yaml")) {
-		was, err := t.render(ctx, t.old.source, values)
+	for _, values := range append(files, filepath.Join(comp.old.source, chart, "values.yaml")) {
+		was, err := comp.render(ctx, comp.old.source, values)
 		if err != nil {
 			return err
 		}
-		name := what + " with the values of " + strings.TrimPrefix(values, t.old.source+"/")
-		is, err := t.render(ctx, t.new.source, values, "--is-upgrade")
+		name := what + " with the values of " + strings.TrimPrefix(values, comp.old.source+"/")
+		is, err := comp.render(ctx, comp.new.source, values, "--is-upgrade")
 		if err != nil {
-			t.recordError(name, err)
+			comp.recordError(name, err)
 			continue
 		}
-		t.record(name, upgradeProblems(was, is))
+		comp.record(name, upgradeProblems(was, is))
 	}
 	return nil
 }
 
 // render runs helm template and parses the manifests.
-func (t *comparison) render(ctx context.Context, source, values string, flags ...string) (map[string]object, error) {
-	text, err := output(ctx, source, nil, slices.Concat([]string{t.Helm, "template", "driftless", chart, "--values", values}, flags)...)
+func (comp *comparison) render(ctx context.Context, source, values string, flags ...string) (map[string]object, error) {
+	text, err := output(ctx, source, nil, slices.Concat([]string{comp.Helm, "template", "driftless", chart, "--values", values}, flags)...)
 	if err != nil {
 		return nil, err
 	}

@@ -14,29 +14,29 @@ import (
 
 // finalize checks 'cluster finalize-upgrade'. If that command raises the cluster's feature level, the released binary
 // must refuse to run and say why. Otherwise the released binary must keep working.
-func (t *comparison) finalize(ctx context.Context) error {
-	t.logf("the end of an upgrade")
-	c, err := newCluster(filepath.Join(t.folder, "finalize"))
+func (comp *comparison) finalize(ctx context.Context) error {
+	comp.logf("the end of an upgrade")
+	c, err := newCluster(filepath.Join(comp.folder, "finalize"))
 	if err != nil {
 		return err
 	}
-	u := &user{program: t.old.program, home: filepath.Join(c.Folder, "home"), cluster: c}
+	u := &user{program: comp.old.program, home: filepath.Join(c.Folder, "home"), cluster: c}
 	m := c.add()
-	if err := errors.Join(os.Mkdir(u.home, 0o700), m.start(ctx, t.old.program)); err != nil {
-		return t.baselineError(err)
+	if err := errors.Join(os.Mkdir(u.home, 0o700), m.start(ctx, comp.old.program)); err != nil {
+		return comp.baselineError(err)
 	}
 	if _, err := u.runAll(ctx, []command{{line: "context add own {1}"}, {line: "cluster bootstrap 1={1}", members: []int{1}}, {line: "kv put name Ada"}}); err != nil {
-		return t.baselineError(err)
+		return comp.baselineError(err)
 	}
-	raised, err := u.finalize(ctx, m, t.new.program)
+	raised, err := u.finalize(ctx, m, comp.new.program)
 	what := "an upgrade is made final, and the released program still works"
 	if raised {
 		what = "an upgrade is made final, and the released program says that it is too old"
 	}
 	if err == nil {
-		err = u.downgrade(ctx, m, t.old.program, raised)
+		err = u.downgrade(ctx, m, comp.old.program, raised)
 	}
-	t.recordError(what, errors.Join(err, c.Close()))
+	comp.recordError(what, errors.Join(err, c.Close()))
 	return nil
 }
 

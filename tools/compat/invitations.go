@@ -22,14 +22,14 @@ const memberSource = "internal/harness/memberprocess"
 
 // invitations checks that the current Server.Invite works in a cluster with released servers, which run as separate
 // processes.
-func (t *comparison) invitations(ctx context.Context) error {
-	if slices.Contains([]string{"0.6.0", "0.7.0"}, t.old.name) {
+func (comp *comparison) invitations(ctx context.Context) error {
+	if slices.Contains([]string{"0.6.0", "0.7.0"}, comp.old.name) {
 		return nil // A new cluster's feature level is too high for these releases.
 	}
-	t.logf("invitations")
-	c := &libraryCluster{folder: filepath.Join(t.folder, "invitations")}
+	comp.logf("invitations")
+	c := &libraryCluster{folder: filepath.Join(comp.folder, "invitations")}
 	c.program = filepath.Join(c.folder, "member")
-	if err := t.old.buildWithOwnLibrary(ctx, t.new.source, memberSource, ".", c.program); err != nil {
+	if err := comp.old.buildWithOwnLibrary(ctx, comp.new.source, memberSource, ".", c.program); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
@@ -42,8 +42,8 @@ func (t *comparison) invitations(ctx context.Context) error {
 	if err := first.BootstrapAlone(ctx, 1); err != nil {
 		return err
 	}
-	t.recordError("its empty server refuses an invitation in words", c.inviteOld(ctx, first))
-	t.recordError("an invited server works beside its member, and under it as the leader", c.inviteBesideOld(ctx, first))
+	comp.recordError("its empty server refuses an invitation in words", c.inviteOld(ctx, first))
+	comp.recordError("an invited server works beside its member, and under it as the leader", c.inviteBesideOld(ctx, first))
 	return nil
 }
 

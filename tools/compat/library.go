@@ -20,15 +20,15 @@ var corrected string
 
 // library builds one program with the release's library and with today's, and compares the outcomes of its calls.
 // Both builds have only the calls that the release has, like a program that was written for the release.
-func (t *comparison) library(ctx context.Context) error {
-	t.logf("calls of server, service and client")
+func (comp *comparison) library(ctx context.Context) error {
+	comp.logf("calls of server, service and client")
 	all, err := releases(released)
 	if err != nil {
 		return err
 	}
 	var names, tags []string
 	for _, r := range all {
-		if slices.Contains(names, t.old.name) {
+		if slices.Contains(names, comp.old.name) {
 			tags = append(tags, "before"+r.name)
 		}
 		names = append(names, r.name)
@@ -36,32 +36,32 @@ func (t *comparison) library(ctx context.Context) error {
 	var was, is string
 	var oldFailure, newFailure error
 	var tasks sync.WaitGroup
-	tasks.Go(func() { was, oldFailure = t.callLibrary(ctx, t.old, tags) })
-	tasks.Go(func() { is, newFailure = t.callLibrary(ctx, t.new, tags) })
+	tasks.Go(func() { was, oldFailure = comp.callLibrary(ctx, comp.old, tags) })
+	tasks.Go(func() { is, newFailure = comp.callLibrary(ctx, comp.new, tags) })
 	tasks.Wait()
 	if oldFailure != nil {
-		return t.baselineError(oldFailure)
+		return comp.baselineError(oldFailure)
 	}
 	changes := changedOutcomes(was, is)
 	what := fmt.Sprintf("%d of %d outcomes of library calls differ, which tools/compat/corrected.txt must explain",
 		len(changes), strings.Count(was, "\n")+1)
-	differences := unexplained(changes, correctionsOf(corrected, t.old.name, names))
+	differences := unexplained(changes, correctionsOf(corrected, comp.old.name, names))
 	if newFailure != nil {
 		differences = slices.Insert(differences, 0, newFailure.Error())
 	}
-	t.record(what, differences)
+	comp.record(what, differences)
 	return nil
 }
 
 // callLibrary builds the program with a release's library, runs it, and returns what it has printed.
-func (t *comparison) callLibrary(ctx context.Context, r *release, tags []string) (_ string, err error) {
-	c, err := newCluster(filepath.Join(t.folder, "library", r.name))
+func (comp *comparison) callLibrary(ctx context.Context, r *release, tags []string) (_ string, err error) {
+	c, err := newCluster(filepath.Join(comp.folder, "library", r.name))
 	if err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	program := filepath.Join(c.Folder, "librarycalls")
-	if err := r.buildWithOwnLibrary(ctx, t.new.source, librarySource, ".", program, tags...); err != nil {
+	if err := r.buildWithOwnLibrary(ctx, comp.new.source, librarySource, ".", program, tags...); err != nil {
 		return "", err
 	}
 	return output(ctx, c.Folder, nil, program, c.Folder, c.Subnet)

@@ -37,16 +37,16 @@ var defaultPorts sync.Mutex
 
 // local compares the commands that need no cluster, and checks that both
 // releases can resume each other's `driftless up` cluster.
-func (t *comparison) local(ctx context.Context) error {
+func (comp *comparison) local(ctx context.Context) error {
 	defaultPorts.Lock()
 	defer defaultPorts.Unlock()
-	t.logf("commands for this machine, and 'driftless up'")
-	c, err := newCluster(filepath.Join(t.folder, "local"))
+	comp.logf("commands for this machine, and 'driftless up'")
+	c, err := newCluster(filepath.Join(comp.folder, "local"))
 	if err != nil {
 		return err
 	}
 	var outcomes [2][]*outcome
-	for i, r := range []*release{t.old, t.new} {
+	for i, r := range []*release{comp.old, comp.new} {
 		u := &user{program: r.program, home: filepath.Join(c.Folder, fmt.Sprint(i)), cluster: c}
 		if err := os.Mkdir(u.home, 0o700); err != nil {
 			return err
@@ -55,7 +55,7 @@ func (t *comparison) local(ctx context.Context) error {
 			return err
 		}
 	}
-	t.record("today's commands that need no cluster", compareAll(outcomes[0], outcomes[1]))
+	comp.record("today's commands that need no cluster", compareAll(outcomes[0], outcomes[1]))
 
 	u := &user{home: filepath.Join(c.Folder, "up"), cluster: c}
 	if err := os.Mkdir(u.home, 0o700); err != nil {
@@ -64,11 +64,11 @@ func (t *comparison) local(ctx context.Context) error {
 	port := 20_000 + rand.IntN(10_000)
 	var was *outcome
 	var differences []string
-	for i, r := range []*release{t.old, t.new, t.old} {
+	for i, r := range []*release{comp.old, comp.new, comp.old} {
 		u.program = r.program
 		is, err := u.up(ctx, port, i)
 		if err != nil {
-			t.recordError("a cluster of 'driftless up' survives an upgrade and a downgrade", err)
+			comp.recordError("a cluster of 'driftless up' survives an upgrade and a downgrade", err)
 			return nil
 		}
 		if was == nil {
@@ -76,7 +76,7 @@ func (t *comparison) local(ctx context.Context) error {
 		}
 		differences = append(differences, was.differences(is)...)
 	}
-	t.record("a cluster of 'driftless up' survives an upgrade and a downgrade", differences)
+	comp.record("a cluster of 'driftless up' survives an upgrade and a downgrade", differences)
 	return nil
 }
 

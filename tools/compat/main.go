@@ -76,14 +76,14 @@ const testsCheck = "tests"
 // cpuLock is locked exclusively by testsCheck, and shared by the other checks.
 var cpuLock sync.RWMutex
 
-func (c check) runInTurn(ctx context.Context, t *comparison) error {
+func (c check) runInTurn(ctx context.Context, comp *comparison) error {
 	lock := cpuLock.RLocker()
 	if c.name == testsCheck {
 		lock = &cpuLock
 	}
 	lock.Lock()
 	defer lock.Unlock()
-	return c.run(t, ctx)
+	return c.run(comp, ctx)
 }
 
 var checks = []check{
@@ -120,28 +120,28 @@ type comparison struct {
 }
 
 // logf prints a progress message.
-func (t *comparison) logf(format string, values ...any) {
-	fmt.Fprintf(t.terminal, "compat: %s: %s\n", t.old.name, fmt.Sprintf(format, values...))
+func (comp *comparison) logf(format string, values ...any) {
+	fmt.Fprintf(comp.terminal, "compat: %s: %s\n", comp.old.name, fmt.Sprintf(format, values...))
 }
 
 // record adds one result with its differences, if any.
-func (t *comparison) record(what string, differences []string) {
-	t.report.Results = append(t.report.Results, result{Release: t.old.name, What: what, Differences: differences})
+func (comp *comparison) record(what string, differences []string) {
+	comp.report.Results = append(comp.report.Results, result{Release: comp.old.name, What: what, Differences: differences})
 }
 
 // recordError adds one result, which is a failure if err is not nil.
-func (t *comparison) recordError(what string, err error) {
+func (comp *comparison) recordError(what string, err error) {
 	var differences []string
 	if err != nil {
 		differences = strings.Split(err.Error(), "\n")
 	}
-	t.record(what, differences)
+	comp.record(what, differences)
 }
 
 // baselineError wraps a failure that involves only the released binaries. Such a failure says nothing about
 // compatibility, so it must not count as a finding.
-func (t *comparison) baselineError(err error) error {
-	return errors.New("release " + t.old.name + " does not work by itself here: " + err.Error())
+func (comp *comparison) baselineError(err error) error {
+	return errors.New("release " + comp.old.name + " does not work by itself here: " + err.Error())
 }
 
 // Try compares all releases with today's source.
@@ -171,11 +171,11 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 	failures := make([]error, len(old))
 	var tasks sync.WaitGroup
 	for i, one := range old {
-		t := &comparison{
+		comp := &comparison{
 			options: o, old: one, new: today,
 			folder: filepath.Join(folder, one.name), terminal: terminal, report: &reports[i],
 		}
-		tasks.Go(func() { failures[i] = t.run(ctx, repository) })
+		tasks.Go(func() { failures[i] = comp.run(ctx, repository) })
 	}
 	tasks.Wait()
 	for i := range reports {
@@ -185,35 +185,35 @@ func (o *options) compare(ctx context.Context, r *report, folder string, termina
 }
 
 // run runs the selected checks. It continues after a check has found an incompatibility, but stops at any other error.
-func (t *comparison) run(ctx context.Context, repository string) error {
-	if err := t.old.checkOut(ctx, repository, filepath.Join(t.folder, "old")); err != nil {
+func (comp *comparison) run(ctx context.Context, repository string) error {
+	if err := comp.old.checkOut(ctx, repository, filepath.Join(comp.folder, "old")); err != nil {
 		return err
 	}
 	for _, c := range checks {
-		if len(t.Only) > 0 && !slices.Contains(t.Only, c.name) {
+		if len(comp.Only) > 0 && !slices.Contains(comp.Only, c.name) {
 			continue
 		}
 		var err error
-		resultsBefore := len(t.report.Results)
-		for _, r := range []*release{t.old, t.new} {
+		resultsBefore := len(comp.report.Results)
+		for _, r := range []*release{comp.old, comp.new} {
 			if c.programs && err == nil {
 				r.built.Do(func() {
-					t.logf("building %s programs", r.name)
-					r.buildError = r.build(ctx, repository, filepath.Join(t.folder, "programs", r.name))
+					comp.logf("building %s programs", r.name)
+					r.buildError = r.build(ctx, repository, filepath.Join(comp.folder, "programs", r.name))
 				})
 				err = r.buildError
 			}
 		}
 		if err == nil {
-			err = c.runInTurn(ctx, t)
+			err = c.runInTurn(ctx, comp)
 		}
 		var finding verdict.FindingError
 		switch {
 		case ctx.Err() != nil:
-			t.report.Results = t.report.Results[:resultsBefore] // Discard the results of the interrupted check.
+			comp.report.Results = comp.report.Results[:resultsBefore] // Discard the results of the interrupted check.
 			return context.Cause(ctx)
 		case errors.As(err, &finding):
-			t.recordError("the check "+c.name, err)
+			comp.recordError("the check "+c.name, err)
 		case err != nil:
 			return fmt.Errorf("%s: %w", c.name, err)
 		}

@@ -17,15 +17,15 @@ const linesAtOnce = 6
 
 // manual runs each command line in the release's manual with the released binary and with today's binary, and compares
 // the outcomes.
-func (t *comparison) manual(ctx context.Context) error {
-	t.logf("the command lines of its manual")
-	m, err := readManual(os.DirFS(t.old.source))
+func (comp *comparison) manual(ctx context.Context) error {
+	comp.logf("the command lines of its manual")
+	m, err := readManual(os.DirFS(comp.old.source))
 	if err != nil {
 		return err
 	}
-	files, err := t.writeManualFiles(ctx, m.settings)
+	files, err := comp.writeManualFiles(ctx, m.settings)
 	if err != nil {
-		return t.baselineError(err)
+		return comp.baselineError(err)
 	}
 	notRun := map[string][]string{}
 	ran := 0
@@ -46,19 +46,19 @@ func (t *comparison) manual(ctx context.Context) error {
 		}
 		turns <- struct{}{}
 		tasks.Go(func() {
-			differences[i], failures[i] = t.compareLine(ctx, filepath.Join(t.folder, "manual", fmt.Sprint(i)), line, p, files)
+			differences[i], failures[i] = comp.compareLine(ctx, filepath.Join(comp.folder, "manual", fmt.Sprint(i)), line, p, files)
 			<-turns
 		})
 	}
 	tasks.Wait()
 	if err := errors.Join(failures...); err != nil {
-		return t.baselineError(err)
+		return comp.baselineError(err)
 	}
 	if ran == 0 {
-		return fmt.Errorf("the manual of %s has no command line that can run here", t.old.name)
+		return fmt.Errorf("the manual of %s has no command line that can run here", comp.old.name)
 	}
-	t.report.Results = append(t.report.Results, result{
-		Release: t.old.name, What: fmt.Sprintf("%d of the %d command lines of its manual", ran, len(m.lines)),
+	comp.report.Results = append(comp.report.Results, result{
+		Release: comp.old.name, What: fmt.Sprintf("%d of the %d command lines of its manual", ran, len(m.lines)),
 		Differences: slices.Concat(differences...), NotRun: notRun,
 	})
 	return nil
@@ -73,15 +73,15 @@ func helpPlan(line string) *plan {
 
 // compareLine runs a line with both binaries, and returns the differences. It returns an error if the line fails with
 // the released binary, because two binaries that both fail for lack of some setup would seem to agree.
-func (t *comparison) compareLine(
+func (comp *comparison) compareLine(
 	ctx context.Context, folder string, line manualLine, p *plan, files *manualFiles,
 ) ([]string, error) {
 	name := line.page + ": " + line.text
-	was, err := tryLine(ctx, filepath.Join(folder, "old"), t.old.program, line.text, p, files)
+	was, err := tryLine(ctx, filepath.Join(folder, "old"), comp.old.program, line.text, p, files)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	is, err := tryLine(ctx, filepath.Join(folder, "new"), t.new.program, line.text, p, files)
+	is, err := tryLine(ctx, filepath.Join(folder, "new"), comp.new.program, line.text, p, files)
 	if err != nil {
 		return []string{fmt.Sprintf("%s: %v", name, err)}, nil
 	}

@@ -23,8 +23,8 @@ type manualFiles struct {
 	directories  []string // the data directories of three stopped servers
 }
 
-func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *manualFiles, err error) {
-	s, err := newSetup(filepath.Join(t.folder, "manual", "files"), t.old.program)
+func (comp *comparison) writeManualFiles(ctx context.Context, settings string) (_ *manualFiles, err error) {
+	s, err := newSetup(filepath.Join(comp.folder, "manual", "files"), comp.old.program)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *
 	if err := s.mustRun(ctx, "cluster backup saved.backup"); err != nil {
 		return nil, err
 	}
-	f := &manualFiles{program: t.old.program, settings: settings}
+	f := &manualFiles{program: comp.old.program, settings: settings}
 	for _, m := range s.cluster.members[:3] {
 		if err := m.Stop(ctx); err != nil {
 			return nil, err
@@ -47,7 +47,7 @@ func (t *comparison) writeManualFiles(ctx context.Context, settings string) (_ *
 	}
 	// The binary writes a tape only when a seed fails, and no seed fails in a release, so use the release's stored
 	// sample.
-	f.tape, err = readCompressed(filepath.Join(t.new.source, "internal/checks/released/testdata", t.old.name, "played.tape.gz"))
+	f.tape, err = readCompressed(filepath.Join(comp.new.source, "internal/checks/released/testdata", comp.old.name, "played.tape.gz"))
 	return f, err
 }
 

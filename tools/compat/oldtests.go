@@ -40,17 +40,17 @@ type suite struct {
 
 // oldTests runs the release's tests that use only its exported API against today's code. An incompatible change
 // therefore can't be hidden by editing a test, while private code remains free to change.
-func (t *comparison) oldTests(ctx context.Context) error {
-	if t.old.name == "0.6.0" || t.old.name == "0.7.0" {
+func (comp *comparison) oldTests(ctx context.Context) error {
+	if comp.old.name == "0.6.0" || comp.old.name == "0.7.0" {
 		return nil // For these releases, internal/checks/surface keeps sample programs and runs them instead.
 	}
-	t.logf("its own tests")
-	excepted, differences := readExceptions(exceptions, t.old.name, t.new.source)
+	comp.logf("its own tests")
+	excepted, differences := readExceptions(exceptions, comp.old.name, comp.new.source)
 	s := &suite{overlay: map[string]string{}, notRun: map[string][]string{}, excepted: excepted}
-	if err := t.collectTests(ctx, s); err != nil {
+	if err := comp.collectTests(ctx, s); err != nil {
 		return err
 	}
-	results, err := t.runSuite(ctx, s)
+	results, err := comp.runSuite(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -65,8 +65,8 @@ func (t *comparison) oldTests(ctx context.Context) error {
 		}
 		ran++
 	}
-	t.report.Results = append(t.report.Results, result{
-		Release: t.old.name, What: fmt.Sprintf("%d of the %d external tests of its exported packages", ran, s.count),
+	comp.report.Results = append(comp.report.Results, result{
+		Release: comp.old.name, What: fmt.Sprintf("%d of the %d external tests of its exported packages", ran, s.count),
 		Differences: differences, NotRun: s.notRun,
 	})
 	return nil
@@ -108,10 +108,10 @@ func testsIn(folder string, texts ...[]byte) (names []string) {
 	return names
 }
 
-func (t *comparison) collectTests(ctx context.Context, s *suite) error {
-	released, err := listPackages(ctx, t.old.source, "./...")
+func (comp *comparison) collectTests(ctx context.Context, s *suite) error {
+	released, err := listPackages(ctx, comp.old.source, "./...")
 	if err != nil {
-		return t.baselineError(err)
+		return comp.baselineError(err)
 	}
 	released = slices.DeleteFunc(released, func(p *goPackage) bool {
 		return p.Name == "main" || isInternal(p.ImportPath) || len(p.XTestGoFiles) == 0
@@ -120,19 +120,19 @@ func (t *comparison) collectTests(ctx context.Context, s *suite) error {
 	for _, p := range released {
 		needed = append(needed, p.XTestImports...)
 	}
-	exported, err := newPruner(ctx, t.old.source, needed)
+	exported, err := newPruner(ctx, comp.old.source, needed)
 	if err != nil {
-		return t.baselineError(err)
+		return comp.baselineError(err)
 	}
 	for _, p := range released {
-		if err := t.addPackage(ctx, s, exported, p); err != nil {
+		if err := comp.addPackage(ctx, s, exported, p); err != nil {
 			return fmt.Errorf("the tests of %s: %w", p.ImportPath, err)
 		}
 	}
 	return nil
 }
 
-func (t *comparison) addPackage(ctx context.Context, s *suite, exported *pruner, p *goPackage) error {
+func (comp *comparison) addPackage(ctx context.Context, s *suite, exported *pruner, p *goPackage) error {
 	folder := path.Clean("." + strings.TrimPrefix(p.ImportPath, modulePath))
 	files, err := readFiles(p.Dir, p.XTestGoFiles)
 	if err != nil {
@@ -155,23 +155,23 @@ func (t *comparison) addPackage(ctx context.Context, s *suite, exported *pruner,
 	if len(left) == 0 {
 		return nil
 	}
-	diff := []string{"git", "diff", "--name-only", "--no-renames", "--diff-filter=a", t.old.commit, "--", folder + "/testdata"}
+	diff := []string{"git", "diff", "--name-only", "--no-renames", "--diff-filter=a", comp.old.commit, "--", folder + "/testdata"}
 	for name := range files {
 		diff = append(diff, path.Join(folder, name))
 	}
-	changed, err := output(ctx, t.new.source, nil, diff...)
+	changed, err := output(ctx, comp.new.source, nil, diff...)
 	if err != nil || changed == "" {
 		s.notRun[unchangedTest] = append(s.notRun[unchangedTest], left...)
 		return err
 	}
 	s.folders = append(s.folders, "./"+folder)
-	present, err := filepath.Glob(filepath.Join(t.new.source, folder, "*_test.go"))
+	present, err := filepath.Glob(filepath.Join(comp.new.source, folder, "*_test.go"))
 	for _, name := range present {
 		s.overlay[name] = ""
 	}
 	for name, text := range files {
-		pruned := filepath.Join(t.folder, "tests", folder, name)
-		s.overlay[filepath.Join(t.new.source, folder, name)] = pruned
+		pruned := filepath.Join(comp.folder, "tests", folder, name)
+		s.overlay[filepath.Join(comp.new.source, folder, name)] = pruned
 		err = errors.Join(err, writeFile(pruned, text))
 	}
 	return err
@@ -182,8 +182,8 @@ type testResult struct{ action, output string }
 
 // runSuite builds the release's tests with today's code. It runs them in the release's own folders, so that they find
 // their own test data.
-func (t *comparison) runSuite(ctx context.Context, s *suite) (map[string]*testResult, error) {
-	overlay := filepath.Join(t.folder, "tests", "overlay.json")
+func (comp *comparison) runSuite(ctx context.Context, s *suite) (map[string]*testResult, error) {
+	overlay := filepath.Join(comp.folder, "tests", "overlay.json")
 	text, _ := json.Marshal(map[string]any{"Replace": s.overlay}) // Encoding a map of strings can't fail.
 	if err := writeFile(overlay, text); err != nil || len(s.folders) == 0 {
 		return nil, err
@@ -191,12 +191,12 @@ func (t *comparison) runSuite(ctx context.Context, s *suite) (map[string]*testRe
 	// Some tests compare this page with the metrics that the code exports. Today's code may export more metrics, so the
 	// tests get today's page.
 	const page = "docs/reference/metrics.md"
-	metrics, err := os.ReadFile(filepath.Join(t.new.source, page))
-	if err := errors.Join(err, writeFile(filepath.Join(t.old.source, page), metrics)); err != nil {
+	metrics, err := os.ReadFile(filepath.Join(comp.new.source, page))
+	if err := errors.Join(err, writeFile(filepath.Join(comp.old.source, page), metrics)); err != nil {
 		return nil, err
 	}
-	environment := append([]string{"CI=", "OLD=" + t.old.source, "NEW=" + t.new.source}, withoutWorkspace...)
-	printed, err := output(ctx, t.new.source, environment, append([]string{
+	environment := append([]string{"CI=", "OLD=" + comp.old.source, "NEW=" + comp.new.source}, withoutWorkspace...)
+	printed, err := output(ctx, comp.new.source, environment, append([]string{
 		"go", "test", "-json", "-vet=off", "-count=1", "-overlay", overlay,
 		"-exec", `sh -c 'cd "$OLD${PWD#"$NEW"}" && exec "$0" "$@"'`,
 	}, s.folders...)...)

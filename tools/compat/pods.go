@@ -16,10 +16,10 @@ const plainManifests = "deploy/kubernetes/driftless.yaml"
 
 // manifests checks that today's plain Kubernetes manifests can be applied over the released manifests, and that today's
 // binary starts with the released manifests' settings.
-func (t *comparison) manifests(ctx context.Context) error {
-	t.logf("Kubernetes manifests")
+func (comp *comparison) manifests(ctx context.Context) error {
+	comp.logf("Kubernetes manifests")
 	var both [2]map[string]object
-	for i, source := range []string{t.old.source, t.new.source} {
+	for i, source := range []string{comp.old.source, comp.new.source} {
 		text, err := os.ReadFile(filepath.Join(source, plainManifests))
 		if err != nil {
 			return err
@@ -28,12 +28,13 @@ func (t *comparison) manifests(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", plainManifests, err)
 		}
 	}
-	t.record("today's plain manifests can be applied where the released ones were", upgradeProblems(both[0], both[1]))
-	c, err := newCluster(filepath.Join(t.folder, "pods"))
+	comp.record("today's plain manifests can be applied where the released ones were", upgradeProblems(both[0], both[1]))
+	c, err := newCluster(filepath.Join(comp.folder, "pods"))
 	if err != nil {
 		return err
 	}
-	t.recordError("today's servers start as the released manifests say", errors.Join(runPods(ctx, c, both[0], t.new.program), c.Close()))
+	err = runPods(ctx, c, both[0], comp.new.program)
+	comp.recordError("today's servers start as the released manifests say", errors.Join(err, c.Close()))
 	return nil
 }
 

@@ -102,20 +102,20 @@ func (u *user) call(ctx context.Context, program string) ([]*outcome, error) {
 
 // sessions runs old and new clients against old and new servers, and compares each combination with the session in
 // which both are old.
-func (t *comparison) sessions(ctx context.Context) error {
-	t.logf("commands, calls and requests, with old and new servers")
-	pairs := [][2]*release{{t.old, t.old}, {t.old, t.new}, {t.new, t.old}, {t.new, t.new}}
+func (comp *comparison) sessions(ctx context.Context) error {
+	comp.logf("commands, calls and requests, with old and new servers")
+	pairs := [][2]*release{{comp.old, comp.old}, {comp.old, comp.new}, {comp.new, comp.old}, {comp.new, comp.new}}
 	sessions := make([]*session, len(pairs))
 	failures := make([]error, len(pairs))
 	var tasks sync.WaitGroup
 	for i, pair := range pairs {
 		tasks.Go(func() {
-			sessions[i], failures[i] = runSession(ctx, filepath.Join(t.folder, fmt.Sprintf("session-%d", i+1)), pair[0], pair[1])
+			sessions[i], failures[i] = runSession(ctx, filepath.Join(comp.folder, fmt.Sprintf("session-%d", i+1)), pair[0], pair[1])
 		})
 	}
 	tasks.Wait()
 	if failures[0] != nil {
-		return t.baselineError(failures[0])
+		return comp.baselineError(failures[0])
 	}
 	was := sessions[0]
 	for i, pair := range pairs[1:] {
@@ -124,18 +124,18 @@ func (t *comparison) sessions(ctx context.Context) error {
 		err := failures[i+1]
 		if err != nil {
 			done := min(len(was.commands), len(is.commands))
-			t.record(fmt.Sprintf(on, "programs"), append(compareAll(was.commands[:done], is.commands[:done]), err.Error()))
+			comp.record(fmt.Sprintf(on, "programs"), append(compareAll(was.commands[:done], is.commands[:done]), err.Error()))
 			continue
 		}
-		t.record(fmt.Sprintf(on, "commands"), compareAll(was.commands, is.commands))
-		t.record(fmt.Sprintf(on, "client library"), compareAll(was.calls, is.calls))
+		comp.record(fmt.Sprintf(on, "commands"), compareAll(was.commands, is.commands))
+		comp.record(fmt.Sprintf(on, "client library"), compareAll(was.calls, is.calls))
 	}
 	if is := sessions[1]; failures[1] == nil {
-		t.record("HTTP requests to the store", compareAll(was.store, is.store))
-		t.record("HTTP requests to the admin port, and metrics", compareAll(was.admin, is.admin))
-		t.record("RPC services and their messages", was.messages.differences(is.messages))
+		comp.record("HTTP requests to the store", compareAll(was.store, is.store))
+		comp.record("HTTP requests to the admin port, and metrics", compareAll(was.admin, is.admin))
+		comp.record("RPC services and their messages", was.messages.differences(is.messages))
 	}
-	return t.storedData(ctx)
+	return comp.storedData(ctx)
 }
 
 // compareAll lists the differences between two lists of outcomes.

@@ -101,9 +101,9 @@ func variableOf(name string) string {
 
 // configure checks that today's servers accept every setting of the release, whether it is given as a flag, as an
 // environment variable or in a configuration file.
-func (t *comparison) configure(ctx context.Context) error {
-	t.logf("settings by flags, by variables and in files")
-	example, err := output(ctx, t.folder, nil, t.old.program, "config", "example")
+func (comp *comparison) configure(ctx context.Context) error {
+	comp.logf("settings by flags, by variables and in files")
+	example, err := output(ctx, comp.folder, nil, comp.old.program, "config", "example")
 	if err != nil {
 		return err
 	}
@@ -115,28 +115,28 @@ func (t *comparison) configure(ctx context.Context) error {
 	failures := make([]error, len(wayNames))
 	var tasks sync.WaitGroup
 	for i, way := range wayNames {
-		c, err := newCluster(filepath.Join(t.folder, "settings", strings.ReplaceAll(way, " ", "-")))
+		c, err := newCluster(filepath.Join(comp.folder, "settings", strings.ReplaceAll(way, " ", "-")))
 		if err != nil {
 			return err
 		}
 		given := settingsOf(c)
 		for _, name := range names {
 			if !slices.ContainsFunc(given, func(s settings) bool { return s[name] != "" }) {
-				return fmt.Errorf("release %s has a setting %s, and tools/compat/settings.go gives it no value", t.old.name, name)
+				return fmt.Errorf("release %s has a setting %s, and tools/compat/settings.go gives it no value", comp.old.name, name)
 			}
 		}
-		tasks.Go(func() { failures[i] = errors.Join(t.startWith(ctx, c, given, way), c.Close()) })
+		tasks.Go(func() { failures[i] = errors.Join(comp.startWith(ctx, c, given, way), c.Close()) })
 	}
 	tasks.Wait()
 	for i, way := range wayNames {
-		t.recordError(fmt.Sprintf("today's servers take all %d settings by %s", len(names), way), failures[i])
+		comp.recordError(fmt.Sprintf("today's servers take all %d settings by %s", len(names), way), failures[i])
 	}
-	return t.misconfigure(ctx, names)
+	return comp.misconfigure(ctx, names)
 }
 
 // startWith starts one of today's servers for each element of given. The parameter way is a key of [waysToConfigure], and says how
 // the settings are passed.
-func (t *comparison) startWith(ctx context.Context, c *cluster, given []settings, way string) error {
+func (comp *comparison) startWith(ctx context.Context, c *cluster, given []settings, way string) error {
 	if err := writeCertificates(c); err != nil {
 		return err
 	}
@@ -153,11 +153,11 @@ func (t *comparison) startWith(ctx context.Context, c *cluster, given []settings
 				return err
 			}
 		}
-		if err := m.launch(ctx, environment, append([]string{t.new.program, "serve"}, arguments...)...); err != nil {
+		if err := m.launch(ctx, environment, append([]string{comp.new.program, "serve"}, arguments...)...); err != nil {
 			return err
 		}
 		if i == 0 {
-			operator := newOperator(t.old.program, c.Folder)
+			operator := newOperator(comp.old.program, c.Folder)
 			if _, err := operator.Run(ctx, "context", "add", "c", c.Address(1, clientPort)); err != nil {
 				return err
 			}
@@ -176,8 +176,8 @@ func (t *comparison) startWith(ctx context.Context, c *cluster, given []settings
 
 // misconfigure sets each setting's variable to an invalid value. This detects
 // variables that are now silently ignored.
-func (t *comparison) misconfigure(ctx context.Context, names []string) error {
-	c, err := newCluster(filepath.Join(t.folder, "settings", "wrong"))
+func (comp *comparison) misconfigure(ctx context.Context, names []string) error {
+	c, err := newCluster(filepath.Join(comp.folder, "settings", "wrong"))
 	if err != nil {
 		return err
 	}
@@ -201,7 +201,7 @@ func (t *comparison) misconfigure(ctx context.Context, names []string) error {
 	// The first run sets a variable that is no setting, to check that the file is valid by itself.
 	for _, name := range append([]string{"nothing"}, names...) {
 		var codes [2]int
-		for i, r := range []*release{t.old, t.new} {
+		for i, r := range []*release{comp.old, comp.new} {
 			check.program = r.program
 			o, err := check.run(ctx, &command{line: "config check settings.yaml", environment: []string{variableOf(name) + "=%"}})
 			if err != nil {
@@ -210,12 +210,12 @@ func (t *comparison) misconfigure(ctx context.Context, names []string) error {
 			codes[i] = o.code
 		}
 		if name == "nothing" && codes[0] != 0 {
-			return fmt.Errorf("release %s takes no file with all settings", t.old.name)
+			return fmt.Errorf("release %s takes no file with all settings", comp.old.name)
 		}
 		if codes[0] != codes[1] {
 			differences = append(differences, fmt.Sprintf("%s=%% has the exit code %d, and had %d", variableOf(name), codes[1], codes[0]))
 		}
 	}
-	t.record("today's servers refuse the same variables", differences)
+	comp.record("today's servers refuse the same variables", differences)
 	return nil
 }

@@ -52,15 +52,15 @@ var shapeRequests = []request{
 
 // shapes compares the field names and types of JSON responses. It also feeds each response about keys to 'kv import',
 // because scripts pipe the output of one command into another.
-func (t *comparison) shapes(ctx context.Context) error {
-	t.logf("the shapes of JSON answers")
-	was, err := collectShapes(ctx, filepath.Join(t.folder, "shapes", "old"), t.old.program)
+func (comp *comparison) shapes(ctx context.Context) error {
+	comp.logf("the shapes of JSON answers")
+	was, err := collectShapes(ctx, filepath.Join(comp.folder, "shapes", "old"), comp.old.program)
 	if err != nil {
-		return t.baselineError(err)
+		return comp.baselineError(err)
 	}
-	is, err := collectShapes(ctx, filepath.Join(t.folder, "shapes", "new"), t.new.program)
+	is, err := collectShapes(ctx, filepath.Join(comp.folder, "shapes", "new"), comp.new.program)
 	if err != nil {
-		t.recordError("the shapes of JSON answers", err)
+		comp.recordError("the shapes of JSON answers", err)
 		return nil
 	}
 	var differences []string
@@ -84,8 +84,8 @@ func (t *comparison) shapes(ctx context.Context) error {
 			differences = append(differences, o.differences(is[state][i])...)
 		}
 	}
-	t.report.Results = append(t.report.Results, result{
-		Release: t.old.name, What: fmt.Sprintf("the shapes of %d JSON answers, empty and filled", compared),
+	comp.report.Results = append(comp.report.Results, result{
+		Release: comp.old.name, What: fmt.Sprintf("the shapes of %d JSON answers, empty and filled", compared),
 		Differences: differences, NotRun: notRun,
 	})
 	return nil

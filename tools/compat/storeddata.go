@@ -10,15 +10,15 @@ import (
 
 // storedData checks that both binaries can restore the backup and replay the recordings that the released servers wrote
 // in the first session.
-func (t *comparison) storedData(ctx context.Context) (err error) {
-	c, err := newCluster(filepath.Join(t.folder, "stored"))
+func (comp *comparison) storedData(ctx context.Context) (err error) {
+	c, err := newCluster(filepath.Join(comp.folder, "stored"))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	const session = "../../session-1" // The path is relative to the home directories below.
 	var outcomes [2][]*outcome
-	for i, r := range []*release{t.old, t.new} {
+	for i, r := range []*release{comp.old, comp.new} {
 		m := c.add()
 		if err := m.start(ctx, r.program); err != nil {
 			return err
@@ -37,6 +37,6 @@ func (t *comparison) storedData(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	t.record("a backup and recordings of released servers", compareAll(outcomes[0], outcomes[1]))
+	comp.record("a backup and recordings of released servers", compareAll(outcomes[0], outcomes[1]))
 	return nil
 }

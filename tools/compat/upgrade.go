@@ -35,18 +35,18 @@ type rollingUpgrade struct {
 }
 
 // upgrade runs rounds of rolling upgrade and downgrade under load.
-func (t *comparison) upgrade(ctx context.Context) error {
-	c, err := newCluster(filepath.Join(t.folder, "upgrade"))
+func (comp *comparison) upgrade(ctx context.Context) error {
+	c, err := newCluster(filepath.Join(comp.folder, "upgrade"))
 	if err != nil {
 		return err
 	}
 	defer c.Close() //nolint:errcheck // Close only kills the servers that are still running.
 	for range upgradedServers {
-		if err := c.add("--lease-reads", "--events=1000000", "--log-level=debug").start(ctx, t.old.program); err != nil {
-			return t.baselineError(err)
+		if err := c.add("--lease-reads", "--events=1000000", "--log-level=debug").start(ctx, comp.old.program); err != nil {
+			return comp.baselineError(err)
 		}
 	}
-	u := &rollingUpgrade{cluster: c, random: rand.New(rand.NewPCG(*t.Seed, 0))}
+	u := &rollingUpgrade{cluster: c, random: rand.New(rand.NewPCG(*comp.Seed, 0))}
 	if u.Client, err = client.New(&client.Config{Servers: c.ClientAddresses()}); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (t *comparison) upgrade(ctx context.Context) error {
 	if err := u.bootstrap(ctx); err != nil {
 		return err
 	}
-	other, end, err := u.otherLibrary(t.old.caller)
+	other, end, err := u.otherLibrary(comp.old.caller)
 	if err != nil {
 		return err
 	}
@@ -63,27 +63,28 @@ func (t *comparison) upgrade(ctx context.Context) error {
 	defer u.changes.stop()
 	u.group = callers.Work(u.changes, upgradeCallers, u.random)
 	defer u.group.End()
-	err = t.rounds(ctx, u)
-	t.recordError(fmt.Sprintf("a cluster is upgraded and downgraded under load (%d times, %d operations)", t.Rounds, u.group.Progress()), err)
+	err = comp.rounds(ctx, u)
+	what := fmt.Sprintf("a cluster is upgraded and downgraded under load (%d times, %d operations)", comp.Rounds, u.group.Progress())
+	comp.recordError(what, err)
 	if err != nil {
 		return nil
 	}
-	replay := []string{t.new.program, "replay"}
+	replay := []string{comp.new.program, "replay"}
 	for _, m := range u.members {
 		replay = append(replay, m.Directory)
 	}
 	if err = c.Close(); err == nil {
 		_, err = output(ctx, c.Folder, nil, replay...)
 	}
-	t.recordError("today's program replays what both have recorded", err)
+	comp.recordError("today's program replays what both have recorded", err)
 	return nil
 }
 
 // rounds upgrades and downgrades the cluster, and checks the clients' history.
-func (t *comparison) rounds(ctx context.Context, u *rollingUpgrade) error {
-	for round := range t.Rounds {
-		for _, to := range []*release{t.new, t.old} {
-			t.logf("round %d of %d: rolling restart with %s program, under load", round+1, t.Rounds, to.name)
+func (comp *comparison) rounds(ctx context.Context, u *rollingUpgrade) error {
+	for round := range comp.Rounds {
+		for _, to := range []*release{comp.new, comp.old} {
+			comp.logf("round %d of %d: rolling restart with %s program, under load", round+1, comp.Rounds, to.name)
 			if err := u.rollingRestart(ctx, to); err != nil {
 				return err
 			}

@@ -57,23 +57,23 @@ type options struct {
 }
 
 func main() {
-	var c options
-	flag.StringVar(&c.out, "out", "dist", "the `directory` for what is built")
-	flag.BoolVar(&c.images, "images", false, "build the container images alone; with --chart, both")
-	flag.BoolVar(&c.chart, "chart", false, "package the Helm chart and the plain manifests alone")
-	flag.StringVar(&c.platform, "platform", "", "build for this `platform` alone, such as linux-amd64")
+	var o options
+	flag.StringVar(&o.out, "out", "dist", "the `directory` for what is built")
+	flag.BoolVar(&o.images, "images", false, "build the container images alone; with --chart, both")
+	flag.BoolVar(&o.chart, "chart", false, "package the Helm chart and the plain manifests alone")
+	flag.StringVar(&o.platform, "platform", "", "build for this `platform` alone, such as linux-amd64")
 	flag.Parse()
-	if err := c.check(flag.Args()); err != nil {
+	if err := o.check(flag.Args()); err != nil {
 		fmt.Fprintf(os.Stderr, "release: %v\n", err)
 		os.Exit(2)
 	}
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	err := c.build(interrupted, ".")
+	err := o.build(interrupted, ".")
 	switch {
 	case err == nil:
 	case interrupted.Err() != nil:
-		fmt.Fprintf(os.Stderr, "release: interrupted: nothing was written to %s\n", c.out)
+		fmt.Fprintf(os.Stderr, "release: interrupted: nothing was written to %s\n", o.out)
 		os.Exit(130)
 	default:
 		fmt.Fprintf(os.Stderr, "release: %v\n", err)
@@ -82,27 +82,27 @@ func main() {
 }
 
 // check returns an error if the command line is invalid or selects nothing to build.
-func (c *options) check(arguments []string) error {
+func (o *options) check(arguments []string) error {
 	if len(arguments) > 0 {
 		return fmt.Errorf("unknown argument %q: --help lists the flags", arguments[0])
 	}
-	if c.out == "" {
+	if o.out == "" {
 		return errors.New("--out is empty: name a directory")
 	}
-	if c.platform != "" && len(c.platforms()) == 0 {
-		if c.images && slices.ContainsFunc(platforms, func(p platform) bool { return p.String() == c.platform }) {
-			return fmt.Errorf("there are no images for %s: containers run Linux", c.platform)
+	if o.platform != "" && len(o.platforms()) == 0 {
+		if o.images && slices.ContainsFunc(platforms, func(p platform) bool { return p.String() == o.platform }) {
+			return fmt.Errorf("there are no images for %s: containers run Linux", o.platform)
 		}
-		return fmt.Errorf("unknown platform %q: choose one of %v", c.platform, platforms)
+		return fmt.Errorf("unknown platform %q: choose one of %v", o.platform, platforms)
 	}
 	return nil
 }
 
 // platforms returns the platforms that the options select. With --images, only Linux qualifies.
-func (c *options) platforms() []platform {
+func (o *options) platforms() []platform {
 	var chosen []platform
 	for _, p := range platforms {
-		if (c.platform == "" || c.platform == p.String()) && (!c.images || p.system == "linux") {
+		if (o.platform == "" || o.platform == p.String()) && (!o.images || p.system == "linux") {
 			chosen = append(chosen, p)
 		}
 	}
@@ -111,7 +111,7 @@ func (c *options) platforms() []platform {
 
 // build builds a clone's current commit. It publishes the files only when all
 // are complete.
-func (c *options) build(ctx context.Context, from string) error {
+func (o *options) build(ctx context.Context, from string) error {
 	source, err := os.MkdirTemp("", "driftless-release-")
 	if err != nil {
 		return err
@@ -121,19 +121,19 @@ func (c *options) build(ctx context.Context, from string) error {
 	if err != nil {
 		return err
 	}
-	to, err := newOutput(c.out)
+	to, err := newOutput(o.out)
 	if err != nil {
 		return err
 	}
 	defer to.discard()
-	all := !c.images && !c.chart
-	if all || c.chart {
+	all := !o.images && !o.chart
+	if all || o.chart {
 		if err := r.addChart(to); err != nil {
 			return err
 		}
 	}
-	if all || c.images {
-		for _, p := range c.platforms() {
+	if all || o.images {
+		for _, p := range o.platforms() {
 			if err := r.add(ctx, to, p, all); err != nil {
 				return fmt.Errorf("%v: %w", p, err)
 			}
