@@ -33,7 +33,9 @@ func TestARelease(t *testing.T) {
 		mustRun(t, ".", "git", "clone", "--quiet", "--shared", "../..", clone)
 		_, _ = outputOf(t.Context(), clone, "git", "tag", "v0.0.1", "HEAD~1") // of which Go would make another version; not in a shallow clone
 		second := mustBuild(t, clone, options{platform: here.String()})
-		if one, other := read(t, filepath.Join(first, checksumsFile)), read(t, filepath.Join(second, sums)); !bytes.Equal(one, other) {
+		one := read(t, filepath.Join(first, checksumsFile))
+		other := read(t, filepath.Join(second, checksumsFile))
+		if !bytes.Equal(one, other) {
 			t.Errorf("the sums are\n%s, and then\n%s", one, other)
 		}
 	})
