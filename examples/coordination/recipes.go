@@ -1,39 +1,111 @@
 // Package coordination has four recipes to copy: a distributed cron job, leader election, service discovery and an
 // atomic configuration update. docs/program/recipes.md explains them.
 //
-// Not for new code: programs that already use this package keep working in every later release.
+// Stable: programs that use this package keep working in every later release.
 package coordination
 
 import (
 	"context"
 	"log"
+	"net/url"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
 )
 
+// ttl is the time to live of the locks. If a lock's holder crashes, the next machine waits about this long.
 const ttl = 10 * time.Second
 
-// RunOnce runs a job once per period, such as today's date, however many machines call it. If the machine that runs
-// the job fails, a waiting machine runs the job again.
+// RunJobOnce runs the job with the given name once per period, however many machines call it. The period is a label
+// that all machines compute alike and never reuse, such as today's date. Jobs with different names are independent.
+//
+// RunJobOnce waits while another machine runs the job, and returns nil without calling job if the period is done. A
+// period is done once job has returned nil and the cluster has recorded that. If job returns an error, or if its
+// machine crashes or loses the lock before the period is recorded, the next caller runs the job again. The context of
+// job is cancelled when ctx is done or the lock is lost.
+//
+// The cluster remembers the last completed period permanently, and each earlier period for 30 days, so that a machine
+// that is late does not repeat a period. The keys are under "cron/jobs/NAME/".
+func RunJobOnce(ctx context.Context, c *client.Client, name, period string, job func(context.Context) error) error {
+	keys := cronKeys{prefix: "cron/jobs/" + url.PathEscape(name) + "/", retention: 30 * 24 * time.Hour}
+	return runOnce(ctx, c, keys, period, job)
+}
+
+// RunOnce is [RunJobOnce] for a cluster that has only one job. All callers share the keys "cron/lock" and "cron/done",
+// so a second job with the same period would be skipped. RunOnce remembers earlier periods for 12 hours, which lets a
+// label such as "12:00" or "monday" be used again on a later day.
+//
+// RunOnce can run beside the shell recipe in docs/program/recipes.md, and beside older copies of RunOnce, which use
+// only those two keys. However, such callers store and check only the last completed period. While they take part, a
+// machine that asks for an earlier period can therefore still repeat it.
 func RunOnce(ctx context.Context, c *client.Client, period string, job func(context.Context) error) error {
-	lock, err := c.Lock(ctx, "cron/lock", nil, ttl)
+	return runOnce(ctx, c, cronKeys{prefix: "cron/", retention: 12 * time.Hour}, period, job)
+}
+
+// cronKeys names the keys of one job.
+type cronKeys struct {
+	prefix    string
+	retention time.Duration // the TTL of each period's key
+}
+
+// lock returns the name of the lock that a machine holds while it runs the job.
+func (k cronKeys) lock() string { return k.prefix + "lock" }
+
+// last returns the key whose value is the last completed period.
+func (k cronKeys) last() string { return k.prefix + "done" }
+
+// done returns the key whose existence shows that a period was completed.
+func (k cronKeys) done(period string) string { return k.prefix + "done/" + url.PathEscape(period) }
+
+func runOnce(ctx context.Context, c *client.Client, keys cronKeys, period string, job func(context.Context) error) error {
+	lock, err := c.Lock(ctx, keys.lock(), nil, ttl)
 	if err != nil {
 		return err
 	}
-	defer unlock(lock) //nolint:errcheck // It expires otherwise.
-	if last, _, err := c.Get(ctx, "cron/done", client.Linearizable); err != nil || string(last.Value) == period {
+	defer unlock(lock) //nolint:errcheck // A lock that can't be released expires after its TTL.
+
+	_, done, err := c.Get(ctx, keys.done(period), client.Linearizable)
+	if err != nil || done {
 		return err
 	}
-	if err := job(lock.Context()); err != nil {
+	last, found, err := c.Get(ctx, keys.last(), client.Linearizable)
+	if err != nil {
 		return err
 	}
-	done, err := c.Transact(lock.Context(), []client.Condition{lock.Held()},
-		client.Change{Key: "cron/done", Value: []byte(period)})
-	if err == nil && !done.Applied {
+	previous := string(last.Value)
+	if !found || previous != period {
+		if err := runWhileHeld(ctx, lock, job); err != nil {
+			return err
+		}
+	}
+
+	changes := []client.Change{
+		{Key: keys.last(), Value: []byte(period)},
+		{Key: keys.done(period), TTL: keys.retention},
+	}
+	if found && previous != period {
+		// The previous period's own key may have expired, or may never have been written by a shell script.
+		changes = append(changes, client.Change{Key: keys.done(previous), TTL: keys.retention})
+	}
+	// A finished job is recorded even if ctx is done by now, because another machine would otherwise repeat the job.
+	outcome, err := c.Transact(lock.Context(), []client.Condition{lock.Held()}, changes...)
+	if err == nil && !outcome.Applied {
 		return client.ErrLockLost
 	}
 	return err
+}
+
+// runWhileHeld calls job with a context that is cancelled when ctx is done or the lock is lost. It does not start the
+// job if the lock is lost already, because another machine may then be running the job.
+func runWhileHeld(ctx context.Context, lock *client.Lock, job func(context.Context) error) error {
+	if lock.Context().Err() != nil {
+		return context.Cause(lock.Context())
+	}
+	running, stop := context.WithCancelCause(lock.Context())
+	defer stop(nil)
+	detach := context.AfterFunc(ctx, func() { stop(context.Cause(ctx)) })
+	defer detach()
+	return job(running)
 }
 
 // ServeAsPrimary takes part in a leader election. Once elected, it calls serve with the fencing token, and with a
@@ -45,12 +117,13 @@ func ServeAsPrimary(ctx context.Context, c *client.Client, address string, serve
 	}
 	serving, stop := context.WithCancel(lock.Context())
 	defer stop()
-	defer context.AfterFunc(ctx, stop)()
+	detach := context.AfterFunc(ctx, stop)
+	defer detach()
 	serve(serving, lock.Token())
 	return unlock(lock)
 }
 
-// unlock frees a lock even if the caller's context has ended.
+// unlock releases a lock. It uses a context of its own, because the caller's context may be done already.
 func unlock(lock *client.Lock) error {
 	leaving, cancel := context.WithTimeout(context.Background(), ttl)
 	defer cancel()
@@ -60,7 +133,8 @@ func unlock(lock *client.Lock) error {
 // Register announces an instance for service discovery, under "services/". It renews the key until ctx is done, and
 // the key then expires after its TTL. Clients watch the prefix with [client.Client.Mirror].
 func Register(ctx context.Context, c *client.Client, address string, ttl time.Duration) {
-	key, renewals := "services/"+address, time.NewTicker(ttl/3)
+	key := "services/" + address
+	renewals := time.NewTicker(ttl / 3)
 	defer renewals.Stop()
 	for {
 		if err := announce(ctx, c, key, address, ttl); err != nil && ctx.Err() == nil {
@@ -74,7 +148,8 @@ func Register(ctx context.Context, c *client.Client, address string, ttl time.Du
 	}
 }
 
-// announce renews a key, or creates the key if it is missing. Its timeout lets the caller report an outage.
+// announce renews a key, or creates the key if it is missing. The client retries until its context is done, so
+// announce sets a timeout, which lets Register log an outage.
 func announce(ctx context.Context, c *client.Client, key, address string, ttl time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, max(ttl, time.Minute))
 	defer cancel()
@@ -87,8 +162,8 @@ func announce(ctx context.Context, c *client.Client, key, address string, ttl ti
 
 // MoveDatabase updates the host and the port atomically. It reports false if another client has changed the host since
 // the caller read it at the given revision.
-func MoveDatabase(ctx context.Context, c *client.Client, read uint64, host, port string) (bool, error) {
-	done, err := c.Transact(ctx, []client.Condition{{Key: "db/host", Revision: read}},
+func MoveDatabase(ctx context.Context, c *client.Client, revision uint64, host, port string) (bool, error) {
+	outcome, err := c.Transact(ctx, []client.Condition{{Key: "db/host", Revision: revision}},
 		client.Change{Key: "db/host", Value: []byte(host)}, client.Change{Key: "db/port", Value: []byte(port)})
-	return done.Applied, err
+	return outcome.Applied, err
 }

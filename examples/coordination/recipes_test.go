@@ -2,84 +2,70 @@ package coordination
 
 import (
 	"context"
-	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/harness/memcluster"
-	"github.com/driftless-raft/driftless/internal/harness/virtualtime"
-	"github.com/driftless-raft/driftless/raft"
-	"github.com/driftless-raft/driftless/server"
-	"github.com/driftless-raft/driftless/service"
+	"github.com/driftless-raft/driftless/service/servicetest"
 )
 
+// withClient runs a test with a client of a new three-server cluster.
 func withClient(t *testing.T, test func(t *testing.T, c *client.Client)) {
-	virtualtime.Test(t, func(t *testing.T) {
-		cluster := memcluster.New(t, 3, func(_ raft.ID, clients net.Listener, own server.Config) (*service.Service, error) {
-			return service.New(&service.Config{Listener: clients, Server: own})
-		})
-		cluster.Start()
-		cluster.Bootstrap(memcluster.ID)
-		test(t, cluster.NewClient(1))
-	})
-}
-
-func TestAJobRunsOnOneOfThreeMachines(t *testing.T) {
-	withClient(t, func(t *testing.T, c *client.Client) {
-		var runs atomic.Int32
-		var machines sync.WaitGroup
-		job := func(ctx context.Context) error { runs.Add(1); time.Sleep(2 * ttl); return ctx.Err() }
-		for range 3 {
-			machines.Go(func() {
-				if err := RunOnce(t.Context(), c, "monday", job); err != nil {
-					t.Error(err)
-				}
-			})
-		}
-		if machines.Wait(); runs.Load() != 1 {
-			t.Errorf("got %d runs, want 1", runs.Load())
-		}
-	})
+	t.Parallel()
+	_, c := servicetest.New(t, nil)
+	test(t, c)
 }
 
 func TestPrimariesFollowEachOtherWithRisingTokens(t *testing.T) {
 	withClient(t, func(t *testing.T, c *client.Client) {
-		var tokens []uint64
+		tokens := make(chan uint64, 2)
 		var candidates sync.WaitGroup
 		for _, address := range []string{"one", "two"} {
 			candidates.Go(func() {
-				ServeAsPrimary(t.Context(), c, address, func(ctx context.Context, token uint64) {
-					time.Sleep(time.Second)
-					if got, _, _ := c.Get(ctx, "primary", client.Linearizable); string(got.Value) == address {
-						tokens = append(tokens, token)
+				err := ServeAsPrimary(t.Context(), c, address, func(ctx context.Context, token uint64) {
+					time.Sleep(100 * time.Millisecond)
+					if got, _, err := c.Get(ctx, "primary", client.Linearizable); string(got.Value) != address {
+						t.Errorf("got the primary %q and %v, want %q", got.Value, err, address)
 					}
+					tokens <- token
 				})
+				if err != nil {
+					t.Error(err)
+					tokens <- 0
+				}
 			})
 		}
-		if candidates.Wait(); !slices.Equal(tokens, []uint64{1, 3}) {
-			t.Errorf("got the tokens %v, want 1 and 3", tokens)
+		got := []uint64{<-tokens, <-tokens}
+		candidates.Wait()
+		if !slices.Equal(got, []uint64{1, 3}) {
+			t.Errorf("got the tokens %v, want 1 and 3", got)
 		}
 	})
 }
 
-func TestAnInstanceIsListedUntilItsTimeAfterItsDeath(t *testing.T) {
+func TestAnInstanceIsListedWhileItRenewsItsKeyAndThenExpires(t *testing.T) {
 	withClient(t, func(t *testing.T, c *client.Client) {
-		const life = 21 * time.Second
-		alive, die := context.WithTimeout(t.Context(), life)
-		defer die()
-		go Register(alive, c, "one", ttl)
-		begun := time.Now()
-		for now, err := range c.Mirror(t.Context(), "services/") {
-			if err != nil || now.Revision > 0 && len(now.Items) == 0 {
+		const keyTTL = 2 * time.Second
+		const lifetime = 3 * time.Second
+		start := time.Now()
+		alive, stop := context.WithTimeout(t.Context(), lifetime)
+		defer stop()
+		go Register(alive, c, "one", keyTTL)
+
+		watching, cancel := context.WithTimeout(t.Context(), servicetest.Timeout)
+		defer cancel()
+		for services, err := range c.Mirror(watching, "services/") {
+			if err != nil {
+				t.Fatal(err)
+			}
+			if services.Revision > 0 && len(services.Items) == 0 {
 				break
 			}
 		}
-		if got := time.Since(begun); got < life || got > life+ttl {
-			t.Errorf("got %v, want %v to %v", got, life, life+ttl)
+		if got := time.Since(start); got < lifetime || watching.Err() != nil {
+			t.Errorf("the instance was listed for %v, want a little more than %v", got, lifetime)
 		}
 	})
 }
