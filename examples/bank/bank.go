@@ -7,7 +7,7 @@
 //	transfer alice bob 30   done, or: no such account, not enough money, too much money, not a command
 //	balance alice           100, or: no such account, not a question
 //
-// Not for new code: programs that already use this package keep working in every later release.
+// Stable: programs that use this package keep working in every later release.
 package bank
 
 import (
@@ -34,8 +34,7 @@ const (
 // Bank is a replicated bank. It implements [statemachine.Machine].
 type Bank struct{ balances map[string]uint64 }
 
-// New returns a bank with the same amount in each account. Names must not
-// contain spaces.
+// New returns a bank with the same amount in each account. Names must not contain spaces.
 func New(amount uint64, names ...string) *Bank {
 	b := &Bank{balances: map[string]uint64{}}
 	for _, name := range names {
@@ -53,7 +52,7 @@ func (b *Bank) Total() uint64 {
 	return total
 }
 
-// Transfer is the command that moves an amount from one account to another.
+// Transfer returns the command that moves an amount from one account to another.
 func Transfer(from, to string, amount uint64) []byte {
 	return fmt.Appendf(nil, "transfer %s %s %d", from, to, amount)
 }
@@ -75,11 +74,12 @@ func (b *Bank) Apply(_ raft.Index, command []byte) []byte {
 }
 
 func (b *Bank) transfer(from, to string, amount uint64) string {
-	has, known := b.balances[from]
-	if _, also := b.balances[to]; !known || !also {
+	available, senderExists := b.balances[from]
+	_, receiverExists := b.balances[to]
+	if !senderExists || !receiverExists {
 		return NoSuchAccount
 	}
-	if has < amount {
+	if available < amount {
 		return NotEnough
 	}
 	if from != to && b.balances[to] > math.MaxUint64-amount {
@@ -91,9 +91,9 @@ func (b *Bank) transfer(from, to string, amount uint64) string {
 }
 
 // Query implements [statemachine.Machine].
-func (b *Bank) Query(question []byte) []byte {
-	name, asked := strings.CutPrefix(string(question), "balance ")
-	if !asked {
+func (b *Bank) Query(query []byte) []byte {
+	name, valid := strings.CutPrefix(string(query), "balance ")
+	if !valid {
 		return []byte(NotAQuestion)
 	}
 	balance, known := b.balances[name]
@@ -103,10 +103,10 @@ func (b *Bank) Query(question []byte) []byte {
 	return strconv.AppendUint(nil, balance, 10)
 }
 
+// format gives each snapshot a header and a checksum, so that Load rejects damaged or foreign data.
 var format = statemachine.Format{Name: [4]byte{'b', 'a', 'n', 'k'}, Version: 1}
 
-// body encodes one line per account, sorted by name so that snapshots are
-// deterministic.
+// body encodes one line per account, sorted by name so that snapshots are deterministic.
 func (b *Bank) body() []byte {
 	var body []byte
 	for _, name := range slices.Sorted(maps.Keys(b.balances)) {

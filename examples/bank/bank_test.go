@@ -13,9 +13,10 @@ import (
 
 var names = []string{"alice", "bob", "carol"}
 
-const amount = 100 // of every account in the beginning
+// amount is the initial balance of every account.
+const amount = 100
 
-// subject is a bank, how clients use it, and what it promises.
+// subject tells the simulator how to create a bank, what the clients send, and which properties to check.
 func subject() simtest.Subject {
 	return simtest.Subject{
 		New:     func() statemachine.Machine { return New(amount, names...) },
@@ -25,18 +26,19 @@ func subject() simtest.Subject {
 	}
 }
 
-func TestTheBankKeepsItsPromises(t *testing.T) { simtest.Run(t, subject()) }
+func TestTheBankIsLinearizableAndKeepsItsMoney(t *testing.T) { simtest.Run(t, subject()) }
 
-// next moves some money, or asks for a balance.
+// next chooses a client's next operation: usually a transfer, and sometimes a query for a balance.
 func next(c *simtest.Client) simtest.Operation {
-	from, to := names[c.Draw(len(names))], names[c.Draw(len(names))]
+	from := names[c.Draw(len(names))]
+	to := names[c.Draw(len(names))]
 	if c.Draw(4) == 0 {
 		return simtest.Operation{Question: Balance(from)}
 	}
 	return simtest.Operation{Command: Transfer(from, to, uint64(1+c.Draw(amount)))}
 }
 
-// check counts the money.
+// check verifies the invariant that transfers never change the total amount of money.
 func check(m statemachine.Machine) error {
 	if total := m.(interface{ Total() uint64 }).Total(); total != amount*uint64(len(names)) {
 		return fmt.Errorf("the accounts hold %d together, and held %d in the beginning", total, amount*len(names))
@@ -44,10 +46,11 @@ func check(m statemachine.Machine) error {
 	return nil
 }
 
-// balances is what the model knows of a bank.
+// balances is the model's state: the balance of each account, in the order of names.
 type balances [3]uint64
 
-// model is a bank in a few lines: what clients see must be explained by it.
+// model is the sequential specification of a bank. The responses that the clients receive must be linearizable with
+// respect to this model.
 var model = linearizability.Specification[balances, string, string]{
 	Initial: balances{amount, amount, amount},
 	Step: func(before balances, input, output string) (balances, bool) {
@@ -60,11 +63,12 @@ var model = linearizability.Specification[balances, string, string]{
 	},
 }
 
+// parse returns an operation's input and output for the model. All operations act on the same object, the whole bank.
 func parse(o *simtest.Operation) (object, input, output string, ok bool) {
 	return "", string(o.Command) + string(o.Question), string(o.Response), true
 }
 
-// perform is what a command or a question does, and its answer.
+// perform returns the balances after a command or a query, and the expected response.
 func (b balances) perform(input string) (balances, string) {
 	words := strings.Fields(input)
 	account := func(name string) *uint64 {
@@ -79,7 +83,8 @@ func (b balances) perform(input string) (balances, string) {
 		return b, strconv.FormatUint(*account(words[1]), 10)
 	}
 	moved, _ := strconv.ParseUint(words[3], 10, 64)
-	from, to := account(words[1]), account(words[2])
+	from := account(words[1])
+	to := account(words[2])
 	if *from < moved {
 		return b, NotEnough
 	}
@@ -90,7 +95,8 @@ func (b balances) perform(input string) (balances, string) {
 
 func TestASnapshotKeepsANameThatIsNotUTF8(t *testing.T) {
 	const name = "ren\xe9"
-	saved, loaded := New(amount, name), New(0)
+	saved := New(amount, name)
+	loaded := New(0)
 	snapshot := make([]byte, saved.SnapshotBytes())
 	saved.Save(snapshot)
 	damage := loaded.Load(snapshot)

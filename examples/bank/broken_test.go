@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// broken banks are those of docs/embed/testing-your-machine.md, each with the rule that it
-// breaks, or how the rules that it does begin, and a part of what the test says about it.
+// broken lists banks with deliberate bugs, some of which docs/embed/testing-your-machine.md shows. For each bank, the name
+// of the violated invariant must start with rule, and the failure message must contain says.
 var broken = []struct {
 	name, rule, says string
 	machine          func(*Bank) statemachine.Machine
@@ -25,13 +25,13 @@ var broken = []struct {
 		return &forgetful{b}
 	}},
 	{"tells the time on its receipts", "machine-determinism", "does Apply use a clock", func(b *Bank) statemachine.Machine {
-		return &punctual{b}
+		return &timestamping{b}
 	}},
 	{"makes money of a transfer to oneself", "check", "and held 300 in the beginning", func(b *Bank) statemachine.Machine {
-		return &generous{b}
+		return &inflating{b}
 	}},
 	{"says that it is done when it is not", "history", "no order of the operations explains", func(b *Bank) statemachine.Machine {
-		return &polite{b}
+		return &lying{b}
 	}},
 }
 
@@ -41,10 +41,11 @@ func TestEveryBrokenBankIsFound(t *testing.T) {
 			s := subject()
 			s.New = func() statemachine.Machine { return b.machine(New(amount, names...)) }
 			if b.rule != "check" {
-				s.Check = nil // which may be sooner to find it
+				s.Check = nil // Check might find the bug first, and hide the invariant that this case is about.
 			}
 			var f *simtest.RuleError
-			if err := simtest.Check(s, 1, 200); !errors.As(err, &f) || !strings.HasPrefix(f.Rule, b.rule) || !strings.Contains(f.What, b.says) {
+			err := simtest.Check(s, 1, 200)
+			if !errors.As(err, &f) || !strings.HasPrefix(f.Rule, b.rule) || !strings.Contains(f.What, b.says) {
 				t.Fatalf("found: %v", err)
 			}
 			t.Log(f)
@@ -52,6 +53,7 @@ func TestEveryBrokenBankIsFound(t *testing.T) {
 	}
 }
 
+// An unsorted bank saves its accounts in map order, so equal states give different snapshots.
 type unsorted struct{ *Bank }
 
 func (b *unsorted) Save(into []byte) int {
@@ -63,37 +65,40 @@ func (b *unsorted) Save(into []byte) int {
 	return format.Seal(into, len(body))
 }
 
+// A forgetful bank leaves an account out of its snapshots.
 type forgetful struct{ *Bank }
 
-// saved is what is left of the bank.
+// saved returns a copy of the bank without its first account.
 func (b *forgetful) saved() *Bank {
-	less := New(0)
+	partial := New(0)
 	for _, name := range names[1:] {
-		less.balances[name] = b.balances[name]
+		partial.balances[name] = b.balances[name]
 	}
-	return less
+	return partial
 }
 
 func (b *forgetful) SnapshotBytes() int   { return b.saved().SnapshotBytes() }
 func (b *forgetful) Save(into []byte) int { return b.saved().Save(into) }
 
-type punctual struct{ *Bank }
+// A timestamping bank reads the clock in Apply, so its replicas give different responses.
+type timestamping struct{ *Bank }
 
-func (b *punctual) Apply(index raft.Index, command []byte) []byte {
+func (b *timestamping) Apply(index raft.Index, command []byte) []byte {
 	return fmt.Appendf(b.Bank.Apply(index, command), " at %s", time.Now().Format(time.TimeOnly+".000000000"))
 }
 
-type generous struct{ *Bank }
+// An inflating bank reads both balances before it writes either, so a transfer to the same account creates money.
+type inflating struct{ *Bank }
 
-func (b *generous) Apply(_ raft.Index, command []byte) []byte {
+func (b *inflating) Apply(_ raft.Index, command []byte) []byte {
 	var from, to string
 	var moved uint64
 	if n, _ := fmt.Sscanf(string(command), "transfer %s %s %d", &from, &to, &moved); n != 3 {
 		return []byte(NotACommand)
 	}
-	sender, known := b.balances[from]
-	receiver, also := b.balances[to]
-	if !known || !also {
+	sender, senderExists := b.balances[from]
+	receiver, receiverExists := b.balances[to]
+	if !senderExists || !receiverExists {
 		return []byte(NoSuchAccount)
 	}
 	if sender < moved {
@@ -104,9 +109,10 @@ func (b *generous) Apply(_ raft.Index, command []byte) []byte {
 	return []byte(Done)
 }
 
-type polite struct{ *Bank }
+// A lying bank responds with Done to a transfer that it has rejected for lack of money.
+type lying struct{ *Bank }
 
-func (b *polite) Apply(index raft.Index, command []byte) []byte {
+func (b *lying) Apply(index raft.Index, command []byte) []byte {
 	if response := b.Bank.Apply(index, command); string(response) != NotEnough {
 		return response
 	}

@@ -15,14 +15,14 @@ import (
 	"unsafe"
 
 	"github.com/driftless-raft/driftless/embedded/application"
-	_ "github.com/driftless-raft/driftless/embedded/tinygo/target" // not with a target of TinyGo's own
+	_ "github.com/driftless-raft/driftless/embedded/tinygo/target" // Omit this import if you use one of TinyGo's own targets.
 	"github.com/driftless-raft/driftless/raft"
 )
 
 const (
 	processorHz    = 12_500_000
 	ticksPerSecond = 1000
-	millisecond    = 1_000_000
+	millisecond    = 1_000_000 // A raft.Instant counts nanoseconds.
 )
 
 func main() {
@@ -30,31 +30,36 @@ func main() {
 		return
 	}
 	application.RunBank(&application.Board{
-		Processor: processor{}, Serial: serial{}, Network: network{}, Relays: relays{}, Log: application.RAMLog(),
+		Processor: processor{},
+		Serial:    serial{},
+		Network:   network{},
+		Relays:    relays{},
+		Log:       application.RAMLog(),
 	})
 }
 
-// State shared with the tick handler. Other code masks interrupts to access
-// it.
+// These variables are shared with the tick handler, so other code masks interrupts for any access that is not atomic.
 var (
 	now       raft.Instant
-	driven    uint16
-	releaseAt raft.Instant
+	driven    uint16       // the bit mask of the relays that are on
+	releaseAt raft.Instant // when the tick handler switches the relays off
 )
 
+// tick is the handler of the SysTick interrupt, which fires once per millisecond.
+//
 //export SysTick_Handler
 func tick() {
 	now += millisecond
 	if now >= releaseAt {
-		driven = 0 // set the pins low here
+		driven = 0 // On your board, set the relays' pins low here.
 	}
 	if now%(10*millisecond) == 0 {
-		application.WakeShell() // better: by an interrupt of the serial line
+		application.WakeShell() // On your board, call this from the UART's receive interrupt instead of polling.
 	}
 }
 
-// A processor sleeps until the next tick. One that is to run on a battery has a timer wake
-// it at the instant instead.
+// processor implements [application.Processor]. Its Wait ignores the deadline, and sleeps only until the next tick. On
+// a battery-powered board, set a timer for the deadline instead.
 type processor struct{}
 
 func (processor) Now() raft.Instant {
@@ -67,10 +72,11 @@ func (processor) Now() raft.Instant {
 func (processor) Mask()             { arm.AsmFull("cpsid i", nil) }
 func (processor) Unmask()           { arm.AsmFull("cpsie i", nil) }
 func (processor) Wait(raft.Instant) { arm.Asm("wfi") }
-func (processor) Refresh()          {} // the watchdog, if it was started
+func (processor) Refresh()          {} // If your board has a watchdog, refresh it here.
 
-// A serial line: with package machine, Buffered, ReadByte and Write of machine.Serial.
-// Its buffer drops bytes silently: when it is full, clear it and return a zero.
+// serial implements [application.Serial] with the registers of the UART. With TinyGo's package machine, use the methods
+// Buffered, ReadByte and Write of machine.Serial instead. The buffer of machine.Serial drops input silently, so when
+// that buffer is full, clear it and return a zero byte to report the loss.
 type serial struct{}
 
 var (
@@ -79,13 +85,14 @@ var (
 )
 
 func (serial) Read() (byte, bool) {
-	const receiveEmpty, overrun = 1 << 4, 1 << 11
+	const receiveEmpty = 1 << 4
+	const overrun = 1 << 11
 	if uartFlags.Get()&receiveEmpty != 0 {
 		return 0, false
 	}
 	data := uartData.Get()
 	if data&overrun != 0 {
-		return 0, true // tells the shell that bytes were lost
+		return 0, true // A zero byte tells the shell that input was lost.
 	}
 	return byte(data), true
 }
@@ -99,19 +106,21 @@ func (serial) Write(text []byte) {
 	}
 }
 
-// A network without peers.
+// network implements [application.Network] for a cluster that has no other members.
 type network struct{}
 
 func (network) Start(uint32)        {}
 func (network) Receive() []byte     { return nil }
 func (network) Send(uint32, []byte) {}
 
-// relays are released by the tick handler.
+// relays implements [application.Relays]. The tick handler switches the relays off, so that they are released on time
+// even if the main loop hangs.
 type relays struct{}
 
 func (relays) Drive(on uint16, until raft.Instant) {
 	state := arm.DisableInterrupts()
-	driven, releaseAt = on, until // set the pins high here
+	driven = on // On your board, set the relays' pins here.
+	releaseAt = until
 	arm.EnableInterrupts(state)
 }
 

@@ -10,7 +10,7 @@ import (
 // A counter is the replicated state machine: any command adds one.
 type counter struct {
 	value  uint64
-	answer [8]byte
+	result [8]byte // Query reuses this buffer, because a result must stay valid only until the next call.
 }
 
 // Apply implements [statemachine.Machine].
@@ -19,12 +19,13 @@ func (c *counter) Apply(raft.Index, []byte) []byte {
 	return c.Query(nil)
 }
 
-// Query implements [statemachine.Machine]: the answer is the value.
+// Query implements [statemachine.Machine]. The result of every query is the counter's value.
 func (c *counter) Query([]byte) []byte {
-	binary.LittleEndian.PutUint64(c.answer[:], c.value)
-	return c.answer[:]
+	binary.LittleEndian.PutUint64(c.result[:], c.value)
+	return c.result[:]
 }
 
+// format gives each snapshot a header and a checksum, so that Load rejects damaged or foreign data.
 var format = statemachine.Format{Name: [4]byte{'c', 'o', 'u', 'n'}, Version: 1}
 
 // SnapshotBytes implements [statemachine.Machine].

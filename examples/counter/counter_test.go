@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// The machine that main.go runs on real disks and sockets, under every simulated fault.
+// This test runs the same state machine as main.go, but in simulated clusters with injected faults.
 func TestEveryCountIsOneMoreWhateverFails(t *testing.T) {
 	model := linearizability.Specification[uint64, string, string]{
 		Step: func(before uint64, input, output string) (uint64, bool) {
@@ -35,6 +35,15 @@ func TestEveryCountIsOneMoreWhateverFails(t *testing.T) {
 			return "", string(o.Command) + string(o.Question), string(o.Response), true
 		}),
 	})
+}
+
+func TestFoundIsAnAliasOfBootstrap(t *testing.T) {
+	want := options{id: 2, clusterID: 4711, directory: "counter-2"}
+	for _, name := range []string{"-bootstrap", "-found"} {
+		if got := parseFlags([]string{"-id", "2", name, "4711"}); got != want {
+			t.Errorf("%s: got %+v, want %+v", name, got, want)
+		}
+	}
 }
 
 func TestAPutIsRefusedSinceItDoesNotCount(t *testing.T) {

@@ -14,6 +14,9 @@
 //	for id in 2 3; do go run . -id $id & done
 //
 // If all three servers lose their data, start them in an empty directory and pass the newest backup with -restore.
+//
+// This example is a module of its own. After you copy it, point the replace directive in go.mod at your clone of
+// Driftless.
 package main
 
 import (
@@ -23,12 +26,10 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
-	"math"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -42,25 +43,28 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
+// options holds the configuration of one server.
 type options struct {
-	service          service.Config
-	metrics, backups string
-	backupEvery      time.Duration
+	service        service.Config
+	metricsAddress string
+	backups        string // the directory or S3 URL that receives the backups
+	backupEvery    time.Duration
 }
 
 func main() {
 	var o options
-	id := flag.Int("id", 1, "this server's place among the members, from 1")
+	id := flag.Int("id", 1, "this server's position in -members, starting at 1")
 	members := flag.String("members", "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403", "the client addresses of all servers")
-	flag.StringVar(&o.backups, "backups", "backups", "a shared folder, or s3://BUCKET/PREFIX")
-	flag.DurationVar(&o.backupEvery, "backup-every", time.Hour, "the interval of backups")
-	flag.StringVar(&o.service.Restore, "restore", "", "a backup with which a new cluster begins")
+	flag.StringVar(&o.backups, "backups", "backups", "where to store backups: a shared directory, or s3://BUCKET/PREFIX")
+	flag.DurationVar(&o.backupEvery, "backup-every", time.Hour, "the interval between backups")
+	flag.StringVar(&o.service.Restore, "restore", "", "a backup from which to restore a new cluster")
 	flag.Parse()
 	o.service.Members = strings.Split(*members, ",")
 	if *id < 1 || *id > len(o.service.Members) {
 		log.Fatalf("-id must be from 1 to %d", len(o.service.Members))
 	}
-	o.service.Address, o.metrics = o.service.Members[*id-1], fmt.Sprint("127.0.0.1:", 7500+*id)
+	o.service.Address = o.service.Members[*id-1]
+	o.metricsAddress = fmt.Sprint("127.0.0.1:", 7500+*id)
 	o.service.Server = server.Config{Directory: fmt.Sprint("database-", *id), Logger: slog.Default()}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, &o)
@@ -72,7 +76,8 @@ func main() {
 
 // run serves until the context ends or the server fails.
 func run(ctx context.Context, o *options) (err error) {
-	machine, err := store.Open(filepath.Join(o.service.Server.Directory, "database")) // It belongs to this member.
+	// The database is inside the data directory, because the two must always be kept or discarded together.
+	machine, err := store.Open(filepath.Join(o.service.Server.Directory, "database"))
 	if err != nil {
 		return err
 	}
@@ -83,6 +88,7 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	defer func() {
+		// ctx is usually done by now, but a leader still needs time to transfer its leadership.
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
 		err = errors.Join(err, s.Close(closing))
@@ -92,18 +98,24 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	metrics, err := admin.New(&admin.Config{
-		Server: s.Server(), StatusAt: s.StatusAt, RecorderAt: s.RecorderAt,
-		Address: o.metrics, Collectors: []prometheus.Collector{schedule},
+		Server:     s.Server(),
+		StatusAt:   s.StatusAt,
+		RecorderAt: s.RecorderAt,
+		Address:    o.metricsAddress,
+		Collectors: []prometheus.Collector{schedule},
 	})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, metrics.Close(context.WithoutCancel(ctx))) }()
-	ctx, stop := context.WithCancel(ctx)
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
+
+	// Take backups until ctx is done or the server stops by itself, as it does after a disk failure.
+	running, stop := context.WithCancel(ctx)
 	defer stop()
-	tasks.Go(func() { schedule.Run(ctx) })
-	_, _ = s.Server().Applied(ctx, math.MaxUint64) // It returns when either has ended, and Close tells why.
+	go func() {
+		_ = s.Wait() // The deferred call of Close returns the same error.
+		stop()
+	}()
+	schedule.Run(running)
 	return nil
 }

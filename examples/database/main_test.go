@@ -31,7 +31,7 @@ func TestABackupFromAfterTheLossOfAServerIsRestored(t *testing.T) {
 	}
 }
 
-func TestAnExistingFileOutlivesTheServerThatBeganWithIt(t *testing.T) {
+func TestAnExistingDatabaseIsReplicatedToTheOtherServers(t *testing.T) {
 	c, stops := startThree(t, t.TempDir(), "", func(first *options) {
 		existing, err := store.Open(filepath.Join(first.service.Server.Directory, "database"))
 		if err != nil {
@@ -53,7 +53,8 @@ func TestAnExistingFileOutlivesTheServerThatBeganWithIt(t *testing.T) {
 }
 
 func countVoters(t *testing.T, c *client.Client) (voters int) {
-	_ = c.Cluster(t.Context(), func(cluster api.ClusterClient) error { // After an error the caller asks again.
+	// An error counts as no voters, so that the caller polls again.
+	_ = c.Cluster(t.Context(), func(cluster api.ClusterClient) error {
 		status, err := cluster.Status(t.Context(), &api.StatusRequest{})
 		for _, member := range status.GetMembers() {
 			if member.GetPart() == api.Member_VOTER && status.GetSettled() {
@@ -65,7 +66,8 @@ func countVoters(t *testing.T, c *client.Client) (voters int) {
 	return voters
 }
 
-// startThree runs three servers. Each function that it returns stops one. Unless it is nil, prepare changes the first.
+// startThree starts three servers, and returns a client and a stop function for each server. If prepare is not nil, it
+// may change the options of the first server before that server starts.
 func startThree(t *testing.T, backups, restore string, prepare func(*options)) (c *client.Client, stops []func()) {
 	var all [3]options
 	var members []string
@@ -79,7 +81,9 @@ func startThree(t *testing.T, backups, restore string, prepare func(*options)) (
 	}
 	for i := range all {
 		o := &all[i]
-		o.backups, o.backupEvery, o.service.Members = backups, time.Second, members
+		o.backups = backups
+		o.backupEvery = time.Second
+		o.service.Members = members
 		o.service.Server = server.Config{Directory: filepath.Join(t.TempDir(), "data"), Address: "127.0.0.1:0"}
 		if i == 0 && prepare != nil {
 			prepare(o)
@@ -91,7 +95,10 @@ func startThree(t *testing.T, backups, restore string, prepare func(*options)) (
 				t.Error(err)
 			}
 		})
-		stops = append(stops, func() { cancel(); running.Wait() })
+		stops = append(stops, func() {
+			cancel()
+			running.Wait()
+		})
 		t.Cleanup(stops[i])
 	}
 	c, err := client.New(&client.Config{Servers: members})
@@ -102,7 +109,8 @@ func startThree(t *testing.T, backups, restore string, prepare func(*options)) (
 	return c, stops
 }
 
-// awaitBackup returns a backup that was begun after the call.
+// awaitBackup returns a backup that was started after the call. It waits for two new files, because the first may have
+// been in progress already.
 func awaitBackup(folder string) string {
 	before, _ := filepath.Glob(filepath.Join(folder, "*.backup"))
 	for ; ; time.Sleep(50 * time.Millisecond) {

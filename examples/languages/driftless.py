@@ -56,8 +56,11 @@ class Client:
         if not servers:
             raise ValueError("specify at least one server address, such as 127.0.0.1:7401")
         self.timeout = timeout
-        self.servers, self.ca, self.certificate = itertools.cycle(servers), ca, certificate
-        self.session, self.sequence = 0, secrets.randbits(50)
+        self.servers = itertools.cycle(servers)
+        self.ca = ca
+        self.certificate = certificate
+        self.session = 0
+        self.sequence = secrets.randbits(50)
         self.cluster: dict[str, str] = {}
         self.connection = self._connect()
 

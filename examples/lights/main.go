@@ -4,45 +4,80 @@
 //
 //	embedded/tinygo/build -o lights.uf2 -board pico \
 //		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/lights
+//
+// The same page shows how to build a copy in your own module. pico.go connects the program to the hardware, and
+// host.go replaces the hardware in tests.
 package main
 
 import (
 	"github.com/driftless-raft/driftless/embedded/application"
-	"github.com/driftless-raft/driftless/examples/internal/board"
 	"github.com/driftless-raft/driftless/raft"
 )
 
-var (
-	presses [1]byte // the replicated state: the lights are on after an odd number
-	machine = application.BytesMachine{State: presses[:], Update: update}
-	program = application.Program{Machine: &machine, Task: task}
-
-	command       [1]byte // the number of this board's last press
-	down, waiting bool
-	submitAt      raft.Instant
+const (
+	millisecond   = 1_000_000 // A raft.Instant counts nanoseconds.
+	pollInterval  = 20 * millisecond
+	retryInterval = 500 * millisecond
 )
 
-func main() { board.Run(&program) }
+// The board has no heap, so the program and everything that it points to are package variables.
+var (
+	// presses is the replicated state: the number of presses, modulo 256. The lights are on while the number is odd.
+	presses [1]byte
+	machine = application.BytesMachine{State: presses[:], Update: countPress}
+	program = application.Program{Machine: &machine, Task: task}
 
-// update counts a press once, however often its command arrives.
-func update(command []byte) {
-	if len(command) == 1 && command[0] == presses[0]+1 {
+	localSwitch lightSwitch
+)
+
+func main() { run(&program) }
+
+// countPress applies a command, which holds the number of a press. Only the next number counts, so a command that
+// arrives twice does not toggle the lights twice.
+func countPress(command []byte) {
+	if len(command) == 1 && command[0] == nextPress() {
 		presses[0]++
 	}
 }
 
+// nextPress returns the number of the press that the state machine accepts next.
+func nextPress() byte { return presses[0] + 1 }
+
+// task runs on every board. It shows the replicated state on the LED, and reports this board's presses.
 func task(now raft.Instant) raft.Instant {
-	const millisecond = 1_000_000
-	board.SetLED(presses[0]%2 == 1)
-	wasDown := down
-	down = board.Button()
-	if down && !wasDown {
-		command[0], waiting, submitAt = presses[0]+1, true, now
+	setLED(presses[0]%2 == 1)
+	localSwitch.readButton(now)
+	localSwitch.submitPress(now)
+	return now + pollInterval
+}
+
+// A lightSwitch is the state of this board's button. It is not replicated.
+type lightSwitch struct {
+	wasDown  bool         // whether the button was down at the previous reading
+	pending  bool         // whether the last press has yet to be counted
+	command  [1]byte      // the number of the last press
+	submitAt raft.Instant // when to submit the command next
+}
+
+// readButton prepares a command when the button goes down.
+func (s *lightSwitch) readButton(now raft.Instant) {
+	down := buttonIsDown()
+	if down && !s.wasDown {
+		s.command[0] = nextPress()
+		s.pending = true
+		s.submitAt = now
 	}
-	waiting = waiting && command[0] == presses[0]+1
-	if waiting && now >= submitAt {
-		application.Submit(command[:])
-		submitAt = now + 500*millisecond // it may be lost
+	s.wasDown = down
+}
+
+// submitPress submits the pending command repeatedly until its number has been counted, because Submit may lose a
+// command.
+func (s *lightSwitch) submitPress(now raft.Instant) {
+	if s.command[0] != nextPress() {
+		s.pending = false
 	}
-	return now + 20*millisecond
+	if s.pending && now >= s.submitAt {
+		application.Submit(s.command[:])
+		s.submitAt = now + retryInterval
+	}
 }

@@ -3,22 +3,30 @@ package main
 import (
 	"testing"
 	"time"
-
-	"github.com/driftless-raft/driftless/examples/internal/board"
 )
 
 func TestEachPressSwitchesTheLightsOnce(t *testing.T) {
 	presses[0] = 0
 	main()
-	for i, step := range []struct {
-		pressed bool
-		peer    string // the command of another board
-		on      bool
-	}{{true, "", true}, {true, "", true}, {false, "02", false}, {false, "02", false}, {false, "01", false}, {true, "", true}, {false, "", true}} {
-		board.Pressed = step.pressed
-		board.Type("propose " + step.peer)
-		if board.Pass(time.Second); board.LED != step.on {
-			t.Fatalf("after step %d the LED is %v", i, board.LED)
+	for _, step := range []struct {
+		name        string
+		buttonDown  bool
+		peerCommand string // a command from another board, in hexadecimal
+		wantLED     bool
+	}{
+		{"a press", true, "", true},
+		{"the button stays down", true, "", true},
+		{"a press on another board", false, "02", false},
+		{"a duplicate of that command", false, "02", false},
+		{"a delayed duplicate of the first command", false, "01", false},
+		{"another press", true, "", true},
+		{"the button is released", false, "", true},
+	} {
+		board.buttonDown = step.buttonDown
+		board.typeLine("propose " + step.peerCommand)
+		board.advance(time.Second)
+		if board.led != step.wantLED {
+			t.Fatalf("%s: the LED is %v, want %v", step.name, board.led, step.wantLED)
 		}
 	}
 }

@@ -5,7 +5,13 @@
 // a flash erase takes. The LED stays on until the station's parts have been counted, and for one more second if one
 // of those parts filled a box. Relay 0 toggles with each full box. Type `count` in the shell to see the count.
 //
-// Build the example as described for the firmware in docs/embed/boards.md, with ./examples/parts as the package.
+// Set $cluster to the cluster ID, as described in docs/embed/boards.md, and build the firmware:
+//
+//	embedded/tinygo/build -o parts.uf2 -board pico \
+//		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/parts
+//
+// The same page shows how to build a copy in your own module. pico.go connects the program to the hardware, and
+// host.go replaces the hardware in tests.
 package main
 
 import (
@@ -15,78 +21,137 @@ import (
 
 	"github.com/driftless-raft/driftless/embedded"
 	"github.com/driftless-raft/driftless/embedded/application"
-	"github.com/driftless-raft/driftless/examples/internal/board"
 	"github.com/driftless-raft/driftless/raft"
 )
 
 const (
-	partsInBox  = 12
-	millisecond = 1_000_000
+	partsInBox = 12
+
+	millisecond    = 1_000_000 // A raft.Instant counts nanoseconds.
+	sampleInterval = 20 * millisecond
+	fullBoxSignal  = 1000 * millisecond // how long the LED stays on after this station has filled a box
 )
 
+// The board has no heap, so the program and everything that it points to are package variables.
 var (
-	count   [4]byte // the replicated state
+	// count is the replicated state: the number of parts from all stations, in little-endian byte order.
+	count   [4]byte
 	machine = application.BytesMachine{State: count[:], Update: addPart}
 	program = application.Program{
-		Machine: &machine, Task: task, Relays: func() uint16 { return uint16(numberIn(count[:]) / partsInBox % 2) },
-		Help: "count\n", Parse: parse, PrintResponse: printCount,
+		Machine:       &machine,
+		Task:          task,
+		Relays:        relays,
+		Help:          "count\n",
+		Parse:         parse,
+		PrintResponse: printCount,
 	}
-	caller *embedded.Caller
 
-	down                 bool
-	waiting              int // parts that are not counted yet; a power failure forgets them
-	sampleAt, lightUntil raft.Instant
-	digits               [10]byte
+	localStation station
 )
 
 func main() {
-	caller = application.CallerFor(&program)
-	board.Run(&program)
+	localStation.caller = application.CallerFor(&program)
+	run(&program)
 }
 
-func numberIn(state []byte) uint32 { return binary.LittleEndian.Uint32(state) }
+// decodeCount returns the number in a state or a response.
+func decodeCount(state []byte) uint32 { return binary.LittleEndian.Uint32(state) }
 
-// addPart is a step. With application.Submit, a repeated one would be taken twice.
-func addPart([]byte) { binary.LittleEndian.PutUint32(count[:], numberIn(count[:])+1) }
+// addPart applies a command. It is not idempotent, so the stations send commands through an [embedded.Caller], which
+// applies each command exactly once, and not with [application.Submit], which may duplicate a command.
+func addPart([]byte) { binary.LittleEndian.PutUint32(count[:], decodeCount(count[:])+1) }
 
-func task(now raft.Instant) raft.Instant {
-	if wasDown := down; now >= sampleAt { // The task also runs in between, while the contact may bounce.
-		down, sampleAt = board.Button(), now+20*millisecond
-		if down && !wasDown {
-			waiting++
-		}
-	}
-	if answer := caller.Answer(); answer != nil {
-		waiting-- // Only a removed board gets the outcome Unknown. To repeat the part could count it twice.
-		// The response is the state just after this board's part, so only one board sees a box become full.
-		// A state of more than 32 bytes is too long for a response: it is then Done, with a Reason and no body.
-		if answer.Outcome == embedded.Done && answer.Reason == embedded.OK && numberIn(answer.Body)%partsInBox == 0 {
-			lightUntil = now + 1000*millisecond
-		}
-	}
-	if waiting > 0 {
-		caller.Call(nil) // It does nothing while the last part is under way.
-	}
-	board.SetLED(waiting > 0 || now < lightUntil)
-	return sampleAt
+// relays returns the relays that the leader drives: relay 0 is on while the number of full boxes is odd.
+func relays() uint16 {
+	fullBoxes := decodeCount(count[:]) / partsInBox
+	return uint16(fullBoxes % 2)
 }
 
-func parse(line, _ []byte) (length int, question bool) {
-	if !strings.HasSuffix(unsafe.String(unsafe.SliceData(line), len(line)), "count") { // A conversion would need a heap.
+// task runs on every board.
+func task(now raft.Instant) raft.Instant { return localStation.poll(now) }
+
+// A station is the state of this board. It is not replicated, so a power failure loses the pending parts.
+type station struct {
+	caller     *embedded.Caller
+	pending    int          // parts that this station has sensed, but that the cluster has not confirmed yet
+	wasDown    bool         // whether the button was down at the previous sample
+	sampleAt   raft.Instant // when to sample the button next
+	lightUntil raft.Instant // when the signal for a full box ends
+}
+
+// poll does the station's work, and returns the time at which it must be called again.
+func (s *station) poll(now raft.Instant) raft.Instant {
+	s.sampleButton(now)
+	s.takeResponse(now)
+	if s.pending > 0 {
+		s.caller.Call(nil) // Call does nothing while the previous command is still in flight.
+	}
+	setLED(s.pending > 0 || now < s.lightUntil)
+	return s.sampleAt
+}
+
+// sampleButton adds a pending part when the button goes down. The task also runs between two samples, and then ignores
+// the button, because a bouncing contact would count as several parts.
+func (s *station) sampleButton(now raft.Instant) {
+	if now < s.sampleAt {
+		return
+	}
+	s.sampleAt = now + sampleInterval
+	down := buttonIsDown()
+	if down && !s.wasDown {
+		s.pending++
+	}
+	s.wasDown = down
+}
+
+// takeResponse handles the response to this station's command, if the response has arrived.
+func (s *station) takeResponse(now raft.Instant) {
+	response := s.caller.Answer()
+	if response == nil {
+		return
+	}
+	// The part is not sent again even after the outcome Unknown, which a board gets if it was removed from the cluster,
+	// because the part may have been counted.
+	s.pending--
+
+	// If you enlarge the state beyond 32 bytes, the outcome is still Done, but with the reason ResponseTooLong and no body.
+	if response.Outcome != embedded.Done || response.Reason != embedded.OK {
+		return
+	}
+	// The body is the count right after this station's part, so exactly one station sees each box become full.
+	if decodeCount(response.Body)%partsInBox == 0 {
+		s.lightUntil = now + fullBoxSignal
+	}
+}
+
+// parse turns the shell command "count" into a query. A BytesMachine ignores the contents of a query, but the length
+// must not be 0, which would mean that the line was not recognized.
+func parse(line, _ []byte) (length int, query bool) {
+	text := unsafe.String(unsafe.SliceData(line), len(line)) // The conversion string(line) would need a heap.
+	if !strings.HasSuffix(text, "count") {
 		return 0, false
 	}
 	return 1, true
 }
 
+// digits is the buffer of printCount. A local array would escape to the heap when it is passed to the console.
+var digits [10]byte
+
+// printCount prints a response as a decimal number.
 func printCount(to embedded.Console, response []byte) bool {
 	if len(response) != len(count) {
 		return false
 	}
-	at := len(digits)
-	for rest := numberIn(response); rest > 0 || at == len(digits); rest /= 10 {
-		at--
-		digits[at] = '0' + byte(rest%10)
+	rest := decodeCount(response)
+	first := len(digits)
+	for {
+		first--
+		digits[first] = '0' + byte(rest%10)
+		rest /= 10
+		if rest == 0 {
+			break
+		}
 	}
-	to.Write(digits[at:])
+	to.Write(digits[first:])
 	return true
 }

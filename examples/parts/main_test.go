@@ -1,35 +1,58 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
-
-	"github.com/driftless-raft/driftless/examples/internal/board"
 )
 
-func TestEachPartIsCountedOnceAndAFullBoxLightsTheLED(t *testing.T) {
+// start runs the program from its initial state.
+func start() {
 	clear(count[:])
+	localStation = station{}
 	main()
+}
+
+// dropPart presses and releases the button.
+func dropPart() {
+	board.buttonDown = true
+	board.advance(50 * time.Millisecond)
+	board.buttonDown = false
+	board.advance(50 * time.Millisecond)
+}
+
+func TestEachPartIsCountedOnceAndAFullBoxLightsTheLED(t *testing.T) {
+	start()
 	for want := uint32(1); want <= partsInBox; want++ {
-		for _, board.Pressed = range []bool{true, false} {
-			board.Pass(50 * time.Millisecond)
-		}
-		if got := numberIn(count[:]); got != want || board.LED != (want == partsInBox) {
-			t.Errorf("got %d parts and the LED %v, want %d", got, board.LED, want)
+		dropPart()
+		if got := decodeCount(count[:]); got != want || board.led != (want == partsInBox) {
+			t.Errorf("got %d parts and the LED %v, want %d", got, board.led, want)
 		}
 	}
 }
 
-// Readers copy this program, and give it a larger state.
+func TestTheShellPrintsTheCount(t *testing.T) {
+	start()
+	for _, want := range []string{"0", "10"} {
+		board.output = nil
+		board.typeLine("#1 count")
+		board.advance(time.Second)
+		if got := string(board.output); !strings.Contains(got, "#1 done "+want+"\n") {
+			t.Errorf("got %q, want the count %s", got, want)
+		}
+		for range 10 {
+			dropPart()
+		}
+	}
+}
+
+// A program that is based on this example may have a larger state, and must keep counting.
 func TestAPartIsCountedAlthoughTheStateIsTooLongForAResponse(t *testing.T) {
 	defer func(state []byte) { machine.State = state }(machine.State)
 	machine.State = make([]byte, 36)
-	clear(count[:])
-	main()
-	for _, board.Pressed = range []bool{true, false} {
-		board.Pass(50 * time.Millisecond)
-	}
-	if got := numberIn(count[:]); got != 1 || waiting != 0 {
-		t.Errorf("got %d parts and %d that wait, want 1 and 0", got, waiting)
+	start()
+	dropPart()
+	if got := decodeCount(count[:]); got != 1 || localStation.pending != 0 {
+		t.Errorf("got %d counted and %d pending parts, want 1 and 0", got, localStation.pending)
 	}
 }

@@ -2,10 +2,12 @@ package main
 
 import (
 	"errors"
+	"math"
 	"time"
 )
 
-// Jobs is the replicated state. It never reads a clock: the time arrives in commands.
+// Jobs is the replicated state. It never reads a clock, because all replicas must compute the same state. Instead, the
+// leader puts its time into the commands.
 type Jobs struct {
 	ByName map[string]Job
 }
@@ -13,17 +15,20 @@ type Jobs struct {
 // A Job runs at an interval.
 type Job struct {
 	EverySeconds int64
-	Next         int64 // when it is due, in seconds since 1970
-	Runs         int
-	Paused       bool `json:",omitzero"` // since version 2
+	Next         int64 // when the next run is due, in seconds since 1970
+	Runs         int   // how many runs have been claimed
+	Paused       bool  `json:",omitzero"` // added in version 2 of this state machine
 }
 
 // A Command adds, pauses or starts a job.
 type Command struct {
-	Name         string
+	Name string
+	// EverySeconds, if positive, adds the job or changes its interval.
 	EverySeconds int64 `json:",omitzero"`
-	StartAt      int64 `json:",omitzero"`
-	Pause        *bool `json:",omitzero"` // since version 2
+	// StartAt claims a run at this time, in seconds since 1970. The leader sends it when the job is due.
+	StartAt int64 `json:",omitzero"`
+	// Pause pauses or resumes the job. It was added in version 2 of this state machine.
+	Pause *bool `json:",omitzero"`
 }
 
 func newJobs() *Jobs { return &Jobs{ByName: map[string]Job{}} }
@@ -41,7 +46,9 @@ func (j *Jobs) Apply(c Command) (Job, error) {
 	case job.Paused || c.StartAt < job.Next:
 		return job, errors.New("the job is not due")
 	default:
-		job.Next, job.Runs = c.StartAt+job.EverySeconds, job.Runs+1
+		// The sum is capped, because an overflow would put the next run in the past and make the job always due.
+		job.Next = min(c.StartAt, math.MaxInt64-job.EverySeconds) + job.EverySeconds
+		job.Runs++
 	}
 	j.ByName[c.Name] = job
 	return job, nil
@@ -61,12 +68,15 @@ func (*Jobs) Needs(c Command) uint32 {
 	return 1
 }
 
-// next returns the job that is due first, and when, unless that is after a limit.
+// next returns the name and the due time of the earliest job that is not paused. If no such job is due before limit,
+// next returns an empty name, and limit in whole seconds.
 func (j *Jobs) next(limit time.Time) (name string, due time.Time) {
+	earliest := limit.Unix() // Compare seconds, because a time.Time can't hold the largest values of Job.Next.
 	for candidate, job := range j.ByName {
-		if at := time.Unix(job.Next, 0); !job.Paused && at.Before(limit) {
-			name, limit = candidate, at
+		if !job.Paused && job.Next < earliest {
+			name = candidate
+			earliest = job.Next
 		}
 	}
-	return name, limit
+	return name, time.Unix(earliest, 0)
 }

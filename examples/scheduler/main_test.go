@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"net"
 	"path/filepath"
 	"sync"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	"github.com/driftless-raft/driftless/client"
-	"github.com/driftless-raft/driftless/internal/harness/slow"
 	"github.com/driftless-raft/driftless/server"
 	"github.com/driftless-raft/driftless/service"
 	"github.com/driftless-raft/driftless/simtest"
@@ -19,7 +19,6 @@ import (
 )
 
 func TestTheJobsSurviveAllSimulatedFaults(t *testing.T) {
-	slow.Test(t)
 	simtest.Run(t, simtest.Subject{
 		New: func() statemachine.Machine { return typed.New(newJobs()) },
 		Next: func(c *simtest.Client) simtest.Operation {
@@ -30,10 +29,29 @@ func TestTheJobsSurviveAllSimulatedFaults(t *testing.T) {
 	})
 }
 
+func TestAJobWithAHugeIntervalIsNotDueAgain(t *testing.T) {
+	now := time.Now()
+	for _, interval := range []int64{math.MaxInt64, math.MaxInt64 - now.Unix()} {
+		jobs := newJobs()
+		claim := Command{Name: "report", StartAt: now.Unix()}
+		for _, command := range []Command{{Name: "report", EverySeconds: interval}, claim} {
+			if _, err := jobs.Apply(command); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if name, due := jobs.next(now.Add(time.Minute)); name != "" {
+			t.Errorf("every %d seconds: the job is due again at %v", interval, due)
+		}
+		if _, err := jobs.Apply(claim); err == nil {
+			t.Errorf("every %d seconds: a second run was claimed", interval)
+		}
+	}
+}
+
+// started says which server has started which run.
 type started struct{ server, run int }
 
 func TestNoRunIsStartedTwiceWhenTheLeaderStops(t *testing.T) {
-	slow.Test(t)
 	runs := make(chan started, 1000)
 	c, stops := startThree(t, t.TempDir(), "", runs)
 	if _, err := typed.Apply[Job](t.Context(), c, Command{Name: "report", EverySeconds: 1}); err != nil {
@@ -50,7 +68,8 @@ func TestNoRunIsStartedTwiceWhenTheLeaderStops(t *testing.T) {
 	}
 }
 
-// startThree runs three servers. Each function stops one.
+// startThree starts three servers, and returns a client and a stop function for each server. The servers report each
+// run that they start on the channel runs.
 func startThree(t *testing.T, backups, restore string, runs chan<- started) (c *client.Client, stops []func()) {
 	var all [3]options
 	var members []string
@@ -64,7 +83,9 @@ func startThree(t *testing.T, backups, restore string, runs chan<- started) (c *
 	}
 	for i := range all {
 		o := &all[i]
-		o.backups, o.backupEvery, o.service.Members = backups, time.Second, members
+		o.backups = backups
+		o.backupEvery = time.Second
+		o.service.Members = members
 		o.service.Server = server.Config{Directory: filepath.Join(t.TempDir(), "data"), Address: "127.0.0.1:0"}
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -73,7 +94,10 @@ func startThree(t *testing.T, backups, restore string, runs chan<- started) (c *
 				t.Error(err)
 			}
 		})
-		stops = append(stops, func() { cancel(); running.Wait() })
+		stops = append(stops, func() {
+			cancel()
+			running.Wait()
+		})
 		t.Cleanup(stops[i])
 	}
 	c, err := client.New(&client.Config{Servers: members})

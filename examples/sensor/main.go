@@ -5,48 +5,71 @@
 //
 //	embedded/tinygo/build -o sensor.uf2 -board pico \
 //		-ldflags=-X=github.com/driftless-raft/driftless/embedded/drivers/pico.cluster=$cluster ./examples/sensor
+//
+// The same page shows how to build a copy in your own module. pico.go connects the program to the hardware, and
+// host.go replaces the hardware in tests.
 package main
 
 import (
 	"github.com/driftless-raft/driftless/embedded/application"
-	"github.com/driftless-raft/driftless/examples/internal/board"
 	"github.com/driftless-raft/driftless/raft"
 )
 
-var (
-	hot     [3]byte // the replicated state: 1 or 0 for each of the members 1 to 3
-	machine = application.BytesMachine{State: hot[:], Update: update}
-	program = application.Program{Machine: &machine, Task: task, Relays: fan}
+const (
+	measureInterval = 1_000_000_000 // one second, because a raft.Instant counts nanoseconds
 
-	command   [2]byte // this board's place in hot, and its vote
-	measureAt raft.Instant
+	// Between these two temperatures a board keeps its report, so that noise does not switch the fan on and off.
+	hotMillicelsius  = 35_000
+	coolMillicelsius = 33_000
+
+	fanRelay = 1 << 0 // the bit of relay 0
 )
 
-func main() { board.Run(&program) }
+// The board has no heap, so the program and everything that it points to are package variables.
+var (
+	// hot is the replicated state: the last report of each of the members 1 to 3, with 1 for hot and 0 for cool.
+	hot     [3]byte
+	machine = application.BytesMachine{State: hot[:], Update: storeReport}
+	program = application.Program{Machine: &machine, Task: task, Relays: relays}
 
-func update(command []byte) {
+	report    [2]byte      // this board's command: its index in hot, and then 1 or 0
+	measureAt raft.Instant // when to measure the temperature next
+)
+
+func main() { run(&program) }
+
+// storeReport applies a command. Applying the same report twice is harmless.
+func storeReport(command []byte) {
 	if len(command) == 2 && int(command[0]) < len(hot) {
 		hot[command[0]] = command[1] & 1
 	}
 }
 
-func fan() uint16 { return uint16(hot[0]+hot[1]+hot[2]) / 2 }
+// relays returns the relays that the leader drives.
+func relays() uint16 {
+	if hot[0]+hot[1]+hot[2] >= 2 {
+		return fanRelay
+	}
+	return 0
+}
 
-// task submits only a vote that the state lacks, because each command wears the flash.
+// task measures the temperature once a second. It submits a report only if the replicated state differs from that
+// report, because each command wears the flash. The same comparison makes task repeat a report that was lost.
 func task(now raft.Instant) raft.Instant {
 	if now < measureAt {
 		return measureAt
 	}
-	measureAt = now + 1_000_000_000
-	switch temperature := board.Millicelsius(); {
-	case temperature > 35_000:
-		command[1] = 1
-	case temperature < 33_000:
-		command[1] = 0
+	measureAt = now + measureInterval
+	switch temperature := millicelsius(); {
+	case temperature > hotMillicelsius:
+		report[1] = 1
+	case temperature < coolMillicelsius:
+		report[1] = 0
 	}
-	command[0] = byte(application.Self() - 1)
-	if int(command[0]) < len(hot) && hot[command[0]] != command[1] {
-		application.Submit(command[:])
+	index := byte(application.Self() - 1)
+	report[0] = index
+	if int(index) < len(hot) && hot[index] != report[1] {
+		application.Submit(report[:])
 	}
 	return measureAt
 }

@@ -3,22 +3,29 @@ package main
 import (
 	"testing"
 	"time"
-
-	"github.com/driftless-raft/driftless/examples/internal/board"
 )
 
 func TestTheFanFollowsTheMajority(t *testing.T) {
 	hot = [3]byte{}
 	main()
-	for i, step := range []struct {
-		own  int32
-		peer string // the command of another board
-		fan  uint16
-	}{{40_000, "", 0}, {40_000, "0101", 1}, {34_000, "", 1}, {20_000, "", 0}, {20_000, "0201", 1}, {40_000, "0901", 1}} {
-		board.Temperature = step.own
-		board.Type("propose " + step.peer)
-		if board.Pass(2 * time.Second); board.Relays() != step.fan {
-			t.Fatalf("after step %d the relays are %b", i, board.Relays())
+	for _, step := range []struct {
+		name         string
+		millicelsius int32
+		peerCommand  string // a command from another board, in hexadecimal
+		wantRelays   uint16
+	}{
+		{"only this board is hot", 40_000, "", 0},
+		{"a second board is hot", 40_000, "0101", fanRelay},
+		{"this board is between the thresholds", 34_000, "", fanRelay},
+		{"this board is cool", 20_000, "", 0},
+		{"the third board is hot", 20_000, "0201", fanRelay},
+		{"a report of an unknown board", 40_000, "0901", fanRelay},
+	} {
+		board.millicelsius = step.millicelsius
+		board.typeLine("propose " + step.peerCommand)
+		board.advance(2 * time.Second)
+		if board.Driven() != step.wantRelays {
+			t.Fatalf("%s: the relays are %b, want %b", step.name, board.Driven(), step.wantRelays)
 		}
 	}
 }

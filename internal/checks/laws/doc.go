@@ -12,6 +12,7 @@
 //   - Every link to a file or a heading leads to one.
 //   - Every package that others may import has an example of its first use, and says
 //     what becomes of programs that import it.
+//   - Every example works, with its tests, when it is copied into another module.
 //
 // Each rule is a function from what was read to a list of violations, and has
 // a second test that hands it a violation: a rule that can't fail proves
