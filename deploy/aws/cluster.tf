@@ -13,7 +13,8 @@ resource "aws_eks_cluster" "driftless" {
   depends_on = [aws_iam_role_policy_attachment.of]
 }
 
-# A group a zone: a volume can't leave its zone, so a lost node must come back in the same.
+# Each zone has its own node group. An EBS volume can't leave its zone, so a lost node must be replaced in the same
+# zone.
 resource "aws_eks_node_group" "zone" {
   for_each        = local.zones
   cluster_name    = aws_eks_cluster.driftless.name
@@ -31,7 +32,8 @@ resource "aws_eks_node_group" "zone" {
 
 locals {
   addons = {
-    vpc-cni                = jsonencode({ enableNetworkPolicy = "true" }) # without, the chart's policies do nothing
+    # Without enableNetworkPolicy, EKS ignores the chart's NetworkPolicies.
+    vpc-cni                = jsonencode({ enableNetworkPolicy = "true" })
     kube-proxy             = null
     coredns                = null
     eks-pod-identity-agent = null
@@ -44,11 +46,11 @@ resource "aws_eks_addon" "this" {
   cluster_name                = aws_eks_cluster.driftless.name
   addon_name                  = each.key
   configuration_values        = each.value
-  resolve_conflicts_on_create = "OVERWRITE" # EKS brings the first three along
+  resolve_conflicts_on_create = "OVERWRITE" # EKS preinstalls vpc-cni, kube-proxy and coredns.
   depends_on                  = [aws_eks_node_group.zone, aws_eks_pod_identity_association.this]
 }
 
-# Which service accounts have which of the roles.
+# EKS Pod Identity gives IAM roles to the service accounts of the EBS driver and of the Driftless servers.
 resource "aws_eks_pod_identity_association" "this" {
   for_each = {
     volumes = { namespace = "kube-system", account = "ebs-csi-controller-sa" }
@@ -60,8 +62,9 @@ resource "aws_eks_pod_identity_association" "this" {
   role_arn        = aws_iam_role.of[each.key].arn
 }
 
-# The values of 0.6.0 take backups with a CronJob, which has its own account. An account can have one association, and
-# in a state of 0.6.0 that is this["backups"], which must therefore be replaced first.
+# The backup CronJob of the chart value backup.schedule has its own service account. In a Terraform state from 0.6.0,
+# this["backups"] is still associated with that account. An account can have only one association, so this["backups"]
+# must be replaced first.
 resource "aws_eks_pod_identity_association" "carrier" {
   cluster_name    = aws_eks_cluster.driftless.name
   namespace       = var.namespace

@@ -1,4 +1,4 @@
-# What is kept: volumes and backups are encrypted with one key.
+# One KMS key encrypts both the volumes and the backups.
 resource "aws_kms_key" "data" {
   description         = "${var.name}: volumes and backups"
   enable_key_rotation = true
@@ -9,8 +9,8 @@ resource "aws_kms_alias" "data" {
   target_key_id = aws_kms_key.data.id
 }
 
-# Kubernetes makes the volumes, with the tag of manifests/storage-class.yaml. A snapshot is the last
-# resort, and never a server's next volume: docs/operate/aws.md says why, and how it is used.
+# Take daily snapshots of the volumes, which Kubernetes creates with the tag from manifests/storage-class.yaml. A
+# snapshot is only a last resort for extracting data, so never start a server from a snapshot. See docs/operate/aws.md.
 resource "aws_dlm_lifecycle_policy" "snapshots" {
   description        = "${var.name} volumes every day for a week"
   execution_role_arn = aws_iam_role.of["snapshots"].arn
@@ -32,7 +32,8 @@ resource "aws_dlm_lifecycle_policy" "snapshots" {
 }
 
 resource "aws_s3_bucket" "backups" {
-  # A destroy that fails on a bucket with backups must not have deleted their key.
+  # Terraform must destroy the bucket before the key. If the bucket still holds backups, the destroy then fails while
+  # those backups can still be decrypted.
   depends_on = [aws_kms_key.data]
 
   bucket_prefix = "${var.name}-backups-"

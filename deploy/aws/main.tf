@@ -1,5 +1,5 @@
-# A Kubernetes cluster on AWS for Driftless: three zones, encrypted volumes, their snapshots, and
-# a bucket for backups. docs/operate/aws.md is the guide, with what it costs.
+# Creates an EKS cluster for Driftless across three availability zones, with encrypted volumes, daily volume snapshots
+# and an S3 bucket for backups. docs/operate/aws.md has the steps and the costs.
 terraform {
   required_version = ">= 1.9"
   required_providers {
@@ -24,7 +24,7 @@ variable "region" {
 }
 
 variable "name" {
-  description = "The name of the Kubernetes cluster, and the beginning of all other names."
+  description = "The name of the Kubernetes cluster, which is also the prefix of all other names."
   type        = string
   default     = "driftless"
 }
@@ -36,14 +36,15 @@ variable "namespace" {
 }
 
 variable "instance_type" {
-  description = "What the nodes are. Not a burstable one (t3, t4g): out of credits it misses heartbeats."
+  description = "The EC2 instance type of the nodes. Avoid burstable types (t3, t4g), because servers miss heartbeats when the CPU credits run out."
   type        = string
   default     = "m7i-flex.large"
 }
 
-# A fixed default would age into extended support, which costs extra, and raising it would upgrade existing clusters.
+# The version has no fixed default. A fixed version would eventually fall into extended support, which costs extra, and
+# raising the default would upgrade existing clusters.
 variable "kubernetes_version" {
-  description = "The version of Kubernetes, 1.32 or newer. Without it, EKS chooses for a new cluster, and an existing one keeps its own."
+  description = "The version of Kubernetes, 1.32 or newer. By default, EKS chooses the version of a new cluster, and an existing cluster keeps its version."
   type        = string
   default     = null
 }

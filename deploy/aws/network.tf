@@ -1,10 +1,10 @@
-# Nodes are in private subnets, one a zone. Each zone has its own way out, so that none depends on
-# another.
+# The nodes run in one private subnet per zone. Each zone has its own NAT gateway, so that an outage of one zone does
+# not cut off the other zones.
 data "aws_availability_zones" "available" {
   state = "available"
   filter {
     name   = "opt-in-status"
-    values = ["opt-in-not-required"] # no local zones
+    values = ["opt-in-not-required"] # This excludes AWS Local Zones.
   }
 }
 
@@ -79,7 +79,7 @@ resource "aws_route_table_association" "nodes" {
   route_table_id = aws_route_table.nodes[each.key].id
 }
 
-# Backups go to S3 without paying a NAT gateway for each byte.
+# This endpoint keeps the traffic to S3 off the NAT gateways, which charge for each byte.
 resource "aws_vpc_endpoint" "s3" {
   vpc_id          = aws_vpc.driftless.id
   service_name    = "com.amazonaws.${var.region}.s3"

@@ -1,4 +1,5 @@
-# The roles, each with the service that assumes it. Pods assume theirs by EKS Pod Identity.
+# The IAM roles, each with the AWS service that assumes it and its managed policies. Pods assume their roles through EKS
+# Pod Identity.
 locals {
   roles = {
     cluster   = { service = "eks", policies = ["AmazonEKSClusterPolicy"] }
@@ -30,7 +31,8 @@ resource "aws_iam_role_policy_attachment" "of" {
   policy_arn = "arn:aws:iam::aws:policy/${each.value.policy}"
 }
 
-# Volumes and their snapshots are encrypted with our own key, which the managed policies don't cover.
+# The managed policies don't cover the KMS key in data.tf, so this policy lets the roles for volumes and snapshots use
+# that key.
 resource "aws_iam_role_policy" "key" {
   for_each = toset(["volumes", "snapshots"])
   role     = aws_iam_role.of[each.key].name
@@ -51,7 +53,8 @@ moved {
   to   = aws_iam_role_policy.key["volumes"]
 }
 
-# Servers read each backup back to verify it, and delete old ones. They can't delete the bucket's earlier versions.
+# The servers write backups, read each backup back to verify it, and delete old backups. They can't delete earlier
+# object versions, so a deleted backup stays recoverable for a week.
 resource "aws_iam_role_policy" "backups" {
   role = aws_iam_role.of["backups"].name
   policy = jsonencode({
@@ -64,7 +67,7 @@ resource "aws_iam_role_policy" "backups" {
   })
 }
 
-# The CronJob of the chart's backup.schedule can add backups, and can neither read nor delete any.
+# The CronJob of the chart value backup.schedule can upload backups, but can neither read nor delete them.
 resource "aws_iam_role_policy" "carrier" {
   role = aws_iam_role.of["carrier"].name
   policy = jsonencode({

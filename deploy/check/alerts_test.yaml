@@ -1,4 +1,4 @@
-# The alerts of the release "driftless" in the namespace "production", beside another cluster that is well.
+# Tests that the alerts of the release "driftless" in the namespace "production" ignore a second cluster in "staging".
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:

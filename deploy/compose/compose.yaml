@@ -1,5 +1,5 @@
-# Three servers on one machine, each in its own container. docs/start/compose.md has the steps.
-# They have no certificates, so their ports are published only on 127.0.0.1.
+# Runs three servers on one machine, each in its own container. docs/start/compose.md has the steps. The servers don't
+# use TLS, so their ports are published only on 127.0.0.1.
 x-server: &server
   image: driftless:${VERSION:-latest}
   command: [serve, --config=/etc/driftless/driftless.yaml]
@@ -29,8 +29,9 @@ services:
     ports: ["127.0.0.1:7403:7400"]
     volumes: ["data3:/data", "./settings:/etc/driftless:ro"]
 
-  # Founds an empty cluster whenever all volumes are new: at the first start, after 'down --volumes', and under
-  # another project name, which by default is this folder's. Otherwise the data stays.
+  # This service bootstraps an empty cluster if all volumes are new, and otherwise leaves the cluster alone. The volumes
+  # are new at the first start, after 'down --volumes', and under a different Compose project name, which defaults to
+  # the name of this directory.
   bootstrap:
     image: driftless:${VERSION:-latest}
     command: [cluster, bootstrap, --once=compose, --timeout=1m, "1=server1:7400", "2=server2:7400", "3=server3:7400"]

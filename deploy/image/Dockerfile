@@ -1,12 +1,12 @@
-# Builds the image of the commit that is checked out, for pipelines of your own:
+# Builds the image from the current checkout, for use in your own pipelines:
 #
 #   docker build --file deploy/image/Dockerfile --tag registry.example.org/driftless:VERSION .
 #
-# It needs BuildKit, and compiles on this machine for whatever --platform says: docs/operate/kubernetes.md has one tag
-# for two processors. tools/release does the work, here as for releases: the files in the image are the same
-# to the byte.
+# The build needs BuildKit, and cross-compiles for the architecture in --platform. docs/operate/kubernetes.md shows a
+# multi-architecture build. The image is assembled by tools/release, so its files are byte for byte those of a release
+# of the same commit.
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
-# BuildKit knows it. A default here would take its place.
+# BuildKit sets TARGETARCH. Do not give it a default, which would override BuildKit's value.
 ARG TARGETARCH
 WORKDIR /source
 COPY . .

@@ -1,4 +1,4 @@
-# Rendered from the Helm chart by deploy/check/run --update, for those who don't use Helm:
+# Plain manifests for use without Helm, which deploy/check/run --update renders from the chart:
 #   kubectl apply --filename deploy/kubernetes/driftless.yaml
 ---
 # Source: driftless/templates/protection.yaml
@@ -28,7 +28,7 @@ spec:
     - ports: [{port: clients}]
 ---
 # Source: driftless/templates/protection.yaml
-# Nobody connects to the pods of jobs.
+# Deny all incoming connections to the pods of the chart's jobs and of the rollout controller.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -95,7 +95,8 @@ metadata:
     app.kubernetes.io/instance: driftless
     app.kubernetes.io/version: "v0.14.0-dev"
 data:
-  # What all servers are told. What differs between them stands in the StatefulSet.
+  # The configuration file that all servers share. The StatefulSet sets each server's ID and advertised addresses in
+  # environment variables.
   driftless.yaml: |
     directory: /data
     address: ":7400"
@@ -110,7 +111,7 @@ data:
     plaintext: true
     election-timeout: "500ms"
     log-format: "json"
-  # Which cluster commands are for that are typed in a pod.
+  # The connection context, which lets driftless commands in the chart's pods reach this cluster without flags.
   context: cluster
   cluster.json: |
     {"servers":["driftless-1.driftless-peers.default.svc.cluster.local:7400","driftless-2.driftless-peers.default.svc.cluster.local:7400","driftless-3.driftless-peers.default.svc.cluster.local:7400"]}
@@ -178,7 +179,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: driftless-rollo
 subjects: [{kind: ServiceAccount, name: driftless-rollout}]
 ---
 # Source: driftless/templates/services.yaml
-# For clients: the servers that have a leader and are caught up.
+# The Service for clients. It routes only to ready servers, which know a leader and have caught up.
 apiVersion: v1
 kind: Service
 metadata:
@@ -196,7 +197,8 @@ spec:
     - {name: clients, port: 7400, targetPort: clients}
 ---
 # Source: driftless/templates/services.yaml
-# For the servers, who must find each other before there is a leader, and for monitoring.
+# The headless Service gives each server a DNS name, and is also used for monitoring. It includes pods that are not
+# ready, because the servers must find each other before they can elect a leader.
 apiVersion: v1
 kind: Service
 metadata:
@@ -220,8 +222,9 @@ spec:
 
 ---
 # Source: driftless/templates/rollout.yaml
-# Replaces the servers' outdated pods, each only while no other server is missing. It is ready when all are
-# up to date and ready. The servers don't depend on it.
+# The rollout controller replaces the servers' outdated pods, and stops a running server only while all other servers
+# are healthy. The controller's pod becomes ready when the rollout is complete. The servers keep working without the
+# controller.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -233,8 +236,9 @@ metadata:
 spec:
   replicas: 1
   progressDeadlineSeconds: 3600
-  # Recreate would wait for ever for a pod on a lost node. Helm 3 waits for replicas minus maxUnavailable pods, so
-  # that must be 0. The old pod then runs until the new one is ready, but replaces nothing.
+  # The strategy Recreate would wait forever for a pod on a lost node. maxUnavailable must be 0, because Helm 3 waits
+  # only for replicas minus maxUnavailable pods. The old controller then runs until the new controller is ready, but
+  # replaces no more servers.
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
@@ -277,7 +281,8 @@ spec:
             - {name: settings, mountPath: /etc/driftless, readOnly: true}
           env:
             - {name: XDG_STATE_HOME, value: /etc}
-            # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
+            # This value restarts the controller after each change, so that the old pod's readiness is not mistaken for
+            # the end of the new rollout.
             - {name: ROLLOUT, value: "ad51c075c0336df3-0.14.0-dev"}
           args: [cluster, rollout, driftless]
           readinessProbe:
@@ -307,25 +312,28 @@ metadata:
   annotations:
     driftless/rollout: "ad51c075c0336df3-0.14.0-dev"
     driftless/keep-first: "0"
-    # The program of 0.7 would evict the same pod again and again. It expects a number here, so it logs this and waits.
+    # A controller of 0.7 would evict the same pod again and again under this strategy. That controller expects a number
+    # here, so it logs this text as an error and waits instead.
     driftless/keep: see the log of the newest rollout pod; if that is of 0.7, too, set rollout.strategy=OnDelete
 spec:
   replicas: 3
   serviceName: driftless-peers
-  # A server's id is its pod's number, and ids begin at 1.
+  # A server's member ID is its pod's ordinal, and member IDs start at 1.
   ordinals: {start: 1}
-  # No server is ready without a majority, so they must start together.
+  # The pods must start in parallel, because no server becomes ready until a majority is running.
   podManagementPolicy: Parallel
-  # If Kubernetes replaces the pods itself, clients get time to return to a server before the next one stops.
+  # With the built-in rolling update, this gives clients time to reconnect to a restarted server before the next server
+  # stops.
   minReadySeconds: 6
-  # Kubernetes' own update would delete a pod while another is missing: the Deployment beside this replaces them.
+  # The built-in rolling update could stop a server while another server is down, so it is disabled here, and the
+  # rollout controller replaces the pods instead.
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1000}}
   selector:
     matchLabels:
       app.kubernetes.io/name: driftless
       app.kubernetes.io/instance: driftless
       app.kubernetes.io/component: server
-  # Kubernetes deletes no volumes: 'kubectl scale --replicas 0' keeps the data.
+  # Keep the volumes when the StatefulSet is deleted or scaled down, so that neither operation loses data.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:
@@ -358,7 +366,8 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      # On SIGTERM a leader hands over, for up to 5 seconds, and clients get their last answers.
+      # After SIGTERM, a leader takes up to 5 seconds to transfer its leadership, and the server responds to its pending
+      # requests.
       terminationGracePeriodSeconds: 30
       affinity:
         podAntiAffinity:
@@ -397,17 +406,19 @@ spec:
             - name: DRIFTLESS_PEER_ADVERTISE
               value: $(POD).driftless-peers.default.svc.cluster.local:7300
             - {name: XDG_STATE_HOME, value: /etc}
-            # The garbage collector keeps to 95 % of the limit: as many megabytes as that has mebibytes.
+            # Set Go's soft memory limit to about 95% of the container's limit, by reading the limit in MiB and using
+            # that number as MB.
             - name: MEMORY
               valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: 1Mi}}
             - {name: GOMEMLIMIT, value: $(MEMORY)000000}
-          # Until all nodes have heard that this pod goes, the Service sends clients here.
+          # Keep serving for a moment, because the Service routes clients here until all nodes have learned that the pod
+          # is terminating.
           lifecycle: {preStop: {sleep: {seconds: 3}}}
           ports:
             - {name: clients, containerPort: 7400}
             - {name: peers, containerPort: 7300}
             - {name: admin, containerPort: 7500}
-          # To read a long log may take a while.
+          # Allow ten minutes for startup, because reading a long log takes time.
           startupProbe:
             httpGet: {path: /startupz, port: admin}
             periodSeconds: 1
@@ -444,10 +455,9 @@ spec:
 
 ---
 # Source: driftless/templates/bootstrap.yaml
-# Founds the cluster: the one act by which it comes to be. Its pod may be started again, and
-# the job created again: it keeps a cluster that exists.
-# What a job does can't be changed. So an upgrade puts another one in the place of one that has not
-# succeeded, to go on with the same founding. After one that has there is no other.
+# This job bootstraps the cluster. It is safe to restart its pod or to create the job again, because the job leaves an
+# existing cluster alone. A job is immutable, so if it has not succeeded, an upgrade replaces it with a new job that
+# continues the same bootstrap. Once a job has succeeded, upgrades create no further job.
 apiVersion: batch/v1
 kind: Job
 metadata:

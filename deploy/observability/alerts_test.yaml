@@ -1,4 +1,4 @@
-# What the alerts make of a cluster that goes wrong: silent at first, then not.
+# Unit tests of alerts.yaml, for "promtool test rules". Each case simulates a fault, and checks when its alert fires.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:

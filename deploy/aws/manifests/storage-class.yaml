@@ -1,5 +1,5 @@
-# Volumes of the EBS CSI driver, encrypted with the key KEY, and with the tag by which the example's
-# policy finds what it makes snapshots of.
+# A StorageClass for EBS volumes that are encrypted with the KMS key KEY. The snapshot policy in data.tf selects the
+# volumes by their tag.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
@@ -10,6 +10,6 @@ parameters:
   encrypted: "true"
   kmsKeyId: $KEY
   tagSpecification_1: driftless-snapshots=daily
-volumeBindingMode: WaitForFirstConsumer # a volume is made in its pod's zone
+volumeBindingMode: WaitForFirstConsumer # Create each volume in the zone where its pod is scheduled.
 allowVolumeExpansion: true
 reclaimPolicy: Retain

@@ -45,11 +45,13 @@ func run(swagger, directory string) error {
 		}
 	}
 	all["io.k8s.apimachinery.pkg.util.intstr.IntOrString"] = object{"type": []string{"string", "integer"}}
-	// A null removes a field. The chart needs that for this one.
+	// The chart sets rollingUpdate to null in order to remove that field, so the schema must allow null.
 	all["io.k8s.api.apps.v1.RollingUpdateStatefulSetStrategy"]["type"] = []string{"object", "null"}
 	for name, d := range named.Definitions {
 		if len(d.Kinds) != 1 {
-			continue // options, which all groups have
+			// A definition with no kind is only part of an object, and a definition with several kinds, such as
+			// DeleteOptions, is not a manifest.
+			continue
 		}
 		needed := object{}
 		collect(all, object{"$ref": "#/definitions/" + name}, needed)

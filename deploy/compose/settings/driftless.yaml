@@ -1,4 +1,4 @@
-# What all servers of compose.yaml are told.
+# The configuration file that all servers of compose.yaml share.
 directory: /data
 address: ":7400"
 peer-address: ":7300"

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// newCluster needs a Docker, the program's image and Helm: deploy/test/containers has them.
+// newCluster creates the Docker network for a test's pods. It skips the test unless deploy/test/containers has provided
+// Docker, the image and Helm.
 func newCluster(t *testing.T) *cluster {
 	c := &cluster{T: t, helm: os.Getenv("HELM"), image: os.Getenv("IMAGE"), network: "driftless-chart"}
 	if c.helm == "" || c.image == "" {
@@ -34,7 +35,7 @@ func newCluster(t *testing.T) *cluster {
 	return c
 }
 
-// runInPod runs a command of driftless in a pod, as an operator does.
+// runInPod runs a driftless command in a server's container, like kubectl exec.
 func (c *cluster) runInPod(in int, line string) string {
 	c.Helper()
 	return c.mustRun("docker", append([]string{"exec", fmt.Sprintf("driftless-%d", in), "/driftless"}, strings.Fields(line)...)...)
@@ -106,7 +107,7 @@ func TestAClusterIsInstalledScaledAndHealed(t *testing.T) {
 	c.start(5)
 	c.untilVoters(5)
 
-	// A server whose volume is lost does not vote until an operator says so.
+	// A server that has lost its volume does not vote until an operator replaces the member.
 	c.stop(2)
 	c.mustRun("docker", "volume", "rm", "driftless-2")
 	c.start(2)
@@ -121,7 +122,7 @@ func TestAClusterIsInstalledScaledAndHealed(t *testing.T) {
 	c.stop(4)
 	c.untilVoters(3)
 
-	// The volumes are still there when it is scaled up again.
+	// Scale up again. Servers 4 and 5 start on the volumes that they had before they were removed.
 	c.upgrade("replicas=5")
 	c.start(4)
 	c.start(5)

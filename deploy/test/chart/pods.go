@@ -23,9 +23,9 @@ import (
 type manifest struct {
 	Kind     string
 	Metadata struct{ Name string }
-	Data     map[string]string // of a ConfigMap
+	Data     map[string]string // set only for a ConfigMap
 	Spec     struct {
-		pod      `yaml:",inline"` // of a Pod
+		pod      `yaml:",inline"` // set only for a Pod
 		Replicas int
 		Service  string `yaml:"serviceName"`
 		Template struct{ Spec pod }
@@ -66,17 +66,18 @@ type container struct {
 	} `yaml:"volumeMounts"`
 }
 
-// A cluster is where the pods run.
+// A cluster stands in for Kubernetes. It holds the rendered chart, and runs the chart's pods in Docker.
 type cluster struct {
 	*testing.T
 	helm, image string
 	network     string
-	objects     map[string]manifest // of the newest revision, by kind and name
+	objects     map[string]manifest // the objects that were rendered last, by "Kind/name"
 	settings    string              // the directory of the ConfigMap's files
-	secrets     map[string]string   // those of secrets' files, by the names of volumes
+	secrets     map[string]string   // the directories of the Secrets' files, by volume name
 }
 
-// upgrade renders the chart, as `helm install` does or, later on, `helm upgrade`.
+// upgrade renders the chart with the given values. The first call renders it as `helm install` does, and later calls as
+// `helm upgrade` does.
 func (c *cluster) upgrade(values ...string) {
 	c.Helper()
 	repository, tag, _ := strings.Cut(c.image, ":")
@@ -109,7 +110,7 @@ func (c *cluster) upgrade(values ...string) {
 	}
 }
 
-// start starts a server as the StatefulSet does, with the volume it had if it had one.
+// start starts a server as the StatefulSet would. The server keeps its volume from any earlier run.
 func (c *cluster) start(id int) {
 	c.Helper()
 	set := c.objects["StatefulSet/driftless"].Spec
@@ -120,7 +121,7 @@ func (c *cluster) start(id int) {
 		"--network-alias", "driftless.default.svc.cluster.local")...)
 }
 
-// stop ends a server as Kubernetes does, and keeps its volume.
+// stop shuts a server down gracefully, as Kubernetes would, and keeps its volume.
 func (c *cluster) stop(id int) {
 	c.Helper()
 	c.mustRun("docker", "stop", "--time", "30", fmt.Sprintf("driftless-%d", id))
@@ -158,7 +159,8 @@ func (c *cluster) container(of *pod, one *container, fields map[string]string, a
 	for _, m := range one.Mounts {
 		from := cmp.Or(c.secrets[m.Volume], c.settings) + ":" + m.At + ":ro"
 		if !slices.ContainsFunc(of.Volumes, func(v volume) bool { return v.Name == m.Volume }) {
-			from = fields["metadata.name"] + ":" + m.At // from the StatefulSet's template of claims
+			// The pod does not list this volume, so it comes from the StatefulSet's volumeClaimTemplates.
+			from = fields["metadata.name"] + ":" + m.At
 		}
 		arguments = append(arguments, "--volume", from)
 	}

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// secret writes the files that a secret of cert-manager has, signed by an authority of its own.
+// secret writes the three files of a cert-manager Secret into a new directory, and returns the directory. The
+// certificate has the given DNS names, and is signed by a new certificate authority (CA).
 func secret(t *testing.T, names ...string) string {
 	t.Helper()
 	directory := t.TempDir()
@@ -28,13 +29,13 @@ func secret(t *testing.T, names ...string) string {
 		NotBefore: authority.NotBefore, NotAfter: authority.NotAfter, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
-	above, err1 := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	authorityKey, err1 := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	key, err2 := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
 	}
-	trusted, err1 := x509.CreateCertificate(rand.Reader, authority, authority, above.Public(), above)
-	signed, err2 := x509.CreateCertificate(rand.Reader, own, authority, key.Public(), above)
+	trusted, err1 := x509.CreateCertificate(rand.Reader, authority, authority, authorityKey.Public(), authorityKey)
+	signed, err2 := x509.CreateCertificate(rand.Reader, own, authority, key.Public(), authorityKey)
 	private, err3 := x509.MarshalPKCS8PrivateKey(key)
 	if err := errors.Join(err1, err2, err3, os.Chmod(directory, 0o755)); err != nil {
 		t.Fatal(err)

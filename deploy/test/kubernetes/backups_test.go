@@ -16,7 +16,7 @@ metadata: {name: backups}
 spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 `
 
-// A single server, because the volumes here can't be shared between nodes.
+// This test runs a single server, because the test cluster's volumes can't be shared between nodes.
 func TestServersGetTheirQuotaAndTheDestinationOfBackups(t *testing.T) {
 	this := releaseNamed(t, "this")
 	i := inNamespace(t, "saved")
@@ -27,7 +27,7 @@ func TestServersGetTheirQuotaAndTheDestinationOfBackups(t *testing.T) {
 		}
 		w.WriteHeader(http.StatusForbidden)
 	}))
-	reachable, err := net.Listen("tcp", "10.1.0.254:0") // where pods reach this test
+	reachable, err := net.Listen("tcp", "10.1.0.254:0") // Pods reach the test process at this address.
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,11 +17,11 @@ import (
 
 var times = flag.Int("times", 1, "how often a pod is deleted, and a node lost")
 
-// A release is a version of the program, and the chart that comes with it.
+// A release is a version of Driftless, together with the path of that version's chart.
 type release struct{ chart, version string }
 
-// releaseNamed returns a release that the script run has built: 0.6.0, 0.7.0, the "newest" that is released, "this"
-// one, or the "next" after it.
+// releaseNamed returns a release that deploy/test/kubernetes/run has built: "0.6.0", "0.7.0", "newest" for the latest
+// published release, "this" for the current commit, or "next" for a future release with a higher feature level.
 func releaseNamed(t *testing.T, name string) release {
 	if os.Getenv("RELEASES") == "" {
 		t.Skip("needs a Kubernetes and images: deploy/test/kubernetes/run")
@@ -38,11 +38,14 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-// settings are what differs from the chart's own values: there are fewer nodes than servers at times.
+// settings overrides the chart's default values. Anti-affinity is only preferred, because some tests run more servers
+// than there are nodes.
 const settings = "--set=tls.source=secret,tls.clientSecret=clients,tls.peerSecret=peers,storage.size=1Gi,antiAffinity=preferred"
 
 func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
-	first, this, next := releaseNamed(t, "0.6.0"), releaseNamed(t, "this"), releaseNamed(t, "next")
+	first := releaseNamed(t, "0.6.0")
+	this := releaseNamed(t, "this")
+	next := releaseNamed(t, "next")
 	i := &installation{T: t, namespace: "default"}
 	var err error
 	if i.authority, err = certificate.NewAuthority("test"); err != nil {
@@ -72,14 +75,14 @@ func TestAnInstalledClusterOutlivesWhatHappensToClusters(t *testing.T) {
 	i.report()
 }
 
-// upgrade has the cluster run another release of the program.
+// upgrade runs helm upgrade with a release's chart and image, and returns Helm's output.
 func (i *installation) upgrade(to release, more ...string) string {
 	i.Helper()
 	i.release = to
 	return i.mustRun("helm", append([]string{"upgrade", "driftless", to.chart, "--namespace=" + i.namespace, "--reset-then-reuse-values", "--timeout=10m", "--set=image.tag=" + to.version}, more...)...)
 }
 
-// metrics are what a server shows at its admin port.
+// metrics returns the Prometheus metrics from a server's admin port.
 func (i *installation) metrics(server uint32) string {
 	i.Helper()
 	response, err := http.Get("http://" + i.kubectl("get", "pod", fmt.Sprintf("driftless-%d", server), "--output=jsonpath={.status.podIP}") + ":7500/metrics")
@@ -94,8 +97,8 @@ func (i *installation) metrics(server uint32) string {
 	return string(text)
 }
 
-// rules returns the release whose rules are in force in the cluster.
-func (i *installation) rules() uint32 { return i.status(i.awaitHealthy(3)).GetRelease() }
+// featureLevel returns the cluster's current feature level.
+func (i *installation) featureLevel() uint32 { return i.status(i.awaitHealthy(3)).GetRelease() }
 
 func (i *installation) upgrades(this, next release) {
 	i.survives("upgrade from the first release while a voter is missing", 1, func(uint32) {
@@ -121,8 +124,8 @@ func (i *installation) upgrades(this, next release) {
 	i.survives("upgrade of one server and rollback", 1, func(uint32) {
 		i.spares([]uint32{1, 2}, "up to date", func() { i.upgrade(next, "--wait", "--set=rollout.keep=2") })
 		i.until("one server runs the next release", func() bool { return i.status(3).GetVersion() == next.version })
-		if rules := i.rules(); rules != 1 {
-			i.Errorf("the cluster lives by the rules of release %d", rules)
+		if level := i.featureLevel(); level != 1 {
+			i.Errorf("the feature level is %d, want 1", level)
 		}
 		i.mustRun("helm", "rollback", "driftless", "--wait", "--timeout=10m")
 		i.checkUpToDate()
@@ -130,11 +133,11 @@ func (i *installation) upgrades(this, next release) {
 
 	i.survives("upgrade to other rules", 1, func(uint32) {
 		i.upgrade(next, "--wait")
-		if rules := i.rules(); rules != 1 {
-			i.Errorf("the cluster lives by the rules of release %d, and no operator has finalized the upgrade", rules)
+		if level := i.featureLevel(); level != 1 {
+			i.Errorf("the feature level is %d, although the upgrade has not been finalized", level)
 		}
 		i.runInPod(1, "cluster", "finalize-upgrade")
-		i.until("the cluster lives by the new release's rules", func() bool { return i.rules() > 1 })
+		i.until("the feature level has risen", func() bool { return i.featureLevel() > 1 })
 	})
 
 	i.survives("rollback too late and upgrade again", 1, func(uint32) {
@@ -159,14 +162,13 @@ func (i *installation) pods() {
 	})
 }
 
-// node is where a server's pod runs.
+// node returns the name of the node on which a server's pod runs.
 func (i *installation) node(server uint32) string {
 	i.Helper()
 	return i.kubectl("get", "pod", fmt.Sprintf("driftless-%d", server), "--output=jsonpath={.spec.nodeName}")
 }
 
-// awaitFailover waits until clients see changes again and another server
-// leads.
+// awaitFailover waits until another server has become the leader, and the clients make progress again.
 func (i *installation) awaitFailover(leader uint32) {
 	i.Helper()
 	i.until("another server leads", func() bool {
@@ -217,7 +219,10 @@ func (i *installation) members() {
 		i.upgrade(i.release, "--wait", fmt.Sprintf("--set=replicas=%d", to))
 		i.awaitHealthy(to)
 	}
-	i.survives("scaled from 3 to 5 to 3", 1, func(uint32) { scale(5); scale(3) })
+	i.survives("scaled from 3 to 5 to 3", 1, func(uint32) {
+		scale(5)
+		scale(3)
+	})
 
 	i.survives("follower's volume lost", 1, func(leader uint32) {
 		id := leader%3 + 1
@@ -246,7 +251,7 @@ func (i *installation) members() {
 	})
 }
 
-// runInPod runs a command of driftless in a pod, as an operator does.
+// runInPod runs a driftless command in a server's pod, with kubectl exec.
 func (i *installation) runInPod(server uint32, words ...string) string {
 	i.Helper()
 	return i.kubectl(append([]string{"exec", fmt.Sprintf("driftless-%d", server), "--", "/driftless"}, words...)...)
@@ -256,7 +261,7 @@ func (i *installation) files() {
 	i.survives("certificates renewed", 1, func(uint32) {
 		i.secrets("default", "second")
 		for id := uint32(1); id <= 3; id++ {
-			i.until("the new certificate is shown", func() bool { return i.shown(address(id)) == "second" })
+			i.until("the new certificate is shown", func() bool { return i.certificateName(address(id)) == "second" })
 		}
 	})
 
@@ -294,10 +299,10 @@ func (i *installation) files() {
 	})
 }
 
-// shown is whose certificate a server shows.
-func (i *installation) shown(address string) (owner string) {
+// certificateName returns the common name of the certificate that a server presents, or "" if it presents none.
+func (i *installation) certificateName(address string) (owner string) {
 	connection, err := tls.Dial("tcp", address, &tls.Config{
-		InsecureSkipVerify: true, //nolint:gosec // it is looked at here
+		InsecureSkipVerify: true, //nolint:gosec // The test only reads the certificate.
 		VerifyConnection: func(s tls.ConnectionState) error {
 			owner = s.PeerCertificates[0].Subject.CommonName
 			return nil
@@ -309,7 +314,7 @@ func (i *installation) shown(address string) (owner string) {
 	return owner
 }
 
-// report prints how long each event has kept clients from writing.
+// report prints, for each event, the longest time during which no write was acknowledged.
 func (i *installation) report() {
 	var table strings.Builder
 	fmt.Fprintf(&table, "%d operations, %d changes of unknown fate\n\n| what happened | times | no write was acknowledged for |\n|---|---|---|\n", i.clients.Progress(), i.clients.Unknown())

@@ -1,5 +1,5 @@
-// Package kubernetes installs the Helm chart on a real Kubernetes, and gives it trouble while
-// clients work. deploy/test/kubernetes/run has all that it takes.
+// Package kubernetes installs the Helm chart on a real Kubernetes, and injects faults while clients are working. Run
+// the tests with deploy/test/kubernetes/run, which builds the images and starts Kubernetes.
 package kubernetes
 
 import (
@@ -26,7 +26,7 @@ import (
 // waitTimeout bounds every wait, allowing for a busy machine.
 const waitTimeout = 5 * time.Minute
 
-// An installation is a release of the chart, and clients that work on its store.
+// An installation is a Helm release of the chart, together with the clients that put its key-value store under load.
 type installation struct {
 	*testing.T
 	*client.Client
@@ -34,13 +34,13 @@ type installation struct {
 	authority *certificate.Authority
 	release   release
 	clients   *callers.Group
-	others    uint64 // how many changes the store has seen that were not the clients'
+	others    uint64 // the store's revision before the workload started
 	events    []event
 
-	helmProgram string // helm, which is Helm 4, or helm3
+	helmProgram string // "helm" for Helm 4, or "helm3"
 }
 
-// inNamespace gives a test a namespace, and ends what runs there afterwards.
+// inNamespace creates a namespace for a test, and deletes the namespace when the test ends.
 func inNamespace(t *testing.T, name string) *installation {
 	i := &installation{T: t, namespace: name}
 	i.mustRun("kubectl", "create", "namespace", name)
@@ -56,25 +56,25 @@ func inNamespace(t *testing.T, name string) *installation {
 	return i
 }
 
-// kubectl runs a command in the installation's namespace that must succeed.
+// kubectl runs kubectl in the installation's namespace, and fails the test on an error.
 func (i *installation) kubectl(arguments ...string) string {
 	i.Helper()
 	return i.mustRun("kubectl", append([]string{"--namespace=" + i.namespace}, arguments...)...)
 }
 
-// helm runs a command of the installation's Helm in its namespace that must succeed.
+// helm runs the installation's version of Helm in its namespace, and fails the test on an error.
 func (i *installation) helm(arguments ...string) {
 	i.Helper()
 	i.mustRun(i.helmProgram, append(arguments, "--namespace="+i.namespace)...)
 }
 
-// An event is something that has happened to the cluster, maybe several times.
+// An event is a fault or an operation that the test has applied to the cluster, possibly several times.
 type event struct {
 	name     string
-	silences []time.Duration // the longest time without an acknowledged write, each time
+	silences []time.Duration // for each repetition, the longest time without an acknowledged write
 }
 
-// address is where a server serves clients.
+// address returns a server's client address in the namespace default.
 func address(server uint32) string {
 	return fmt.Sprintf("driftless-%d.driftless-peers.default.svc.cluster.local:7400", server)
 }
@@ -112,7 +112,7 @@ func (i *installation) work() {
 	i.clients = callers.Work(i.Client, 8, rand.New(rand.NewPCG(rand.Uint64(), 0)))
 }
 
-// secrets puts new certificates where the servers find theirs.
+// secrets issues new client and peer certificates with the common name owner, and stores them in the servers' Secrets.
 func (i *installation) secrets(namespace, owner string) {
 	i.Helper()
 	domain := "." + namespace + ".svc.cluster.local"
@@ -133,7 +133,7 @@ func (i *installation) secret(namespace, name, owner string, hosts ...string) {
 	i.mustRunWithInput(secret, "kubectl", "apply", "--filename=-")
 }
 
-// status is how a server sees itself, or nil.
+// status returns a server's own status, or nil if the server does not respond.
 func (i *installation) status(server uint32) *api.StatusResponse {
 	ctx, cancel := context.WithTimeout(i.Context(), 5*time.Second)
 	defer cancel()
@@ -148,13 +148,13 @@ func (i *installation) status(server uint32) *api.StatusResponse {
 	return status
 }
 
-// leader returns the leader once all expected voters vote and have all
-// committed entries.
+// leader returns the leader's ID if the cluster has the given number of voters, and all of them have the committed
+// entries. Otherwise it returns 0.
 func (i *installation) leader(voters int) uint32 {
 	var all []*api.StatusResponse
 	for id := 1; id <= voters; id++ {
 		s := i.status(uint32(id))
-		if s == nil || s.GetLeader() == 0 || s.GetTerm() != cmpFirst(all, s).GetTerm() || !s.GetSettled() || len(s.GetMembers()) != voters {
+		if s == nil || s.GetLeader() == 0 || s.GetTerm() != firstOr(all, s).GetTerm() || !s.GetSettled() || len(s.GetMembers()) != voters {
 			return 0
 		}
 		all = append(all, s)
@@ -171,7 +171,7 @@ func (i *installation) leader(voters int) uint32 {
 	return all[at].GetId()
 }
 
-func cmpFirst(all []*api.StatusResponse, otherwise *api.StatusResponse) *api.StatusResponse {
+func firstOr(all []*api.StatusResponse, otherwise *api.StatusResponse) *api.StatusResponse {
 	if len(all) > 0 {
 		return all[0]
 	}
@@ -221,11 +221,11 @@ func (i *installation) podDiagnostics() string {
 	return all
 }
 
-// survives repeats a fault under load, and waits for a healthy cluster before
-// and after each.
+// survives runs a subtest that injects a fault the given number of times under load. It waits for a healthy cluster
+// before and after each fault.
 func (i *installation) survives(name string, times int, happens func(leader uint32)) {
 	i.Run(name, func(t *testing.T) {
-		defer func(awaitHealthy *testing.T) { i.T = awaitHealthy }(i.T)
+		defer func(outer *testing.T) { i.T = outer }(i.T)
 		i.T = t
 		e := event{name: name}
 		for range times {
@@ -247,7 +247,7 @@ func (i *installation) mustRun(name string, arguments ...string) string {
 	return strings.TrimSpace(i.mustRunWithInput("", name, arguments...))
 }
 
-// mustRunWithInput runs a command that must succeed, with something on its standard input.
+// mustRunWithInput runs a command with the given standard input, and fails the test on an error.
 func (i *installation) mustRunWithInput(in, name string, arguments ...string) string {
 	i.Helper()
 	out, err := runCommand(in, name, arguments...)
@@ -257,7 +257,8 @@ func (i *installation) mustRunWithInput(in, name string, arguments ...string) st
 	return out
 }
 
-// runCommand runs a command.
+// runCommand runs a command with the given standard input, and returns its standard output. An error includes
+// everything that the command has printed.
 func runCommand(in, name string, arguments ...string) (string, error) {
 	var said strings.Builder
 	command := exec.Command(name, arguments...)

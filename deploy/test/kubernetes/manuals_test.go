@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// withEachHelm installs a release with Helm 3 and with Helm 4. They wait differently, and Helm 4 applies on the server,
-// where fields have owners.
+// withEachHelm installs a release and runs a test, once with Helm 3 and once with Helm 4. The two versions wait for
+// different things, and Helm 4 uses server-side apply, which tracks who owns each field.
 func withEachHelm(t *testing.T, name string, test func(i *installation, old, this string)) {
 	old, this := releaseNamed(t, name), releaseNamed(t, "this")
 	t.Parallel()
@@ -17,7 +17,7 @@ func withEachHelm(t *testing.T, name string, test func(i *installation, old, thi
 			i := inNamespace(t, helm+"-from-"+strings.ReplaceAll(name, ".", "-"))
 			i.helmProgram, i.release = helm, this
 			i.helm("install", "driftless", old.chart, "--wait", "--set=storage.size=1Gi,image.tag="+old.version)
-			// Helm 3 does not wait for the chart of 0.7.0.
+			// With the chart of 0.7.0, Helm 3 returns before the servers are ready.
 			i.kubectl("wait", "--for=jsonpath={.status.readyReplicas}=3", "statefulset/driftless", "--timeout=5m")
 			i.runInPod(1, "kv", "put", "kept", "always", "--timeout=1m")
 			test(i, old.version, this.version)
@@ -28,7 +28,7 @@ func withEachHelm(t *testing.T, name string, test func(i *installation, old, thi
 	}
 }
 
-// then runs a step that builds on the earlier ones.
+// then runs a step as a subtest. Later steps depend on earlier steps, so a failure ends the whole test.
 func (i *installation) then(claim string, step func()) {
 	outer := i.T
 	passed := outer.Run(claim, func(t *testing.T) { i.T = t; step() })
@@ -37,7 +37,8 @@ func (i *installation) then(claim string, step func()) {
 	}
 }
 
-// upgradeImage upgrades to today's chart as both manuals do, within Helm's own timeout.
+// upgradeImage upgrades to the current chart with the given image tag. It uses the command from the manuals of 0.6.0
+// and 0.7.0, including Helm's default timeout.
 func (i *installation) upgradeImage(tag string, more ...string) {
 	i.Helper()
 	i.helm(append([]string{"upgrade", "driftless", i.release.chart, "--reset-then-reuse-values", "--set=image.tag=" + tag}, more...)...)
@@ -87,7 +88,7 @@ func TestTheUpgradesInTheManualOf060Work(t *testing.T) {
 		})
 		i.then("the new chart runs the old image", func() {
 			i.upgradeImage(old, "--wait")
-			i.upgradeImage(old, "--wait") // now without the old chart's labels to go by
+			i.upgradeImage(old, "--wait") // This time, the old chart's labels no longer reveal the image's age.
 			i.expectAfterStatus(servers, old, old, old)
 		})
 		i.then("a partition from before the upgrade keeps two servers", func() {

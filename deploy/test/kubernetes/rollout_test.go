@@ -16,7 +16,8 @@ func (i *installation) uids(servers ...uint32) string {
 	return i.kubectl(arguments...)
 }
 
-// takeAway keeps a server from running until the result is called. Its volume binds it to a node that takes no pods.
+// takeAway keeps a server down until bringBack is called. It cordons the server's node and deletes the pod, which can't
+// move to another node because its volume is local.
 func (i *installation) takeAway(server uint32) (bringBack func()) {
 	i.Helper()
 	node := i.node(server)
@@ -25,7 +26,8 @@ func (i *installation) takeAway(server uint32) (bringBack func()) {
 	return func() { i.kubectl("uncordon", node) }
 }
 
-// spares checks that a change leaves the pods of some servers alone, and that the rollout names the obstacle.
+// spares makes a change, and checks that the pods of the given servers are not replaced. It waits until the rollout
+// controller logs obstacle as its reason to wait.
 func (i *installation) spares(servers []uint32, obstacle string, change func()) {
 	i.Helper()
 	before := i.uids(servers...)
@@ -39,7 +41,7 @@ func (i *installation) spares(servers []uint32, obstacle string, change func()) 
 	})
 }
 
-// awaitRollout waits as an operator does, and checks that all pods are up to date then.
+// awaitRollout waits with kubectl rollout status, and then checks that all pods are up to date.
 func (i *installation) awaitRollout() {
 	i.Helper()
 	i.kubectl("rollout", "status", "deployment/driftless-rollout", "--timeout=10m")
@@ -94,7 +96,7 @@ func (i *installation) rollouts() {
 	})
 }
 
-// Argo CD does the same: it renders the chart without a look at the cluster, and applies the result.
+// This test imitates Argo CD, which renders the chart without access to the Kubernetes API and applies the result.
 func TestAppliedManifestsTakeNoSecondServerAway(t *testing.T) {
 	for _, name := range []string{"0.6.0", "newest"} {
 		t.Run("from "+name, func(t *testing.T) { applyManifestsOver(t, name) })

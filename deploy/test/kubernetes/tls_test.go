@@ -7,7 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/cmd/driftless/certificate"
 )
 
-// certificateKind lets Kubernetes store cert-manager's orders. The test issues them in its place.
+// certificateKind defines cert-manager's resource Certificate, so that the chart can be installed without cert-manager.
+// The test issues the requested certificates itself.
 const certificateKind = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -47,7 +48,7 @@ func TestTLSIsTurnedOnAndOffInARunningRelease(t *testing.T) {
 		if got := i.runInPod(1, "kv", "get", "kept", "--timeout=1m"); got != "always" {
 			t.Errorf("with tls.source=%q the key has the value %q", source, got)
 		}
-		if secured := i.shown("driftless-1.driftless-peers.secured.svc.cluster.local:7400") == "issued"; secured != (source != "") {
+		if secured := i.certificateName("driftless-1.driftless-peers.secured.svc.cluster.local:7400") == "issued"; secured != (source != "") {
 			t.Errorf("with tls.source=%q the server shows the issued certificate: %t", source, secured)
 		}
 	}

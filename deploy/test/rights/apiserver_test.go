@@ -19,7 +19,7 @@ import (
 
 var withAPIServer = flag.Bool("api-server", false, "start etcd and kube-apiserver from the PATH")
 
-// The users, each with a context of the same name.
+// These are the users of the API server. Each user has a kubeconfig context of the same name.
 const (
 	root = "root" // the cluster's administrator
 	team = "team" // has only the rights that a test grants
@@ -62,7 +62,7 @@ func startAPIServer(t *testing.T) {
 		"--service-account-key-file=key", "--service-account-signing-key-file=key")
 	await(t, "get", "--raw=/readyz")
 
-	// No controller runs, so the role admin is composed of its three parts here.
+	// No controller runs here to aggregate the role admin, so the test combines the three underlying roles itself.
 	rules := run(t, "", "kubectl", "get", "clusterroles", "--output=jsonpath={range .items[*].rules[*]}{@},{end}",
 		"system:aggregate-to-admin", "system:aggregate-to-edit", "system:aggregate-to-view")
 	run(t, "", "kubectl", "patch", "clusterrole", "admin", `--patch={"rules":[`+strings.TrimSuffix(rules, ",")+`]}`)
@@ -83,14 +83,14 @@ func start(t *testing.T, directory, program string, arguments ...string) {
 	command.Dir, command.Stderr = directory, &log
 	must(t, command.Start())
 	t.Cleanup(func() {
-		_ = command.Wait() // the end of the test kills it
+		_ = command.Wait() // The test's context has killed the process by now.
 		if t.Failed() {
 			t.Logf("the log of %s ends with:\n%s", program, log.String()[max(0, log.Len()-1000):])
 		}
 	})
 }
 
-// await repeats a command of kubectl until it succeeds.
+// await repeats a kubectl command until it succeeds, and fails the test after three minutes.
 func await(t *testing.T, arguments ...string) {
 	t.Helper()
 	deadline := time.Now().Add(3 * time.Minute)

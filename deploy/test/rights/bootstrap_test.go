@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// withoutHookJobs leaves out the hooks that Helm would wait for, since no job can end without nodes.
+// withoutHookJobs disables the hooks that Helm would wait for, because no job can complete without nodes.
 const withoutHookJobs = "--set=scaleDownHook=false,rollout.enabled=false"
 
 func TestTheBootstrapJobCreatesAClusterExceptInARollback(t *testing.T) {
@@ -13,16 +13,16 @@ func TestTheBootstrapJobCreatesAClusterExceptInARollback(t *testing.T) {
 	for _, helm := range []string{"helm3", "helm"} {
 		t.Run(helm+"/rendered", func(t *testing.T) {
 			r := newRelease(t, helm, helm+"-rendered", inNamespace)
-			for range 2 { // The API server would refuse a job that has changed.
+			for range 2 { // The second apply would fail if the job had changed.
 				manifests := r.runHelm("template", "driftless", today, "--dry-run=server", "--kube-version=1.34.3",
-					"--skip-tests", "--take-ownership", withoutHookJobs) // Helm 4 refuses objects that kubectl has made.
+					"--skip-tests", "--take-ownership", withoutHookJobs) // Helm 4 otherwise rejects objects that kubectl has created.
 				r.kubectl(manifests, "apply", "--filename=-")
 				r.expectMarked(false)
 			}
 		})
 		t.Run(helm+"/installed", func(t *testing.T) {
 			r := newRelease(t, helm, helm+"-installed", inNamespace)
-			for range 2 { // The second installation finds the marks of the first.
+			for range 2 { // The second installation must ignore the leftover rollback markers.
 				r.runHelm("install", "driftless", today, withoutHookJobs)
 				r.expectMarked(false)
 				r.kubectl("", "patch", "statefulset/driftless", "--subresource=status",

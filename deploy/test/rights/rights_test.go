@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The charts: those of releases by their commits, and today's by its path.
+// The charts of earlier releases are named by their commits, and the current chart by its path.
 const (
 	chart060 = "3cf6074"
 	chart070 = "6977eb34"
@@ -20,7 +20,8 @@ const (
 	newImage = "image.tag=new"
 )
 
-// The kinds of binding that give the team the role admin. The chart can't see the second.
+// These are the two kinds of binding that can give the user team the role admin. The chart looks only at RoleBindings,
+// so it can't detect a ClusterRoleBinding.
 const (
 	inNamespace = "rolebinding"
 	inCluster   = "clusterrolebinding"
@@ -94,7 +95,7 @@ func TestTheChartAsksOnlyForRightsThatItsUserCanGrant(t *testing.T) {
 	}
 }
 
-// A release has a namespace to itself.
+// A release is a Helm release in a namespace of its own.
 type release struct {
 	t               *testing.T
 	helm, namespace string
@@ -114,7 +115,8 @@ func (r *release) kubectl(input string, arguments ...string) string {
 	return run(r.t, input, "kubectl", append(arguments, "--namespace="+r.namespace)...)
 }
 
-// take runs a step. No job can end without nodes, so the user creates the hooks apart from Helm, which would wait.
+// take runs a step. Helm would wait forever for hook jobs, which can't complete without nodes. So take creates the
+// hooks with kubectl as the step's user, and then runs Helm without hooks.
 func (r *release) take(s step, upgrade bool) {
 	r.t.Helper()
 	helm := func(arguments ...string) string {
@@ -123,7 +125,7 @@ func (r *release) take(s step, upgrade bool) {
 	chart := chartPath(r.t, s.chart)
 	apply := []string{"upgrade", "--install", "driftless", chart, "--reset-values", "--set=" + s.values}
 	if upgrade {
-		// The chart has hooks only for servers that are a cluster.
+		// Mark the servers as ready, because the chart renders its upgrade hooks only for a bootstrapped cluster.
 		r.kubectl("", "patch", "statefulset/driftless", "--subresource=status",
 			`--patch={"status":{"replicas":3,"readyReplicas":3}}`)
 		_, hooks, _ := strings.Cut(helm(append(apply, "--dry-run=server")...), "\nHOOKS:\n")
@@ -133,7 +135,8 @@ func (r *release) take(s step, upgrade bool) {
 	helm(append(apply, "--no-hooks")...)
 }
 
-// playHooks creates and deletes the hooks, and makes the one change of theirs that an upgrade depends on.
+// playHooks creates and deletes the upgrade hooks as the given user, to check that the user is allowed to. It also
+// makes the change that the prepare job would make, because the upgrade depends on that change.
 func (r *release) playHooks(user, hooks string) {
 	r.t.Helper()
 	var ofUpgrades strings.Builder
@@ -155,7 +158,7 @@ func chartPath(t *testing.T, chart string) string {
 	if chart == today {
 		return chart
 	}
-	// Older charts link to files beside them.
+	// Extract all of deploy, because older charts have symbolic links to files outside the chart.
 	directory := t.TempDir()
 	run(t, run(t, "", "git", "-C", "../../..", "archive", chart, "deploy"), "tar", "-x", "-C", directory)
 	return directory + "/deploy/helm/driftless"

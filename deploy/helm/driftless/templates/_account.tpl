@@ -1,5 +1,6 @@
-{{- /* A service account with rights in the release's namespace: .account, .rules and, for a hook, .annotations.
-.labels replace the usual ones. */ -}}
+{{- /* Renders a ServiceAccount, a Role and a RoleBinding in the release's namespace. The context supplies their name
+in .account, the Role's rules in .rules, and for a hook its .annotations. If .labels is set, it replaces the
+standard labels. */ -}}
 {{- define "driftless.account" }}
 apiVersion: v1
 kind: ServiceAccount

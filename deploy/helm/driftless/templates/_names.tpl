@@ -1,4 +1,4 @@
-{{- /* The name of everything: the release's, if that says what it is. */ -}}
+{{- /* The base name of all objects: the release's name if that contains "driftless", and otherwise RELEASE-driftless. */ -}}
 {{- define "driftless.name" -}}
 {{- if contains .Chart.Name .Release.Name -}}
 {{- .Release.Name | trunc 40 | trimSuffix "-" -}}
@@ -7,7 +7,7 @@
 {{- end -}}
 {{- end -}}
 
-{{- /* What never changes, by which servers are found. */ -}}
+{{- /* The labels that select the servers' pods. They must never change, because a StatefulSet's selector is immutable. */ -}}
 {{- define "driftless.selector" -}}
 app.kubernetes.io/name: driftless
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -22,15 +22,17 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ include "driftless.chart" . }}
 {{- end -}}
 
-{{- /* Flux appends +DIGEST to the version, and a label may have neither a plus nor more than 63 characters. */ -}}
+{{- /* The value of the chart label. Flux appends +DIGEST to the version, but a label value can't contain a plus or
+exceed 63 characters. */ -}}
 {{- define "driftless.chart" -}}
 {{- printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." -}}
 {{- end -}}
 
 {{- define "driftless.tag" -}}{{ .Values.image.tag | default .Chart.AppVersion }}{{- end -}}
 
-{{- /* The release of the image if it is 0.6 (or older) or 0.7. A tag need not name it, so an image that stays is taken to
-be as old as the chart that installed it. */ -}}
+{{- /* Returns "0.6" for an image of 0.6 or older, "0.7" for an image of 0.7, and otherwise nothing. A custom tag does
+not show the version, so if an upgrade keeps such a tag, the image is assumed to be as old as the chart that
+installed it. */ -}}
 {{- define "driftless.oldImage" -}}
 {{- $tag := include "driftless.tag" . -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "driftless.name" .) -}}
@@ -45,8 +47,9 @@ be as old as the chart that installed it. */ -}}
 {{- end -}}
 {{- end -}}
 
-{{- /* The StatefulSet's strategy if the chart replaces pods itself, or else nothing. Images up to 0.6 have no command for
-it, and those of 0.7 need OnDelete. 'helm upgrade --reuse-values' from an earlier chart lacks these values. */ -}}
+{{- /* Returns the StatefulSet's update strategy if the rollout controller replaces the pods, and otherwise nothing.
+Images up to 0.6 lack the rollout command, and images of 0.7 need OnDelete. .Values.rollout is in parentheses
+because it is missing after 'helm upgrade --reuse-values' from an older chart. */ -}}
 {{- define "driftless.rollout" -}}
 {{- if ne (.Values.rollout).enabled false -}}
 {{- $image := include "driftless.oldImage" . -}}
@@ -57,25 +60,30 @@ it, and those of 0.7 need OnDelete. 'helm upgrade --reuse-values' from an earlie
 {{- end -}}
 {{- end -}}
 
-{{- /* A partition above all pods, as in cmd/driftless/internal/kubernetes/partition.go, which explains it. */ -}}
+{{- /* A partition that is higher than every pod's ordinal, so that Kubernetes replaces no pod by itself. The number
+must match cmd/driftless/internal/kubernetes/partition.go. */ -}}
 {{- define "driftless.heldPartition" -}}1000{{- end -}}
 
-{{- /* Not empty if there are access rules. An empty text counts, or removing the last rule would admit everybody. */ -}}
+{{- /* Returns "true" if access control is on. An empty string counts as on, because removing the last rule would
+otherwise admit every client. */ -}}
 {{- define "driftless.hasRules" -}}{{ if kindIs "string" .Values.access }}true{{ end }}{{- end -}}
 
-{{- /* What tells one rollout from the next. The text of the rules does not, because running servers read it again. */ -}}
+{{- /* Identifies a rollout by a hash of the values and the chart's version. The text of the access rules is left out
+of the hash, because running servers reload the rules without a restart. */ -}}
 {{- define "driftless.rolloutName" -}}
 {{- $values := omit .Values "access" -}}
 {{- if include "driftless.hasRules" . }}{{ $_ := set $values "access" true }}{{ end -}}
 {{ toJson $values | sha256sum | trunc 16 }}-{{ .Chart.Version }}
 {{- end -}}
 
-{{- /* Not empty if jobs run before and after upgrades. Until there is a cluster, the image may be a wrong one. */ -}}
+{{- /* Returns "true" if hook jobs run before and after upgrades. The hooks are skipped until the cluster has been
+bootstrapped, so that an upgrade can repair a failed installation, such as one with a wrong image. */ -}}
 {{- define "driftless.hooks" -}}
 {{- if and (ne .Values.scaleDownHook false) (not (include "driftless.unfounded" .)) }}true{{ end -}}
 {{- end -}}
 
-{{- /* Where the servers are: the domain under which each has its name, and that of them all. */ -}}
+{{- /* The DNS names of the two Services. Each server has a name of its own under driftless.peers, and
+driftless.clients leads to any ready server. */ -}}
 {{- define "driftless.peers" -}}
 {{ include "driftless.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
@@ -86,8 +94,9 @@ it, and those of 0.7 need OnDelete. 'helm upgrade --reuse-values' from an earlie
 {{- define "driftless.clientSecret" -}}{{ .Values.tls.clientSecret | default (printf "%s-clients" (include "driftless.name" .)) }}{{- end -}}
 {{- define "driftless.peerSecret" -}}{{ .Values.tls.peerSecret | default (printf "%s-peers" (include "driftless.name" .)) }}{{- end -}}
 
-{{- /* In an upgrade of servers that are no cluster yet: the name by which they are to be founded, which is the
-unique id of the first job that was to do so. No job has succeeded then, and nobody is ready. */ -}}
+{{- /* During an upgrade of servers that have not been bootstrapped yet, returns the name to pass to 'bootstrap
+--once', and otherwise nothing. That name is the UID of the first bootstrap job. The servers count as not
+bootstrapped if a bootstrap job has not succeeded and no server is ready. */ -}}
 {{- define "driftless.unfounded" -}}
 {{- $name := "" -}}
 {{- range (lookup "batch/v1" "Job" .Release.Namespace "").items -}}

@@ -1,4 +1,5 @@
-{{- /* What all pods have in common: they run as nobody, with no rights and no shell. */ -}}
+{{- /* The settings that all pods share. The pods run as an unprivileged user, and get a service account token only if
+.token is set. */ -}}
 {{- define "driftless.pod" -}}
 serviceAccountName: {{ .account | default (include "driftless.name" .) }}
 automountServiceAccountToken: {{ .token | default false }}
@@ -36,7 +37,8 @@ resources:
   limits: {memory: 128Mi, ephemeral-storage: 16Mi}
 {{- end -}}
 
-{{- /* A container that runs one command: the cluster is its context. */ -}}
+{{- /* The settings of a container that runs a driftless command against the cluster. The mounted ConfigMap holds the
+command's connection context. */ -}}
 {{- define "driftless.operator" -}}
 {{ include "driftless.container" . }}
 {{ include "driftless.smallResources" . }}
@@ -47,8 +49,9 @@ volumeMounts:
   {{- end }}
 {{- end -}}
 
-{{- /* A .hook runs before the upgrade, with the settings of before. They may name certificates that the upgrade
-turns off, and the upgrade may turn on some that are not issued yet. */ -}}
+{{- /* The volumes with the configuration and the client certificate. For a .hook, the certificate is always mounted,
+but is optional. A hook may run before the upgrade, when the old configuration still needs a certificate that
+the new values turn off, or when a new certificate has not been issued yet. */ -}}
 {{- define "driftless.volumes" -}}
 - name: settings
   configMap:

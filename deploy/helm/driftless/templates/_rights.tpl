@@ -1,8 +1,9 @@
-{{- /* RollingUpdate needs the right to patch statefulsets/status. Kubernetes' role admin lacks it, and so can't grant
-it. A chart can't ask who installs it, so these templates go by what the namespace shows. */ -}}
+{{- /* With the strategy RollingUpdate, the rollout controller needs permission to patch statefulsets/status. The
+built-in role admin lacks that permission, so a namespace administrator can't grant it. A chart can't find out
+who is installing it, so these templates infer the strategy from the objects in the namespace. */ -}}
 
-{{- /* The strategy that the rights of the installed rollout allow, or nothing if there is no rollout. The Role tells
-that even while the StatefulSet is deleted to change the size of its volumes. */ -}}
+{{- /* Returns the strategy that the installed rollout Role permits, or nothing if there is no such Role. The Role is
+used instead of the StatefulSet, because the StatefulSet is deleted while its volumes are resized. */ -}}
 {{- define "driftless.grantedStrategy" -}}
 {{- $name := printf "%s-rollout" (include "driftless.name" .) -}}
 {{- with lookup "rbac.authorization.k8s.io/v1" "Role" .Release.Namespace $name -}}
@@ -10,7 +11,7 @@ that even while the StatefulSet is deleted to change the size of its volumes. */
 {{- end -}}
 {{- end -}}
 
-{{- /* Not empty if the namespace has an administrator of its own. */ -}}
+{{- /* Returns a non-empty string if a RoleBinding in the namespace grants the role admin. */ -}}
 {{- define "driftless.hasAdministrator" -}}
 {{- range (lookup "rbac.authorization.k8s.io/v1" "RoleBinding" .Release.Namespace "").items -}}
 {{- if and (eq .roleRef.kind "ClusterRole") (has .roleRef.name (list "admin" "system:aggregate-to-admin")) -}}
@@ -19,14 +20,16 @@ true
 {{- end -}}
 {{- end -}}
 
-{{- /* An upgrade keeps its strategy, and so asks for no new right. OnDelete allows no operator's partition. */ -}}
+{{- /* Chooses the strategy if rollout.strategy is empty. An upgrade keeps the installed strategy, so that it needs no
+new permission. Otherwise a namespace with its own administrator gets OnDelete, unless an operator has set a
+partition for a canary upgrade, because Kubernetes rejects a partition with OnDelete. */ -}}
 {{- define "driftless.strategyByRights" -}}
 {{- $granted := include "driftless.grantedStrategy" . -}}
 {{- if $granted -}}{{ $granted }}
 {{- else -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "driftless.name" .) -}}
 {{- $partition := dig "spec" "updateStrategy" "rollingUpdate" "partition" 0 $live | toString -}}
-{{- $noTrial := has $partition (list "0" (include "driftless.heldPartition" .)) -}}
-{{- if and $noTrial (include "driftless.hasAdministrator" .) -}}OnDelete{{- else -}}RollingUpdate{{- end -}}
+{{- $noCanary := has $partition (list "0" (include "driftless.heldPartition" .)) -}}
+{{- if and $noCanary (include "driftless.hasAdministrator" .) -}}OnDelete{{- else -}}RollingUpdate{{- end -}}
 {{- end -}}
 {{- end -}}

@@ -10,8 +10,9 @@ metadata:
 data:
   access.txt: {{ quote .Values.access }}
 ---
-# No server could start with a mistake in the rules, so the program reads them before an upgrade changes anything.
-# Its check needs certificates. It gets some of its own, since the real ones may not be issued yet.
+# This job validates the access rules before an upgrade changes anything, because a server can't start with invalid
+# rules. The validation needs certificates, so the job generates temporary certificates: the real certificates may not
+# have been issued yet.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -2,7 +2,7 @@
 {{- if not .Values.tls.source }}
 {{- fail "access: rules know clients by their certificates, so set tls.source" }}
 {{- end }}
-# Only the servers mount this, so hooks can run before it exists.
+# The access rules have a ConfigMap of their own that only the servers mount, so that hooks can run before it exists.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,7 +1,7 @@
 {{- with .Values.backup }}
 {{- if .schedule }}
-# The first container writes a whole backup or fails, and only then the second begins: in a pipe
-# between them a backup that breaks off would end as if it were whole.
+# The CronJob's init container writes the backup to a file, and the carrier starts only if that has succeeded. With a
+# pipe between the two containers, the carrier could not tell a truncated backup from a complete backup.
 {{- $name := printf "%s-backup" (include "driftless.name" $) }}
 apiVersion: v1
 kind: ServiceAccount

@@ -4,11 +4,13 @@
 {{- $name := printf "%s-bootstrap%s" $prefix (ternary (printf "-%v" .Release.Revision) "" (ne $unfounded "")) }}
 {{- $mark := "" }}
 {{- $override := dict }}
-{{- /* Without a view of the cluster, as in Argo CD, there is not even an empty list of jobs, and no rollback by Helm. */}}
+{{- /* Without access to the Kubernetes API, as in Argo CD, lookup returns nothing at all instead of an empty list.
+Helm performs no rollbacks in that case, so no rollback marker is needed. */}}
 {{- $jobs := lookup "batch/v1" "Job" .Release.Namespace "" }}
 {{- if $jobs }}
 {{- $override = dict "name" (printf "%s-rendered" $prefix) "key" "inRollback" }}
-{{- /* A mark outlives its release and must not stop the next one, so a new job takes the first name that is free. */}}
+{{- /* A rollback marker stays after its release is uninstalled. A new job therefore takes the first unused name, so
+that a leftover marker can't disable the job. */}}
 {{- range $number := untilStep 1 10000 1 }}
 {{- if not $mark }}
 {{- $candidate := printf "%s-rollback-%d" $prefix $number }}
@@ -16,7 +18,7 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- /* A job that exists keeps what it has, because Kubernetes refuses any change of its pods. */}}
+{{- /* If the job exists already, keep its references to the ConfigMaps, because a job's pod template is immutable. */}}
 {{- range $jobs.items }}
 {{- if eq .metadata.name $name }}
 {{- $container := first .spec.template.spec.containers }}
@@ -32,8 +34,9 @@
 {{- end }}
 {{- end }}
 {{- if $mark }}
-# 'helm template' prints hooks, and kubectl applies them like any other object. This ConfigMap then cancels the mark
-# below, because env takes precedence over envFrom. In a real rollback, Helm deletes it before it creates the job.
+# 'helm template' prints hooks, and kubectl applies them like any other object. In that case, this ConfigMap overrides
+# the rollback marker below, because env takes precedence over envFrom. In a real rollback, Helm deletes this ConfigMap
+# before it creates the job.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -45,8 +48,8 @@ metadata:
 data:
   inRollback: "false"
 ---
-# A rollback to this revision brings the job back, which would turn servers that have lost their volumes into an empty
-# cluster. This mark tells the job to do nothing.
+# This ConfigMap is the rollback marker, which tells the bootstrap job to do nothing. A rollback to this revision
+# creates the job again, and the job would otherwise turn servers that have lost their volumes into an empty cluster.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -59,10 +62,9 @@ data:
   DRIFTLESS_IN_ROLLBACK: "true"
 ---
 {{- end }}
-# Founds the cluster: the one act by which it comes to be. Its pod may be started again, and
-# the job created again: it keeps a cluster that exists.
-# What a job does can't be changed. So an upgrade puts another one in the place of one that has not
-# succeeded, to go on with the same founding. After one that has there is no other.
+# This job bootstraps the cluster. It is safe to restart its pod or to create the job again, because the job leaves an
+# existing cluster alone. A job is immutable, so if it has not succeeded, an upgrade replaces it with a new job that
+# continues the same bootstrap. Once a job has succeeded, upgrades create no further job.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -73,8 +75,8 @@ spec:
   template:
     metadata:
       labels:
-        {{- /* Kubernetes refuses any change of a job's pods. Argo CD applies this job with each chart, so the label
-        stays that of the first one. */}}
+        {{- /* A job's pod template is immutable, and Argo CD applies this job again with each version of the chart.
+        The chart label therefore always names the first version. */}}
         {{- include "driftless.labels" . | replace (include "driftless.chart" .) "driftless-0.1.0" | nindent 8 }}
         app.kubernetes.io/component: operator
     spec:

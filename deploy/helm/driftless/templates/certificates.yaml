@@ -1,5 +1,6 @@
 {{- if eq .Values.tls.source "cert-manager" }}
-# Both ends of clients' connections: servers pass requests on to each other.
+# The certificate for the client port. It is also valid for client authentication, because servers forward requests to
+# each other.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -15,7 +16,8 @@ spec:
     - "*.{{ include "driftless.peers" . }}"
     - localhost
 ---
-# Between servers, who know each other by a name that no client's certificate has.
+# The certificate for connections between servers. Servers recognize each other by this DNS name, so no client's
+# certificate may contain it.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:

@@ -21,7 +21,8 @@ spec:
   endpoints:
     - port: admin
       interval: {{ .Values.serviceMonitor.interval }}
-      # By default the job would be the service, whose name clusters in other namespaces have as well.
+      # The alerts treat each Prometheus job as one cluster. The default job label is the Service's name, which is not
+      # unique across namespaces.
       relabelings: [{targetLabel: job, replacement: {{ $cluster }}}]
 {{- end }}
 {{- if .Values.prometheusRule.enabled }}

@@ -47,7 +47,7 @@ spec:
       from: {{- toYaml . | nindent 8 }}
     {{- end }}
 ---
-# Nobody connects to the pods of jobs.
+# Deny all incoming connections to the pods of the chart's jobs and of the rollout controller.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

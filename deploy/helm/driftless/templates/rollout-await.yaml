@@ -1,11 +1,13 @@
 {{- $seconds := int (dig "waitSeconds" 240 (.Values.rollout | default dict)) }}
 {{- $strategy := include "driftless.rollout" . }}
-{{- /* An image of 0.7 can't wait, and setting OnDelete is how users say that they have one. */}}
+{{- /* An image of 0.7 lacks --await. Users declare such an image by setting the strategy OnDelete, so with OnDelete
+this hook runs only if the chart has chosen the strategy itself. */}}
 {{- $byRights := and $strategy (not (.Values.rollout).strategy) (not (include "driftless.oldImage" .)) }}
 {{- if and (or (eq $strategy "RollingUpdate") $byRights) (include "driftless.hooks" .) $seconds }}
 {{- $servers := include "driftless.name" . }}
 {{- $hook := merge (dict "hook" true "account" (printf "%s-rollout" $servers) "token" true) . }}
-# 'kubectl rollout status statefulset' does not wait for pods below the partition, so Helm waits for them first.
+# This hook makes Helm wait for the rollout, because 'kubectl rollout status statefulset' does not wait for pods below
+# the partition.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -2,7 +2,8 @@
 {{- $rolling := dig "spec" "updateStrategy" "rollingUpdate" nil (lookup "apps/v1" "StatefulSet" .Release.Namespace $servers) }}
 {{- $strategy := include "driftless.rollout" . }}
 {{- $notHeld := and $rolling (ne (toString $rolling.partition) (include "driftless.heldPartition" .)) }}
-{{- /* A rollback runs the hooks that were rendered with its target, so this one can't depend on today's partition. */}}
+{{- /* A rollback runs the hooks that were rendered for its target revision. With RollingUpdate, this hook is therefore
+rendered whatever the current partition is. */}}
 {{- if or (and $strategy $notHeld) (and (eq $strategy "RollingUpdate") (include "driftless.hooks" .)) }}
 {{- if and (eq $strategy "OnDelete") $rolling.partition }}
 {{- fail (printf "the StatefulSet %s has a partition, which the strategy OnDelete does not allow: set the partition to 0 first, and use rollout.keep" $servers) }}
@@ -10,8 +11,8 @@
 {{- $name := printf "%s-prepare" $servers }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $resources := list "statefulsets" }}
-{{- /* Only the way from OnDelete writes the status. A later rollback may take that way, so the right is left out only
-where it would stop a namespace's administrator. */}}
+{{- /* The job writes the status only when it switches from OnDelete to RollingUpdate. A later rollback may need that
+switch, so the permission is omitted only where a namespace administrator could not grant it. */}}
 {{- if eq $strategy "RollingUpdate" }}
 {{- if not (and (eq (include "driftless.grantedStrategy" .) $strategy) (include "driftless.hasAdministrator" .)) }}
 {{- $resources = append $resources "statefulsets/status" }}
@@ -20,8 +21,9 @@ where it would stop a namespace's administrator. */}}
 {{- $rules := list (dict "apiGroups" (list "apps") "resources" $resources "resourceNames" (list $servers) "verbs" (list "get" "patch")) }}
 {{- include "driftless.account" (merge (dict "account" $name "rules" $rules "annotations" $hook) .) }}
 ---
-# Makes way for the chart's update strategy. Helm would overwrite a partition that an operator has set, or refuse to, and
-# server-side apply can't remove the default partition, which is refused together with OnDelete.
+# This hook prepares the StatefulSet for the chart's update strategy. It saves a partition that an operator has set,
+# which Helm would otherwise overwrite or report as a conflict. For OnDelete it removes the default partition, which
+# Kubernetes rejects with that strategy, and which server-side apply can't remove.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -13,7 +13,8 @@
 {{- if eq (include "driftless.rollout" .) "RollingUpdate" }}
 {{- $resources := list "statefulsets" "statefulsets/status" }}
 {{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" $resources "resourceNames" (list $servers) "verbs" (list "patch")) }}
-{{- /* Whoever lacks a right may not even relabel a Role that grants it, but may apply that Role unchanged. */}}
+{{- /* A user who lacks a permission can't modify a Role that grants it, not even the Role's labels, but may apply the
+Role unchanged. The Role therefore keeps its version labels if a namespace administrator may be upgrading. */}}
 {{- $role := lookup "rbac.authorization.k8s.io/v1" "Role" .Release.Namespace $name }}
 {{- if and (eq (toJson $role.rules) (toJson $rules)) (include "driftless.hasAdministrator" .) }}
 {{- $own := include "driftless.labels" . | fromYaml }}
@@ -23,8 +24,9 @@
 {{- end }}
 {{- include "driftless.account" (merge (dict "account" $name "rules" $rules "labels" $labels) .) }}
 ---
-# Replaces the servers' outdated pods, each only while no other server is missing. It is ready when all are
-# up to date and ready. The servers don't depend on it.
+# The rollout controller replaces the servers' outdated pods, and stops a running server only while all other servers
+# are healthy. The controller's pod becomes ready when the rollout is complete. The servers keep working without the
+# controller.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -33,8 +35,9 @@ metadata:
 spec:
   replicas: 1
   progressDeadlineSeconds: 3600
-  # Recreate would wait for ever for a pod on a lost node. Helm 3 waits for replicas minus maxUnavailable pods, so
-  # that must be 0. The old pod then runs until the new one is ready, but replaces nothing.
+  # The strategy Recreate would wait forever for a pod on a lost node. maxUnavailable must be 0, because Helm 3 waits
+  # only for replicas minus maxUnavailable pods. The old controller then runs until the new controller is ready, but
+  # replaces no more servers.
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
@@ -56,7 +59,8 @@ spec:
           {{- include "driftless.operator" . | nindent 10 }}
           env:
             - {name: XDG_STATE_HOME, value: /etc}
-            # A new pod for each change, so that the readiness of before is not taken for the end of the rollout.
+            # This value restarts the controller after each change, so that the old pod's readiness is not mistaken for
+            # the end of the new rollout.
             - {name: ROLLOUT, value: {{ include "driftless.rolloutName" . | quote }}}
           args: [cluster, rollout, {{ $servers }}]
           readinessProbe:

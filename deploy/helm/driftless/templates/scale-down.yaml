@@ -1,7 +1,7 @@
 {{- if include "driftless.hooks" . }}
 {{- $hook := merge (dict "hook" true) . }}
-# Before there are fewer pods, the cluster has fewer members: those that will be gone hand over
-# and leave while they can still be counted. Nothing happens where none is to go.
+# This hook removes the members whose IDs exceed the new number of replicas. It runs before their pods stop, while those
+# members still count towards the quorum and can transfer leadership. If there are no such members, it does nothing.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -13,22 +13,25 @@ metadata:
     driftless/keep: {{ (.Values.rollout).keep | default 0 | quote }}
     {{- else if $strategy }}
     driftless/keep-first: {{ (.Values.rollout).keep | default 0 | quote }}
-    # The program of 0.7 would evict the same pod again and again. It expects a number here, so it logs this and waits.
+    # A controller of 0.7 would evict the same pod again and again under this strategy. That controller expects a number
+    # here, so it logs this text as an error and waits instead.
     driftless/keep: see the log of the newest rollout pod; if that is of 0.7, too, set rollout.strategy=OnDelete
     {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "driftless.name" . }}-peers
-  # A server's id is its pod's number, and ids begin at 1.
+  # A server's member ID is its pod's ordinal, and member IDs start at 1.
   ordinals: {start: 1}
-  # No server is ready without a majority, so they must start together.
+  # The pods must start in parallel, because no server becomes ready until a majority is running.
   podManagementPolicy: Parallel
-  # If Kubernetes replaces the pods itself, clients get time to return to a server before the next one stops.
+  # With the built-in rolling update, this gives clients time to reconnect to a restarted server before the next server
+  # stops.
   minReadySeconds: 6
   {{- if $strategy }}
-  # Kubernetes' own update would delete a pod while another is missing: the Deployment beside this replaces them.
+  # The built-in rolling update could stop a server while another server is down, so it is disabled here, and the
+  # rollout controller replaces the pods instead.
   {{- if eq $strategy "OnDelete" }}
-  # The null removes the default of a StatefulSet that was created without a strategy.
+  # The null removes the default partition from a StatefulSet that was created without a strategy.
   updateStrategy: {type: OnDelete, rollingUpdate: null}
   {{- else }}
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: {{ include "driftless.heldPartition" . }}}}
@@ -36,7 +39,7 @@ spec:
   {{- end }}
   selector:
     matchLabels: {{- include "driftless.selector" . | nindent 6 }}
-  # Kubernetes deletes no volumes: 'kubectl scale --replicas 0' keeps the data.
+  # Keep the volumes when the StatefulSet is deleted or scaled down, so that neither operation loses data.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:
@@ -60,7 +63,8 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
-      # On SIGTERM a leader hands over, for up to 5 seconds, and clients get their last answers.
+      # After SIGTERM, a leader takes up to 5 seconds to transfer its leadership, and the server responds to its pending
+      # requests.
       terminationGracePeriodSeconds: 30
       affinity:
         podAntiAffinity:
@@ -97,24 +101,27 @@ spec:
             - name: DRIFTLESS_PEER_ADVERTISE
               value: $(POD).{{ include "driftless.peers" . }}:7300
             - {name: XDG_STATE_HOME, value: /etc}
-            # The garbage collector keeps to 95 % of the limit: as many megabytes as that has mebibytes.
+            # Set Go's soft memory limit to about 95% of the container's limit, by reading the limit in MiB and using
+            # that number as MB.
             - name: MEMORY
               valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: 1Mi}}
             - {name: GOMEMLIMIT, value: $(MEMORY)000000}
             {{- with .Values.backup.region }}
-            # EKS adds its own region here unless there is one, and that would override a Secret's.
+            # Unless the region is set here, EKS injects the cluster's region, which takes precedence over the region in
+            # a Secret.
             - {name: AWS_REGION, value: {{ quote . }}}
             {{- end }}
           {{- with .Values.backup.credentialsSecret }}
           envFrom: [{secretRef: {name: {{ quote . }}}}]
           {{- end }}
-          # Until all nodes have heard that this pod goes, the Service sends clients here.
+          # Keep serving for a moment, because the Service routes clients here until all nodes have learned that the pod
+          # is terminating.
           lifecycle: {preStop: {sleep: {seconds: 3}}}
           ports:
             - {name: clients, containerPort: 7400}
             - {name: peers, containerPort: 7300}
             - {name: admin, containerPort: 7500}
-          # To read a long log may take a while.
+          # Allow ten minutes for startup, because reading a long log takes time.
           startupProbe:
             httpGet: {path: /startupz, port: admin}
             periodSeconds: 1
@@ -138,7 +145,7 @@ spec:
             - {name: peers, mountPath: /certificates/peers, readOnly: true}
             {{- end }}
             {{- if include "driftless.hasRules" . }}
-            # The kubelet updates the file only if its whole folder is mounted.
+            # Mount the whole directory, because the kubelet does not update a file that is mounted with subPath.
             - {name: access, mountPath: /access, readOnly: true}
             {{- end }}
             {{- if .Values.backup.claim }}

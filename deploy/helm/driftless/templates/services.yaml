@@ -1,4 +1,4 @@
-# For clients: the servers that have a leader and are caught up.
+# The Service for clients. It routes only to ready servers, which know a leader and have caught up.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,7 +9,8 @@ spec:
   ports:
     - {name: clients, port: 7400, targetPort: clients}
 ---
-# For the servers, who must find each other before there is a leader, and for monitoring.
+# The headless Service gives each server a DNS name, and is also used for monitoring. It includes pods that are not
+# ready, because the servers must find each other before they can elect a leader.
 apiVersion: v1
 kind: Service
 metadata:

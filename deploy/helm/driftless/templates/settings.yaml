@@ -11,7 +11,8 @@ metadata:
   name: {{ include "driftless.name" . }}
   labels: {{- include "driftless.labels" . | nindent 4 }}
 data:
-  # What all servers are told. What differs between them stands in the StatefulSet.
+  # The configuration file that all servers share. The StatefulSet sets each server's ID and advertised addresses in
+  # environment variables.
   driftless.yaml: |
     directory: /data
     address: ":7400"
@@ -36,7 +37,7 @@ data:
     {{- end }}
     {{- $settings := .Values.settings }}
     {{- if include "driftless.hasRules" . }}
-    {{- /* The servers and the chart's jobs share one certificate, which must be an operator's. */}}
+    {{- /* The servers and the chart's jobs share one certificate, so its name must be on the list of operators. */}}
     {{- $named := get $settings "operators" | splitList "," }}
     {{- $settings = omit $settings "operators" }}
     access: /access/access.txt
@@ -45,7 +46,7 @@ data:
     {{- range $name, $value := $settings }}
     {{ $name }}: {{ toJson $value }}
     {{- end }}
-  # Which cluster commands are for that are typed in a pod.
+  # The connection context, which lets driftless commands in the chart's pods reach this cluster without flags.
   context: cluster
   cluster.json: |
     {{- $servers := list }}

@@ -1,4 +1,5 @@
-// Command pause waits for SIGTERM.
+// Command pause waits for SIGTERM. It replaces the sandbox container of Kubernetes pods in the test cluster, which has
+// no registry.
 package main
 
 import (

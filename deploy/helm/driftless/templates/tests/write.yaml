@@ -1,4 +1,5 @@
-# 'helm test' stores a key, reads it and removes it. The pod's UID makes it a key that no client has.
+# 'helm test' writes, reads and deletes a key. The key contains the pod's UID, so that it can't collide with an
+# application's key.
 apiVersion: v1
 kind: Pod
 metadata:
