@@ -18,83 +18,83 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// The operator of a wreck has a runbook with the steps that `cluster status` advises for each kind of finding. So a run
-// tests that the status finds the right kind at the right servers, and that those steps are safe and enough.
+// The simulated operator has a runbook with the steps that `cluster status` advises for each kind of finding. A run thus tests that
+// the status reports the right findings for the right servers, and that the advised steps are safe and sufficient.
 
-// patience is for how long the status must have said the same before the operator does something drastic.
-const patience = 4 * time.Second
+// recoveryDelay is how long the status must stay unchanged before the operator resorts to disaster recovery.
+const recoveryDelay = 4 * time.Second
 
-// A step reports whether there was anything to do.
-type step func(*wreck, *clusterview.Finding) bool
+// A step is one action of the runbook. It reports whether it found anything to do.
+type step func(*damagedCluster, *clusterview.Finding) bool
 
 var (
 	memberCommand = regexp.MustCompile(`^driftless cluster (replace|add|promote|remove) (\d+)`)
 
-	bringBack = []step{(*wreck).startServers, atNamed(mendNetwork), atNamed(mendDisk), atNamed(mountVolume)}
-	mendLinks = []step{everywhere(mendNetwork)}
-	mendDisks = []step{atNamed(mendDisk)}
-	mendBoth  = []step{atNamed(mendNetwork), atNamed(mendDisk)}
+	bringBack = []step{(*damagedCluster).startServers, atNamed(fixNetwork), atNamed(fixDisk), atNamed(mountVolume)}
+	fixLinks  = []step{everywhere(fixNetwork)}
+	fixDisks  = []step{atNamed(fixDisk)}
+	fixBoth   = []step{atNamed(fixNetwork), atNamed(fixDisk)}
 
 	runbook = map[string][]step{
-		string(clusterview.Silent):      append(slices.Clip(bringBack), atNamed(installEmpty), (*wreck).changeMember),
-		string(clusterview.Stalled):     mendBoth,
-		string(clusterview.Behind):      mendBoth,
-		string(clusterview.CutOff):      mendLinks,
-		string(clusterview.Unreachable): mendLinks,
+		string(clusterview.Silent):      append(slices.Clip(bringBack), atNamed(installEmpty), (*damagedCluster).changeMember),
+		string(clusterview.Stalled):     fixBoth,
+		string(clusterview.Behind):      fixBoth,
+		string(clusterview.CutOff):      fixLinks,
+		string(clusterview.Unreachable): fixLinks,
 		clusterview.NoMemberAnswers:     bringBack,
-		clusterview.NoLeader:            append(slices.Clip(bringBack), (*wreck).recoverAsAdvised),
-		clusterview.NoMajority:          append(slices.Clip(bringBack), (*wreck).recoverAsAdvised),
-		clusterview.MajorityEmptied:     {atNamed(mountVolume), (*wreck).recoverAsAdvised},
-		clusterview.EmptyDirectory:      {atNamed(mountVolume), atNamed(mendNetwork), (*wreck).changeMember},
-		clusterview.FormerDirectory:     {atNamed(mountVolume), atNamed(mendNetwork), (*wreck).emptyDirectory},
-		clusterview.AddressTaken:        {(*wreck).startServers, (*wreck).changeMember},
-		clusterview.UnfinishedJoin:      append(slices.Clip(mendBoth), (*wreck).changeMember),
-		clusterview.MissingVote:         {(*wreck).changeMember},
+		clusterview.NoLeader:            append(slices.Clip(bringBack), (*damagedCluster).recoverAsAdvised),
+		clusterview.NoMajority:          append(slices.Clip(bringBack), (*damagedCluster).recoverAsAdvised),
+		clusterview.MajorityEmptied:     {atNamed(mountVolume), (*damagedCluster).recoverAsAdvised},
+		clusterview.EmptyDirectory:      {atNamed(mountVolume), atNamed(fixNetwork), (*damagedCluster).changeMember},
+		clusterview.FormerDirectory:     {atNamed(mountVolume), atNamed(fixNetwork), (*damagedCluster).emptyDirectory},
+		clusterview.AddressTaken:        {(*damagedCluster).startServers, (*damagedCluster).changeMember},
+		clusterview.UnfinishedJoin:      append(slices.Clip(fixBoth), (*damagedCluster).changeMember),
+		clusterview.MissingVote:         {(*damagedCluster).changeMember},
 		clusterview.SilentAddress:       bringBack[:2],
-		clusterview.StrayServer:         {(*wreck).stopStrays},
+		clusterview.StrayServer:         {(*damagedCluster).stopStrays},
 
-		protocol.HungDisk:                mendDisks,
-		protocol.FullDisk:                mendDisks,
-		problems.FullLog.Name:            mendDisks,
-		problems.NoSpaceForSnapshot.Name: mendDisks,
-		problems.UnwrittenHistory.Name:   mendDisks,
-		problems.OverdueSnapshot.Name:    mendDisks,
-		problems.NoLink.Name:             mendLinks,
-		problems.FailingForwarding.Name:  mendLinks,
-		problems.Removed.Name:            {(*wreck).stopStrays},
+		protocol.HungDisk:                fixDisks,
+		protocol.FullDisk:                fixDisks,
+		problems.FullLog.Name:            fixDisks,
+		problems.NoSpaceForSnapshot.Name: fixDisks,
+		problems.UnwrittenHistory.Name:   fixDisks,
+		problems.OverdueSnapshot.Name:    fixDisks,
+		problems.NoLink.Name:             fixLinks,
+		problems.FailingForwarding.Name:  fixLinks,
+		problems.Removed.Name:            {(*damagedCluster).stopStrays},
 	}
 
-	// lingering are the kinds about a seed's own load and settings, and about what is over.
-	lingering = []string{
+	// lingeringFindings are caused by a seed's own workload and settings, or describe faults that have already ended.
+	lingeringFindings = []string{
 		problems.NearQuota.Name, problems.OtherRules.Name, clusterview.UnequalSetting, clusterview.RestartLoop,
 		protocol.SlowDisk, protocol.SlowLink, protocol.SlowMachine,
 	}
 )
 
-// outlastsRepair reports whether a finding may remain in a cluster that has no defect.
+// outlastsRepair reports whether a finding may remain even after every defect has been repaired.
 func (in *injector) outlastsRepair(f clusterview.Finding) bool {
-	return slices.Contains(lingering, f.Kind) ||
+	return slices.Contains(lingeringFindings, f.Kind) ||
 		(f.Kind == problems.FailingRequests.Name && in.clients.HasSmallQuota()) ||
 		(f.Kind == problems.RefusedCertificates.Name && in.clients.HasExpiredTenant())
 }
 
-// followAdvice does what the status says until that finds nothing wrong, and is right about it.
-func (w *wreck) followAdvice() {
+// followAdvice follows the advice of the status until the status reports no problem and the cluster really is healthy.
+func (w *damagedCluster) followAdvice() {
 	w.Await(result.Advice, "the advice to end in a healthy cluster", func() (err error) {
 		w.now, err = w.status()
 		if err == nil && w.now.Newest.GetCluster() == 0 {
 			err = fmt.Errorf("only empty servers answer: %q", w.now.Warnings)
 		}
-		if err != nil { // The manual and the status then say to look at each machine.
-			w.said = ""
+		if err != nil { // Without a usable status, the manual tells the operator to check each machine.
+			w.summary = ""
 			w.follow(bringBack, &clusterview.Finding{})
 			return err
 		}
 		now := w.now
-		w.checkFigures(now)
+		w.checkWatermarks(now)
 		found := slices.DeleteFunc(slices.Clone(now.Findings), w.outlastsRepair)
-		if _, summary := now.Health(); summary != w.said || w.Troubles > 1 {
-			w.said, w.since = summary, time.Now()
+		if _, summary := now.Health(); summary != w.summary || w.Troubles > 1 {
+			w.summary, w.since = summary, time.Now()
 		}
 		w.Logf("operator", "READS %q", now.Warnings)
 		if len(found) == 0 && now.Settled && !now.Outdated {
@@ -106,7 +106,7 @@ func (w *wreck) followAdvice() {
 			}
 			return w.checkHealthy(now)
 		}
-		for _, i := range w.random.Perm(len(found)) { // People do not always begin at the top.
+		for _, i := range w.random.Perm(len(found)) { // Real operators do not always begin with the first finding.
 			if w.follow(runbook[found[i].Kind], &found[i]) {
 				break
 			}
@@ -115,13 +115,13 @@ func (w *wreck) followAdvice() {
 	})
 }
 
-// follow tries steps in their order, until there is something to do.
-func (w *wreck) follow(steps []step, f *clusterview.Finding) bool {
+// follow tries the steps in order, and stops at the first step that finds something to do. It reports whether any step did.
+func (w *damagedCluster) follow(steps []step, f *clusterview.Finding) bool {
 	return slices.ContainsFunc(steps, func(do step) bool { return do(w, f) })
 }
 
-// machinesOf returns those that a finding or its command names. A finding without names is about all.
-func (w *wreck) machinesOf(f *clusterview.Finding) []*world.Machine {
+// machinesOf returns the members that a finding or its command names. If the finding names none, it returns all members.
+func (w *damagedCluster) machinesOf(f *clusterview.Finding) []*world.Machine {
 	ids := f.Servers
 	if named := memberCommand.FindStringSubmatch(f.Command); named != nil && len(ids) == 0 {
 		ids = []uint32{uint32(world.Must(strconv.Atoi(named[2])))}
@@ -129,35 +129,35 @@ func (w *wreck) machinesOf(f *clusterview.Finding) []*world.Machine {
 	return slices.DeleteFunc(w.Members(), func(m *world.Machine) bool { return len(ids) > 0 && !slices.Contains(ids, m.ID) })
 }
 
-func atNamed(what chore) step {
-	return func(w *wreck, f *clusterview.Finding) bool { return w.do(what, w.machinesOf(f)) }
+func atNamed(what repairAction) step {
+	return func(w *damagedCluster, f *clusterview.Finding) bool { return w.do(what, w.machinesOf(f)) }
 }
 
-func everywhere(what chore) step {
-	return func(w *wreck, _ *clusterview.Finding) bool { return w.do(what, w.Machines) }
+func everywhere(what repairAction) step {
+	return func(w *damagedCluster, _ *clusterview.Finding) bool { return w.do(what, w.Machines) }
 }
 
-// startServers also mends a disk that keeps a server from starting, since its log says so.
-func (w *wreck) startServers(f *clusterview.Finding) bool {
+// startServers starts the servers of a finding. If a server stays down, it repairs the disk, as the server's log would advise.
+func (w *damagedCluster) startServers(f *clusterview.Finding) bool {
 	runs := func(m *world.Machine) bool { return errorOf(m.Metrics()) == nil }
-	return w.do(start, w.machinesOf(f)) || w.do(mendDisk, slices.DeleteFunc(w.machinesOf(f), runs))
+	return w.do(startServer, w.machinesOf(f)) || w.do(fixDisk, slices.DeleteFunc(w.machinesOf(f), runs))
 }
 
-// stopStrays stops the former members at whose addresses the cluster expects no server.
-func (w *wreck) stopStrays(*clusterview.Finding) (hasStopped bool) {
+// stopStrays stops each removed server, unless the cluster now expects another member at that server's address.
+func (w *damagedCluster) stopStrays(*clusterview.Finding) (hasStopped bool) {
 	for _, m := range w.Members() {
 		isExpected := slices.ContainsFunc(w.now.Servers, func(s clusterview.Server) bool { return s.ClientAddress == m.Address() })
 		if slices.Contains(w.now.Removed, m.Address()) && !isExpected {
 			w.Result.Events["advice followed: the operator stops a server"]++
-			w.leave(m, start, m.Kill())
+			w.addDefect(m, startServer, m.Kill())
 			hasStopped = true
 		}
 	}
 	return hasStopped
 }
 
-func (w *wreck) emptyDirectory(f *clusterview.Finding) bool {
-	if f.Command == "" { // The members can't be changed now.
+func (w *damagedCluster) emptyDirectory(f *clusterview.Finding) bool {
+	if f.Command == "" { // The status offers no command while the membership can't be changed.
 		return false
 	}
 	w.Result.Events["advice followed: the operator empties a directory"]++
@@ -170,8 +170,8 @@ func (w *wreck) emptyDirectory(f *clusterview.Finding) bool {
 	return true
 }
 
-// changeMember runs the command of a finding, once a server runs for it.
-func (w *wreck) changeMember(f *clusterview.Finding) bool {
+// changeMember runs the membership command that a finding advises, provided that the named server is running.
+func (w *damagedCluster) changeMember(f *clusterview.Finding) bool {
 	command, named := memberCommand.FindStringSubmatch(f.Command), w.machinesOf(f)
 	if command == nil || len(named) == 0 {
 		return false
@@ -180,7 +180,7 @@ func (w *wreck) changeMember(f *clusterview.Finding) bool {
 	own, err := m.Status()
 	isUnmounted := func(d defect) bool { return d.at == m && d.needs == mountVolume }
 	if err != nil || (f.Kind == string(clusterview.Silent) && own.GetCluster() != 0) {
-		return false // The command for a silent server needs an empty one in its place.
+		return false // The command for a silent server applies only once an empty server runs in its place.
 	}
 	if w.has(isUnmounted) {
 		w.Fail(result.Advice, "the advice gives up the data of %s, whose volume is just not mounted: %s", m.Name, f.Line())
@@ -190,7 +190,7 @@ func (w *wreck) changeMember(f *clusterview.Finding) bool {
 		switch name {
 		case "add":
 			return errorOf(s.Add(ctx, serversOf(m)[0], false))
-		case "remove": // That is the first step for a lost learner.
+		case "remove": // A lost learner must be removed before it can be added again.
 			if _, err := s.Remove(ctx, m.ID); err != nil {
 				return err
 			}
@@ -204,11 +204,11 @@ func (w *wreck) changeMember(f *clusterview.Finding) bool {
 	return true
 }
 
-func (w *wreck) has(is func(defect) bool) bool { return slices.ContainsFunc(w.defects, is) }
+func (w *damagedCluster) has(is func(defect) bool) bool { return slices.ContainsFunc(w.defects, is) }
 
-// recoverAsAdvised makes a new cluster of the directories that are left.
-func (w *wreck) recoverAsAdvised(f *clusterview.Finding) bool {
-	if f.Command == "" || time.Since(w.since) < patience {
+// recoverAsAdvised performs a disaster recovery: it creates a new cluster from the best remaining data directory.
+func (w *damagedCluster) recoverAsAdvised(f *clusterview.Finding) bool {
+	if f.Command == "" || time.Since(w.since) < recoveryDelay {
 		return false
 	}
 	if 2*w.losses < len(w.Members()) {
@@ -226,36 +226,36 @@ func (w *wreck) recoverAsAdvised(f *clusterview.Finding) bool {
 		return best
 	})
 	w.AwaitHealth()
-	w.before, w.losses, w.said = figures{}, 0, ""
+	w.before, w.losses, w.summary = watermarks{}, 0, ""
 	w.Disturb(0)
 	return true
 }
 
-// figures are those of a cluster that never fall.
-type figures struct {
+// watermarks are the values that never decrease in a cluster: its revision, feature level and state machine version.
+type watermarks struct {
 	revision         uint64
 	release, version uint32
 }
 
-func (f *fault) figures() figures {
+func (f *fault) watermarks() watermarks {
 	release, version := f.Model.Versions()
 	if f.Plan.Cluster.Machine != plan.Store {
-		return figures{release: release, version: version}
+		return watermarks{release: release, version: version}
 	}
-	return figures{revision: f.Model.Now().Revision, release: release}
+	return watermarks{revision: f.Model.Now().Revision, release: release}
 }
 
-// checkFigures fails if a status presents old figures as known, or draws advice from them.
-func (w *wreck) checkFigures(now *clusterview.Status) {
-	got, least := figures{now.Revision, now.Release, now.MachineVersion}, w.before
+// checkWatermarks fails the run if the status presents outdated values as current, or bases its next step on them.
+func (w *damagedCluster) checkWatermarks(now *clusterview.Status) {
+	got, least := watermarks{now.Revision, now.Release, now.MachineVersion}, w.before
 	isOld := got.revision < least.revision || got.release < least.release || got.version < least.version
 	if isOld && (!now.Outdated || now.NextStep != "") {
 		w.Fail(result.Advice, "the status shows %+v after the cluster has had %+v, and says %q", got, least, now.NextStep)
 	}
 }
 
-// checkHealthy returns an error unless the cluster takes a write, and all that a status lists get it.
-func (w *wreck) checkHealthy(now *clusterview.Status) error {
+// checkHealthy returns an error unless the cluster accepts a write, and every server that the status lists catches up.
+func (w *damagedCluster) checkHealthy(now *clusterview.Status) error {
 	err := w.clients.Write(context.Background(), plan.GoClient, 0, workload.FailoverTime)
 	for _, m := range w.Members() {
 		if err == nil && slices.ContainsFunc(now.Servers, func(s clusterview.Server) bool { return s.ID == m.ID }) {

@@ -31,7 +31,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// beginRead records that the operator begins to copy all keys, so that the copy is checked like a client's read.
+// beginRead tells the model that a backup begins, so that the backup's keys are checked like the result of a client's read.
 func (f *fault) beginRead(name string, staleness time.Duration) (end func(model.Page)) {
 	read := &model.Request{Caller: name, Staleness: staleness}
 	f.Model.Invoke(read)
@@ -41,7 +41,7 @@ func (f *fault) beginRead(name string, staleness time.Duration) (end func(model.
 	}
 }
 
-// readBackup reads a file that the product has called a backup.
+// readBackup reads a file that the product has reported as a complete backup. The run fails if the file is unreadable.
 func (f *fault) readBackup(disk *memfs.Disk, path string) backup {
 	f.Result.Events["backups"]++
 	return f.load(func(to io.Writer) error {
@@ -50,7 +50,7 @@ func (f *fault) readBackup(disk *memfs.Disk, path string) backup {
 	})
 }
 
-// A backup is one with the keys that it holds.
+// A backup is an opened backup file, together with its decoded keys and its raw bytes.
 type backup struct {
 	*operator.Backup
 	keys    model.Page
@@ -84,23 +84,23 @@ func (f *fault) load(write func(io.Writer) error) (b backup) {
 	return b
 }
 
-// download returns a backup as it comes from a bucket. During a command it may break, with or without an error.
+// download simulates fetching a backup from object storage. During a command, the download may be cut short, even without an error.
 func (f *fault) download(content []byte) io.Reader {
-	if !f.isInCommand || f.mishaps >= mishapsMax || !f.oneIn(3) {
+	if !f.isInCommand || f.commandFaults >= commandFaultsMax || !f.oneIn(3) {
 		return bytes.NewReader(content)
 	}
-	f.mishaps++
+	f.commandFaults++
 	f.Result.Events["downloads broken"]++
 	end := plan.OneOf[error](f.random, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET)
 	return io.MultiReader(bytes.NewReader(content[:f.random.IntN(len(content))]), iotest.ErrReader(end))
 }
 
-// emptyBackup returns the oldest backup that a store can have.
+// emptyBackup returns the backup of an empty store, which is the oldest backup possible.
 func (f *fault) emptyBackup() backup {
 	return f.load(func(to io.Writer) error { return errorOf(kv.New(1).View().WriteTo(to)) })
 }
 
-// restoreAlone has a program create a cluster of itself from the backup of a custom machine, far from all faults.
+// restoreAlone returns the keys in a custom state machine's backup, by restoring it into a single server that no fault can hit.
 func (f *fault) restoreAlone(content []byte) (keys model.Page, err error) {
 	const address, file = "10.9.9.9:7400", "/backup"
 	disk := memfs.New(0)
@@ -123,8 +123,8 @@ func (f *fault) restoreAlone(content []byte) (keys model.Page, err error) {
 	return keys, cmp.Or(alone.Close(ctx), err)
 }
 
-// takeBackup returns a backup of the leader, or of the server at an address. The operator's machine loses its power as
-// soon as the command has succeeded.
+// takeBackup backs up the server at the address from, or the leader if from is empty. The operator's machine loses power as soon as
+// the command has succeeded, to check that the file is durable.
 func (f *fault) takeBackup(from string) backup {
 	var staleness time.Duration
 	if from != "" {
@@ -132,7 +132,7 @@ func (f *fault) takeBackup(from string) backup {
 	}
 	var done *operator.BackupResult
 	end := f.beginRead("a backup", staleness)
-	f.insist("backup", func(ctx context.Context, s *operator.Session) (err error) {
+	f.retryCommand("backup", func(ctx context.Context, s *operator.Session) (err error) {
 		file := plan.OneOf(f.random, "/", fmt.Sprintf("/%d.backup", f.Now()))
 		done, err = s.Backup(ctx, operator.BackupRequest{File: file, From: from})
 		return err
@@ -146,7 +146,8 @@ func (f *fault) takeBackup(from string) backup {
 	return taken
 }
 
-// expectNewest checks that a restore from a folder takes no backup before a revision. It may refuse to choose.
+// expectNewest checks that the backup which a restore would pick from a folder has at least the given revision. The restore may
+// also refuse to pick any backup.
 func (f *fault) expectNewest(disk *memfs.Disk, folder string, revision uint64) {
 	names, err := backups.Newest(context.Background(), backups.Folder(disk.Mount(), folder), f.Cluster)
 	if err != nil {
@@ -162,7 +163,7 @@ func (f *fault) expectNewest(disk *memfs.Disk, folder string, revision uint64) {
 
 func (f *fault) backUp() { f.takeBackup(plan.OneOf(f.random, "", f.servers[0].Address())) }
 
-// backUpOnce may fail, but a backup that it reports must be right.
+// backUpOnce makes one attempt at a backup. The attempt may fail, but if it reports success, the backup must be correct.
 func (f *fault) backUpOnce() {
 	end, file := f.beginRead("a second operator's backup", 0), fmt.Sprintf("/second-%d.backup", f.Now())
 	err := f.command("backup", func(ctx context.Context, s *operator.Session) error {
@@ -179,7 +180,7 @@ func (f *fault) tryBackup(from string) error {
 	})
 }
 
-// restoreOf returns the creation of a cluster from a backup: by today's command or, where that can, by a released one.
+// restoreOf returns the command that creates a cluster from a backup. Where possible, it often picks the older key-by-key method.
 func (f *fault) restoreOf(b backup) creation {
 	c := creation{name: "restore", begins: model.Origin{Kind: model.Verbatim, Backup: b.keys}}
 	c.keyByKey = b.OfStore && !b.expires() && !f.Plan.Cluster.AutoJoin && !f.oneIn(3)
@@ -194,20 +195,20 @@ func (f *fault) restoreOf(b backup) creation {
 	return c
 }
 
-// fitQuota raises the quota of future servers if some keys need that, as the commands advise.
+// fitQuota raises the quota of servers that start later until the backup fits, as the restore command advises.
 func (f *fault) fitQuota(b backup) {
 	if quota := &f.Plan.Cluster.QuotaBytes; *quota > 0 {
 		*quota = max(*quota, int64(len(b.content)))
 	}
 }
 
-// restore takes a backup, loses the cluster a while later, and restores the backup into a new one.
+// restore takes a backup, destroys the cluster a while later, and restores the backup into a new cluster.
 func (f *fault) restore() {
 	backup := f.takeBackup("")
 	if backup.OfStore && f.oneIn(5) {
 		backup = f.emptyBackup()
 	}
-	f.last()
+	f.waitOut()
 	f.fitQuota(backup)
 	c := f.restoreOf(backup)
 	if f.Plan.Cluster.AutoJoin {
@@ -220,7 +221,7 @@ func (f *fault) restore() {
 	}
 }
 
-// placeBackup puts the backup for Config.Restore on an empty disk, if there is one, and returns its path.
+// placeBackup writes firstBackup to an empty machine's disk, and returns the path for Config.Restore, or "" without a backup.
 func (f *fault) placeBackup(m *world.Machine) string {
 	if f.firstBackup == nil {
 		return ""
@@ -232,10 +233,10 @@ func (f *fault) placeBackup(m *world.Machine) string {
 	return path
 }
 
-// addKeys restores a backup into the living cluster, which may only add the missing keys that don't expire.
+// addKeys restores a backup into the running cluster. Such a restore may only add missing keys that have no TTL.
 func (f *fault) addKeys() {
 	b := f.takeBackup("")
-	f.last()
+	f.waitOut()
 	b.keys.Items = slices.DeleteFunc(b.keys.Items, func(item model.Item) bool { return item.TTL > 0 })
 	f.Model.MayAdd(b.keys)
 	_ = f.command("restore", func(ctx context.Context, s *operator.Session) error {
@@ -243,8 +244,8 @@ func (f *fault) addKeys() {
 	})
 }
 
-// tryToReplace has the operator try the usual repair for an empty server of a cluster without a majority. That must
-// leave it free for the recovery.
+// tryToReplace has the operator run `replace` for an empty server, although the cluster has lost its majority. If the command
+// fails, the server must still be empty, so that disaster recovery can use it.
 func (f *fault) tryToReplace(m *world.Machine) {
 	err := f.command("replace", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
@@ -254,13 +255,13 @@ func (f *fault) tryToReplace(m *world.Machine) {
 	}
 }
 
-// recoverCluster loses all servers but one, and later that one, too. A new cluster is made of its directory or, in half
-// of the cases, of the best of all directories. That one must have every acknowledged write.
+// recoverCluster takes down all servers but one, and later the last server too. It then recovers a new cluster from the last
+// server's directory or, half of the time, from the best of all directories, which must have every acknowledged write.
 func (f *fault) recoverCluster() {
-	f.awaitTwins()
+	f.awaitSecondOperators()
 	lost, allSurvive := without(f.Members(), f.servers[0]), f.oneIn(2)
 	powerOn := doAll(lost, (*world.Machine).PowerOff)
-	if f.last(); !allSurvive && len(lost) > 0 && f.oneIn(3) {
+	if f.waitOut(); !allSurvive && len(lost) > 0 && f.oneIn(3) {
 		for _, m := range lost {
 			m.Wipe()
 		}
@@ -278,7 +279,8 @@ func (f *fault) recoverCluster() {
 	})
 }
 
-// recoverFrom replaces the cluster by one that is made of a directory, which is chosen while all machines are off.
+// recoverFrom replaces the cluster with a new cluster that is recovered from a directory. It calls choose while the old cluster is
+// down.
 func (f *fault) recoverFrom(choose func() *operator.Survivor) {
 	var best *operator.Survivor
 	var c creation

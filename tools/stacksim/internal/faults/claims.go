@@ -28,7 +28,7 @@ func (f *fault) status() (*clusterview.Status, error) {
 
 var survivedFailures = regexp.MustCompile(`Writes survive the failure of (\d+)`)
 
-// testClaims takes the status at its word. It is called while nothing changes, whatever is broken.
+// testClaims checks that the claims of the status are true. Servers may be broken, but no fault may begin or end meanwhile.
 func (f *fault) testClaims() {
 	time.Sleep(2 * reportTime)
 	now, err := f.status()
@@ -47,7 +47,7 @@ func (f *fault) testClaims() {
 }
 
 func (f *fault) testSpareVoters(count int, summary string) {
-	// The claim is about further failures, and a paused server could not even be asked to stop.
+	// Skip servers that are already out: the claim is about additional failures, and a paused server can't be asked to stop.
 	stopped := slices.DeleteFunc(f.Members(), func(m *world.Machine) bool { return m.Outages > 0 })
 	f.random.Shuffle(len(stopped), func(i, j int) { stopped[i], stopped[j] = stopped[j], stopped[i] })
 	stopped = stopped[:count]
@@ -69,7 +69,7 @@ func (f *fault) testRestart(m *world.Machine) {
 	})
 }
 
-// expectEqualRules checks that no member lacks the access rules, unless the status warns of something.
+// expectEqualRules checks that every running member enforces the access rules, unless the status shows a warning.
 func (f *fault) expectEqualRules(now *clusterview.Status) {
 	for _, m := range f.Members() {
 		if f.Plan.Cluster.Access && len(now.Warnings) == 0 && m.Process != nil && !m.Process.HasRules() {
@@ -78,7 +78,7 @@ func (f *fault) expectEqualRules(now *clusterview.Status) {
 	}
 }
 
-// restartAll has each server go through its snapshot and its log once more, and then tell its history.
+// restartAll restarts all servers, so that each reloads its snapshot and log, and then checks each server's watch history.
 func (f *fault) restartAll() {
 	for _, m := range f.Members() {
 		if f.oneIn(2) {

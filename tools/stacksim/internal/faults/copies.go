@@ -12,11 +12,11 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// clone starts a copy of a running server on the spare machine. By docs/reference/limits.md, it takes no part while peers are
-// connected to the original, and stops once it lacks what they remember.
+// clone starts a copy of a running server on the spare machine. According to docs/reference/limits.md, the copy must not take part
+// while the peers are connected to the original, and must stop once the peers know that its data is outdated.
 func (f *fault) clone() {
 	original, copied := f.servers[0], f.Spare()
-	f.relink(original)
+	f.reconnectPeers(original)
 	f.Logf(original.Name, "DISK COPIED to %s", copied.Name)
 	copied.TakeDisk(original)
 	copied.BadData = true
@@ -29,13 +29,13 @@ func (f *fault) clone() {
 	}
 	f.clients.AwaitService()
 	f.awaitRefusal(copied, server.ErrOldCopy)
-	f.expectDoubt(copied, "was refused as old")
+	f.expectRecoveryWarning(copied, "was refused as old")
 	copied.Retire()
 }
 
-// relink waits until all peers are connected to a server. An earlier fault may have left a link between followers down
-// or silently dead, which a healthy cluster does not show.
-func (f *fault) relink(m *world.Machine) {
+// reconnectPeers resets a server's connections to its peers, and waits for them to be re-established. An earlier fault may have
+// left a link between followers down or silently dead, and the cluster looks healthy despite such a link.
+func (f *fault) reconnectPeers(m *world.Machine) {
 	for _, peer := range without(f.Members(), m) {
 		f.Network.Reset(m.Host, peer.Host)
 	}
@@ -44,14 +44,14 @@ func (f *fault) relink(m *world.Machine) {
 	f.AwaitHealth()
 }
 
-// rollBackLog puts back an older copy of a server's log, and leaves its other files. It must stop without any peer's
-// help.
+// rollBackLog replaces a server's log files with older copies, and keeps its other files. The server must detect the rollback and
+// stop, even though it is cut off from its peers.
 func (f *fault) rollBackLog() {
 	m := f.servers[0]
 	old := m.Files()
 	f.clients.AwaitService()
 	f.AwaitHealth()
-	time.Sleep(time.Second) // it may have applied entries that are not on its disk yet
+	time.Sleep(time.Second) // The server may have applied entries that are not on its disk yet.
 	release := m.Stop()
 	f.Logf(m.Name, "LOG ROLLED BACK")
 	files := m.Disk.Mount()
@@ -71,7 +71,7 @@ func (f *fault) rollBackLog() {
 	repair := f.isolate(m)
 	release()
 	f.awaitRefusal(m, server.ErrOldCopy)
-	f.expectDoubt(m, "had lost its log's end")
+	f.expectRecoveryWarning(m, "had lost its log's end")
 	repair()
 	f.replace(m)
 }

@@ -16,12 +16,12 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A creation is a command that makes a cluster of empty servers.
+// A creation is an operator's command that forms a cluster from empty servers.
 type creation struct {
 	name      string
 	begins    model.Origin
 	keyByKey  bool
-	continues bool // wherever it was interrupted
+	continues bool // Running the command again resumes it, wherever it was interrupted.
 	do        func(context.Context, *operator.Session, []operator.Server) error
 }
 
@@ -32,7 +32,7 @@ var (
 			return errorOf(s.Bootstrap(ctx, servers))
 		},
 	}
-	bootScript = creation{
+	bootstrapOnce = creation{
 		name: "bootstrap --once",
 		do: func(ctx context.Context, s *operator.Session, servers []operator.Server) error {
 			return errorOf(s.BootstrapOnce(ctx, "simulated", servers))
@@ -40,25 +40,25 @@ var (
 	}
 )
 
-// attempt runs a creation once, with some machines.
+// attempt runs a creation command once against the given machines.
 func (f *fault) attempt(c creation, machines []*world.Machine) error {
 	return f.commandAt(f.target(machines, 0), c.name, func(ctx context.Context, s *operator.Session) error {
 		return c.do(ctx, s, serversOf(machines...))
 	})
 }
 
-// bootstrap creates an empty cluster, unless the servers do.
+// bootstrap creates a new cluster without a backup, unless the servers create their cluster by themselves.
 func (f *fault) bootstrap() {
 	switch {
 	case f.Plan.Cluster.AutoJoin:
 	case f.Plan.Cluster.ExistingData == plan.OneCopy && f.Model.Generation() == 0:
 		f.startAlone()
 	default:
-		f.create(plan.OneOf(f.random, plainBootstrap, bootScript))
+		f.create(plan.OneOf(f.random, plainBootstrap, bootstrapOnce))
 	}
 }
 
-// startAlone creates a cluster of the only server that has the existing data, and adds the empty ones.
+// startAlone creates a cluster from the only server that has the existing data, and then adds the empty servers.
 func (f *fault) startAlone() {
 	first, others := f.Members()[:1], f.Members()[1:]
 	f.Result.Events["clusters that started alone"]++
@@ -74,22 +74,22 @@ func (f *fault) startAlone() {
 	}
 }
 
-// create repeats a creation until there is a cluster, and has the servers join that it has left out.
+// create retries a creation command until a cluster exists, and then adds any servers that did not become voters.
 func (f *fault) create(c creation) {
-	f.twin(func(second *fault) error { return second.attempt(c, f.Members()) })
+	f.maybeRunSecondOperator(func(second *fault) error { return second.attempt(c, f.Members()) })
 	failures := 0
 	f.Await(result.Recovers, "the command "+c.name, func() error {
 		err := f.attempt(c, f.Members())
 		if err == nil {
 			return nil
 		}
-		if failures++; failures == 1 { // the first thing to try is the same command again
+		if failures++; failures == 1 { // After the first failure, the operator simply runs the command again.
 			return err
 		}
 		switch f.progress() {
-		case serving:
+		case creationServing:
 			return nil
-		case stuck:
+		case creationStuck:
 			if c.continues {
 				break
 			}
@@ -109,22 +109,23 @@ func (f *fault) create(c creation) {
 			f.rejoin(m)
 		}
 	}
-	if f.twins > 0 && len(f.Members()) >= 3 && f.oneIn(2) { // The second operator finds a server empty again.
+	// Wipe a server, so that the second operator's stalled command finds an empty server again.
+	if f.secondCommands > 0 && len(f.Members()) >= 3 && f.oneIn(2) {
 		f.AwaitHealth()
 		m := plan.OneOf(f.random, f.Members()...)
 		m.Wipe()
-		f.awaitTwins()
+		f.awaitSecondOperators()
 		f.rejoin(m)
 	}
 }
 
-// A creationProgress is what the operator finds after a creation has failed.
+// A creationProgress is the state in which the operator finds the servers after a creation command has failed.
 type creationProgress int
 
 const (
-	unfinished creationProgress = iota // the command can continue, or a server does not answer
-	serving                            // most servers have a cluster that serves
-	stuck                              // the command's advice is to begin again with empty directories
+	creationUnfinished creationProgress = iota // The command can be retried, or a server does not answer.
+	creationServing                            // A majority of the servers have formed a cluster that serves.
+	creationStuck                              // The command advises starting over with empty directories.
 )
 
 func (f *fault) progress() creationProgress {
@@ -132,7 +133,7 @@ func (f *fault) progress() creationProgress {
 	for _, m := range members {
 		now, err := m.Status()
 		if err != nil {
-			return unfinished
+			return creationUnfinished
 		}
 		if len(now.GetMembers()) > 0 {
 			created, open = created+1, open || !now.GetRestoring()
@@ -140,20 +141,20 @@ func (f *fault) progress() creationProgress {
 	}
 	switch {
 	case open && created > len(members)/2:
-		return serving
+		return creationServing
 	case created == 0 || created == len(members):
-		return unfinished
+		return creationUnfinished
 	}
-	return stuck
+	return creationStuck
 }
 
-// lastAnswerTime is after how long clients have taken in all answers that had reached them.
+// lastAnswerTime is how long clients need to process the responses that they have already received.
 const lastAnswerTime = 500 * time.Millisecond
 
-// loseCluster destroys all servers, and starts empty ones at the first addresses. In between, a function may look at
-// the disks, and returns the items with which the next cluster will begin.
+// loseCluster destroys all servers, and starts empty servers at the initial addresses. It calls save before it wipes the disks.
+// That function may read the disks, and returns the data with which the next cluster will begin.
 func (f *fault) loseCluster(save func() model.Origin) {
-	f.awaitTwins()
+	f.awaitSecondOperators()
 	f.Result.Events["clusters replaced"]++
 	powerOn := doAll(f.Machines, (*world.Machine).PowerOff)
 	f.Cluster = 0
@@ -172,11 +173,11 @@ func (f *fault) loseCluster(save func() model.Origin) {
 	if f.Plan.Cluster.Servers >= 3 && !f.Plan.Cluster.AutoJoin {
 		plan.OneOf(f.random, f.Machines...).ClockError = f.upTo(48*time.Hour) - 24*time.Hour
 	}
-	f.employAll()
+	f.startInitialMembers()
 	powerOn()
 }
 
-// recreate replaces the cluster by a new one, which begins as the first did.
+// recreate destroys the cluster, and bootstraps a new cluster without restoring a backup.
 func (f *fault) recreate() {
 	f.firstBackup = nil
 	f.loseCluster(func() model.Origin { return model.Origin{} })
@@ -184,14 +185,14 @@ func (f *fault) recreate() {
 	var hardships sync.WaitGroup
 	defer hardships.Wait()
 	if len(f.Hardships) > 0 {
-		f.mishaps = mishapsMax // The hardships are enough.
-		hardships.Go(f.newFault(f.Fault).endureCreation)
+		f.commandFaults = commandFaultsMax // Don't kill or stall the command, because the hardships disturb it enough.
+		hardships.Go(f.newFault(f.Fault).runCreationHardships)
 	}
 	f.bootstrap()
 }
 
-// bootstrapAgain is an operator's mistake: a creation that names members of a cluster that works, of which one may have
-// just lost its disk. Whatever the command answers, there must be no second cluster.
+// bootstrapAgain simulates an operator who mistakenly runs a creation command against members of a working cluster, one of which
+// may have just lost its disk. Whatever the command reports, no second cluster may form.
 func (f *fault) bootstrapAgain() {
 	m, named := f.servers[0], f.Members()
 	wiped := len(named) >= 3 && !f.oneIn(4)
@@ -204,7 +205,7 @@ func (f *fault) bootstrapAgain() {
 		}
 	}
 
-	_ = f.attempt(plan.OneOf(f.random, plainBootstrap, bootScript, f.restoreOf(f.emptyBackup())), named)
+	_ = f.attempt(plan.OneOf(f.random, plainBootstrap, bootstrapOnce, f.restoreOf(f.emptyBackup())), named)
 	f.expectNoOtherCluster(m)
 	if wiped {
 		f.rejoin(m)
@@ -218,12 +219,12 @@ func (f *fault) expectNoOtherCluster(m *world.Machine) {
 	}
 }
 
-// freeze stops a virtual machine for a while. Its peers find it again a moment after it has woken up.
+// freeze simulates a virtual machine that is frozen for a while. Its network comes back a moment after it resumes.
 func (f *fault) freeze(m *world.Machine, duration time.Duration) {
 	f.Logf(m.Name, "FROZEN for %v", duration)
 	f.Disturb(duration)
 	repair := f.isolate(m)
-	if m.Process != nil { // Its next start may still be ahead.
+	if m.Process != nil { // The server may not have restarted yet.
 		m.Process.Pause(duration)
 	}
 	time.Sleep(duration)

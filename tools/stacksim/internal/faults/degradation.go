@@ -17,7 +17,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A slowness lies within the bounds of docs/reference/limits.md.
+// A slowness is a set of added latencies, each within the bounds that docs/reference/limits.md tolerates.
 type slowness struct{ Sync, RoundTrip, ByteTime, Machine, Commit time.Duration }
 
 func (f *fault) drawSlowness() slowness {
@@ -26,19 +26,20 @@ func (f *fault) drawSlowness() slowness {
 		Sync: upTo(2 * time.Second), RoundTrip: upTo(300 * time.Millisecond), ByteTime: upTo(4 * time.Microsecond),
 		Machine: upTo(2 * time.Second),
 	}
-	if f.Plan.Cluster.Machine == plan.Durable { // Its commit is a call of the machine, and syncs twice.
+	// An on-disk state machine syncs twice per commit, and a commit must stay within the limit for one call.
+	if f.Plan.Cluster.Machine == plan.Durable {
 		s.Sync /= 2
 		s.Commit = 2 * s.Sync
 	}
 	return s
 }
 
-// writeTime is how long a write may take. It may need a session, and wait for other writes and for a long value.
+// writeTime returns the time limit for a write, which may have to open a session, and wait behind other writes and a long value.
 func (s slowness) writeTime() time.Duration {
 	return 2*time.Second + 8*(s.Sync+s.RoundTrip) + 4*(s.Machine+s.Commit) + 1_000_000*s.ByteTime
 }
 
-// degrade makes servers slow, and perhaps kills one. Unlike other faults, it demands progress while it lasts.
+// degrade makes servers slow, and may also kill one. Unlike most faults, it demands that the cluster makes progress meanwhile.
 func (f *fault) degrade() {
 	f.inQuiet(func() {})
 	s := f.drawSlowness()
@@ -86,13 +87,13 @@ func (f *fault) slowDown(s slowness) (repair func()) {
 	}
 }
 
-// writeSteadily writes so often that a slow server never has all entries.
+// writeSteadily writes so often that a slow server is always behind the leader's log.
 func (f *fault) writeSteadily(s slowness) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for seeded.Sleep(ctx, max(50*time.Millisecond, (s.Sync+s.RoundTrip)/3)) {
-			_ = f.clients.Write(ctx, plan.GoClient, 0, s.writeTime()) // the model has the error
+			_ = f.clients.Write(ctx, plan.GoClient, 0, s.writeTime()) // The model has already checked the outcome.
 		}
 	})
 	return func() {
@@ -101,13 +102,13 @@ func (f *fault) writeSteadily(s slowness) (stop func()) {
 	}
 }
 
-// expectSteadyService waits for a leader that stays, and then demands that every write succeeds in its term.
+// expectSteadyService waits for the leadership to settle, and then demands that every write succeeds and the leader stays.
 func (f *fault) expectSteadyService(s slowness) {
 	long := f.Plan.Load.ValueBytes
 	write := func(bytes int) error {
 		return f.clients.Write(context.Background(), plan.GoClient, bytes, s.writeTime())
 	}
-	for range 2 { // The first leader may be a slow one, which yields.
+	for range 2 { // Wait twice, because the first leader may be slow and hand over to a faster server.
 		f.Await(result.SlowServes, "a write", func() error { return write(0) })
 		time.Sleep(time.Second + s.Sync)
 	}
@@ -120,7 +121,7 @@ func (f *fault) expectSteadyService(s slowness) {
 	}
 	f.expectForwarding(s)
 	now, leader := f.highestTerm(), f.Leader()
-	// Over a long link, a slow leader may learn only late that another voter has a much faster disk.
+	// One late handover is allowed, because over a high-latency link a slow leader may take long to learn of a faster voter.
 	hasYielded := now == before+1 && s.Sync > 0 && wasSlow && leader != nil && !slices.Contains(f.servers, leader)
 	f.Evaluate(result.SlowStable)
 	if now != before && !hasYielded {
@@ -165,7 +166,7 @@ func (f *fault) expectCaughtUpVoter(m *world.Machine) {
 			return err
 		}
 		if leader := f.Leader(); goal == 0 && leader != nil {
-			now, _ := leader.Status() // without one, the next attempt asks again
+			now, _ := leader.Status() // If this call fails, the goal stays 0 and the next attempt asks again.
 			goal = raft.Index(now.GetCommit())
 		}
 		if goal == 0 || own.Applied < goal {
@@ -175,7 +176,8 @@ func (f *fault) expectCaughtUpVoter(m *world.Machine) {
 	})
 }
 
-// expectForwarding demands that any server takes a write of any length over HTTP, if that fits into its time limit.
+// expectForwarding demands that a random server accepts a short and a very long write over HTTP, which it may have to forward. It
+// skips the check if the slowness would make such a write exceed the server's own timeout.
 func (f *fault) expectForwarding(s slowness) {
 	if s.writeTime()+2_000_000*s.ByteTime > 10*time.Second || f.Plan.Cluster.Machine != plan.Store {
 		return

@@ -18,7 +18,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// causes are what `driftless explain` should call the faults.
+// causes maps each kind of fault to the cause that `driftless explain` should report for it.
 var causes = map[plan.Kind]incidents.Cause{
 	plan.Crash: incidents.Crash, plan.PowerCut: incidents.Crash, plan.Restart: incidents.Restart,
 	plan.Pause: incidents.Pause, plan.Suspend: incidents.Pause,
@@ -32,8 +32,8 @@ var causes = map[plan.Kind]incidents.Cause{
 	plan.WrongAddress: incidents.WrongAddress,
 }
 
-// steps are what a fault also does to its server. To name one is true, but does not name the fault.
-var steps = map[plan.Kind]incidents.Cause{
+// sideEffects are the crashes and restarts that a fault involves. Reporting a side effect is not wrong, but misses the fault.
+var sideEffects = map[plan.Kind]incidents.Cause{
 	plan.WipedDisk: incidents.Crash, plan.CrashLoop: incidents.Crash,
 	plan.WrongCertificate: incidents.Restart, plan.WrongPeerAddress: incidents.Restart, plan.WrongAddress: incidents.Restart,
 }
@@ -41,19 +41,19 @@ var steps = map[plan.Kind]incidents.Cause{
 const (
 	// noticedFrom is how long a request must take for a client to notice a fault.
 	noticedFrom    = 400 * time.Millisecond
-	witnessTimeout = 2 * time.Second
-	// clockSlack is how far the end of the recordings may be from the moment at which they are read.
+	monitorTimeout = 2 * time.Second
+	// clockSlack is the tolerance for comparing times, because the recordings may end a little before they are read.
 	clockSlack = 500 * time.Millisecond
 )
 
-// A trouble is a time in which all requests of one client have failed or were slow.
-type trouble struct {
+// A noticedOutage is a period in which every request of one client failed or was slow.
+type noticedOutage struct {
 	from, to time.Duration
-	err      error // of the first
+	err      error // err is the error of the first request, or nil if that request was only slow.
 }
 
-// witness has a client repeat a request until it is stopped, and keeps its troubles.
-func (in *injector) witness(send func() error) (stop func()) {
+// monitorRequests repeats a request until stop is called, and records the periods in which the request failed or was slow.
+func (in *injector) monitorRequests(send func() error) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var client sync.WaitGroup
 	client.Go(func() {
@@ -63,7 +63,7 @@ func (in *injector) witness(send func() error) (stop func()) {
 			case err == nil && in.Now()-begun < noticedFrom:
 				open = -1
 			case open < 0:
-				open, in.noticed = len(in.noticed), append(in.noticed, trouble{begun, in.Now(), err})
+				open, in.noticed = len(in.noticed), append(in.noticed, noticedOutage{begun, in.Now(), err})
 			default:
 				in.noticed[open].to = in.Now()
 			}
@@ -75,10 +75,10 @@ func (in *injector) witness(send func() error) (stop func()) {
 	}
 }
 
-// beginDiagnosis has a client write steadily. In the end the recordings are explained, and that is graded.
+// beginDiagnosis starts a client that writes steadily. The returned function explains the recordings, and grades the diagnosis.
 func (in *injector) beginDiagnosis() (end func()) {
 	in.clients.AwaitService()
-	stop := in.witness(func() error { return in.clients.Put("steady", in.Plan.Load.ValueBytes, witnessTimeout) })
+	stop := in.monitorRequests(func() error { return in.clients.Put("steady", in.Plan.Load.ValueBytes, monitorTimeout) })
 	return func() {
 		in.AwaitHealth()
 		time.Sleep(max(3*time.Second, 12*time.Second-in.Now()))
@@ -93,14 +93,14 @@ func (in *injector) beginDiagnosis() (end func()) {
 		}
 		history := incidents.Read(files)
 		found := history.Incidents(time.Time{}, time.Time{})
-		_, now, _ := history.Period() // The servers' clocks may all be wrong.
+		_, now, _ := history.Period() // Take the time from the recordings, because the servers' clocks may all be wrong.
 		in.Result.Diagnosis = in.grade(found)
 		in.Result.Diagnosis.Denied = denied(in.noticed, found, now.Add(-in.Now()))
 	}
 }
 
-// denied returns the troubles during which no incident admits an effect on clients. The run has begun at zero.
-func denied(noticed []trouble, found []*incidents.Incident, zero time.Time) (all []string) {
+// denied describes each noticed outage that overlaps no incident with an effect on clients. The run began at the time zero.
+func denied(noticed []noticedOutage, found []*incidents.Incident, zero time.Time) (all []string) {
 	for _, t := range noticed {
 		admits := func(i *incidents.Incident) bool {
 			from := i.Start.Sub(zero)
@@ -114,7 +114,7 @@ func denied(noticed []trouble, found []*incidents.Incident, zero time.Time) (all
 	return all
 }
 
-// grade calls a diagnosis wrong if it names any cause or server that was not hit, and right if it names each fault.
+// grade rates a diagnosis as wrong if it names a cause or server that was not hit, and as incomplete if it omits a fault.
 func (in *injector) grade(found []*incidents.Incident) *result.Diagnosis {
 	injected, named := in.Result.Injections, map[int]bool{}
 	d := &result.Diagnosis{Case: []string{result.NoFault, "one fault, unnoticed", result.TwoFaults}[len(injected)], Grade: result.Right}
@@ -133,7 +133,7 @@ func (in *injector) grade(found []*incidents.Incident) *result.Diagnosis {
 					case !slices.Contains(one.Hosts, in.Machines[id-1].Host):
 					case said == causes[kind]:
 						fits, named[n] = true, true
-					case said == steps[kind]:
+					case said == sideEffects[kind]:
 						fits = true
 					}
 				}

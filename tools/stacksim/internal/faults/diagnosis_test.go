@@ -8,7 +8,7 @@ import (
 )
 
 func TestOnlyAnEffectAtTheSameTimeAdmitsATrouble(t *testing.T) {
-	zero, noticed := time.Unix(1000, 0), []trouble{{from: 10 * time.Second, to: 12 * time.Second}}
+	zero, noticed := time.Unix(1000, 0), []noticedOutage{{from: 10 * time.Second, to: 12 * time.Second}}
 	for _, c := range []struct {
 		start  time.Duration
 		effect incidents.Effect

@@ -23,7 +23,7 @@ func (f *fault) slowDisks() {
 		m.DiskDelay += delay
 		return func() { m.DiskDelay -= delay }
 	})
-	time.Sleep(delay) // what is under way stays late
+	time.Sleep(delay) // Wait for the slow operations that are still in progress.
 }
 
 func (f *fault) hangDisks() {
@@ -33,7 +33,8 @@ func (f *fault) hangDisks() {
 	})
 }
 
-// fillDisks leaves little or no free space. A log has reserved up to two segments, so some of these faults use them up.
+// fillDisks leaves little or no free space on disks. A log preallocates up to two segments, so the fault sometimes also writes
+// enough data to use up those segments.
 func (f *fault) fillDisks() {
 	if f.oneIn(3) && f.Plan.Cluster.Machine != plan.Typed || f.Plan.Diagnose {
 		f.running.Go(func() { f.clients.Fill(2*world.SegmentBytes, f.Lasts) })
@@ -51,7 +52,7 @@ func fillDisk(m *world.Machine, free uint64) (enlarge func()) {
 	}
 }
 
-// failDisk has some operations of one kind fail with an error.
+// failDisk makes some or all disk operations of one kind fail with EIO.
 func (f *fault) failDisk() {
 	kind, oneIn := plan.OneOf(f.random, memfs.Write, memfs.Sync, memfs.ChangeName), plan.OneOf(f.random, 1, 5, 20)
 	f.during(func(m *world.Machine) func() {
@@ -69,18 +70,18 @@ func (f *fault) failDisk() {
 	})
 }
 
-// wipeDisk has a server come back empty. The operator replaces it a while later.
+// wipeDisk restarts a server with an empty disk. The operator replaces the member a while later.
 func (f *fault) wipeDisk() {
 	m := f.servers[0]
 	m.Wipe()
-	f.last()
+	f.waitOut()
 	if !f.Plan.Cluster.AutoJoin && f.oneIn(3) {
-		_ = f.attempt(bootScript, f.Members()) // it must not give the server its old vote back
+		_ = f.attempt(bootstrapOnce, f.Members()) // A rerun of the bootstrap script must not give the server its old vote back.
 	}
 	f.rejoin(m)
 }
 
-// awaitRefusal waits until a server with bad data has ended with an error.
+// awaitRefusal waits until a server that has bad data has stopped with the wanted error.
 func (f *fault) awaitRefusal(m *world.Machine, want error) {
 	m.Refusals = nil
 	f.Await(result.BadDataRefused, fmt.Sprintf("%s to end with %q", m.Name, want), func() error {
@@ -91,9 +92,9 @@ func (f *fault) awaitRefusal(m *world.Machine, want error) {
 	})
 }
 
-// rollBackDisk starts a server from an older copy of its disk, which it must refuse, then and at every start.
-// docs/internals/wal.md lists when a copy can go unnoticed, and this fault stays clear of that:
-// the peers have heard of a later generation of the directory, and answer.
+// rollBackDisk starts a server from an older copy of its disk. The server must refuse to run, at this start and every later start.
+// docs/internals/wal.md lists the cases in which a rollback goes undetected. This fault avoids those cases, because the peers are
+// reachable and have heard of a later generation of the directory.
 func (f *fault) rollBackDisk() {
 	m := f.servers[0]
 	peers, old := without(f.Members(), m), m.Disk.Copy()
@@ -102,10 +103,10 @@ func (f *fault) rollBackDisk() {
 	resume := func() {}
 	switch f.random.IntN(4) {
 	case 3:
-		// The peers have only their disks to remember it by.
+		// The peers restart, so they must remember the later generation from their disks.
 		f.restartFrom(m, old, func() { doAll(peers, (*world.Machine).Stop)() })
 	case 0:
-		// Only the copy and the peers that lag will run. If it took part, they would lose acknowledged writes.
+		// Only the rolled-back server and the lagging peers will run. If they formed a quorum, they would lose acknowledged writes.
 		lagging, rest := peers[:len(peers)/2], peers[len(peers)/2:]
 		start := doAll(lagging, (*world.Machine).Stop)
 		f.clients.AwaitService()
@@ -115,27 +116,27 @@ func (f *fault) rollBackDisk() {
 			time.Sleep(time.Second)
 		})
 	case 1:
-		// It has given up waiting for its peers when it first meets them.
+		// The server is cut off at first, so it may have given up waiting for its peers by the time that it reaches them.
 		repair := f.isolate(m)
 		f.restartFrom(m, old, f.clients.AwaitService)
-		f.last()
+		f.waitOut()
 		repair()
 	default:
-		f.restartFrom(m, old, f.last)
+		f.restartFrom(m, old, f.waitOut)
 	}
 	f.awaitRefusal(m, server.ErrOldCopy)
 	resume()
 	repair := f.isolate(m)
 	f.awaitRefusal(m, server.ErrOldCopy)
-	f.expectDoubt(m, "was refused as old")
+	f.expectRecoveryWarning(m, "was refused as old")
 	repair()
 	f.replace(m)
 }
 
-// generationTime is after how long a directory that is written has a new generation, of which its peers know.
+// generationTime is how long a directory that is being written takes to get a new generation, and to tell its peers.
 const generationTime = 12 * time.Second
 
-// outdateCopy lets the cluster move on from the copy of a server's disk.
+// outdateCopy makes an earlier copy of a server's disk detectably old, by letting the server reach a new generation.
 func (f *fault) outdateCopy(m *world.Machine, peers []*world.Machine) {
 	if f.oneIn(4) {
 		f.replace(peers[0])
@@ -164,19 +165,19 @@ func (f *fault) restartFrom(m *world.Machine, old *memfs.Image, meanwhile func()
 	meanwhile()
 }
 
-// damageFile spoils one file of a server that is down. The server may repair that or refuse to run, but must serve no
-// wrong data. Damage to the end of a log looks like a crash, so the others first commit without it.
+// damageFile corrupts one file of a stopped server. The server may repair the damage or refuse to run, but must not serve wrong
+// data. Damage to the end of a log is indistinguishable from a crash, so the other servers first commit entries without it.
 func (f *fault) damageFile() {
 	m := f.servers[0]
 	release := plan.OneOf(f.random, m.Stop, m.Kill)()
 	f.clients.AwaitService()
 	files, intact := m.Disk.Mount(), m.Files()
 	name := plan.OneOf(f.random, world.Must(files.ReadDir(world.Directory))...).Name()
-	f.Logf(m.Name, "FILE %s %s", name, world.Must(f.spoil(files, filepath.Join(world.Directory, name))))
+	f.Logf(m.Name, "FILE %s %s", name, world.Must(f.corrupt(files, filepath.Join(world.Directory, name))))
 	f.checkSalvage(m, intact)
 	m.BadData, m.Spoilt = true, true
 	release()
-	f.last()
+	f.waitOut()
 	f.clients.Volley(m)
 	time.Sleep(time.Second)
 	f.Await(result.BadDataRefused, m.Name+" to repair its data or to stop", func() error {
@@ -188,8 +189,8 @@ func (f *fault) damageFile() {
 	f.replace(m)
 }
 
-// spoil damages a file, and says how.
-func (f *fault) spoil(files environment.FileSystem, path string) (how string, err error) {
+// corrupt removes a file, truncates it or flips one of its bits, and returns a description for the log.
+func (f *fault) corrupt(files environment.FileSystem, path string) (how string, err error) {
 	content, err := environment.ReadFile(files, path)
 	written := len(bytes.TrimRight(content, "\x00"))
 	if err != nil || written == 0 || f.oneIn(5) {
@@ -203,15 +204,15 @@ func (f *fault) spoil(files environment.FileSystem, path string) (how string, er
 	if f.oneIn(4) {
 		return fmt.Sprint("CUT AT ", at), errors.Join(file.Truncate(int64(at)), file.Close())
 	}
-	at = written - len(bytes.TrimLeft(content[at:written], "\x00")) // most of a log is padding
+	at = written - len(bytes.TrimLeft(content[at:written], "\x00")) // Skip ahead to a nonzero byte, because most of a log is padding.
 	if value := bytes.Index(content[at:], []byte("a/")); value >= 0 && f.oneIn(2) {
-		at += value // a key in an entry or a snapshot, of which there is no second copy
+		at += value // Hit a key in an entry or a snapshot, because the file has no second copy of a key.
 	}
 	_, err = file.WriteAt([]byte{content[at] ^ 1}, int64(at))
 	return fmt.Sprint("CHANGED AT ", at), errors.Join(err, file.Close())
 }
 
-// removeFile is a cleanup job that takes a file from under a running server.
+// removeFile simulates a cleanup job that deletes a file from the directory of a running server.
 func (f *fault) removeFile() {
 	m := f.servers[0]
 	files := m.Disk.Mount()

@@ -1,11 +1,12 @@
-// Package faults carries out the faults of a plan, and is the operator who creates and repairs the cluster.
+// Package faults injects the faults of a plan, and simulates the operator who creates and repairs the cluster. Package plan defines
+// the terms hardship, drill, site, trap, milestone and strike. "The status" is the output of `driftless cluster status`.
 //
 // Invariants:
 //
-//   - A fault ends by itself, and leaves nothing to repair.
-//   - Data is destroyed at one server at a time, and only after the last loss was repaired. So no acknowledged write
-//     may be lost, unless the whole cluster is. Only [plan.Neglect] piles losses up.
-//   - The operator acts through package operator, as the commands do, and by what the manual says.
+//   - Every fault includes its own repair, and leaves the cluster able to become healthy.
+//   - Data is destroyed on one server at a time, and only after the previous loss was repaired. So no acknowledged write may be
+//     lost, unless the whole cluster is lost. Only [plan.Neglect] lets such losses accumulate.
+//   - The operator uses package operator, as the real commands do, and follows the manual.
 package faults
 
 import (
@@ -23,101 +24,101 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// An overlap says what may happen during a fault.
+// An overlap says which other faults may run at the same time as a fault.
 type overlap int
 
 const (
-	// withAll: anything.
-	withAll overlap = iota
-	// withOperator: anything but another such fault. It ends when the cluster is healthy.
-	withOperator
-	// alone: nothing, because the product promises the outcome only if the rest of the cluster is well.
-	alone
-	// withCreation: only the creation of the cluster, and the faults at sites and milestones.
-	withCreation
+	// overlapAny allows any other fault.
+	overlapAny overlap = iota
+	// overlapNonOperator allows any fault except another fault of this class, which must wait until the cluster is healthy again.
+	overlapNonOperator
+	// overlapNone allows no other fault, because the product promises the outcome only if the rest of the cluster is healthy.
+	overlapNone
+	// overlapCreation allows only the creation of the cluster, and the faults that begin at sites and milestones.
+	overlapCreation
 )
 
 var kinds = map[plan.Kind]struct {
 	inject  func(*fault)
 	overlap overlap
 }{
-	plan.Crash:       {(*fault).crash, withAll},
-	plan.PowerCut:    {(*fault).cutPower, withAll},
-	plan.Restart:     {(*fault).restart, withAll},
-	plan.Pause:       {(*fault).pause, withAll},
-	plan.ClockDrift:  {(*fault).driftClocks, withAll},
-	plan.Suspend:     {(*fault).suspend, withAll},
-	plan.Hardships:   {(*fault).endure, alone},
-	plan.EarlyOutage: {(*fault).endureCreation, withCreation},
-	plan.Quiet:       {(*fault).quiet, alone},
-	plan.Death:       {(*fault).die, withOperator},
-	plan.Diverge:     {(*fault).diverge, alone},
-	plan.Stranger:    {(*fault).lendAddress, withOperator},
-	plan.Clone:       {(*fault).clone, alone},
-	plan.Degradation: {(*fault).degrade, alone},
-	plan.SlowMachine: {(*fault).slowMachines, withAll},
-	plan.Overload:    {(*fault).overload, withAll},
+	plan.Crash:       {(*fault).crash, overlapAny},
+	plan.PowerCut:    {(*fault).cutPower, overlapAny},
+	plan.Restart:     {(*fault).restart, overlapAny},
+	plan.Pause:       {(*fault).pause, overlapAny},
+	plan.ClockDrift:  {(*fault).driftClocks, overlapAny},
+	plan.Suspend:     {(*fault).suspend, overlapAny},
+	plan.Hardships:   {(*fault).runHardships, overlapNone},
+	plan.EarlyOutage: {(*fault).runCreationHardships, overlapCreation},
+	plan.Quiet:       {(*fault).quiet, overlapNone},
+	plan.Death:       {(*fault).failPermanently, overlapNonOperator},
+	plan.Diverge:     {(*fault).diverge, overlapNone},
+	plan.Stranger:    {(*fault).runForeignServer, overlapNonOperator},
+	plan.Clone:       {(*fault).clone, overlapNone},
+	plan.Degradation: {(*fault).degrade, overlapNone},
+	plan.SlowMachine: {(*fault).slowMachines, overlapAny},
+	plan.Overload:    {(*fault).overload, overlapAny},
 
-	plan.CrashLoop:        {(*fault).crashRepeatedly, withAll},
-	plan.FullQuota:        {(*fault).fillQuota, withAll},
-	plan.ExpiredClient:    {(*fault).useExpiredCertificate, withAll},
-	plan.UnlistedClient:   {(*fault).useUnlistedName, withAll},
-	plan.WrongCertificate: {(*fault).swapPeerCertificate, withAll},
-	plan.WrongPeerAddress: {(*fault).misstatePeerAddress, withAll},
-	plan.WrongAddress:     {(*fault).misstateAddress, withAll},
+	plan.CrashLoop:        {(*fault).crashRepeatedly, overlapAny},
+	plan.FullQuota:        {(*fault).fillQuota, overlapAny},
+	plan.ExpiredClient:    {(*fault).useExpiredCertificate, overlapAny},
+	plan.UnlistedClient:   {(*fault).useUnlistedName, overlapAny},
+	plan.WrongCertificate: {(*fault).swapPeerCertificate, overlapAny},
+	plan.WrongPeerAddress: {(*fault).misstatePeerAddress, overlapAny},
+	plan.WrongAddress:     {(*fault).misstateAddress, overlapAny},
 
-	plan.CutLinks:    {(*fault).cutLinks, withAll},
-	plan.OneWayLinks: {(*fault).cutOneWay, withAll},
-	plan.SlowLinks:   {(*fault).slowLinks, withAll},
-	plan.NarrowLinks: {(*fault).narrowLinks, withAll},
-	plan.DeadLinks:   {(*fault).silenceLinks, withAll},
-	plan.ResetLinks:  {(*fault).resetLinks, withAll},
+	plan.CutLinks:    {(*fault).cutLinks, overlapAny},
+	plan.OneWayLinks: {(*fault).cutOneWay, overlapAny},
+	plan.SlowLinks:   {(*fault).slowLinks, overlapAny},
+	plan.NarrowLinks: {(*fault).narrowLinks, overlapAny},
+	plan.DeadLinks:   {(*fault).silenceLinks, overlapAny},
+	plan.ResetLinks:  {(*fault).resetLinks, overlapAny},
 
-	plan.LostFile: {(*fault).removeFile, alone},
-	plan.SlowCall: {(*fault).slowCalls, alone},
+	plan.LostFile: {(*fault).removeFile, overlapNone},
+	plan.SlowCall: {(*fault).slowCalls, overlapNone},
 
-	plan.SlowDisk:    {(*fault).slowDisks, withAll},
-	plan.HungDisk:    {(*fault).hangDisks, withAll},
-	plan.FullDisk:    {(*fault).fillDisks, withAll},
-	plan.FailingDisk: {(*fault).failDisk, withAll},
-	plan.WipedDisk:   {(*fault).wipeDisk, withOperator},
-	plan.OldDisk:     {(*fault).rollBackDisk, alone},
-	plan.OldLog:      {(*fault).rollBackLog, alone},
-	plan.DamagedFile: {(*fault).damageFile, alone},
+	plan.SlowDisk:    {(*fault).slowDisks, overlapAny},
+	plan.HungDisk:    {(*fault).hangDisks, overlapAny},
+	plan.FullDisk:    {(*fault).fillDisks, overlapAny},
+	plan.FailingDisk: {(*fault).failDisk, overlapAny},
+	plan.WipedDisk:   {(*fault).wipeDisk, overlapNonOperator},
+	plan.OldDisk:     {(*fault).rollBackDisk, overlapNone},
+	plan.OldLog:      {(*fault).rollBackLog, overlapNone},
+	plan.DamagedFile: {(*fault).damageFile, overlapNone},
 
-	plan.Transfer:    {(*fault).transfer, withAll},
-	plan.Snapshot:    {(*fault).snapshot, withAll},
-	plan.Finalize:    {(*fault).finalize, withAll},
-	plan.Upgrade:     {(*fault).upgrade, withAll},
-	plan.AddKeys:     {(*fault).addKeys, withOperator},
-	plan.Backup:      {(*fault).backUp, withOperator},
-	plan.Scheduled:   {(*fault).scheduleBackups, withOperator},
-	plan.Rebootstrap: {(*fault).bootstrapAgain, alone},
-	plan.Move:        {(*fault).move, withOperator},
-	plan.AddRemove:   {(*fault).addAndRemove, withOperator},
-	plan.LeftBehind:  {(*fault).leaveBehind, alone},
-	plan.Restore:     {(*fault).restore, withOperator},
-	plan.Recover:     {(*fault).recoverCluster, withOperator},
-	plan.Recreate:    {(*fault).recreate, withOperator},
-	plan.Neglect:     {(*fault).neglect, withOperator},
-	plan.Misstep:     {(*fault).misstep, alone},
-	plan.StaleLeader: {(*fault).askStaleLeader, alone},
+	plan.Transfer:    {(*fault).transfer, overlapAny},
+	plan.Snapshot:    {(*fault).snapshot, overlapAny},
+	plan.Finalize:    {(*fault).finalize, overlapAny},
+	plan.Upgrade:     {(*fault).upgrade, overlapAny},
+	plan.AddKeys:     {(*fault).addKeys, overlapNonOperator},
+	plan.Backup:      {(*fault).backUp, overlapNonOperator},
+	plan.Scheduled:   {(*fault).scheduleBackups, overlapNonOperator},
+	plan.Rebootstrap: {(*fault).bootstrapAgain, overlapNone},
+	plan.Move:        {(*fault).move, overlapNonOperator},
+	plan.AddRemove:   {(*fault).addAndRemove, overlapNonOperator},
+	plan.LeftBehind:  {(*fault).leaveBehind, overlapNone},
+	plan.Restore:     {(*fault).restore, overlapNonOperator},
+	plan.Recover:     {(*fault).recoverCluster, overlapNonOperator},
+	plan.Recreate:    {(*fault).recreate, overlapNonOperator},
+	plan.Neglect:     {(*fault).neglect, overlapNonOperator},
+	plan.Misstep:     {(*fault).misstep, overlapNone},
+	plan.StaleLeader: {(*fault).askStaleLeader, overlapNone},
 }
 
-// An injector is what the faults of a run share.
+// An injector holds the state that all faults of a run share.
 type injector struct {
 	*world.World
-	clients  *workload.Workload
-	previous *world.Machine // the server that was hit last
-	busy     chan struct{}  // full while the operator creates or repairs the cluster
-	running  sync.WaitGroup
-	twins    int // commands of a second operator that have not ended
-	sites    sites
-	noticed  []trouble // by the clients of a diagnosis
+	clients        *workload.Workload
+	previous       *world.Machine // previous is the server that the latest fault has hit.
+	busy           chan struct{}  // This semaphore is held while the operator creates or repairs the cluster.
+	running        sync.WaitGroup
+	secondCommands int // secondCommands counts the running commands of a second operator.
+	sites          sites
+	noticed        []noticedOutage // These are the outages that clients have noticed, for --diagnose.
 
-	atNextMilestone func() // or nil
+	atNextMilestone func() // atNextMilestone, unless nil, is called once, when a server next reaches a milestone.
 
-	firstBackup  []byte // from which servers create their cluster by themselves, or nil
+	firstBackup  []byte // Unless it is nil, servers with AutoJoin create their cluster from this backup.
 	operatorDisk *memfs.Disk
 	operatorTLS  *tls.Config
 }
@@ -132,7 +133,7 @@ func Run(w *world.World, clients *workload.Workload) {
 	if w.Plan.Timing.FaultsAtOnce {
 		in.setTraps(true)
 	}
-	in.employAll()
+	in.startInitialMembers()
 	in.busy <- struct{}{}
 	in.running.Go(func() {
 		in.newFault(plan.Fault{Details: w.Plan.Seed}).bootstrap()
@@ -149,11 +150,12 @@ func Run(w *world.World, clients *workload.Workload) {
 	for _, planned := range w.Plan.Faults {
 		if planned.AwaitsService {
 			in.running.Wait()
-			_ = clients.Write(context.Background(), plan.GoClient, 0, workload.FailoverTime) // A fault at a site may be under way.
+			// The write may fail, because a fault that began at a site may still be under way.
+			_ = clients.Write(context.Background(), plan.GoClient, 0, workload.FailoverTime)
 		}
-		// By docs/reference/api.md, a client changes to a restored cluster only while most of its addresses answer.
-		// It must do so now if a drill will leave it idle, or if a fault may demand service with a server down.
-		mayStrand := kinds[planned.Kind].overlap == alone && !w.Plan.KeepsCluster()
+		// According to docs/reference/api.md, a client switches to a restored cluster only while most of its addresses answer. So
+		// let the clients switch now if a drill will leave them idle, or if the fault may demand service with a server down.
+		mayStrand := kinds[planned.Kind].overlap == overlapNone && !w.Plan.KeepsCluster()
 		if w.Plan.Entry == plan.SomeAddresses && (planned.IsDrill || mayStrand) {
 			in.running.Wait()
 			clients.AwaitService()
@@ -169,13 +171,13 @@ func Run(w *world.World, clients *workload.Workload) {
 		resume()
 	}
 	if !w.Plan.Diagnose {
-		in.newFault(plan.Fault{Details: w.Plan.Seed, Target: plan.Leader}).examine()
+		in.newFault(plan.Fault{Details: w.Plan.Seed, Target: plan.Leader}).runFinalChecks()
 	}
 }
 
-// examine ends a run with the checks that any healthy cluster must pass, whatever its faults were.
-func (f *fault) examine() {
-	f.overlap = alone
+// runFinalChecks ends a run with the checks that a healthy cluster must pass, whichever faults it has been through.
+func (f *fault) runFinalChecks() {
+	f.overlap = overlapNone
 	f.quiet()
 	f.settle()
 	f.clients.Hush()
@@ -194,12 +196,12 @@ func (in *injector) settle() {
 		time.Sleep(followUpTime)
 	}
 	in.closeSites()
-	in.awaitTwins()
+	in.awaitSecondOperators()
 	in.AwaitHealth()
 }
 
-// employAll starts the first members of a cluster.
-func (in *injector) employAll() {
+// startInitialMembers starts the servers with which a new cluster begins.
+func (in *injector) startInitialMembers() {
 	for n, m := range in.Machines[:in.Plan.Cluster.Servers] {
 		m.Employ(uint32(n + 1))
 	}
@@ -208,10 +210,10 @@ func (in *injector) employAll() {
 func (in *injector) start(f *fault) {
 	kind := kinds[f.Kind]
 	switch f.overlap = kind.overlap; f.overlap {
-	case withAll:
+	case overlapAny:
 		in.setTraps(true)
 		in.running.Go(func() { f.run(kind.inject) })
-	case withOperator:
+	case overlapNonOperator:
 		in.busy <- struct{}{}
 		in.setTraps(true)
 		in.running.Go(func() {
@@ -219,43 +221,43 @@ func (in *injector) start(f *fault) {
 			in.AwaitHealth()
 			<-in.busy
 		})
-	case alone:
+	case overlapNone:
 		in.settle()
 
 		f.run(kind.inject)
 		in.AwaitHealth()
-	case withCreation:
+	case overlapCreation:
 		f.run(kind.inject)
 	}
 }
 
-// A fault is one that is being injected.
+// A fault is a planned fault together with the state that it needs while it is being injected.
 type fault struct {
 	*injector
 	plan.Fault
-	random      *rand.Rand       // for its details
-	servers     []*world.Machine // that it hits. For a client they are the leader, from which the client is parted
-	host        string           // of the first of them, or of the client
-	alsoHit     []string         // hosts that are as much affected as that
-	mishaps     int              // of its commands so far
-	powerCuts   int              // during them
-	moved       []*world.Machine // by its hardships, once for each move
-	relocating  sync.WaitGroup   // has the calls that tell the leader of those moves
-	overlap     overlap
-	isInCommand bool
-	hasCompany  bool // a second operator has begun another procedure beside its own
-	isTwin      bool // its commands are those of a second operator
+	random            *rand.Rand       // random is seeded with Details.
+	servers           []*world.Machine // These are the servers that are hit. If the target is a client, this is the leader.
+	host              string           // host is the address of the client, or of one of the servers.
+	alsoHit           []string         // A diagnosis may also name these hosts, because they are equally affected.
+	commandFaults     int              // commandFaults counts the fault's commands that were chosen to be killed or stalled.
+	powerCuts         int              // powerCuts counts the power cuts that were scheduled during the fault's commands.
+	moved             []*world.Machine // These machines have changed their address. A machine is listed once per move.
+	relocating        sync.WaitGroup   // relocating tracks the calls that tell the leader the new addresses.
+	overlap           overlap
+	isInCommand       bool
+	hasOtherProcedure bool // A second operator has begun a different procedure during this fault.
+	isSecondOperator  bool // The fault only runs a command for a second operator.
 }
 
 func (in *injector) newFault(planned plan.Fault) *fault {
 	return &fault{injector: in, Fault: planned, random: rand.New(rand.NewPCG(planned.Details, 1))}
 }
 
-// run injects the fault into a burst of requests, and records it.
+// run injects the fault while requests are in flight, and records the fault in the run's result.
 func (f *fault) run(inject func(*fault)) {
 	hosts := f.resolveTarget()
-	if f.overlap != withCreation { // The creation would be over before requests have piled up.
-		f.pileUp()
+	if f.overlap != overlapCreation { // The creation would be over before any requests could be held.
+		f.holdRequests()
 	}
 	f.Logf("fault", "BEGINS %v: %v", f.Fault, hosts)
 	at := len(f.Result.Injections)
@@ -270,7 +272,8 @@ func (f *fault) run(inject func(*fault)) {
 	f.clients.Burst()
 }
 
-// resolveTarget chooses whom the fault hits, and returns their hosts. Any member stands in for one that there is not.
+// resolveTarget chooses the machines that the fault hits, and returns their hosts. If no server matches the target, for example
+// because there is no leader, any member is chosen.
 func (f *fault) resolveTarget() (hosts []string) {
 	leader, members := f.Leader(), f.Members()
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool {
@@ -312,10 +315,10 @@ func without(machines []*world.Machine, one *world.Machine) []*world.Machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *world.Machine) bool { return m == one })
 }
 
-// during does something to each server that is hit, and undoes it when the fault has lasted.
+// during calls do for each server that is hit, waits for the fault's duration, and then undoes the calls.
 func (f *fault) during(do func(*world.Machine) (undo func())) {
 	defer doAll(f.servers, do)()
-	f.last()
+	f.waitOut()
 }
 
 func doAll[T any](all []T, do func(T) (undo func())) (undoAll func()) {
@@ -332,7 +335,7 @@ func doAll[T any](all []T, do func(T) (undo func())) (undoAll func()) {
 
 func (f *fault) oneIn(n int) bool { return f.random.IntN(n) == 0 }
 
-// upTo returns a duration up to one of some limits.
+// upTo picks one of the limits at random, and returns a random positive duration of at most that limit.
 func (f *fault) upTo(limits ...time.Duration) time.Duration {
 	return 1 + time.Duration(f.random.Int64N(int64(plan.OneOf(f.random, limits...))))
 }

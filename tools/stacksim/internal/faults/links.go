@@ -10,10 +10,10 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A direction leads from one host to another.
+// A direction is one direction of the link between two hosts.
 type direction struct{ from, to string }
 
-// directions returns those from the target to the hosts from which the fault parts it.
+// directions chooses the shape of a network fault at random, and returns the affected links, pointing away from the target.
 func (f *fault) directions() (outward []direction) {
 	peers := hostsOf(without(f.Machines, f.servers[0]))
 	everyone := slices.Concat(peers, workload.Hosts, workload.ApplicationHosts, []string{operatorHost})
@@ -57,7 +57,7 @@ func (f *fault) impair(directions []direction, how memnet.Impairment) (repair fu
 	return doAll(directions, func(d direction) func() { return f.Network.Impair(d.from, d.to, how) })
 }
 
-// isolate cuts a server off from the others. Clients still reach it.
+// isolate cuts a server off from all other servers. Clients can still reach it.
 func (f *fault) isolate(m *world.Machine) (repair func()) {
 	outward := fromOne(m.Host, hostsOf(without(f.Machines, m)))
 	return f.impair(bothWays(outward), memnet.Impairment{Cut: true})
@@ -65,30 +65,30 @@ func (f *fault) isolate(m *world.Machine) (repair func()) {
 
 func (f *fault) cutLinks() {
 	defer f.impair(bothWays(f.directions()), memnet.Impairment{Cut: true})()
-	f.last()
+	f.waitOut()
 }
 
 func (f *fault) cutOneWay() {
 	outward := f.directions()
 	defer f.impair(plan.OneOf(f.random, outward, reversed(outward)), memnet.Impairment{Cut: true})()
-	f.last()
+	f.waitOut()
 }
 
 func (f *fault) slowLinks() {
 	delay := f.upTo(100*time.Millisecond, time.Second)
 	repair := f.impair(bothWays(f.directions()), memnet.Impairment{Delay: delay})
-	f.last()
+	f.waitOut()
 	repair()
-	time.Sleep(delay) // what is under way stays late
+	time.Sleep(delay) // Wait for the delayed packets that are still in flight.
 }
 
-// narrowLinks leaves links as little as 50 kB a second.
+// narrowLinks limits the bandwidth of links, to as little as 50 kB/s.
 func (f *fault) narrowLinks() {
 	defer f.impair(bothWays(f.directions()), memnet.Impairment{ByteTime: f.upTo(20 * time.Microsecond)})()
-	f.last()
+	f.waitOut()
 }
 
-// silenceLinks lets nothing pass on the present connections, or on one of them, for good. The product has to notice that.
+// silenceLinks makes one or all existing connections of each link drop their data permanently. The product has to detect that.
 func (f *fault) silenceLinks() {
 	for _, d := range f.directions() {
 		f.Logf("fault", "SILENCED %v", d)
@@ -98,11 +98,11 @@ func (f *fault) silenceLinks() {
 			f.Network.Silence(d.from, d.to)
 		}
 	}
-	f.last()
+	f.waitOut()
 }
 
-// resetLinks breaks connections a few times, in the middle of requests. For a moment, servers may then find all ports
-// closed, and so take a living leader for dead.
+// resetLinks resets connections a few times while requests are in flight. For a moment, servers may also find all ports closed, and
+// so wrongly conclude that the leader has crashed.
 func (f *fault) resetLinks() {
 	const times = 3
 	directions := f.directions()

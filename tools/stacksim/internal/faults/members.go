@@ -36,7 +36,8 @@ func (f *fault) rejoin(m *world.Machine) {
 		f.invite(m)
 		return
 	}
-	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasTakenPart() { // A second operator may have added it already.
+	// Skip a server that has taken part, because a second operator may have added it already.
+	if f.Plan.Cluster.Access && f.oneIn(2) && !m.HasTakenPart() {
 		f.forgetRules(m)
 	}
 	byProgram := false
@@ -54,7 +55,7 @@ func (f *fault) rejoin(m *world.Machine) {
 	})
 }
 
-// forgetRules has the operator try a new server whose settings lack the access rules, and correct them a while later.
+// forgetRules has the operator try to add a server that is configured without access rules, and fix its settings a while later.
 func (f *fault) forgetRules(m *world.Machine) {
 	f.Result.Events["new servers without rules"]++
 	f.UnguardedUntil = math.MaxInt64
@@ -63,21 +64,21 @@ func (f *fault) forgetRules(m *world.Machine) {
 	_ = f.command("replace", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
 	})
-	// Unlike [fault.last], this rehearses no recovery: a server that was refused has no log to read.
+	// Don't call [fault.waitOut], which may rehearse a recovery, because a server that was refused has no log to read.
 	f.Disturb(f.Lasts)
 	time.Sleep(f.Lasts)
 }
 
-// admit repeats a command until it reports that a server has a part, and checks that.
+// admit retries a membership command until it succeeds, and checks that a committed entry gave the server the role, or a vote.
 func (f *fault) admit(name string, m *world.Machine, part model.Part, do procedure) {
 	reported := f.Model.ChangeMembers(name)
 	f.failToLoad(m, func() { _ = f.command(name, do) })
-	f.twin(func(second *fault) error { return second.command(name, do) })
-	f.insist(name, do)
+	f.maybeRunSecondOperator(func(second *fault) error { return second.command(name, do) })
+	f.retryCommand(name, do)
 	reported(m.Self, part, model.Voter)
 }
 
-// invite has a program call Invite, mostly at the leader, until that has succeeded.
+// invite has the application call Invite, usually on the leader, until a call succeeds.
 func (f *fault) invite(m *world.Machine) {
 	reported := f.Model.ChangeMembers("Invite")
 	attempt := func() error {
@@ -93,12 +94,12 @@ func (f *fault) invite(m *world.Machine) {
 	f.failToLoad(m, func() { _ = attempt() })
 	f.Await(result.Recovers, "the invitation of "+m.Name, attempt)
 	f.Result.Events["invitations"]++
-	time.Sleep(100 * time.Millisecond) // The model learns of a change when a server next turns its loop.
+	time.Sleep(100 * time.Millisecond) // The model learns of the change only in a server's next loop iteration.
 	reported(m.Self, model.Voter)
 }
 
-// failToLoad sometimes makes a first attempt to add a new server, whose state machine can't load the cluster's snapshot. Such
-// a server must not get a vote, because it stops and then counts against the quorum.
+// failToLoad sometimes makes a first attempt to add a new server while its state machine can't load the cluster's snapshot. Such a
+// server must not become a voter, because it stops and would then make a quorum harder to reach.
 func (f *fault) failToLoad(m *world.Machine, attempt func()) {
 	c := &f.Plan.Cluster
 	if c.Machine == plan.Store || c.Machine == plan.Typed || m.HasState || f.Plan.Diagnose || f.oneIn(4) {
@@ -107,7 +108,7 @@ func (f *fault) failToLoad(m *world.Machine, attempt func()) {
 	for _, other := range without(f.Members(), m) {
 		other.Compact()
 	}
-	time.Sleep(200 * time.Millisecond) // By then the logs are cut, so that the new server needs a snapshot.
+	time.Sleep(200 * time.Millisecond) // Wait until the logs are compacted, so that the new server needs a snapshot.
 	m.FailsToLoad = true
 	endDiskFault := m.BeginDiskFault()
 	attempt()
@@ -123,36 +124,38 @@ func (f *fault) failToLoad(m *world.Machine, attempt func()) {
 	f.Disturb(0)
 }
 
-// prepareToRetire precedes the permanent loss of an address. If that may be the only address that a client was given, the
-// client must first have learned the members, which takes it up to five seconds in a new cluster.
+// prepareToRetire must be called before an address is lost permanently. If that address may be the only one that a client was
+// given, the client must first have discovered the other members, which takes up to five seconds in a new cluster.
 func (f *fault) prepareToRetire() {
 	if f.Plan.Entry == plan.SomeAddresses {
 		f.clients.AwaitService()
 		time.Sleep(6 * time.Second)
 	}
-	f.awaitTwins()
+	f.awaitSecondOperators()
 }
 
-// die has a server fail for good, often just after a write to its disk. The others must serve without it.
-func (f *fault) die() {
+// failPermanently powers a server off, often in the middle of its disk writes, and later replaces it with the spare machine. The
+// other servers must serve in the meantime.
+func (f *fault) failPermanently() {
 	f.prepareToRetire()
-	dead, heir := f.servers[0], f.Spare()
+	dead, successor := f.servers[0], f.Spare()
 	dead.AwaitDiskWrites(f.random.IntN(8), time.Second)
 	id, release := dead.ID, dead.PowerOff()
-	f.last()
-	if others := without(f.Members(), dead); len(others) == 2 && f.oneIn(2) { // The operator names the wrong one.
+	f.waitOut()
+	// The operator mistakenly tries to remove a healthy server instead of the dead server.
+	if others := without(f.Members(), dead); len(others) == 2 && f.oneIn(2) {
 		wrong := plan.OneOf(f.random, others...).ID
 		_ = f.command("remove", func(ctx context.Context, s *operator.Session) error { return errorOf(s.Remove(ctx, wrong)) })
 	}
 	if f.clients.AwaitService(); f.oneIn(2) {
 		f.remove(dead)
 		dead.Retire()
-		heir.Employ(id)
-		f.add(heir)
+		successor.Employ(id)
+		f.add(successor)
 	} else {
 		dead.Retire()
-		heir.Employ(id)
-		f.rejoin(heir)
+		successor.Employ(id)
+		f.rejoin(successor)
 	}
 	release()
 }
@@ -167,7 +170,7 @@ func (f *fault) add(m *world.Machine) {
 	})
 }
 
-// joinBySettings gives a server some time to join by itself, as with `serve --join`. The operator then finishes that.
+// joinBySettings gives a server a few seconds to join by itself, as with `serve --join`. The caller must then complete the join.
 func (f *fault) joinBySettings(m *world.Machine, replace bool) {
 	through, wait := plan.OneOf(f.random, without(f.Members(), m)...), f.oneIn(2)
 	m.RunInProcess(3*time.Second, func(ctx context.Context, s *service.Service, config *service.Config) {
@@ -179,7 +182,7 @@ func (f *fault) joinBySettings(m *world.Machine, replace bool) {
 	})
 }
 
-// addByProgram has an empty server join by the methods of package server. The operator finishes that if it fails.
+// addByProgram has an empty server join through Server.Join and Server.AddVoter. It makes only one attempt, which may fail.
 func (f *fault) addByProgram(m *world.Machine, id uint32) {
 	self, address := raft.Member{ID: raft.ID(id), Incarnation: 1 + f.random.Uint32N(1<<31)}, ""
 	m.RunInProcess(time.Second, func(ctx context.Context, s *service.Service, _ *service.Config) {
@@ -194,7 +197,7 @@ func (f *fault) addByProgram(m *world.Machine, id uint32) {
 	}
 }
 
-// byProgram changes the members once, mostly at the leader, and checks a success.
+// byProgram attempts one membership change through package server, usually on the leader, and checks a reported success.
 func (f *fault) byProgram(name string, member raft.Member, part model.Part, do func(context.Context, *server.Server) error) {
 	reported, anyone := f.Model.ChangeMembers(name), plan.OneOf(f.random, f.Members()...)
 	at := plan.OneOf(f.random, cmp.Or(f.Leader(), anyone), anyone)
@@ -207,8 +210,8 @@ func (f *fault) byProgram(name string, member raft.Member, part model.Part, do f
 	})
 }
 
-// move puts a member on the spare machine. Either its disk moves with it, or it is replaced, and the old machine comes
-// back for a while as if nothing had happened.
+// move puts a member on the spare machine. Either the disk moves along, or the member is replaced by an empty server, and the old
+// machine then comes back for a while with its former data.
 func (f *fault) move() {
 	f.prepareToRetire()
 	from, to := f.servers[0], f.Spare()
@@ -224,12 +227,12 @@ func (f *fault) move() {
 		f.rejoin(to)
 		from.Employ(id)
 		release()
-		f.last()
+		f.waitOut()
 	}
 	from.Retire()
 }
 
-// addAndRemove adds the spare machine, and then removes a member, which keeps running for a while.
+// addAndRemove adds the spare machine to the cluster, and then removes a member, which keeps running for a while.
 func (f *fault) addAndRemove() {
 	f.prepareToRetire()
 	added, learner := f.Spare(), f.oneIn(2)
@@ -251,16 +254,16 @@ func (f *fault) addAndRemove() {
 		})
 	}
 	leaving := f.servers[0]
-	if f.Plan.Cluster.Servers == 1 { // clients know no other address
+	if f.Plan.Cluster.Servers == 1 { // Keep the original server, because the clients know no other address.
 		leaving = added
 	}
 	f.remove(leaving)
-	f.last()
+	f.waitOut()
 	leaving.Retire()
 }
 
 func (f *fault) remove(leaving *world.Machine) {
-	f.awaitTwins()
+	f.awaitSecondOperators()
 	defer f.Model.ChangeMembers("remove")(leaving.Self, model.Outsider)
 	if f.oneIn(3) {
 		f.byProgram("Remove", leaving.Self, model.Outsider, func(ctx context.Context, s *server.Server) error {
@@ -271,7 +274,7 @@ func (f *fault) remove(leaving *world.Machine) {
 		err := f.command("remove", func(ctx context.Context, s *operator.Session) error {
 			return errorOf(s.Remove(ctx, leaving.ID))
 		})
-		if err != nil && f.isRemoved(leaving) { // by an earlier attempt
+		if err != nil && f.isRemoved(leaving) { // The command fails if an earlier attempt has already removed the server.
 			return nil
 		}
 		return err

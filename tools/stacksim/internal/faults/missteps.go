@@ -13,13 +13,13 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/result"
 )
 
-// misstep asks for a change of members that must be refused, or do nothing. No member may be lost by it.
+// misstep requests invalid membership changes, which must be refused or have no effect. The cluster must not lose a member.
 func (f *fault) misstep() {
-	f.awaitTwins()
+	f.awaitSecondOperators()
 	taken, spare := f.servers[0], f.Spare()
-	spare.Employ(taken.ID) // A second server gets the ID of a healthy one.
+	spare.Employ(taken.ID) // A second server starts with the ID of a healthy member.
 	defer spare.Retire()
-	spare.ID, f.mishaps = 0, mishapsMax
+	spare.ID, f.commandFaults = 0, commandFaultsMax
 	named, unknown := operator.Server{ID: taken.ID, Address: spare.Address()}, uint32(len(f.Machines)+f.Number)
 	if f.oneIn(2) {
 		f.addByProgram(spare, taken.ID)
@@ -40,16 +40,16 @@ func (f *fault) misstep() {
 	f.Await(result.Members, taken.Name+" to stay a member", taken.CatchUp)
 }
 
-// askStaleLeader suspends the leader while the others add a member. It wakes up cut off, and is asked to remove that
-// member before it can notice anything. What it reports must be true of the cluster.
+// askStaleLeader suspends the leader while the other servers add a member. The old leader resumes behind a partition, and is at
+// once asked to remove that member, of which it knows nothing. It may report success only if the member really was removed.
 func (f *fault) askStaleLeader() {
-	f.awaitTwins()
+	f.awaitSecondOperators()
 	stale, added := f.servers[0], f.Spare()
 	var suspended sync.WaitGroup
 	f.Lasts = 8 * time.Second
 	suspended.Go(f.suspend)
 	repair := f.isolate(stale)
-	f.busy <- struct{}{} // No recovery can be rehearsed while the new member's directory is still empty.
+	f.busy <- struct{}{} // Block recovery rehearsals, which would fail on the new member's empty directory.
 	added.Employ(uint32(len(f.Machines) + f.Number))
 	others := f.target(without(f.Members(), stale), f.Cluster)
 	f.Await(result.Recovers, "the addition of "+added.Name, func() error {

@@ -11,21 +11,21 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// Most bugs need two things at once: a fault and a request that is half done, or a new state and the next fault. Times
-// that are drawn independently would rarely bring them together.
+// Most bugs need two things to coincide: a fault and a half-finished request, or a server's new state and the next fault.
+// Independently chosen times would rarely coincide, so this file aligns requests and faults on purpose.
 
 const (
 	// followUpTime is how long servers take to reach their milestones after a fault.
 	followUpTime = 300 * time.Millisecond
-	// lastMoment is the end of a fault, in which requests reach a server that knows nothing of the time since.
+	// lastMoment is how long before a fault's end requests are sent, so that they reach a server whose knowledge is outdated.
 	lastMoment = 150 * time.Millisecond
 )
 
-// pileUp precedes a fault. It sends requests, and holds them at some stage until the fault has begun.
-func (f *fault) pileUp() {
+// holdRequests is called before a fault. It sends requests, and may hold them at some stage until the fault has begun.
+func (f *fault) holdRequests() {
 	f.clients.Burst()
-	if m := f.servers[0]; f.overlap == withAll && !f.Plan.Diagnose {
-		release, longer := f.clog(m), f.upTo(10*time.Millisecond, 100*time.Millisecond, 2*time.Second)
+	if m := f.servers[0]; f.overlap == overlapAny && !f.Plan.Diagnose {
+		release, longer := f.blockOneStage(m), f.upTo(10*time.Millisecond, 100*time.Millisecond, 2*time.Second)
 		f.clients.Volley(m)
 		f.Disturb(lastMoment + longer)
 		defer f.sites.running.Go(func() {
@@ -36,8 +36,8 @@ func (f *fault) pileUp() {
 	time.Sleep(rand.N(40 * time.Millisecond))
 }
 
-// clog holds back a server's entries, their acknowledgements, its answers or its writes, or nothing.
-func (f *fault) clog(m *world.Machine) (release func()) {
+// blockOneStage randomly blocks a server's messages to its peers, their replies, its responses to clients, its disk, or nothing.
+func (f *fault) blockOneStage(m *world.Machine) (release func()) {
 	toPeers := fromOne(m.Host, hostsOf(without(f.Members(), m)))
 	if f.oneIn(5) {
 		return f.withholdAnswers(m)
@@ -51,7 +51,7 @@ func (f *fault) clog(m *world.Machine) (release func()) {
 	return f.impair(links, memnet.Impairment{Cut: true})
 }
 
-// withholdAnswers keeps a server's answers from the clients. They may be lost in the end, and their sessions too.
+// withholdAnswers blocks a server's responses to clients. On release, it may drop the responses and evict the clients' sessions.
 func (f *fault) withholdAnswers(m *world.Machine) (release func()) {
 	repair, areLost := f.impair(fromOne(m.Host, workload.Hosts), memnet.Impairment{Cut: true}), f.oneIn(2)
 	return func() {
@@ -65,11 +65,11 @@ func (f *fault) withholdAnswers(m *world.Machine) (release func()) {
 	}
 }
 
-// last waits for as long as the fault lasts. By its end, the other servers may have cut their logs.
-func (f *fault) last() {
+// waitOut waits for the fault's duration. Near the end, it may send requests and have the other servers compact their logs.
+func (f *fault) waitOut() {
 	f.Disturb(f.Lasts)
 	end := time.After(f.Lasts)
-	if f.Lasts > 2*lastMoment && f.overlap != alone && !f.Plan.Diagnose {
+	if f.Lasts > 2*lastMoment && f.overlap != overlapNone && !f.Plan.Diagnose {
 		time.Sleep(f.Lasts - lastMoment)
 		if f.clients.Volley(f.servers[0]); f.oneIn(2) {
 			for _, m := range without(f.Members(), f.servers[0]) {
@@ -82,7 +82,7 @@ func (f *fault) last() {
 	}
 }
 
-// atMilestone puts a server's new state to the test, with requests and with a further fault.
+// atMilestone exercises a server's new state, by sending requests and sometimes by starting an additional fault.
 func (in *injector) atMilestone(m *world.Machine, reached plan.Milestone) {
 	if notify := in.atNextMilestone; notify != nil && reached != plan.Applied {
 		in.atNextMilestone = nil

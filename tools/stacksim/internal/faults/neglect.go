@@ -21,43 +21,44 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A chore is work that an operator does at a machine.
-type chore string
+// A repairAction is something that an operator does at a machine to repair it.
+type repairAction string
 
 const (
-	start        chore = "starts the server"
-	mendNetwork  chore = "mends the network"
-	mendDisk     chore = "mends the disk"
-	mountVolume  chore = "mounts the volume"
-	installEmpty chore = "starts an empty server"
+	startServer  repairAction = "starts the server"
+	fixNetwork   repairAction = "mends the network"
+	fixDisk      repairAction = "mends the disk"
+	mountVolume  repairAction = "mounts the volume"
+	installEmpty repairAction = "starts an empty server"
 )
 
-// A defect lasts until a chore is done at its machine.
+// A defect is damage that lasts until the operator performs the right repairAction at its machine.
 type defect struct {
 	at     *world.Machine
-	needs  chore
+	needs  repairAction
 	repair func()
 }
 
-// A wreck is a cluster with defects. Its operator does not know them, and learns only whether a chore changes anything.
-type wreck struct {
+// A damagedCluster is a cluster with defects. The operator can't see the defects, and learns only whether an action helped.
+type damagedCluster struct {
 	*fault
 	defects []defect
-	losses  int                 // members whose data or place is gone
-	before  figures             // that all members had reached
-	now     *clusterview.Status // the last one
-	said    string              // by the last status
+	losses  int                 // losses counts the members that may have lost their data or their membership.
+	before  watermarks          // All members had reached these values before the damage.
+	now     *clusterview.Status // now is the latest status that the operator has read.
+	summary string              // summary is the summary line of the latest status.
 	since   time.Time
 }
 
-// neglect damages any number of servers, in ways that do not end by themselves. One of them keeps its data.
+// neglect damages any number of servers in ways that only the operator can repair. At least one server keeps its data.
 func (f *fault) neglect() {
-	f.awaitTwins()
-	w := &wreck{fault: f, before: f.figures()}
+	f.awaitSecondOperators()
+	w := &damagedCluster{fault: f, before: f.watermarks()}
 	f.AwaitHealth()
 	members, lossOneIn := f.Members(), plan.OneOf(f.random, 1, 2, 2, 4)
 	for turn, i := range f.random.Perm(len(members)) {
-		if m := members[i]; m != f.servers[0] && turn == 0 && f.oneIn(6) { // Only the first surely finds a majority.
+		// A replacement needs a majority, which is certain only before any other damage.
+		if m := members[i]; m != f.servers[0] && turn == 0 && f.oneIn(6) {
 			w.losses++
 			w.revertReplacement(m)
 		} else if m != f.servers[0] && f.oneIn(lossOneIn) {
@@ -72,54 +73,54 @@ func (f *fault) neglect() {
 	if f.oneIn(4) {
 		doAll(members, (*world.Machine).PowerOff)()
 	}
-	f.awaitTwins()
+	f.awaitSecondOperators()
 	time.Sleep(f.upTo(time.Millisecond, f.Lasts))
 	w.followAdvice()
 	w.repairAll()
 	w.completeMembers()
 }
 
-func (w *wreck) leave(m *world.Machine, needs chore, repair func()) {
+func (w *damagedCluster) addDefect(m *world.Machine, needs repairAction, repair func()) {
 	w.Logf(m.Name, "IS OUT OF ORDER until the operator %s", needs)
 	w.defects = append(w.defects, defect{m, needs, repair})
 }
 
-func (w *wreck) shutDown(m *world.Machine) {
-	w.leave(m, start, plan.OneOf(w.random, m.Stop, m.Kill, m.PowerOff)())
+func (w *damagedCluster) shutDown(m *world.Machine) {
+	w.addDefect(m, startServer, plan.OneOf(w.random, m.Stop, m.Kill, m.PowerOff)())
 }
 
-func (w *wreck) disconnect(m *world.Machine) {
+func (w *damagedCluster) disconnect(m *world.Machine) {
 	others := without(w.Machines, m)
 	peers := hostsOf(others)
 	far := plan.OneOf(w.random, peers, peers[:1], slices.Concat(peers, []string{operatorHost}))
 	outward := fromOne(m.Host, far)
 	links := plan.OneOf(w.random, bothWays(outward), outward, reversed(outward))
 	repair := sync.OnceFunc(w.impair(links, memnet.Impairment{Cut: true}))
-	if w.leave(m, mendNetwork, repair); len(far) == 1 { // A single link can be checked from either end.
-		w.leave(others[0], mendNetwork, repair)
+	if w.addDefect(m, fixNetwork, repair); len(far) == 1 { // The operator can repair a single link from either end.
+		w.addDefect(others[0], fixNetwork, repair)
 	}
 }
 
-func (w *wreck) blockDisk(m *world.Machine) {
+func (w *damagedCluster) blockDisk(m *world.Machine) {
 	if w.oneIn(2) {
 		m.Disk.Hang()
-		w.leave(m, mendDisk, m.Disk.Resume)
+		w.addDefect(m, fixDisk, m.Disk.Resume)
 	} else {
-		w.leave(m, mendDisk, fillDisk(m, 0))
+		w.addDefect(m, fixDisk, fillDisk(m, 0))
 	}
 }
 
-func (w *wreck) unmount(m *world.Machine) { w.leave(m, mountVolume, m.Unmount()) }
+func (w *damagedCluster) unmount(m *world.Machine) { w.addDefect(m, mountVolume, m.Unmount()) }
 
-func (w *wreck) destroy(m *world.Machine) {
-	w.leave(m, installEmpty, m.PowerOff())
+func (w *damagedCluster) destroy(m *world.Machine) {
+	w.addDefect(m, installEmpty, m.PowerOff())
 	m.Wipe()
 }
 
-// loseLog leaves a directory that its server refuses at every start.
-func (w *wreck) loseLog(m *world.Machine) {
+// loseLog deletes a server's log files, so that the server refuses its directory at every start.
+func (w *damagedCluster) loseLog(m *world.Machine) {
 	defer m.Kill()()
-	damaged := memfs.New(0) // Another fault may hit the disk itself.
+	damaged := memfs.New(0) // Work on a copy, because another fault may make the real disk hang or fail.
 	damaged.RollBack(m.Disk.Copy())
 	for _, name := range logFiles(damaged.Mount()) {
 		if strings.HasPrefix(name, "log-") {
@@ -128,37 +129,37 @@ func (w *wreck) loseLog(m *world.Machine) {
 	}
 	m.Disk.RollBack(damaged.Copy())
 	m.BadData, m.Spoilt = true, true
-	w.leave(m, installEmpty, m.Wipe)
+	w.addDefect(m, installEmpty, m.Wipe)
 }
 
 // revertReplacement replaces a server, and then starts it with its former directory.
-func (w *wreck) revertReplacement(m *world.Machine) {
+func (w *damagedCluster) revertReplacement(m *world.Machine) {
 	mountFormer := m.Unmount()
 	w.rejoin(m)
-	w.awaitTwins()
+	w.awaitSecondOperators()
 	mountFormer()
 }
 
-func (w *wreck) beginReplacing(m *world.Machine) {
+func (w *damagedCluster) beginReplacing(m *world.Machine) {
 	m.Wipe()
 	w.abandon("replace", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
 	})
 }
 
-func (w *wreck) beginRemoving(m *world.Machine) {
+func (w *damagedCluster) beginRemoving(m *world.Machine) {
 	w.abandon("remove", func(ctx context.Context, s *operator.Session) error { return errorOf(s.Remove(ctx, m.ID)) })
 }
 
-// abandon has somebody begin a change of members, and go away. It returns at some step of that change, so that the next
-// damage may meet it.
-func (w *wreck) abandon(name string, do procedure) {
+// abandon starts a membership command that its operator may kill before it finishes. It returns after a random number of
+// configuration changes, so that the next damage can hit the command halfway.
+func (w *damagedCluster) abandon(name string, do procedure) {
 	running, giveUp := context.WithTimeout(context.Background(), w.upTo(time.Second, 4*time.Second, 4*time.Second))
 	defer time.AfterFunc(w.upTo(time.Millisecond, 4*time.Second), giveUp)
-	w.twins++
+	w.secondCommands++
 	go func() {
 		_ = w.command(name, func(_ context.Context, s *operator.Session) error { return do(running, s) })
-		w.twins--
+		w.secondCommands--
 		giveUp()
 	}()
 	leader := cmp.Or(w.Leader(), w.servers[0])
@@ -170,7 +171,7 @@ func (w *wreck) abandon(name string, do procedure) {
 	}
 }
 
-// membersAt returns the newest configuration that a server has.
+// membersAt returns a server's newest configuration, or an empty configuration if the server does not answer.
 func membersAt(m *world.Machine) (members raft.Configuration) {
 	if now, err := m.Metrics(); err == nil {
 		members = *now.Configuration()
@@ -178,8 +179,8 @@ func membersAt(m *world.Machine) (members raft.Configuration) {
 	return members
 }
 
-// do does a chore at some machines, and reports whether there was anything to repair.
-func (w *wreck) do(what chore, machines []*world.Machine) (helped bool) {
+// do performs a repair action at the given machines, and reports whether the action has repaired any defect.
+func (w *damagedCluster) do(what repairAction, machines []*world.Machine) (helped bool) {
 	w.defects = slices.DeleteFunc(w.defects, func(d defect) bool {
 		if d.needs != what || !slices.Contains(machines, d.at) {
 			return false
@@ -194,16 +195,16 @@ func (w *wreck) do(what chore, machines []*world.Machine) (helped bool) {
 	return helped
 }
 
-// repairAll ends the defects that have done no harm so far, such as a cut between two followers.
-func (w *wreck) repairAll() {
+// repairAll repairs the remaining defects, including harmless ones such as a cut link between two followers.
+func (w *damagedCluster) repairAll() {
 	for _, d := range w.defects {
 		d.repair()
 	}
 	w.defects = nil
 }
 
-// completeMembers gives the cluster its earlier size, which no status knows.
-func (w *wreck) completeMembers() {
+// completeMembers adds servers until the cluster has its original size. The status can't advise this, as it doesn't know the size.
+func (w *damagedCluster) completeMembers() {
 	var members raft.Configuration
 	w.Await(result.Recovers, "a leader", func() error {
 		if leader := w.Leader(); leader != nil && leader.CatchUp() == nil {

@@ -19,13 +19,13 @@ import (
 var operatorHost = memhosts.Host(200)
 
 const (
-	// stepTimeout is the default of the commands.
+	// stepTimeout is the default timeout for each step of an operator's command.
 	stepTimeout = 10 * time.Second
-	// mishapsMax is how many commands of one fault may be interrupted or stalled, so that one gets through in the end.
-	mishapsMax = 3
+	// commandFaultsMax is how many commands of one fault may be killed or stalled. The limit ensures that a retry finally succeeds.
+	commandFaultsMax = 3
 )
 
-// A procedure is what one command does.
+// A procedure is the body of one `driftless cluster` command.
 type procedure func(context.Context, *operator.Session) error
 
 func errorOf[T any](_ T, err error) error { return err }
@@ -37,7 +37,7 @@ func serversOf(machines ...*world.Machine) (servers []operator.Server) {
 	return servers
 }
 
-// target returns the operator's context for some machines.
+// target returns the connection settings with which the operator's commands address the given machines.
 func (f *fault) target(machines []*world.Machine, cluster uint64) operator.Target {
 	t := operator.Target{Name: "simulated", Cluster: cluster, TLS: f.operatorTLS, Proxy: clientconn.NoProxy}
 	for _, m := range machines {
@@ -46,7 +46,7 @@ func (f *fault) target(machines []*world.Machine, cluster uint64) operator.Targe
 	return t
 }
 
-// lastTarget returns the context that the operator has used so far. Some operators work on a machine without one.
+// lastTarget returns the settings that the operator has saved from earlier commands, or nil to simulate a machine without any.
 func (f *fault) lastTarget(env environment.Environment) *operator.Target {
 	if f.oneIn(2) {
 		return nil
@@ -56,64 +56,65 @@ func (f *fault) lastTarget(env environment.Environment) *operator.Target {
 	return &last
 }
 
-// command runs a procedure once, for the present cluster.
+// command runs a procedure once against the current cluster.
 func (f *fault) command(name string, do procedure) error {
 	return f.commandAt(f.target(f.Members(), f.Cluster), name, do)
 }
 
-// insist repeats a command until it succeeds.
-func (f *fault) insist(name string, do procedure) {
+// retryCommand repeats a command until it succeeds.
+func (f *fault) retryCommand(name string, do procedure) {
 	f.Await(result.Recovers, "the command "+name, func() error { return f.command(name, do) })
 }
 
-// twin sometimes has a second operator run the same command, a little earlier. That one stalls on its way, and goes on
-// when what it has checked is outdated.
-func (f *fault) twin(run func(*fault) error) {
-	if f.overlap == alone || f.Plan.Diagnose || !f.oneIn(3) {
+// maybeRunSecondOperator sometimes has a second operator start a command just before the first operator does. The second command
+// stalls partway, so that the results of its earlier checks are outdated when it continues.
+func (f *fault) maybeRunSecondOperator(run func(*fault) error) {
+	if f.overlap == overlapNone || f.Plan.Diagnose || !f.oneIn(3) {
 		return
 	}
 	second := f.newFault(plan.Fault{Details: f.random.Uint64()})
-	second.isTwin = true
-	f.twins++
+	second.isSecondOperator = true
+	f.secondCommands++
 	f.Result.Events["commands of a second operator"]++
 	go func() {
-		_ = run(second) // It must only do no harm.
-		f.twins--
+		_ = run(second) // The command may fail, as long as it does no harm.
+		f.secondCommands--
 	}()
 	time.Sleep(f.upTo(time.Millisecond, 100*time.Millisecond))
 }
 
-// planCompany sometimes has a second operator run a procedure of another kind, beside one that repairs the cluster.
-func (f *fault) planCompany() {
-	if f.overlap != withOperator || f.hasCompany || f.Kind == plan.Neglect {
+// planConcurrentProcedure sometimes has a second operator run an unrelated procedure while the first repairs the cluster.
+func (f *fault) planConcurrentProcedure() {
+	if f.overlap != overlapNonOperator || f.hasOtherProcedure || f.Kind == plan.Neglect {
 		return
 	}
-	f.twin(func(second *fault) error {
-		f.hasCompany, second.servers = true, []*world.Machine{plan.OneOf(second.random, f.Members()...)}
+	f.maybeRunSecondOperator(func(second *fault) error {
+		f.hasOtherProcedure, second.servers = true, []*world.Machine{plan.OneOf(second.random, f.Members()...)}
 		plan.OneOf(second.random, second.transfer, second.snapshot, second.finalize, second.promote, second.backUpOnce)()
 		return nil
 	})
 }
 
-// awaitTwins precedes what an operator may not do while an earlier command could still rightly undo it.
-func (in *injector) awaitTwins() {
+// awaitSecondOperators waits until all commands of a second operator have ended. Call it before an action that such a stalled
+// command could legitimately undo.
+func (in *injector) awaitSecondOperators() {
 	in.Await(result.Recovers, "the second operator", func() error {
-		if in.twins > 0 {
+		if in.secondCommands > 0 {
 			return errors.New("a command does not end")
 		}
 		return nil
 	})
 }
 
-// commandAt runs a procedure once, as a process of its own, which may be killed or stalled on its way.
+// commandAt runs a procedure once, in a simulated process of its own, which may be killed or stalled partway.
 func (f *fault) commandAt(target operator.Target, name string, do procedure) error {
-	f.planCompany()
+	f.planConcurrentProcedure()
 	process, network := &seeded.Process{}, f.Connect(operatorHost)
 	process.AtSite = func(site *probe.Site, outcome *probe.Outcome) { f.AtSite(nil, site, outcome) }
 	target.Environment = environment.Environment{FileSystem: f.operatorDisk.Mount(), Dialer: f.Dialer(network)}
 	running, end := context.WithCancel(context.Background())
 	defer end()
-	f.planMishap(running, process, func() {
+	f.planCommandFault(running, process, func() {
 		network.Kill()
 		end()
 	})
@@ -137,9 +138,9 @@ func (f *fault) commandAt(target operator.Target, name string, do procedure) err
 	return err
 }
 
-// planPowerCut cuts the power of one server or all at some point of a backup, a restore or a recovery.
+// planPowerCut sometimes schedules a power cut for one or all servers during a backup, a restore or a recovery.
 func (f *fault) planPowerCut(running context.Context) {
-	if f.Kind != plan.Backup && f.Kind != plan.Restore && f.Kind != plan.Recover || f.powerCuts == mishapsMax || f.oneIn(3) {
+	if f.Kind != plan.Backup && f.Kind != plan.Restore && f.Kind != plan.Recover || f.powerCuts == commandFaultsMax || f.oneIn(3) {
 		return
 	}
 	f.powerCuts++
@@ -156,14 +157,14 @@ func (f *fault) planPowerCut(running context.Context) {
 	})
 }
 
-// planMishap has some commands killed or stalled: at a place in their code, or when they have had an effect on a server
-// or a disk.
-func (f *fault) planMishap(running context.Context, process *seeded.Process, kill func()) {
-	if !f.isTwin && (f.mishaps == mishapsMax || !f.oneIn(3) && !f.IsDrill) {
+// planCommandFault sometimes arranges for a command to be killed or stalled. The trigger is a server's next milestone, a random
+// site in the command's code, or a number of disk writes on a server.
+func (f *fault) planCommandFault(running context.Context, process *seeded.Process, kill func()) {
+	if !f.isSecondOperator && (f.commandFaults == commandFaultsMax || !f.oneIn(3) && !f.IsDrill) {
 		return
 	}
-	f.mishaps++
-	stall, stalls := f.upTo(100*time.Millisecond, 4*time.Second, 8*time.Second), f.isTwin || f.oneIn(3)
+	f.commandFaults++
+	stall, stalls := f.upTo(100*time.Millisecond, 4*time.Second, 8*time.Second), f.isSecondOperator || f.oneIn(3)
 	happen := func() {
 		if stalls {
 			f.Logf("operator", "STALLS for %v", stall)
@@ -201,7 +202,7 @@ func (f *fault) planMishap(running context.Context, process *seeded.Process, kil
 	}()
 }
 
-// The commands that follow may fail, since they meet any other fault. They must only do no harm.
+// The following commands may fail, because they can overlap with any other fault. They only have to do no harm.
 
 func (f *fault) transfer() {
 	to := f.servers[0].ID

@@ -19,8 +19,8 @@ import (
 func (f *fault) crash()    { f.bringDown((*world.Machine).Kill) }
 func (f *fault) cutPower() { f.bringDown((*world.Machine).PowerOff) }
 
-// bringDown ends servers, often between two writes to a disk. Some lose their power once more while they start, which
-// also takes what a killed process had left in the cache.
+// bringDown ends servers abruptly, often between two disk writes. Sometimes the servers also lose power while they restart, which
+// discards any unsynced data that a killed process had left in the page cache.
 func (f *fault) bringDown(end func(*world.Machine) (release func())) {
 	if f.oneIn(2) {
 		f.servers[0].AwaitDiskWrites(1+f.random.IntN(12), time.Second)
@@ -32,7 +32,7 @@ func (f *fault) bringDown(end func(*world.Machine) (release func())) {
 	}
 }
 
-// restart stops servers in good order. Some get no time for that, or are killed before they are done.
+// restart shuts servers down gracefully. Some servers get almost no time to do so, or lose power before they have finished.
 func (f *fault) restart() {
 	var all sync.WaitGroup
 	for _, m := range f.servers {
@@ -42,17 +42,17 @@ func (f *fault) restart() {
 		}
 		all.Go(func() {
 			defer stop()()
-			f.last()
+			f.waitOut()
 		})
 	}
-	if f.oneIn(4) && !f.Plan.Diagnose { // That would be two faults.
+	if f.oneIn(4) && !f.Plan.Diagnose { // A diagnosis would see the power cut as a second fault.
 		f.servers[0].AwaitDiskWrites(1+f.random.IntN(10), 100*time.Millisecond)
 		f.servers[0].PowerOff()()
 	}
 	all.Wait()
 }
 
-// duringProcess is during for the servers that run.
+// duringProcess is like during, but calls do with each server's process, and skips the servers that are down.
 func (f *fault) duringProcess(do func(*world.Process) (undo func())) {
 	f.during(func(m *world.Machine) func() {
 		if m.Process == nil {
@@ -62,7 +62,7 @@ func (f *fault) duringProcess(do func(*world.Process) (undo func())) {
 	})
 }
 
-// pause is SIGSTOP: the clock goes on, and the system still acknowledges what arrives.
+// pause simulates SIGSTOP: the clock keeps running, and the kernel still acknowledges incoming packets.
 func (f *fault) pause() {
 	f.duringProcess(func(p *world.Process) func() {
 		p.Pause(f.Lasts)
@@ -70,7 +70,7 @@ func (f *fault) pause() {
 	})
 }
 
-// suspend is a pause during which the monotonic clock stands still, so that only the time of day shows it.
+// suspend is a pause during which the monotonic clock stands still, so that only the wall clock reveals the gap.
 func (f *fault) suspend() {
 	f.duringProcess(func(p *world.Process) func() {
 		p.Pause(f.Lasts + time.Microsecond)
@@ -80,7 +80,7 @@ func (f *fault) suspend() {
 	})
 }
 
-// driftClocks slews clocks by nearly as much as leases allow for, or sets them.
+// driftClocks either changes the clock rates by up to nearly as much as leases tolerate, or steps the wall clocks.
 func (f *fault) driftClocks() {
 	if f.oneIn(3) {
 		f.stepTimeOfDay()
@@ -93,7 +93,7 @@ func (f *fault) driftClocks() {
 	})
 }
 
-// upgrade gives servers the new program, one after the other. The operator tries to make that final at any time.
+// upgrade restarts servers with the new binary, one after the other. The operator may try to finalize the upgrade too early.
 func (f *fault) upgrade() {
 	for _, m := range f.servers {
 		m.Held = false
@@ -105,21 +105,21 @@ func (f *fault) upgrade() {
 	f.finalize()
 }
 
-// diverge changes the state of one server's machine behind the log's back. That server must stop, and no other.
+// diverge changes one server's state machine without a log entry. That server must detect the divergence and stop, and no other.
 func (f *fault) diverge() {
 	m := f.servers[0]
 	m.BadData = true
 	m.Process.Program.Diverge()
 	f.awaitRefusal(m, server.ErrDiverged)
-	f.expectDoubt(m, "had diverged")
-	f.last()
+	f.expectRecoveryWarning(m, "had diverged")
+	f.waitOut()
 	f.replace(m)
 }
 
-// lendAddress has a server of another cluster run at a member's addresses. No request may take effect there.
-func (f *fault) lendAddress() {
-	f.awaitTwins()           // They may name an empty server at that address.
-	f.clients.AwaitService() // until a client has been served, it takes any cluster for its own
+// runForeignServer runs a server of another cluster at a member's addresses. No request may take effect in that cluster.
+func (f *fault) runForeignServer() {
+	f.awaitSecondOperators() // Their commands could mistake the new, empty server for a member.
+	f.clients.AwaitService() // Until a client has been served once, it accepts any cluster as its own.
 
 	m := f.servers[0]
 	defer m.Kill()()
@@ -136,7 +136,7 @@ func (f *fault) lendAddress() {
 		}
 		return err
 	})
-	f.last()
+	f.waitOut()
 	now := world.Must(stranger.Process.Service.Cluster().Status(context.Background(), &api.StatusRequest{}))
 	if p := stranger.Process.Program; p.Machine != nil {
 		now.Revision = p.Keys(true).Revision
@@ -159,7 +159,7 @@ func (f *fault) slowMachines() {
 	})
 }
 
-// overload has more callers in the leader's program than machines of a usual speed can serve. Their commands change nothing.
+// overload proposes more commands in the leader's process than a state machine of normal speed can apply. They change no key.
 func (f *fault) overload() {
 	const usual = 3 * time.Millisecond
 	callers := 200 + f.random.IntN(300)
@@ -187,7 +187,7 @@ func (f *fault) overload() {
 	all.Wait()
 }
 
-// slowCalls has one call each of some of a custom machine's methods take several election timeouts. The leader must stay.
+// slowCalls makes one call of a few state machine methods take several election timeouts. The leader must not change.
 func (f *fault) slowCalls() {
 	f.inQuiet(func() {
 		term, delay := f.highestTerm(), 1500*time.Millisecond+f.upTo(time.Second)
@@ -213,7 +213,7 @@ func (f *fault) slowCalls() {
 	})
 }
 
-// drawSlowCalls chooses so few methods that they stay within the limit of one call together.
+// drawSlowCalls picks at most three methods to delay, so that their delays together stay within the limit for a single call.
 func (f *fault) drawSlowCalls(delay time.Duration) map[string]time.Duration {
 	slow := map[string]time.Duration{}
 	for range 3 {

@@ -10,21 +10,21 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// How soon clients are served. tools/stacksim/README.md derives these from the manual.
+// These are the time limits for serving clients in quiet rounds. tools/stacksim/README.md derives them from the manual.
 const (
 	promptTime   = time.Second
 	handOverTime = 2 * time.Second
 	silenceTime  = 6 * time.Second
-	// successionTime is less than any election timer, and enough for a split vote.
+	// successionTime is the time limit for replacing a crashed leader. It is below the election timeout, but allows a split vote.
 	successionTime = 350 * time.Millisecond
-	// electionTimeout is the default.
+	// electionTimeout is the servers' default election timeout.
 	electionTimeout = 500 * time.Millisecond
-	// callTimeMax is how long one call of a custom machine may take until another server takes the lead.
+	// callTimeMax is how long one call of a custom state machine may block the leader before another server takes over.
 	callTimeMax = 10 * time.Second
 )
 
-// inQuiet stops the callers of a healthy cluster for a while. It first breaks all connections, since an earlier fault
-// may have left some silently dead.
+// inQuiet calls do while the cluster is healthy and the callers are paused. It first resets all connections, because an earlier
+// fault may have left some of them silently dead.
 func (f *fault) inQuiet(do func()) {
 	defer f.clients.Hush()()
 	f.clients.AwaitService()
@@ -39,7 +39,7 @@ func (f *fault) inQuiet(do func()) {
 	f.Troubles, f.Quiet = troubles, false
 }
 
-// demandService demands prompt answers of a cluster that has no fault, and that its leader stays.
+// demandService demands that a cluster without faults responds promptly and keeps its leader. It may then test a failover.
 func (f *fault) demandService() {
 	term := f.highestTerm()
 	for range 6 {
@@ -49,11 +49,12 @@ func (f *fault) demandService() {
 	if f.clients.HandOver(handOverTime); f.oneIn(4) {
 		f.clients.Flood()
 	}
-	if len(f.Plan.Load.TTLs) > 0 { // The model sees whether keys expire without traffic.
+	if len(f.Plan.Load.TTLs) > 0 { // Stay idle for a while, so that the model checks that keys expire without any traffic.
 		time.Sleep(f.upTo(3*time.Second, 12*time.Second))
 	}
 	if f.Plan.Cluster.Machine != plan.Store {
-		f.Unsettle(time.Second) // The panic is a fault, which the server may rightly report with earlier failures.
+		// The panic counts as a fault, because the server may rightly report it together with earlier failures.
+		f.Unsettle(time.Second)
 		f.clients.AskForPanic()
 	}
 	f.misleadMinority()
@@ -68,7 +69,7 @@ func (f *fault) demandService() {
 
 func (f *fault) quiet() {
 	if form := f.Plan.Cluster.Machine; form != plan.Store && form != plan.Typed && f.oneIn(5) {
-		f.inQuiet(f.askCostlyQuestions)
+		f.inQuiet(f.sendSlowQueries)
 	} else {
 		f.inQuiet(f.demandService)
 	}
@@ -95,7 +96,7 @@ func (f *fault) failOver(m *world.Machine) {
 	f.clients.AwaitService()
 }
 
-// expectSuccessor demands that a cluster is never long without a leader, just after it has lost a server.
+// expectSuccessor demands that, during the next second, the cluster is never without a leader for longer than the given time.
 func (f *fault) expectSuccessor(within time.Duration) {
 	led := f.Now() - f.Stalled
 	for range 100 {
@@ -107,7 +108,7 @@ func (f *fault) expectSuccessor(within time.Duration) {
 	}
 }
 
-// misleadMinority breaks the connections between all servers, and has a minority find the others' ports closed.
+// misleadMinority resets the connections between all servers, and briefly makes a minority find the other servers' ports closed.
 func (f *fault) misleadMinority() {
 	members := f.Members()
 	for i, m := range without(members, f.Leader()) {
@@ -122,9 +123,9 @@ func (f *fault) misleadMinority() {
 	time.Sleep(time.Second)
 }
 
-// askCostlyQuestions keeps a custom machine busy. Within its limit the leader stays, and beyond it another serves.
-// Questions beside the machine delay nothing.
-func (f *fault) askCostlyQuestions() {
+// sendSlowQueries keeps a custom state machine busy with slow queries. If each query takes less than callTimeMax, the leader must
+// stay, and otherwise another server must take over. With QueriesBeside, the queries must not delay a write.
+func (f *fault) sendSlowQueries() {
 	cost, count, term := f.upTo(callTimeMax-time.Second), 1+f.random.IntN(3), f.highestTerm()
 	via := plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP)
 	before, within := f.CostlyQueries, time.Duration(count)*cost+workload.FailoverTime

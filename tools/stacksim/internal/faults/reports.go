@@ -18,10 +18,10 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// reportTime is after how long servers have told each other what they have committed.
+// reportTime is how long servers need to tell each other their commit indexes.
 const reportTime = 2500 * time.Millisecond
 
-// readSurvivor reads a disk in a process, so that the probes count.
+// readSurvivor reads a data directory as `cluster recover` does. It runs in a simulated process, so that coverage is recorded.
 func readSurvivor(files environment.FileSystem, before raft.Index) (*operator.Survivor, error) {
 	defer seeded.Outside()()
 	new(seeded.Process).Enter()
@@ -38,20 +38,20 @@ func (f *fault) survivor(m *world.Machine) *operator.Survivor {
 	return found
 }
 
-// expectDoubt checks that a recovery warns of a directory that is damaged or outdated.
-func (f *fault) expectDoubt(m *world.Machine, reason string) {
+// expectRecoveryWarning checks that a recovery warns about a machine's directory, which is damaged or outdated.
+func (f *fault) expectRecoveryWarning(m *world.Machine, reason string) {
 	f.Evaluate(result.ReportsTrue)
 	if f.survivor(m).Doubt() == nil {
 		f.Fail(result.ReportsTrue, "a recovery has no doubt of %s, whose server %s", m.Name, reason)
 	}
 }
 
-// leaveBehind has the cluster go on without a server that can know it. The operator then tries to save that one's data.
+// leaveBehind lets the cluster advance without a server that can tell that it is outdated. A recovery from it must then warn.
 func (f *fault) leaveBehind() { plan.OneOf(f.random, f.letLag, f.expel)(f.servers[0]) }
 
 // letLag cuts a server off from the leader, but not from the other followers.
 func (f *fault) letLag(m *world.Machine) {
-	f.relink(m)
+	f.reconnectPeers(m)
 	leader := f.Leader()
 	if leader == nil || leader == m {
 		return
@@ -61,12 +61,12 @@ func (f *fault) letLag(m *world.Machine) {
 	ahead, _ := leader.Status()
 	time.Sleep(reportTime)
 	defer m.Stop()()
-	if f.survivor(m).Report.Last < ahead.GetCommit() { // unless another leader has reached it
-		f.expectDoubt(m, "knew that it lagged")
+	if f.survivor(m).Report.Last < ahead.GetCommit() { // The log may be up to date if another leader has reached the server.
+		f.expectRecoveryWarning(m, "knew that it lagged")
 	}
 }
 
-// expel removes a server while it runs or is down, and adds it again with an empty disk.
+// expel removes a member that is running or down, checks that it reports its removal, and adds it again with an empty disk.
 func (f *fault) expel(m *world.Machine) {
 	keepRunning := func() func() { return func() {} }
 	release := plan.OneOf(f.random, m.Stop, m.PowerOff, keepRunning)()
@@ -81,15 +81,15 @@ func (f *fault) expel(m *world.Machine) {
 	if f.tryBackup(m.Address()) == nil {
 		f.Fail(result.ReportsTrue, "a backup has no doubt of %s, whose server knew that it was removed", m.Name)
 	}
-	time.Sleep(time.Second) // for its disk
+	time.Sleep(time.Second) // Give the server time to record its removal on disk.
 	release = plan.OneOf(f.random, m.Stop, m.PowerOff)()
-	f.expectDoubt(m, "knew that it was removed")
+	f.expectRecoveryWarning(m, "knew that it was removed")
 	m.Wipe()
 	release()
 	f.add(m)
 }
 
-// checkRecovery compares what a recovery would make of a disk with the model's result for the same log.
+// checkRecovery compares the keys that a recovery would extract from a disk with the model's result for the same log.
 func (f *fault) checkRecovery(m *world.Machine) {
 	files := m.Files()
 	stored, entries, err := f.ReadLog(files)
@@ -112,7 +112,7 @@ func (f *fault) checkRecovery(m *world.Machine) {
 	f.Model.Recovered(m.Name, uint64(stored.Snapshot.Index), entries, f.load(found.Write).keys)
 }
 
-// bestSurvivor returns the directory that a recovery chooses among all. It must have every committed entry.
+// bestSurvivor returns the directory that a recovery chooses among all members. That directory must have every committed entry.
 func (f *fault) bestSurvivor() *operator.Survivor {
 	best, lack := f.chooseSurvivor(f.Members())
 	if lack != nil {
@@ -121,7 +121,7 @@ func (f *fault) bestSurvivor() *operator.Survivor {
 	return best
 }
 
-// chooseSurvivor returns the directory that a recovery chooses among some, and an error if it lacks committed entries.
+// chooseSurvivor returns the directory that a recovery chooses among the machines, and an error if it lacks committed entries.
 func (f *fault) chooseSurvivor(among []*world.Machine) (_ *operator.Survivor, lack error) {
 	hosts, committed := hostsOf(among), f.Model.LastIndex()
 	f.random.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
@@ -147,10 +147,11 @@ func (f *fault) chooseSurvivor(among []*world.Machine) (_ *operator.Survivor, la
 	return best, lack
 }
 
-// rehearseRecovery checks what would be left if the cluster were lost now, unless the operator is changing it.
+// rehearseRecovery checks that a recovery would find all committed data if the cluster were lost now. It changes nothing, and skips
+// the check while the operator is creating or repairing the cluster.
 func (f *fault) rehearseRecovery() {
 	if slices.ContainsFunc(f.Members(), func(m *world.Machine) bool { return m.Spoilt }) {
-		return // A directory that a fault has spoilt need not be readable: see [fault.checkSalvage].
+		return // A directory that a fault has damaged need not be readable. [fault.checkSalvage] covers that case.
 	}
 	select {
 	case f.busy <- struct{}{}:
@@ -163,7 +164,7 @@ func (f *fault) rehearseRecovery() {
 	}
 }
 
-// checkSalvage checks that a recovery gets from a damaged disk just what it says, of the log that was there.
+// checkSalvage checks that a recovery from a damaged disk yields the prefix of the log that it reports, and warns of any loss.
 func (f *fault) checkSalvage(m *world.Machine, intact environment.FileSystem) {
 	stored, entries, err := f.ReadLog(intact)
 	found, unread := readSurvivor(m.Files(), 0)

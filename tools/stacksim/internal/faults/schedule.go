@@ -24,11 +24,11 @@ const (
 	backupInterval = 2 * time.Second
 )
 
-// A schedule is the folder that servers share as their backup-to, with what they have reported of it.
+// A schedule is the folder that all servers use for scheduled backups (backup-to), and the backups that they have logged.
 type schedule struct {
 	disk     *memfs.Disk
 	keepFor  time.Duration
-	reported map[string]uint64 // the revisions, by the names of the files
+	reported map[string]uint64 // reported maps each backup's file name to its revision.
 }
 
 func (f *fault) newSchedule() *schedule {
@@ -36,7 +36,7 @@ func (f *fault) newSchedule() *schedule {
 	return &schedule{disk: memfs.New(f.Details), keepFor: keepFor, reported: map[string]uint64{}}
 }
 
-// run takes backups in a server's process.
+// run takes scheduled backups in a server's process until the context ends.
 func (s *schedule) run(ctx context.Context, source *service.Service, config *service.Config) {
 	backups.New(&backups.Config{
 		Source: source.Cluster(), To: backups.Folder(s.disk.Mount(), backupFolder),
@@ -56,9 +56,9 @@ func (s *schedule) observe(record slog.Record) {
 	}
 }
 
-// best returns the backup that an operator would restore. It checks that as many are left as the settings promise.
+// best returns the file with the highest revision. It also checks that as many backups are retained as the settings promise.
 func (f *fault) best(s *schedule) (name string) {
-	files, _ := s.disk.Mount().ReadDir(backupFolder) // other faults may have prevented every backup
+	files, _ := s.disk.Mount().ReadDir(backupFolder) // The folder may be missing, if other faults have prevented every backup.
 	kept := 0
 	for _, file := range files {
 		if strings.HasSuffix(file.Name(), ".backup") {
@@ -74,7 +74,7 @@ func (f *fault) best(s *schedule) (name string) {
 	return name
 }
 
-// followSchedule has all servers take backups for a while. Then the folder's machine loses its power.
+// followSchedule has the fault's servers take backups for a while, cuts the power of the folder's disk, and checks what is left.
 func (f *fault) followSchedule(s *schedule, duration time.Duration, meanwhile func()) {
 	end := f.beginRead("the best scheduled backup", 0)
 	var all sync.WaitGroup
@@ -92,7 +92,7 @@ func (f *fault) followSchedule(s *schedule, duration time.Duration, meanwhile fu
 }
 
 func (f *fault) scheduleBackups() {
-	if len(f.servers) > 1 && f.oneIn(2) { // The leader lacks the setting.
+	if len(f.servers) > 1 && f.oneIn(2) { // The leader is not configured to take backups, so a follower has to step in.
 		f.servers = without(f.servers, f.Leader())
 	}
 	meanwhile := f.stepTimeOfDay
@@ -107,7 +107,8 @@ func (f *fault) scheduleBackups() {
 	})
 }
 
-// includeOldLeader gives the schedule to a leader before 0.8.0. It can't say that it has none, so no follower steps in.
+// includeOldLeader makes the leader take backups if it is older than 0.8.0. Such a leader can't tell the followers that it has no
+// schedule, so no follower would step in.
 func (f *fault) includeOldLeader() {
 	if leader := f.Leader(); leader != nil && f.Plan.Cluster.Held != 0 {
 		if now, _ := leader.Status(); now != nil && now.GetNewestRelease() < protocol.RestoreFeatureLevel {
@@ -116,7 +117,7 @@ func (f *fault) includeOldLeader() {
 	}
 }
 
-// stepTimeOfDay sets the time of day at some servers, and sets it back.
+// stepTimeOfDay steps the wall clocks of the fault's servers by a random amount, and steps them back when the fault ends.
 func (f *fault) stepTimeOfDay() {
 	time.Sleep(f.upTo(backupInterval))
 	step := plan.OneOf(f.random, 0, f.upTo(12*time.Second, time.Hour), -f.upTo(12*time.Second, time.Hour))
@@ -126,7 +127,7 @@ func (f *fault) stepTimeOfDay() {
 	})
 }
 
-// An observedLog shows each record to a function first.
+// An observedLog is a log handler that passes each record to observe before it logs the record.
 type observedLog struct {
 	slog.Handler
 	observe func(slog.Record)

@@ -12,9 +12,9 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// These faults are wrong settings of a server or a client. Only a diagnosis draws them.
+// The faults in this file are misconfigurations of a server or a client. They occur only in plans for --diagnose.
 
-// crashRepeatedly stands for a memory limit that is too low.
+// crashRepeatedly simulates a crash loop, such as a memory limit that is too low would cause.
 func (f *fault) crashRepeatedly() {
 	for range 3 + f.random.IntN(4) {
 		f.Disturb(5 * time.Second)
@@ -27,16 +27,17 @@ func (f *fault) crashRepeatedly() {
 
 // request has a client repeat a request while the fault lasts.
 func (f *fault) request(send func() error) {
-	defer f.witness(send)()
-	f.last()
+	defer f.monitorRequests(send)()
+	f.waitOut()
 }
 
 func (f *fault) fillQuota() {
 	f.alsoHit = hostsOf(f.Members())
 	quota := int(f.Plan.Cluster.QuotaBytes)
-	_ = f.clients.Put("ballast", quota*3/4, witnessTimeout) // Only a second fault can make these two fail.
-	f.request(func() error { return f.clients.Put("more", quota/4, witnessTimeout) })
-	_ = f.clients.Put("ballast", 0, witnessTimeout)
+	// The errors are ignored, because only a second fault can make the writes of the ballast fail.
+	_ = f.clients.Put("ballast", quota*3/4, monitorTimeout)
+	f.request(func() error { return f.clients.Put("more", quota/4, monitorTimeout) })
+	_ = f.clients.Put("ballast", 0, monitorTimeout)
 }
 
 func (f *fault) useExpiredCertificate() {
@@ -47,16 +48,16 @@ func (f *fault) useUnlistedName() { f.readAs(f.TLS("unlisted")) }
 
 func (f *fault) readAs(settings *tls.Config) {
 	f.alsoHit = hostsOf(f.Members())
-	read, end := f.clients.Reader(settings, plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP), witnessTimeout)
+	read, end := f.clients.Reader(settings, plan.OneOf(f.random, plan.GoClient, plan.GRPC, plan.HTTP), monitorTimeout)
 	defer end()
 	f.request(read)
 }
 
-// misconfigure restarts a server with other settings, and then with the right ones.
+// misconfigure restarts a server with changed settings. The returned function restarts it with the correct settings.
 func misconfigure(m *world.Machine, change func(*service.Config)) (correct func()) {
 	m.Misconfigure = change
 	m.Stop()()
-	time.Sleep(2 * time.Second) // Until then, a server that is not heard may just be starting.
+	time.Sleep(2 * time.Second) // For this long, the peers can't tell a misconfigured server from a server that is still starting.
 	return func() {
 		m.Misconfigure = nil
 		m.Stop()()
@@ -65,10 +66,11 @@ func misconfigure(m *world.Machine, change func(*service.Config)) (correct func(
 
 func (f *fault) swapPeerCertificate() {
 	defer misconfigure(f.servers[0], func(c *service.Config) { c.Server.TLS = f.TLS(world.OperatorName, f.Spare().Host) })()
-	f.last()
+	f.waitOut()
 }
 
-// misstatePeerAddress names a closed port, or a host that does not answer. That takes longer to tell from a partition.
+// misstatePeerAddress makes a server advertise a closed port or a dead host to its peers. With a dead host the fault lasts longer,
+// because that case takes longer to distinguish from a partition.
 func (f *fault) misstatePeerAddress() {
 	host := f.host
 	if f.oneIn(3) {
@@ -76,10 +78,10 @@ func (f *fault) misstatePeerAddress() {
 		defer f.Spare().PowerOff()()
 	}
 	defer misconfigure(f.servers[0], func(c *service.Config) { c.Server.Advertise = host + ":1" })()
-	f.last()
+	f.waitOut()
 }
 
-// misstateAddress has the server lead, since only the leader's address for clients matters to requests.
+// misstateAddress makes a server advertise a wrong client address, and makes it the leader, because only then do requests suffer.
 func (f *fault) misstateAddress() {
 	closedPort, otherServer := f.host+":1", without(f.Members(), f.servers[0])[0].Address()
 	wrong := plan.OneOf(f.random, closedPort, f.Entrances(plan.Balancer)[0], otherServer)
@@ -87,5 +89,5 @@ func (f *fault) misstateAddress() {
 	_ = f.command("transfer", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Transfer(ctx, f.servers[0].ID))
 	})
-	f.request(func() error { return f.clients.PutBehindBalancer("balanced", witnessTimeout) })
+	f.request(func() error { return f.clients.PutBehindBalancer("balanced", monitorTimeout) })
 }

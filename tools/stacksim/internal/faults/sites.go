@@ -13,23 +13,23 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// sites is the state of the faults that begin at places in the product's code.
+// sites holds the state of the faults that begin at injection points in the product's code.
 type sites struct {
-	// These are how many may still begin before the next planned fault.
+	// These count how many strikes at sites, long stalls, and strikes at milestones may still begin before the next planned fault.
 	strikes, longStalls, followUps int
-	failures                       int // of callers and of the operator, likewise
+	failures                       int // failures likewise limits the calls to failCaller.
 	running                        sync.WaitGroup
-	salt                           uint64 // new with each choice of traps
+	salt                           uint64 // salt seeds drawFor, and changes with each call to setTraps.
 }
 
-// lot returns a number below a limit, for one decision about a site. It does not depend on the other sites, so most seeds
-// keep their run when the product gains or loses a guard.
-func (s *sites) lot(site *probe.Site, decision, limit int) int {
+// drawFor returns a pseudo-random number below limit, for one decision about a site. The number does not depend on other sites, so
+// most seeds keep their behaviour when the product gains or loses a branch.
+func (s *sites) drawFor(site *probe.Site, decision, limit int) int {
 	return int(rand.NewPCG(s.salt, uint64(site.ID)<<32+uint64(decision)).Uint64() % uint64(limit))
 }
 
-// setTraps chooses sites anew, at each of which one of the next visits is held up. A site that is rarely visited is as
-// likely to be chosen as any other.
+// setTraps chooses a new set of sites, each of which will stall a goroutine on one of its next visits. A rarely visited site is as
+// likely to be chosen as a busy site. If severe is set, long stalls and additional faults are allowed again.
 func (in *injector) setTraps(severe bool) {
 	if severe {
 		in.sites.strikes, in.sites.longStalls, in.sites.followUps, in.sites.failures = 1, 2, 2, 12
@@ -42,23 +42,23 @@ func (in *injector) setTraps(severe bool) {
 	for _, site := range probe.Sites {
 		for i := range site.Outcomes {
 			o := &site.Outcomes[i]
-			// Where goroutines meet, a stall is most likely to matter.
-			lot := in.sites.lot(site, i, oneIn)
-			if o.TrapAt = 0; lot == 0 || !site.IsGuard && lot < 5 {
-				o.TrapAt = o.Visits + 1 + in.sites.lot(site, 2+i, 1+o.Visits-o.Before)
+			// Synchronization points are chosen five times as often as branches, because a stall is most likely to matter there.
+			drawn := in.sites.drawFor(site, i, oneIn)
+			if o.TrapAt = 0; drawn == 0 || !site.IsGuard && drawn < 5 {
+				o.TrapAt = o.Visits + 1 + in.sites.drawFor(site, 2+i, 1+o.Visits-o.Before)
 			}
 			o.Before = o.Visits
 		}
 	}
 }
 
-// closeSites leaves only stalls that are too short to matter to any timeout.
+// closeSites disables the faults at sites, and waits for the running ones. Only stalls too short to affect a timeout remain.
 func (in *injector) closeSites() {
 	in.sites.strikes, in.sites.longStalls, in.sites.followUps, in.sites.failures = 0, 0, 0, 0
 	in.sites.running.Wait()
 }
 
-// atSite is called by a goroutine at a trap, or at an outcome that has been rare so far.
+// atSite is called when a goroutine reaches a trap or a rarely visited branch. It may stall the goroutine or start a fault.
 func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome) {
 	s, oneIn, trapped := &in.sites, in.Plan.Timing.StrikeOneIn, o.Visits == o.TrapAt
 	who := "client"
@@ -66,12 +66,12 @@ func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome)
 		who = m.Name
 	}
 	switch {
-	case s.strikes > 0 && oneIn > 0 && s.lot(site, 4+o.Visits, oneIn) == 0:
+	case s.strikes > 0 && oneIn > 0 && s.drawFor(site, 4+o.Visits, oneIn) == 0:
 		s.strikes--
 		in.Logf(who, "REACHES %s:%d", site.File, site.Line)
 		lasts := in.strike(m, true)
 		in.stall(seeded.OneOf(time.Microsecond, rand.N(lasts)))
-	case s.failures > 0 && oneIn > 0 && facesCaller(m, site) && s.lot(site, 100+o.Visits, failureOneIn) == 0:
+	case s.failures > 0 && oneIn > 0 && facesCaller(m, site) && s.drawFor(site, 100+o.Visits, failureOneIn) == 0:
 		s.failures--
 		in.failCaller(site)
 	case trapped && s.longStalls > 0 && rand.N(16) == 0:
@@ -88,22 +88,22 @@ func (in *injector) atSite(m *world.Machine, site *probe.Site, o *probe.Outcome)
 	}
 }
 
-// failureOneIn is far below the chance of a strike, because the failure of a caller restarts no server and so costs little.
+// failureOneIn makes caller failures far more frequent than strikes, because they restart no server and so are cheap to simulate.
 const failureOneIn = 16
 
-// facesCaller reports whether a site's code goes on with a request that its other end may abandon.
+// facesCaller reports whether a site is in a client, a command or package service, where the other end may abandon a request.
 func facesCaller(m *world.Machine, site *probe.Site) bool {
 	return m == nil || strings.HasPrefix(site.File, "service/")
 }
 
-// failCaller has callers give up, or a client or the operator lose its connections, while a goroutine is at a site.
+// failCaller cancels calls, or resets the connections of a client or the operator, while a goroutine waits at a site.
 func (in *injector) failCaller(site *probe.Site) {
 	host := seeded.OneOf("", "", "", workload.Hosts[0], workload.Hosts[1], operatorHost)
 	if strings.HasPrefix(site.File, "internal/ops/") {
 		host = operatorHost
 	}
 	in.Disturb(0)
-	in.sites.running.Go(func() { // The goroutine at the site may hold a lock that this needs.
+	in.sites.running.Go(func() { // Use another goroutine, because the goroutine at the site may hold a needed lock.
 		if host == "" {
 			in.clients.GiveUp()
 			return
@@ -114,7 +114,7 @@ func (in *injector) failCaller(site *probe.Site) {
 			in.Network.Reset(host, m.Host)
 		}
 	})
-	time.Sleep(seeded.OneOf(time.Microsecond, 3*in.Plan.Timing.Network)) // The news may reach the other end first.
+	time.Sleep(seeded.OneOf(time.Microsecond, 3*in.Plan.Timing.Network)) // Sometimes wait until the other end has noticed.
 }
 
 func (in *injector) stall(duration time.Duration) {
@@ -128,7 +128,7 @@ func (in *injector) stall(duration time.Duration) {
 	time.Sleep(duration)
 }
 
-// strikes are the faults that can begin at a site or a milestone. They take effect at once.
+// strikes are the faults that can begin at a site or a milestone. They are all kinds that take effect quickly.
 var strikes = []struct {
 	kind   plan.Kind
 	inject func(*fault)
@@ -152,7 +152,7 @@ var strikes = []struct {
 	{plan.Snapshot, (*fault).snapshot},
 }
 
-// strike begins a fault at a server, or else at the leader: at once, or when requests have piled up.
+// strike starts a random fault, usually at m, and at the leader if m is nil. Unless atOnce is set, it first holds some requests.
 func (in *injector) strike(m *world.Machine, atOnce bool) (lasts time.Duration) {
 	chosen := seeded.OneOf(strikes...)
 	f := in.newFault(plan.Fault{Kind: chosen.kind, Target: plan.Leader, Details: rand.Uint64()})
@@ -164,7 +164,7 @@ func (in *injector) strike(m *world.Machine, atOnce bool) (lasts time.Duration) 
 			f.servers, f.host, f.Target = []*world.Machine{m}, m.Host, plan.Previous
 		}
 		if !atOnce {
-			f.pileUp()
+			f.holdRequests()
 		}
 		f.Logf("fault", "STRIKES %s with %s, for %v", f.servers[0].Name, f.Kind, f.Lasts)
 		f.clients.Burst()

@@ -12,19 +12,19 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// This file has the rule shows-symptoms, as docs/reference/problems.md states it. The status names each hardship, even
-// while a quorum serves, and it is green again soon after the repair.
+// This file checks the invariant shows-symptoms, as docs/reference/problems.md states it: the status names each hardship, even
+// while a quorum serves, and is healthy again soon after the repair.
 
 const (
-	// warningTime is longer than the ten seconds that the slowest warning of a hardship takes to begin or to end.
+	// warningTime is how long a warning may take to appear or to disappear. The slowest warning needs about ten seconds.
 	warningTime = 20 * time.Second
-	// failuresLinger is for how long a server may report failing requests after the last of them, if they were rare.
+	// failuresLinger is how long a server may keep reporting failing requests after the last failure, if failures were rare.
 	failuresLinger = time.Minute
 	pollInterval   = 3 * time.Second
 )
 
-// signsOf returns the states and problems by one of which the status points to a server with a hardship.
-func signsOf(h plan.Hardship) []string {
+// symptomsOf returns server states and problems, at least one of which the status must report for a server with the hardship.
+func symptomsOf(h plan.Hardship) []string {
 	switch h.Kind {
 	case plan.Crash, plan.PowerCut, plan.Restart, plan.Pause, plan.Renumber:
 		return []string{string(clusterview.Silent)}
@@ -43,36 +43,37 @@ func signsOf(h plan.Hardship) []string {
 			return []string{problems.NoLink.Name}
 		}
 	}
-	return nil // The hardship ends by itself, concerns only a client, or leaves a log the space that it has reserved.
+	// No symptom is demanded if the hardship heals by itself, affects only clients, or leaves the log its preallocated space.
+	return nil
 }
 
-// pointsTo reports whether a status shows one of the signs of a burden, at its server or in another server's problems.
-func pointsTo(now *clusterview.Status, b burden) bool {
+// pointsTo reports whether the status warns of a faulty machine's symptom, either at its own server or as a peer's problem.
+func pointsTo(now *clusterview.Status, b faultyMachine) bool {
 	for _, s := range now.Servers {
-		isSign := func(p clusterview.Problem) bool {
-			return (s.ID == b.at.ID || p.Peer == b.at.ID) && slices.Contains(b.signs, p.Kind)
+		isSymptom := func(p clusterview.Problem) bool {
+			return (s.ID == b.at.ID || p.Peer == b.at.ID) && slices.Contains(b.symptoms, p.Kind)
 		}
-		if slices.ContainsFunc(s.Problems, isSign) || (s.ID == b.at.ID && slices.Contains(b.signs, string(s.State))) {
+		if slices.ContainsFunc(s.Problems, isSymptom) || (s.ID == b.at.ID && slices.Contains(b.symptoms, string(s.State))) {
 			return len(now.Warnings) > 0
 		}
 	}
 	return false
 }
 
-// expectFaultsNamed demands that the status points to each machine with a hardship, as long as a quorum serves. It also
-// demands that any server which keeps refusing requests says so.
-func (f *fault) expectFaultsNamed(burdens []burden) {
+// expectFaultsNamed demands that the status points to each machine with a hardship, provided that there is a quorum. It also
+// demands that a server which keeps refusing requests reports that problem.
+func (f *fault) expectFaultsNamed(faulty []faultyMachine) {
 	// Slow lookups make all servers look silent, and a single server with a closed port gives no status at all.
 	canTell := f.HasQuorum() && f.LookupTime == 0 && len(f.Members()) > 1
-	for _, b := range burdens {
-		if canTell && len(b.signs) > 0 {
+	for _, b := range faulty {
+		if canTell && len(b.symptoms) > 0 {
 			f.awaitStatus(warningTime, "does not point to "+b.at.Name, func(now *clusterview.Status) bool { return pointsTo(now, b) })
 		}
 	}
 	f.expectRefusalsReported(plan.OneOf(f.random, f.servers...))
 }
 
-// expectRefusalsReported sends requests to one server for as long as that refuses them, or until it reports them.
+// expectRefusalsReported sends requests to a server until it either stops refusing them or reports failing-requests.
 func (f *fault) expectRefusalsReported(m *world.Machine) {
 	for began := f.Now(); f.clients.IsRefusedBy(m); time.Sleep(time.Second) {
 		f.Excuse()
@@ -80,16 +81,16 @@ func (f *fault) expectRefusalsReported(m *world.Machine) {
 			f.Evaluate(result.ShowsSymptoms)
 			return
 		}
-		if f.Now()-began > 2*warningTime { // Frequent changes of the leader double the time.
+		if f.Now()-began > 2*warningTime { // Frequent leader changes can double the time that the report takes.
 			f.Fail(result.ShowsSymptoms, "%s has refused each request since %v, and does not report that", m.Name, began)
 		}
 	}
 }
 
-// expectWarning is called once an application has been failing for long.
+// expectWarning demands that the status is not healthy. It is called once an application has been failing for a long time.
 func (f *fault) expectWarning() {
 	now, err := f.status()
-	if err != nil { // No server answers, which is no green status.
+	if err != nil { // If no server answers, the status does not claim to be healthy either.
 		return
 	}
 	f.Evaluate(result.ShowsSymptoms)
@@ -101,23 +102,23 @@ func (f *fault) expectWarning() {
 // expectNoWarning demands that the status drops its warnings after a repair.
 func (f *fault) expectNoWarning() {
 	for _, m := range f.Members() {
-		if m.Lists(problems.UnsavedState) { // Only the next snapshot ends this warning.
+		if m.Lists(problems.UnsavedState) { // Take a snapshot, because only a successful snapshot clears this warning.
 			m.Compact()
 		}
 	}
 	repairedAt := f.Now()
 	f.awaitStatus(failuresLinger+warningTime, "still warns after the repair", func(now *clusterview.Status) bool {
 		found := slices.DeleteFunc(slices.Clone(now.Findings), f.outlastsRepair)
-		if f.Now()-repairedAt > warningTime && slices.ContainsFunc(found, isNoFailure) {
+		if f.Now()-repairedAt > warningTime && slices.ContainsFunc(found, isNotAboutRequests) {
 			f.Fail(result.ShowsSymptoms, "the status still warns %v after the repair: %q", f.Now()-repairedAt, now.Warnings)
 		}
 		return len(found) == 0
 	})
 }
 
-func isNoFailure(f clusterview.Finding) bool { return f.Kind != problems.FailingRequests.Name }
+func isNotAboutRequests(f clusterview.Finding) bool { return f.Kind != problems.FailingRequests.Name }
 
-// awaitStatus polls the status until that is as wanted. Otherwise the run fails, with a text that says how the status is wrong.
+// awaitStatus polls the status until isWanted accepts it. After the time limit, the run fails with wrong in its message.
 func (f *fault) awaitStatus(limit time.Duration, wrong string, isWanted func(*clusterview.Status) bool) {
 	f.Evaluate(result.ShowsSymptoms)
 	for end := f.Now() + limit; ; time.Sleep(pollInterval) {

@@ -5,27 +5,27 @@ import (
 	"time"
 )
 
-// An Application is a program with a Go client and a host of its own. It keeps one habit through all faults, and must
-// be served in the time that the manual promises. Its fields are drawn independently of each other.
+// An Application is a simulated program with its own Go client and host. It keeps the same usage pattern through all faults, and
+// must be served within the time that the manual promises. Most of its fields are drawn independently of each other.
 type Application struct {
 	Habit Habit
 	Entry Entry
 	// Pause is the longest time between two calls.
 	Pause time.Duration
-	// Deadline is that of each call.
+	// Deadline is the timeout of each call.
 	Deadline time.Duration
-	// Cancels says that each call is followed by one whose context has ended already.
+	// Cancels makes the application follow each call with a read whose context is already cancelled.
 	Cancels bool
-	// Restarts says that it gets a new client now and then, which has learned nothing from earlier faults.
+	// Restarts makes the application replace its client now and then, so that the client has learned nothing from earlier faults.
 	Restarts bool
-	// ByteTime is how long a byte occupies its link, or 0.
+	// ByteTime is how long the application's link takes to carry one byte. Zero means unlimited bandwidth.
 	ByteTime time.Duration
 }
 
-// A Habit is all that an application does.
+// A Habit is an application's usage pattern: the kind of call that it keeps making.
 type Habit string
 
-// The habits.
+// These are the usage patterns of applications.
 const (
 	Writes       Habit = "writes"
 	LargeValues  Habit = "large values"
@@ -33,24 +33,24 @@ const (
 	StaleReads   Habit = "stale reads"
 	Watches      Habit = "watches"
 	Mirrors      Habit = "mirrors"
-	NewWatches   Habit = "new watches" // Each has a new client, and begins at an old revision.
+	NewWatches   Habit = "new watches" // Each watch uses a new client, and begins at an old revision.
 	Locks        Habit = "locks"
 	WatchLoops   Habit = "watch loops" // Each change that the watch delivers makes the loop write a key.
 	SteadyWrites Habit = "steady writes"
 )
 
-// SlowestByteTime is that of 128 kbit/s, the slowest link of docs/program/failover.md.
+// SlowestByteTime is the time per byte at 128 kbit/s, the slowest link that docs/program/failover.md supports.
 const SlowestByteTime = time.Second / 16_000
 
-// LongDeadline outlasts every time limit of one or two faults.
+// LongDeadline is a timeout that exceeds the time which the manual allows for one or two faults.
 const LongDeadline = 40 * time.Second
 
-// ApplicationEntries returns all the routes that an application can take.
+// ApplicationEntries returns all the ways in which an application can reach the cluster.
 func ApplicationEntries() []Entry {
 	return []Entry{AllAddresses, Names, Tunnel, Balancer, StickyBalancer, StreamBalancer, StickyStreamBalancer}
 }
 
-// addApplications adds one that writes, so that the others have something to watch, and three more.
+// addApplications adds four applications. The first always writes, so that the others have changes to watch.
 func (p *Plan) addApplications(random *rand.Rand) {
 	c, habits := &p.Cluster, []Habit{Writes}
 	for range 4 {
@@ -64,7 +64,7 @@ func (p *Plan) addApplications(random *rand.Rand) {
 			ByteTime: OneOf(random, 0, 0, 0, SlowestByteTime/4, SlowestByteTime),
 		}
 		switch a.Habit {
-		case LargeValues: // Such values cost much, and need their time.
+		case LargeValues: // Large values are expensive to simulate, and take long to transfer.
 			a.Pause = 8 * time.Second
 			a.Deadline = LongDeadline
 			a.ByteTime = OneOf(random, a.ByteTime, SlowestByteTime)
@@ -72,7 +72,7 @@ func (p *Plan) addApplications(random *rand.Rand) {
 			a.Pause = 2 * time.Second
 			a.Deadline = LongDeadline
 			c.LongMemory = 1 + random.Uint32N(uint32(c.Servers))
-		case WatchLoops: // Only a balancer of streams leads a watch and a write on one connection to different servers.
+		case WatchLoops: // Only a balancer of streams sends a watch and a write of one connection to different servers.
 			a.Entry = OneOf(random, a.Entry, StreamBalancer)
 			a.Pause = time.Second
 			a.Deadline = LongDeadline
@@ -93,7 +93,7 @@ func (c *Cluster) habits() []Habit {
 	switch c.Machine {
 	case Store:
 		return []Habit{LargeValues, Reads, StaleReads, StaleReads, Watches, Mirrors, NewWatches, NewWatches, Locks, WatchLoops, WatchLoops, SteadyWrites}
-	case Typed: // It encodes each command many times.
+	case Typed: // Large or frequent writes would be expensive, because a typed machine encodes each command many times.
 		return []Habit{Writes, Reads, StaleReads}
 	}
 	return []Habit{Writes, LargeValues, Reads, Reads, StaleReads, StaleReads, SteadyWrites}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The faults that only a diagnosis draws.
+// These faults occur only in plans for --diagnose.
 const (
 	CrashLoop        Kind = "crash-loop"
 	FullQuota        Kind = "full-quota"
@@ -21,13 +21,14 @@ var diagnosisKinds = []Kind{
 	CrashLoop, FullQuota, ExpiredClient, UnlistedClient, WrongCertificate, WrongPeerAddress, WrongAddress,
 }
 
-// DrawDiagnosis returns a plan with no fault, one, or two at once.
+// DrawDiagnosis returns a seed's plan for --diagnose, which has no fault, one fault, or two simultaneous faults.
 func DrawDiagnosis(seed uint64) Plan {
 	random, p := rand.New(rand.NewPCG(seed, 2)), drawBase(seed)
 	p.Diagnose, p.Faults, p.Timing.FaultsAtOnce = true, nil, false
 	p.Entry = AllAddresses
-	p.Timing.DelayMax = min(p.Timing.DelayMax, 5*time.Millisecond) // Longer delays add up to incidents of their own.
-	p.Limits, p.Timing.TrapOneIn, p.Timing.StrikeOneIn, p.Timing.FollowUpOneIn = ampleLimits(), 0, 0, nil
+	// Longer goroutine delays would add up to incidents that no fault has caused.
+	p.Timing.DelayMax = min(p.Timing.DelayMax, 5*time.Millisecond)
+	p.Limits, p.Timing.TrapOneIn, p.Timing.StrikeOneIn, p.Timing.FollowUpOneIn = baseLimits(), 0, 0, nil
 	p.Load = Load{
 		Calls:  []Call{Get, Get, Page, Page, Put, Put, Put, Swap, Delete},
 		Routes: []Route{GoClient, GoClient, GoClient, GoClient, GRPC, GRPC, HTTP, Script, Mistaken},
@@ -41,7 +42,7 @@ func DrawDiagnosis(seed uint64) Plan {
 		WrongClocks:     OneOf(random, 0, 3*time.Second, 5*time.Hour),
 	}
 	for number := range OneOf(random, 0, 1, 1, 1, 1, 1, 1, 1, 2, 2) {
-		kinds := OneOf(random, // Each cause is as likely as the others.
+		kinds := OneOf(random, // The kinds are grouped so that each cause is about equally likely.
 			[]Kind{Crash, PowerCut}, []Kind{Restart}, []Kind{Pause, Suspend}, []Kind{CutLinks, OneWayLinks, DeadLinks},
 			[]Kind{SlowLinks}, []Kind{SlowDisk, HungDisk}, []Kind{FullDisk}, []Kind{FailingDisk}, []Kind{SlowMachine},
 			[]Kind{Overload}, []Kind{WipedDisk}, []Kind{CrashLoop}, []Kind{FullQuota}, []Kind{ExpiredClient},
@@ -59,15 +60,15 @@ func DrawDiagnosis(seed uint64) Plan {
 		}
 		p.Faults = append(p.Faults, f)
 	}
-	p.suitFaults()
+	p.adaptClusterToFaults()
 	return p
 }
 
-// suitFaults gives the cluster what the faults of a diagnosis need.
-func (p *Plan) suitFaults() {
+// adaptClusterToFaults configures the cluster so that the plan's faults can occur, for example by enabling TLS.
+func (p *Plan) adaptClusterToFaults() {
 	p.Cluster.TLS, p.Cluster.Access = p.Has(ExpiredClient) || p.Has(WrongCertificate), p.Has(UnlistedClient)
 	if p.Has(SlowMachine) || p.Has(Overload) {
-		p.Cluster.Machine = Custom // It has no quota.
+		p.Cluster.Machine = Custom // A custom state machine has no quota that could fill up.
 		p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return f.Kind == FullQuota })
 	} else if p.Has(FullQuota) {
 		p.Cluster.Machine, p.Cluster.QuotaBytes = Store, 256<<10

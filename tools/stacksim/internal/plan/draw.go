@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// machines take turns, so that a short sweep has them all.
+// machines is indexed by the seed, so that even a short range of seeds covers every kind of state machine.
 var machines = []Machine{
 	Custom, Store, Durable, Store, Store, Streaming, Store, Typed, Store, Durable, Store, Streaming, Store, Store,
 }
 
-// Other features take turns too. Their periods share no factor with each other or with that of the machines, so that
-// all combinations occur.
+// Other features also rotate with the seed. Their periods are coprime with each other and with the length of machines, so that all
+// combinations of features occur.
 const (
 	accessEvery      = 5
 	autoJoinEvery    = 11
@@ -36,10 +36,10 @@ func Draw(seed uint64) Plan {
 	return p
 }
 
-// drawBase returns the part of a seed's plan on which the plans for advice and for a diagnosis build too.
+// drawBase returns the part of a seed's plan that Draw, DrawAdvice and DrawDiagnosis share.
 func drawBase(seed uint64) Plan {
 	random := rand.New(rand.NewPCG(seed, 0))
-	p := Plan{Seed: seed, Entry: entries[seed%uint64(len(entries))], Limits: ampleLimits()}
+	p := Plan{Seed: seed, Entry: entries[seed%uint64(len(entries))], Limits: baseLimits()}
 	p.Cluster = Cluster{
 		Servers:    OneOf(random, 1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5),
 		Machine:    machines[seed%uint64(len(machines))],
@@ -55,7 +55,7 @@ func drawBase(seed uint64) Plan {
 
 		SnapshotEvery: OneOf[uint32](random, 0, 4, 16, 64),
 	}
-	p.Cluster.drawPrograms(random)
+	p.Cluster.drawBatchingAndVersions(random)
 	p.Load = drawLoad(random, seed, &p.Cluster)
 	p.addApplications(random)
 	p.Timing = Timing{
@@ -81,9 +81,9 @@ func drawBase(seed uint64) Plan {
 	} else {
 		p.drawLimits(random)
 	}
-	p.drawAbilities(random)
+	p.drawMachineOptions(random)
 	p.Cluster.UnequalLeases = random.IntN(2) == 0
-	if seed%neglectEvery == 4 && operated(&p.Cluster) && !p.Has(Degradation) {
+	if seed%neglectEvery == 4 && hasOperator(&p.Cluster) && !p.Has(Degradation) {
 		p.addNeglect(random)
 	}
 	p.addDrills(random)
@@ -103,26 +103,26 @@ func drawBase(seed uint64) Plan {
 
 var copies = []Copies{NoCopies, EqualCopies, UnequalCopies, OneCopy}
 
-// chooseInitialState makes a custom machine as untidy as real applications are.
+// chooseInitialState may give a custom state machine existing data and nondeterministic snapshots, as real applications have.
 func (c *Cluster) chooseInitialState(seed uint64) {
 	if c.Machine == Store || c.Machine == Typed {
 		return
 	}
 	c.ExistingData = copies[seed%copiesEvery%uint64(len(copies))]
-	c.VaryingBytes = seed%varyingEvery < 13 // That is two seeds in three.
-	// With an odd copy, a quorum agrees on its state at once, and only one server needs a snapshot.
+	c.VaryingBytes = seed%varyingEvery < 13 // This holds for about two seeds in three.
+	// If only one copy differs, a quorum agrees on the initial state at once, and only one server needs a snapshot.
 	if seed%oddCopyEvery < 20 && c.ExistingData != OneCopy {
 		c.ExistingData = UnequalCopies
 		c.OddCopy = true
 		c.VaryingBytes = false
 	}
-	// A cluster of one begins with its server's versions, which a server with an older program could not join.
+	// A cluster that starts with one server adopts that server's versions, so a server with an older binary could not join it.
 	if c.ExistingData == OneCopy && (c.AutoJoin || c.Held != 0) {
 		c.ExistingData = EqualCopies
 	}
 }
 
-// DrawAdvice returns a shorter plan that always leaves damage to the operator.
+// DrawAdvice returns a seed's plan for --advice. The plan is shorter, and always includes damage that the operator must repair.
 func DrawAdvice(seed uint64) Plan {
 	random, p := rand.New(rand.NewPCG(seed, 3)), drawBase(seed)
 	p.Cluster.AutoJoin, p.Cluster.Servers = false, max(p.Cluster.Servers, OneOf(random, 3, 3, 3, 3, 5))
@@ -131,11 +131,11 @@ func DrawAdvice(seed uint64) Plan {
 	return p
 }
 
-// drillsPerSeed lets a sweep of 30 seeds run each drill several times.
+// drillsPerSeed is large enough for 30 seeds to run each drill several times.
 const drillsPerSeed = 3
 
-// addDrills ends a plan with some of the faults that have many courses, in turn. Most of a seed's time goes into its
-// callers, and these faults check much without them.
+// addDrills appends faults from the list of drills, which rotates with the seed. These faults can unfold in many ways, and need no
+// callers to find bugs. Pausing the callers therefore saves most of the cost of simulating the faults.
 func (p *Plan) addDrills(random *rand.Rand) {
 	if p.Has(Degradation) {
 		return
@@ -153,7 +153,7 @@ func (p *Plan) addDrills(random *rand.Rand) {
 	}
 }
 
-// addNeglect puts lasting damage among the faults, so that those before and after it meet its repair.
+// addNeglect inserts damage that needs an operator at a random position, so that other faults overlap with the repair.
 func (p *Plan) addNeglect(random *rand.Rand) {
 	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{
 		Kind: Neglect, Target: OneOf(random, Leader, Follower),
@@ -162,8 +162,8 @@ func (p *Plan) addNeglect(random *rand.Rand) {
 	p.numberFaults()
 }
 
-// drawPrograms chooses the optional methods of a custom machine, and the servers that are yet to be upgraded.
-func (c *Cluster) drawPrograms(random *rand.Rand) {
+// drawBatchingAndVersions chooses a custom state machine's optional methods, and the servers that start with an older binary.
+func (c *Cluster) drawBatchingAndVersions(random *rand.Rand) {
 	if c.Machine != Store {
 		c.Batching = (c.Machine == Streaming || c.Machine == Durable) && random.IntN(2) == 0
 		c.Versioned = random.IntN(2) == 0
@@ -177,20 +177,21 @@ func (c *Cluster) drawPrograms(random *rand.Rand) {
 	}
 }
 
-// drawAbilities chooses how a custom machine is given to its service.
-func (p *Plan) drawAbilities(random *rand.Rand) {
+// drawMachineOptions chooses the options with which a custom state machine is passed to its service.
+func (p *Plan) drawMachineOptions(random *rand.Rand) {
 	c := &p.Cluster
 	if c.Machine != Store {
 		c.ResponseBytes = OneOf(random, 0, 1<<20)
 	}
 	if c.Machine == Durable {
 		c.Declared, c.QueriesBeside = random.IntN(2) == 0, random.IntN(2) == 0
-		c.CommitsEach = c.Declared && random.IntN(3) > 0 && !p.Has(Degradation) // Its bounds count on shared commits.
+		// The time limits under Degradation assume that several commands share a commit.
+		c.CommitsEach = c.Declared && random.IntN(3) > 0 && !p.Has(Degradation)
 	}
 }
 
-// addFailover adds a fault that takes a working server away for longer than an election takes. Faults that overlap
-// mostly hit a cluster that is down already, and so has nothing to get wrong.
+// addFailover adds a fault that removes a server from a working cluster for longer than an election takes. Overlapping faults alone
+// would rarely test a failover, because they mostly hit a cluster that is already unavailable.
 func (p *Plan) addFailover(random *rand.Rand) {
 	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{
 		Kind:   OneOf(random, Crash, PowerCut, Restart, Pause, Pause, Suspend, CutLinks, CutLinks, OneWayLinks, FailingDisk),
@@ -206,8 +207,8 @@ func (p *Plan) numberFaults() {
 	}
 }
 
-// addDegradation ends a plan with lasting slowness. That takes minutes, so it is not part of the mix. Its promises are
-// for default settings, under which a log does not fill up during one snapshot.
+// addDegradation appends persistent slowness, which takes simulated minutes and is therefore not drawn like other faults. It
+// restores the default settings, because the manual's promises assume that the log does not fill up during one snapshot.
 func (p *Plan) addDegradation(random *rand.Rand) {
 	p.Cluster.LogEntries, p.Cluster.QuotaBytes, p.Cluster.SnapshotEvery = 1<<14, -1, 0
 	p.Cluster.Access, p.Load.Crowd = false, 0
@@ -220,11 +221,11 @@ func (p *Plan) addDegradation(random *rand.Rand) {
 	})
 }
 
-// drawKinds returns those of the seed's faults. Some are drawn from its mix, and two have their turn, so that a short
-// sweep meets even the rare ones.
+// drawKinds returns the kinds of a seed's faults. Two kinds rotate with the seed, so that even a short range of seeds covers the
+// rare kinds. The other kinds are drawn at random by weight.
 func (p *Plan) drawKinds(random *rand.Rand) (kinds []choice) {
 	for _, turn := range []uint64{p.Seed, p.Seed + uint64(len(choices))/2} {
-		// Each round is shifted by one, so that a kind does not always meet the same machines.
+		// Each pass through the list is shifted by one, so that a kind is not always combined with the same state machines.
 		count := uint64(len(choices))
 		for turn += turn / count; !choices[turn%count].suits(&p.Cluster); {
 			turn++
@@ -239,8 +240,8 @@ func (p *Plan) drawKinds(random *rand.Rand) (kinds []choice) {
 	return kinds
 }
 
-// drawMix returns the kinds of one seed, each as often as its weight says. Most kinds are left out, so that the others
-// recur and meet each other.
+// drawMix returns the kinds from which one seed draws its faults, each repeated according to its weight. Most kinds are left out,
+// so that the remaining kinds recur and overlap with each other (swarm testing).
 func drawMix(random *rand.Rand, cluster *Cluster) (mix []choice) {
 	for len(mix) == 0 {
 		for _, c := range choices {
@@ -256,5 +257,5 @@ func drawDuration(random *rand.Rand, limitsMs ...int) time.Duration {
 	return time.Duration(1+random.IntN(OneOf(random, limitsMs...))) * time.Millisecond
 }
 
-// OneOf draws one of some values.
+// OneOf returns one of the values at random.
 func OneOf[T any](random *rand.Rand, values ...T) T { return values[random.IntN(len(values))] }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A Hardship is a fault that does not end after a time, so the product can't wait it out. It lasts until the
-// applications have been served in spite of it.
+// A Hardship is a persistent fault. It has no fixed duration, so the product can't simply wait for it to end: it lasts until the
+// applications have been served despite the fault.
 type Hardship struct {
 	Kind   Kind
 	Target Target
@@ -26,18 +26,18 @@ var hardshipChoices = []choice{
 	{HungDisk, 1, mostlyOne, nil},
 	{FullDisk, 1, oneServer, nil},
 	{CutLinks, 2, mostlyOne, nil},
-	{LastingCut, 2, anyHost, []need{spareVoter}},
+	{LastingCut, 2, anyHost, []need{hasSpareVoter}},
 	{DeadConnection, 2, []Target{Leader, All, Client, Client}, nil},
 	{ClosedPort, 2, oneServer, nil},
 	{SlowNames, 1, allServers, nil},
 	{Renumber, 2, []Target{All, All, Leader, Follower}, nil},
-	{FailingSnapshots, 3, []Target{Leader, Leader, Follower}, []need{custom, untyped, hasSmallLog}},
+	{FailingSnapshots, 3, []Target{Leader, Leader, Follower}, []need{isCustom, isUntyped, hasSmallLog}},
 }
 
-// commonCauses hit all servers alike, so no server can relieve another.
-var commonCauses = []choice{
+// clusterWideHardships hit all servers alike, so that moving the leadership to another server does not help.
+var clusterWideHardships = []choice{
 	{SlowDisk, 5, allServers, nil},
-	{FailingSnapshots, 12, allServers, []need{custom, untyped, hasSmallLog}},
+	{FailingSnapshots, 12, allServers, []need{isCustom, isUntyped, hasSmallLog}},
 	{FullDisk, 1, allServers, nil},
 	{HungDisk, 1, allServers, nil},
 }
@@ -53,7 +53,7 @@ func drawHardship(random *rand.Rand, cluster *Cluster, among []choice) Hardship 
 	return Hardship{c.kind, OneOf(random, c.targets...)}
 }
 
-// drawHardships returns up to three. Each is drawn without regard to the others.
+// drawHardships returns one to three hardships, which are drawn independently of each other.
 func drawHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 	for range OneOf(random, 1, 1, 1, 2, 2, 3) {
 		drawn = append(drawn, drawHardship(random, cluster, hardshipChoices))
@@ -61,9 +61,9 @@ func drawHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 	return drawn
 }
 
-// drawLosses returns the hardships of a cluster that is being created. They take servers away at once, because the
-// creation is over within a second.
-func drawLosses(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
+// drawCreationHardships returns the hardships for a cluster that is being created. It uses only kinds that take a server away
+// immediately, because the creation is over within a second.
+func drawCreationHardships(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 	targets := []Target{Leader, Follower, Follower}
 	if cluster.OddCopy {
 		targets = []Target{Leader, First, First, First, First}
@@ -75,8 +75,8 @@ func drawLosses(random *rand.Rand, cluster *Cluster) (drawn []Hardship) {
 	return drawn
 }
 
-// addHardships puts hardships among the faults, where they meet all callers, and among the drills. It chooses the parts
-// of the plan's other hardships too.
+// addHardships adds two faults of the kind Hardships: one at a random position, where the callers are active, and one as a drill.
+// It then draws the individual hardships for every such fault of the plan.
 func (p *Plan) addHardships(random *rand.Rand) {
 	p.Faults = slices.Insert(p.Faults, random.IntN(len(p.Faults)+1), Fault{Kind: Hardships, Target: All, Details: random.Uint64()})
 	p.Faults = append(p.Faults, Fault{Kind: Hardships, Target: All, AwaitsService: true, IsDrill: true, Details: random.Uint64()})
@@ -88,15 +88,15 @@ func (p *Plan) addHardships(random *rand.Rand) {
 	}
 }
 
-// addCreations takes servers away from a new cluster. If the servers have to transfer an initial state, the plan does
-// so at its beginning, and again with further clusters at its end. One in four of the other plans does so once.
+// addCreations adds hardships that hit a cluster while it is being created. If the servers have to transfer an initial state, the
+// plan begins with such a creation, and usually ends with two more. Of the other plans, one in four begins that way.
 func (p *Plan) addCreations(random *rand.Rand) {
 	transfersState := p.Cluster.VaryingBytes || p.Cluster.ExistingData == UnequalCopies
 	if random.IntN(4) > 0 && !transfersState {
 		return
 	}
 	draw := func(kind Kind) Fault {
-		losses := drawLosses(random, &p.Cluster)
+		losses := drawCreationHardships(random, &p.Cluster)
 		return Fault{Kind: kind, Target: All, Hardships: losses, Lasts: drawDuration(random, 200), Details: random.Uint64()}
 	}
 	p.Timing.FaultsAtOnce = true
@@ -111,8 +111,7 @@ func (p *Plan) addCreations(random *rand.Rand) {
 
 const longOutageOneIn = 4
 
-// addLongOutage ends a plan with most of a minute without a quorum. Other faults end before a client's backoff has
-// reached its limit.
+// addLongOutage appends 45 to 60 seconds without a quorum, because other faults end before a client's backoff reaches its maximum.
 func (p *Plan) addLongOutage(random *rand.Rand) {
 	cause := OneOf(random, Hardship{Pause, All}, Hardship{OneOf(random, Pause, Crash), Followers})
 	p.Faults = append(p.Faults, Fault{
@@ -121,15 +120,16 @@ func (p *Plan) addLongOutage(random *rand.Rand) {
 	})
 }
 
-// LastingTime is the shortest duration of hardships that a plan keeps unchanged in order to see what piles up.
+// LastingTime is the minimum duration of hardships that stay unchanged to reveal whether elections, logs or retries pile up.
 const LastingTime = 3 * time.Minute
 
-// addLastingHardships ends a plan with hardships that stay the same for minutes.
+// addLastingHardships appends hardships that stay unchanged for three to five minutes.
 func (p *Plan) addLastingHardships(random *rand.Rand) {
-	common := []Hardship{drawHardship(random, &p.Cluster, commonCauses)}
+	common := []Hardship{drawHardship(random, &p.Cluster, clusterWideHardships)}
 	drawn := OneOf(random, common, common, drawHardships(random, &p.Cluster))
-	if drawn[0].Kind == SlowDisk { // The promises about slow disks count on the usual batches and logs, and on shared commits.
-		p.Limits = ampleLimits()
+	// The manual's promises about slow disks assume default batch and log sizes, and that several commands share a commit.
+	if drawn[0].Kind == SlowDisk {
+		p.Limits = baseLimits()
 		p.Cluster.LogEntries = 1 << 14
 		p.Cluster.CommitsEach = false
 	}

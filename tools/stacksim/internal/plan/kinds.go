@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// A Kind is a kind of fault. Package faults has a function for each, which explains it.
+// A Kind is a kind of fault. Package faults maps each kind to the function that injects it.
 type Kind string
 
-// The faults of processes and machines.
+// These faults affect processes and machines.
 const (
 	Crash       Kind = "crash"
 	PowerCut    Kind = "power-cut"
@@ -29,7 +29,7 @@ const (
 	Overload    Kind = "overload"
 )
 
-// The faults of links.
+// These faults affect network links.
 const (
 	CutLinks    Kind = "cut-links"
 	OneWayLinks Kind = "one-way-links"
@@ -39,7 +39,7 @@ const (
 	ResetLinks  Kind = "reset-links"
 )
 
-// Hardships is the kind of a fault that consists of up to three [Hardship] values. The next kinds occur only as such.
+// Hardships is the kind of a fault that consists of up to three [Hardship] values. The kinds below it occur only in a Hardship.
 const (
 	Hardships        Kind = "hardships"
 	LastingCut       Kind = "lasting-cut"
@@ -50,7 +50,7 @@ const (
 	FailingSnapshots Kind = "failing-snapshots"
 )
 
-// The faults of disks.
+// These faults affect disks.
 const (
 	SlowDisk    Kind = "slow-disk"
 	HungDisk    Kind = "hung-disk"
@@ -63,7 +63,7 @@ const (
 	LostFile    Kind = "lost-file"
 )
 
-// What an operator does.
+// These faults are actions of an operator.
 const (
 	Transfer    Kind = "transfer"
 	Snapshot    Kind = "snapshot"
@@ -84,16 +84,16 @@ const (
 	StaleLeader Kind = "stale-leader"
 )
 
-// A need is what a kind of fault requires of a cluster.
+// A need is a condition that a cluster must meet for a kind of fault to be possible.
 type need func(*Cluster) bool
 
-func spareVoter(c *Cluster) bool { return c.Servers >= 3 }
-func operated(c *Cluster) bool   { return !c.AutoJoin }
-func store(c *Cluster) bool      { return c.Machine == Store }
-func custom(c *Cluster) bool     { return c.Machine != Store }
-func untyped(c *Cluster) bool    { return c.Machine != Typed }
-func held(c *Cluster) bool       { return c.Held != 0 }
-func digests(c *Cluster) bool    { return c.Machine == Streaming }
+func hasSpareVoter(c *Cluster) bool { return c.Servers >= 3 }
+func hasOperator(c *Cluster) bool   { return !c.AutoJoin }
+func isStore(c *Cluster) bool       { return c.Machine == Store }
+func isCustom(c *Cluster) bool      { return c.Machine != Store }
+func isUntyped(c *Cluster) bool     { return c.Machine != Typed }
+func hasOldServers(c *Cluster) bool { return c.Held != 0 }
+func hasDigests(c *Cluster) bool    { return c.Machine == Streaming }
 
 var (
 	oneServer  = []Target{Leader, Leader, Follower, Previous}
@@ -102,7 +102,7 @@ var (
 	allServers = []Target{All}
 )
 
-// A choice says how a kind is drawn.
+// A choice gives a kind of fault its relative frequency, its possible targets, and its preconditions.
 type choice struct {
 	kind    Kind
 	weight  int
@@ -123,11 +123,11 @@ var choices = []choice{
 	{Suspend, 2, oneServer, nil},
 	{Hardships, 5, allServers, nil},
 	{Quiet, 3, allServers, nil},
-	{Death, 3, oneServer, []need{operated, spareVoter}},
-	{SlowMachine, 6, anyServers, []need{custom}},
-	{Diverge, 4, oneServer, []need{spareVoter, digests}},
-	{Stranger, 3, oneServer, []need{spareVoter}},
-	{Clone, 1, oneServer, []need{operated, spareVoter}},
+	{Death, 3, oneServer, []need{hasOperator, hasSpareVoter}},
+	{SlowMachine, 6, anyServers, []need{isCustom}},
+	{Diverge, 4, oneServer, []need{hasSpareVoter, hasDigests}},
+	{Stranger, 3, oneServer, []need{hasSpareVoter}},
+	{Clone, 1, oneServer, []need{hasOperator, hasSpareVoter}},
 
 	{CutLinks, 6, anyHost, nil},
 	{OneWayLinks, 6, anyHost, nil},
@@ -136,49 +136,49 @@ var choices = []choice{
 	{DeadLinks, 3, anyHost, nil},
 	{ResetLinks, 5, anyHost, nil},
 
-	{LostFile, 1, oneServer, []need{spareVoter}},
-	{SlowCall, 6, []Target{Leader, All}, []need{custom, untyped}},
+	{LostFile, 1, oneServer, []need{hasSpareVoter}},
+	{SlowCall, 6, []Target{Leader, All}, []need{isCustom, isUntyped}},
 
 	{SlowDisk, 4, anyServers, nil},
 	{HungDisk, 4, anyServers, nil},
 	{FullDisk, 4, []Target{Leader, Follower, Followers, All}, nil},
 	{FailingDisk, 3, oneServer, nil},
-	{WipedDisk, 5, oneServer, []need{spareVoter}},
-	{OldDisk, 3, oneServer, []need{spareVoter}},
-	{OldLog, 1, oneServer, []need{spareVoter}},
-	{DamagedFile, 3, oneServer, []need{spareVoter}},
+	{WipedDisk, 5, oneServer, []need{hasSpareVoter}},
+	{OldDisk, 3, oneServer, []need{hasSpareVoter}},
+	{OldLog, 1, oneServer, []need{hasSpareVoter}},
+	{DamagedFile, 3, oneServer, []need{hasSpareVoter}},
 
-	{Transfer, 6, oneServer, []need{spareVoter}},
+	{Transfer, 6, oneServer, []need{hasSpareVoter}},
 	{Snapshot, 4, allServers, nil},
 	{Finalize, 1, allServers, nil},
-	{Upgrade, 12, anyServers, []need{held}},
-	{AddKeys, 2, allServers, []need{store}},
+	{Upgrade, 12, anyServers, []need{hasOldServers}},
+	{AddKeys, 2, allServers, []need{isStore}},
 	{Backup, 4, oneServer, nil},
 	{Scheduled, 2, allServers, nil},
-	{Rebootstrap, 2, oneServer, []need{operated}},
-	{Move, 4, oneServer, []need{operated, spareVoter}},
-	{AddRemove, 4, oneServer, []need{operated}},
-	{LeftBehind, 2, oneServer, []need{operated, spareVoter, store}},
+	{Rebootstrap, 2, oneServer, []need{hasOperator}},
+	{Move, 4, oneServer, []need{hasOperator, hasSpareVoter}},
+	{AddRemove, 4, oneServer, []need{hasOperator}},
+	{LeftBehind, 2, oneServer, []need{hasOperator, hasSpareVoter, isStore}},
 	{Restore, 6, allServers, nil},
-	{Recover, 4, oneServer, []need{operated}},
+	{Recover, 4, oneServer, []need{hasOperator}},
 	{Recreate, 2, allServers, nil},
-	{Misstep, 1, oneServer, []need{operated}},
-	{StaleLeader, 1, []Target{Leader}, []need{operated, spareVoter}},
+	{Misstep, 1, oneServer, []need{hasOperator}},
+	{StaleLeader, 1, []Target{Leader}, []need{hasOperator, hasSpareVoter}},
 }
 
-// drills are the kinds for [Plan.addDrills]. Their number is prime, so that each meets all features.
+// drills are the kinds for [Plan.addDrills]. The list's length is prime, so that each drill is combined with every feature.
 var drills = []Kind{
 	OldDisk, Restore, Hardships, Misstep, AddKeys, Move, StaleLeader, Scheduled, LeftBehind, AddRemove, Recover, Hardships,
 	Backup, DamagedFile, Death, Rebootstrap, WipedDisk,
 }
 
-// successors are the kinds that cover those of earlier releases.
-var successors = map[string]Kind{
+// renamedKinds maps the names that earlier releases accepted to the kinds that now cover those faults.
+var renamedKinds = map[string]Kind{
 	"cut-after-report": PowerCut, "wrong-time": Scheduled, "deadline": Hardships, "outage": Hardships,
 	"overtaken-creation": Recreate, "overtaken-join": WipedDisk,
 }
 
-// Access stands for the changes of rules, which go on throughout a run and so are not among its faults.
+// Access stands for changes of the access rules. They go on throughout a run, and are therefore not listed in Plan.Faults.
 const Access Kind = "access"
 
 // UnmarshalText implements [encoding.TextUnmarshaler].
@@ -187,7 +187,7 @@ func (k *Kind) UnmarshalText(text []byte) error {
 	for _, c := range slices.Concat(choices, hardshipChoices) {
 		all = append(all, c.kind)
 	}
-	if *k = cmp.Or(successors[string(text)], Kind(text)); !slices.Contains(all, *k) {
+	if *k = cmp.Or(renamedKinds[string(text)], Kind(text)); !slices.Contains(all, *k) {
 		return fmt.Errorf("%q is no kind of fault: there are %s", text, all)
 	}
 	return nil

@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// A Limit is a constant of the product that a run of a few hundred requests never reaches. The build makes it a
-// variable, and a plan may give it a tiny value. No guarantee may depend on the value.
+// A Limit is a constant of the product that a run of a few hundred requests would never reach. The simulator's build turns the
+// constant into a variable, so that a plan can give it a tiny value. No guarantee may depend on the value.
 type Limit struct {
 	Package, Name, Type string
 	Tiny                []int
-	Except              []string // functions in which the constant has another meaning
+	Except              []string // These functions keep the constant, because it has another meaning there.
 }
 
-// ChangesMax is the length of a run's longest transaction.
+// ChangesMax is the largest number of changes in a transaction of the workload.
 const ChangesMax = 4
 
-// Limits are all that a plan can change.
+// Limits lists all the constants that a plan can change.
 var Limits = []Limit{
 	{"client", "batchBytes", "int", []int{1, 200}, nil},
 	{"client", "changesMax", "int", []int{4, 8}, nil},
@@ -51,9 +51,9 @@ var Limits = []Limit{
 	{"statemachine/kv", "fanOut", "int", []int{4, 6}, nil},
 }
 
-// ampleLimits are those that the model must know, with values that a run rarely reaches. Allocating the usual tables of
-// sessions would take a tenth of a run's time.
-func ampleLimits() map[string]int {
+// baseLimits returns the limits that every plan sets because the model must know them. A run rarely reaches these values. The
+// session tables are smaller than the default, because allocating full tables would take a tenth of a run's time.
+func baseLimits() map[string]int {
 	return map[string]int{"sessionsMax": 512, "CustomSessionsMax": 128, "deletionsPerTick": 64, "startsPerTick": 512}
 }
 
@@ -62,16 +62,16 @@ func (p *Plan) drawLimits(random *rand.Rand) {
 	hasLongValues := p.Load.ValueBytes > 5000 || p.Has(FullDisk) || p.Cluster.LogBytes > 0 ||
 		slices.ContainsFunc(p.Load.Applications, func(a Application) bool { return a.Habit == LargeValues })
 	for _, l := range Limits {
-		// Long values in tiny pieces would take most of a run's time.
+		// Splitting long values into tiny chunks would take most of a run's time.
 		splits := strings.HasSuffix(l.Name, "hunkBytes") || strings.HasSuffix(l.Name, "PieceBytes")
 		if random.IntN(100) < percent && (!splits || !hasLongValues) {
 			p.Limits[l.Name] = OneOf(random, l.Tiny...)
 		}
 	}
-	if p.Cluster.LogEntries < 512 { // Tiny ticks would fill a tiny log faster than it is cut.
+	if p.Cluster.LogEntries < 512 { // Expiry ticks that each handle so few keys would fill a tiny log faster than it is compacted.
 		p.Limits["deletionsPerTick"], p.Limits["startsPerTick"] = 8*p.Limits["deletionsPerTick"], 8*p.Limits["startsPerTick"]
 	}
-	// As with the usual values, the changes of one client can't end each other's sessions for ever.
+	// A client must have fewer concurrent writes than there are sessions, or its writes could evict each other's sessions for ever.
 	if sessions := min(p.Limits["sessionsMax"], p.Limits["CustomSessionsMax"]); sessions < p.Load.Crowd {
 		p.Limits["changesMax"] = sessions / 2
 	}

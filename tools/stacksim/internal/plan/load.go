@@ -6,36 +6,36 @@ import (
 	"time"
 )
 
-// A Load is what the clients do.
+// A Load describes the workload of the clients.
 type Load struct {
-	// Calls are drawn for each request, so one may stand here several times. Routes has one for each caller.
+	// Each request is drawn from Calls, so a call that is listed twice is twice as likely. Routes has one element per caller.
 	Calls  []Call
 	Routes []Route
 
 	Applications []Application
 
 	Keys       int
-	ValueBytes int             // the most that a long value has
-	LongOneIn  int             // how rare those are, and odd ones
-	TTLs       []time.Duration // the longest times to live that transactions give; none: no such key expires
-	Think      time.Duration   // the longest pause of a caller while no fault begins or ends
-	Deadlines  []time.Duration // the longest times after which a caller gives up
+	ValueBytes int             // ValueBytes is the maximum length of a long value.
+	LongOneIn  int             // One in so many values is long.
+	TTLs       []time.Duration // A key's TTL is at most one of these. If there is none, transactions set no TTL.
+	Think      time.Duration   // Think is the longest pause between a caller's requests, except during a burst.
+	Deadlines  []time.Duration // A request's timeout is at most one of these.
 
 	Watchers, Mirrors, Contenders int
-	// Crowd is how many requests come at once now and then, or 0.
+	// Crowd is the number of requests that are occasionally sent all at once, or 0 to send no such crowds.
 	Crowd int
-	// Duplicates: requests of sessions arrive again much later, and their numbers are used for other requests.
+	// Duplicates makes callers resend earlier writes of a session much later, and reuse their sequence numbers for other writes.
 	Duplicates bool
-	// Meddles: callers also delete the keys of locks.
+	// Meddles makes callers also delete the keys of locks.
 	Meddles bool
-	// Nulls: the commands of a typed machine have null for the fields that are not set.
+	// Nulls makes the JSON commands for a typed state machine contain null for each field that is not set.
 	Nulls bool
 }
 
 // A Call is a kind of request.
 type Call string
 
-// The calls.
+// These are the kinds of request.
 const (
 	Get      Call = "get"
 	Page     Call = "page"
@@ -50,17 +50,17 @@ const (
 // A Route is a way in which a caller reaches the cluster.
 type Route string
 
-// The routes.
+// These are the routes of callers. A Mistaken caller sends invalid writes over HTTP.
 const (
 	GoClient  Route = "go"
 	GRPC      Route = "grpc"
 	HTTP      Route = "http"
-	Script    Route = "script" // a new Go client for each request
+	Script    Route = "script" // The caller creates a new Go client for each request.
 	Mistaken  Route = "mistaken"
 	InProcess Route = "in-process"
 )
 
-// drawLoad leaves much of the API out, so that the rest is dense.
+// drawLoad returns a workload that uses only a random subset of the API, so that the chosen calls interact often.
 func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
 	machine := cluster.Machine
 	l := Load{
@@ -71,7 +71,8 @@ func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
 		Crowd:      OneOf(random, 0, 0, 10, 30, 100),
 		Duplicates: random.IntN(3) > 0,
 	}
-	if cluster.TLS || cluster.Access { // With long values and large crowds as well, such a seed would cost as much as five.
+	// TLS combined with long values and large crowds would make the seed about five times as expensive to simulate.
+	if cluster.TLS || cluster.Access {
 		l.ValueBytes, l.Crowd = min(l.ValueBytes, 40_000), min(l.Crowd, 30)
 	}
 	if l.LongOneIn = 10 + l.ValueBytes/5_000; l.ValueBytes <= 5_000 {
@@ -91,7 +92,7 @@ func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
 	if machine == Store && l.Crowd == 100 && l.ValueBytes < 1000 {
 		l.Keys = OneOf(random, l.Keys, 400)
 	}
-	if machine == Typed { // It encodes each command many times.
+	if machine == Typed { // Values stay short, because a typed state machine encodes each command many times.
 		l.ValueBytes, l.Nulls = 100, random.IntN(2) == 0
 	}
 	l.Calls = slices.Concat(l.Calls, someOf(random, calls...), []Call{OneOf(random, Put, Transact), OneOf(random, Get, Page)})
@@ -103,7 +104,7 @@ func drawLoad(random *rand.Rand, seed uint64, cluster *Cluster) Load {
 	return l
 }
 
-// someOf draws about half of some values, and at least one. Some come twice.
+// someOf returns a random subset of about half of the values, which is never empty. Some values appear twice.
 func someOf[T any](random *rand.Rand, values ...T) (some []T) {
 	for len(some) == 0 {
 		for _, value := range values {

@@ -2,10 +2,10 @@ package plan
 
 import "math/rand/v2"
 
-// A Milestone is a change of a server after which its state is new, and has not been put to the test.
+// A Milestone is a state change of a server. Faults are aimed at milestones, because the new state has not been exercised yet.
 type Milestone string
 
-// The milestones.
+// These are the milestones. Each value completes a sentence in the log.
 const (
 	Started      Milestone = "has started"
 	Voted        Milestone = "has a new term"
@@ -17,7 +17,8 @@ const (
 	Applied      Milestone = "has applied a command"
 )
 
-// drawMilestones returns at one in how many of each a further fault begins. Frequent ones would take all turns.
+// drawMilestones returns a value for Timing.FollowUpOneIn. Frequent milestones get a low probability, because they would otherwise
+// use up the few additional faults that are allowed.
 func drawMilestones(random *rand.Rand) map[Milestone]int {
 	oneIn := map[Milestone]int{Loaded: 1, Compacted: OneOf(random, 0, 20), Applied: OneOf(random, 0, 0, 200)}
 	for _, rare := range []Milestone{Started, Voted, Elected, Deposed, Reconfigured} {

@@ -1,10 +1,18 @@
-// Package plan describes a run as data: the cluster, its load and its faults.
+// Package plan describes a simulation run as data: the cluster, its workload and its faults. To draw a value is to choose it at
+// random from the seed. The simulator's packages share these terms:
+//
+//   - A hardship is a persistent fault, which lasts until the simulator has checked that the applications are served despite it.
+//   - A drill is a fault during which the ordinary callers pause, which makes the fault cheap to simulate.
+//   - A site is an injection point in the product's code, and a trap is a site that was chosen to stall a goroutine.
+//   - A milestone is a state change of a server, such as winning an election.
+//   - A strike is an unplanned fault that begins when a goroutine reaches a site or a server reaches a milestone.
+//   - The store is the built-in key-value store. Every other state machine is called custom.
 //
 // Invariants:
 //
-//   - A plan and a build decide a run completely.
-//   - Any subset of a plan's faults is a valid plan, because each fault includes its own repair. That is how a failure
-//     is shrunk.
+//   - A plan and a build of the simulator determine a run completely.
+//   - Any subset of a plan's faults is a valid plan, because each fault includes its own repair. The simulator relies on this
+//     property when it shrinks a failure by removing faults.
 package plan
 
 import (
@@ -13,54 +21,53 @@ import (
 	"time"
 )
 
-// A Plan is all that decides a run.
+// A Plan holds all the inputs of a simulation run.
 type Plan struct {
 	Seed uint64
-	// Schedule chooses among the runs with the same faults. They differ in requests, delays and the order of
-	// goroutines.
+	// Schedule selects among the runs that have the same faults, but different requests, delays and goroutine interleavings.
 	Schedule uint64
 	Cluster  Cluster
 	Entry    Entry
-	// OwnAddresses matters only behind a balancer or a tunnel.
+	// OwnAddresses matters only for clients that connect through a load balancer or a tunnel.
 	OwnAddresses Reach
 	Load         Load
 	Timing       Timing
 	Faults       []Fault
-	// Limits are the product's that differ from the usual ones, by name.
+	// Limits overrides constants of the product. The keys are the names in [Limits].
 	Limits map[string]int
-	// Lacks are the parts that were taken out of the seed's plan.
+	// Lacks lists the parts that [Plan.Without] has removed from the seed's plan.
 	Lacks []Part
-	// Diagnose has the servers' recordings explained in the end, and that compared with the faults.
+	// Diagnose makes the run end by comparing the output of `driftless explain` with the injected faults.
 	Diagnose bool
 }
 
-// An Entry is how applications are told where the cluster is.
+// An Entry is the kind of address through which clients reach the cluster.
 type Entry string
 
-// The entries.
+// These are the ways in which clients reach the cluster.
 const (
 	AllAddresses  Entry = "all addresses"
 	SomeAddresses Entry = "some addresses"
-	Names         Entry = "names"      // one for each server, which follows it when it moves
-	Balancer      Entry = "a balancer" // one address, which leads to any server that is ready
+	Names         Entry = "names"      // Each server has a host name, which follows the server when it moves.
+	Balancer      Entry = "a balancer" // A single address leads to any server that is ready.
 
-	// Only an [Application] takes these entries.
-	Tunnel               Entry = "a tunnel" // one address, which always leads to the same member
+	// Only an [Application] uses the following entries.
+	Tunnel               Entry = "a tunnel" // A single address always leads to the same member.
 	StickyBalancer       Entry = "a sticky balancer"
 	StreamBalancer       Entry = "a balancer of streams"
 	StickyStreamBalancer Entry = "a sticky balancer of streams"
 )
 
-// IsBalancer reports whether the entry leads to any server that is ready.
+// IsBalancer reports whether the entry is a load balancer, which may lead to any server that is ready.
 func (e Entry) IsBalancer() bool { return e == Balancer || e == StickyBalancer || e.SeesStreams() }
 
-// SeesStreams reports whether the entry chooses a server for each gRPC stream, and not for each connection.
+// SeesStreams reports whether the entry is a load balancer that picks a server per gRPC stream instead of per connection.
 func (e Entry) SeesStreams() bool { return e == StreamBalancer || e == StickyStreamBalancer }
 
-// A Reach is where the members' own addresses lead for a Go client that is given a balancer or a tunnel.
+// A Reach says what a Go client behind a load balancer or tunnel connects to if it dials a member's own address.
 type Reach string
 
-// The reaches.
+// These are the places to which a member's own address can lead.
 const (
 	Reachable Reach = "to the members"
 	Refused   Reach = "to closed ports"
@@ -71,81 +78,83 @@ const (
 // A Machine is a kind of state machine.
 type Machine string
 
-// The machines.
+// These are the kinds of state machine.
 const (
 	Store     Machine = "store"
-	Custom    Machine = "custom"    // with only the required methods
-	Streaming Machine = "streaming" // a custom one that also freezes, streams and digests its state
-	Durable   Machine = "durable"   // one with snapshots of unknown length, and a database
-	Typed     Machine = "typed"     // one that package typed makes of a Go value
+	Custom    Machine = "custom"    // Custom has only the required methods.
+	Streaming Machine = "streaming" // Streaming can also freeze, stream and digest its state.
+	Durable   Machine = "durable"   // Durable keeps its state in a database, and its snapshots have no known length.
+	Typed     Machine = "typed"     // Package typed builds this state machine from a Go value.
 )
 
-// Copies says which initial members of a custom machine begin with data from before the cluster.
+// Copies says which initial members start with data that their custom state machine held before the cluster existed.
 type Copies string
 
-// The ways to give a cluster existing data.
+// These are the ways to give a cluster existing data.
 const (
 	NoCopies      Copies = ""
 	EqualCopies   Copies = "equal copies"
-	UnequalCopies Copies = "unequal copies" // They differ too little for the servers to refuse them.
+	UnequalCopies Copies = "unequal copies" // The copies differ, but not in a way that makes the servers refuse them.
 	OneCopy       Copies = "one copy"       // The first member starts alone, and the operator adds the empty servers.
 )
 
-// A Cluster is how the servers are configured.
+// A Cluster describes how the servers are configured.
 type Cluster struct {
 	Servers       int
 	Machine       Machine
-	AutoJoin      bool // the servers create and join the cluster without an operator
-	Invites       bool // a program adds and moves servers with Server.Invite
+	AutoJoin      bool // The servers create and join the cluster without an operator.
+	Invites       bool // The application adds and moves servers with Server.Invite.
 	TLS           bool
-	Access        bool // clients need certificates, and rules limit the tenants among them
+	Access        bool // Clients need certificates, and access rules restrict the tenants.
 	Tracing       bool
 	Journal       bool
 	Leases        bool
-	UnequalLeases bool // each start of a server has them or not
+	UnequalLeases bool // If Leases is set, each start of a server enables lease reads at random.
 	LogEntries    uint32
-	LogBytes      uint32 // 0: the default
+	LogBytes      uint32 // LogBytes limits the size of the log. Zero selects the default.
 	Events        int
-	// LongMemory is the ID of a server that keeps far more events than the others, or 0.
+	// LongMemory is the ID of a server that retains far more watch events than the other servers, or 0 if there is none.
 	LongMemory uint32
 	QuotaBytes int64
 
 	SnapshotEvery uint32
 	ExistingData  Copies
-	OddCopy       bool // of unequal copies, only that of the first server differs from the others
-	VaryingBytes  bool // a custom machine never saves a state as the same bytes twice
-	Batching      bool // a custom machine carries out batches of commands at once
-	Versioned     bool // a custom machine's transactions need its version 2
-	// A machine on disk may be Declared behind a wrapper, have a transaction for each command, or answer beside those.
+	OddCopy       bool // With UnequalCopies, only the first server's copy differs from the rest.
+	VaryingBytes  bool // A custom state machine saves different bytes each time, even for the same state.
+	Batching      bool // A custom state machine applies commands in batches.
+	Versioned     bool // A custom state machine accepts transactions only from its version 2 on.
+	// These are options of an on-disk state machine. Declared wraps it in a statemachine.Declared, CommitsEach commits after every
+	// command, and QueriesBeside serves queries concurrently with commands.
 	Declared, CommitsEach, QueriesBeside bool
-	ResponseBytes                        int // of a custom machine; 0: the default
-	// Held has a bit for each server that begins with an earlier program. That has version 1 of a versioned machine, or
-	// else HeldRelease.
+	// ResponseBytes limits the responses of a custom state machine. Zero selects the default.
+	ResponseBytes int
+	// Held has a bit for each server that starts with an older binary. That binary has version 1 of the state machine if Versioned
+	// is set, and otherwise supports only the feature level HeldRelease.
 	Held, HeldRelease uint32
 
-	ElectionTimeout time.Duration // 0: the default
-	WrongClocks     time.Duration // the most by which a machine's time of day is wrong
+	ElectionTimeout time.Duration // Zero selects the default.
+	WrongClocks     time.Duration // WrongClocks is the largest error of a machine's wall clock.
 }
 
-// A Timing is how long things take without a fault.
+// A Timing describes the latencies of a run, and how often goroutines stall or unplanned faults begin.
 type Timing struct {
-	Network, Sync time.Duration // at most, apart from outliers
-	// At one in DelayOneIn locks and selects, a goroutine is delayed for up to DelayMax. 0: at none.
+	Network, Sync time.Duration // These are the highest latencies of a packet and of a disk operation, apart from outliers.
+	// At one in DelayOneIn locks and selects, a goroutine is delayed for up to DelayMax. Zero disables the delays.
 	DelayOneIn int
 	DelayMax   time.Duration
-	// FaultsAtOnce: faults begin while the cluster is being created.
+	// FaultsAtOnce lets faults begin while the cluster is still being created.
 	FaultsAtOnce bool
-	// With each fault, one in TrapOneIn sites of the product's code is chosen to stall a goroutine. At one in StrikeOneIn
-	// first visits of a site, a further fault begins. 0: at none.
+	// Before most faults, about one in TrapOneIn sites is chosen to stall a goroutine. One in StrikeOneIn of the first visits
+	// to a site starts an additional fault. Zero disables either feature.
 	TrapOneIn, StrikeOneIn int
-	// FollowUpOneIn says the same of milestones.
+	// FollowUpOneIn says for each milestone that one in so many occurrences starts an additional fault. Zero means never.
 	FollowUpOneIn map[Milestone]int
 }
 
-// A Target says whom a fault hits. It is resolved when the fault begins.
+// A Target says which servers or client a fault hits. The actual machines are chosen when the fault begins.
 type Target string
 
-// The targets.
+// These are the targets of faults.
 const (
 	Leader    Target = "the leader"
 	Follower  Target = "a follower"
@@ -157,20 +166,20 @@ const (
 	Client    Target = "a client"
 )
 
-// A Fault is something that goes wrong for a while, or that an operator does.
+// A Fault is a temporary failure, or an operator's action.
 type Fault struct {
-	Number int // in the seed's whole plan, from 1
+	Number int // Number is the fault's position in the seed's complete plan, starting at 1.
 	Kind   Kind
 	Target Target
-	After  time.Duration // the previous fault has begun or, if that one runs alone, ended
+	After  time.Duration // After is the delay since the previous fault began, or since it ended if it ran alone.
 	Lasts  time.Duration
-	// AwaitsService says that it begins only when the earlier faults have ended, and a write has succeeded.
+	// AwaitsService delays the fault until the earlier faults have ended, and a client has had time to complete a write.
 	AwaitsService bool
-	// IsDrill says that the callers are silent meanwhile, which makes it cheap.
+	// IsDrill pauses the callers during the fault, which makes the fault cheap to simulate.
 	IsDrill bool
-	// Hardships are what a fault of that kind, or a fault at the creation of a cluster, consists of.
+	// Hardships lists the persistent faults that make up a fault of the kind Hardships, EarlyOutage or Recreate.
 	Hardships []Hardship
-	// Details seeds the choices that are left to the fault, so that they stay the same when other faults are removed.
+	// Details seeds the fault's own random choices, so that they stay the same when shrinking removes other faults.
 	Details uint64
 }
 
@@ -181,7 +190,7 @@ func (f Fault) String() string {
 	return fmt.Sprintf("fault %d: %s, at %s, for %v", f.Number, f.Kind, f.Target, f.Lasts)
 }
 
-// Only returns the plan with only the faults of some numbers.
+// Only returns a copy of the plan that keeps only the faults with the given numbers.
 func (p Plan) Only(numbers []int) Plan {
 	p.Faults = slices.DeleteFunc(slices.Clone(p.Faults), func(f Fault) bool {
 		return !slices.Contains(numbers, f.Number)
@@ -197,25 +206,25 @@ func (p Plan) Numbers() (numbers []int) {
 	return numbers
 }
 
-// Has reports whether the plan has a fault of a kind.
+// Has reports whether the plan includes a fault or hardship of the given kind.
 func (p Plan) Has(kind Kind) bool {
 	return (kind == Access && p.Cluster.Access) || slices.ContainsFunc(p.Faults, func(f Fault) bool {
 		return f.Kind == kind || slices.ContainsFunc(f.Hardships, func(h Hardship) bool { return h.Kind == kind })
 	})
 }
 
-// KeepsCluster reports whether only one cluster ever answers at the addresses.
+// KeepsCluster reports whether the same cluster answers at the members' addresses throughout the run.
 func (p Plan) KeepsCluster() bool {
 	return !slices.ContainsFunc([]Kind{Restore, Recover, Recreate, Stranger, Neglect}, p.Has)
 }
 
-// A Part is something beside the faults that a failure may not need.
+// A Part is a feature of a plan, other than a planned fault, that shrinking tries to remove from a failing run.
 type Part string
 
-// Parts are all that [Plan.Without] knows.
+// Parts lists the parts that [Plan.Without] can remove.
 var Parts = []Part{"strikes", "stalls", "limits", "crowds", "locks", "watches"}
 
-// Without returns the plan without some parts.
+// Without returns a copy of the plan without the given parts.
 func (p Plan) Without(parts ...Part) Plan {
 	for _, part := range parts {
 		switch part {
@@ -224,7 +233,7 @@ func (p Plan) Without(parts ...Part) Plan {
 		case "stalls":
 			p.Timing.TrapOneIn, p.Timing.DelayOneIn = 0, 0
 		case "limits":
-			p.Limits = ampleLimits()
+			p.Limits = baseLimits()
 		case "crowds":
 			p.Load.Crowd = 0
 		case "locks":

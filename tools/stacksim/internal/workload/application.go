@@ -17,32 +17,33 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// ApplicationHosts are those of the applications, one for each.
+// ApplicationHosts are the addresses of the applications' machines, one for each application.
 var ApplicationHosts = []string{memhosts.Host(221), memhosts.Host(222), memhosts.Host(223), memhosts.Host(224)}
 
 const (
-	// tickKey is what applications write, read and watch. No other caller changes it.
+	// tickKey is the key that applications write, read and watch. No other client changes it.
 	tickKey  = "t/tick"
 	largeKey = "u/large"
-	// largeBytes take twice as long on the slowest link as the Go client first waits for a follower.
+	// largeBytes is the size of a large value. On the slowest link, sending it takes twice the Go client's first wait for a
+	// follower.
 	largeBytes = 100_000
-	// lockTTL is the one for which docs/program/failover.md makes its promises.
+	// lockTTL is the TTL for which docs/program/failover.md promises that a lock survives a failover.
 	lockTTL = 10 * time.Second
 )
 
-// An application keeps one habit for as long as its cluster exists. served.go judges how long it waits.
+// An application repeats one usage pattern for as long as its cluster exists. served.go checks how long it has to wait.
 type application struct {
 	*host
 	plan.Application
 	wait
 
-	name       string
-	entrances  []string
-	cluster    uint64 // It is 0 for an application that is started together with its cluster.
-	generation int
-	restart    context.CancelFunc
-	watched    *model.Watch // It is nil unless the application follows the changes.
-	// needsNothing says that the application makes no call until something happens, as while it holds a lock.
+	name           string
+	entryAddresses []string
+	cluster        uint64 // cluster is the expected cluster ID, or 0 if the application accepts any cluster.
+	generation     int
+	restart        context.CancelFunc
+	watched        *model.Watch // watched is nil unless the application is watching or mirroring.
+	// needsNothing is set while the application is idle on purpose, for example while it holds a lock.
 	needsNothing bool
 }
 
@@ -51,26 +52,27 @@ func (l *Workload) startApplications(ctx context.Context) {
 	for n, planned := range w.Plan.Load.Applications {
 		a := &application{host: l.newHost(ApplicationHosts[n], w.TLS(world.ClientName)), Application: planned}
 		a.name = fmt.Sprint("application-", n+1)
-		a.entrances = w.Entrances(a.Entry)
+		a.entryAddresses = w.Entrances(a.Entry)
 		l.applications = append(l.applications, a)
 		a.byteTime = a.ByteTime
 		l.start(func() {
-			for seeded.Sleep(ctx, judgeInterval) {
-				a.live(ctx)
+			for seeded.Sleep(ctx, checkInterval) {
+				a.run(ctx)
 			}
 		})
 	}
 	l.tasks.Go(func() {
-		for seeded.Sleep(ctx, judgeInterval) {
+		for seeded.Sleep(ctx, checkInterval) {
 			for _, a := range l.applications {
-				a.judgeWait()
+				a.checkWait()
 			}
 		}
 	})
 }
 
-// live runs the application until its cluster is replaced. If another cluster may answer, it waits to be told its own.
-func (a *application) live(ctx context.Context) {
+// run runs the application until its cluster is replaced. If another cluster could answer at the same addresses, run returns at
+// once until the ID of the right cluster is known.
+func (a *application) run(ctx context.Context) {
 	w := a.world
 	a.generation = w.Model.Generation()
 	a.cluster = 0
@@ -93,7 +95,7 @@ func (a *application) live(ctx context.Context) {
 		if a.Cancels {
 			ended, cancel := context.WithCancel(ctx)
 			cancel()
-			_ = a.perform(ended, a.name, a.viaClient, a.newTickRead(), time.Second) // The model has the error.
+			_ = a.perform(ended, a.name, a.viaClient, a.newTickRead(), time.Second)
 		}
 	}
 	a.restart = nil
@@ -101,8 +103,8 @@ func (a *application) live(ctx context.Context) {
 }
 
 func (a *application) renewClient() {
-	_ = a.client.Close() // The world checks that no connection stays open.
-	a.client = a.newClient(a.entrances, a.cluster)
+	_ = a.client.Close() // Package world checks that no connection stays open.
+	a.client = a.newClient(a.entryAddresses, a.cluster)
 }
 
 func (a *application) newTickRead() *request {
@@ -114,7 +116,7 @@ func (a *application) newTickRead() *request {
 }
 
 func (a *application) act(ctx context.Context, turn int) {
-	switch a.Habit { // Each call has noted its error.
+	switch a.Habit { // The errors are ignored, because application.call has recorded them.
 	case plan.Reads, plan.StaleReads:
 		_ = a.send(ctx, a.newTickRead())
 	case plan.LargeValues:
@@ -138,7 +140,7 @@ func (a *application) act(ctx context.Context, turn int) {
 	}
 }
 
-// deadline returns that of each call. An application on slow disks has to allow for them.
+// deadline returns the timeout for each call. With slow disks it is long, as a real application would have to configure it.
 func (a *application) deadline() time.Duration {
 	if a.world.HasSlowDisks() {
 		return plan.LongDeadline
@@ -150,7 +152,7 @@ func (a *application) send(ctx context.Context, r *request) error {
 	return a.call(func() error { return a.perform(ctx, a.name, a.viaClient, r, a.deadline()) })
 }
 
-// watch follows the ticks after a revision until the watch ends. A new watch takes only the first tick.
+// watch follows the changes of tickKey after a revision until the watch ends. With NewWatches, it stops at the first change.
 func (a *application) watch(ctx context.Context, cluster, after uint64) error {
 	followed := a.world.Model.Watch(a.name, tickKey, cluster, after)
 	a.watched = followed
@@ -176,7 +178,7 @@ func (a *application) watchAfresh(ctx context.Context) {
 	a.renewClient()
 	cluster, after, began := w.Cluster, tick-1-rand.N(min(tick, 300)), w.Now()
 	err := a.watch(ctx, cluster, after)
-	if reasonOf(err) == protocol.Forgotten && w.Allowance == 0 && w.ServesFrom()+FailoverTime < began && a.hasWay() {
+	if reasonOf(err) == protocol.Forgotten && w.Allowance == 0 && w.ServesFrom()+FailoverTime < began && a.hasRoute() {
 		a.hosts[1].checkNoneRemembers(w.Model.Watch(a.name, tickKey, cluster, after), cluster)
 	}
 }
@@ -185,7 +187,7 @@ func (a *application) mirror(ctx context.Context) {
 	a.noteWaiting()
 	defer func() { a.watched = nil }()
 	for now, err := range a.client.Mirror(ctx, tickKey) {
-		if err != nil { // If the error lasts, the application is late.
+		if err != nil { // If the error persists, checkWait fails the run.
 			return
 		}
 		a.watched = a.checkMirror(a.name, tickKey, a.watched, now.Revision, now.Items)
@@ -193,10 +195,10 @@ func (a *application) mirror(ctx context.Context) {
 	}
 }
 
-// holdLock takes a new lock, and keeps it for a while. Only a fault may take the lock away.
+// holdLock acquires a new lock, and holds it for a while. The run fails if the lock is lost without a fault.
 func (a *application) holdLock(ctx context.Context) {
 	w, wanted := a.world, &claim{key: a.newLastingClaim().key, ttl: lockTTL}
-	if !a.isInForce(newWrite(model.Transact)) {
+	if !a.isSupported(newWrite(model.Transact)) {
 		w.Exempt(result.NotFinalized)
 		a.noteServed()
 		return
@@ -214,13 +216,13 @@ func (a *application) holdLock(ctx context.Context) {
 	a.needsNothing = true
 	isLost := !seeded.Sleep(wanted.lock.Context(), rand.N(wanted.ttl))
 	a.needsNothing = false
-	if isLost && ctx.Err() == nil && w.ServesFrom()+a.limit() < began && a.excuse() == "" {
+	if isLost && ctx.Err() == nil && w.ServesFrom()+a.limit() < began && a.exemption() == "" {
 		w.Fail(result.Served, "%s has lost its lock without a fault: %v", a.name, context.Cause(wanted.lock.Context()))
 	}
 	a.release(wanted)
 }
 
-// call makes one call, and notes whether the application was served. A limit that the load has reached is a response too.
+// call makes one call, and records whether the application was served. A full quota or an evicted session counts as served.
 func (a *application) call(do func() error) error {
 	a.noteWaiting()
 	calledAt := a.world.Now()

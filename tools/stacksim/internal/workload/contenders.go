@@ -16,7 +16,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// A contender takes locks again and again, in a process of its own that is sometimes paused.
+// A contender acquires locks repeatedly, in a simulated process of its own that is sometimes paused.
 type contender struct {
 	*host
 	own  *client.Client
@@ -26,9 +26,10 @@ type contender struct {
 func (h *host) contend(ctx context.Context) {
 	c := &contender{host: h, self: seeded.Process{AtSite: h.process.AtSite}}
 	c.self.Enter()
-	c.own = h.newClient(h.entrances(), 0)
-	defer c.own.Close()                  //nolint:errcheck // as in host.close
-	if h.world.Plan.Has(plan.Stranger) { // Until a client has been served, it takes any cluster for its own.
+	c.own = h.newClient(h.entryAddresses(), 0)
+	defer c.own.Close() //nolint:errcheck // as in host.close
+	// Send a read first, because a client accepts any cluster as its own until it has been served.
+	if h.world.Plan.Has(plan.Stranger) {
 		_, _, _ = c.own.Get(ctx, lockKeys[0], client.Linearizable)
 	}
 	for h.think(ctx) {
@@ -68,33 +69,33 @@ func (c *contender) hold(ctx context.Context, wanted *claim) {
 		seeded.Sleep(ctx, rand.N(wanted.ttl))
 		pauseSometimes()
 		write := newWrite(model.Transact, model.Condition(held.Held())).with(c.drawKey(), c.newValue(0), 0)
-		_ = c.perform(ctx, "a holder", c.viaClient, write, c.drawTimeout()) // The model has the error.
+		_ = c.perform(ctx, "a holder", c.viaClient, write, c.drawTimeout())
 	}
 	limited, cancel := context.WithTimeout(ctx, seeded.OneOf(0, c.drawTimeout()))
 	defer cancel()
-	if held.Unlock(limited) == nil && c.locks.owns(wanted) { // It expires after an error.
+	if held.Unlock(limited) == nil && c.locks.owns(wanted) { // If Unlock fails, the lock is left to expire.
 		c.world.Fail(result.OneHolder, "%s still has the token %d after Unlock has succeeded", wanted.key, wanted.token)
 	}
 }
 
-// newLastingClaim returns one for a new lock, which neither expiry nor renewals will touch during the run.
+// newLastingClaim returns a claim for a new lock, whose TTL is so long that it neither expires nor is renewed during the run.
 func (l *Workload) newLastingClaim() *claim {
 	return &claim{key: model.LockPrefix + string(l.newValue(0)), ttl: time.Hour}
 }
 
-// giveUpEarly ends a wait at about the time of its answer. The client must then free the lock.
+// giveUpEarly cancels a lock request at about the time when the response arrives. The client must then release the lock.
 func (c *contender) giveUpEarly(ctx context.Context) {
 	w, wanted := c.world, c.newLastingClaim()
 	patience := rand.N(6*w.Plan.Timing.Network + 2*w.Plan.Timing.Sync)
 	own, isScript := c.own, rand.N(3) == 0 && w.Cluster != 0
-	if isScript { // Its program ends at once.
+	if isScript { // A script closes its client as soon as the call returns.
 		own, patience = c.newClient(w.Addresses(), w.Cluster), patience+rand.N(12*w.Plan.Timing.Network)
 		defer func() { c.locks.checkClosed(wanted, own.Close()) }()
 	}
 	if held, _ := c.claim(ctx, seeded.OneOf(own.Lock, own.TryLock), wanted, patience); held != nil {
 		limited, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		_ = held.Unlock(limited) // No other wants it.
+		_ = held.Unlock(limited) // The error does not matter, because nobody else wants this lock.
 		return
 	}
 	if isScript {
@@ -102,7 +103,7 @@ func (c *contender) giveUpEarly(ctx context.Context) {
 	}
 	defer seeded.Outside()()
 	c.tasks.Go(func() {
-		seeded.Sleep(ctx, probeTimeout) // The request may still be under way.
+		seeded.Sleep(ctx, probeTimeout) // The cancelled request may still be in flight.
 		w.Await(result.RefusedNever, "the release of "+wanted.key, func() error {
 			if c.locks.owns(wanted) && !w.Model.HasEndedSessions() {
 				return fmt.Errorf("its waiter has given up: %w", wanted.failure)
@@ -115,7 +116,7 @@ func (c *contender) giveUpEarly(ctx context.Context) {
 	})
 }
 
-// A locker is Lock or TryLock.
+// A locker is the method Lock or TryLock of a Go client.
 type locker = func(context.Context, string, []byte, time.Duration) (*client.Lock, error)
 
 func (l *Workload) claim(ctx context.Context, take locker, c *claim, timeout time.Duration) (*client.Lock, error) {
@@ -131,11 +132,11 @@ func (l *Workload) claim(ctx context.Context, take locker, c *claim, timeout tim
 	defer seeded.Outside()()
 	l.locks.check(c)
 	l.locks.checkWasTaken(c, began)
-	l.tasks.Go(func() { l.locks.checkTrust(c) })
+	l.tasks.Go(func() { l.locks.checkHoldTime(c) })
 	return c.lock, c.failure
 }
 
-// claimOverHTTP waits for a lock at any server, and checks the token and the time that it is told.
+// claimOverHTTP waits for a lock at a random server, and checks the fencing token and the waiting time in the response.
 func (h *host) claimOverHTTP(c *claim, wait time.Duration) error {
 	w, t := h.world, httpTransport{h}
 	if w.Cluster == 0 {
@@ -162,12 +163,12 @@ func (h *host) claimOverHTTP(c *claim, wait time.Duration) error {
 	return nil
 }
 
-// release frees a lock. If that fails, it expires.
+// release unlocks a lock. It ignores errors, because the lock then expires.
 func (h *host) release(c *claim) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if c.lock != nil {
-		if rand.N(3) == 0 { // As in a deferred call.
+		if rand.N(3) == 0 { // A deferred Unlock often runs with a context that is already cancelled.
 			cancel()
 		}
 		_ = c.lock.Unlock(ctx)

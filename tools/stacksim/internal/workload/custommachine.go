@@ -10,7 +10,7 @@ import (
 	"github.com/driftless-raft/driftless/typed"
 )
 
-// encode returns the command or the question for a custom machine.
+// encode returns a request as a command or query for a custom state machine.
 func (l *Workload) encode(r *request) []byte {
 	switch {
 	case l.world.Plan.Cluster.Machine != plan.Typed:
@@ -19,7 +19,7 @@ func (l *Workload) encode(r *request) []byte {
 		return world.Must(json.Marshal(r.Range))
 	case r.kind() == model.Transact:
 		return world.Must(json.Marshal(world.TypedCommand{Transaction: r.encodeForStore()}))
-	case l.world.Plan.Load.Nulls && r.drawn: // Other languages also write the fields that are not set.
+	case l.world.Plan.Load.Nulls && r.drawn: // Clients in other languages send null for unset fields.
 		return world.Must(json.Marshal(struct{ Write, Transaction []byte }{Write: r.encodeForStore()}))
 	}
 	return world.Must(json.Marshal(world.TypedCommand{Write: r.encodeForStore()}))
@@ -48,14 +48,14 @@ func (r *request) encodeForStore() []byte {
 		return kv.GetQuestion(r.Range.Key)
 	}
 	from := max(r.Range.Prefix, r.Range.After+"\x00")
-	if len(from) > kv.KeyBytesMax { // No key lies in between.
+	if len(from) > kv.KeyBytesMax { // After has the maximum length, so no key lies between After and its prefix end.
 		from = kv.PrefixEnd(r.Range.After)
 	}
 	return world.Must(kv.RangeQuestion(from, kv.PrefixEnd(r.Range.Prefix), uint32(r.Range.Limit)))
 }
 
-// decode takes the answer of a custom machine. Bytes that are no answer count as a failure or as an empty store, which
-// the model then can't explain.
+// decode stores a custom state machine's response in the request. It ignores parse errors, because a malformed response looks like
+// a failed write or an empty store, which the model then rejects.
 func (l *Workload) decode(r *request, answer []byte) {
 	switch isTyped := l.world.Plan.Cluster.Machine == plan.Typed; {
 	case isTyped && r.writes():

@@ -12,13 +12,13 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// Put writes a value of some length to a key of its own. Unlike Write, it fails for a full quota.
+// Put writes a value of about valueBytes to a key that is derived from name. Unlike Write, it fails if the quota is full.
 func (l *Workload) Put(name string, valueBytes int, timeout time.Duration) error {
 	return l.perform(context.Background(), name, l.hosts[0].viaClient, l.newPut(prefixes[1]+name, valueBytes), timeout)
 }
 
-// PutBehindBalancer writes over HTTP at any server that runs, and repeats that once, as a change of leader may require.
-// Other callers over HTTP also give up on healthy requests and dial stopped servers, so their errors show no outage.
+// PutBehindBalancer writes over HTTP to a random running server, and retries once, as a change of leader may require. The ordinary
+// HTTP callers can't reveal an outage, because they also cancel healthy requests and dial stopped servers.
 func (l *Workload) PutBehindBalancer(name string, timeout time.Duration) error {
 	put := func() error {
 		r := l.newPut(prefixes[1]+name, 0)
@@ -38,7 +38,7 @@ func (l *Workload) PutBehindBalancer(name string, timeout time.Duration) error {
 	return put()
 }
 
-// Reader returns the read of a further client, which has its own certificate. The model does not judge it.
+// Reader creates an extra client with its own TLS settings, and returns a function that reads a key. The model is not told.
 func (l *Workload) Reader(settings *tls.Config, via plan.Route, timeout time.Duration) (read func() error, end func()) {
 	h := l.newHost(Hosts[1], settings)
 	send := h.newRoute(via)

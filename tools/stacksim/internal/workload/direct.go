@@ -21,49 +21,49 @@ type transport interface {
 	send(ctx context.Context, to destination, r *request) error
 }
 
-// A destination is where an attempt goes, and what it names.
+// A destination is the server to which an attempt is sent, and the cluster and session that the attempt names.
 type destination struct {
 	address string
-	cluster uint64       // or 0
-	session *api.Session // or nil
+	cluster uint64       // cluster is 0 if the attempt names no cluster.
+	session *api.Session // session is nil if the attempt uses no session.
 }
 
-// A direct is a caller in another language. It asks any server, and keeps a session by itself.
-type direct struct {
+// A directCaller simulates a client in another language, which sends requests to random servers and manages its own session.
+type directCaller struct {
 	*Workload
 	transport         transport
 	session, sequence uint64
-	sent              []sentWrite // the last ones that may have taken effect
+	sent              []sentWrite // These are the latest writes that may have taken effect.
 }
 
 var errNumberReused = errors.New("the number was used before")
 
-// A sentWrite is one of a session.
+// A sentWrite is a write that was sent in a session, and that can be sent again as a duplicate.
 type sentWrite struct {
 	*request
 	to       destination
 	answered bool
 }
 
-// repeatLate sends an earlier write again, as a proxy or a queue may.
-func (d *direct) repeatLate(ctx context.Context) {
+// repeatLate sends a duplicate of an earlier write, as a proxy or a message queue might.
+func (d *directCaller) repeatLate(ctx context.Context) {
 	w := seeded.OneOf(d.sent[len(d.sent)-1], seeded.OneOf(d.sent...))
 	w.to.address = d.anyServer()
 	d.world.Result.Events["late duplicates"]++
 	if err := d.transport.send(ctx, w.to, w.request); outcomeOf(err) == model.Answered {
-		d.judge(w.request, model.Answered, err)
+		d.checkOutcome(w.request, model.Answered, err)
 	}
 }
 
-// mayReuseNumber reports whether the servers must refuse a write with the number of the last one.
-func (d *direct) mayReuseNumber(r *request) bool {
+// mayReuseNumber reports whether the servers are certain to refuse r if it reuses the previous write's sequence number.
+func (d *directCaller) mayReuseNumber(r *request) bool {
 	last := d.sent[len(d.sent)-1]
 	return last.answered && last.to.session.GetSequence() == d.sequence && d.world.Model.KeepsDigests() &&
 		len(r.values) > 0 && len(r.values[0]) > 0
 }
 
-// send is a route.
-func (d *direct) send(ctx context.Context, r *request) (model.Outcome, error) {
+// send implements [route].
+func (d *directCaller) send(ctx context.Context, r *request) (model.Outcome, error) {
 	cluster, err := d.clusterFor(r)
 	if err != nil {
 		return model.Refused, err
@@ -82,8 +82,8 @@ func (d *direct) send(ctx context.Context, r *request) (model.Outcome, error) {
 	return outcomeOf(err), err
 }
 
-// sendInSession repeats a write at any server, while its earlier attempts may still be under way.
-func (d *direct) sendInSession(ctx context.Context, to destination, r *request) (outcome model.Outcome, err error) {
+// sendInSession sends a write in a session, and retries it at random servers while earlier attempts may still be in flight.
+func (d *directCaller) sendInSession(ctx context.Context, to destination, r *request) (outcome model.Outcome, err error) {
 	if d.session == 0 {
 		if d.session, err = d.transport.openSession(ctx, to); err != nil {
 			return model.Refused, err
@@ -113,7 +113,7 @@ func (d *direct) sendInSession(ctx context.Context, to destination, r *request) 
 			d.session = 0
 			return outcome, err
 		case !d.mayFailWith(r, err), reasonOf(err) == protocol.NotAllowed:
-			return outcome, err // Its judge says so.
+			return outcome, err // Don't retry, so that checkOutcome sees this error.
 		case outcomeOf(err) == model.Unknown:
 			outcome = model.Unknown
 		}
@@ -123,7 +123,7 @@ func (d *direct) sendInSession(ctx context.Context, to destination, r *request) 
 	return outcome, cmp.Or(err, ctx.Err())
 }
 
-// outcomeOf says what the error of one attempt tells its caller, by docs/reference/errors.md.
+// outcomeOf returns what a caller may conclude from the error of one attempt, according to docs/reference/errors.md.
 func outcomeOf(err error) model.Outcome {
 	switch reason := reasonOf(err); {
 	case err == nil || reason == protocol.ResponseTooLong:

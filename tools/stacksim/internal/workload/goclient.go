@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// viaClient is the route through the host's Go client, which lives as long as the run.
+// viaClient is the route through the host's long-lived Go client.
 func (h *host) viaClient(ctx context.Context, r *request) (model.Outcome, error) {
 	r.Bound = h.served && r.isConditional() && !h.custom()
 	outcome, err := h.sendWith(ctx, h.client, r)
@@ -19,7 +19,7 @@ func (h *host) viaClient(ctx context.Context, r *request) (model.Outcome, error)
 	return outcome, err
 }
 
-// viaNewClient is the route of a script, which has a new Go client for each request.
+// viaNewClient is the route of a script, which creates a new Go client for each request.
 func (h *host) viaNewClient(ctx context.Context, r *request) (model.Outcome, error) {
 	cluster, err := h.clusterFor(r)
 	if err != nil {
@@ -61,7 +61,7 @@ func (r *request) freshness() client.Freshness {
 func (h *host) sendToMachine(ctx context.Context, c *client.Client, r *request) (err error) {
 	var answer []byte
 	sent := h.encode(r)
-	defer clear(sent) // A caller may use its memory again.
+	defer clear(sent) // The client must not keep the buffer, because a caller may reuse it.
 	if r.writes() {
 		answer, err = c.Apply(ctx, sent)
 	} else {
@@ -100,7 +100,7 @@ func writeStore(ctx context.Context, c *client.Client, r *request) (err error) {
 		r.answerWrite(done.Applied, done.Revision+uint64(done.Failed))
 	}
 	for _, value := range r.values {
-		clear(value) // A caller may use its memory again.
+		clear(value) // The client must not keep the buffer, because a caller may reuse it.
 	}
 	return err
 }

@@ -19,10 +19,10 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// A grpcTransport makes unary calls.
+// A grpcTransport sends requests with the generated gRPC stubs, without the Go client.
 type grpcTransport struct{ *host }
 
-// withMetadata names the cluster and, for half of the calls, asks the server to forward them.
+// withMetadata adds the cluster ID, and asks the server to forward the call: always in a quiet round, and otherwise half the time.
 func (t grpcTransport) withMetadata(ctx context.Context, to destination) context.Context {
 	if to.cluster != 0 {
 		ctx = metadata.AppendToOutgoingContext(ctx, protocol.ClusterMetadata, fmt.Sprintf("%016x", to.cluster))

@@ -13,11 +13,11 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// HandOver has clients come for a lock one after the other. Each must get it in that order and soon after the last,
-// keep it while it likes, and learn in time if another deletes it.
+// HandOver has clients queue for a lock one after the other. Each client must get the lock in order and soon after the previous
+// holder, keep the lock until it unlocks, and learn promptly if somebody else deletes the lock's key.
 func (l *Workload) HandOver(within time.Duration) {
 	w := l.world
-	if w.Plan.Load.Contenders == 0 || !l.isInForce(newWrite(model.Transact)) {
+	if w.Plan.Load.Contenders == 0 || !l.isSupported(newWrite(model.Transact)) {
 		return
 	}
 	first, isLate, served := l.newLastingClaim(), l.stopwatch(within), 0
@@ -28,7 +28,7 @@ func (l *Workload) HandOver(within time.Duration) {
 			l.process.Enter()
 			h, c := seeded.OneOf(l.hosts...), &claim{key: first.key, ttl: first.ttl}
 			if rand.N(3) == 0 {
-				_ = h.claimOverHTTP(c, time.Minute) // The claim has the error.
+				_ = h.claimOverHTTP(c, time.Minute) // The error is kept in c.failure.
 			} else {
 				c.ttl = seeded.OneOf(c.ttl, 2*time.Second)
 				_, _ = l.claim(context.Background(), h.client.Lock, c, time.Minute)
@@ -39,12 +39,12 @@ func (l *Workload) HandOver(within time.Duration) {
 			}
 			served++
 			<-allWait
-			if time.Sleep(rand.N(seeded.OneOf(time.Millisecond, 2*time.Second))); c.lock != nil && !c.trusts() {
+			if time.Sleep(rand.N(seeded.OneOf(time.Millisecond, 2*time.Second))); c.lock != nil && !c.believesHeld() {
 				w.Fail(result.Prompt, "%s was lost in a healthy cluster", c.key)
 			}
 			h.checkTimeLeft(c)
 			if isLate = l.stopwatch(within); c.lock != nil && rand.N(3) == 0 {
-				h.oust(c, within)
+				h.revoke(c, within)
 			}
 			h.release(c)
 		})
@@ -62,11 +62,11 @@ func (l *Workload) HandOver(within time.Duration) {
 	}
 }
 
-// leaveQueue has a waiter come for a lock that is taken, and give up. It must delay no other.
+// leaveQueue has a client wait for a lock that is held, and then give up. The abandoned wait must not delay the other waiters.
 func (h *host) leaveQueue(key string, patience time.Duration) {
 	c := &claim{key: key, ttl: time.Hour}
 	if rand.N(2) == 0 {
-		_ = h.claimOverHTTP(c, rand.N(patience)) // The claim has the error.
+		_ = h.claimOverHTTP(c, rand.N(patience)) // The error is kept in c.failure.
 	} else {
 		_, _ = h.claim(context.Background(), seeded.OneOf(h.client.Lock, h.client.TryLock), c, rand.N(patience))
 	}
@@ -75,14 +75,14 @@ func (h *host) leaveQueue(key string, patience time.Duration) {
 	}
 }
 
-// failedWaitersTime is by how much waiters that have failed may delay a free lock, however many they are.
+// failedWaitersTime is the longest time by which any number of failed waiters may delay the handover of a free lock.
 const failedWaitersTime = 5 * time.Second
 
-// doomedHost is that of a program which holds a lock, has further waiters for it, and then fails.
+// doomedHost is the machine of a client that fails while it holds a lock or waits for a lock.
 var doomedHost = memhosts.Host(203)
 
-// handOverPastFailures freezes such a program, kills it, or takes its machine away. The waiter behind it must get the
-// lock soon after that has expired.
+// handOverPastFailures has a client hold a lock and queue more waiters for it. It then freezes that client, kills it, or cuts its
+// power. The next healthy waiter must get the lock soon after the lock has expired.
 func (l *Workload) handOverPastFailures(within time.Duration) {
 	const ttl, arrivalTime = 2 * time.Second, 500 * time.Millisecond
 	w, h, key := l.world, seeded.OneOf(l.hosts...), l.newLastingClaim().key
@@ -98,11 +98,12 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	defer cancel()
 	program.Go(func() {
 		failing.Enter()
-		own := doomed.newClient(l.entrances(), w.Cluster)
+		own := doomed.newClient(l.entryAddresses(), w.Cluster)
 		defer own.Close() //nolint:errcheck // as in host.close
 		var calls sync.WaitGroup
 		for range 1 + waiters {
-			if c := (&claim{key: key, ttl: ttl}); losesPower && rand.N(2) == 0 { // Nothing shows a frozen one over HTTP.
+			// HTTP waiters are used only with a power cut, because a server can't detect that an HTTP client is frozen.
+			if c := (&claim{key: key, ttl: ttl}); losesPower && rand.N(2) == 0 {
 				calls.Go(func() { _ = doomed.claimOverHTTP(c, time.Minute) })
 			} else {
 				calls.Go(func() { _, _ = l.claim(ctx, own.Lock, c, time.Minute) })
@@ -122,7 +123,7 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	}
 	isLate, next := l.stopwatch(within), &claim{key: key, ttl: time.Hour}
 	if rand.N(3) == 0 {
-		_ = h.claimOverHTTP(next, time.Minute) // The claim has the error.
+		_ = h.claimOverHTTP(next, time.Minute) // The error is kept in next.failure.
 	} else {
 		_, _ = l.claim(context.Background(), h.client.Lock, next, time.Minute)
 	}
@@ -132,11 +133,11 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	h.release(next)
 }
 
-// LeaveDeadWaiters has some HTTP clients wait for a lock, and takes their machine away. The caller then changes the
-// leader, and calls the returned function, which demands that none of those waiters has got the lock.
+// LeaveDeadWaiters has some HTTP clients wait for a lock, and then cuts the power of their machine. The caller must then change the
+// leader and call the returned function, which demands that none of the dead waiters has acquired the lock.
 func (l *Workload) LeaveDeadWaiters(within time.Duration) (check func()) {
 	w, h, held := l.world, seeded.OneOf(l.hosts...), l.newLastingClaim()
-	if w.Plan.Load.Contenders == 0 || !l.isInForce(newWrite(model.Transact)) || h.claimOverHTTP(held, time.Second) != nil {
+	if w.Plan.Load.Contenders == 0 || !l.isSupported(newWrite(model.Transact)) || h.claimOverHTTP(held, time.Second) != nil {
 		return func() {}
 	}
 	doomed := l.newHost(doomedHost, h.tls)
@@ -144,7 +145,7 @@ func (l *Workload) LeaveDeadWaiters(within time.Duration) (check func()) {
 	for range 1 + rand.N(4) {
 		waiters.Go(func() {
 			l.process.Enter()
-			_ = doomed.claimOverHTTP(&claim{key: held.key, ttl: held.ttl}, 2*time.Minute) // It never gets an answer.
+			_ = doomed.claimOverHTTP(&claim{key: held.key, ttl: held.ttl}, 2*time.Minute) // This call never gets a response.
 		})
 	}
 	time.Sleep(time.Second)
@@ -164,8 +165,8 @@ func (l *Workload) LeaveDeadWaiters(within time.Duration) (check func()) {
 	}
 }
 
-// oust deletes or overwrites the key of a holder, as an operator may.
-func (h *host) oust(c *claim, within time.Duration) {
+// revoke deletes or overwrites the key of a held lock, as an operator might, and demands that the holder notices in time.
+func (h *host) revoke(c *claim, within time.Duration) {
 	send := func(r *request) error {
 		return h.perform(context.Background(), "an operator", h.viaClient, r, probeTimeout)
 	}
@@ -180,7 +181,7 @@ func (h *host) oust(c *claim, within time.Duration) {
 	}
 }
 
-// checkTimeLeft asks for the remaining time of a lock that is not renewed meanwhile.
+// checkTimeLeft checks the remaining TTL that the cluster reports for a lock. It skips short TTLs, which renewals keep changing.
 func (h *host) checkTimeLeft(c *claim) {
 	if c.ttl < time.Minute {
 		return

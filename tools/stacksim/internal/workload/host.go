@@ -31,25 +31,25 @@ type host struct {
 	address  string
 	network  *memnet.Process
 	dial     memnet.Dialer
-	byteTime time.Duration // is for how long a byte occupies the connections of its Go clients.
+	byteTime time.Duration // byteTime is the time per byte on the Go clients' connections, or 0 for no limit.
 	tls      *tls.Config
 	client   *client.Client
-	served   bool                        // that has had an answer, and so has a cluster
-	grpc     map[string]*grpc.ClientConn // by address
+	served   bool                        // served is set once client has had a response, and so is tied to a cluster.
+	grpc     map[string]*grpc.ClientConn // The keys are server addresses.
 	http     *http.Client
 
-	rareKeysSent *int // It is nil except for a rare writer.
+	rareKeysSent *int // rareKeysSent counts how often rareKey was sent. It is nil unless the host belongs to a rare writer.
 }
 
 func (l *Workload) newHost(address string, settings *tls.Config) *host {
-	l.process.Enter() // for the goroutines of the connections
+	l.process.Enter() // The connections' goroutines must start inside the clients' simulated process.
 	defer seeded.Leave()
 	network := l.world.Connect(address)
 	h := &host{
 		Workload: l, address: address, network: network, dial: l.world.Dialer(network), tls: settings,
 		grpc: map[string]*grpc.ClientConn{},
 	}
-	h.client = h.newClient(l.entrances(), 0)
+	h.client = h.newClient(l.entryAddresses(), 0)
 	h.http = &http.Client{Transport: &http.Transport{
 		TLSClientConfig: h.tls.Clone(), TLSHandshakeTimeout: 5 * time.Second,
 		DialContext: func(ctx context.Context, _, to string) (net.Conn, error) { return h.dial(ctx, to) },
@@ -57,10 +57,10 @@ func (l *Workload) newHost(address string, settings *tls.Config) *host {
 	return h
 }
 
-// entrances returns the addresses that a client of this seed is given.
-func (l *Workload) entrances() []string { return l.world.Entrances(l.world.Plan.Entry) }
+// entryAddresses returns the addresses with which this seed's clients are configured.
+func (l *Workload) entryAddresses() []string { return l.world.Entrances(l.world.Plan.Entry) }
 
-// connection returns the plain gRPC connection to an address.
+// connection returns the host's plain gRPC connection to an address, and creates the connection on first use.
 func (h *host) connection(address string) *grpc.ClientConn {
 	if h.grpc[address] != nil {
 		return h.grpc[address]
@@ -72,12 +72,12 @@ func (h *host) connection(address string) *grpc.ClientConn {
 	}
 	made := world.Must(grpc.NewClient("passthrough:///"+address,
 		grpc.WithContextDialer(h.dial), grpc.WithTransportCredentials(security),
-		grpc.WithStaticStreamWindowSize(1<<20), // which saves a ping with each answer
+		grpc.WithStaticStreamWindowSize(1<<20), // A static window avoids gRPC's bandwidth-probing ping after each response.
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: steady, MinConnectTimeout: time.Second}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: time.Second}),
 	))
 	h.grpc[address] = cmp.Or(h.grpc[address], made)
-	if h.grpc[address] != made { // Another caller was quicker.
+	if h.grpc[address] != made { // Another caller has created a connection in the meantime.
 		_ = made.Close()
 	}
 	return h.grpc[address]
@@ -93,7 +93,7 @@ func (h *host) newClient(servers []string, cluster uint64) *client.Client {
 	return world.Must(client.New(config))
 }
 
-// close ignores errors, since the world checks that no connection stays open.
+// close closes the host's clients. It ignores errors, because package world checks that no connection stays open.
 func (h *host) close() {
 	_ = h.client.Close()
 	for _, connection := range h.grpc {
@@ -102,7 +102,7 @@ func (h *host) close() {
 	h.http.CloseIdleConnections()
 }
 
-// anyServer returns the address of a random member. While requests must be prompt, it is one that runs.
+// anyServer returns the address of a random member. During a quiet round, it picks only among the running members.
 func (l *Workload) anyServer() string {
 	members := l.world.Members()
 	running := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool { return m.Process == nil })
@@ -114,8 +114,8 @@ func (l *Workload) anyServer() string {
 
 var errClusterUnknown = errors.New("not sent, since the cluster's number is not known yet")
 
-// clusterFor returns the cluster that a request names, or 0. Any cluster serves a request that names none, so it must
-// name one if it depends on a revision, or if an address may pass to a stranger.
+// clusterFor returns the cluster ID to send with a request, or 0 to send none. Any cluster serves a request without an ID, so the
+// ID is required if the request depends on a revision, or if another cluster may take over a member's address.
 func (l *Workload) clusterFor(r *request) (uint64, error) {
 	l.lastCluster = cmp.Or(l.world.Cluster, l.lastCluster)
 	switch {

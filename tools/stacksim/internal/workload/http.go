@@ -19,10 +19,10 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// An httpTransport uses the routes of docs/reference/api.md.
+// An httpTransport sends requests to the HTTP endpoints of docs/reference/api.md.
 type httpTransport struct{ *host }
 
-// An httpError is a server's refusal.
+// An httpError is the error object in a server's JSON response.
 type httpError struct {
 	Reason, Message string
 	Metadata        map[string]string
@@ -31,7 +31,7 @@ type httpError struct {
 // Error implements error.
 func (e *httpError) Error() string { return e.Reason + ": " + e.Message }
 
-// An httpAnswer has the fields of all answers in JSON, and of the lines of a watch.
+// An httpAnswer can hold any JSON response, or one line of a watch or list stream.
 type httpAnswer struct {
 	Key, Value, TTL                string
 	Base64                         []byte
@@ -42,7 +42,7 @@ type httpAnswer struct {
 }
 
 func (a *httpAnswer) item() model.Item {
-	ttl, _ := time.ParseDuration(a.TTL) // Most have none.
+	ttl, _ := time.ParseDuration(a.TTL) // A missing TTL is parsed as 0.
 	return model.Item{Key: a.Key, Value: model.Label(append(a.Base64, a.Value...)), Revision: a.Revision, TTL: ttl}
 }
 
@@ -62,7 +62,7 @@ func (t httpTransport) newRequest(to destination, method, path string, query url
 	return world.Must(http.NewRequest(method, address.String(), bytes.NewReader(body)))
 }
 
-// roundTrip returns the body of a successful answer, and the cluster that it names.
+// roundTrip sends a request, and returns the body and the cluster ID of a successful response.
 func (t httpTransport) roundTrip(ctx context.Context, sent *http.Request) (body []byte, cluster uint64, err error) {
 	response, err := t.http.Do(sent.WithContext(ctx))
 	if err != nil {
@@ -70,7 +70,7 @@ func (t httpTransport) roundTrip(ctx context.Context, sent *http.Request) (body 
 	}
 	defer response.Body.Close() //nolint:errcheck // it was only read
 	if body, err = io.ReadAll(response.Body); err != nil || response.StatusCode == http.StatusOK {
-		cluster, _ = strconv.ParseUint(response.Header.Get("Driftless-Cluster"), 16, 64) // or 0
+		cluster, _ = strconv.ParseUint(response.Header.Get("Driftless-Cluster"), 16, 64) // A missing header is parsed as 0.
 		return body, cluster, err
 	}
 	var answer httpAnswer
@@ -106,7 +106,7 @@ func (t httpTransport) encodeRead(to destination, r *request) *http.Request {
 		return t.newRequest(to, http.MethodGet, "/v1/keys/"+r.Range.Key, query, nil)
 	}
 	if query.Set("prefix", r.Range.Prefix); r.pageItems > 0 {
-		r.Range = model.Range{Prefix: r.Range.Prefix} // This path has no other options.
+		r.Range = model.Range{Prefix: r.Range.Prefix} // /v1/list takes no other range options, so the model must not expect them.
 		return t.newRequest(to, http.MethodGet, "/v1/list", query, nil)
 	}
 	if query.Set("after", r.Range.After); r.Range.Limit > 0 {
@@ -194,7 +194,7 @@ func (t httpTransport) send(ctx context.Context, to destination, r *request) err
 	return nil
 }
 
-// decodeJSON reads an answer, or the lines of a list up to its end.
+// decodeJSON stores a JSON response in the request. For a streamed list, it reads all lines up to the closing line.
 func (r *request) decodeJSON(lines *json.Decoder, cluster uint64) error {
 	var answer httpAnswer
 	switch err := lines.Decode(&answer); {

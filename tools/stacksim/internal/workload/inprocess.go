@@ -16,18 +16,18 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// An inProcess is a caller within a server's program. It uses Service.Server, which serves reads of a custom machine
-// and refuses commands. A command that it acknowledges all the same is checked like any other. It also
-// proposes through Service.Lead, even for terms that have ended, and uses Service.Apply and Service.Barrier.
-type inProcess struct {
+// An inProcessCaller runs inside a server's process. It uses Service.Server, which serves reads of a custom state machine but
+// refuses commands. If a command is acknowledged nevertheless, the model checks it like any other write. The caller also proposes
+// through Service.Lead, even for terms that have ended, and uses Service.Apply and Service.Barrier.
+type inProcessCaller struct {
 	*Workload
-	idle *server.Call // answered, and so free to be started again; or nil
+	idle *server.Call // idle is a completed call that the next request reuses, or nil.
 }
 
 var errNoProcess = errors.New("the server's process is not running")
 
-// send is a route.
-func (c *inProcess) send(ctx context.Context, r *request) (model.Outcome, error) {
+// send implements [route].
+func (c *inProcessCaller) send(ctx context.Context, r *request) (model.Outcome, error) {
 	m := cmp.Or(r.at, seeded.OneOf(c.world.Members()...))
 	p := m.Process
 	if p == nil || p.Service == nil {
@@ -81,8 +81,8 @@ func (c *inProcess) send(ctx context.Context, r *request) (model.Outcome, error)
 	return model.Answered, nil
 }
 
-// mode returns one of the ways to ask a server for a read's freshness. A bound overrides the mode, and one that has run
-// out asks for the present state.
+// mode returns a read mode and staleness bound that express the request's read consistency, picking among equivalent forms. A
+// nonzero bound overrides the mode, and a negative bound asks for the current state.
 func (r *request) mode() (raft.ReadMode, time.Duration) {
 	switch anyMode := seeded.OneOf(raft.Linearizable, raft.Stale); {
 	case r.Staleness == model.AnyAge:
@@ -97,7 +97,7 @@ func (r *request) mode() (raft.ReadMode, time.Duration) {
 	return raft.Linearizable, 0
 }
 
-func (c *inProcess) startCall(ctx context.Context, s *server.Server, call *server.Call) ([]byte, error) {
+func (c *inProcessCaller) startCall(ctx context.Context, s *server.Server, call *server.Call) ([]byte, error) {
 	answered := make(chan struct{})
 	s.Calls(func([]*server.Call) { close(answered) }).Start([]*server.Call{call})
 	select {
@@ -109,7 +109,7 @@ func (c *inProcess) startCall(ctx context.Context, s *server.Server, call *serve
 	}
 }
 
-// callAndWait does what a call describes by the methods that wait.
+// callAndWait performs a call through the server's blocking methods instead of Server.Calls.
 func callAndWait(ctx context.Context, s *server.Server, call *server.Call) ([]byte, error) {
 	switch {
 	case call.Command != nil:

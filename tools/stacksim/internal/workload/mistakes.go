@@ -15,7 +15,7 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/seeded"
 )
 
-// A mistake spoils a write over HTTP in a way that the manual says is refused.
+// A mistake makes an HTTP write invalid in a way that, according to the manual, the server must refuse.
 type mistake func(*http.Request)
 
 func withQuery(text string) mistake {
@@ -36,13 +36,13 @@ var mistakes = []mistake{
 	withQuery("session=4000000000&sequence=1"),
 	withQuery("cluster=prod"),
 	withHeader("Driftless-Cluster", "1"),
-	func(r *http.Request) { // it means a part of the value, so a deletion would ignore it
+	func(r *http.Request) { // Content-Range asks for a partial write. A DELETE would ignore the header, so it becomes a PATCH.
 		r.Header.Set("Content-Range", "bytes 1-2/9")
 		if r.Method == http.MethodDelete {
 			r.Method = http.MethodPatch
 		}
 	},
-	func(r *http.Request) { // one of its parameters gets a second value
+	func(r *http.Request) { // One query parameter gets a second value.
 		if r.URL.RawQuery == "" {
 			r.URL.RawQuery = "revision=0"
 		}
@@ -53,15 +53,15 @@ var mistakes = []mistake{
 	func(r *http.Request) { r.Method = http.MethodPatch },
 	func(r *http.Request) { r.URL.Path = "/v2" + r.URL.Path },
 	func(r *http.Request) { r.URL.Path += strings.Repeat("k", protocol.KeyBytesMax) },
-	func(r *http.Request) { // a browser only asks whether it may send it
+	func(r *http.Request) { // A browser's CORS preflight only asks whether the write may be sent.
 		r.Header.Set("Origin", seeded.OneOf("https://example.com", "https://example.org"))
 		r.Header.Set("Access-Control-Request-Method", r.Method)
 		r.Method = http.MethodOptions
 	},
 }
 
-// sendMistake is a route that spoils each write. That counts as refused whatever the answer is, so the checks notice if
-// it takes effect. Reads go as they are.
+// sendMistake is a route that makes each write invalid, and sends reads unchanged. It reports the write as refused whatever the
+// server responds, so that the model fails the run if the write takes effect.
 func (h *host) sendMistake(ctx context.Context, r *request) (model.Outcome, error) {
 	cluster, err := h.clusterFor(r)
 	if err != nil {

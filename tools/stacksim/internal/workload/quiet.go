@@ -15,17 +15,16 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A Demand says how soon clients must be served in a quiet round.
+// A Demand says how soon clients must be served in a quiet round, in which only a few requests are sent and nothing else.
 type Demand struct {
 	Within time.Duration
-	// Shaken says that a server has just failed or handed over, so that an attempt may get no answer.
+	// Shaken says that a server has just failed or handed over the leadership, so that a single attempt may get no response.
 	Shaken bool
-	// Silent says that a server has lost its power, so that a watch may wait for it. Applications check how long.
+	// Silent says that a server has lost power, so a watch may be stuck on it for a while. Only applications check that delay.
 	Silent bool
 }
 
-// Hush lets the callers finish their requests, and keeps them from sending more. Watchers go on, and applications
-// wake up for hardships.
+// Hush pauses the callers, and waits for their running requests. Watchers continue, and applications stay active during hardships.
 func (l *Workload) Hush() (resume func()) {
 	wasHushed := l.hushed
 	l.hushed = true
@@ -38,17 +37,17 @@ func (l *Workload) Hush() (resume func()) {
 	return func() { l.hushed = wasHushed }
 }
 
-// Round sends a few requests at once, or a crowd. Each must be answered in time, and then be watched in time. No other
-// traffic comes to wake what has missed its signal.
+// Round sends a few requests at once, or sometimes a crowd. Each request must be answered in time, and its change must reach the
+// watchers in time. There is no other traffic that could hide a lost wake-up in the server.
 func (l *Workload) Round(d Demand) {
 	w := l.world
 	w.Result.Events["quiet rounds"]++
 	var all sync.WaitGroup
 	count := 1 + rand.N(3)
 	if rand.N(6) == 0 && !d.Shaken {
-		defer time.Sleep(time.Second) // A crowd may fill a tiny log, which is cut only twice a second.
+		defer time.Sleep(time.Second) // A crowd may fill a tiny log, which is compacted only twice a second.
 		count = max(count, w.Plan.Load.Crowd)
-		d.Within += time.Duration(count) * 100 * time.Millisecond // Tiny limits may let only one pass at a time.
+		d.Within += time.Duration(count) * 100 * time.Millisecond // Tiny limits may force the requests to run one at a time.
 	}
 	if !d.Shaken {
 		l.settleWatchers()
@@ -71,9 +70,9 @@ func (l *Workload) Round(d Demand) {
 	}
 }
 
-// Flood writes many keys at once, which expire together. They have a prefix of their own, so most watchers stay idle.
+// Flood writes many keys that expire at about the same time. The keys have their own prefix, so most watchers stay idle.
 func (l *Workload) Flood() {
-	if l.custom() || !l.isInForce(newWrite(model.Transact)) || l.HasSmallQuota() {
+	if l.custom() || !l.isSupported(newWrite(model.Transact)) || l.HasSmallQuota() {
 		return
 	}
 	l.world.Result.Events["floods"]++
@@ -88,7 +87,7 @@ func (l *Workload) Flood() {
 				for range plan.ChangesMax {
 					r.with("c/"+string(l.newValue(0)), l.newValue(0), time.Second)
 				}
-				_ = l.perform(context.Background(), "a flood", l.hosts[0].viaClient, r, probeTimeout) // The model has it.
+				_ = l.perform(context.Background(), "a flood", l.hosts[0].viaClient, r, probeTimeout)
 			}
 		})
 	}
@@ -96,7 +95,7 @@ func (l *Workload) Flood() {
 	time.Sleep(3 * time.Second)
 }
 
-// stopwatch returns whether a time has passed, beside that for which the simulator has held goroutines.
+// stopwatch returns a function that reports whether limit has passed, not counting the time for which goroutines were stalled.
 func (l *Workload) stopwatch(limit time.Duration) (isLate func() bool) {
 	begun := l.world.Now() - l.world.Stalled
 	return func() bool { return l.world.Now()-l.world.Stalled-begun > limit }
@@ -104,17 +103,17 @@ func (l *Workload) stopwatch(limit time.Duration) (isLate func() bool) {
 
 func (h *host) demand(d Demand) {
 	w, r, name := h.world, h.drawRequest(), seeded.OneOf(plan.GoClient, plan.GoClient, plan.HTTP, plan.GRPC)
-	if name == plan.GRPC && d.Shaken { // Nothing repeats such a call.
+	if name == plan.GRPC && d.Shaken { // A plain gRPC call is never retried, so it can't be expected to survive a failover.
 		name = plan.HTTP
 	}
-	isLate, inForce := h.stopwatch(d.Within), h.isInForce(r)
+	isLate, supported := h.stopwatch(d.Within), h.isSupported(r)
 	err := h.perform(context.Background(), "a quiet "+string(name), h.newRoute(name), r, d.Within+probeTimeout)
 	w.Evaluate(result.Prompt)
 	switch reason := reasonOf(err); {
 	case isLate():
 		w.Fail(result.Prompt, "%v has taken more than %v: %v", r, d.Within, err)
 	case err == nil:
-	case reason == protocol.NotUpgraded && (!inForce || w.Plan.Load.Nulls):
+	case reason == protocol.NotUpgraded && (!supported || w.Plan.Load.Nulls):
 		w.Exempt(result.NotFinalized)
 	case reason == protocol.QuotaExceeded, reason == protocol.Busy && (name == plan.GRPC || r.pageItems > 0),
 		reason == protocol.LogFull && name == plan.GRPC, reason == protocol.SessionEnded && d.Shaken:
@@ -126,14 +125,14 @@ func (h *host) demand(d Demand) {
 	}
 }
 
-// Ask asks a custom machine a question that takes it some time, by a route.
+// Ask sends a query that keeps a custom state machine busy for the duration cost.
 func (l *Workload) Ask(ctx context.Context, via plan.Route, cost time.Duration) {
 	read := newRead(model.Range{Key: world.CostlyKey + cost.String()})
 	read.Staleness = seeded.OneOf(0, 0, model.AnyAge)
-	_ = l.perform(ctx, "a costly caller", l.hosts[1].newRoute(via), read, time.Minute) // The model has the error.
+	_ = l.perform(ctx, "a costly caller", l.hosts[1].newRoute(via), read, time.Minute)
 }
 
-// AskForPanic asks a custom machine a question at which it panics. That may fail, but must harm no server.
+// AskForPanic sends a query that makes a custom state machine panic. The query may fail, but the server must keep running.
 func (l *Workload) AskForPanic() {
 	via := l.hosts[1].newRoute(seeded.OneOf(plan.GoClient, plan.GRPC, plan.HTTP))
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -19,8 +19,8 @@ const (
 	rarePause = 10 * time.Second
 )
 
-// WriteRarely has a client on each route write now and then, until the context ends. It is called while the faults stay
-// the same. A client may then repeat its first writes, but the repetitions must not grow with the duration.
+// WriteRarely has one client per entry write every ten seconds until the context ends. It is called while the faults stay the same.
+// A client may resend its first writes, but the number of resends must not grow with the duration of the faults.
 func (l *Workload) WriteRarely(ctx context.Context) {
 	var writers sync.WaitGroup
 	for _, entry := range plan.ApplicationEntries() {
@@ -43,7 +43,8 @@ func (l *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
 			continue
 		}
 		copies := l.world.Model.Repetitions(put.Command)
-		if l.world.HasSlowDisks() { // No server refuses a write then, so even a copy that misses the log is needless.
+		// With slow disks no server refuses a write, so even a resend that never reaches the log is needless.
+		if l.world.HasSlowDisks() {
 			copies = max(copies, *h.rareKeysSent-1)
 		}
 		repetitions += copies
@@ -53,7 +54,7 @@ func (l *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
 	}
 }
 
-// counting returns a dialer whose connections count how often they carry a rare writer's key. Under TLS they count nothing.
+// counting returns a dialer whose connections count how often they send rareKey. With TLS, the key is hidden and never counted.
 func counting(dial memnet.Dialer, count *int) memnet.Dialer {
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		connection, err := dial(ctx, address)

@@ -15,12 +15,12 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// judge has the model check how a request has ended, and checks the reason of a failure.
-func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
+// checkOutcome has the model check a request's outcome, and checks that the reason for a failure is plausible.
+func (l *Workload) checkOutcome(r *request, outcome model.Outcome, err error) {
 	defer seeded.Outside()()
 	w := l.world
 	w.Result.Events["requests "+string(outcome)]++
-	if outcome == model.Answered && err != nil { // The response was too long.
+	if outcome == model.Answered && err != nil { // The write took effect, but its response was too long to be delivered.
 		r.Done, r.Number = nil, nil
 	}
 	if err == nil && r.Term == 0 && r.hasLongResponse() && l.custom() && w.Plan.Cluster.ResponseBytes == 0 {
@@ -34,7 +34,7 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 		return
 	}
 	w.Model.Return(&r.Request, outcome, err)
-	if slices.Contains(passingReasons, reasonOf(err)) {
+	if slices.Contains(transientReasons, reasonOf(err)) {
 		w.Exempt(result.AttemptFails)
 	} else if reasonOf(err) != "" {
 		w.Evaluate(result.RefusalsTrue)
@@ -44,27 +44,27 @@ func (l *Workload) judge(r *request, outcome model.Outcome, err error) {
 	}
 	// A new cluster opens sessions over HTTP only once all its members have answered.
 	isTooEarly := w.Cluster == 0 && err != nil && strings.Contains(err.Error(), "sessions over HTTP")
-	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !l.isInForce(r) && !isTooEarly {
+	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !l.isSupported(r) && !isTooEarly {
 		w.Fail(result.RefusalsTrue, "%v is refused, though all servers have always been new: %v", r, err)
 	}
 }
 
-// passingReasons can be true of any single attempt. The rules served and prompt limit for how long they may be given.
-var passingReasons = []string{
+// transientReasons are plausible for any single attempt. The invariants served and prompt limit how long they may persist.
+var transientReasons = []string{
 	protocol.NotLeader, protocol.NoLeader, protocol.LeaderChanged, protocol.Busy, protocol.LogFull, protocol.Stopped,
 	protocol.NoCluster, protocol.OutcomeUnknown, protocol.TimedOut, protocol.Cancelled, protocol.ChangePending,
 }
 
-// mayFailWith reports whether an error can be true of a valid request, by docs/reference/errors.md.
+// mayFailWith reports whether a valid request can fail with err in this run, according to docs/reference/errors.md.
 func (l *Workload) mayFailWith(r *request, err error) bool {
 	w, reason := l.world, reasonOf(err)
 	if reason == protocol.ResponseTooLong || errors.Is(err, client.ErrResponseTooLong) {
 		return r.hasLongResponse() && (w.Plan.Cluster.ResponseBytes == 0 || w.Model.Repetitions(r.Command) > 0)
 	}
 	switch reason {
-	case protocol.NotUpgraded: // Sessions over HTTP need release 2.
+	case protocol.NotUpgraded: // Sessions over HTTP need feature level 2.
 		return r.writes() && (l.needsUpgrade(r) || w.Plan.Load.Nulls || errors.As(err, new(*httpError)))
-	case protocol.BadRequest: // The body has not arrived in time.
+	case protocol.BadRequest: // A valid request gets this error only if its body took too long to arrive.
 		return w.Now()-r.Began >= 10*time.Second
 	case protocol.Restoring, protocol.WrongCluster:
 		return w.Model.Generation() > 0 || w.Plan.Has(plan.Stranger) || w.Plan.Has(plan.Rebootstrap)
@@ -76,10 +76,10 @@ func (l *Workload) mayFailWith(r *request, err error) bool {
 		stores := func(c model.Change) bool { return !c.Delete }
 		return l.HasSmallQuota() && r.writes() && slices.ContainsFunc(r.Command.Then, stores)
 	}
-	return reason == "" || slices.Contains(passingReasons, reason)
+	return reason == "" || slices.Contains(transientReasons, reason)
 }
 
-// HasSmallQuota reports whether the load may fill the store.
+// HasSmallQuota reports whether the store's quota is small enough for the workload to fill it.
 func (l *Workload) HasSmallQuota() bool {
 	quota := l.world.Plan.Cluster.QuotaBytes
 	return quota > 0 && quota < 1<<30
@@ -90,8 +90,8 @@ func (l *Workload) needsUpgrade(r *request) bool {
 	return max(release, version) > 1
 }
 
-// isInForce reports whether the cluster has the release and the version that a request needs.
-func (l *Workload) isInForce(r *request) bool {
+// isSupported reports whether the cluster has reached the feature level and state machine version that a request needs.
+func (l *Workload) isSupported(r *request) bool {
 	if !r.writes() {
 		return true
 	}

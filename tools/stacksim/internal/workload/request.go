@@ -17,31 +17,31 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// prefixes are those of the callers' keys.
+// prefixes are the two prefixes under which the callers keep their keys.
 var prefixes = []string{"a/", "b/"}
 
-// oddKeys lie at the edges of those prefixes, or need escaping.
+// oddKeys are edge cases: they lie at the boundaries of the prefixes, need escaping, or have the maximum length.
 var oddKeys = []string{"a", "a/", "a0", "a/0\x00", "b//é %2F?+", "b/\U0010FFFF", strings.Repeat("b", protocol.KeyBytesMax)}
 
-// A request is one of the model, with what that does not keep.
+// A request is a [model.Request] together with the details that are needed to send it, but that the model does not keep.
 type request struct {
 	model.Request
-	values [][]byte // of the command's changes
+	values [][]byte // These are the full values of the command's changes. The model keeps only labels.
 	lease  bool
-	drawn  bool // it need not succeed
+	drawn  bool // The request is a caller's random request, so GiveUp may cancel it.
 
-	// at, unless nil, is the server that gets it without a session, if its route can choose.
+	// at, unless it is nil, is the server to which the request is sent, without a session. The Go client's routes ignore it.
 	at *world.Machine
-	// pageItems is the length of the pages of a list, and 0 for any other request.
+	// pageItems is the page size if the request lists all pages of a range, and 0 for any other request.
 	pageItems int
 }
 
-// A route sends a request in some way, and puts the answer into it.
+// A route sends a request through one of the APIs, and stores the response in the request.
 type route func(context.Context, *request) (model.Outcome, error)
 
 func (r *request) writes() bool { return r.Command != nil }
 
-// kind returns that of the command, or nothing for a read.
+// kind returns the kind of the request's command, or "" for a read.
 func (r *request) kind() model.Kind {
 	if r.writes() {
 		return r.Command.Kind
@@ -95,7 +95,7 @@ func (l *Workload) drawPrefix() string {
 	return seeded.OneOf("", "", prefixes[0], prefixes[1], l.drawKey())
 }
 
-// drawCondition mostly returns one that holds now.
+// drawCondition returns a condition on a random key's revision. The condition is usually true at the moment.
 func (l *Workload) drawCondition() model.Condition {
 	key := l.drawKey()
 	now := l.world.Model.Now().Get(key).Revision
@@ -131,7 +131,7 @@ func (l *Workload) draw(call plan.Call) *request {
 		r.Range = model.Range{Key: key}
 	case call == plan.List:
 		r.pageItems = items
-	case l.custom(): // Its answers are limited to 1 MiB.
+	case l.custom(): // The result of a custom state machine's query is limited to 1 MiB.
 		r.Range.Limit, r.Range.KeysOnly = min(items, 900_000/load.ValueBytes), false
 	default:
 		r.Range.Limit = seeded.OneOf(items, items, 0)
@@ -164,12 +164,12 @@ func (l *Workload) drawTransaction() *request {
 	return r
 }
 
-// isConditional reports whether a request names a revision, which belongs to one cluster.
+// isConditional reports whether a write depends on a revision, and is therefore meaningful only in the cluster that issued it.
 func (r *request) isConditional() bool {
 	return r.writes() && slices.ContainsFunc(r.Command.If, func(c model.Condition) bool { return c.Revision != 0 })
 }
 
-// bound returns the staleness of a stale read as the product takes it.
+// bound returns the request's staleness bound in the form of the product's API, in which 0 means any age.
 func (r *request) bound() time.Duration {
 	if r.Staleness == model.AnyAge {
 		return 0
@@ -179,7 +179,7 @@ func (r *request) bound() time.Duration {
 
 func (r *request) answerWrite(done bool, number uint64) { r.Done, r.Number = &done, &number }
 
-// beginPage takes in the head of a page. One of another revision than the earlier ones makes the answer fit no state.
+// beginPage records a page's header. If the pages of a list differ in revision, it records a revision that the model will reject.
 func (r *request) beginPage(revision, cluster uint64, more bool) {
 	if r.Page.More && r.Page.Revision != revision {
 		revision = math.MaxUint64

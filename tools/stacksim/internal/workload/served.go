@@ -14,70 +14,71 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// Two rules judge every combination of application, route and faults:
+// Two invariants apply to every combination of application, route and faults:
 //
-//   - served: while a majority can serve, each application is served in the time that the manual promises.
-//   - shows-symptoms: while an application that reaches a server keeps failing, the status is not green. The rest of this
-//     rule is in faults/symptoms.go.
+//   - served: while a majority can serve, each application is served within the time that the manual promises.
+//   - shows-symptoms: while an application that can reach a server keeps failing, the status is not healthy. The rest of this
+//     invariant is checked in faults/symptoms.go.
 
 const (
-	judgeInterval = 250 * time.Millisecond
-	// FailoverTime is what docs/program/failover.md promises for one fault. It is twice as long behind a balancer.
+	checkInterval = 250 * time.Millisecond
+	// FailoverTime is the longest delay that docs/program/failover.md allows for one fault. It doubles behind a load balancer.
 	FailoverTime = 5 * time.Second
-	// searchTime is for how long docs/program/watches.md lets a watch wait for a silent server.
+	// searchTime is how long docs/program/watches.md lets a watch wait for a server that does not respond.
 	searchTime = 13 * time.Second
 	// resendsMax is how often docs/program/failover.md lets a client resend its writes to a slow cluster.
 	resendsMax = 10
-	// symptomTime is longer than servers take to report that requests keep failing.
+	// symptomTime is longer than the time that servers need to report that requests keep failing.
 	symptomTime = 15 * time.Second
 )
 
-// A wait is what the rules know of an application. Its times are 0 until the event has happened.
+// A wait records how long an application has been waiting to be served. Each time is 0 until its event has happened.
 type wait struct {
-	servedAt  time.Duration
-	since     time.Duration // is when the application first asked in vain. It is 0 while the application is served.
-	calledAt  time.Duration // is when its open call began.
-	triedAt   time.Duration // is the last time at which it can be said to have asked in vain.
-	excusedAt time.Duration // is when the application last had no way to a server that could serve it.
-	err       error
-	isTimed   bool // The time limit has been running during this wait.
-	isExempt  bool // An exemption was counted for this wait.
+	servedAt time.Duration
+	since    time.Duration // since is when the application began to wait, or 0 if it is not waiting.
+	calledAt time.Duration // calledAt is when the running call began.
+	triedAt  time.Duration // triedAt is the latest time at which the application is known to have been trying.
+	exemptAt time.Duration // exemptAt is the latest time at which an exemption applied to the application.
+	err      error
+	isTimed  bool // The time limit has been running during this wait.
+	isExempt bool // An exemption was counted for this wait.
 }
 
 func (a *application) noteWaiting() { a.since = cmp.Or(a.since, a.world.Now()) }
 
 func (a *application) noteServed() { a.wait = wait{servedAt: a.world.Now()} }
 
-// hasWay reports whether one of the application's addresses leads to a server that can serve it.
-func (a *application) hasWay() bool {
+// hasRoute reports whether one of the application's addresses leads to a server that can serve the application.
+func (a *application) hasRoute() bool {
 	w := a.world
 	isSound := func(m *world.Machine) bool { return m.IsSound(a.address) }
 	switch {
 	case a.Entry == plan.Tunnel:
 		return isSound(w.TunnelEnd())
 	case a.Entry.IsBalancer():
-		return slices.ContainsFunc(w.Members(), isSound) && !slices.ContainsFunc(w.Members(), a.mayBeLedAstray)
+		return slices.ContainsFunc(w.Members(), isSound) && !slices.ContainsFunc(w.Members(), a.mayBeMisrouted)
 	}
-	return slices.ContainsFunc(w.Machines[:len(a.entrances)], func(m *world.Machine) bool {
-		return isSound(m) && (a.Entry == plan.Names || slices.Contains(a.entrances, m.Address()))
+	return slices.ContainsFunc(w.Machines[:len(a.entryAddresses)], func(m *world.Machine) bool {
+		return isSound(m) && (a.Entry == plan.Names || slices.Contains(a.entryAddresses, m.Address()))
 	})
 }
 
-// mayBeLedAstray reports whether a balancer of connections may choose a machine that only this application can't reach. The
-// balancer's health check does not see that fault.
-func (a *application) mayBeLedAstray(m *world.Machine) bool {
+// mayBeMisrouted reports whether a load balancer of connections may pick m although this application can't reach m. The balancer's
+// health check can't detect a fault that affects only one client.
+func (a *application) mayBeMisrouted(m *world.Machine) bool {
 	mayBeChosen := a.Entry == plan.Balancer || (a.Entry == plan.StickyBalancer && m == a.world.LastChoice(a.Entry))
 	return mayBeChosen && slices.Contains(m.Unreachable, a.address)
 }
 
-// excuse returns the limit of the manual under which the application may wait for any time, or "".
-func (a *application) excuse() result.Exemption {
+// exemption returns the documented limit that currently lets the application wait indefinitely, or "" if none applies.
+func (a *application) exemption() result.Exemption {
 	switch {
-	case !a.hasWay():
+	case !a.hasRoute():
 		return result.WayBlocked
 	case a.world.ShieldsLeader():
 		return result.LeaderShielded
-	case a.Habit == plan.LargeValues && a.ByteTime > 0 && a.sessionsMax() <= tinySessionsMax: // Its session ends meanwhile.
+	case a.Habit == plan.LargeValues && a.ByteTime > 0 && a.sessionsMax() <= tinySessionsMax:
+		// A tiny session table evicts the application's session before a large value has crossed the slow link.
 		return result.AtLimit
 	}
 	return ""
@@ -98,11 +99,11 @@ func (a *application) limit() time.Duration {
 	return limit
 }
 
-// judgeWait applies the rule served.
-func (a *application) judgeWait() {
+// checkWait checks the invariant served: it fails the run if the application has waited for longer than the manual allows.
+func (a *application) checkWait() {
 	w, now := a.world, a.world.Now()
 	if a.restart != nil && a.generation != w.Model.Generation() {
-		go a.restart() // A stalled goroutine may hold a lock of the context.
+		go a.restart() // Cancelling may block, because a stalled goroutine may hold the context's lock.
 		a.wait = wait{}
 		return
 	}
@@ -116,12 +117,13 @@ func (a *application) judgeWait() {
 	if isBehind || (a.calledAt > 0 && now-a.calledAt > time.Second) || a.Habit == plan.Mirrors {
 		a.triedAt = now
 	}
-	excuse := a.excuse()
-	if excuse != "" {
-		a.excusedAt = now
+	exemption := a.exemption()
+	if exemption != "" {
+		a.exemptAt = now
 	}
-	// The time for which a passing fault or a blocked way has really kept the application waiting is an outage for it.
-	timedFrom := max(a.since, w.ServesFrom(), world.AfterBackoff(a.since, max(a.excusedAt, w.PassingAt())))
+	// The time limit starts only after the client's backoff, if a transient fault or a blocked route has kept the application
+	// waiting.
+	timedFrom := max(a.since, w.ServesFrom(), world.AfterBackoff(a.since, max(a.exemptAt, w.PassingAt())))
 	if a.triedAt > timedFrom && !a.isTimed {
 		a.isTimed = true
 		w.Evaluate(result.Served)
@@ -136,19 +138,19 @@ func (a *application) judgeWait() {
 		w.Fail(result.Served, "%s %+v has waited since %v, and a quorum could serve it for more than %v: %v",
 			a.name, a.Application, a.since, a.limit(), a.err)
 	case a.triedAt-a.since > a.limit() && w.HasQuorum():
-		a.exempt(cmp.Or(excuse, result.FaultsGoOn))
+		a.exempt(cmp.Or(exemption, result.FaultsGoOn))
 	}
 }
 
-// mayResendValue reports whether the application's link to a balancer is so slow that a large value seems to be stuck.
+// mayResendValue reports whether the link to a load balancer is so slow that the client may think a large value is stuck.
 func (a *application) mayResendValue() bool {
 	return a.Habit == plan.LargeValues && a.Entry.IsBalancer() && a.ByteTime > plan.SlowestByteTime/4
 }
 
-// isSearching reports whether the application's watch needs a change that no sound server has, or whether a fault has met
-// the watch while it was asking the members for its first change.
+// isSearching reports whether the application's watch may be asking the members for its next change. That happens if no healthy
+// server has the change, or if a fault hit a new watch before its first change.
 func (a *application) isSearching() bool {
-	if a.Habit == plan.NewWatches && a.since <= a.world.ChangedAt()+judgeInterval {
+	if a.Habit == plan.NewWatches && a.since <= a.world.ChangedAt()+checkInterval {
 		return true
 	}
 	return a.watched != nil && a.Habit != plan.Mirrors && a.hosts[1].findChange(a.watched, a.world.Cluster) == nil
@@ -161,40 +163,40 @@ func (a *application) exempt(exemption result.Exemption) {
 	}
 }
 
-// AwaitApplications waits until each application has been served once more, or the cluster owes it nothing.
-// The rule served ends the run if that takes too long.
+// AwaitApplications waits until each application has been served once more, or is idle or exempt, or until the quorum is lost. It
+// needs no timeout, because checkWait fails the run if an application waits too long.
 func (l *Workload) AwaitApplications() {
 	w, began := l.world, l.world.Now()
 	isOwed := func(a *application) bool {
 		isIdle := a.since == 0 && (a.watched != nil || a.needsNothing)
-		return a.restart != nil && a.servedAt <= began && !isIdle && a.excuse() == ""
+		return a.restart != nil && a.servedAt <= began && !isIdle && a.exemption() == ""
 	}
 	for w.HasQuorum() && slices.ContainsFunc(l.applications, isOwed) {
-		time.Sleep(judgeInterval)
+		time.Sleep(checkInterval)
 	}
 }
 
-// Failing returns the name of an application that the cluster itself has kept waiting for long, or "".
+// Failing returns the name of an application that can reach a server, but that an unavailable cluster has kept waiting for longer
+// than symptomTime. It returns "" if there is no such application.
 func (l *Workload) Failing() string {
 	for _, a := range l.applications {
 		isLong := a.since != 0 && a.triedAt-max(a.since, l.world.ChangedAt()) > symptomTime
-		if isLong && a.hasWay() && (!l.world.HasQuorum() || l.world.ShieldsLeader()) {
+		if isLong && a.hasRoute() && (!l.world.HasQuorum() || l.world.ShieldsLeader()) {
 			return a.name
 		}
 	}
 	return ""
 }
 
-// IsRefusedBy sends one write to a server, and reports whether the server has refused it for a reason that is no fault of
-// the caller's.
+// IsRefusedBy sends one write to a server, and reports whether the write failed for a reason that is not the caller's fault.
 func (l *Workload) IsRefusedBy(m *world.Machine) bool {
-	deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0) // No quota refuses that.
+	deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
 	deletion.at = m
 	err := l.perform(context.Background(), "a direct caller", l.hosts[0].newRoute(plan.GRPC), deletion, 2*FailoverTime)
 	return slices.Contains([]string{protocol.NoLeader, protocol.LogFull, protocol.OutcomeUnknown}, reasonOf(err))
 }
 
-// FillLog writes until a log that is not cut would be full, or until a write fails.
+// FillLog writes enough to fill a log that is not being compacted. It stops early if a write fails.
 func (l *Workload) FillLog() {
 	count, valueBytes := l.world.Plan.Cluster.LogEntries, 0
 	if limit := l.world.Plan.Cluster.LogBytes; limit > 0 {
@@ -202,5 +204,5 @@ func (l *Workload) FillLog() {
 	}
 	for ; count > 0 && l.Put("fill", valueBytes, time.Second) == nil; count-- {
 	}
-	_ = l.Put("fill", 0, time.Second) // The model has the error.
+	_ = l.Put("fill", 0, time.Second)
 }

@@ -28,8 +28,8 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// A tenant is an application whose rights change. It tries every way in, whatever the rules say, and the model judges
-// what it gets.
+// A tenant is a client whose permissions change during the run. It tries every API whether or not the access rules allow it, and
+// the model checks that the tenant gets only what it was permitted to get.
 type tenant struct {
 	*host
 	holder *model.Holder
@@ -48,7 +48,7 @@ func (l *Workload) startTenants(ctx context.Context) {
 			via := t.newRoute(name)
 			t.repeat(ctx, func(ctx context.Context) { t.send(ctx, via, t.drawAnyRequest()) })
 		}
-		t.repeat(ctx, t.borrowSession, t.callForOperators, t.pipeThroughFollower, t.pipeThroughFollower)
+		t.repeat(ctx, t.borrowSession, t.callOperatorMethod, t.pipeThroughFollower, t.pipeThroughFollower)
 		if !l.custom() {
 			t.repeat(ctx, t.watchOverHTTP, t.watchOverGRPC)
 			t.repeat(ctx, t.acquireLock, t.queueForLock, t.readOpenRange)
@@ -61,10 +61,10 @@ func (l *Workload) HasExpiredTenant() bool {
 	return slices.ContainsFunc(l.tenants, func(t *tenant) bool { return t.holder.Until <= l.world.Now() })
 }
 
-// tenantCallTime lets a stream meet a change of the rules.
+// tenantCallTime is the timeout of a tenant's call. It is long enough for the access rules to change during a stream.
 const tenantCallTime = 6 * time.Second
 
-// repeat starts a caller that does one of some things again and again, until soon after its last certificate.
+// repeat starts a goroutine that keeps running random actions, until shortly after the tenant's last certificate has expired.
 func (t *tenant) repeat(ctx context.Context, actions ...func(context.Context)) {
 	t.start(func() {
 		for t.think(ctx) && t.world.Now() < t.holder.Until+tenantCallTime {
@@ -75,7 +75,7 @@ func (t *tenant) repeat(ctx context.Context, actions ...func(context.Context)) {
 	})
 }
 
-// drawAnyRequest also draws the calls that the seed leaves out.
+// drawAnyRequest returns a random request. For the store, it includes the calls that the seed's workload leaves out.
 func (t *tenant) drawAnyRequest() *request {
 	if t.custom() {
 		return t.drawRequest()
@@ -96,19 +96,20 @@ func (t *tenant) count(err error) {
 	}
 }
 
-// anyDestination names the cluster, since a stranger has no rules.
+// anyDestination returns a random server. It always names a cluster ID, because a foreign cluster has no access rules.
 func (t *tenant) anyDestination() destination {
 	return destination{address: t.anyServer(), cluster: cmp.Or(t.world.Cluster, math.MaxUint64)}
 }
 
-// connect returns the connection to any server, which may be asked to forward.
+// connect returns a connection to a random server, and a context whose metadata may ask that server to forward the call.
 func (t *tenant) connect(ctx context.Context) (context.Context, *grpc.ClientConn) {
 	to := t.anyDestination()
 	return grpcTransport{t.host}.withMetadata(ctx, to), t.connection(to.address)
 }
 
-// begin returns the judge of a call's answers, which reports whether there was one.
-func (t *tenant) begin(what string, needs ...model.Need) (judge func(revision uint64, err error) bool) {
+// begin notes the start of a call, and returns a function that checks each response against the access rules. That function reports
+// whether the response was a success.
+func (t *tenant) begin(what string, needs ...model.Need) (check func(revision uint64, err error) bool) {
 	began := t.world.Now()
 	return func(revision uint64, err error) bool {
 		defer seeded.Outside()()
@@ -121,11 +122,11 @@ func (t *tenant) begin(what string, needs ...model.Need) (judge func(revision ui
 	}
 }
 
-// borrowSession has the tenants take turns in one session, with numbers that collide.
+// borrowSession has the tenants take turns writing in one session, with sequence numbers that collide.
 func (t *tenant) borrowSession(ctx context.Context) {
-	to, judge := t.anyDestination(), t.begin("a session")
+	to, check := t.anyDestination(), t.begin("a session")
 	id, err := httpTransport{t.host}.openSession(ctx, to)
-	for turn := 0; judge(0, err) && turn < 3 && t.world.Model.KeepsDigests() && !t.hushed; turn++ {
+	for turn := 0; check(0, err) && turn < 3 && t.world.Model.KeepsDigests() && !t.hushed; turn++ {
 		sender := t.tenants[turn%len(t.tenants)]
 		to.session = &api.Session{Id: id, Sequence: 1 + rand.Uint64N(2)}
 		sender.send(ctx, func(ctx context.Context, r *request) (model.Outcome, error) {
@@ -138,12 +139,12 @@ func (t *tenant) borrowSession(ctx context.Context) {
 	}
 }
 
-// callForOperators sends an empty request to any method of their services.
-func (t *tenant) callForOperators(ctx context.Context) {
+// callOperatorMethod sends an empty request to a random method of the operators' services. Only the status methods may succeed.
+func (t *tenant) callOperatorMethod(ctx context.Context) {
 	name := seeded.OneOf[protoreflect.Name]("Cluster", "Cluster", "Cluster", "Recovery", "FlightRecorder")
 	methods := api.File_driftless_proto.Services().ByName(name).Methods()
 	method := fmt.Sprintf("/driftless.v1.%s/%s", name, methods.Get(rand.N(methods.Len())).Name())
-	judge, began, own := t.begin(method), t.world.Now(), &api.StatusResponse{}
+	check, began, own := t.begin(method), t.world.Now(), &api.StatusResponse{}
 	var answer proto.Message = &emptypb.Empty{}
 	if method == api.Cluster_Status_FullMethodName {
 		answer = own
@@ -153,16 +154,16 @@ func (t *tenant) callForOperators(ctx context.Context) {
 	case t.world.Plan.Has(plan.Stranger):
 	case method == api.Cluster_Status_FullMethodName || method == api.FlightRecorder_Recent_FullMethodName:
 		if err != nil || own.GetCluster() != 0 || began > t.world.UnguardedUntil {
-			judge(0, err)
+			check(0, err)
 		}
 	case err == nil || reasonOf(err) != "" && reasonOf(err) != protocol.NotOperator:
 		t.world.Fail(result.Access, "a tenant has reached %s: %v", method, err)
 	}
 }
 
-// pipeThroughFollower sends reads in a pipeline that may be forwarded, which the Go client rarely asks for.
+// pipeThroughFollower sends pipelined reads that a follower may have to forward, which the Go client rarely causes.
 func (t *tenant) pipeThroughFollower(ctx context.Context) {
-	var judges []func(uint64, error) bool
+	var checks []func(uint64, error) bool
 	sent := &api.PipelineRequest{}
 	for number := range uint64(3) {
 		r := newRead(model.Range{Key: t.drawKey()})
@@ -170,7 +171,7 @@ func (t *tenant) pipeThroughFollower(ctx context.Context) {
 		if t.custom() {
 			q.Request = &api.Question_Query{Query: &api.QueryRequest{Question: t.encode(r)}}
 		}
-		sent.Questions, judges = append(sent.Questions, q), append(judges, t.begin("a pipelined read", r.Needs()...))
+		sent.Questions, checks = append(sent.Questions, q), append(checks, t.begin("a pipelined read", r.Needs()...))
 	}
 	ctx, connection := t.connect(ctx)
 	stream, err := api.NewKeyValueClient(connection).Pipeline(ctx)
@@ -181,33 +182,33 @@ func (t *tenant) pipeThroughFollower(ctx context.Context) {
 		for _, answer := range response.GetAnswers() {
 			failure := status.New(codes.OK, "").Proto()
 			world.Must(0, proto.Unmarshal(answer.GetError(), failure))
-			judges[answer.GetNumber()](answer.GetGet().GetItem().GetRevision(), status.ErrorProto(failure))
+			checks[answer.GetNumber()](answer.GetGet().GetItem().GetRevision(), status.ErrorProto(failure))
 		}
 	}
 }
 
 // readOpenRange reads from a key to the end of the store.
 func (t *tenant) readOpenRange(ctx context.Context) {
-	judge := t.begin("a range without an end", model.Need{})
+	check := t.begin("a range without an end", model.Need{})
 	ctx, connection := t.connect(ctx)
 	page, err := api.NewKeyValueClient(connection).Range(ctx, &api.RangeRequest{From: t.drawKey(), KeysOnly: true})
-	judge(page.GetRevision(), err)
+	check(page.GetRevision(), err)
 }
 
 func (t *tenant) watchOverGRPC(ctx context.Context) {
 	prefix := seeded.OneOf(t.drawPrefix(), seeded.OneOf(prefixes...))
-	judge := t.begin("a watch", model.Need{Key: prefix})
+	check := t.begin("a watch", model.Need{Key: prefix})
 	ctx, connection := t.connect(ctx)
 	stream, err := api.NewKeyValueClient(connection).Watch(ctx, &api.WatchRequest{Prefix: prefix})
 	for again := err == nil; again; {
 		response, err := stream.Recv()
-		again = judge(response.GetRevision(), err)
+		again = check(response.GetRevision(), err)
 	}
 }
 
 func (t *tenant) watchOverHTTP(ctx context.Context) {
 	prefix, path := seeded.OneOf(t.drawPrefix(), seeded.OneOf(prefixes...)), seeded.OneOf("/v1/watch", "/v1/list")
-	judge, query := t.begin(path, model.Need{Key: prefix}), url.Values{"prefix": {prefix}, "progress": {""}, "follow": {""}}
+	check, query := t.begin(path, model.Need{Key: prefix}), url.Values{"prefix": {prefix}, "progress": {""}, "follow": {""}}
 	sent := httpTransport{t.host}.newRequest(t.anyDestination(), http.MethodGet, path, query, nil)
 	response, err := t.http.Do(sent.WithContext(ctx))
 	if err != nil {
@@ -219,27 +220,27 @@ func (t *tenant) watchOverHTTP(ctx context.Context) {
 		if err = lines.Decode(&line); line.Error != nil {
 			err = line.Error
 		}
-		again = judge(line.Revision, err)
+		again = check(line.Revision, err)
 	}
 }
 
-// tenantLock is never released, so that its waiters wait.
+// tenantLock is the lock for which the tenants compete. They never release it, so that later attempts have to queue.
 const tenantLock = model.LockPrefix + "tenants"
 
 func (t *tenant) acquireLock(context.Context) {
 	t.busy++
 	defer func() { t.busy-- }()
-	judge, wanted := t.begin("a lock", model.Need{Key: tenantLock, Writes: true}), &claim{key: tenantLock, ttl: 3 * time.Second}
+	check, wanted := t.begin("a lock", model.Need{Key: tenantLock, Writes: true}), &claim{key: tenantLock, ttl: 3 * time.Second}
 	err := t.claimOverHTTP(wanted, wanted.ttl)
-	judge(wanted.token, err)
+	check(wanted.token, err)
 }
 
 func (t *tenant) queueForLock(ctx context.Context) {
-	judge := t.begin("a place in a queue", model.Need{Key: tenantLock, Writes: true})
+	check := t.begin("a place in a queue", model.Need{Key: tenantLock, Writes: true})
 	ctx, connection := t.connect(ctx)
 	stream, err := api.NewLocksClient(connection).Wait(ctx)
 	if err == nil && stream.Send(&api.WaitRequest{Key: tenantLock}) == nil {
 		_, err := stream.Recv()
-		judge(0, err)
+		check(0, err)
 	}
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// volleyTimeout lets the requests of a volley see the end of most faults.
+// volleyTimeout is long enough for the requests of a volley to outlast most faults.
 const volleyTimeout = 4 * time.Second
 
-// Volley sends requests by every route at once, mostly to one server, and does not wait for their answers. Callers that
-// choose their own time and server would rarely be there when something happens.
+// Volley sends a write and a read through every route at once, mostly to the given server, without waiting for the responses.
+// Callers that pick their own time and server would rarely have a request in flight where a fault strikes.
 func (l *Workload) Volley(at *world.Machine) {
 	if l.hushed || l.world.Plan.Diagnose {
 		return
@@ -36,7 +36,6 @@ func (l *Workload) Volley(at *world.Machine) {
 		write.at, read.at = seeded.OneOf(at, seeded.OneOf(l.world.Members()...)), at
 		for _, r := range []*request{write, read} {
 			if r.at.Process != nil {
-				// The model has the error.
 				l.begin(func(h *host) {
 					_ = l.perform(context.Background(), "a volley", h.newRoute(via), r, volleyTimeout)
 				})
@@ -45,7 +44,7 @@ func (l *Workload) Volley(at *world.Machine) {
 	}
 }
 
-// tinySessionsMax is the largest table of sessions that the callers fill within seconds.
+// tinySessionsMax is the size of the largest session table that the callers fill within seconds.
 const tinySessionsMax = 16
 
 func (l *Workload) sessionsMax() int {
@@ -55,7 +54,7 @@ func (l *Workload) sessionsMax() int {
 	return l.world.Plan.Limits["sessionsMax"]
 }
 
-// CrowdOutSessions opens so many at a server that all others end, if its table is tiny.
+// CrowdOutSessions evicts all sessions by opening new sessions at a server. It does nothing unless the session table is tiny.
 func (l *Workload) CrowdOutSessions(at *world.Machine) {
 	count := l.sessionsMax()
 	if p := at.Process; p != nil && p.Service != nil && count <= tinySessionsMax {
@@ -68,7 +67,7 @@ func (l *Workload) CrowdOutSessions(at *world.Machine) {
 	}
 }
 
-// begin has any host do something that ends by itself.
+// begin runs a task in the background on a random host. The task must end by itself.
 func (l *Workload) begin(task func(*host)) {
 	l.busy++
 	l.tasks.Go(func() {
@@ -78,24 +77,24 @@ func (l *Workload) begin(task func(*host)) {
 	})
 }
 
-// replayAt reads parts of a server's history. They have one prefix, since a server remembers what it has sent.
+// replayAt starts a few watches at old revisions on one server. They share a prefix, because a server remembers how far it has sent each prefix.
 func (h *host) replayAt(m *world.Machine) {
 	prefix := seeded.OneOf("", prefixes[0], prefixes[0]+"0", h.drawPrefix())
 	for count := 1 + rand.N(3); count > 0 && h.world.Cluster != 0; count-- {
 		now := h.world.Model.Now().Revision
 		after := now - min(now, rand.N(seeded.OneOf[uint64](2, 10, 60)))
-		w := &watcher{present: h.world.Model.Watch("a replay at "+m.Name, prefix, h.world.Cluster, after)}
+		w := &watcher{tracked: h.world.Model.Watch("a replay at "+m.Name, prefix, h.world.Cluster, after)}
 		w.began = h.world.Now()
 		ctx, cancel := context.WithTimeout(context.Background(), rand.N(time.Second))
 		err := grpcTransport{h}.watch(ctx, destination{address: m.Address(), cluster: h.world.Cluster}, w, now)
 		cancel()
 		if h.checkEnd(w, err); isForgotten(err) && w.began >= h.world.StrangerUntil {
-			w.present.Forgotten(false)
+			w.tracked.Forgotten(false)
 		}
 	}
 }
 
-// Replay reads parts of the history at a server of the store, and waits for that.
+// Replay checks parts of a server's watch history, and returns when it is done. It does nothing for a custom state machine.
 func (l *Workload) Replay(at *world.Machine) {
 	if !l.custom() {
 		seeded.OneOf(l.hosts...).replayAt(at)

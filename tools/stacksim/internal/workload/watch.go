@@ -26,31 +26,32 @@ import (
 // A watcher follows the changes of a prefix, or mirrors it.
 type watcher struct {
 	name    string
-	present *model.Watch // nil while it reads the keys
-	// waiting says that it has a stream which it reads, as far as it can tell.
+	tracked *model.Watch // tracked is the model's view of the running watch, or nil between two watches.
+	// waiting says that the watcher has an open HTTP stream, as far as the watcher can tell.
 	waiting bool
 	began   time.Duration
 }
 
-func (w *watcher) covers(revision uint64) bool { return w.present != nil && w.present.Covers(revision) }
+func (w *watcher) covers(revision uint64) bool { return w.tracked != nil && w.tracked.Covers(revision) }
 
 func (w *watcher) errorBefore(revision uint64) error {
 	return fmt.Errorf("%s has not reached revision %d", w.name, revision)
 }
 
-// A follower delivers the changes of a cluster until the watch ends for good.
-type follower func(ctx context.Context, cluster uint64, w *watcher) error
+// A watchFunc delivers a cluster's changes to a watcher, and resumes after interruptions, until the watch ends permanently.
+type watchFunc func(ctx context.Context, cluster uint64, w *watcher) error
 
-// startWatcher starts one that begins again, with another prefix, whenever the servers have forgotten its changes.
+// startWatcher starts a watcher. Whenever its watch ends, as when the servers have discarded its next change, it starts another.
 func (h *host) startWatcher(ctx context.Context, name string) {
 	w := &watcher{name: name}
 	h.watchers = append(h.watchers, w)
 	h.start(func() {
 		for seeded.Sleep(ctx, rand.N(100*time.Millisecond)) {
 			read := newRead(model.Range{Prefix: h.drawPrefix(), Limit: 1, KeysOnly: true})
-			isExact := rand.N(3) == 0 && h.world.Plan.KeepsCluster() // WatchKey can't be told the cluster of its revision.
+			// WatchKey takes no cluster ID, so it is used only if the cluster is never replaced.
+			isExact := rand.N(3) == 0 && h.world.Plan.KeepsCluster()
 			if isExact {
-				read.Range.Prefix = seeded.OneOf(h.drawKey(), "a", prefixes[0]) // Many other keys begin with the last two.
+				read.Range.Prefix = seeded.OneOf(h.drawKey(), "a", prefixes[0]) // The last two keys are prefixes of many other keys.
 			}
 			if h.perform(ctx, name, h.viaClient, read, probeTimeout) != nil {
 				continue
@@ -60,23 +61,23 @@ func (h *host) startWatcher(ctx context.Context, name string) {
 			if rand.N(3) == 0 && !h.world.Quiet {
 				after -= min(after, rand.Uint64N(50))
 			}
-			w.present = h.world.Model.Watch(name, read.Range.Prefix, read.Page.Cluster, after)
-			w.present.IsExact = isExact
-			if rand.N(4) == 0 && h.world.Plan.KeepsCluster() { // It asks for the changes from now on.
-				w.present.Reached, w.present.Latest = h.world.Model.Now().Revision, math.MaxUint64
+			w.tracked = h.world.Model.Watch(name, read.Range.Prefix, read.Page.Cluster, after)
+			w.tracked.IsExact = isExact
+			if rand.N(4) == 0 && h.world.Plan.KeepsCluster() { // Watch from now on. The model learns the start revision later.
+				w.tracked.Reached, w.tracked.Latest = h.world.Model.Now().Revision, math.MaxUint64
 			}
-			follow := seeded.OneOf[follower](h.watchViaClient, httpTransport{h}.watch)
+			follow := seeded.OneOf[watchFunc](h.watchViaClient, httpTransport{h}.watch)
 			switch err := follow(ctx, read.Page.Cluster, w); {
 			case ctx.Err() != nil || err == nil:
-			case isForgotten(err) && w.began < h.world.StrangerUntil: // Another cluster says so of every revision.
+			case isForgotten(err) && w.began < h.world.StrangerUntil: // A foreign cluster reports every revision as forgotten.
 				h.world.Exempt(result.WatchForgotten)
 			case isForgotten(err):
 				h.world.Logf(name, "%v", err)
-				w.present.Forgotten(w.waiting && h.world.Quiet)
+				w.tracked.Forgotten(w.waiting && h.world.Quiet)
 			default:
 				h.world.Fail(result.WatchComplete, "%s has ended with an undocumented error: %v", name, err)
 			}
-			w.present, w.waiting = nil, false
+			w.tracked, w.waiting = nil, false
 		}
 	})
 }
@@ -85,42 +86,42 @@ func isForgotten(err error) bool {
 	return reasonOf(err) == protocol.Forgotten || reasonOf(err) == protocol.TooSlow
 }
 
-// checkEnd checks the reason for which a server has ended a stream.
+// checkEnd checks that the error with which a server has ended a watch stream is plausible.
 func (l *Workload) checkEnd(w *watcher, err error) {
 	if !isForgotten(err) && !l.mayFailWith(&request{Request: model.Request{Began: l.world.Now()}}, err) {
-		l.world.Fail(result.RefusalsTrue, "%s has ended with %v", w.present.Name, err)
+		l.world.Fail(result.RefusalsTrue, "%s has ended with %v", w.tracked.Name, err)
 	}
 }
 
-// settleWatchers says that those that have long asked for the changes from now on have been answered.
+// settleWatchers tells the model that each watch "from now on" that was requested over two seconds ago has started by now.
 func (l *Workload) settleWatchers() {
 	for _, w := range l.watchers {
-		if w.present != nil && l.world.Now()-w.began > 2*time.Second {
-			w.present.Latest = min(w.present.Latest, l.world.Model.Now().Revision)
+		if w.tracked != nil && l.world.Now()-w.began > 2*time.Second {
+			w.tracked.Latest = min(w.tracked.Latest, l.world.Model.Now().Revision)
 		}
 	}
 }
 
-// takesBreak says now and then that a watcher stops, to continue after its last event a while later.
+// takesBreak randomly reports that a watcher should stop for a while, and then resume after its last event.
 func (l *Workload) takesBreak() bool { return !l.hushed && rand.N(40) == 0 }
 
-// watchViaClient leaves faults to the Go client.
+// watchViaClient watches through the Go client, which is responsible for reconnecting after faults.
 func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) error {
 	for again := true; again; again = rand.N(4) > 0 {
-		after := client.Page{Revision: w.present.Reached, Cluster: cluster}
-		if w.present.Latest != 0 {
+		after := client.Page{Revision: w.tracked.Reached, Cluster: cluster}
+		if w.tracked.Latest != 0 {
 			after.Revision = client.Now
 		} else if h.world.Plan.KeepsCluster() {
 			after.Cluster = seeded.OneOf(cluster, 0)
 		}
-		changes := h.client.WatchAfter(ctx, w.present.Prefix, after)
-		if w.present.IsExact {
-			changes = h.client.WatchKey(ctx, w.present.Prefix, after.Revision)
+		changes := h.client.WatchAfter(ctx, w.tracked.Prefix, after)
+		if w.tracked.IsExact {
+			changes = h.client.WatchKey(ctx, w.tracked.Prefix, after.Revision)
 		}
 		for e, err := range changes {
 			if err != nil {
-				if reasonOf(err) == protocol.Forgotten && h.world.Quiet && w.present.Latest == 0 {
-					h.checkNoneRemembers(w.present, cluster)
+				if reasonOf(err) == protocol.Forgotten && h.world.Quiet && w.tracked.Latest == 0 {
+					h.checkNoneRemembers(w.tracked, cluster)
 				}
 				return err
 			}
@@ -134,7 +135,8 @@ func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) e
 	return nil
 }
 
-// checkNoneRemembers checks a watch that the Go client has given up while no fault kept the client from any server.
+// checkNoneRemembers is called when the Go client has ended a watch with FORGOTTEN although it could reach every server. The run
+// fails if a server still has the watch's next change.
 func (h *host) checkNoneRemembers(w *model.Watch, cluster uint64) {
 	h.world.Evaluate(result.RefusalsTrue)
 	if m := h.findChange(w, cluster); m != nil {
@@ -142,7 +144,7 @@ func (h *host) checkNoneRemembers(w *model.Watch, cluster uint64) {
 	}
 }
 
-// findChange returns a sound server that has the next change of a watch, or nil.
+// findChange returns a healthy server that still has the next change of a watch, or nil if there is none.
 func (h *host) findChange(w *model.Watch, cluster uint64) *world.Machine {
 	wanted := &api.WatchRequest{Prefix: w.Prefix, Exact: w.IsExact, After: new(w.Reached), Cluster: cluster}
 	for _, m := range h.world.Members() {
@@ -152,7 +154,7 @@ func (h *host) findChange(w *model.Watch, cluster uint64) *world.Machine {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		var response *api.WatchResponse
 		if stream, err := api.NewKeyValueClient(h.connection(m.Address())).Watch(ctx, wanted); err == nil {
-			response, _ = stream.Recv() // A refusal has no events.
+			response, _ = stream.Recv() // After an error, the nil response has no events.
 		}
 		cancel()
 		if len(response.GetEvents()) > 0 {
@@ -164,18 +166,18 @@ func (h *host) findChange(w *model.Watch, cluster uint64) *world.Machine {
 
 func (l *Workload) deliver(w *watcher, e model.Event) {
 	l.world.Result.Events["events watched"]++
-	w.present.Deliver(e)
+	w.tracked.Deliver(e)
 }
 
-// watch continues at any server after the last revision received.
+// watch watches over HTTP. Whenever the stream ends, it resumes at a random server after the last revision received.
 func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (err error) {
 	for !isForgotten(err) && seeded.Sleep(ctx, rand.N(400*time.Millisecond)) {
-		query := url.Values{"prefix": {w.present.Prefix}, "after": {fmt.Sprint(w.present.Reached)}}
-		query.Set("exact", fmt.Sprint(w.present.IsExact))
+		query := url.Values{"prefix": {w.tracked.Prefix}, "after": {fmt.Sprint(w.tracked.Reached)}}
+		query.Set("exact", fmt.Sprint(w.tracked.IsExact))
 		if rand.N(2) == 0 {
 			query.Set("progress", "")
 		}
-		if w.present.Latest == math.MaxUint64 {
+		if w.tracked.Latest == math.MaxUint64 {
 			query.Del("after")
 		}
 		to := destination{address: t.anyServer(), cluster: cluster}
@@ -186,7 +188,7 @@ func (t httpTransport) watch(ctx context.Context, cluster uint64, w *watcher) (e
 	return err
 }
 
-// watchSilenceMax is when a watcher takes its connection for dead. A line of progress would have come by then.
+// watchSilenceMax is how long a watcher waits before it considers its connection dead. Progress lines come every 5 seconds.
 const watchSilenceMax = 6 * time.Second
 
 func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *watcher) error {
@@ -200,7 +202,7 @@ func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *wat
 	}
 	defer response.Body.Close() //nolint:errcheck // it was only read
 	if w.waiting = response.StatusCode == http.StatusOK; w.waiting {
-		w.present.Latest = min(w.present.Latest, t.world.Model.Now().Revision)
+		w.tracked.Latest = min(w.tracked.Latest, t.world.Model.Now().Revision)
 	}
 	for lines := json.NewDecoder(response.Body); !t.takesBreak(); silence.Reset(watchSilenceMax) {
 		var line httpAnswer
@@ -210,7 +212,7 @@ func (t httpTransport) readLines(ctx context.Context, sent *http.Request, w *wat
 		case line.Error != nil:
 			return line.Error
 		case line.Progress:
-			w.present.Progress(line.Revision)
+			w.tracked.Progress(line.Revision)
 		default:
 			t.deliver(w, model.Event{Item: line.item(), Deleted: line.Deleted, More: line.More})
 		}
@@ -229,14 +231,14 @@ func (h *host) startMirror(ctx context.Context, name string) {
 			if err != nil {
 				h.world.Fail(result.WatchComplete, "%s has ended: %v", name, err)
 			}
-			if w.present = h.checkMirror(name, prefix, w.present, now.Revision, now.Items); h.takesBreak() {
+			if w.tracked = h.checkMirror(name, prefix, w.tracked, now.Revision, now.Items); h.takesBreak() {
 				seeded.Sleep(ctx, rand.N(time.Second))
 			}
 		}
 	})
 }
 
-// checkMirror checks the copy that a mirror has after an earlier one, or nil. The result stands for the new copy.
+// checkMirror checks a mirror's keys against the model. Pass the previous call's result as before, or nil for the first call.
 func (l *Workload) checkMirror(name, prefix string, before *model.Watch, revision uint64, items map[string]client.Item) *model.Watch {
 	page := model.Page{Revision: revision}
 	for _, key := range slices.Sorted(maps.Keys(items)) {
@@ -246,7 +248,7 @@ func (l *Workload) checkMirror(name, prefix string, before *model.Watch, revisio
 	return l.world.Model.Mirrored(name, prefix, before, page)
 }
 
-// checkWatchers returns an error unless all have the changes up to a revision.
+// checkWatchers returns an error unless every watcher has received all changes up to the revision.
 func (l *Workload) checkWatchers(revision uint64) error {
 	for _, w := range l.watchers {
 		if !w.covers(revision) {
@@ -256,11 +258,11 @@ func (l *Workload) checkWatchers(revision uint64) error {
 	return nil
 }
 
-// watch follows one stream, at least up to a revision.
+// watch reads one gRPC watch stream until the watcher has all changes up to the revision until.
 func (t grpcTransport) watch(ctx context.Context, to destination, w *watcher, until uint64) error {
-	wanted := &api.WatchRequest{Prefix: w.present.Prefix, After: new(w.present.Reached), Cluster: to.cluster}
+	wanted := &api.WatchRequest{Prefix: w.tracked.Prefix, After: new(w.tracked.Reached), Cluster: to.cluster}
 	stream, err := api.NewKeyValueClient(t.connection(to.address)).Watch(ctx, wanted, grpc.WaitForReady(true))
-	for again := err == nil; again; again = !w.present.Covers(until) {
+	for again := err == nil; again; again = !w.tracked.Covers(until) {
 		response, err := stream.Recv()
 		if err != nil {
 			return err
@@ -270,7 +272,7 @@ func (t grpcTransport) watch(ctx context.Context, to destination, w *watcher, un
 			item := model.Item{Key: got.GetKey(), Value: model.Label(got.GetValue()), Revision: got.GetRevision()}
 			t.deliver(w, model.Event{Item: item, Deleted: e.GetDeleted(), More: e.GetMore()})
 		}
-		w.present.Progress(response.GetRevision())
+		w.tracked.Progress(response.GetRevision())
 	}
 	return err
 }

@@ -1,11 +1,17 @@
-// Package workload has the clients of a run. Callers read and write through the Go client, plain gRPC and HTTP, and
-// watchers follow the changes. Applications must also be served in time. All use the product as its manual says, and
-// live through all faults.
+// Package workload simulates the clients of a run. The clients use the product as its manual says, and keep running through all
+// faults. Package plan defines the terms for faults. There are these kinds of client:
+//
+//   - A caller sends random reads and writes through one route: the Go client, plain gRPC, HTTP, or calls within a server's
+//     process.
+//   - A watcher watches or mirrors a prefix, and a contender competes for locks.
+//   - A tenant has a certificate whose permissions change during the run.
+//   - An application repeats one usage pattern, and must be served within the time that the manual promises.
 //
 // Invariants:
 //
-//   - Every request is checked by the model, with no more certainty than docs/reference/errors.md gives its caller.
-//   - No two writes have the same value, unless that is empty.
+//   - The model checks the outcome of each request, and assumes no more than docs/reference/errors.md promises the caller. Code
+//     that only generates load can therefore ignore the error that perform returns.
+//   - No two writes have the same value, unless the value is empty, so a value identifies its write.
 package workload
 
 import (
@@ -26,18 +32,18 @@ import (
 	"github.com/driftless-raft/driftless/tools/stacksim/internal/world"
 )
 
-// Hosts are those of the clients.
+// Hosts are the addresses of the two machines on which the callers run.
 var Hosts = []string{memhosts.Host(201), memhosts.Host(202)}
 
 const (
-	// Requests cost processor time, and most of them find nothing. So they come in bursts, when something happens.
+	// Requests cost CPU time, and rarely find a bug while nothing happens. So callers send bursts when a fault begins or ends.
 	burstTime  = 35 * time.Millisecond
 	burstThink = 30 * time.Millisecond
-	// creationTime is how long new servers wait at least before they form a cluster.
+	// creationTime is the minimum time that new servers wait before they form a cluster.
 	creationTime = 3 * time.Second
 )
 
-// A Workload is all clients.
+// A Workload holds all the clients of a run.
 type Workload struct {
 	world        *world.World
 	hosts        []*host
@@ -45,17 +51,17 @@ type Workload struct {
 	applications []*application
 	watchers     []*watcher
 	locks        locks
-	hushed       bool // callers begin nothing
-	busy         int  // callers that have begun something
+	hushed       bool // While hushed is set, callers start no new requests.
+	busy         int  // busy counts the calls and tasks that are in progress.
 	values       int
-	lastCluster  uint64 // the last one of which clients were told
+	lastCluster  uint64 // lastCluster is the latest cluster ID that the clients were told.
 
-	burstUntil time.Time
-	burst      chan struct{}         // closed when the next one begins
-	impatient  []*context.CancelFunc // end the open calls that need not succeed
-	process    seeded.Process
-	stop       context.CancelFunc
-	tasks      sync.WaitGroup
+	burstUntil  time.Time
+	burst       chan struct{}         // burst is closed when the next burst begins.
+	cancellable []*context.CancelFunc // These functions cancel the running calls that are allowed to fail.
+	process     seeded.Process
+	stop        context.CancelFunc
+	tasks       sync.WaitGroup
 }
 
 // Start starts the clients.
@@ -82,7 +88,7 @@ func Start(w *world.World) *Workload {
 	for n := range load.Contenders {
 		l.tasks.Go(func() { host(n).contend(ctx) })
 	}
-	if w.Plan.Cluster.Access && !w.Plan.Diagnose { // Their refusals would be incidents.
+	if w.Plan.Cluster.Access && !w.Plan.Diagnose { // A diagnosis would report the tenants' refused requests as incidents.
 		l.startTenants(ctx)
 	}
 	if load.Crowd > 0 {
@@ -94,11 +100,11 @@ func Start(w *world.World) *Workload {
 func (h *host) newRoute(name plan.Route) route {
 	switch name {
 	case plan.GRPC:
-		return (&direct{Workload: h.Workload, transport: grpcTransport{h}}).send
+		return (&directCaller{Workload: h.Workload, transport: grpcTransport{h}}).send
 	case plan.HTTP:
-		return (&direct{Workload: h.Workload, transport: httpTransport{h}}).send
+		return (&directCaller{Workload: h.Workload, transport: httpTransport{h}}).send
 	case plan.InProcess:
-		return (&inProcess{Workload: h.Workload}).send
+		return (&inProcessCaller{Workload: h.Workload}).send
 	case plan.Script:
 		return h.viaNewClient
 	case plan.Mistaken:
@@ -119,34 +125,34 @@ func (l *Workload) start(task func()) {
 
 func (l *Workload) custom() bool { return l.world.Plan.Cluster.Machine != plan.Store }
 
-// Burst has all callers hurry for a moment.
+// Burst wakes all callers, and makes them send requests in quick succession for a moment.
 func (l *Workload) Burst() {
 	close(l.burst)
 	l.burstUntil, l.burst = time.Now().Add(burstTime), make(chan struct{})
 }
 
-// mayGiveUp lets [Workload.GiveUp] end a call, until the result is called.
+// mayGiveUp registers a call so that [Workload.GiveUp] can cancel it. The returned function unregisters the call.
 func (l *Workload) mayGiveUp(cancel context.CancelFunc) (end func()) {
 	if !l.hushed {
-		l.impatient = append(l.impatient, &cancel)
+		l.cancellable = append(l.cancellable, &cancel)
 	}
 	return func() {
-		l.impatient = slices.DeleteFunc(l.impatient, func(c *context.CancelFunc) bool { return c == &cancel })
+		l.cancellable = slices.DeleteFunc(l.cancellable, func(c *context.CancelFunc) bool { return c == &cancel })
 	}
 }
 
-// GiveUp has the callers give up whose calls need not succeed: all of them, or each second one.
+// GiveUp cancels either all or about half of the running calls that are allowed to fail.
 func (l *Workload) GiveUp() {
 	oneIn := 1 + rand.N(2)
-	for _, cancel := range l.impatient {
+	for _, cancel := range l.cancellable {
 		if rand.N(oneIn) == 0 {
 			l.world.Result.Events["callers that give up at sites"]++
-			go (*cancel)() // A paused goroutine may hold a lock of the context.
+			go (*cancel)() // Cancelling may block, because a paused goroutine may hold the context's lock.
 		}
 	}
 }
 
-// think waits until a caller's next request, and returns false if the context ends first.
+// think waits for a caller's think time, or until a burst begins. It returns false if the context ends first.
 func (l *Workload) think(ctx context.Context) bool {
 	if time.Now().After(l.burstUntil) {
 		select {
@@ -158,17 +164,18 @@ func (l *Workload) think(ctx context.Context) bool {
 	return seeded.Sleep(ctx, rand.N(burstThink)) && (!l.hushed || l.think(ctx))
 }
 
-// call makes random requests.
+// call runs one caller, which sends random requests through a route until the context ends.
 func (h *host) call(ctx context.Context, caller string, name plan.Route) {
 	for via := h.newRoute(name); h.think(ctx); {
 		r := h.drawRequest()
 		if h.perform(ctx, caller, via, r, h.drawTimeout()) == nil && r.writes() && len(r.values) > 0 && rand.N(6) == 0 {
-			// A write is most easily missed just after it, and by another client.
+			// Read the key back at once, possibly from another host, because that is when a read is most likely to miss the write.
 			read := h.draw(plan.Get)
 			read.Range.Key = r.Command.Then[0].Key
-			_ = h.perform(ctx, caller, seeded.OneOf(h.hosts...).newRoute(name), read, h.drawTimeout()) // The model has it.
+			_ = h.perform(ctx, caller, seeded.OneOf(h.hosts...).newRoute(name), read, h.drawTimeout())
 		}
-		if name == plan.Script || name == plan.Mistaken { // They cost much or find little.
+		// These callers pause longer, because they are expensive or rarely find a bug.
+		if name == plan.Script || name == plan.Mistaken {
 			seeded.Sleep(ctx, rand.N(4*time.Second))
 		}
 	}
@@ -188,13 +195,13 @@ func (l *Workload) sendCrowds(ctx context.Context) {
 	}
 }
 
-// drawTimeout lets some callers give up in the middle of a healthy request, and others sit out a fault.
+// drawTimeout returns a random timeout. Some timeouts expire during a healthy request, and others outlast a fault.
 func (l *Workload) drawTimeout() time.Duration {
 	return rand.N(seeded.OneOf(l.world.Plan.Load.Deadlines...))
 }
 
-// perform sends a request, and has it checked. It returns nil if there is an answer. The caller's patience ends with a
-// deadline, or with a cancellation that servers can't foresee.
+// perform sends a request, and has the model check the outcome. It returns nil if the request was answered. The timeout is either a
+// deadline, which the servers see, or a cancellation, which the servers can't foresee.
 func (l *Workload) perform(ctx context.Context, caller string, via route, r *request, timeout time.Duration) error {
 	l.busy++
 	defer func() { l.busy-- }()
@@ -209,25 +216,25 @@ func (l *Workload) perform(ctx context.Context, caller string, via route, r *req
 	l.world.Model.Invoke(&r.Request)
 	back()
 	outcome, err := via(ctx, r)
-	if l.judge(r, outcome, err); outcome == model.Answered {
+	if l.checkOutcome(r, outcome, err); outcome == model.Answered {
 		return nil
 	}
 	return err
 }
 
-// Fill overwrites one key until it has sent some bytes, or a time has passed. Then it tries to delete the key.
+// Fill overwrites one key until it has sent total bytes or the time limit has passed, and then tries to delete the key.
 func (l *Workload) Fill(total int, limit time.Duration) {
 	const valueBytes = 100_000
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	key, via := prefixes[1]+"fill", l.hosts[0].viaClient
 	for ; total > 0 && ctx.Err() == nil; total -= valueBytes {
-		_ = l.perform(ctx, "filler", via, l.newPut(key, valueBytes), limit) // The model has the error.
+		_ = l.perform(ctx, "filler", via, l.newPut(key, valueBytes), limit)
 	}
 	_ = l.perform(context.Background(), "filler", via, newWrite(model.Delete).with(key, nil, 0), time.Second)
 }
 
-// Write writes a value of some length, in one call.
+// Write makes one attempt to write a value of about valueBytes. A refusal because of a full quota counts as success.
 func (l *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, timeout time.Duration) error {
 	err := l.perform(ctx, "steady", l.hosts[0].newRoute(via), l.newPut(prefixes[1]+"steady", valueBytes), timeout)
 	if reasonOf(err) == protocol.QuotaExceeded {
@@ -236,7 +243,7 @@ func (l *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, ti
 	return err
 }
 
-// WriteAfresh writes through a new client that knows all members, and so depends on the servers alone.
+// WriteAfresh writes through a new client that knows all members, so that the outcome does not depend on any client's state.
 func (l *Workload) WriteAfresh() error {
 	var servers []string
 	for _, m := range l.world.Members() {
@@ -246,14 +253,14 @@ func (l *Workload) WriteAfresh() error {
 	c := h.newClient(servers, l.world.Cluster)
 	defer c.Close() //nolint:errcheck // as in host.close
 	via := func(ctx context.Context, r *request) (model.Outcome, error) { return h.sendWith(ctx, c, r) }
-	deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0) // No quota refuses that.
+	deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
 	return l.perform(context.Background(), "a new client", via, deletion, 2*probeTimeout)
 }
 
-// probeTimeout is the time for one attempt of a request that must succeed in the end.
+// probeTimeout is the timeout for one attempt of a request that must eventually succeed.
 const probeTimeout = 10 * time.Second
 
-// AwaitService waits until each Go client has written, and each watcher has got that far.
+// AwaitService waits until the Go client of each host has completed a write, and every watcher has caught up.
 func (l *Workload) AwaitService() {
 	for _, h := range l.hosts {
 		l.world.Await(result.Recovers, "a write of the client at "+h.address, func() error {
