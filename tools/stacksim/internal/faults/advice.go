@@ -79,35 +79,35 @@ func (in *injector) outlastsRepair(f clusterview.Finding) bool {
 }
 
 // followAdvice follows the advice of the status until the status reports no problem and the cluster really is healthy.
-func (w *damagedCluster) followAdvice() {
-	w.Await(result.Advice, "the advice to end in a healthy cluster", func() (err error) {
-		w.now, err = w.status()
-		if err == nil && w.now.Newest.GetCluster() == 0 {
-			err = fmt.Errorf("only empty servers answer: %q", w.now.Warnings)
+func (c *damagedCluster) followAdvice() {
+	c.Await(result.Advice, "the advice to end in a healthy cluster", func() (err error) {
+		c.now, err = c.status()
+		if err == nil && c.now.Newest.GetCluster() == 0 {
+			err = fmt.Errorf("only empty servers answer: %q", c.now.Warnings)
 		}
 		if err != nil { // Without a usable status, the manual tells the operator to check each machine.
-			w.summary = ""
-			w.follow(bringBack, &clusterview.Finding{})
+			c.summary = ""
+			c.follow(bringBack, &clusterview.Finding{})
 			return err
 		}
-		now := w.now
-		w.checkWatermarks(now)
-		found := slices.DeleteFunc(slices.Clone(now.Findings), w.outlastsRepair)
-		if _, summary := now.Health(); summary != w.summary || w.Troubles > 1 {
-			w.summary, w.since = summary, time.Now()
+		now := c.now
+		c.checkWatermarks(now)
+		found := slices.DeleteFunc(slices.Clone(now.Findings), c.outlastsRepair)
+		if _, summary := now.Health(); summary != c.summary || c.Troubles > 1 {
+			c.summary, c.since = summary, time.Now()
 		}
-		w.Logf("operator", "READS %q", now.Warnings)
+		c.Logf("operator", "READS %q", now.Warnings)
 		if len(found) == 0 && now.Settled && !now.Outdated {
 			if len(now.Findings) > 0 {
-				w.Exempt(result.WarningLingers)
+				c.Exempt(result.WarningLingers)
 			}
 			if now.NextStep != "" {
-				w.finalize()
+				c.finalize()
 			}
-			return w.checkHealthy(now)
+			return c.checkHealthy(now)
 		}
-		for _, i := range w.random.Perm(len(found)) { // Real operators do not always begin with the first finding.
-			if w.follow(runbook[found[i].Kind], &found[i]) {
+		for _, i := range c.random.Perm(len(found)) { // Real operators do not always begin with the first finding.
+			if c.follow(runbook[found[i].Kind], &found[i]) {
 				break
 			}
 		}
@@ -116,17 +116,17 @@ func (w *damagedCluster) followAdvice() {
 }
 
 // follow tries the steps in order, and stops at the first step that finds something to do. It reports whether any step did.
-func (w *damagedCluster) follow(steps []step, f *clusterview.Finding) bool {
-	return slices.ContainsFunc(steps, func(do step) bool { return do(w, f) })
+func (c *damagedCluster) follow(steps []step, f *clusterview.Finding) bool {
+	return slices.ContainsFunc(steps, func(do step) bool { return do(c, f) })
 }
 
 // machinesOf returns the members that a finding or its command names. If the finding names none, it returns all members.
-func (w *damagedCluster) machinesOf(f *clusterview.Finding) []*world.Machine {
+func (c *damagedCluster) machinesOf(f *clusterview.Finding) []*world.Machine {
 	ids := f.Servers
 	if named := memberCommand.FindStringSubmatch(f.Command); named != nil && len(ids) == 0 {
 		ids = []uint32{uint32(world.Must(strconv.Atoi(named[2])))}
 	}
-	return slices.DeleteFunc(w.Members(), func(m *world.Machine) bool { return len(ids) > 0 && !slices.Contains(ids, m.ID) })
+	return slices.DeleteFunc(c.Members(), func(m *world.Machine) bool { return len(ids) > 0 && !slices.Contains(ids, m.ID) })
 }
 
 func atNamed(what repairAction) step {
@@ -138,32 +138,32 @@ func everywhere(what repairAction) step {
 }
 
 // startServers starts the servers of a finding. If a server stays down, it repairs the disk, as the server's log would advise.
-func (w *damagedCluster) startServers(f *clusterview.Finding) bool {
+func (c *damagedCluster) startServers(f *clusterview.Finding) bool {
 	runs := func(m *world.Machine) bool { return errorOf(m.Metrics()) == nil }
-	return w.do(startServer, w.machinesOf(f)) || w.do(fixDisk, slices.DeleteFunc(w.machinesOf(f), runs))
+	return c.do(startServer, c.machinesOf(f)) || c.do(fixDisk, slices.DeleteFunc(c.machinesOf(f), runs))
 }
 
 // stopStrays stops each removed server, unless the cluster now expects another member at that server's address.
-func (w *damagedCluster) stopStrays(*clusterview.Finding) (hasStopped bool) {
-	for _, m := range w.Members() {
-		isExpected := slices.ContainsFunc(w.now.Servers, func(s clusterview.Server) bool { return s.ClientAddress == m.Address() })
-		if slices.Contains(w.now.Removed, m.Address()) && !isExpected {
-			w.Result.Events["advice followed: the operator stops a server"]++
-			w.addDefect(m, startServer, m.Kill())
+func (c *damagedCluster) stopStrays(*clusterview.Finding) (hasStopped bool) {
+	for _, m := range c.Members() {
+		isExpected := slices.ContainsFunc(c.now.Servers, func(s clusterview.Server) bool { return s.ClientAddress == m.Address() })
+		if slices.Contains(c.now.Removed, m.Address()) && !isExpected {
+			c.Result.Events["advice followed: the operator stops a server"]++
+			c.addDefect(m, startServer, m.Kill())
 			hasStopped = true
 		}
 	}
 	return hasStopped
 }
 
-func (w *damagedCluster) emptyDirectory(f *clusterview.Finding) bool {
+func (c *damagedCluster) emptyDirectory(f *clusterview.Finding) bool {
 	if f.Command == "" { // The status offers no command while the membership can't be changed.
 		return false
 	}
-	w.Result.Events["advice followed: the operator empties a directory"]++
-	for _, m := range w.machinesOf(f) {
+	c.Result.Events["advice followed: the operator empties a directory"]++
+	for _, m := range c.machinesOf(f) {
 		if m.CatchUp() == nil {
-			w.Fail(result.Advice, "the advice gives up the data of %s, which is a member: %s", m.Name, f.Line())
+			c.Fail(result.Advice, "the advice gives up the data of %s, which is a member: %s", m.Name, f.Line())
 		}
 		m.Wipe()
 	}
@@ -171,8 +171,8 @@ func (w *damagedCluster) emptyDirectory(f *clusterview.Finding) bool {
 }
 
 // changeMember runs the membership command that a finding advises, provided that the named server is running.
-func (w *damagedCluster) changeMember(f *clusterview.Finding) bool {
-	command, named := memberCommand.FindStringSubmatch(f.Command), w.machinesOf(f)
+func (c *damagedCluster) changeMember(f *clusterview.Finding) bool {
+	command, named := memberCommand.FindStringSubmatch(f.Command), c.machinesOf(f)
 	if command == nil || len(named) == 0 {
 		return false
 	}
@@ -182,11 +182,11 @@ func (w *damagedCluster) changeMember(f *clusterview.Finding) bool {
 	if err != nil || (f.Kind == string(clusterview.Silent) && own.GetCluster() != 0) {
 		return false // The command for a silent server applies only once an empty server runs in its place.
 	}
-	if w.has(isUnmounted) {
-		w.Fail(result.Advice, "the advice gives up the data of %s, whose volume is just not mounted: %s", m.Name, f.Line())
+	if c.has(isUnmounted) {
+		c.Fail(result.Advice, "the advice gives up the data of %s, whose volume is just not mounted: %s", m.Name, f.Line())
 	}
-	w.Result.Events["advice followed: the operator runs "+name]++
-	_ = w.command(name, func(ctx context.Context, s *operator.Session) error {
+	c.Result.Events["advice followed: the operator runs "+name]++
+	_ = c.command(name, func(ctx context.Context, s *operator.Session) error {
 		switch name {
 		case "add":
 			return errorOf(s.Add(ctx, serversOf(m)[0], false))
@@ -200,34 +200,34 @@ func (w *damagedCluster) changeMember(f *clusterview.Finding) bool {
 		}
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
 	})
-	w.since = time.Now()
+	c.since = time.Now()
 	return true
 }
 
-func (w *damagedCluster) has(is func(defect) bool) bool { return slices.ContainsFunc(w.defects, is) }
+func (c *damagedCluster) has(is func(defect) bool) bool { return slices.ContainsFunc(c.defects, is) }
 
 // recoverAsAdvised performs a disaster recovery: it creates a new cluster from the best remaining data directory.
-func (w *damagedCluster) recoverAsAdvised(f *clusterview.Finding) bool {
-	if f.Command == "" || time.Since(w.since) < recoveryDelay {
+func (c *damagedCluster) recoverAsAdvised(f *clusterview.Finding) bool {
+	if f.Command == "" || time.Since(c.since) < recoveryDelay {
 		return false
 	}
-	if 2*w.losses < len(w.Members()) {
-		w.Fail(result.Advice, "the advice gives up a cluster that has lost only %d of its members: %s", w.losses, f.Line())
+	if 2*c.losses < len(c.Members()) {
+		c.Fail(result.Advice, "the advice gives up a cluster that has lost only %d of its members: %s", c.losses, f.Line())
 	}
-	w.Result.Events["advice followed: the operator runs recover"]++
-	w.recoverFrom(func() *operator.Survivor {
-		w.repairAll()
-		best, lack := w.chooseSurvivor(slices.DeleteFunc(w.Members(), func(m *world.Machine) bool {
+	c.Result.Events["advice followed: the operator runs recover"]++
+	c.recoverFrom(func() *operator.Survivor {
+		c.repairAll()
+		best, lack := c.chooseSurvivor(slices.DeleteFunc(c.Members(), func(m *world.Machine) bool {
 			return errorOf(readSurvivor(m.Files(), 0)) != nil
 		}))
 		if lack != nil {
-			w.Exempt(result.LostWithDisks)
+			c.Exempt(result.LostWithDisks)
 		}
 		return best
 	})
-	w.AwaitHealth()
-	w.before, w.losses, w.summary = watermarks{}, 0, ""
-	w.Disturb(0)
+	c.AwaitHealth()
+	c.before, c.losses, c.summary = watermarks{}, 0, ""
+	c.Disturb(0)
 	return true
 }
 
@@ -246,18 +246,18 @@ func (f *fault) watermarks() watermarks {
 }
 
 // checkWatermarks fails the run if the status presents outdated values as current, or bases its next step on them.
-func (w *damagedCluster) checkWatermarks(now *clusterview.Status) {
-	got, least := watermarks{now.Revision, now.Release, now.MachineVersion}, w.before
+func (c *damagedCluster) checkWatermarks(now *clusterview.Status) {
+	got, least := watermarks{now.Revision, now.Release, now.MachineVersion}, c.before
 	isOld := got.revision < least.revision || got.release < least.release || got.version < least.version
 	if isOld && (!now.Outdated || now.NextStep != "") {
-		w.Fail(result.Advice, "the status shows %+v after the cluster has had %+v, and says %q", got, least, now.NextStep)
+		c.Fail(result.Advice, "the status shows %+v after the cluster has had %+v, and says %q", got, least, now.NextStep)
 	}
 }
 
 // checkHealthy returns an error unless the cluster accepts a write, and every server that the status lists catches up.
-func (w *damagedCluster) checkHealthy(now *clusterview.Status) error {
-	err := w.clients.Write(context.Background(), plan.GoClient, 0, workload.FailoverTime)
-	for _, m := range w.Members() {
+func (c *damagedCluster) checkHealthy(now *clusterview.Status) error {
+	err := c.clients.Write(context.Background(), plan.GoClient, 0, workload.FailoverTime)
+	for _, m := range c.Members() {
 		if err == nil && slices.ContainsFunc(now.Servers, func(s clusterview.Server) bool { return s.ID == m.ID }) {
 			err = m.CatchUp()
 		}

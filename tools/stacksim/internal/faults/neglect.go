@@ -80,45 +80,45 @@ func (f *fault) neglect() {
 	w.completeMembers()
 }
 
-func (w *damagedCluster) addDefect(m *world.Machine, needs repairAction, repair func()) {
-	w.Logf(m.Name, "IS OUT OF ORDER until the operator %s", needs)
-	w.defects = append(w.defects, defect{m, needs, repair})
+func (c *damagedCluster) addDefect(m *world.Machine, needs repairAction, repair func()) {
+	c.Logf(m.Name, "IS OUT OF ORDER until the operator %s", needs)
+	c.defects = append(c.defects, defect{m, needs, repair})
 }
 
-func (w *damagedCluster) shutDown(m *world.Machine) {
-	w.addDefect(m, startServer, plan.OneOf(w.random, m.Stop, m.Kill, m.PowerOff)())
+func (c *damagedCluster) shutDown(m *world.Machine) {
+	c.addDefect(m, startServer, plan.OneOf(c.random, m.Stop, m.Kill, m.PowerOff)())
 }
 
-func (w *damagedCluster) disconnect(m *world.Machine) {
-	others := without(w.Machines, m)
+func (c *damagedCluster) disconnect(m *world.Machine) {
+	others := without(c.Machines, m)
 	peers := hostsOf(others)
-	far := plan.OneOf(w.random, peers, peers[:1], slices.Concat(peers, []string{operatorHost}))
+	far := plan.OneOf(c.random, peers, peers[:1], slices.Concat(peers, []string{operatorHost}))
 	outward := fromOne(m.Host, far)
-	links := plan.OneOf(w.random, bothWays(outward), outward, reversed(outward))
-	repair := sync.OnceFunc(w.impair(links, memnet.Impairment{Cut: true}))
-	if w.addDefect(m, fixNetwork, repair); len(far) == 1 { // The operator can repair a single link from either end.
-		w.addDefect(others[0], fixNetwork, repair)
+	links := plan.OneOf(c.random, bothWays(outward), outward, reversed(outward))
+	repair := sync.OnceFunc(c.impair(links, memnet.Impairment{Cut: true}))
+	if c.addDefect(m, fixNetwork, repair); len(far) == 1 { // The operator can repair a single link from either end.
+		c.addDefect(others[0], fixNetwork, repair)
 	}
 }
 
-func (w *damagedCluster) blockDisk(m *world.Machine) {
-	if w.oneIn(2) {
+func (c *damagedCluster) blockDisk(m *world.Machine) {
+	if c.oneIn(2) {
 		m.Disk.Hang()
-		w.addDefect(m, fixDisk, m.Disk.Resume)
+		c.addDefect(m, fixDisk, m.Disk.Resume)
 	} else {
-		w.addDefect(m, fixDisk, fillDisk(m, 0))
+		c.addDefect(m, fixDisk, fillDisk(m, 0))
 	}
 }
 
-func (w *damagedCluster) unmount(m *world.Machine) { w.addDefect(m, mountVolume, m.Unmount()) }
+func (c *damagedCluster) unmount(m *world.Machine) { c.addDefect(m, mountVolume, m.Unmount()) }
 
-func (w *damagedCluster) destroy(m *world.Machine) {
-	w.addDefect(m, installEmpty, m.PowerOff())
+func (c *damagedCluster) destroy(m *world.Machine) {
+	c.addDefect(m, installEmpty, m.PowerOff())
 	m.Wipe()
 }
 
 // loseLog deletes a server's log files, so that the server refuses its directory at every start.
-func (w *damagedCluster) loseLog(m *world.Machine) {
+func (c *damagedCluster) loseLog(m *world.Machine) {
 	defer m.Kill()()
 	damaged := memfs.New(0) // Work on a copy, because another fault may make the real disk hang or fail.
 	damaged.RollBack(m.Disk.Copy())
@@ -129,42 +129,42 @@ func (w *damagedCluster) loseLog(m *world.Machine) {
 	}
 	m.Disk.RollBack(damaged.Copy())
 	m.BadData, m.Spoilt = true, true
-	w.addDefect(m, installEmpty, m.Wipe)
+	c.addDefect(m, installEmpty, m.Wipe)
 }
 
 // revertReplacement replaces a server, and then starts it with its former directory.
-func (w *damagedCluster) revertReplacement(m *world.Machine) {
+func (c *damagedCluster) revertReplacement(m *world.Machine) {
 	mountFormer := m.Unmount()
-	w.rejoin(m)
-	w.awaitSecondOperators()
+	c.rejoin(m)
+	c.awaitSecondOperators()
 	mountFormer()
 }
 
-func (w *damagedCluster) beginReplacing(m *world.Machine) {
+func (c *damagedCluster) beginReplacing(m *world.Machine) {
 	m.Wipe()
-	w.abandon("replace", func(ctx context.Context, s *operator.Session) error {
+	c.abandon("replace", func(ctx context.Context, s *operator.Session) error {
 		return errorOf(s.Replace(ctx, serversOf(m)[0]))
 	})
 }
 
-func (w *damagedCluster) beginRemoving(m *world.Machine) {
-	w.abandon("remove", func(ctx context.Context, s *operator.Session) error { return errorOf(s.Remove(ctx, m.ID)) })
+func (c *damagedCluster) beginRemoving(m *world.Machine) {
+	c.abandon("remove", func(ctx context.Context, s *operator.Session) error { return errorOf(s.Remove(ctx, m.ID)) })
 }
 
 // abandon starts a membership command that its operator may kill before it finishes. It returns after a random number of
 // configuration changes, so that the next damage can hit the command halfway.
-func (w *damagedCluster) abandon(name string, do procedure) {
-	running, giveUp := context.WithTimeout(context.Background(), w.upTo(time.Second, 4*time.Second, 4*time.Second))
-	defer time.AfterFunc(w.upTo(time.Millisecond, 4*time.Second), giveUp)
-	w.secondCommands++
+func (c *damagedCluster) abandon(name string, do procedure) {
+	running, giveUp := context.WithTimeout(context.Background(), c.upTo(time.Second, 4*time.Second, 4*time.Second))
+	defer time.AfterFunc(c.upTo(time.Millisecond, 4*time.Second), giveUp)
+	c.secondCommands++
 	go func() {
-		_ = w.command(name, func(_ context.Context, s *operator.Session) error { return do(running, s) })
-		w.secondCommands--
+		_ = c.command(name, func(_ context.Context, s *operator.Session) error { return do(running, s) })
+		c.secondCommands--
 		giveUp()
 	}()
-	leader := cmp.Or(w.Leader(), w.servers[0])
-	steps, last := w.random.IntN(4), membersAt(leader)
-	for steps > 0 && seeded.Sleep(running, w.Plan.Timing.Network+w.Plan.Timing.Sync+time.Millisecond) {
+	leader := cmp.Or(c.Leader(), c.servers[0])
+	steps, last := c.random.IntN(4), membersAt(leader)
+	for steps > 0 && seeded.Sleep(running, c.Plan.Timing.Network+c.Plan.Timing.Sync+time.Millisecond) {
 		if now := membersAt(leader); now != last {
 			steps, last = steps-1, now
 		}
@@ -180,34 +180,34 @@ func membersAt(m *world.Machine) (members raft.Configuration) {
 }
 
 // do performs a repair action at the given machines, and reports whether the action has repaired any defect.
-func (w *damagedCluster) do(what repairAction, machines []*world.Machine) (helped bool) {
-	w.defects = slices.DeleteFunc(w.defects, func(d defect) bool {
+func (c *damagedCluster) do(what repairAction, machines []*world.Machine) (helped bool) {
+	c.defects = slices.DeleteFunc(c.defects, func(d defect) bool {
 		if d.needs != what || !slices.Contains(machines, d.at) {
 			return false
 		}
-		w.Logf("operator", "AT %s: %s", d.at.Name, what)
-		w.Result.Events["advice followed: the operator "+string(what)]++
+		c.Logf("operator", "AT %s: %s", d.at.Name, what)
+		c.Result.Events["advice followed: the operator "+string(what)]++
 		d.repair()
-		w.Disturb(0)
-		helped, w.since = true, time.Now()
+		c.Disturb(0)
+		helped, c.since = true, time.Now()
 		return true
 	})
 	return helped
 }
 
 // repairAll repairs the remaining defects, including harmless ones such as a cut link between two followers.
-func (w *damagedCluster) repairAll() {
-	for _, d := range w.defects {
+func (c *damagedCluster) repairAll() {
+	for _, d := range c.defects {
 		d.repair()
 	}
-	w.defects = nil
+	c.defects = nil
 }
 
 // completeMembers adds servers until the cluster has its original size. The status can't advise this, as it doesn't know the size.
-func (w *damagedCluster) completeMembers() {
+func (c *damagedCluster) completeMembers() {
 	var members raft.Configuration
-	w.Await(result.Recovers, "a leader", func() error {
-		if leader := w.Leader(); leader != nil && leader.CatchUp() == nil {
+	c.Await(result.Recovers, "a leader", func() error {
+		if leader := c.Leader(); leader != nil && leader.CatchUp() == nil {
 			members = membersAt(leader)
 		}
 		if members.Voters == 0 {
@@ -215,13 +215,13 @@ func (w *damagedCluster) completeMembers() {
 		}
 		return nil
 	})
-	for _, m := range w.Members() {
+	for _, m := range c.Members() {
 		slot := members.Find(m.Self)
 		if slot == 0 {
 			m.Wipe()
 		}
 		if slot&members.Voters == 0 {
-			w.add(m)
+			c.add(m)
 		}
 	}
 }

@@ -47,23 +47,23 @@ type application struct {
 	needsNothing bool
 }
 
-func (l *Workload) startApplications(ctx context.Context) {
-	w := l.world
+func (wl *Workload) startApplications(ctx context.Context) {
+	w := wl.world
 	for n, planned := range w.Plan.Load.Applications {
-		a := &application{host: l.newHost(ApplicationHosts[n], w.TLS(world.ClientName)), Application: planned}
+		a := &application{host: wl.newHost(ApplicationHosts[n], w.TLS(world.ClientName)), Application: planned}
 		a.name = fmt.Sprint("application-", n+1)
 		a.entryAddresses = w.Entrances(a.Entry)
-		l.applications = append(l.applications, a)
+		wl.applications = append(wl.applications, a)
 		a.byteTime = a.ByteTime
-		l.start(func() {
+		wl.start(func() {
 			for seeded.Sleep(ctx, checkInterval) {
 				a.run(ctx)
 			}
 		})
 	}
-	l.tasks.Go(func() {
+	wl.tasks.Go(func() {
 		for seeded.Sleep(ctx, checkInterval) {
-			for _, a := range l.applications {
+			for _, a := range wl.applications {
 				a.checkWait()
 			}
 		}

@@ -79,8 +79,8 @@ func (c *contender) hold(ctx context.Context, wanted *claim) {
 }
 
 // newLastingClaim returns a claim for a new lock, whose TTL is so long that it neither expires nor is renewed during the run.
-func (l *Workload) newLastingClaim() *claim {
-	return &claim{key: model.LockPrefix + string(l.newValue(0)), ttl: time.Hour}
+func (wl *Workload) newLastingClaim() *claim {
+	return &claim{key: model.LockPrefix + string(wl.newValue(0)), ttl: time.Hour}
 }
 
 // giveUpEarly cancels a lock request at about the time when the response arrives. The client must then release the lock.
@@ -119,20 +119,20 @@ func (c *contender) giveUpEarly(ctx context.Context) {
 // A locker is the method Lock or TryLock of a Go client.
 type locker = func(context.Context, string, []byte, time.Duration) (*client.Lock, error)
 
-func (l *Workload) claim(ctx context.Context, take locker, c *claim, timeout time.Duration) (*client.Lock, error) {
+func (wl *Workload) claim(ctx context.Context, take locker, c *claim, timeout time.Duration) (*client.Lock, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	defer l.mayGiveUp(cancel)()
-	c.value = string(l.newValue(0))
-	l.locks.claims[c.value] = c
-	began := l.world.Now()
+	defer wl.mayGiveUp(cancel)()
+	c.value = string(wl.newValue(0))
+	wl.locks.claims[c.value] = c
+	began := wl.world.Now()
 	if c.lock, c.failure = take(ctx, c.key, []byte(c.value), c.ttl); c.failure == nil {
-		l.world.Result.Events["locks acquired"]++
+		wl.world.Result.Events["locks acquired"]++
 	}
 	defer seeded.Outside()()
-	l.locks.check(c)
-	l.locks.checkWasTaken(c, began)
-	l.tasks.Go(func() { l.locks.checkHoldTime(c) })
+	wl.locks.check(c)
+	wl.locks.checkWasTaken(c, began)
+	wl.tasks.Go(func() { wl.locks.checkHoldTime(c) })
 	return c.lock, c.failure
 }
 

@@ -11,15 +11,15 @@ import (
 )
 
 // encode returns a request as a command or query for a custom state machine.
-func (l *Workload) encode(r *request) []byte {
+func (wl *Workload) encode(r *request) []byte {
 	switch {
-	case l.world.Plan.Cluster.Machine != plan.Typed:
+	case wl.world.Plan.Cluster.Machine != plan.Typed:
 		return r.encodeForStore()
 	case !r.writes():
 		return world.Must(json.Marshal(r.Range))
 	case r.kind() == model.Transact:
 		return world.Must(json.Marshal(world.TypedCommand{Transaction: r.encodeForStore()}))
-	case l.world.Plan.Load.Nulls && r.drawn: // Clients in other languages send null for unset fields.
+	case wl.world.Plan.Load.Nulls && r.drawn: // Clients in other languages send null for unset fields.
 		return world.Must(json.Marshal(struct{ Write, Transaction []byte }{Write: r.encodeForStore()}))
 	}
 	return world.Must(json.Marshal(world.TypedCommand{Write: r.encodeForStore()}))
@@ -56,8 +56,8 @@ func (r *request) encodeForStore() []byte {
 
 // decode stores a custom state machine's response in the request. It ignores parse errors, because a malformed response looks like
 // a failed write or an empty store, which the model then rejects.
-func (l *Workload) decode(r *request, answer []byte) {
-	switch isTyped := l.world.Plan.Cluster.Machine == plan.Typed; {
+func (wl *Workload) decode(r *request, answer []byte) {
+	switch isTyped := wl.world.Plan.Cluster.Machine == plan.Typed; {
 	case isTyped && r.writes():
 		response, _ := typed.Decode[model.Response](answer)
 		r.answerWrite(response.Outcome == model.Done, response.Number)

@@ -13,23 +13,23 @@ import (
 )
 
 // Put writes a value of about valueBytes to a key that is derived from name. Unlike Write, it fails if the quota is full.
-func (l *Workload) Put(name string, valueBytes int, timeout time.Duration) error {
-	return l.perform(context.Background(), name, l.hosts[0].viaClient, l.newPut(prefixes[1]+name, valueBytes), timeout)
+func (wl *Workload) Put(name string, valueBytes int, timeout time.Duration) error {
+	return wl.perform(context.Background(), name, wl.hosts[0].viaClient, wl.newPut(prefixes[1]+name, valueBytes), timeout)
 }
 
 // PutBehindBalancer writes over HTTP to a random running server, and retries once, as a change of leader may require. The ordinary
 // HTTP callers can't reveal an outage, because they also cancel healthy requests and dial stopped servers.
-func (l *Workload) PutBehindBalancer(name string, timeout time.Duration) error {
+func (wl *Workload) PutBehindBalancer(name string, timeout time.Duration) error {
 	put := func() error {
-		r := l.newPut(prefixes[1]+name, 0)
-		running := slices.DeleteFunc(l.world.Members(), func(m *world.Machine) bool {
+		r := wl.newPut(prefixes[1]+name, 0)
+		running := slices.DeleteFunc(wl.world.Members(), func(m *world.Machine) bool {
 			_, downOrPaused := m.Metrics()
 			return downOrPaused != nil
 		})
 		if len(running) > 0 {
 			r.at = seeded.OneOf(running...)
 		}
-		return l.perform(context.Background(), name, l.hosts[0].newRoute(plan.HTTP), r, timeout)
+		return wl.perform(context.Background(), name, wl.hosts[0].newRoute(plan.HTTP), r, timeout)
 	}
 	if put() == nil {
 		return nil
@@ -39,13 +39,13 @@ func (l *Workload) PutBehindBalancer(name string, timeout time.Duration) error {
 }
 
 // Reader creates an extra client with its own TLS settings, and returns a function that reads a key. The model is not told.
-func (l *Workload) Reader(settings *tls.Config, via plan.Route, timeout time.Duration) (read func() error, end func()) {
-	h := l.newHost(Hosts[1], settings)
+func (wl *Workload) Reader(settings *tls.Config, via plan.Route, timeout time.Duration) (read func() error, end func()) {
+	h := wl.newHost(Hosts[1], settings)
 	send := h.newRoute(via)
 	return func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
-		_, err := send(ctx, newRead(model.Range{Key: l.drawKey()}))
+		_, err := send(ctx, newRead(model.Range{Key: wl.drawKey()}))
 		return err
 	}, h.close
 }

@@ -15,23 +15,23 @@ import (
 
 // HandOver has clients queue for a lock one after the other. Each client must get the lock in order and soon after the previous
 // holder, keep the lock until it unlocks, and learn promptly if somebody else deletes the lock's key.
-func (l *Workload) HandOver(within time.Duration) {
-	w := l.world
-	if w.Plan.Load.Contenders == 0 || !l.isSupported(newWrite(model.Transact)) {
+func (wl *Workload) HandOver(within time.Duration) {
+	w := wl.world
+	if w.Plan.Load.Contenders == 0 || !wl.isSupported(newWrite(model.Transact)) {
 		return
 	}
-	first, isLate, served := l.newLastingClaim(), l.stopwatch(within), 0
+	first, isLate, served := wl.newLastingClaim(), wl.stopwatch(within), 0
 	allWait := make(chan struct{})
 	var all sync.WaitGroup
 	for place := range 1 + w.Plan.Load.Contenders {
 		all.Go(func() {
-			l.process.Enter()
-			h, c := seeded.OneOf(l.hosts...), &claim{key: first.key, ttl: first.ttl}
+			wl.process.Enter()
+			h, c := seeded.OneOf(wl.hosts...), &claim{key: first.key, ttl: first.ttl}
 			if rand.N(3) == 0 {
 				_ = h.claimOverHTTP(c, time.Minute) // The error is kept in c.failure.
 			} else {
 				c.ttl = seeded.OneOf(c.ttl, 2*time.Second)
-				_, _ = l.claim(context.Background(), h.client.Lock, c, time.Minute)
+				_, _ = wl.claim(context.Background(), h.client.Lock, c, time.Minute)
 			}
 			if c.failure != nil || isLate() || served != place {
 				w.Fail(result.Prompt, "waiter %d for %s is served as number %d (later than %v: %t): %v",
@@ -43,22 +43,22 @@ func (l *Workload) HandOver(within time.Duration) {
 				w.Fail(result.Prompt, "%s was lost in a healthy cluster", c.key)
 			}
 			h.checkTimeLeft(c)
-			if isLate = l.stopwatch(within); c.lock != nil && rand.N(3) == 0 {
+			if isLate = wl.stopwatch(within); c.lock != nil && rand.N(3) == 0 {
 				h.revoke(c, within)
 			}
 			h.release(c)
 		})
-		for hasArrived := l.stopwatch(within / 4); !hasArrived(); {
+		for hasArrived := wl.stopwatch(within / 4); !hasArrived(); {
 			time.Sleep(within / 16)
 		}
 		if rand.N(2) == 0 {
-			seeded.OneOf(l.hosts...).leaveQueue(first.key, within/4)
+			seeded.OneOf(wl.hosts...).leaveQueue(first.key, within/4)
 		}
 	}
 	close(allWait)
 	all.Wait()
 	if rand.N(2) == 0 {
-		l.handOverPastFailures(within)
+		wl.handOverPastFailures(within)
 	}
 }
 
@@ -83,12 +83,12 @@ var doomedHost = memhosts.Host(203)
 
 // handOverPastFailures has a client hold a lock and queue more waiters for it. It then freezes that client, kills it, or cuts its
 // power. The next healthy waiter must get the lock soon after the lock has expired.
-func (l *Workload) handOverPastFailures(within time.Duration) {
+func (wl *Workload) handOverPastFailures(within time.Duration) {
 	const ttl, arrivalTime = 2 * time.Second, 500 * time.Millisecond
-	w, h, key := l.world, seeded.OneOf(l.hosts...), l.newLastingClaim().key
+	w, h, key := wl.world, seeded.OneOf(wl.hosts...), wl.newLastingClaim().key
 	waiters, losesPower := rand.N(seeded.OneOf(3, 25)), rand.N(2) == 0
 	within += ttl + 2*time.Second + min(time.Duration(waiters)*ttl, failedWaitersTime)
-	doomed := l.newHost(doomedHost, h.tls)
+	doomed := wl.newHost(doomedHost, h.tls)
 	var failing seeded.Process
 	var program sync.WaitGroup
 	defer doomed.close()
@@ -98,7 +98,7 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	defer cancel()
 	program.Go(func() {
 		failing.Enter()
-		own := doomed.newClient(l.entryAddresses(), w.Cluster)
+		own := doomed.newClient(wl.entryAddresses(), w.Cluster)
 		defer own.Close() //nolint:errcheck // as in host.close
 		var calls sync.WaitGroup
 		for range 1 + waiters {
@@ -106,7 +106,7 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 			if c := (&claim{key: key, ttl: ttl}); losesPower && rand.N(2) == 0 {
 				calls.Go(func() { _ = doomed.claimOverHTTP(c, time.Minute) })
 			} else {
-				calls.Go(func() { _, _ = l.claim(ctx, own.Lock, c, time.Minute) })
+				calls.Go(func() { _, _ = wl.claim(ctx, own.Lock, c, time.Minute) })
 			}
 		}
 		calls.Wait()
@@ -121,11 +121,11 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 	} else if rand.N(2) == 0 {
 		defer time.AfterFunc(ttl/2+rand.N(ttl), doomed.network.Kill).Stop()
 	}
-	isLate, next := l.stopwatch(within), &claim{key: key, ttl: time.Hour}
+	isLate, next := wl.stopwatch(within), &claim{key: key, ttl: time.Hour}
 	if rand.N(3) == 0 {
 		_ = h.claimOverHTTP(next, time.Minute) // The error is kept in next.failure.
 	} else {
-		_, _ = l.claim(context.Background(), h.client.Lock, next, time.Minute)
+		_, _ = wl.claim(context.Background(), h.client.Lock, next, time.Minute)
 	}
 	if next.failure != nil || isLate() {
 		w.Fail(result.Prompt, "behind a frozen holder and %d frozen waiters, %s takes over %v: %v", waiters, key, within, next.failure)
@@ -135,16 +135,16 @@ func (l *Workload) handOverPastFailures(within time.Duration) {
 
 // LeaveDeadWaiters has some HTTP clients wait for a lock, and then cuts the power of their machine. The caller must then change the
 // leader and call the returned function, which demands that none of the dead waiters has acquired the lock.
-func (l *Workload) LeaveDeadWaiters(within time.Duration) (check func()) {
-	w, h, held := l.world, seeded.OneOf(l.hosts...), l.newLastingClaim()
-	if w.Plan.Load.Contenders == 0 || !l.isSupported(newWrite(model.Transact)) || h.claimOverHTTP(held, time.Second) != nil {
+func (wl *Workload) LeaveDeadWaiters(within time.Duration) (check func()) {
+	w, h, held := wl.world, seeded.OneOf(wl.hosts...), wl.newLastingClaim()
+	if w.Plan.Load.Contenders == 0 || !wl.isSupported(newWrite(model.Transact)) || h.claimOverHTTP(held, time.Second) != nil {
 		return func() {}
 	}
-	doomed := l.newHost(doomedHost, h.tls)
+	doomed := wl.newHost(doomedHost, h.tls)
 	var waiters sync.WaitGroup
 	for range 1 + rand.N(4) {
 		waiters.Go(func() {
-			l.process.Enter()
+			wl.process.Enter()
 			_ = doomed.claimOverHTTP(&claim{key: held.key, ttl: held.ttl}, 2*time.Minute) // This call never gets a response.
 		})
 	}
@@ -159,7 +159,7 @@ func (l *Workload) LeaveDeadWaiters(within time.Duration) (check func()) {
 		defer doomed.network.Kill()
 		defer w.Network.PowerOn(doomedHost)
 		time.Sleep(within)
-		if l.locks.owners[held.key] != held {
+		if wl.locks.owners[held.key] != held {
 			w.Fail(result.Prompt, "a waiter whose machine is gone has got %s after a change of leader", held.key)
 		}
 	}

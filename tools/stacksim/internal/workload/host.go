@@ -41,15 +41,15 @@ type host struct {
 	rareKeysSent *int // rareKeysSent counts how often rareKey was sent. It is nil unless the host belongs to a rare writer.
 }
 
-func (l *Workload) newHost(address string, settings *tls.Config) *host {
-	l.process.Enter() // The connections' goroutines must start inside the clients' simulated process.
+func (wl *Workload) newHost(address string, settings *tls.Config) *host {
+	wl.process.Enter() // The connections' goroutines must start inside the clients' simulated process.
 	defer seeded.Leave()
-	network := l.world.Connect(address)
+	network := wl.world.Connect(address)
 	h := &host{
-		Workload: l, address: address, network: network, dial: l.world.Dialer(network), tls: settings,
+		Workload: wl, address: address, network: network, dial: wl.world.Dialer(network), tls: settings,
 		grpc: map[string]*grpc.ClientConn{},
 	}
-	h.client = h.newClient(l.entryAddresses(), 0)
+	h.client = h.newClient(wl.entryAddresses(), 0)
 	h.http = &http.Client{Transport: &http.Transport{
 		TLSClientConfig: h.tls.Clone(), TLSHandshakeTimeout: 5 * time.Second,
 		DialContext: func(ctx context.Context, _, to string) (net.Conn, error) { return h.dial(ctx, to) },
@@ -58,7 +58,7 @@ func (l *Workload) newHost(address string, settings *tls.Config) *host {
 }
 
 // entryAddresses returns the addresses with which this seed's clients are configured.
-func (l *Workload) entryAddresses() []string { return l.world.Entrances(l.world.Plan.Entry) }
+func (wl *Workload) entryAddresses() []string { return wl.world.Entrances(wl.world.Plan.Entry) }
 
 // connection returns the host's plain gRPC connection to an address, and creates the connection on first use.
 func (h *host) connection(address string) *grpc.ClientConn {
@@ -103,10 +103,10 @@ func (h *host) close() {
 }
 
 // anyServer returns the address of a random member. During a quiet round, it picks only among the running members.
-func (l *Workload) anyServer() string {
-	members := l.world.Members()
+func (wl *Workload) anyServer() string {
+	members := wl.world.Members()
 	running := slices.DeleteFunc(slices.Clone(members), func(m *world.Machine) bool { return m.Process == nil })
-	if l.world.Quiet && len(running) > 0 {
+	if wl.world.Quiet && len(running) > 0 {
 		members = running
 	}
 	return seeded.OneOf(members...).Address()
@@ -116,14 +116,14 @@ var errClusterUnknown = errors.New("not sent, since the cluster's number is not 
 
 // clusterFor returns the cluster ID to send with a request, or 0 to send none. Any cluster serves a request without an ID, so the
 // ID is required if the request depends on a revision, or if another cluster may take over a member's address.
-func (l *Workload) clusterFor(r *request) (uint64, error) {
-	l.lastCluster = cmp.Or(l.world.Cluster, l.lastCluster)
+func (wl *Workload) clusterFor(r *request) (uint64, error) {
+	wl.lastCluster = cmp.Or(wl.world.Cluster, wl.lastCluster)
 	switch {
-	case !r.isConditional() && !l.world.Plan.Has(plan.Stranger) && (l.lastCluster == 0 || rand.N(2) == 0):
+	case !r.isConditional() && !wl.world.Plan.Has(plan.Stranger) && (wl.lastCluster == 0 || rand.N(2) == 0):
 		return 0, nil
-	case l.lastCluster == 0:
+	case wl.lastCluster == 0:
 		return 0, errClusterUnknown
 	}
 	r.Bound = true
-	return l.lastCluster, nil
+	return wl.lastCluster, nil
 }

@@ -25,22 +25,22 @@ type Demand struct {
 }
 
 // Hush pauses the callers, and waits for their running requests. Watchers continue, and applications stay active during hardships.
-func (l *Workload) Hush() (resume func()) {
-	wasHushed := l.hushed
-	l.hushed = true
-	l.world.Await(result.Recovers, "the callers' deadlines", func() error {
-		if l.busy > 0 {
-			return fmt.Errorf("%d calls have not returned", l.busy)
+func (wl *Workload) Hush() (resume func()) {
+	wasHushed := wl.hushed
+	wl.hushed = true
+	wl.world.Await(result.Recovers, "the callers' deadlines", func() error {
+		if wl.busy > 0 {
+			return fmt.Errorf("%d calls have not returned", wl.busy)
 		}
 		return nil
 	})
-	return func() { l.hushed = wasHushed }
+	return func() { wl.hushed = wasHushed }
 }
 
 // Round sends a few requests at once, or sometimes a crowd. Each request must be answered in time, and its change must reach the
 // watchers in time. There is no other traffic that could hide a lost wake-up in the server.
-func (l *Workload) Round(d Demand) {
-	w := l.world
+func (wl *Workload) Round(d Demand) {
+	w := wl.world
 	w.Result.Events["quiet rounds"]++
 	var all sync.WaitGroup
 	count := 1 + rand.N(3)
@@ -50,19 +50,19 @@ func (l *Workload) Round(d Demand) {
 		d.Within += time.Duration(count) * 100 * time.Millisecond // Tiny limits may force the requests to run one at a time.
 	}
 	if !d.Shaken {
-		l.settleWatchers()
+		wl.settleWatchers()
 	}
-	isLate := l.stopwatch(d.Within + time.Second)
+	isLate := wl.stopwatch(d.Within + time.Second)
 	for range count {
 		all.Go(func() {
-			l.process.Enter()
+			wl.process.Enter()
 			time.Sleep(rand.N(seeded.OneOf(1, 4*w.Plan.Timing.Network)))
-			seeded.OneOf(l.hosts...).demand(d)
+			seeded.OneOf(wl.hosts...).demand(d)
 		})
 	}
 	all.Wait()
 	revision := w.Model.Now().Revision
-	for err := l.checkWatchers(revision); err != nil && !d.Silent; err = l.checkWatchers(revision) {
+	for err := wl.checkWatchers(revision); err != nil && !d.Silent; err = wl.checkWatchers(revision) {
 		if isLate() {
 			w.Fail(result.WatchTimely, "%v within %v", err, d.Within)
 		}
@@ -71,23 +71,23 @@ func (l *Workload) Round(d Demand) {
 }
 
 // Flood writes many keys that expire at about the same time. The keys have their own prefix, so most watchers stay idle.
-func (l *Workload) Flood() {
-	if l.custom() || !l.isSupported(newWrite(model.Transact)) || l.HasSmallQuota() {
+func (wl *Workload) Flood() {
+	if wl.custom() || !wl.isSupported(newWrite(model.Transact)) || wl.HasSmallQuota() {
 		return
 	}
-	l.world.Result.Events["floods"]++
+	wl.world.Result.Events["floods"]++
 	var all sync.WaitGroup
 	const callers = 8
 	rounds := 1 + rand.N(8)
-	for range min(callers, l.world.Plan.Limits["sessionsMax"]/2) {
+	for range min(callers, wl.world.Plan.Limits["sessionsMax"]/2) {
 		all.Go(func() {
-			l.process.Enter()
+			wl.process.Enter()
 			for range rounds {
 				r := newWrite(model.Transact)
 				for range plan.ChangesMax {
-					r.with("c/"+string(l.newValue(0)), l.newValue(0), time.Second)
+					r.with("c/"+string(wl.newValue(0)), wl.newValue(0), time.Second)
 				}
-				_ = l.perform(context.Background(), "a flood", l.hosts[0].viaClient, r, probeTimeout)
+				_ = wl.perform(context.Background(), "a flood", wl.hosts[0].viaClient, r, probeTimeout)
 			}
 		})
 	}
@@ -96,9 +96,9 @@ func (l *Workload) Flood() {
 }
 
 // stopwatch returns a function that reports whether limit has passed, not counting the time for which goroutines were stalled.
-func (l *Workload) stopwatch(limit time.Duration) (isLate func() bool) {
-	begun := l.world.Now() - l.world.Stalled
-	return func() bool { return l.world.Now()-l.world.Stalled-begun > limit }
+func (wl *Workload) stopwatch(limit time.Duration) (isLate func() bool) {
+	begun := wl.world.Now() - wl.world.Stalled
+	return func() bool { return wl.world.Now()-wl.world.Stalled-begun > limit }
 }
 
 func (h *host) demand(d Demand) {
@@ -126,15 +126,15 @@ func (h *host) demand(d Demand) {
 }
 
 // Ask sends a query that keeps a custom state machine busy for the duration cost.
-func (l *Workload) Ask(ctx context.Context, via plan.Route, cost time.Duration) {
+func (wl *Workload) Ask(ctx context.Context, via plan.Route, cost time.Duration) {
 	read := newRead(model.Range{Key: world.CostlyKey + cost.String()})
 	read.Staleness = seeded.OneOf(0, 0, model.AnyAge)
-	_ = l.perform(ctx, "a costly caller", l.hosts[1].newRoute(via), read, time.Minute)
+	_ = wl.perform(ctx, "a costly caller", wl.hosts[1].newRoute(via), read, time.Minute)
 }
 
 // AskForPanic sends a query that makes a custom state machine panic. The query may fail, but the server must keep running.
-func (l *Workload) AskForPanic() {
-	via := l.hosts[1].newRoute(seeded.OneOf(plan.GoClient, plan.GRPC, plan.HTTP))
+func (wl *Workload) AskForPanic() {
+	via := wl.hosts[1].newRoute(seeded.OneOf(plan.GoClient, plan.GRPC, plan.HTTP))
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_, _ = via(ctx, newRead(model.Range{Key: world.PanicKey}))

@@ -21,35 +21,35 @@ const (
 
 // WriteRarely has one client per entry write every ten seconds until the context ends. It is called while the faults stay the same.
 // A client may resend its first writes, but the number of resends must not grow with the duration of the faults.
-func (l *Workload) WriteRarely(ctx context.Context) {
+func (wl *Workload) WriteRarely(ctx context.Context) {
 	var writers sync.WaitGroup
 	for _, entry := range plan.ApplicationEntries() {
-		writers.Go(func() { l.writeRarely(ctx, entry) })
+		writers.Go(func() { wl.writeRarely(ctx, entry) })
 	}
 	writers.Wait()
 }
 
-func (l *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
-	l.process.Enter()
-	h := *l.hosts[0]
+func (wl *Workload) writeRarely(ctx context.Context, entry plan.Entry) {
+	wl.process.Enter()
+	h := *wl.hosts[0]
 	h.rareKeysSent = new(int)
-	c := h.newClient(l.world.Entrances(entry), l.world.Cluster)
+	c := h.newClient(wl.world.Entrances(entry), wl.world.Cluster)
 	defer c.Close() //nolint:errcheck // The world checks that no connection stays open.
 	via := func(ctx context.Context, r *request) (model.Outcome, error) { return h.sendWith(ctx, c, r) }
 	for repetitions := 0; seeded.Sleep(ctx, rarePause); {
-		put := l.newPut(rareKey, 0)
+		put := wl.newPut(rareKey, 0)
 		*h.rareKeysSent = 0
-		if l.perform(ctx, "a rare writer", via, put, plan.LongDeadline) != nil {
+		if wl.perform(ctx, "a rare writer", via, put, plan.LongDeadline) != nil {
 			continue
 		}
-		copies := l.world.Model.Repetitions(put.Command)
+		copies := wl.world.Model.Repetitions(put.Command)
 		// With slow disks no server refuses a write, so even a resend that never reaches the log is needless.
-		if l.world.HasSlowDisks() {
+		if wl.world.HasSlowDisks() {
 			copies = max(copies, *h.rareKeysSent-1)
 		}
 		repetitions += copies
 		if repetitions > resendsMax {
-			l.world.Fail(result.SlowStable, "a rare writer with %s has repeated its writes %d times", entry, repetitions)
+			wl.world.Fail(result.SlowStable, "a rare writer with %s has repeated its writes %d times", entry, repetitions)
 		}
 	}
 }

@@ -16,14 +16,14 @@ import (
 )
 
 // checkOutcome has the model check a request's outcome, and checks that the reason for a failure is plausible.
-func (l *Workload) checkOutcome(r *request, outcome model.Outcome, err error) {
+func (wl *Workload) checkOutcome(r *request, outcome model.Outcome, err error) {
 	defer seeded.Outside()()
-	w := l.world
+	w := wl.world
 	w.Result.Events["requests "+string(outcome)]++
 	if outcome == model.Answered && err != nil { // The write took effect, but its response was too long to be delivered.
 		r.Done, r.Number = nil, nil
 	}
-	if err == nil && r.Term == 0 && r.hasLongResponse() && l.custom() && w.Plan.Cluster.ResponseBytes == 0 {
+	if err == nil && r.Term == 0 && r.hasLongResponse() && wl.custom() && w.Plan.Cluster.ResponseBytes == 0 {
 		w.Fail(result.RefusalsTrue, "%v has got a response beyond the limit", r)
 	}
 	if outcome == model.Answered && r.pageItems > 0 && r.Page.More {
@@ -39,12 +39,12 @@ func (l *Workload) checkOutcome(r *request, outcome model.Outcome, err error) {
 	} else if reasonOf(err) != "" {
 		w.Evaluate(result.RefusalsTrue)
 	}
-	if err != nil && !l.mayFailWith(r, err) {
+	if err != nil && !wl.mayFailWith(r, err) {
 		w.Fail(result.RefusalsTrue, "%v has failed with %s: %v", r, reasonOf(err), err)
 	}
 	// A new cluster opens sessions over HTTP only once all its members have answered.
 	isTooEarly := w.Cluster == 0 && err != nil && strings.Contains(err.Error(), "sessions over HTTP")
-	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !l.isSupported(r) && !isTooEarly {
+	if reasonOf(err) == protocol.NotUpgraded && w.Plan.Cluster.Held == 0 && !wl.isSupported(r) && !isTooEarly {
 		w.Fail(result.RefusalsTrue, "%v is refused, though all servers have always been new: %v", r, err)
 	}
 }
@@ -56,14 +56,14 @@ var transientReasons = []string{
 }
 
 // mayFailWith reports whether a valid request can fail with err in this run, according to docs/reference/errors.md.
-func (l *Workload) mayFailWith(r *request, err error) bool {
-	w, reason := l.world, reasonOf(err)
+func (wl *Workload) mayFailWith(r *request, err error) bool {
+	w, reason := wl.world, reasonOf(err)
 	if reason == protocol.ResponseTooLong || errors.Is(err, client.ErrResponseTooLong) {
 		return r.hasLongResponse() && (w.Plan.Cluster.ResponseBytes == 0 || w.Model.Repetitions(r.Command) > 0)
 	}
 	switch reason {
 	case protocol.NotUpgraded: // Sessions over HTTP need feature level 2.
-		return r.writes() && (l.needsUpgrade(r) || w.Plan.Load.Nulls || errors.As(err, new(*httpError)))
+		return r.writes() && (wl.needsUpgrade(r) || w.Plan.Load.Nulls || errors.As(err, new(*httpError)))
 	case protocol.BadRequest: // A valid request gets this error only if its body took too long to arrive.
 		return w.Now()-r.Began >= 10*time.Second
 	case protocol.Restoring, protocol.WrongCluster:
@@ -74,29 +74,29 @@ func (l *Workload) mayFailWith(r *request, err error) bool {
 		return w.Model.HasEndedSessions()
 	case protocol.QuotaExceeded:
 		stores := func(c model.Change) bool { return !c.Delete }
-		return l.HasSmallQuota() && r.writes() && slices.ContainsFunc(r.Command.Then, stores)
+		return wl.HasSmallQuota() && r.writes() && slices.ContainsFunc(r.Command.Then, stores)
 	}
 	return reason == "" || slices.Contains(transientReasons, reason)
 }
 
 // HasSmallQuota reports whether the store's quota is small enough for the workload to fill it.
-func (l *Workload) HasSmallQuota() bool {
-	quota := l.world.Plan.Cluster.QuotaBytes
+func (wl *Workload) HasSmallQuota() bool {
+	quota := wl.world.Plan.Cluster.QuotaBytes
 	return quota > 0 && quota < 1<<30
 }
 
-func (l *Workload) needsUpgrade(r *request) bool {
-	release, version := l.world.Needs(r.Command)
+func (wl *Workload) needsUpgrade(r *request) bool {
+	release, version := wl.world.Needs(r.Command)
 	return max(release, version) > 1
 }
 
 // isSupported reports whether the cluster has reached the feature level and state machine version that a request needs.
-func (l *Workload) isSupported(r *request) bool {
+func (wl *Workload) isSupported(r *request) bool {
 	if !r.writes() {
 		return true
 	}
-	release, version := l.world.Model.Versions()
-	neededRelease, neededVersion := l.world.Needs(r.Command)
+	release, version := wl.world.Model.Versions()
+	neededRelease, neededVersion := wl.world.Needs(r.Command)
 	return release >= neededRelease && version >= neededVersion
 }
 

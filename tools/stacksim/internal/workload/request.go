@@ -62,76 +62,76 @@ func (r *request) with(key string, value []byte, ttl time.Duration) *request {
 	return r
 }
 
-func (l *Workload) newValue(padding int) []byte {
-	l.values++
-	return append(strconv.AppendInt([]byte("v"), int64(l.values), 10), bytes.Repeat([]byte("."), padding)...)
+func (wl *Workload) newValue(padding int) []byte {
+	wl.values++
+	return append(strconv.AppendInt([]byte("v"), int64(wl.values), 10), bytes.Repeat([]byte("."), padding)...)
 }
 
-func (l *Workload) newPut(key string, padding int) *request {
-	return newWrite(model.Put).with(key, l.newValue(padding), 0)
+func (wl *Workload) newPut(key string, padding int) *request {
+	return newWrite(model.Put).with(key, wl.newValue(padding), 0)
 }
 
-func (l *Workload) drawValue(bytesMax int) []byte {
-	switch form := l.world.Plan.Cluster.Machine; {
-	case rand.N(l.world.Plan.Load.LongOneIn) == 0:
-		return l.newValue(rand.N(bytesMax))
+func (wl *Workload) drawValue(bytesMax int) []byte {
+	switch form := wl.world.Plan.Cluster.Machine; {
+	case rand.N(wl.world.Plan.Load.LongOneIn) == 0:
+		return wl.newValue(rand.N(bytesMax))
 	case rand.N(30) == 0:
 		return []byte{}
-	case rand.N(min(10, l.world.Plan.Load.LongOneIn)) == 0 && form != plan.Typed:
-		return append([]byte(seeded.OneOf("\xff\x00", " \n", world.LongestResponse, world.TooLongResponse)), l.newValue(0)...)
+	case rand.N(min(10, wl.world.Plan.Load.LongOneIn)) == 0 && form != plan.Typed:
+		return append([]byte(seeded.OneOf("\xff\x00", " \n", world.LongestResponse, world.TooLongResponse)), wl.newValue(0)...)
 	}
-	return l.newValue(0)
+	return wl.newValue(0)
 }
 
-func (l *Workload) drawKey() string {
+func (wl *Workload) drawKey() string {
 	if rand.N(16) == 0 {
 		return seeded.OneOf(oddKeys...)
 	}
-	number := rand.N(l.world.Plan.Load.Keys)
+	number := rand.N(wl.world.Plan.Load.Keys)
 	return prefixes[number%len(prefixes)] + strconv.Itoa(number)
 }
 
-func (l *Workload) drawPrefix() string {
-	return seeded.OneOf("", "", prefixes[0], prefixes[1], l.drawKey())
+func (wl *Workload) drawPrefix() string {
+	return seeded.OneOf("", "", prefixes[0], prefixes[1], wl.drawKey())
 }
 
 // drawCondition returns a condition on a random key's revision. The condition is usually true at the moment.
-func (l *Workload) drawCondition() model.Condition {
-	key := l.drawKey()
-	now := l.world.Model.Now().Get(key).Revision
+func (wl *Workload) drawCondition() model.Condition {
+	key := wl.drawKey()
+	now := wl.world.Model.Now().Get(key).Revision
 	return model.Condition{Key: key, Revision: seeded.OneOf(now, now, now, now, now, 0, now+1, max(now, 1)-1)}
 }
 
-func (l *Workload) drawRequest() *request {
-	r := l.draw(seeded.OneOf(l.world.Plan.Load.Calls...))
+func (wl *Workload) drawRequest() *request {
+	r := wl.draw(seeded.OneOf(wl.world.Plan.Load.Calls...))
 	r.drawn = true
 	return r
 }
 
-func (l *Workload) draw(call plan.Call) *request {
-	load, key, condition := &l.world.Plan.Load, l.drawKey(), l.drawCondition()
+func (wl *Workload) draw(call plan.Call) *request {
+	load, key, condition := &wl.world.Plan.Load, wl.drawKey(), wl.drawCondition()
 	switch call {
 	case plan.Put:
-		return newWrite(model.Put).with(key, l.drawValue(load.ValueBytes), 0)
+		return newWrite(model.Put).with(key, wl.drawValue(load.ValueBytes), 0)
 	case plan.Delete:
 		if load.Meddles && rand.N(8) == 0 {
 			key = lockKeys[0]
 		}
 		return newWrite(model.Delete).with(key, nil, 0)
 	case plan.Swap:
-		return newWrite(model.Swap, condition).with(condition.Key, l.drawValue(load.ValueBytes), 0)
+		return newWrite(model.Swap, condition).with(condition.Key, wl.drawValue(load.ValueBytes), 0)
 	case plan.Renew:
 		return newWrite(model.Renew, condition)
 	case plan.Transact:
-		return l.drawTransaction()
+		return wl.drawTransaction()
 	}
-	r := newRead(model.Range{Prefix: l.drawPrefix(), After: seeded.OneOf("", "", key), KeysOnly: rand.N(5) == 0})
+	r := newRead(model.Range{Prefix: wl.drawPrefix(), After: seeded.OneOf("", "", key), KeysOnly: rand.N(5) == 0})
 	switch items := seeded.OneOf(1, 2, 3, 10); {
 	case call == plan.Get:
 		r.Range = model.Range{Key: key}
 	case call == plan.List:
 		r.pageItems = items
-	case l.custom(): // The result of a custom state machine's query is limited to 1 MiB.
+	case wl.custom(): // The result of a custom state machine's query is limited to 1 MiB.
 		r.Range.Limit, r.Range.KeysOnly = min(items, 900_000/load.ValueBytes), false
 	default:
 		r.Range.Limit = seeded.OneOf(items, items, 0)
@@ -141,13 +141,13 @@ func (l *Workload) draw(call plan.Call) *request {
 	return r
 }
 
-func (l *Workload) drawTransaction() *request {
-	load, r := &l.world.Plan.Load, newWrite(model.Transact)
+func (wl *Workload) drawTransaction() *request {
+	load, r := &wl.world.Plan.Load, newWrite(model.Transact)
 	for range seeded.OneOf(0, 0, 1, 2, 3) {
-		r.Command.If = append(r.Command.If, l.drawCondition())
+		r.Command.If = append(r.Command.If, wl.drawCondition())
 	}
 	for range 1 + rand.N(plan.ChangesMax) {
-		key, ttl := l.drawKey(), time.Duration(0)
+		key, ttl := wl.drawKey(), time.Duration(0)
 		if len(load.TTLs) > 0 {
 			longest := seeded.OneOf(load.TTLs...)
 			ttl = (time.Second + rand.N(longest-time.Second)).Round(time.Millisecond)
@@ -158,7 +158,7 @@ func (l *Workload) drawTransaction() *request {
 		case rand.N(4) == 0:
 			r.with(key, nil, 0)
 		default:
-			r.with(key, l.drawValue(load.ValueBytes/plan.ChangesMax), ttl)
+			r.with(key, wl.drawValue(load.ValueBytes/plan.ChangesMax), ttl)
 		}
 	}
 	return r

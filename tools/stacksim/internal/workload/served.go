@@ -165,23 +165,23 @@ func (a *application) exempt(exemption result.Exemption) {
 
 // AwaitApplications waits until each application has been served once more, or is idle or exempt, or until the quorum is lost. It
 // needs no timeout, because checkWait fails the run if an application waits too long.
-func (l *Workload) AwaitApplications() {
-	w, began := l.world, l.world.Now()
+func (wl *Workload) AwaitApplications() {
+	w, began := wl.world, wl.world.Now()
 	isOwed := func(a *application) bool {
 		isIdle := a.since == 0 && (a.watched != nil || a.needsNothing)
 		return a.restart != nil && a.servedAt <= began && !isIdle && a.exemption() == ""
 	}
-	for w.HasQuorum() && slices.ContainsFunc(l.applications, isOwed) {
+	for w.HasQuorum() && slices.ContainsFunc(wl.applications, isOwed) {
 		time.Sleep(checkInterval)
 	}
 }
 
 // Failing returns the name of an application that can reach a server, but that an unavailable cluster has kept waiting for longer
 // than symptomTime. It returns "" if there is no such application.
-func (l *Workload) Failing() string {
-	for _, a := range l.applications {
-		isLong := a.since != 0 && a.triedAt-max(a.since, l.world.ChangedAt()) > symptomTime
-		if isLong && a.hasRoute() && (!l.world.HasQuorum() || l.world.ShieldsLeader()) {
+func (wl *Workload) Failing() string {
+	for _, a := range wl.applications {
+		isLong := a.since != 0 && a.triedAt-max(a.since, wl.world.ChangedAt()) > symptomTime
+		if isLong && a.hasRoute() && (!wl.world.HasQuorum() || wl.world.ShieldsLeader()) {
 			return a.name
 		}
 	}
@@ -189,20 +189,20 @@ func (l *Workload) Failing() string {
 }
 
 // IsRefusedBy sends one write to a server, and reports whether the write failed for a reason that is not the caller's fault.
-func (l *Workload) IsRefusedBy(m *world.Machine) bool {
-	deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
+func (wl *Workload) IsRefusedBy(m *world.Machine) bool {
+	deletion := newWrite(model.Delete).with(wl.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
 	deletion.at = m
-	err := l.perform(context.Background(), "a direct caller", l.hosts[0].newRoute(plan.GRPC), deletion, 2*FailoverTime)
+	err := wl.perform(context.Background(), "a direct caller", wl.hosts[0].newRoute(plan.GRPC), deletion, 2*FailoverTime)
 	return slices.Contains([]string{protocol.NoLeader, protocol.LogFull, protocol.OutcomeUnknown}, reasonOf(err))
 }
 
 // FillLog writes enough to fill a log that is not being compacted. It stops early if a write fails.
-func (l *Workload) FillLog() {
-	count, valueBytes := l.world.Plan.Cluster.LogEntries, 0
-	if limit := l.world.Plan.Cluster.LogBytes; limit > 0 {
+func (wl *Workload) FillLog() {
+	count, valueBytes := wl.world.Plan.Cluster.LogEntries, 0
+	if limit := wl.world.Plan.Cluster.LogBytes; limit > 0 {
 		count, valueBytes = limit/largeBytes+1, largeBytes
 	}
-	for ; count > 0 && l.Put("fill", valueBytes, time.Second) == nil; count-- {
+	for ; count > 0 && wl.Put("fill", valueBytes, time.Second) == nil; count-- {
 	}
-	_ = l.Put("fill", 0, time.Second)
+	_ = wl.Put("fill", 0, time.Second)
 }

@@ -35,21 +35,21 @@ type tenant struct {
 	holder *model.Holder
 }
 
-func (l *Workload) startTenants(ctx context.Context) {
-	l.tasks.Go(func() { l.world.ChangeRules(ctx) })
+func (wl *Workload) startTenants(ctx context.Context) {
+	wl.tasks.Go(func() { wl.world.ChangeRules(ctx) })
 	for _, address := range Hosts {
 		holder := &model.Holder{Until: seeded.OneOf(time.Hour, time.Hour, time.Hour, 15*time.Second+rand.N(20*time.Second))}
 		for range 1 + rand.N(2) {
 			holder.Names = append(holder.Names, seeded.OneOf(world.TenantNames...))
 		}
-		t := &tenant{l.newHost(address, l.world.TenantTLS(holder)), holder}
-		l.tenants = append(l.tenants, t)
+		t := &tenant{wl.newHost(address, wl.world.TenantTLS(holder)), holder}
+		wl.tenants = append(wl.tenants, t)
 		for _, name := range []plan.Route{plan.GoClient, plan.GRPC, plan.HTTP} {
 			via := t.newRoute(name)
 			t.repeat(ctx, func(ctx context.Context) { t.send(ctx, via, t.drawAnyRequest()) })
 		}
 		t.repeat(ctx, t.borrowSession, t.callOperatorMethod, t.pipeThroughFollower, t.pipeThroughFollower)
-		if !l.custom() {
+		if !wl.custom() {
 			t.repeat(ctx, t.watchOverHTTP, t.watchOverGRPC)
 			t.repeat(ctx, t.acquireLock, t.queueForLock, t.readOpenRange)
 		}
@@ -57,8 +57,8 @@ func (l *Workload) startTenants(ctx context.Context) {
 }
 
 // HasExpiredTenant reports whether the last certificate of any tenant has expired.
-func (l *Workload) HasExpiredTenant() bool {
-	return slices.ContainsFunc(l.tenants, func(t *tenant) bool { return t.holder.Until <= l.world.Now() })
+func (wl *Workload) HasExpiredTenant() bool {
+	return slices.ContainsFunc(wl.tenants, func(t *tenant) bool { return t.holder.Until <= wl.world.Now() })
 }
 
 // tenantCallTime is the timeout of a tenant's call. It is long enough for the access rules to change during a stream.

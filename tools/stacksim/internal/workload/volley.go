@@ -17,27 +17,27 @@ const volleyTimeout = 4 * time.Second
 
 // Volley sends a write and a read through every route at once, mostly to the given server, without waiting for the responses.
 // Callers that pick their own time and server would rarely have a request in flight where a fault strikes.
-func (l *Workload) Volley(at *world.Machine) {
-	if l.hushed || l.world.Plan.Diagnose {
+func (wl *Workload) Volley(at *world.Machine) {
+	if wl.hushed || wl.world.Plan.Diagnose {
 		return
 	}
-	l.world.Result.Events["volleys"]++
+	wl.world.Result.Events["volleys"]++
 	routes := []plan.Route{plan.GoClient, plan.GRPC, plan.HTTP}
-	if l.custom() {
+	if wl.custom() {
 		routes = append(routes, plan.InProcess)
 	} else if at.Process != nil {
-		l.begin(func(h *host) { h.replayAt(at) })
+		wl.begin(func(h *host) { h.replayAt(at) })
 	}
 	for _, via := range routes {
-		write, read := l.drawRequest(), l.draw(plan.Page)
+		write, read := wl.drawRequest(), wl.draw(plan.Page)
 		for !write.writes() {
-			write = l.drawRequest()
+			write = wl.drawRequest()
 		}
-		write.at, read.at = seeded.OneOf(at, seeded.OneOf(l.world.Members()...)), at
+		write.at, read.at = seeded.OneOf(at, seeded.OneOf(wl.world.Members()...)), at
 		for _, r := range []*request{write, read} {
 			if r.at.Process != nil {
-				l.begin(func(h *host) {
-					_ = l.perform(context.Background(), "a volley", h.newRoute(via), r, volleyTimeout)
+				wl.begin(func(h *host) {
+					_ = wl.perform(context.Background(), "a volley", h.newRoute(via), r, volleyTimeout)
 				})
 			}
 		}
@@ -47,16 +47,16 @@ func (l *Workload) Volley(at *world.Machine) {
 // tinySessionsMax is the size of the largest session table that the callers fill within seconds.
 const tinySessionsMax = 16
 
-func (l *Workload) sessionsMax() int {
-	if l.custom() {
-		return l.world.Plan.Limits["CustomSessionsMax"]
+func (wl *Workload) sessionsMax() int {
+	if wl.custom() {
+		return wl.world.Plan.Limits["CustomSessionsMax"]
 	}
-	return l.world.Plan.Limits["sessionsMax"]
+	return wl.world.Plan.Limits["sessionsMax"]
 }
 
 // CrowdOutSessions evicts all sessions by opening new sessions at a server. It does nothing unless the session table is tiny.
-func (l *Workload) CrowdOutSessions(at *world.Machine) {
-	count := l.sessionsMax()
+func (wl *Workload) CrowdOutSessions(at *world.Machine) {
+	count := wl.sessionsMax()
 	if p := at.Process; p != nil && p.Service != nil && count <= tinySessionsMax {
 		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 		defer cancel()
@@ -68,12 +68,12 @@ func (l *Workload) CrowdOutSessions(at *world.Machine) {
 }
 
 // begin runs a task in the background on a random host. The task must end by itself.
-func (l *Workload) begin(task func(*host)) {
-	l.busy++
-	l.tasks.Go(func() {
-		l.process.Enter()
-		task(seeded.OneOf(l.hosts...))
-		l.busy--
+func (wl *Workload) begin(task func(*host)) {
+	wl.busy++
+	wl.tasks.Go(func() {
+		wl.process.Enter()
+		task(seeded.OneOf(wl.hosts...))
+		wl.busy--
 	})
 }
 
@@ -95,8 +95,8 @@ func (h *host) replayAt(m *world.Machine) {
 }
 
 // Replay checks parts of a server's watch history, and returns when it is done. It does nothing for a custom state machine.
-func (l *Workload) Replay(at *world.Machine) {
-	if !l.custom() {
-		seeded.OneOf(l.hosts...).replayAt(at)
+func (wl *Workload) Replay(at *world.Machine) {
+	if !wl.custom() {
+		seeded.OneOf(wl.hosts...).replayAt(at)
 	}
 }

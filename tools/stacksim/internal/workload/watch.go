@@ -87,23 +87,23 @@ func isForgotten(err error) bool {
 }
 
 // checkEnd checks that the error with which a server has ended a watch stream is plausible.
-func (l *Workload) checkEnd(w *watcher, err error) {
-	if !isForgotten(err) && !l.mayFailWith(&request{Request: model.Request{Began: l.world.Now()}}, err) {
-		l.world.Fail(result.RefusalsTrue, "%s has ended with %v", w.tracked.Name, err)
+func (wl *Workload) checkEnd(w *watcher, err error) {
+	if !isForgotten(err) && !wl.mayFailWith(&request{Request: model.Request{Began: wl.world.Now()}}, err) {
+		wl.world.Fail(result.RefusalsTrue, "%s has ended with %v", w.tracked.Name, err)
 	}
 }
 
 // settleWatchers tells the model that each watch "from now on" that was requested over two seconds ago has started by now.
-func (l *Workload) settleWatchers() {
-	for _, w := range l.watchers {
-		if w.tracked != nil && l.world.Now()-w.began > 2*time.Second {
-			w.tracked.Latest = min(w.tracked.Latest, l.world.Model.Now().Revision)
+func (wl *Workload) settleWatchers() {
+	for _, w := range wl.watchers {
+		if w.tracked != nil && wl.world.Now()-w.began > 2*time.Second {
+			w.tracked.Latest = min(w.tracked.Latest, wl.world.Model.Now().Revision)
 		}
 	}
 }
 
 // takesBreak randomly reports that a watcher should stop for a while, and then resume after its last event.
-func (l *Workload) takesBreak() bool { return !l.hushed && rand.N(40) == 0 }
+func (wl *Workload) takesBreak() bool { return !wl.hushed && rand.N(40) == 0 }
 
 // watchViaClient watches through the Go client, which is responsible for reconnecting after faults.
 func (h *host) watchViaClient(ctx context.Context, cluster uint64, w *watcher) error {
@@ -164,8 +164,8 @@ func (h *host) findChange(w *model.Watch, cluster uint64) *world.Machine {
 	return nil
 }
 
-func (l *Workload) deliver(w *watcher, e model.Event) {
-	l.world.Result.Events["events watched"]++
+func (wl *Workload) deliver(w *watcher, e model.Event) {
+	wl.world.Result.Events["events watched"]++
 	w.tracked.Deliver(e)
 }
 
@@ -239,18 +239,18 @@ func (h *host) startMirror(ctx context.Context, name string) {
 }
 
 // checkMirror checks a mirror's keys against the model. Pass the previous call's result as before, or nil for the first call.
-func (l *Workload) checkMirror(name, prefix string, before *model.Watch, revision uint64, items map[string]client.Item) *model.Watch {
+func (wl *Workload) checkMirror(name, prefix string, before *model.Watch, revision uint64, items map[string]client.Item) *model.Watch {
 	page := model.Page{Revision: revision}
 	for _, key := range slices.Sorted(maps.Keys(items)) {
 		page.Add(key, items[key].Value, items[key].Revision, 0)
 	}
-	l.world.Result.Events["states mirrored"]++
-	return l.world.Model.Mirrored(name, prefix, before, page)
+	wl.world.Result.Events["states mirrored"]++
+	return wl.world.Model.Mirrored(name, prefix, before, page)
 }
 
 // checkWatchers returns an error unless every watcher has received all changes up to the revision.
-func (l *Workload) checkWatchers(revision uint64) error {
-	for _, w := range l.watchers {
+func (wl *Workload) checkWatchers(revision uint64) error {
+	for _, w := range wl.watchers {
 		if !w.covers(revision) {
 			return w.errorBefore(revision)
 		}

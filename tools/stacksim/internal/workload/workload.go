@@ -113,55 +113,55 @@ func (h *host) newRoute(name plan.Route) route {
 	return h.viaClient
 }
 
-func (l *Workload) start(task func()) {
-	l.tasks.Go(func() {
-		if !l.world.Plan.Timing.FaultsAtOnce {
+func (wl *Workload) start(task func()) {
+	wl.tasks.Go(func() {
+		if !wl.world.Plan.Timing.FaultsAtOnce {
 			time.Sleep(creationTime)
 		}
-		l.process.Enter()
+		wl.process.Enter()
 		task()
 	})
 }
 
-func (l *Workload) custom() bool { return l.world.Plan.Cluster.Machine != plan.Store }
+func (wl *Workload) custom() bool { return wl.world.Plan.Cluster.Machine != plan.Store }
 
 // Burst wakes all callers, and makes them send requests in quick succession for a moment.
-func (l *Workload) Burst() {
-	close(l.burst)
-	l.burstUntil, l.burst = time.Now().Add(burstTime), make(chan struct{})
+func (wl *Workload) Burst() {
+	close(wl.burst)
+	wl.burstUntil, wl.burst = time.Now().Add(burstTime), make(chan struct{})
 }
 
 // mayGiveUp registers a call so that [Workload.GiveUp] can cancel it. The returned function unregisters the call.
-func (l *Workload) mayGiveUp(cancel context.CancelFunc) (end func()) {
-	if !l.hushed {
-		l.cancellable = append(l.cancellable, &cancel)
+func (wl *Workload) mayGiveUp(cancel context.CancelFunc) (end func()) {
+	if !wl.hushed {
+		wl.cancellable = append(wl.cancellable, &cancel)
 	}
 	return func() {
-		l.cancellable = slices.DeleteFunc(l.cancellable, func(c *context.CancelFunc) bool { return c == &cancel })
+		wl.cancellable = slices.DeleteFunc(wl.cancellable, func(c *context.CancelFunc) bool { return c == &cancel })
 	}
 }
 
 // GiveUp cancels either all or about half of the running calls that are allowed to fail.
-func (l *Workload) GiveUp() {
+func (wl *Workload) GiveUp() {
 	oneIn := 1 + rand.N(2)
-	for _, cancel := range l.cancellable {
+	for _, cancel := range wl.cancellable {
 		if rand.N(oneIn) == 0 {
-			l.world.Result.Events["callers that give up at sites"]++
+			wl.world.Result.Events["callers that give up at sites"]++
 			go (*cancel)() // Cancelling may block, because a paused goroutine may hold the context's lock.
 		}
 	}
 }
 
 // think waits for a caller's think time, or until a burst begins. It returns false if the context ends first.
-func (l *Workload) think(ctx context.Context) bool {
-	if time.Now().After(l.burstUntil) {
+func (wl *Workload) think(ctx context.Context) bool {
+	if time.Now().After(wl.burstUntil) {
 		select {
 		case <-ctx.Done():
-		case <-l.burst:
-		case <-time.After(rand.N(l.world.Plan.Load.Think)):
+		case <-wl.burst:
+		case <-time.After(rand.N(wl.world.Plan.Load.Think)):
 		}
 	}
-	return seeded.Sleep(ctx, rand.N(burstThink)) && (!l.hushed || l.think(ctx))
+	return seeded.Sleep(ctx, rand.N(burstThink)) && (!wl.hushed || wl.think(ctx))
 }
 
 // call runs one caller, which sends random requests through a route until the context ends.
@@ -182,61 +182,61 @@ func (h *host) call(ctx context.Context, caller string, name plan.Route) {
 }
 
 // sendCrowds sends many requests at once, now and then.
-func (l *Workload) sendCrowds(ctx context.Context) {
-	size := l.world.Plan.Load.Crowd
-	for seeded.Sleep(ctx, rand.N(time.Duration(size)*250*time.Millisecond)) && l.think(ctx) {
-		l.world.Result.Events["crowds"]++
+func (wl *Workload) sendCrowds(ctx context.Context) {
+	size := wl.world.Plan.Load.Crowd
+	for seeded.Sleep(ctx, rand.N(time.Duration(size)*250*time.Millisecond)) && wl.think(ctx) {
+		wl.world.Result.Events["crowds"]++
 		var all sync.WaitGroup
-		h, via := seeded.OneOf(l.hosts...), seeded.OneOf(plan.GoClient, plan.GoClient, plan.GRPC)
+		h, via := seeded.OneOf(wl.hosts...), seeded.OneOf(plan.GoClient, plan.GoClient, plan.GRPC)
 		for range size {
-			all.Go(func() { _ = l.perform(ctx, "a crowd", h.newRoute(via), l.drawRequest(), l.drawTimeout()) })
+			all.Go(func() { _ = wl.perform(ctx, "a crowd", h.newRoute(via), wl.drawRequest(), wl.drawTimeout()) })
 		}
 		all.Wait()
 	}
 }
 
 // drawTimeout returns a random timeout. Some timeouts expire during a healthy request, and others outlast a fault.
-func (l *Workload) drawTimeout() time.Duration {
-	return rand.N(seeded.OneOf(l.world.Plan.Load.Deadlines...))
+func (wl *Workload) drawTimeout() time.Duration {
+	return rand.N(seeded.OneOf(wl.world.Plan.Load.Deadlines...))
 }
 
 // perform sends a request, and has the model check the outcome. It returns nil if the request was answered. The timeout is either a
 // deadline, which the servers see, or a cancellation, which the servers can't foresee.
-func (l *Workload) perform(ctx context.Context, caller string, via route, r *request, timeout time.Duration) error {
-	l.busy++
-	defer func() { l.busy-- }()
+func (wl *Workload) perform(ctx context.Context, caller string, via route, r *request, timeout time.Duration) error {
+	wl.busy++
+	defer func() { wl.busy-- }()
 	ctx, cancel := context.WithTimeout(ctx, seeded.OneOf(timeout, timeout, time.Hour))
 	defer cancel()
 	defer time.AfterFunc(timeout+1, cancel).Stop()
 	if r.drawn {
-		defer l.mayGiveUp(cancel)()
+		defer wl.mayGiveUp(cancel)()
 	}
 	back := seeded.Outside()
 	r.Caller = caller
-	l.world.Model.Invoke(&r.Request)
+	wl.world.Model.Invoke(&r.Request)
 	back()
 	outcome, err := via(ctx, r)
-	if l.checkOutcome(r, outcome, err); outcome == model.Answered {
+	if wl.checkOutcome(r, outcome, err); outcome == model.Answered {
 		return nil
 	}
 	return err
 }
 
 // Fill overwrites one key until it has sent total bytes or the time limit has passed, and then tries to delete the key.
-func (l *Workload) Fill(total int, limit time.Duration) {
+func (wl *Workload) Fill(total int, limit time.Duration) {
 	const valueBytes = 100_000
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	key, via := prefixes[1]+"fill", l.hosts[0].viaClient
+	key, via := prefixes[1]+"fill", wl.hosts[0].viaClient
 	for ; total > 0 && ctx.Err() == nil; total -= valueBytes {
-		_ = l.perform(ctx, "filler", via, l.newPut(key, valueBytes), limit)
+		_ = wl.perform(ctx, "filler", via, wl.newPut(key, valueBytes), limit)
 	}
-	_ = l.perform(context.Background(), "filler", via, newWrite(model.Delete).with(key, nil, 0), time.Second)
+	_ = wl.perform(context.Background(), "filler", via, newWrite(model.Delete).with(key, nil, 0), time.Second)
 }
 
 // Write makes one attempt to write a value of about valueBytes. A refusal because of a full quota counts as success.
-func (l *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, timeout time.Duration) error {
-	err := l.perform(ctx, "steady", l.hosts[0].newRoute(via), l.newPut(prefixes[1]+"steady", valueBytes), timeout)
+func (wl *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, timeout time.Duration) error {
+	err := wl.perform(ctx, "steady", wl.hosts[0].newRoute(via), wl.newPut(prefixes[1]+"steady", valueBytes), timeout)
 	if reasonOf(err) == protocol.QuotaExceeded {
 		return nil
 	}
@@ -244,52 +244,52 @@ func (l *Workload) Write(ctx context.Context, via plan.Route, valueBytes int, ti
 }
 
 // WriteAfresh writes through a new client that knows all members, so that the outcome does not depend on any client's state.
-func (l *Workload) WriteAfresh() error {
+func (wl *Workload) WriteAfresh() error {
 	var servers []string
-	for _, m := range l.world.Members() {
+	for _, m := range wl.world.Members() {
 		servers = append(servers, m.Address())
 	}
-	h := seeded.OneOf(l.hosts...)
-	c := h.newClient(servers, l.world.Cluster)
+	h := seeded.OneOf(wl.hosts...)
+	c := h.newClient(servers, wl.world.Cluster)
 	defer c.Close() //nolint:errcheck // as in host.close
 	via := func(ctx context.Context, r *request) (model.Outcome, error) { return h.sendWith(ctx, c, r) }
-	deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
-	return l.perform(context.Background(), "a new client", via, deletion, 2*probeTimeout)
+	deletion := newWrite(model.Delete).with(wl.drawKey(), nil, 0) // A deletion succeeds even if the quota is full.
+	return wl.perform(context.Background(), "a new client", via, deletion, 2*probeTimeout)
 }
 
 // probeTimeout is the timeout for one attempt of a request that must eventually succeed.
 const probeTimeout = 10 * time.Second
 
 // AwaitService waits until the Go client of each host has completed a write, and every watcher has caught up.
-func (l *Workload) AwaitService() {
-	for _, h := range l.hosts {
-		l.world.Await(result.Recovers, "a write of the client at "+h.address, func() error {
-			err := l.perform(context.Background(), "probe", h.viaClient, l.newPut(prefixes[0]+"probe", 0), probeTimeout)
+func (wl *Workload) AwaitService() {
+	for _, h := range wl.hosts {
+		wl.world.Await(result.Recovers, "a write of the client at "+h.address, func() error {
+			err := wl.perform(context.Background(), "probe", h.viaClient, wl.newPut(prefixes[0]+"probe", 0), probeTimeout)
 			if reasonOf(err) == protocol.QuotaExceeded {
-				deletion := newWrite(model.Delete).with(l.drawKey(), nil, 0)
-				return l.perform(context.Background(), "probe", h.viaClient, deletion, probeTimeout)
+				deletion := newWrite(model.Delete).with(wl.drawKey(), nil, 0)
+				return wl.perform(context.Background(), "probe", h.viaClient, deletion, probeTimeout)
 			}
 			return err
 		})
 	}
-	if len(l.watchers) == 0 {
+	if len(wl.watchers) == 0 {
 		return
 	}
-	revision := l.world.Model.Now().Revision
-	l.world.Await(result.WatchTimely, "the watchers", func() error { return l.checkWatchers(revision) })
+	revision := wl.world.Model.Now().Revision
+	wl.world.Await(result.WatchTimely, "the watchers", func() error { return wl.checkWatchers(revision) })
 }
 
 // Stop ends the callers and watchers, and closes the clients.
-func (l *Workload) Stop() {
-	l.stop()
-	l.tasks.Wait()
-	for _, h := range l.hosts {
+func (wl *Workload) Stop() {
+	wl.stop()
+	wl.tasks.Wait()
+	for _, h := range wl.hosts {
 		h.close()
 	}
-	for _, t := range l.tenants {
+	for _, t := range wl.tenants {
 		t.close()
 	}
-	for _, a := range l.applications {
+	for _, a := range wl.applications {
 		a.close()
 	}
 }
