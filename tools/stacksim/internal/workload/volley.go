@@ -77,7 +77,8 @@ func (wl *Workload) begin(task func(*host)) {
 	})
 }
 
-// replayAt starts a few watches at old revisions on one server. They share a prefix, because a server remembers how far it has sent each prefix.
+// replayAt starts a few watches at old revisions on one server. They share a prefix, because a server remembers
+// how far it has sent each prefix.
 func (h *host) replayAt(m *world.Machine) {
 	prefix := seeded.OneOf("", prefixes[0], prefixes[0]+"0", h.drawPrefix())
 	for count := 1 + rand.N(3); count > 0 && h.world.Cluster != 0; count-- {
