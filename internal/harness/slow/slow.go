@@ -24,9 +24,10 @@ func Test(t *testing.T) {
 }
 
 // Pick returns full if the build tag slow is set, and otherwise quick. It is for a test that is still worth running
-// with fewer seeds or cases.
+// with fewer seeds or cases. With -short it returns quick too, because CI sets that flag under the race detector and in
+// an emulator, where a simulated hour takes many minutes.
 func Pick[T any](quick, full T) T {
-	if enabled {
+	if enabled && !testing.Short() {
 		return full
 	}
 	return quick
