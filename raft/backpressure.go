@@ -15,7 +15,10 @@ type uncommittedSizes struct {
 func (u *uncommittedSizes) reset(index Index) {
 	clear(u.index[:u.count])
 	clear(u.total[:u.count])
-	u.released, u.releasedBytes, u.totalBytes, u.count = index, 0, 0, 0
+	u.released = index
+	u.releasedBytes = 0
+	u.totalBytes = 0
+	u.count = 0
 }
 
 // bytes is the number of bytes counted.
@@ -29,14 +32,16 @@ func (u *uncommittedSizes) add(last Index, bytes uint32) {
 		u.count++
 	}
 	newest := u.count - 1
-	u.index[newest], u.total[newest] = last, u.totalBytes
+	u.index[newest] = last
+	u.total[newest] = u.totalBytes
 }
 
 // release stops counting committed entries.
 func (u *uncommittedSizes) release(commit Index) {
 	done := uint32(0)
 	for done < u.count && u.index[done] <= commit {
-		u.released, u.releasedBytes = u.index[done], u.total[done]
+		u.released = u.index[done]
+		u.releasedBytes = u.total[done]
 		done++
 	}
 	dropOldest(u.index[:u.count], done)
@@ -48,10 +53,12 @@ func (u *uncommittedSizes) release(commit Index) {
 // all its bytes until it is released: the count may be too high, never too low.
 func (u *uncommittedSizes) truncate(from Index) {
 	for u.count > 0 && u.index[u.count-1] >= from {
-		below, bytes := u.released, u.releasedBytes
+		below := u.released
+		bytes := u.releasedBytes
 		if u.count > 1 {
 			before := u.count - 2
-			below, bytes = u.index[before], u.total[before]
+			below = u.index[before]
+			bytes = u.total[before]
 		}
 		if below+1 < from {
 			u.index[u.count-1] = from - 1
@@ -59,7 +66,8 @@ func (u *uncommittedSizes) truncate(from Index) {
 		}
 		u.totalBytes = bytes
 		u.count--
-		u.index[u.count], u.total[u.count] = 0, 0
+		u.index[u.count] = 0
+		u.total[u.count] = 0
 	}
 }
 
@@ -67,7 +75,8 @@ func (u *uncommittedSizes) truncate(from Index) {
 // maxBytes, and an upper bound on their size. It returns false if no batch starts after
 // prev, or none fits.
 func (u *uncommittedSizes) fit(prev, last Index, maxBytes uint32) (Index, uint32, bool) {
-	from, start := uint32(0), u.releasedBytes
+	from := uint32(0)
+	start := u.releasedBytes
 	if prev != u.released {
 		for from < u.count && u.index[from] < prev {
 			from++
@@ -78,12 +87,14 @@ func (u *uncommittedSizes) fit(prev, last Index, maxBytes uint32) (Index, uint32
 		start = u.total[from]
 		from++
 	}
-	fits, bytes := prev, uint32(0)
+	fits := prev
+	bytes := uint32(0)
 	for at := from; at < u.count; at++ {
 		if u.index[at] > last || u.total[at]-start > maxBytes {
 			break
 		}
-		fits, bytes = u.index[at], u.total[at]-start
+		fits = u.index[at]
+		bytes = u.total[at] - start
 	}
 	return fits, bytes, fits > prev
 }

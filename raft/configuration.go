@@ -58,7 +58,8 @@ func (c *Configuration) Quorum(set MemberSet) bool {
 func (c *Configuration) quorumValue(values *[MaxMembers]uint64) uint64 {
 	highest := uint64(0)
 	for rest := c.allVoters(); rest != 0; rest &= rest - 1 {
-		value, set := values[rest.lowest()], MemberSet(0)
+		value := values[rest.lowest()]
+		set := MemberSet(0)
 		if value <= highest {
 			continue
 		}

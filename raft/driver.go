@@ -88,7 +88,9 @@ func (d *Driver) Start(settings *Settings, clock Clock, storage Storage, transpo
 	if settings.LeaseReads && !clock.CountsSuspendedTime() {
 		return Refusal{Code: ClockUnfit}
 	}
-	d.clock, d.storage, d.transport = clock, storage, transport
+	d.clock = clock
+	d.storage = storage
+	d.transport = transport
 	d.applied = 0
 	d.wantsSnapshot = false
 	d.dropPendingWork()
@@ -97,7 +99,8 @@ func (d *Driver) Start(settings *Settings, clock Clock, storage Storage, transpo
 	if code != OK {
 		return Refusal{Code: code}
 	}
-	d.durable, d.failure = durable, OK
+	d.durable = durable
+	d.failure = OK
 	refusal := d.node.restoreState(settings, &d.stored, durable)
 	for index := d.stored.Base + 1; refusal.Code == OK && index <= d.stored.Last; index++ {
 		refusal = d.restoreEntry(index)
@@ -312,7 +315,9 @@ func (d *Driver) Applied(index Index) { d.applied = index }
 func (d *Driver) step(payload *Payload) (Refusal, Index, ReadPoint) {
 	now := d.clock.Now()
 	d.stepOnce(now, payload)
-	refusal, first, point := d.effects.Refusal, d.effects.AppendFirst, d.effects.Point
+	refusal := d.effects.Refusal
+	first := d.effects.AppendFirst
+	point := d.effects.Point
 	d.stepUntilIdle(now)
 	return refusal, first, point
 }
@@ -329,19 +334,26 @@ func (d *Driver) stepUntilIdle(now Instant) {
 		}
 		switch {
 		case d.failure != OK:
-			d.input.Kind, d.input.Code = Failed, d.failure
+			d.input.Kind = Failed
+			d.input.Code = d.failure
 		case d.sentCount > 0:
 			d.sentCount--
 			m := &d.sent[d.sentCount]
-			d.input.Kind, d.input.Peer, d.input.Index, d.input.Bytes = EntriesSent, m.To, m.Last, m.Bytes
+			d.input.Kind = EntriesSent
+			d.input.Peer = m.To
+			d.input.Index = m.Last
+			d.input.Bytes = m.Bytes
 		case d.checkOwed:
 			d.checkOwed = false
 			d.input.Snapshot = d.node.incoming.snapshot
-			d.input.Kind, d.input.Intact = SnapshotChecked, d.storage.Intact(&d.input.Snapshot)
+			d.input.Kind = SnapshotChecked
+			d.input.Intact = d.storage.Intact(&d.input.Snapshot)
 		case d.durable > d.node.writes.persisted:
-			d.input.Kind, d.input.Number = Persisted, d.durable
+			d.input.Kind = Persisted
+			d.input.Number = d.durable
 		case d.silenceDeadline() <= now:
-			d.input.Kind, d.input.Peer = PeerLost, d.node.leader
+			d.input.Kind = PeerLost
+			d.input.Peer = d.node.leader
 		case d.node.Deadline() > now:
 			return
 		}
@@ -383,7 +395,9 @@ func (d *Driver) stepOnce(now Instant, payload *Payload) {
 
 // submitWrites passes a step's writes to the storage, in the order that Effects gives.
 func (d *Driver) submitWrites(payload *Payload) {
-	out, node, w := &d.effects, &d.node, &d.write
+	out := &d.effects
+	node := &d.node
+	w := &d.write
 	*w = Write{Number: out.FirstWrite}
 	if out.SaveHardState {
 		w.HardState = node.hardState()
@@ -398,7 +412,9 @@ func (d *Driver) submitWrites(payload *Payload) {
 		d.submit(WriteEntries)
 	}
 	if out.StoreChunk {
-		w.Snapshot, w.Offset, w.Chunk = payload.Snapshot, d.input.Message.Offset, payload.Chunk
+		w.Snapshot = payload.Snapshot
+		w.Offset = d.input.Message.Offset
+		w.Chunk = payload.Chunk
 		d.submit(WriteChunk)
 	}
 	if out.SaveSnapshot != 0 {
@@ -410,7 +426,8 @@ func (d *Driver) submitWrites(payload *Payload) {
 		d.submit(WriteRepair)
 	}
 	if out.CompactIndex != 0 {
-		w.Index, w.Term = out.CompactIndex, out.CompactTerm
+		w.Index = out.CompactIndex
+		w.Term = out.CompactTerm
 		d.submit(WriteCompact)
 	}
 	assert(w.Number == node.writes.issued+1, "a step numbered writes it did not ask for")
@@ -440,7 +457,9 @@ func (d *Driver) appendedEntries(payload *Payload) []Entry {
 	}
 	for i := range payload.Entries {
 		e := &payload.Entries[i]
-		e.Index, e.Term, e.Kind = out.AppendFirst+Index(i), d.node.term, Command
+		e.Index = out.AppendFirst + Index(i)
+		e.Term = d.node.term
+		e.Kind = Command
 	}
 	return payload.Entries
 }

@@ -38,7 +38,7 @@ func (d *Driver) acceptEntries(entries []Entry) bool {
 		last := i == len(entries)-1
 		configured := e.Kind == ConfigurationChange
 		if e.Index != m.Index+1+Index(i) || e.Term != m.EntryTerm ||
-			configured != (last && m.Configured) || configured && e.Configuration == nil {
+			configured != (last && m.Configured) || (configured && e.Configuration == nil) {
 			return false
 		}
 		if configured {
@@ -64,9 +64,11 @@ func (d *Driver) loadPayload(m *Message) bool {
 	case m.Kind == FetchEntryReply: // the entry may have been removed, or be damaged here too
 		return d.loadEntries(m, m.Index, m.Index) && d.scratch[0].Term == m.LogTerm
 	case m.Kind == FetchEntry && d.applied >= m.Index:
-		d.wantsSnapshot, m.Probe = true, true // already applied: a local snapshot can replace the entry
+		d.wantsSnapshot = true
+		m.Probe = true // already applied: a local snapshot can replace the entry
 	case m.Kind == SnapshotChunk:
-		d.payload.Snapshot, d.payload.Chunk = &d.node.snapshot, d.storage.Chunk(m.Offset, m.Bytes)
+		d.payload.Snapshot = &d.node.snapshot
+		d.payload.Chunk = d.storage.Chunk(m.Offset, m.Bytes)
 		return uint64(len(d.payload.Chunk)) == uint64(m.Bytes) // a short chunk, of a damaged snapshot, would stop the peer
 	}
 	return true

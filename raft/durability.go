@@ -27,7 +27,8 @@ func (w *writeProgress) record(number uint64, last Index) {
 		w.count++
 	}
 	newest := w.count - 1
-	w.number[newest], w.last[newest] = number, last
+	w.number[newest] = number
+	w.last[newest] = last
 }
 
 // persist notes that all writes up to a number are durable.
@@ -112,7 +113,9 @@ func (n *Node) append(last Index, term Term, kind EntryKind, bytes uint32, out *
 		n.saveCommit(out)
 		out.WantSnapshot = out.WantSnapshot || n.log.count+n.settings.Reserve >= MaxTermRuns
 	}
-	out.AppendFirst, out.AppendLast, out.AppendKind = n.log.last+1, last, kind
+	out.AppendFirst = n.log.last + 1
+	out.AppendLast = last
+	out.AppendKind = kind
 	n.log.extend(last, term)
 	n.uncommitted.add(last, bytes)
 	n.writes.record(n.nextWrite(), last)

@@ -37,7 +37,7 @@ func (n *Node) endEarlierLease() {
 // node's: the later last term wins, then the longer log (§3.6.1).
 func (n *Node) upToDate(m *Message) bool {
 	mine := n.log.lastTerm()
-	return m.LogTerm > mine || m.LogTerm == mine && m.Index >= n.log.last
+	return m.LogTerm > mine || (m.LogTerm == mine && m.Index >= n.log.last)
 }
 
 // mayCampaign reports whether the node is a voter, or its removal is not yet known to be
@@ -45,7 +45,7 @@ func (n *Node) upToDate(m *Message) bool {
 // log (§4.2.2). It still counts votes by its newest configuration only.
 func (n *Node) mayCampaign() bool {
 	return n.selfSlot&n.config.allVoters() != 0 ||
-		n.config.index > n.commit && n.previousConfig.Find(n.self)&n.previousConfig.allVoters() != 0
+		(n.config.index > n.commit && n.previousConfig.Find(n.self)&n.previousConfig.allVoters() != 0)
 }
 
 // fitToLead reports whether the node could make progress as leader: its disk responds, it
@@ -84,11 +84,13 @@ func (n *Node) handleElectionTimeout(in *Input, out *Effects) {
 func (n *Node) startPreVote(in *Input, out *Effects) {
 	if n.role == Candidate && n.toleratesSlowness() {
 		n.resetElectionTimer(in, out)
-		n.election.retrying, n.election.preVotes = true, n.selfSlot
+		n.election.retrying = true
+		n.election.preVotes = n.selfSlot
 		n.election.requestsOwed = n.config.allVoters() &^ n.selfSlot
 		return
 	}
-	n.role, n.leader = PreCandidate, Member{}
+	n.role = PreCandidate
+	n.leader = Member{}
 	n.reads.cancel()
 	n.resetElectionTimer(in, out)
 	n.election.votes = n.selfSlot
@@ -97,16 +99,18 @@ func (n *Node) startPreVote(in *Input, out *Effects) {
 }
 
 func (n *Node) asksForPreVotes() bool {
-	return n.role == PreCandidate || n.role == Candidate && n.election.retrying
+	return n.role == PreCandidate || (n.role == Candidate && n.election.retrying)
 }
 
 // campaign starts an election (§3.4). The candidate counts its own vote when it
 // is durable.
 func (n *Node) campaign(forced bool, in *Input, out *Effects) {
-	n.role, n.leader = Candidate, Member{}
+	n.role = Candidate
+	n.leader = Member{}
 	n.reads.cancel()
 	n.incoming = incomingSnapshot{}
-	n.election.forced, n.election.retrying = forced, false
+	n.election.forced = forced
+	n.election.retrying = false
 	n.term++
 	n.vote = n.self
 	n.saveHardState(out)
@@ -124,12 +128,16 @@ func (n *Node) sendVoteRequests(out *Effects) {
 			continue
 		}
 		n.election.requestsOwed &^= 1 << slot
-		kind, term := Vote, n.term
+		kind := Vote
+		term := n.term
 		if n.asksForPreVotes() {
-			kind, term = PreVote, n.term+1
+			kind = PreVote
+			term = n.term + 1
 		}
 		m := n.send(kind, to, out)
-		m.Term, m.Index, m.LogTerm = term, n.log.last, n.log.lastTerm()
+		m.Term = term
+		m.Index = n.log.last
+		m.LogTerm = n.log.lastTerm()
 		m.Force = kind == Vote && n.election.forced
 	}
 }
@@ -141,7 +149,11 @@ func (n *Node) receivePreVote(in *Input, out *Effects) {
 		return
 	}
 	m := &in.Message
-	grant := m.Term > n.term && !n.protectsLeader(m) && n.yieldOrClaimTurn(m)
+	mayElect := m.Term > n.term && !n.protectsLeader(m)
+	grant := mayElect && n.upToDate(m)
+	if mayElect && n.yieldOrClaimTurn(m) {
+		grant = false
+	}
 	reply := n.send(PreVoteReply, m.From, out)
 	reply.Reject = !grant
 	if grant {
@@ -154,11 +166,13 @@ func (n *Node) receivePreVote(in *Input, out *Effects) {
 func (n *Node) receiveVote(in *Input, out *Effects) {
 	m := &in.Message
 	free := n.vote == (Member{}) && n.leader == (Member{})
-	grant := n.vote == m.From || free && !n.protectsLeader(m) && n.upToDate(m)
+	grant := n.vote == m.From || (free && !n.protectsLeader(m) && n.upToDate(m))
 	if grant && n.vote != m.From {
 		n.vote = m.From
 		n.saveHardState(out)
-		n.role, n.election.votes, n.election.requestsOwed = Follower, 0, 0 // ends its own pre-vote, if any
+		n.role = Follower
+		n.election.votes = 0
+		n.election.requestsOwed = 0 // ends its own pre-vote, if any
 		n.election.deadline = n.after(n.election.timeout)
 	}
 	n.send(VoteReply, m.From, out).Reject = !grant
@@ -168,8 +182,8 @@ func (n *Node) receiveVote(in *Input, out *Effects) {
 func (n *Node) receiveVoteReply(in *Input, out *Effects) {
 	m := &in.Message
 	voter := n.config.Find(m.From)
-	asked := m.Kind == VoteReply && n.role == Candidate ||
-		m.Kind == PreVoteReply && n.asksForPreVotes() && m.Term == n.term+1
+	asked := (m.Kind == VoteReply && n.role == Candidate) ||
+		(m.Kind == PreVoteReply && n.asksForPreVotes() && m.Term == n.term+1)
 	if !asked || m.Reject {
 		return
 	}
@@ -206,8 +220,11 @@ func (n *Node) countVotes(in *Input, out *Effects) {
 // entries. Otherwise a series of leaders that commit nothing would fill the table
 // permanently.
 func (n *Node) becomeLeader(in *Input, out *Effects) {
-	n.role, n.leader = Leader, n.self
-	n.election.requestsOwed, n.election.votes, n.election.succession = 0, 0, leaderTrusted
+	n.role = Leader
+	n.leader = n.self
+	n.election.requestsOwed = 0
+	n.election.votes = 0
+	n.election.succession = leaderTrusted
 	n.leadership = leadership{termStart: n.log.last + 1}
 	n.transferDeadline = never
 	for slot := range n.peers {

@@ -70,7 +70,8 @@ func (n *Node) beginRound() {
 func (n *Node) sendHeartbeat(slot int, out *Effects) {
 	p := &n.peers[slot]
 	m := n.send(Heartbeat, p.member, out)
-	m.Round, m.Stamp = n.heartbeat.round, n.heartbeat.roundStart
+	m.Round = n.heartbeat.round
+	m.Stamp = n.heartbeat.roundStart
 	m.Commit = min(n.commit, p.match)
 	if n.settings.LeaseReads {
 		m.Offset = uint64(n.settings.stickiness())
@@ -91,11 +92,16 @@ func (n *Node) receiveHeartbeat(in *Input, out *Effects) {
 	n.election.leaderHasLeases = m.Offset != 0 && !n.settings.LeaseReads
 	n.learnCommit(m.Commit)
 	// Repeat a ReadIndex request whose reply is overdue.
-	n.reads.requestOwed = n.reads.requestOwed || n.reads.inFlight && n.since(n.reads.requestedAt) >= n.settings.Heartbeat
+	if n.reads.inFlight && n.since(n.reads.requestedAt) >= n.settings.Heartbeat {
+		n.reads.requestOwed = true
+	}
 	reply := n.send(HeartbeatReply, m.From, out)
-	reply.Round, reply.Stamp = m.Round, m.Stamp
+	reply.Round = m.Round
+	reply.Stamp = m.Stamp
 	reply.Reject = m.Offset > uint64(n.settings.stickiness()) // this node could vote before the lease ends
-	reply.Index, reply.Last, reply.LogTerm = n.intactUpTo(n.writes.durable, in), n.log.last, n.log.lastTerm()
+	reply.Index = n.intactUpTo(n.writes.durable, in)
+	reply.Last = n.log.last
+	reply.LogTerm = n.log.lastTerm()
 	reply.Full = n.logFull
 	if reply.Full {
 		n.makeRoom(out)
@@ -112,7 +118,7 @@ func (n *Node) receiveHeartbeatReply(in *Input, out *Effects) {
 		return
 	}
 	isPrefix := m.LogTerm == n.term // then the peer's log is a prefix of the leader's (§3.5, Log Matching)
-	if m.Round > n.heartbeat.round || m.Stamp > n.heartbeat.roundStart || isPrefix && max(m.Index, m.Last) > n.log.last {
+	if m.Round > n.heartbeat.round || m.Stamp > n.heartbeat.roundStart || (isPrefix && max(m.Index, m.Last) > n.log.last) {
 		n.stopDiverged(m.Last, m.Term, out)
 		return
 	}
@@ -152,7 +158,8 @@ func (n *Node) retransmit(slot int, last Index, isPrefix bool) {
 		}
 	case p.mode != streaming:
 		p.oneAtATime = p.oneAtATime || p.inflightBytes != 0 // a peer without space would drop all chunks again
-		p.paused, p.inflightBytes = false, 0
+		p.paused = false
+		p.inflightBytes = 0
 	case p.match < n.log.last:
 		p.probe(min(p.next, last+1))
 	}

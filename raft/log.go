@@ -13,28 +13,32 @@ type termRuns struct {
 }
 
 // reset makes the log empty after base.
-func (l *termRuns) reset(base Index, term Term) {
-	clear(l.first[:l.count])
-	clear(l.term[:l.count])
-	l.base, l.baseTerm, l.last, l.count = base, term, base, 0
+func (t *termRuns) reset(base Index, term Term) {
+	clear(t.first[:t.count])
+	clear(t.term[:t.count])
+	t.base = base
+	t.baseTerm = term
+	t.last = base
+	t.count = 0
 }
 
 // lastTerm is the term of the last entry.
-func (l *termRuns) lastTerm() Term {
-	if l.count == 0 {
-		return l.baseTerm
+func (t *termRuns) lastTerm() Term {
+	if t.count == 0 {
+		return t.baseTerm
 	}
-	return l.term[l.count-1]
+	return t.term[t.count-1]
 }
 
 // termRunOf is the number of the run that holds an index in (base, last].
-func (l *termRuns) termRunOf(index Index) uint32 {
-	if l.first[l.count-1] <= index { // the common case
-		return l.count - 1
+func (t *termRuns) termRunOf(index Index) uint32 {
+	if t.first[t.count-1] <= index { // the common case
+		return t.count - 1
 	}
-	low, high := uint32(0), l.count-1
+	low := uint32(0)
+	high := t.count - 1
 	for low+1 < high {
-		if middle := (low + high) / 2; l.first[middle] <= index {
+		if middle := (low + high) / 2; t.first[middle] <= index {
 			low = middle
 		} else {
 			high = middle
@@ -44,79 +48,82 @@ func (l *termRuns) termRunOf(index Index) uint32 {
 }
 
 // termAt returns the term of an entry, and false if it is not known.
-func (l *termRuns) termAt(index Index) (Term, bool) {
+func (t *termRuns) termAt(index Index) (Term, bool) {
 	switch {
-	case index > l.last || index < l.base:
+	case index > t.last || index < t.base:
 		return 0, false
-	case index == l.base:
-		return l.baseTerm, true
+	case index == t.base:
+		return t.baseTerm, true
 	}
-	return l.term[l.termRunOf(index)], true
+	return t.term[t.termRunOf(index)], true
 }
 
 // runEnd is the last index of the run that holds an index in (base, last].
-func (l *termRuns) runEnd(index Index) Index {
-	r := l.termRunOf(index)
-	if r+1 == l.count {
-		return l.last
+func (t *termRuns) runEnd(index Index) Index {
+	run := t.termRunOf(index)
+	if run+1 == t.count {
+		return t.last
 	}
-	return l.first[r+1] - 1
+	return t.first[run+1] - 1
 }
 
 // canAppendTerm reports whether entries of a term could be appended.
-func (l *termRuns) canAppendTerm(term Term, commit Index) bool {
-	return l.count < MaxTermRuns || l.lastTerm() == term || l.runEnd(l.first[0]) <= commit
+func (t *termRuns) canAppendTerm(term Term, commit Index) bool {
+	return t.count < MaxTermRuns || t.lastTerm() == term || t.runEnd(t.first[0]) <= commit
 }
 
 // extend appends entries from one term up to last. If the table is full it drops the
 // first run, which canAppendTerm has checked to be committed.
-func (l *termRuns) extend(last Index, term Term) {
-	assert(last > l.last && term >= l.lastTerm(), "the log's terms would be out of order")
-	if l.count == 0 || l.term[l.count-1] != term {
-		if l.count == MaxTermRuns {
-			l.compact(l.runEnd(l.first[0]))
+func (t *termRuns) extend(last Index, term Term) {
+	assert(last > t.last && term >= t.lastTerm(), "the log's terms would be out of order")
+	if t.count == 0 || t.term[t.count-1] != term {
+		if t.count == MaxTermRuns {
+			t.compact(t.runEnd(t.first[0]))
 		}
-		l.first[l.count], l.term[l.count] = l.last+1, term
-		l.count++
+		t.first[t.count] = t.last + 1
+		t.term[t.count] = term
+		t.count++
 	}
-	l.last = last
+	t.last = last
 }
 
 // truncate removes the entries from an index above base on.
-func (l *termRuns) truncate(from Index) {
-	for l.count > 0 && l.first[l.count-1] >= from {
-		l.count--
-		l.first[l.count], l.term[l.count] = 0, 0
+func (t *termRuns) truncate(from Index) {
+	for t.count > 0 && t.first[t.count-1] >= from {
+		t.count--
+		t.first[t.count] = 0
+		t.term[t.count] = 0
 	}
-	l.last = from - 1
+	t.last = from - 1
 }
 
 // compact forgets the entries up to an index in (base, last].
-func (l *termRuns) compact(through Index) {
-	r := l.termRunOf(through)
-	term := l.term[r]
-	if l.runEnd(through) == through {
-		r++
+func (t *termRuns) compact(through Index) {
+	run := t.termRunOf(through)
+	term := t.term[run]
+	if t.runEnd(through) == through {
+		run++
 	} else {
-		l.first[r] = through + 1
+		t.first[run] = through + 1
 	}
-	dropOldest(l.first[:l.count], r)
-	dropOldest(l.term[:l.count], r)
-	l.count -= r
-	l.base, l.baseTerm = through, term
+	dropOldest(t.first[:t.count], run)
+	dropOldest(t.term[:t.count], run)
+	t.count -= run
+	t.base = through
+	t.baseTerm = term
 }
 
 // lastPossibleMatch returns the last entry at or below index whose term is at most term,
 // or base if there is none. It lets a leader skip whole conflicting terms at once (§3.5,
 // p. 21).
-func (l *termRuns) lastPossibleMatch(index Index, term Term) (Index, Term) {
-	index = min(index, l.last)
-	for index > l.base {
-		r := l.termRunOf(index)
-		if l.term[r] <= term {
-			return index, l.term[r]
+func (t *termRuns) lastPossibleMatch(index Index, term Term) (Index, Term) {
+	index = min(index, t.last)
+	for index > t.base {
+		run := t.termRunOf(index)
+		if t.term[run] <= term {
+			return index, t.term[run]
 		}
-		index = l.first[r] - 1
+		index = t.first[run] - 1
 	}
-	return l.base, l.baseTerm
+	return t.base, t.baseTerm
 }

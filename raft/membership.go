@@ -73,7 +73,8 @@ func (n *Node) responsive() MemberSet {
 // can decide alone. A change of learners needs no joint phase (§4.3, §4.2.1).
 func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 	current := &n.config.Configuration
-	next.Voters, next.Learners = 0, 0
+	next.Voters = 0
+	next.Learners = 0
 	taken := current.AllMembers()
 	for rest := wanted.AllMembers(); rest != 0; rest &= rest - 1 {
 		slot := rest.lowest()
@@ -106,7 +107,7 @@ func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 // (§4.2.1): it has all committed entries or keeps up with the leader, and has replied within an election timeout.
 func (n *Node) caughtUp(bit MemberSet) bool {
 	p := &n.peers[bit.lowest()]
-	return n.config.Learners&bit != 0 && n.inContact()&bit != 0 && (p.match >= n.commit || p.pace.keepsUp && !p.full)
+	return n.config.Learners&bit != 0 && n.inContact()&bit != 0 && (p.match >= n.commit || (p.pace.keepsUp && !p.full))
 }
 
 // appendConfiguration appends a configuration to the log and uses it from now on.

@@ -178,7 +178,8 @@ func (n *Node) Deadline() Instant {
 
 // stop halts the node until it is restarted.
 func (n *Node) stop(code Code) {
-	n.role, n.stopCode = Stopped, code
+	n.role = Stopped
+	n.stopCode = code
 }
 
 // stopDiverged refuses input that no correct peer can have sent, and stops the node.

@@ -30,7 +30,8 @@ func (n *Node) measurePeers() {
 
 func (p *pace) update(match, last Index, s *Settings) {
 	waited := Duration(p.waited) * s.Heartbeat
-	short, stalled := waited < s.ElectionTimeout, waited >= s.StallTimeout || p.waited == 1<<16-1
+	short := waited < s.ElectionTimeout
+	stalled := waited >= s.StallTimeout || p.waited == 1<<16-1
 	if match < p.goal {
 		p.keepsUp = p.keepsUp && (short || p.waited <= p.took)
 		if !stalled {
@@ -41,10 +42,12 @@ func (p *pace) update(match, last Index, s *Settings) {
 	if stalled { // an outage says nothing about the peer's pace
 		p.took = 0
 	} else if !p.idle && p.goal != 0 {
-		p.keepsUp = short || p.waited > p.took/2 && p.waited-p.waited/4 <= p.took
+		p.keepsUp = short || (p.waited > p.took/2 && p.waited-p.waited/4 <= p.took)
 		p.took = max(p.waited, p.took/2)
 	}
-	p.idle, p.goal, p.waited = last == p.goal, last, 0
+	p.idle = last == p.goal
+	p.goal = last
+	p.waited = 0
 }
 
 // Lag is about how long the peer in a slot takes to store what the leader has, in whole heartbeats and up to
@@ -71,13 +74,14 @@ func (n *Node) diskSlow() bool { return n.diskWait() >= n.settings.ElectionTimeo
 // fitterVoters is the set of slots that would lead better, as far as disks go: none while the leader's own is fast, and
 // all once it has stalled.
 func (n *Node) fitterVoters() MemberSet {
-	wait, set := n.diskWait(), MemberSet(0)
+	wait := n.diskWait()
 	switch {
 	case wait < n.settings.ElectionTimeout:
 		return 0
 	case wait >= n.settings.StallTimeout:
-		return ^set
+		return ^MemberSet(0)
 	}
+	set := MemberSet(0)
 	for rest := n.config.Voters & n.inContact() &^ n.selfSlot; rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); !n.peers[slot].full && fitterBy*n.Lag(slot) <= wait {
 			set |= 1 << slot

@@ -45,7 +45,8 @@ func (n *Node) resetPeer(slot int) {
 		member = n.previousConfig.Members[slot]
 	}
 	n.peers[slot] = peer{member: member, next: n.log.last + 1, lastContact: n.now}
-	n.heartbeat.echoedRound[slot], n.heartbeat.echoedStart[slot] = 0, 0
+	n.heartbeat.echoedRound[slot] = 0
+	n.heartbeat.echoedStart[slot] = 0
 }
 
 // peerSlots is the set of slots that a leader sends to: all other members. It includes
@@ -84,7 +85,8 @@ func (p *peer) canSend(maxBytes uint32) bool {
 
 // addInflight notes that entries up to last are in flight.
 func (p *peer) addInflight(last Index, bytes uint32) {
-	p.last[p.count], p.size[p.count] = last, bytes
+	p.last[p.count] = last
+	p.size[p.count] = bytes
 	p.count++
 	p.inflightBytes += bytes
 	p.next = last + 1
@@ -110,8 +112,11 @@ func (p *peer) dropInflight(count uint8) {
 // probe starts a new attempt at next, with one Append at a time.
 func (p *peer) probe(next Index) {
 	p.attempt++
-	p.mode, p.paused, p.next = probing, false, max(next, p.match+1)
-	p.inflightBytes, p.snapshotOffset = 0, 0
+	p.mode = probing
+	p.paused = false
+	p.next = max(next, p.match+1)
+	p.inflightBytes = 0
+	p.snapshotOffset = 0
 	p.dropInflight(p.count)
 }
 

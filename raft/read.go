@@ -58,12 +58,18 @@ type followerReads struct {
 }
 
 // cancel drops the request when the leader changes or rejects it.
-func (r *followerReads) cancel() { r.inFlight, r.requestOwed, r.queued = false, false, false }
+func (r *followerReads) cancel() {
+	r.inFlight = false
+	r.requestOwed = false
+	r.queued = false
+}
 
 // read computes the read point for a read that starts now.
 func (n *Node) read(in *Input, out *Effects) {
 	point := &out.Point
-	point.Mode, point.Term, point.Index = in.Mode, n.term, n.commit
+	point.Mode = in.Mode
+	point.Term = n.term
+	point.Index = n.commit
 	switch {
 	case in.Mode == Stale:
 	case n.role != Leader && in.Mode == Lease:
@@ -133,7 +139,9 @@ func (n *Node) readAtFollower(out *Effects) {
 func (n *Node) startReadRequest() {
 	n.reads.request++
 	n.reads.requestedAt = n.now
-	n.reads.inFlight, n.reads.requestOwed, n.reads.queued = true, true, false
+	n.reads.inFlight = true
+	n.reads.requestOwed = true
+	n.reads.queued = false
 }
 
 // sendReadRequest sends the ReadIndex request, if one is owed.
@@ -152,7 +160,8 @@ func (n *Node) receiveReadIndex(in *Input, out *Effects) {
 	bit := n.findPeer(m.From)
 	if n.role != Leader || bit == 0 {
 		reply := n.send(ReadIndexReply, m.From, out)
-		reply.Reject, reply.Round = true, m.Round
+		reply.Reject = true
+		reply.Round = m.Round
 		return
 	}
 	slot := bit.lowest()
@@ -181,7 +190,8 @@ func (n *Node) confirmReadRequests() {
 
 func (n *Node) sendReadIndexReply(slot int, out *Effects) {
 	m := n.send(ReadIndexReply, n.peers[slot].member, out)
-	m.Round, m.Index = n.peers[slot].readRequest, n.readIndex()
+	m.Round = n.peers[slot].readRequest
+	m.Index = n.readIndex()
 }
 
 // receiveReadIndexReply records the index that the waiting reads must see.
@@ -213,7 +223,7 @@ func (n *Node) Resolve(p *ReadPoint) (Index, ReadOutcome) {
 		return p.Index, ReadReady
 	case p.Asked && n.reads.answered >= p.Round:
 		return max(p.Index, n.reads.index), ReadReady
-	case n.term != p.Term || p.Asked != (n.role != Leader) || p.Asked && !n.reads.inFlight:
+	case n.term != p.Term || p.Asked != (n.role != Leader) || (p.Asked && !n.reads.inFlight):
 		return 0, ReadLost
 	case !p.Asked && n.heartbeat.confirmed >= p.Round && n.commit >= n.leadership.termStart:
 		return p.Index, ReadReady

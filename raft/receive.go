@@ -10,7 +10,7 @@ func (n *Node) receive(in *Input, out *Effects) {
 	case m.Cluster != n.cluster:
 		out.Refusal = Refusal{Code: WrongCluster, Node: m.From.ID}
 		return
-	case m.To != n.self || m.From.ID == n.self.ID && m.From != n.self:
+	case m.To != n.self || (m.From.ID == n.self.ID && m.From != n.self):
 		out.Refusal = Refusal{Code: WrongMember, Node: m.From.ID}
 		return
 	case m.From == n.self || m.From.ID == 0 || !m.wellFormed():
@@ -46,10 +46,11 @@ func (m *Message) wellFormed() bool {
 		return m.LogTerm < m.Term
 	case Append: // terms never decrease: previous entry, new entries, sender
 		ordered := m.EntryTerm > 0 && m.LogTerm <= m.EntryTerm && m.EntryTerm <= m.Term
-		return m.Last > m.Index && ordered || m.Last == m.Index && m.LogTerm <= m.Term
+		return (m.Last > m.Index && ordered) || (m.Last == m.Index && m.LogTerm <= m.Term)
 	case SnapshotChunk:
 		return m.LogTerm <= m.Term && m.Index > 0
-	case PreVoteReply, VoteReply, AppendReply, Heartbeat, HeartbeatReply, SnapshotReply, TimeoutNow, ReadIndex, ReadIndexReply, FetchEntry, FetchEntryReply:
+	case PreVoteReply, VoteReply, AppendReply, Heartbeat, HeartbeatReply,
+		SnapshotReply, TimeoutNow, ReadIndex, ReadIndexReply, FetchEntry, FetchEntryReply:
 		return true
 	}
 	return false
@@ -137,7 +138,7 @@ func (n *Node) dispatch(in *Input, out *Effects) {
 // Election Safety).
 func (n *Node) acceptLeader(in *Input, out *Effects) bool {
 	m := &in.Message
-	if n.role == Leader || n.leader != (Member{}) && n.leader != m.From {
+	if n.role == Leader || (n.leader != (Member{}) && n.leader != m.From) {
 		n.stopDiverged(m.Index, m.Term, out)
 		return false
 	}
@@ -145,7 +146,8 @@ func (n *Node) acceptLeader(in *Input, out *Effects) bool {
 		n.becomeFollower(n.term, m.From, in, out)
 	}
 	n.leader = m.From
-	n.election.leaderContact, n.election.succession = n.now, leaderTrusted
+	n.election.leaderContact = n.now
+	n.election.succession = leaderTrusted
 	n.election.deadline = n.after(n.election.timeout)
 	return true
 }
@@ -153,7 +155,8 @@ func (n *Node) acceptLeader(in *Input, out *Effects) bool {
 // becomeFollower makes the node a follower in its current term or a higher one.
 func (n *Node) becomeFollower(term Term, leader Member, in *Input, out *Effects) {
 	if term > n.term {
-		n.term, n.vote = term, Member{}
+		n.term = term
+		n.vote = Member{}
 		n.incoming = incomingSnapshot{}
 		if n.election.succession != leaderTrusted {
 			n.election.succession = turnOver
@@ -166,8 +169,10 @@ func (n *Node) becomeFollower(term Term, leader Member, in *Input, out *Effects)
 	if n.role == Leader {
 		n.transferDeadline = never
 	}
-	n.role, n.leader = Follower, leader
-	n.election.votes, n.election.requestsOwed = 0, 0
+	n.role = Follower
+	n.leader = leader
+	n.election.votes = 0
+	n.election.requestsOwed = 0
 	n.leadership = leadership{}
 	n.reads.cancel()
 }

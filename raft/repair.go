@@ -21,7 +21,8 @@ func (n *Node) fetchDamaged(in *Input, out *Effects) {
 	}
 	out.JitterUsed = true
 	m := n.send(FetchEntry, n.config.Members[others.lowest()], out)
-	m.Index, m.LogTerm = in.Room.Damaged, term
+	m.Index = in.Room.Damaged
+	m.LogTerm = term
 }
 
 // intactUpTo caps index at the last entry that the node can vouch for: the one before the
@@ -43,7 +44,8 @@ func (n *Node) receiveFetch(in *Input, out *Effects) {
 		switch bit := n.findPeer(m.From); {
 		case n.role != Leader:
 			reply := n.send(FetchEntryReply, m.From, out)
-			reply.Reject, reply.Index = true, m.Index
+			reply.Reject = true
+			reply.Index = m.Index
 		case bit != 0 && !m.Probe && n.peers[bit.lowest()].mode != sendingSnapshot:
 			n.sendSnapshot(bit.lowest(), out)
 		}
@@ -51,7 +53,8 @@ func (n *Node) receiveFetch(in *Input, out *Effects) {
 	}
 	if term, known := n.log.termAt(m.Index); known && term == m.LogTerm {
 		reply := n.send(FetchEntryReply, m.From, out)
-		reply.Index, reply.LogTerm = m.Index, m.LogTerm
+		reply.Index = m.Index
+		reply.LogTerm = m.LogTerm
 	}
 }
 
@@ -88,6 +91,6 @@ func (n *Node) installSnapshotKeepLog(out *Effects) {
 	if _, known := n.log.termAt(s.Index); known && s.Index > n.snapshot.Index && n.compaction.write == 0 {
 		n.snapshot = *s
 		out.SaveSnapshot = WriteInstallKeepLog
-		n.compaction = pendingCompaction{n.nextWrite(), s.Index}
+		n.compaction = pendingCompaction{write: n.nextWrite(), through: s.Index}
 	}
 }

@@ -56,7 +56,8 @@ func (n *Node) hasSpareRuns() bool {
 // go first, so that they never queue behind entries or snapshot chunks.
 func (n *Node) sendToPeers(out *Effects) {
 	l := &n.leadership
-	for rest := l.heartbeatOwed | l.entriesOwed | l.commitOwed | l.readReplyOwed | l.timeoutNowOwed; rest != 0; rest &= rest - 1 {
+	owed := l.heartbeatOwed | l.entriesOwed | l.commitOwed | l.readReplyOwed | l.timeoutNowOwed
+	for rest := owed; rest != 0; rest &= rest - 1 {
 		slot := rest.lowest()
 		bit := MemberSet(1) << slot
 		if !out.canSendTo(n.peers[slot].member) {
@@ -81,7 +82,8 @@ func (n *Node) sendToPeers(out *Effects) {
 // sendEntries sends a peer its next entries, or a snapshot chunk if they are compacted,
 // or else just the commit index.
 func (n *Node) sendEntries(slot int, out *Effects) {
-	p, bit := &n.peers[slot], MemberSet(1)<<slot
+	p := &n.peers[slot]
+	bit := MemberSet(1) << slot
 	owed := n.leadership.entriesOwed&bit != 0
 	if p.mode == sendingSnapshot {
 		n.leadership.commitOwed &^= bit
@@ -104,7 +106,11 @@ func (n *Node) sendEntries(slot int, out *Effects) {
 		return
 	}
 	m := n.send(Append, p.member, out)
-	m.Index, m.LogTerm, m.Last, m.Commit, m.Probe = p.next-1, prevTerm, p.next-1, n.commit, probe
+	m.Index = p.next - 1
+	m.LogTerm = prevTerm
+	m.Last = p.next - 1
+	m.Commit = n.commit
+	m.Probe = probe
 	m.Round = uint64(p.attempt)
 	p.commitSent = n.commit
 	if entries {
@@ -132,10 +138,12 @@ func (n *Node) fillAppend(m *Message, slot int) {
 	m.EntryTerm, _ = n.log.termAt(p.next)
 	fits, bytes, known := n.uncommitted.fit(m.Index, last, n.settings.MaxMessageBytes)
 	if !known || m.Index < n.previousConfig.index {
-		m.Last, m.Unmeasured = last, true
+		m.Last = last
+		m.Unmeasured = true
 		return
 	}
-	m.Last, m.Bytes = fits, bytes
+	m.Last = fits
+	m.Bytes = bytes
 	m.Configured = fits == n.config.index
 	if p.mode == streaming {
 		p.addInflight(fits, bytes)
@@ -168,9 +176,11 @@ func (n *Node) receiveAppend(in *Input, out *Effects) {
 		n.answerCommittedAppend(m, out)
 		return
 	}
-	prev, prevTerm := m.Index, m.LogTerm
+	prev := m.Index
+	prevTerm := m.LogTerm
 	if prev < n.log.base { // compacted entries are committed, so they match
-		prev, prevTerm = n.log.base, n.log.baseTerm
+		prev = n.log.base
+		prevTerm = n.log.baseTerm
 		if m.EntryTerm != prevTerm {
 			n.stopDiverged(m.Last, m.EntryTerm, out)
 			return
@@ -203,7 +213,8 @@ func (n *Node) receiveAppend(in *Input, out *Effects) {
 // until those entries are durable.
 func (n *Node) acknowledge(leader Member, index Index, attempt uint64, out *Effects) *Message {
 	reply := n.send(AppendReply, leader, out)
-	reply.Index, reply.Round = index, attempt
+	reply.Index = index
+	reply.Round = attempt
 	reply.After = max(reply.After, n.writes.writeNumberFor(index))
 	return reply
 }
@@ -231,7 +242,9 @@ func (n *Node) rejectAppend(m *Message, out *Effects) {
 		return
 	}
 	reply := n.send(AppendReply, m.From, out)
-	reply.Reject, reply.Index, reply.Round = true, m.Index, m.Round
+	reply.Reject = true
+	reply.Index = m.Index
+	reply.Round = m.Round
 	reply.Last, reply.LogTerm = n.log.lastPossibleMatch(m.Index, m.LogTerm)
 }
 
@@ -276,7 +289,7 @@ func (n *Node) appendFrom(from Index, in *Input, out *Effects) bool {
 func (n *Node) entriesFit(in *Input) bool {
 	m := &in.Message
 	need := uint64(m.Last - n.log.last)
-	if need > 1 || !m.Configured && n.log.lastTerm() == m.EntryTerm {
+	if need > 1 || (!m.Configured && n.log.lastTerm() == m.EntryTerm) {
 		need += uint64(n.settings.Reserve / 2)
 	}
 	return uint64(in.Room.Entries) >= need && in.Room.Bytes >= m.Bytes && n.canAppendTerm(m.EntryTerm)
@@ -316,7 +329,9 @@ func (n *Node) receiveAppendReply(in *Input, out *Effects) {
 		n.advanceMatch(slot, m.Index, current, in, out)
 		if current && m.Full && n.role == Leader {
 			p.probe(p.match + 1)
-			p.full, p.paused, p.oneAtATime = true, true, true
+			p.full = true
+			p.paused = true
+			p.oneAtATime = true
 		}
 	}
 }
@@ -340,10 +355,13 @@ func (n *Node) lowerNextIndex(slot int, m *Message) {
 // advanceMatch records that a peer's durable log matches up to an index. Only a reply to
 // the current attempt shows that messages get through, and switches to streaming.
 func (n *Node) advanceMatch(slot int, index Index, current bool, in *Input, out *Effects) {
-	p, bit := &n.peers[slot], MemberSet(1)<<slot
+	p := &n.peers[slot]
+	bit := MemberSet(1) << slot
 	advanced := index > p.match
-	p.full, p.oneAtATime = p.full && !advanced, p.oneAtATime && !advanced
-	p.match, p.next = max(p.match, index), max(p.next, index+1)
+	p.full = p.full && !advanced
+	p.oneAtATime = p.oneAtATime && !advanced
+	p.match = max(p.match, index)
+	p.next = max(p.next, index+1)
 	switch {
 	case current && p.mode != streaming:
 		p.stream(p.match + 1)

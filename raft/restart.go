@@ -8,8 +8,10 @@ func (n *Node) restoreState(settings *Settings, stored *Stored, durable uint64) 
 	}
 	*n = Node{}
 	n.settings = *settings
-	n.cluster, n.self = stored.Identity.Cluster, stored.Identity.Self
-	n.term, n.vote = stored.HardState.Term, stored.HardState.Vote
+	n.cluster = stored.Identity.Cluster
+	n.self = stored.Identity.Self
+	n.term = stored.HardState.Term
+	n.vote = stored.HardState.Vote
 	n.snapshot = stored.Snapshot
 	n.config = configEntry{stored.Snapshot.ConfigurationIndex, stored.Snapshot.Configuration}
 	n.previousConfig = n.config
@@ -17,7 +19,9 @@ func (n *Node) restoreState(settings *Settings, stored *Stored, durable uint64) 
 	n.log.reset(stored.Base, stored.BaseTerm)
 	n.commit = max(stored.Snapshot.Index, stored.Base, min(stored.HardState.Commit, stored.Last))
 	n.uncommitted.reset(n.commit)
-	n.writes.issued, n.writes.hardState, n.writes.persisted = stored.Written, stored.Written, durable
+	n.writes.issued = stored.Written
+	n.writes.hardState = stored.Written
+	n.writes.persisted = durable
 	switch {
 	case stored.Base > stored.Snapshot.Index, stored.Last < stored.Snapshot.Index:
 		return Refusal{Code: LogGap, Index: min(stored.Base, stored.Last) + 1}

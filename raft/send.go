@@ -7,7 +7,12 @@ func (n *Node) send(kind MessageKind, to Member, out *Effects) *Message {
 	m := &out.Messages[out.Count]
 	out.Count++
 	*m = Message{}
-	m.Kind, m.Cluster, m.From, m.To, m.Term, m.After = kind, n.cluster, n.self, to, n.term, n.writes.hardState
+	m.Kind = kind
+	m.Cluster = n.cluster
+	m.From = n.self
+	m.To = to
+	m.Term = n.term
+	m.After = n.writes.hardState
 	return m
 }
 

@@ -39,11 +39,14 @@ func (n *Node) takeSnapshot(in *Input, out *Effects) {
 		n.refuse(SnapshotPinned, out)
 		out.Refusal.Node = n.peers[pinned.lowest()].member.ID
 	default:
-		n.snapshot.Index, n.snapshot.Term = index, term
-		n.snapshot.Digest, n.snapshot.Size = in.Snapshot.Digest, in.Snapshot.Size
-		n.snapshot.ConfigurationIndex, n.snapshot.Configuration = configuration.index, configuration.Configuration
+		n.snapshot.Index = index
+		n.snapshot.Term = term
+		n.snapshot.Digest = in.Snapshot.Digest
+		n.snapshot.Size = in.Snapshot.Size
+		n.snapshot.ConfigurationIndex = configuration.index
+		n.snapshot.Configuration = configuration.Configuration
 		out.SaveSnapshot = WriteSnapshot
-		n.compaction = pendingCompaction{n.nextWrite(), in.Index}
+		n.compaction = pendingCompaction{write: n.nextWrite(), through: in.Index}
 		n.restartSnapshotSends()
 	}
 }
@@ -68,7 +71,9 @@ func (n *Node) snapshotReceivers(in *Input) MemberSet {
 func (n *Node) restartSnapshotSends() {
 	for rest := n.peerSlots(); rest != 0 && n.role == Leader; rest &= rest - 1 {
 		if p := &n.peers[rest.lowest()]; p.mode == sendingSnapshot {
-			p.snapshotOffset, p.inflightBytes, p.paused = 0, 0, false
+			p.snapshotOffset = 0
+			p.inflightBytes = 0
+			p.paused = false
 		}
 	}
 }
@@ -86,7 +91,8 @@ func (n *Node) finishCompaction(out *Effects) {
 // compact discards the log up to an index, which a durable snapshot must cover.
 func (n *Node) compact(through Index, out *Effects) {
 	if term, known := n.log.termAt(through); known && through > n.log.base && out.CompactIndex == 0 {
-		out.CompactIndex, out.CompactTerm = through, term
+		out.CompactIndex = through
+		out.CompactTerm = term
 		n.nextWrite()
 		n.log.compact(through)
 	}
@@ -105,7 +111,8 @@ func (n *Node) makeRoom(out *Effects) {
 // sendSnapshot starts sending the snapshot to a peer that needs compacted entries. If the
 // node has dropped term runs beyond the snapshot, it asks for a newer one first.
 func (n *Node) sendSnapshot(slot int, out *Effects) {
-	p, bit := &n.peers[slot], MemberSet(1)<<slot
+	p := &n.peers[slot]
+	bit := MemberSet(1) << slot
 	if n.snapshot.Index < n.log.base || n.snapshot.Index == 0 {
 		out.WantSnapshot = true
 		n.leadership.entriesOwed &^= bit
@@ -113,7 +120,8 @@ func (n *Node) sendSnapshot(slot int, out *Effects) {
 		return
 	}
 	p.probe(p.next)
-	p.mode, p.full = sendingSnapshot, false
+	p.mode = sendingSnapshot
+	p.full = false
 	n.sendChunk(slot, out)
 }
 
@@ -127,7 +135,10 @@ func (n *Node) sendChunk(slot int, out *Effects) {
 	p.paused = true
 	p.sentInRound = n.heartbeat.round
 	m := n.send(SnapshotChunk, p.member, out)
-	m.Index, m.LogTerm, m.Offset, m.Round = n.snapshot.Index, n.snapshot.Term, p.nextChunk(), uint64(p.attempt)
+	m.Index = n.snapshot.Index
+	m.LogTerm = n.snapshot.Term
+	m.Offset = p.nextChunk()
+	m.Round = uint64(p.attempt)
 	m.Bytes = uint32(min(n.snapshot.Size-m.Offset, uint64(n.settings.ChunkBytes)))
 	if n.settings.ChunksInFlight > 1 {
 		p.inflightBytes += m.Bytes
@@ -171,13 +182,13 @@ func validChunk(m *Message, s *Snapshot) bool {
 // entry at its index, or follows the committed log with a lower term.
 func (n *Node) contradictsCommitted(index Index, term Term) bool {
 	committed, known := n.log.termAt(min(index, n.commit))
-	return known && (term < committed || index <= n.commit && term != committed)
+	return known && (term < committed || (index <= n.commit && term != committed))
 }
 
 // alreadyHas reports whether the node has all entries up to a snapshot's last one.
 func (n *Node) alreadyHas(index Index, term Term) bool {
 	mine, known := n.log.termAt(index)
-	return index <= n.commit || known && mine == term
+	return index <= n.commit || (known && mine == term)
 }
 
 // storeChunk stores a chunk if it is the next one, and requests the one after it. After
@@ -195,7 +206,8 @@ func (n *Node) storeChunk(m *Message, s *Snapshot, out *Effects) {
 		n.nextWrite()
 		n.incoming.offset += uint64(m.Bytes)
 		if n.incoming.offset == s.Size {
-			n.incoming.checking, out.Check = true, true
+			n.incoming.checking = true
+			out.Check = true
 			return
 		}
 	}
@@ -212,7 +224,9 @@ func (i *incomingSnapshot) continues(from Member, s *Snapshot) bool {
 // requestChunk asks the leader for the next chunk.
 func (n *Node) requestChunk(leader Member, out *Effects) {
 	reply := n.send(SnapshotReply, leader, out)
-	reply.Index, reply.LogTerm, reply.Offset = n.incoming.snapshot.Index, n.incoming.snapshot.Term, n.incoming.offset
+	reply.Index = n.incoming.snapshot.Index
+	reply.LogTerm = n.incoming.snapshot.Term
+	reply.Offset = n.incoming.offset
 }
 
 // handleSnapshotChecked installs a completely received snapshot, or requests it again if its

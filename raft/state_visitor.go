@@ -15,7 +15,12 @@ type Visitor interface {
 // The fields in each list below have consecutive numbers. Add a new field at the end of a
 // list, or in a new list. Replace a removed field with a dummy variable.
 func (n *Node) Fields(v Visitor) {
-	s, l, e, h, w, r := &n.settings, &n.leadership, &n.election, &n.heartbeat, &n.writes, &n.incoming
+	s := &n.settings
+	l := &n.leadership
+	e := &n.election
+	h := &n.heartbeat
+	w := &n.writes
+	r := &n.incoming
 	visit(v, 0, 0, []*uint32{
 		&s.MaxMessageBytes, &s.MaxInflightBytes, &s.MaxUncommittedBytes, &s.ChunkBytes, &s.Reserve, &s.MaxClockErrorPPM,
 		&n.uncommitted.releasedBytes, &n.uncommitted.totalBytes, &s.ChunksInFlight,

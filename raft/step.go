@@ -106,11 +106,19 @@ type Effects struct {
 func (out *Effects) reset(next uint64) {
 	out.Refusal = Refusal{}
 	out.FirstWrite = next
-	out.Truncate, out.AppendFirst, out.AppendLast = 0, 0, 0
-	out.CompactIndex, out.CompactTerm = 0, 0
-	out.SaveHardState, out.AppendKind = false, Command
-	out.StoreChunk, out.Check, out.SaveSnapshot, out.Repair = false, false, 0, false
-	out.WantSnapshot, out.JitterUsed = false, false
+	out.Truncate = 0
+	out.AppendFirst = 0
+	out.AppendLast = 0
+	out.CompactIndex = 0
+	out.CompactTerm = 0
+	out.SaveHardState = false
+	out.AppendKind = Command
+	out.StoreChunk = false
+	out.Check = false
+	out.SaveSnapshot = 0
+	out.Repair = false
+	out.WantSnapshot = false
+	out.JitterUsed = false
 	out.Point = ReadPoint{}
 	out.Count = 0
 }

@@ -61,8 +61,9 @@ func (n *Node) advanceSuccession() {
 
 // yieldOrClaimTurn decides who goes first when another server asks for a pre-vote that the node is free to grant. It moves
 // the node's own turn accordingly, and ends the node's own pre-vote if it yields. It reports whether to grant the request.
-func (n *Node) yieldOrClaimTurn(m *Message) (grants bool) {
-	e, isUpToDate := &n.election, n.upToDate(m)
+func (n *Node) yieldOrClaimTurn(m *Message) (denies bool) {
+	e := &n.election
+	isUpToDate := n.upToDate(m)
 	isEqual := m.LogTerm == n.log.lastTerm() && m.Index == n.log.last
 	isAsking := e.succession == takingTurn && n.role == PreCandidate
 	switch {
@@ -71,13 +72,16 @@ func (n *Node) yieldOrClaimTurn(m *Message) (grants bool) {
 	case e.succession == awaitingTurn:
 		e.succession = takingTurn // It waits only once, however often it is asked.
 		e.deadline = max(e.deadline, n.secondTurn())
-	case isAsking && (!isUpToDate || isEqual && n.self.ID < m.From.ID):
+	case isAsking && (!isUpToDate || (isEqual && n.self.ID < m.From.ID)):
 		e.requestsOwed = n.config.allVoters() &^ e.votes // They may have refused before they had their hints.
-		return false
+		return true
 	case isAsking:
-		n.role, e.votes, e.requestsOwed, e.deadline = Follower, 0, 0, n.secondTurn()
+		n.role = Follower
+		e.votes = 0
+		e.requestsOwed = 0
+		e.deadline = n.secondTurn()
 	}
-	return isUpToDate
+	return false
 }
 
 // secondTurn is when the node tries if the first election after a hint has no winner.

@@ -64,10 +64,12 @@ func (n *Node) transferToBestVoter(among MemberSet) {
 	if n.leadership.transferTarget != (Member{}) {
 		return
 	}
-	best, found := 0, false
+	best := 0
+	found := false
 	for rest := among & n.config.Voters & n.inContact() &^ n.selfSlot; rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); !found || n.peers[slot].match > n.peers[best].match {
-			best, found = slot, true
+			best = slot
+			found = true
 		}
 	}
 	if found {
