@@ -1,17 +1,18 @@
 package raft
 
-// uncommittedSizes counts the bytes of uncommitted entries, so that a leader with slow
-// followers refuses proposals instead of piling them up. It is a queue with one record per
-// appended batch: the batch's last index, and the running total of bytes up to it.
+// uncommittedSizes counts the bytes of uncommitted entries, so that a leader with slow followers refuses proposals
+// instead of piling them up. It is a queue with one record for each batch of entries that was appended. The records
+// hold running totals, modulo 2³², so the size of consecutive batches is the difference between two totals.
 type uncommittedSizes struct {
-	released      Index  // entries up to here are no longer counted
-	releasedBytes uint32 // the running total, modulo 2³², up to released
-	totalBytes    uint32 // the running total up to the end of the log
-	count         uint32
-	index         [maxUncommitted]Index
-	total         [maxUncommitted]uint32
+	released      Index                  // the entries up to this index are committed, and no longer counted
+	releasedBytes uint32                 // the running total up to the index released
+	totalBytes    uint32                 // the running total up to the end of the log
+	count         uint32                 // the number of records
+	index         [maxUncommitted]Index  // the last index of each batch, oldest batch first
+	total         [maxUncommitted]uint32 // the running total up to the end of each batch
 }
 
+// reset empties the queue. The next batch begins after index.
 func (u *uncommittedSizes) reset(index Index) {
 	clear(u.index[:u.count])
 	clear(u.total[:u.count])
@@ -21,11 +22,11 @@ func (u *uncommittedSizes) reset(index Index) {
 	u.count = 0
 }
 
-// bytes is the number of bytes counted.
+// bytes returns the total size of the batches that are not completely committed.
 func (u *uncommittedSizes) bytes() uint32 { return u.totalBytes - u.releasedBytes }
 
-// add counts the entries up to last. If the queue is full they are merged into the newest
-// record, which only delays its release.
+// add counts a batch that ends at the index last. If the queue is full, the batch is merged into the newest record,
+// whose bytes are then released a little later than they could be.
 func (u *uncommittedSizes) add(last Index, bytes uint32) {
 	u.totalBytes += bytes
 	if u.count < maxUncommitted {
@@ -36,7 +37,7 @@ func (u *uncommittedSizes) add(last Index, bytes uint32) {
 	u.total[newest] = u.totalBytes
 }
 
-// release stops counting committed entries.
+// release stops counting the batches that end at or before the commit index.
 func (u *uncommittedSizes) release(commit Index) {
 	done := uint32(0)
 	for done < u.count && u.index[done] <= commit {
@@ -49,8 +50,8 @@ func (u *uncommittedSizes) release(commit Index) {
 	u.count -= done
 }
 
-// truncate stops counting the entries from an index on. A batch that is cut in two keeps
-// all its bytes until it is released: the count may be too high, never too low.
+// truncate stops counting the entries from an index on. The sizes of single entries are unknown, so a batch that is cut
+// in two keeps all its bytes. The count may therefore be too high, but is never too low.
 func (u *uncommittedSizes) truncate(from Index) {
 	for u.count > 0 && u.index[u.count-1] >= from {
 		below := u.released
@@ -71,9 +72,9 @@ func (u *uncommittedSizes) truncate(from Index) {
 	}
 }
 
-// fit returns the highest index up to last such that the entries after prev take at most
-// maxBytes, and an upper bound on their size. It returns false if no batch starts after
-// prev, or none fits.
+// fit chooses the whole batches that fit into one Append. They begin right after the index prev, end at or before the
+// index last, and take at most maxBytes. It returns their last index and an upper bound on their size. It returns false
+// if no batch begins right after prev, or if not even the first batch fits.
 func (u *uncommittedSizes) fit(prev, last Index, maxBytes uint32) (Index, uint32, bool) {
 	from := uint32(0)
 	start := u.releasedBytes

@@ -2,22 +2,23 @@
 
 package raft
 
-// The capacities of microcontrollers. They and capacity_server.go are the only
-// difference between the builds.
+// These are the capacities for microcontrollers, which this project also calls boards. This file and capacity_server.go
+// are the only difference between the builds for servers and for microcontrollers.
 const (
-	// MaxMembers is the number of member slots: voters, leaving voters and
-	// learners together.
+	// MaxMembers is the largest number of members in a configuration, counting voters, outgoing voters and learners.
 	MaxMembers = 7
-	// MaxTermRuns is the number of runs of equal term the log of a node may hold
-	// above its base.
+	// MaxTermRuns is the largest number of term runs that a node keeps track of. A term run is a sequence of
+	// consecutive log entries with the same term.
 	MaxTermRuns = 64
-	// MaxBatch is the number of entries in one Append and in one proposal.
+	// MaxBatch is the largest number of entries in one Append, and in one proposal.
 	MaxBatch = 8
 
-	maxUncommitted = 8 // uncommitted batches of proposals
-	maxInflight    = 3 // Appends to one peer that are not yet acknowledged
-	maxWrites      = 3 // pending writes that are tracked separately
-	maxHeld        = 8 // messages waiting for a write
+	maxUncommitted = 8 // the most batches of entries that a leader may have uncommitted
+	maxInflight    = 3 // the most unacknowledged Appends to one peer
+	maxWrites      = 3 // the most pending log writes that are tracked separately
+	maxHeld        = 8 // the most messages that can wait for a write
 
-	reentrant = false // no peer runs on the same board, and it would take 2 KB of flash
+	// reentrant says whether a transport may call Driver.Receive from inside Transport.Send. No peer runs on the same
+	// microcontroller, and the code for such calls would take 2 KB of flash.
+	reentrant = false
 )

@@ -2,22 +2,22 @@
 
 package raft
 
-// The capacities of servers. They and capacity_board.go are the only difference
-// between the builds.
+// These are the capacities for servers. This file and capacity_board.go are the only difference between the builds for
+// servers and for microcontrollers.
 const (
-	// MaxMembers is the number of member slots: voters, leaving voters and
-	// learners together.
+	// MaxMembers is the largest number of members in a configuration, counting voters, outgoing voters and learners.
 	MaxMembers = 16
-	// MaxTermRuns is the number of runs of equal term the log of a node may hold
-	// above its base.
+	// MaxTermRuns is the largest number of term runs that a node keeps track of. A term run is a sequence of
+	// consecutive log entries with the same term.
 	MaxTermRuns = 256
-	// MaxBatch is the number of entries in one Append and in one proposal.
+	// MaxBatch is the largest number of entries in one Append, and in one proposal.
 	MaxBatch = 128
 
-	maxUncommitted = 256 // uncommitted batches of proposals
-	maxInflight    = 16  // Appends to one peer that are not yet acknowledged
-	maxWrites      = 16  // pending writes that are tracked separately
-	maxHeld        = 64  // messages waiting for a write
+	maxUncommitted = 256 // the most batches of entries that a leader may have uncommitted
+	maxInflight    = 16  // the most unacknowledged Appends to one peer
+	maxWrites      = 16  // the most pending log writes that are tracked separately
+	maxHeld        = 64  // the most messages that can wait for a write
 
-	reentrant = true // a transport may call Receive while it sends
+	// reentrant says whether a transport may call Driver.Receive from inside Transport.Send.
+	reentrant = true
 )

@@ -1,19 +1,30 @@
 package raft
 
-// MemberSet is a set of members as a bit mask: bit i stands for the member at index i (its slot) of
-// [Configuration.Members].
+// MemberSet is a set of members, as a bit mask. A member's position in [Configuration.Members] is called its slot, and
+// bit i of the mask stands for the member in slot i. So a|b is the union of two sets, a&b is their intersection, a&^b
+// is a without b, and 1<<slot is the set of one member.
+//
+// Subtracting 1 from a mask clears its lowest set bit and sets only bits below that bit, so rest&(rest-1) is rest
+// without its lowest slot. This package visits the members of a set with the following loop, which needs no allocation:
+//
+//	for rest := set; rest != 0; rest &= rest - 1 {
+//		slot := rest.lowest()
+//		…
+//	}
+//
+// For the set 0b1101, rest is 0b1101, 0b1100 and 0b1000 in turn, and slot is 0, 2 and 3.
 type MemberSet uint16
 
 // count is the number of slots in the set.
 func (s MemberSet) count() int {
 	n := 0
-	for ; s != 0; s &= s - 1 {
+	for ; s != 0; s &= s - 1 { // Each iteration removes the lowest slot.
 		n++
 	}
 	return n
 }
 
-// lowest is the set's lowest slot; the set must not be empty.
+// lowest returns the lowest slot in the set, which must not be empty. [MemberSet] explains the loops that use it.
 func (s MemberSet) lowest() int {
 	i := 0
 	for s&1 == 0 {
@@ -29,32 +40,37 @@ func (s MemberSet) isMajorityOf(voters MemberSet) bool {
 	return 2*(s&voters).count() > voters.count()
 }
 
-// Configuration lists the cluster's members and their roles (§4). A member keeps its slot
-// until it is removed. The padding is left to the compiler, as in [Message].
+// Configuration lists the cluster's members and their roles (§4). A member keeps its slot, which is its position in
+// Members, until it is removed. As in [Message], explicit padding would make TinyGo's code for a copy larger.
 type Configuration struct {
 	Members [MaxMembers]Member
-	// Voters count for elections and commitment. In a joint configuration they are C_new.
+	// Voters are the members that count for elections and commitment. In a joint configuration they are the new voters,
+	// which the dissertation calls C_new.
 	Voters MemberSet
-	// Outgoing is C_old in a joint configuration (§4.3), and empty otherwise.
+	// Outgoing holds the old voters, C_old, in a joint configuration (§4.3). It is empty otherwise.
 	Outgoing MemberSet
 	// Learners receive the log but count for no quorum (§4.2.1).
 	Learners MemberSet
 }
 
-// AllMembers is the set of all slots in use. Inlining would cost 112 bytes of a board's
-// flash.
+// AllMembers returns the set of all slots in use. Inlining would cost 112 bytes of a microcontroller's flash.
 //
 //go:noinline
 func (c *Configuration) AllMembers() MemberSet { return c.Voters | c.Outgoing | c.Learners }
 
-// Quorum reports whether set holds a majority of the voters and, in a joint
-// configuration, also of the outgoing voters (§4.3).
+// Quorum reports whether set holds a majority of the voters and, in a joint configuration, also a majority of the
+// outgoing voters (§4.3).
+//
+// Servers learn of a change at different times. If a cluster went directly from {S1, S2, S3} to {S1, S2, S3, S4, S5},
+// then S1 and S2 could elect a leader under the old configuration, while S3, S4 and S5 elect another leader under the
+// new configuration. A joint quorum overlaps with every quorum of either configuration, which rules that out.
 func (c *Configuration) Quorum(set MemberSet) bool {
 	return set.isMajorityOf(c.Voters) && (c.Outgoing == 0 || set.isMajorityOf(c.Outgoing))
 }
 
-// quorumValue takes one value per slot, such as the match index, and returns the highest
-// that a quorum has reached.
+// quorumValue takes a value for each slot, such as the match index, and returns the highest value that a quorum has
+// reached. For five voters with the values 9, 8, 6, 3 and 0, the result is 6. It tries each voter's value instead of
+// sorting, so that the same code works for joint configurations.
 func (c *Configuration) quorumValue(values *[MaxMembers]uint64) uint64 {
 	highest := uint64(0)
 	for rest := c.allVoters(); rest != 0; rest &= rest - 1 {
@@ -75,8 +91,7 @@ func (c *Configuration) quorumValue(values *[MaxMembers]uint64) uint64 {
 	return highest
 }
 
-// Find returns the set that holds only the member's slot, or the empty set if it is not a
-// member.
+// Find returns the set that holds only the slot of m, or the empty set if m is not a member.
 func (c *Configuration) Find(m Member) MemberSet {
 	for rest := c.AllMembers(); rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); c.Members[slot] == m {
@@ -86,11 +101,12 @@ func (c *Configuration) Find(m Member) MemberSet {
 	return 0
 }
 
-// allVoters is the set of voters in C_new or C_old.
+// allVoters returns the voters, including the outgoing voters of a joint configuration.
 func (c *Configuration) allVoters() MemberSet { return c.Voters | c.Outgoing }
 
-// wellFormed reports whether there are voters, every member has an ID, and no ID appears
-// twice among the new voters and the learners.
+// wellFormed reports whether the configuration is valid: it has voters, no voter is also a learner, all slots are below
+// MaxMembers, and every member has an ID and only one slot. Two incarnations of one ID are allowed only if one of them
+// is merely an outgoing voter, as when a server that has lost its disk is being replaced.
 func (c *Configuration) wellFormed() bool {
 	if c.Voters == 0 || c.Voters&c.Learners != 0 || c.AllMembers()>>(MaxMembers-1)>>1 != 0 {
 		return false
@@ -100,6 +116,7 @@ func (c *Configuration) wellFormed() bool {
 		if c.Members[slot].ID == 0 {
 			return false
 		}
+		// Compare the member with each member in a higher slot.
 		for others := rest & (rest - 1); others != 0; others &= others - 1 {
 			other := others.lowest()
 			if c.Members[slot] == c.Members[other] {

@@ -1,8 +1,8 @@
 package raft
 
-// Observer is called after every step of a driver's node, before the effects are carried
-// out. Journals and invariant checkers implement it. It must not change its arguments or
-// the node, nor call a method of the driver but Node: the storage lacks the step's writes.
+// Observer is called after every step of a driver's node, before the effects are carried out. Journals and invariant
+// checkers implement it. An observer must not change its arguments or the node. It may call no method of the driver
+// except Node, because the storage does not have the step's writes yet.
 type Observer interface {
 	Stepped(now Instant, in *Input, out *Effects)
 }
@@ -15,17 +15,17 @@ type Observer interface {
 // Every method that can change the node also runs all work that is due. Between calls the
 // application only waits: for Deadline, a message or the storage.
 type Driver struct {
-	// The small fields come first: a board reaches them with shorter instructions.
-	failure       Code // from Storage.Durable
-	wantsSnapshot bool
-	checkOwed     bool   // a received snapshot waits to be checked
-	hintsSilence  bool   // see [Driver.HintAtSilence]
-	jitterDraws   uint32 // since a leader was last known
-	jitter        Duration
-	durable       uint64 // the last durable write, from Storage.Durable
-	applied       Index
-	sentCount     int32
-	sending       *Message // of the call of Transport.Send that is in progress
+	// The small fields come first, because a microcontroller reaches them with shorter instructions.
+	failure       Code     // the first failure that Storage.Durable has reported, or OK
+	wantsSnapshot bool     // the application should take a snapshot
+	checkOwed     bool     // a received snapshot waits to be checked
+	hintsSilence  bool     // see [Driver.HintAtSilence]
+	jitterDraws   uint32   // how often jitter has been drawn since a leader was last known
+	jitter        Duration // the random value for the next step
+	durable       uint64   // the number of the last durable write, from Storage.Durable
+	applied       Index    // the last index that the state machine has applied
+	sentCount     int32    // the number of messages in sent
+	sending       *Message // the argument of Transport.Send while that call is in progress, and nil otherwise
 	clock         Clock
 	storage       Storage
 	transport     Transport
@@ -43,11 +43,12 @@ type Driver struct {
 	change  Configuration
 }
 
-// Bootstrap initializes an empty store as an initial member of a new cluster. It is the
-// only way to create a cluster. Call it before Start, exactly once for every member, with the
-// same configuration and random cluster number: after a lost disk, call Join. It takes effect
-// when the write is durable; a node started earlier sends nothing until then. It refuses with
-// NotEmpty or BadConfiguration.
+// Bootstrap initializes an empty store for an initial member of a new cluster, and is the only way to create a cluster.
+// Call it before Start, exactly once for every member, with the same configuration and the same random cluster ID. A
+// server that has lost its disk must call Join instead.
+//
+// Bootstrap takes effect when its write is durable, and a node that is started earlier sends nothing until then. It
+// refuses with NotEmpty or BadConfiguration.
 func (d *Driver) Bootstrap(storage Storage, identity *Identity, configuration *Configuration) Refusal {
 	if !configuration.wellFormed() || configuration.Outgoing != 0 || configuration.Find(identity.Self) == 0 {
 		return Refusal{Code: BadConfiguration, Node: identity.Self.ID}
@@ -63,6 +64,7 @@ func (d *Driver) Join(storage Storage, identity *Identity) Refusal {
 	return d.writeIdentity(storage, identity, &Configuration{})
 }
 
+// writeIdentity assigns an empty store to a member, for Bootstrap and Join.
 func (d *Driver) writeIdentity(storage Storage, identity *Identity, configuration *Configuration) Refusal {
 	storage.Stored(&d.stored)
 	switch {
@@ -71,16 +73,18 @@ func (d *Driver) writeIdentity(storage Storage, identity *Identity, configuratio
 	case identity.Self.ID == 0:
 		return Refusal{Code: BadConfiguration}
 	}
-	// The node is changed only now, because a refusal must leave a running one as it was.
+	// The node is changed only after the checks, because a refused call must leave a running node as it was.
 	d.node.snapshot = Snapshot{Configuration: *configuration}
 	d.write = Write{Number: d.stored.Written + 1, Kind: WriteIdentity, Identity: *identity, Snapshot: &d.node.snapshot}
 	storage.Write(&d.write)
 	return Refusal{}
 }
 
-// Start rebuilds the node from its storage (§3.8). Next then begins anew, so the state machine must be in its
-// initial state. If the storage is inconsistent, or was never bootstrapped or joined, the refusal's code says so.
-// After a refusal the node may be half rebuilt: give it no message or request, and don't wake it.
+// Start rebuilds the node from its storage (§3.8). [Driver.Next] then delivers the committed entries from the
+// beginning, so the state machine must be in its initial state.
+//
+// If the storage is inconsistent, or was never bootstrapped or joined, the refusal's code says so. After a refusal the
+// node may be half rebuilt, so don't pass it messages or requests, and don't call Wake.
 func (d *Driver) Start(settings *Settings, clock Clock, storage Storage, transport Transport) Refusal {
 	if code := settings.check(); code != OK {
 		return Refusal{Code: code}
@@ -115,9 +119,8 @@ func (d *Driver) Start(settings *Settings, clock Clock, storage Storage, transpo
 	return refusal
 }
 
-// drawJitter gets the next jitter from the clock. Servers whose clocks all return the
-// same jitter would split every vote (§3.4), so after many draws without a leader each
-// adds an offset that depends on its slot.
+// drawJitter gets the next random value from the clock. Servers whose clocks all return the same values would split
+// every vote (§3.4). So after many draws without a leader, each server adds an offset that depends on its slot.
 func (d *Driver) drawJitter() {
 	const many = 32
 	limit := d.node.settings.ElectionTimeout
@@ -171,16 +174,18 @@ func (d *Driver) Receive(m *Message, payload *Payload) Refusal {
 		return Refusal{Code: TooLarge, Node: m.From.ID, Index: m.Last, Term: m.Term}
 	}
 	if !d.acceptPayload(payload) {
-		d.input.Message.Kind = 0 // an invalid kind: the node treats the message as malformed
+		d.input.Message.Kind = 0 // No message has this kind, so the node treats the message as malformed.
 	}
 	refusal, _, _ := d.step(payload)
 	return refusal
 }
 
-// Propose appends commands to the leader's log. It returns the index of the first and their term;
-// the others follow consecutively. Ask [Node.Fate] about each: the first may commit and the rest
-// not. Propose fills in Index, Term and Kind of the entries. It refuses with NotLeader, Transferring,
-// TooLarge, TooMuchUncommitted or NoRoom; then index and term mean nothing.
+// Propose appends commands to the leader's log, and fills in the Index, Term and Kind of the entries. It returns the
+// index of the first entry, which the other entries follow consecutively, and the term of the entries. Ask [Node.Fate]
+// about each entry, because the first entries may be committed while the rest are not.
+//
+// Propose refuses with NotLeader, Transferring, TooLarge, TooMuchUncommitted or NoRoom. The index and the term then
+// mean nothing.
 func (d *Driver) Propose(entries []Entry) (Index, Term, Refusal) {
 	bytes := uint64(0)
 	for i := range entries {
@@ -190,15 +195,15 @@ func (d *Driver) Propose(entries []Entry) (Index, Term, Refusal) {
 	d.payload = Payload{Entries: entries}
 	d.input.Count = uint32(min(len(entries), MaxBatch+1))
 	d.input.Bytes = uint32(min(bytes, 1<<32-1))
-	term := d.node.term // a reply that is received inside Send may raise it
+	term := d.node.term // Read the term now, because a message that is received inside Transport.Send may raise it.
 	refusal, first, _ := d.step(&d.payload)
 	return first, term, refusal
 }
 
-// Change starts a membership change to the Voters and Learners of c. The node assigns the
-// slots itself. It returns the index of the change's first entry, whose term is the node's
-// before the call. It refuses with NotLeader, Transferring, TermNotCommitted, ChangePending,
-// BadConfiguration, NotCaughtUp, NoSlot, NoQuorum, TooMuchUncommitted or NoRoom.
+// Change starts a membership change to the Voters and Learners of c. The node assigns the slots itself. Change returns
+// the index of the change's first entry, whose term is the term that the node had before the call. It refuses with
+// NotLeader, Transferring, TermNotCommitted, ChangePending, BadConfiguration, NotCaughtUp, NoSlot, NoQuorum,
+// TooMuchUncommitted or NoRoom.
 func (d *Driver) Change(c *Configuration) (Index, Refusal) {
 	d.input.Kind = Change
 	d.input.Configuration = *c
@@ -215,28 +220,36 @@ func (d *Driver) Transfer(to Member) Refusal {
 	return refusal
 }
 
-// PeerLost gives the hint that a peer is gone, as when its connection has ended and its port is closed. If a majority
-// hears that of its leader, it elects another at once, or as soon as no lease can be left. A wrong hint costs at most an
-// election. Give none about a leader of release 0.6.0 with other settings for leases: its heartbeats don't show them.
+// PeerLost gives the node a hint that a peer is gone, for example because the peer's connection has ended and its port
+// is closed. If a majority gets that hint about its leader, it elects another leader at once, or as soon as any lease
+// has expired. A wrong hint costs at most an election.
+//
+// Don't give hints about a leader that runs release 0.6.0 with lease settings that differ from this node's, because the
+// heartbeats of that release don't show whether the leader uses leases.
 func (d *Driver) PeerLost(peer Member) {
 	d.input.Kind = PeerLost
 	d.input.Peer = peer
 	d.step(nil)
 }
 
-// HintAtSilence has the driver give the hint of [Driver.PeerLost] by itself, from now on, whenever the leader has been
-// silent for one election timeout. The followers of a leader that has lost its power then take turns at once, instead of
-// each waiting for a random time of up to two timeouts. No lease lasts that long, so it is safe with any leader.
+// HintAtSilence makes the driver give the hint of [Driver.PeerLost] by itself, from now on, whenever the leader has
+// been silent for one election timeout. The followers of a leader that has lost power then take turns to campaign right
+// away, instead of each waiting for a random time of up to two timeouts. No lease lasts for a whole election timeout,
+// so this is safe with any leader.
 func (d *Driver) HintAtSilence() { d.hintsSilence = true }
 
-// HonorEarlierLease is for a node whose [Settings.ElectionTimeout] was longer before this start, in a cluster with leases.
-// A leader may still count on the earlier timeout, so the node takes part in no election for that long. As always, a
-// leadership transfer is exempt. It ends the wait, and so does a leader of a later term. Call it right after Start.
+// HonorEarlierLease keeps leases safe when a node is restarted with a shorter [Settings.ElectionTimeout]. Call it right
+// after Start, with the earlier timeout. A leader's lease may still rely on that timeout, so the node takes part in no
+// election for that long.
+//
+// As always, a leadership transfer is exempt. A transfer, or a message from the leader of a later term, also cuts the
+// remaining wait to at most the current ElectionTimeout.
 func (d *Driver) HonorEarlierLease(timeout Duration) {
 	d.node.election.noVoteBefore = max(d.node.election.noVoteBefore, d.node.after(timeout))
 }
 
-// silenceDeadline is when that hint is due.
+// silenceDeadline returns the time at which the leader will have been silent for an election timeout, so that the
+// driver gives the hint that [Driver.HintAtSilence] asks for. It returns never if no such hint is called for.
 func (d *Driver) silenceDeadline() Instant {
 	n := &d.node
 	if !d.hintsSilence || n.role != Follower || n.leader.ID == 0 || n.election.succession != leaderTrusted || !n.mayCampaign() {
@@ -245,8 +258,8 @@ func (d *Driver) silenceDeadline() Instant {
 	return n.election.leaderContact + Instant(n.settings.ElectionTimeout)
 }
 
-// Read starts a read and returns the point it must wait for: see [Driver.Resolve]. It
-// refuses with NotLeader, NoLeader or NoLease. An undefined mode may give a stale read.
+// Read starts a read, and returns the point that the read must wait for. Pass that point to [Driver.Resolve]. Read
+// refuses with NotLeader, NoLeader or NoLease. A mode that is none of the [ReadMode] constants may give a stale read.
 func (d *Driver) Read(mode ReadMode) (ReadPoint, Refusal) {
 	d.input.Kind = Read
 	d.input.Mode = mode
@@ -264,11 +277,12 @@ func (d *Driver) Resolve(point *ReadPoint) ReadOutcome {
 	return outcome
 }
 
-// Compact reports a snapshot that the application has taken and given to its storage.
-// Only its Index, Digest and Size are used. Index must be that of the last entry applied to the saved
-// state, which the driver can't check. Once the snapshot is durable, the log is discarded up to
-// through. It refuses with SnapshotOutOfRange, SnapshotPinned or SnapshotPending, so the storage
-// must keep its current snapshot until [WriteSnapshot].
+// Compact reports a snapshot that the application has taken and given to its storage. Only the snapshot's Index, Digest
+// and Size are used. Index must be the index of the last entry that was applied to the saved state, which the driver
+// cannot check. Once the snapshot is durable, the log is discarded up to and including the index through.
+//
+// Compact may refuse with SnapshotOutOfRange, SnapshotPinned or SnapshotPending, so the storage must keep its current
+// snapshot until it receives [WriteSnapshot].
 func (d *Driver) Compact(s *Snapshot, through Index) Refusal {
 	d.input.Kind = Compact
 	d.input.Index = through
@@ -280,28 +294,33 @@ func (d *Driver) Compact(s *Snapshot, through Index) Refusal {
 	return refusal
 }
 
-// WantsSnapshot reports whether the log is filling up and a snapshot should be taken
-// soon. It is false until the second newest configuration is applied: the node has
-// forgotten older ones, so Compact would refuse.
+// WantsSnapshot reports whether the application should take a snapshot soon, usually because the log is filling up. It
+// is false until the state machine has applied the second newest configuration. A snapshot must name its configuration,
+// and the node has forgotten older configurations, so Compact would refuse an earlier snapshot.
 func (d *Driver) WantsSnapshot() bool {
 	return d.wantsSnapshot && d.applied >= d.node.previousConfig.index
 }
 
-// Next fills in the next committed entries for the state machine and returns how many. If they were compacted, it
-// returns the snapshot that the state machine must load instead. Either way, call Applied before calling Next again.
-// It returns nothing once the storage has failed.
-// Don't change the entries' data, and apply or copy it first: any other call of the driver or storage may overwrite it.
+// Next fills into with the next committed entries for the state machine, and returns how many there are. If those
+// entries have been compacted, it returns the snapshot that the state machine must load instead. Either way, call
+// Applied before you call Next again. Next returns nothing once the storage has failed.
 //
-// After Start it begins with entry 1 if the log still has it, even if there is a snapshot. A state machine that has changed
-// since may apply those entries differently: then load the stored snapshot, and call Applied with its index, before Next.
+// Don't change the entries' data. Apply or copy the data right away, because any other call of the driver or the
+// storage may overwrite it.
+//
+// After Start, Next begins with entry 1 if the log still has that entry, even if there is a snapshot. If the state
+// machine's code has changed, it may apply those old entries differently. To avoid that, load the stored snapshot and
+// call Applied with its index before the first call of Next.
 func (d *Driver) Next(into []Entry) (int, *Snapshot) {
-	if d.applied >= d.node.commit || d.failure != OK { // a failed write may have left a superseded entry in place
+	// After a failed write, the storage may still hold an entry that the write should have replaced.
+	if d.applied >= d.node.commit || d.failure != OK {
 		return 0, nil
 	}
 	if _, _, _, ok := d.storage.Header(d.applied + 1); ok {
 		return d.storage.Entries(d.applied+1, d.node.commit, d.node.settings.MaxMessageBytes, into), nil
 	}
-	if d.applied >= d.node.snapshot.Index { // not compacted, so the read has failed
+	// If the snapshot does not cover the missing entry, the entry was not compacted, and reading it has failed.
+	if d.applied >= d.node.snapshot.Index {
 		return 0, nil
 	}
 	return 0, &d.node.snapshot
@@ -322,11 +341,14 @@ func (d *Driver) step(payload *Payload) (Refusal, Index, ReadPoint) {
 	return refusal, first, point
 }
 
-// stepUntilIdle steps the node until nothing is due any more.
+// stepUntilIdle steps the node until no work is due. Each iteration picks the most urgent input: a storage failure, a
+// report that the driver owes the node, completed writes, or a hint. If there is none, a Tick fires the node's timers
+// and lets the node send the messages that it still owes.
 func (d *Driver) stepUntilIdle(now Instant) {
 	for d.node.role != Stopped {
 		d.input.Kind = Tick
-		if d.failure == OK { // a sync that is tried again may succeed, although the first has lost the data
+		// A failure is final, because a sync that is retried may succeed although the failed sync has lost the data.
+		if d.failure == OK {
 			d.durable, d.failure = d.storage.Durable()
 		}
 		if d.held.count > 0 {
@@ -441,8 +463,8 @@ func (d *Driver) submit(kind WriteKind) {
 	d.write = Write{Number: d.write.Number + 1}
 }
 
-// appendedEntries returns the entries that a step appends: a proposal's, the new ones of
-// an Append, or one that the node created.
+// appendedEntries returns the entries that a step appends: an entry that the node has created, or the entries of an
+// Append that the log did not have yet, or the entries of a proposal.
 func (d *Driver) appendedEntries(payload *Payload) []Entry {
 	out := &d.effects
 	if out.AppendKind != Command {

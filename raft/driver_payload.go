@@ -1,6 +1,7 @@
 package raft
 
-// The node never sees payloads. The driver checks those that arrive, and reads those that leave from the storage.
+// A payload is the data that travels with a message: entries or a snapshot chunk. The node never sees payloads. The
+// driver checks the payload of each incoming message, and reads the payload of each outgoing message from the storage.
 
 // acceptPayload checks that the payload matches the message, and copies its configuration
 // or snapshot metadata into the input.
@@ -30,6 +31,8 @@ func (d *Driver) acceptPayload(payload *Payload) bool {
 	return true
 }
 
+// acceptEntries reports whether the entries of an Append have the indexes, the term and the total size that the message
+// states, and whether they end with a configuration exactly if the message says so.
 func (d *Driver) acceptEntries(entries []Entry) bool {
 	m := &d.input.Message
 	bytes := uint32(0)
@@ -58,24 +61,28 @@ func (d *Driver) loadPayload(m *Message) bool {
 			return false
 		}
 		d.fitAppendToLoaded(m)
-	case m.Kind == FetchEntryReply && m.Reject: // a placeholder with term 0, which no real entry has
+	case m.Kind == FetchEntryReply && m.Reject:
+		// Every FetchEntryReply must carry one entry, so a rejection gets a placeholder. No real entry has term 0.
 		d.scratch[0] = Entry{Index: m.Index, Kind: NoOp}
 		d.payload.Entries = d.scratch[:1]
-	case m.Kind == FetchEntryReply: // the entry may have been removed, or be damaged here too
+	case m.Kind == FetchEntryReply:
+		// The entry may have been replaced while the reply was held, or may be damaged on this server too.
 		return d.loadEntries(m, m.Index, m.Index) && d.scratch[0].Term == m.LogTerm
 	case m.Kind == FetchEntry && d.applied >= m.Index:
+		// The state machine has already applied the damaged entry, so a snapshot of its own can replace the entry.
 		d.wantsSnapshot = true
-		m.Probe = true // already applied: a local snapshot can replace the entry
+		m.Probe = true
 	case m.Kind == SnapshotChunk:
 		d.payload.Snapshot = &d.node.snapshot
 		d.payload.Chunk = d.storage.Chunk(m.Offset, m.Bytes)
-		return uint64(len(d.payload.Chunk)) == uint64(m.Bytes) // a short chunk, of a damaged snapshot, would stop the peer
+		// A damaged snapshot may yield a short chunk, which the peer would take for a malformed message, and stop.
+		return uint64(len(d.payload.Chunk)) == uint64(m.Bytes)
 	}
 	return true
 }
 
-// loadEntries reads a message's entries and reports whether there are any. Reading stops
-// at a damaged entry, which may be the first.
+// loadEntries reads a message's entries from the storage, and reports whether it could read any. Reading stops before a
+// damaged entry, so it yields nothing if the first entry is damaged.
 func (d *Driver) loadEntries(m *Message, first, last Index) bool {
 	count := d.storage.Entries(first, last, d.node.settings.MaxMessageBytes, d.scratch[:last+1-first])
 	d.payload.Entries = d.scratch[:count]
@@ -86,9 +93,9 @@ func (d *Driver) loadEntries(m *Message, first, last Index) bool {
 	return count > 0
 }
 
-// fitAppendToLoaded corrects an Append to the entries that were loaded. There are fewer than the
-// node asked for if one is damaged, or if the node did not know their sizes. In the
-// second case the node gets an EntriesSent input.
+// fitAppendToLoaded makes an Append describe the entries that were really loaded. There may be fewer entries than the
+// node asked for, because an entry is damaged or because the Append was Unmeasured. For an Unmeasured Append, the
+// driver later reports the result to the node with an EntriesSent input.
 func (d *Driver) fitAppendToLoaded(m *Message) {
 	entries := d.payload.Entries
 	m.Last = m.Index + Index(len(entries))

@@ -1,6 +1,6 @@
 package raft
 
-// sendMessages sends the messages of the last step, or holds them.
+// sendMessages sends the messages of the last step, and holds back those that must wait for a write.
 func (d *Driver) sendMessages() {
 	term := d.node.term
 	for i := int32(0); i < d.effects.Count; i++ {
@@ -16,7 +16,7 @@ func (d *Driver) sendMessages() {
 // sendWhenDurable sends a message, or holds it until the write it depends on is durable.
 func (d *Driver) sendWhenDurable(m *Message) {
 	if d.failure != OK {
-		return // what is durable is unknown now; stepUntilIdle stops the node
+		return // After a failure, nothing is known to be durable. stepUntilIdle will stop the node.
 	}
 	if m.After <= d.durable {
 		d.send(m)
@@ -35,7 +35,8 @@ type heldMessages struct {
 	messages  [maxHeld]Message
 }
 
-// add holds a message if there is room. Dropping it is safe, because the network could lose it too.
+// add holds a message until its write is durable. If there is no room, add drops the message, which is safe because the
+// network could lose the message too.
 func (h *heldMessages) add(m *Message) {
 	if h.count == maxHeld && !h.dropOlderReply(m) {
 		return
@@ -44,8 +45,9 @@ func (h *heldMessages) add(m *Message) {
 	h.count++
 }
 
-// dropOlderReply makes room to hold an acknowledgement by dropping an older one that it
-// supersedes. It is rarely needed, and inlining would cost 216 bytes of a board's flash.
+// dropOlderReply makes room for the acknowledgement m by dropping an older acknowledgement that m supersedes, and
+// reports whether it has dropped one. It is rarely needed, and inlining would cost 216 bytes of a microcontroller's
+// flash.
 //
 //go:noinline
 func (h *heldMessages) dropOlderReply(m *Message) bool {
@@ -68,7 +70,9 @@ func (h *heldMessages) dropOlderReply(m *Message) bool {
 func (d *Driver) releaseHeld() {
 	h := &d.held
 	if reentrant && h.releasing {
-		return // during its Send a message is still held, and would be sent twice
+		// This call comes from inside Transport.Send. The message that is being sent is still in the queue, and would
+		// be sent twice.
+		return
 	}
 	if d.failure != OK {
 		h.count = 0
@@ -96,13 +100,15 @@ func (d *Driver) send(m *Message) {
 	}
 }
 
-// An interruptedSend is what a Receive from inside Transport.Send overwrites, and the outer step still needs.
+// A transport may call Driver.Receive from inside Transport.Send, for example to deliver a reply from a peer in the
+// same process. That inner call overwrites the driver's buffers. An interruptedSend saves what the outer step still
+// needs.
 type interruptedSend struct {
 	input   Input
-	effects Effects  // without them, the same peers would always miss their messages
-	place   *Message // the argument of Send, which the transport may read afterwards
-	message Message  // what was in that place
-	term    Term
+	effects Effects  // these hold the messages that the outer step has not sent yet
+	place   *Message // the argument of Send, which the transport may read again after Receive
+	message Message  // the message to which place pointed
+	term    Term     // the node's term before the inner call
 }
 
 // receiveReentrant handles a Receive from inside Transport.Send.
@@ -129,7 +135,8 @@ func (d *Driver) resumeSend(outer *interruptedSend) {
 	if d.node.term == outer.term && d.failure == OK && d.loadPayload(d.sending) {
 		return
 	}
-	// The payload may be gone, and a call of Send can't be taken back. So its message becomes one without effect.
+	// The message is out of date, or its payload is gone, but the call of Send cannot be taken back. So the message is
+	// replaced with the denial of a pre-vote, which is harmless.
 	m := &outer.message
 	*d.sending = Message{Kind: PreVoteReply, Reject: true, Cluster: m.Cluster, From: m.From, To: m.To, Term: outer.term}
 	d.payload = Payload{}

@@ -1,27 +1,37 @@
 package raft
 
-// A vote, a term or an entry is durable before a message reveals it (§3.8). This file numbers
-// the writes. Node.send and Node.acknowledge mark each message with the write that it waits
-// for, and Driver.sendWhenDurable holds it until then.
+// A server must not promise anything that a crash could undo (§3.8), but the node never waits for its disk. Instead,
+// the node numbers its writes, and Node.send and Node.acknowledge mark each message with the write that the message
+// depends on. Driver.sendWhenDurable holds the message until that write is durable.
 
-// writeProgress tracks the node's numbered storage writes and how far they make the log durable.
-// Completions are matched by write number, never by log index: an entry's write may
-// complete after an entry from another term has replaced it.
+// writeProgress tracks the node's numbered writes, and up to which index they have made the log durable.
+//
+// Completions are matched by write number and never by log index, because an entry can be replaced while its write is
+// still pending:
+//
+//	write 10   append entry 5, of term 2
+//	write 11   save term 3, in which a new leader has a different entry 5
+//	write 12   truncate the log from index 5 on
+//	write 13   append entry 5, of term 3
+//
+// When write 10 completes, an entry 5 is on disk, but it is the wrong entry. A node that went by the index would
+// acknowledge the entry of term 3, and could then lose that entry in a crash.
 type writeProgress struct {
-	issued       uint64  // the last write
-	persisted    uint64  // the last write known to be durable
-	hardState    uint64  // the last write of the term and the vote: every message waits for it
-	pendingSince Instant // since when the node has waited for the next completion
-	durable      Index   // the log is durable up to here
+	issued       uint64  // the number of the last write that the node has requested
+	persisted    uint64  // the number of the last write that is known to be durable
+	hardState    uint64  // the number of the last write of the term and the vote, which every message waits for
+	pendingSince Instant // when the node began to wait for the next write to complete
+	durable      Index   // the log is durable up to this index
 
-	// A queue of the pending log writes: the number and the last index of each.
+	// These fields are a queue of the pending writes that extend the log. For each write, they hold its number and the
+	// index up to which the log is durable once the write completes.
 	count  uint32
 	number [maxWrites]uint64
 	last   [maxWrites]Index
 }
 
-// record notes that a write makes the log durable up to last. If the queue is full it
-// replaces the newest record, whose entries then count as durable a little later.
+// record notes that a write will make the log durable up to the index last. If the queue is full, the write replaces
+// the newest record, whose entries then count as durable a little later than they could.
 func (w *writeProgress) record(number uint64, last Index) {
 	if w.count < maxWrites {
 		w.count++
@@ -43,7 +53,8 @@ func (w *writeProgress) persist(number uint64) {
 	w.count -= done
 }
 
-// truncateAfter notes that the entries above an index have been removed or replaced.
+// truncateAfter notes that the entries after an index have been removed or replaced, so that no earlier write can make
+// their replacements count as durable.
 func (w *writeProgress) truncateAfter(index Index) {
 	w.durable = min(w.durable, index)
 	for i := range w.last {
@@ -51,8 +62,8 @@ func (w *writeProgress) truncateAfter(index Index) {
 	}
 }
 
-// writeNumberFor returns the write that makes the log durable up to an index, or 0 if it
-// already is.
+// writeNumberFor returns the number of the write that makes the log durable up to an index, or 0 if the log is already
+// durable that far.
 func (w *writeProgress) writeNumberFor(index Index) uint64 {
 	for i := uint32(0); i < w.count && index > w.durable; i++ {
 		if w.last[i] >= index {
@@ -62,8 +73,8 @@ func (w *writeProgress) writeNumberFor(index Index) uint64 {
 	return 0
 }
 
-// nextWrite assigns a number to a write of this step. Inlining would cost 200 bytes of a
-// board's flash.
+// nextWrite returns the number for a new write of this step. Inlining would cost 200 bytes of a microcontroller's
+// flash.
 //
 //go:noinline
 func (n *Node) nextWrite() uint64 {
@@ -74,26 +85,25 @@ func (n *Node) nextWrite() uint64 {
 	return n.writes.issued
 }
 
-// saveHardState requests a write of the term and the vote. All later messages wait for
-// it.
+// saveHardState requests a write of the term and the vote. All later messages wait for that write.
 func (n *Node) saveHardState(out *Effects) {
 	if out.SaveHardState {
-		return // one write is enough: it stores the state at the end of the step
+		return // One write is enough, because the driver stores the state as it is at the end of the step.
 	}
 	assert(out.Truncate == 0 && out.AppendFirst == 0, "the hard state must be the first write of a step")
 	out.SaveHardState = true
 	n.writes.hardState = n.nextWrite()
 }
 
-// canAppendTerm reports whether the table of term runs can take entries from a term. A
-// full table drops its first run, which must be committed and durable because a restart
-// has to drop it too.
+// canAppendTerm reports whether the table of term runs can take entries of a term. A full table makes room by dropping
+// its first run, while the storage keeps that run's entries. A restart rebuilds the table from the storage and has to
+// drop the same run, so the run must be durable as well as committed.
 func (n *Node) canAppendTerm(term Term) bool {
 	return n.log.canAppendTerm(term, min(n.commit, n.writes.durable))
 }
 
-// saveCommit requests a write of the commit index before a term run is dropped, so that a
-// restart knows it may drop the run too. No message waits for this write.
+// saveCommit requests a write of the commit index if the table of term runs is full. The next term will drop the first
+// run, and a restart can drop that run only if the stored commit index covers it. No message waits for this write.
 func (n *Node) saveCommit(out *Effects) {
 	if n.log.count == MaxTermRuns && !out.SaveHardState {
 		out.SaveHardState = true
@@ -106,7 +116,7 @@ func (n *Node) hardState() HardState {
 	return HardState{Term: n.term, Vote: n.vote, Commit: min(n.commit, n.writes.durable)}
 }
 
-// append extends the log by entries from one term and requests their write.
+// append extends the log up to the index last, with entries of one term, and requests the write of those entries.
 func (n *Node) append(last Index, term Term, kind EntryKind, bytes uint32, out *Effects) {
 	assert(out.AppendFirst == 0, "a step appends once")
 	if term != n.log.lastTerm() {

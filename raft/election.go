@@ -5,21 +5,26 @@ type election struct {
 	deadline      Instant   // when to start a pre-vote
 	timeout       Duration  // the current randomized election timeout
 	leaderContact Instant   // when the node last heard from a leader
-	noVoteBefore  Instant   // one election timeout after the node started, or the end of an earlier lease
-	requestsOwed  MemberSet // voters that have not been asked yet
-	votes         MemberSet // voters that have granted their vote or pre-vote
-	preVotes      MemberSet // of a candidate that is retrying
-	retrying      bool      // the candidate asks for pre-votes for the next term, and still counts votes for this one
+	noVoteBefore  Instant   // the end of the wait after a restart, during which an earlier lease may still be valid
+	requestsOwed  MemberSet // the voters that still have to be sent a request for a vote or a pre-vote
+	votes         MemberSet // the voters that have granted a pre-candidate's pre-vote, or a candidate's vote
+	preVotes      MemberSet // the voters that have granted the pre-vote of a candidate that is retrying
+	retrying      bool      // the candidate asks for pre-votes for the next term, while it still counts votes for this term
 	forced        bool      // the campaign was started by TimeoutNow
 	succession    succession
-	// leaderHasLeases says that the leader's heartbeats ask for a lease, although this node's settings have none.
+	// leaderHasLeases says that the leader serves lease reads, as its heartbeats show, although this node's own
+	// settings don't enable them.
 	leaderHasLeases bool
 }
 
-// protectsLeader reports whether the node must deny its vote because a leader may be
-// alive (leader stickiness, §4.2.3, §6.4.1). That holds if it is the leader, has heard
-// from one recently, or has just restarted and may have forgotten that it had. An
-// election for a leadership transfer is exempt (§3.10).
+// protectsLeader reports whether the node must deny its vote because a leader may be alive, which is known as leader
+// stickiness (§4.2.3). That is the case if the node is the leader, if it has recently heard from a leader, or if it has
+// just restarted and may have forgotten such a message.
+//
+// Stickiness keeps a server that cannot hear the leader from deposing a leader that serves the others well. Lease reads
+// also depend on it (§6.4.1), because the leader relies on its followers not to elect a successor while the lease
+// lasts. An election for a leadership transfer is exempt, because the leader itself has asked for that election
+// (§3.10).
 func (n *Node) protectsLeader(m *Message) bool {
 	if m.Force {
 		return false
@@ -27,46 +32,64 @@ func (n *Node) protectsLeader(m *Message) bool {
 	return n.role == Leader || n.now < n.protectionEnd()
 }
 
-// endEarlierLease takes in that no lease from before the node's start is left, because its leader has handed over or a
-// later term has a leader. Only the usual wait after a start remains.
+// endEarlierLease shortens the wait that [Driver.HonorEarlierLease] began to at most one election timeout from now. It
+// is called when no lease from before the restart can still be in use, because the leader has handed over or a later
+// term has a leader.
 func (n *Node) endEarlierLease() {
 	n.election.noVoteBefore = min(n.election.noVoteBefore, n.now+Instant(n.settings.ElectionTimeout))
 }
 
-// upToDate reports whether a candidate's log is at least as up-to-date as the
-// node's: the later last term wins, then the longer log (§3.6.1).
+// upToDate reports whether a candidate's log is at least as up-to-date as the node's log: the log with the later last
+// term wins, and if the last terms are equal, the longer log wins (§3.6.1). A committed entry is stored on a majority,
+// and a leader needs the votes of a majority, so this check keeps a server that lacks a committed entry from winning.
+//
+// The term must count before the length. In these logs, each number is the term of an entry:
+//
+//	index  1 2 3 4
+//	S1     1 1 1 1   led term 1, and appended entries 2 to 4 while it was cut off
+//	S2     1 2       led term 2, and committed entry 2
+//	S3     1 2
+//
+// S1 has the longest log, but as leader it would overwrite the committed entry 2.
 func (n *Node) upToDate(m *Message) bool {
 	mine := n.log.lastTerm()
 	return m.LogTerm > mine || (m.LogTerm == mine && m.Index >= n.log.last)
 }
 
-// mayCampaign reports whether the node is a voter, or its removal is not yet known to be
-// committed. Until then the cluster may need it, because it may have the only up-to-date
-// log (§4.2.2). It still counts votes by its newest configuration only.
+// mayCampaign reports whether the node is a voter, or was a voter until a change that it does not know to be committed.
+//
+// A server that is being removed may still be needed as leader (§4.2.2). Suppose that S1 removes itself from the
+// cluster {S1, S2}, and restarts before S2 has received the final configuration. S2 still needs the vote of S1, which
+// S1 denies because its own log is longer. So only S1 can be elected. It counts votes by its newest configuration, in
+// which its own vote does not count.
 func (n *Node) mayCampaign() bool {
 	return n.selfSlot&n.config.allVoters() != 0 ||
 		(n.config.index > n.commit && n.previousConfig.Find(n.self)&n.previousConfig.allVoters() != 0)
 }
 
-// fitToLead reports whether the node could make progress as leader: its disk responds, it
-// has room for a no-op, and it is not checking a received snapshot. Callers check for
-// damaged entries: a node that has one leads only if no other server can.
+// fitToLead reports whether the node could make progress as leader: its disk responds, it has room for a no-op, and it
+// is not checking a received snapshot. Damaged entries are left to the callers, because receiveFetchReply lets a node
+// campaign despite the damage as a last resort.
 func (n *Node) fitToLead() bool {
 	return !n.diskSlow() && n.hasRoomToLead() && !n.incoming.checking
 }
 
+// hasRoomToLead reports whether the node could append the no-op that begins the next term.
 func (n *Node) hasRoomToLead() bool { return !n.logFull && n.canAppendTerm(n.term+1) }
 
-// handleElectionTimeout starts a pre-vote. A node that is unfit to lead tries to free
-// space and repair its log instead.
+// handleElectionTimeout starts a pre-vote. A node that is unfit to lead only restarts its timer, and tries to free
+// space and to repair its log.
 func (n *Node) handleElectionTimeout(in *Input, out *Effects) {
 	n.advanceSuccession()
-	if n.now < n.election.noVoteBefore { // A candidate votes for itself.
+	// A candidate votes for itself, so a node that may not vote yet may not campaign either. It keeps the random part
+	// of its timeout, so that servers that were restarted together don't campaign together.
+	if n.now < n.election.noVoteBefore {
 		n.election.deadline = n.election.noVoteBefore + Instant(n.election.timeout-n.settings.ElectionTimeout)
 		return
 	}
 	if in.Room.Damaged != 0 || !n.fitToLead() || n.storingVote() {
-		if in.Room.Damaged != 0 || !n.hasRoomToLead() || !n.toleratesSlowness() { // a snapshot only burdens a slow disk
+		// Compaction helps with a damaged or full log, but a disk that is merely slow would only get slower.
+		if in.Room.Damaged != 0 || !n.hasRoomToLead() || !n.toleratesSlowness() {
 			n.makeRoom(out)
 		}
 		n.resetElectionTimer(in, out)
@@ -76,11 +99,13 @@ func (n *Node) handleElectionTimeout(in *Input, out *Effects) {
 	n.startPreVote(in, out)
 }
 
-// startPreVote asks whether the node could win before it raises its term, so that a
-// server returning from a partition does not depose the leader (§9.6).
+// startPreVote asks the voters whether they would elect the node, before the node raises its term (§9.6). Without a
+// pre-vote, a server that is cut off would raise its term at every timeout, and on its return that higher term would
+// depose a healthy leader.
 //
-// A candidate stays one meanwhile. A slow voter sends its vote before it answers another pre-vote, so the election ends
-// however long that takes.
+// With the rules for slow disks, a candidate whose election has timed out remains a candidate during the pre-vote, and
+// goes on counting late votes. A slow voter answers no pre-vote until its vote is durable and sent, so the election can
+// finish however long that write takes.
 func (n *Node) startPreVote(in *Input, out *Effects) {
 	if n.role == Candidate && n.toleratesSlowness() {
 		n.resetElectionTimer(in, out)
@@ -98,12 +123,13 @@ func (n *Node) startPreVote(in *Input, out *Effects) {
 	n.countVotes(in, out)
 }
 
+// asksForPreVotes reports whether the node is holding a pre-vote for the next term.
 func (n *Node) asksForPreVotes() bool {
 	return n.role == PreCandidate || (n.role == Candidate && n.election.retrying)
 }
 
-// campaign starts an election (§3.4). The candidate counts its own vote when it
-// is durable.
+// campaign starts an election in the next term (§3.4). The election is forced if the leader has asked for it with
+// TimeoutNow. The candidate votes for itself here, but counts that vote only once it is durable, in handlePersisted.
 func (n *Node) campaign(forced bool, in *Input, out *Effects) {
 	n.role = Candidate
 	n.leader = Member{}
@@ -119,7 +145,7 @@ func (n *Node) campaign(forced bool, in *Input, out *Effects) {
 	n.election.requestsOwed = n.config.allVoters() &^ n.selfSlot
 }
 
-// sendVoteRequests sends the vote requests that are owed.
+// sendVoteRequests sends a request for a vote or a pre-vote to each voter that is still owed a request.
 func (n *Node) sendVoteRequests(out *Effects) {
 	for rest := n.election.requestsOwed; rest != 0; rest &= rest - 1 {
 		slot := rest.lowest()
@@ -142,8 +168,9 @@ func (n *Node) sendVoteRequests(out *Effects) {
 	}
 }
 
-// receivePreVote answers whether the node would vote for the candidate. It changes
-// neither term nor vote (§9.6).
+// receivePreVote answers whether the node would vote for the candidate (§9.6): the proposed term must be new, no leader
+// may be alive, and the candidate's log must be up-to-date. The answer promises nothing, so the node changes neither
+// its term nor its vote, and may grant several pre-votes for the same term.
 func (n *Node) receivePreVote(in *Input, out *Effects) {
 	if n.storingVote() {
 		return
@@ -151,6 +178,7 @@ func (n *Node) receivePreVote(in *Input, out *Effects) {
 	m := &in.Message
 	mayElect := m.Term > n.term && !n.protectsLeader(m)
 	grant := mayElect && n.upToDate(m)
+	// After a hint that the leader is gone, the node may insist on its own turn to campaign: see succession.go.
 	if mayElect && n.yieldOrClaimTurn(m) {
 		grant = false
 	}
@@ -161,8 +189,9 @@ func (n *Node) receivePreVote(in *Input, out *Effects) {
 	}
 }
 
-// receiveVote handles RequestVote: at most one vote per term, first come first served
-// (§3.4). The candidate need not be in the node's configuration (§4.1).
+// receiveVote handles RequestVote. A server votes for at most one candidate in a term, first come first served (§3.4),
+// and repeats its answer if that candidate asks again. The candidate need not be in the node's configuration, which may
+// be out of date (§4.1).
 func (n *Node) receiveVote(in *Input, out *Effects) {
 	m := &in.Message
 	free := n.vote == (Member{}) && n.leader == (Member{})
@@ -170,7 +199,7 @@ func (n *Node) receiveVote(in *Input, out *Effects) {
 	if grant && n.vote != m.From {
 		n.vote = m.From
 		n.saveHardState(out)
-		n.role = Follower
+		n.role = Follower // This ends the node's own pre-vote, if it is holding one.
 		n.election.votes = 0
 		n.election.requestsOwed = 0 // ends its own pre-vote, if any
 		n.election.deadline = n.after(n.election.timeout)
@@ -178,7 +207,8 @@ func (n *Node) receiveVote(in *Input, out *Effects) {
 	n.send(VoteReply, m.From, out).Reject = !grant
 }
 
-// receiveVoteReply counts a vote.
+// receiveVoteReply counts a granted vote or pre-vote, if the node is still asking for it. A reply from a server outside
+// the configuration adds nothing to the count, because Find returns the empty set.
 func (n *Node) receiveVoteReply(in *Input, out *Effects) {
 	m := &in.Message
 	voter := n.config.Find(m.From)
@@ -187,6 +217,7 @@ func (n *Node) receiveVoteReply(in *Input, out *Effects) {
 	if !asked || m.Reject {
 		return
 	}
+	// A candidate that is retrying counts its pre-votes apart from its votes, because a pre-vote is no promise.
 	if m.Kind == PreVoteReply && n.role == Candidate {
 		n.election.preVotes |= voter
 		if n.config.Quorum(n.election.preVotes) {
@@ -196,13 +227,13 @@ func (n *Node) receiveVoteReply(in *Input, out *Effects) {
 	}
 	n.election.votes |= voter
 	if n.role == Candidate && n.writes.persisted < n.writes.hardState {
-		return // a candidate becomes leader only once its term is durable
+		return // A candidate may lead only once its term is durable, so handlePersisted counts the votes.
 	}
 	n.countVotes(in, out)
 }
 
-// countVotes checks for a quorum: it makes a pre-candidate a candidate, and a candidate
-// the leader.
+// countVotes moves the node on if a quorum has granted its request: a pre-candidate becomes a candidate, and a
+// candidate becomes the leader.
 func (n *Node) countVotes(in *Input, out *Effects) {
 	if !n.config.Quorum(n.election.votes) {
 		return
@@ -214,11 +245,12 @@ func (n *Node) countVotes(in *Input, out *Effects) {
 	n.becomeLeader(in, out)
 }
 
-// becomeLeader starts the term with a no-op, because entries from earlier terms are only
-// committed along with one from this term (§3.6.2, §6.4). If the table of term runs is
-// down to its reserve, advanceCommit appends the no-op once a quorum has all earlier
-// entries. Otherwise a series of leaders that commit nothing would fill the table
-// permanently.
+// becomeLeader begins the term with a no-op entry, because entries from earlier terms can only be committed along with
+// an entry from the leader's own term (§3.6.2, §6.4).
+//
+// Each no-op takes a place in the table of term runs, and only a commit frees places, so a series of leaders that
+// commit nothing could fill the table permanently. If the table is down to its reserve, the leader therefore defers the
+// no-op, and advanceCommit appends it once a quorum has all earlier entries.
 func (n *Node) becomeLeader(in *Input, out *Effects) {
 	n.role = Leader
 	n.leader = n.self
@@ -237,10 +269,12 @@ func (n *Node) becomeLeader(in *Input, out *Effects) {
 		n.advanceCommit(in, out)
 	}
 	n.heartbeat.deadline = n.after(n.settings.Heartbeat)
-	n.heartbeat.confirmed = n.heartbeat.round // no round is in flight in this term
+	n.heartbeat.confirmed = n.heartbeat.round // The first read must not wait for a round of an earlier term.
 }
 
-// resetElectionTimer restarts the timer with a new random timeout in [T, 2T) (§3.4).
+// resetElectionTimer restarts the timer with a new random timeout of between one and two times
+// Settings.ElectionTimeout. The randomness makes it unlikely that two servers campaign at once and split the vote
+// (§3.4).
 func (n *Node) resetElectionTimer(in *Input, out *Effects) {
 	n.election.timeout = n.settings.ElectionTimeout + in.Jitter%n.settings.ElectionTimeout
 	n.election.deadline = n.now + Instant(n.election.timeout)

@@ -1,23 +1,27 @@
 package raft
 
-// heartbeat holds a leader's heartbeat rounds. A round is one Heartbeat to every peer. It
-// is confirmed once a quorum has echoed it; reads and leases rely on that (§6.4).
+// heartbeat holds a leader's heartbeat rounds. In a round, the leader sends a Heartbeat to every peer, and each peer
+// echoes the round's number in its reply. A round is confirmed once a quorum has echoed it, which proves that no other
+// leader had been elected when the round began. Linearizable reads and leases rely on that proof (§6.4).
 type heartbeat struct {
 	deadline   Instant // when to start the next round
 	round      uint64  // the number of the latest round
-	roundStart Instant
-	confirmed  uint64 // the latest confirmed round
+	roundStart Instant // when the latest round began
+	confirmed  uint64  // the number of the latest confirmed round
 
-	// The latest round that each slot has echoed in this term, and the latest start time
-	// that counts for a lease. They are not in peer because quorumValue takes arrays.
+	// For each slot, echoedRound is the latest round that the member has echoed in this term, and echoedStart is the
+	// start time of the latest round for which the member supports a lease. These fields are not in the type peer,
+	// because quorumValue takes an array.
 	echoedRound [MaxMembers]uint64
 	echoedStart [MaxMembers]uint64
 }
 
-// handleHeartbeatTimeout checks that the node should remain leader, and starts a round of
-// heartbeats. A leader that has not heard from a quorum for an election timeout steps
-// down (CheckQuorum, §6.2). It transfers leadership if a voter has a much faster disk, or if it
-// failed to fetch a damaged entry in the last round.
+// handleHeartbeatTimeout does the leader's periodic work, and starts a round of heartbeats.
+//
+// A leader that has not heard from a quorum for an election timeout steps down, so that its clients try another server
+// (CheckQuorum, §6.2). A leader transfers leadership if a voter has a much faster disk, or if a whole heartbeat
+// interval was not enough to repair a damaged entry. The leader also retries what may have been lost or postponed: the
+// next phase of a membership change, the request for a damaged entry, and TimeoutNow.
 func (n *Node) handleHeartbeatTimeout(in *Input, out *Effects) {
 	n.heartbeat.deadline = n.after(n.settings.Heartbeat)
 	if !n.config.Quorum(n.inContact()) {
@@ -44,7 +48,7 @@ func (n *Node) handleHeartbeatTimeout(in *Input, out *Effects) {
 	n.beginRound()
 }
 
-// inContact is the set of slots heard from within an election timeout.
+// inContact returns the leader itself and the peers from which it has heard within the last election timeout.
 func (n *Node) inContact() MemberSet {
 	set := n.selfSlot
 	for rest := n.peerSlots(); rest != 0; rest &= rest - 1 {
@@ -55,8 +59,7 @@ func (n *Node) inContact() MemberSet {
 	return set
 }
 
-// beginRound starts a round of heartbeats. Peers echo its number and start time, which
-// proves that the node was still their leader at that time (§6.4).
+// beginRound starts a round of heartbeats. If the leader is the only voter, the round is confirmed at once.
 func (n *Node) beginRound() {
 	n.heartbeat.round++
 	n.heartbeat.roundStart = n.now
@@ -65,8 +68,14 @@ func (n *Node) beginRound() {
 	n.confirmRounds()
 }
 
-// sendHeartbeat sends the current round to a peer. The commit index is capped at the
-// peer's match index, because a heartbeat has no consistency check.
+// sendHeartbeat sends the current round to a peer. A heartbeat has no consistency check, so its commit index is capped
+// at the peer's match index. In these logs, each number is the term of an entry:
+//
+//	index     1 2 3
+//	leader    1 1 3   commit index 3
+//	follower  1 1 2   match index 2
+//
+// If the heartbeat carried the commit index 3, the follower would apply its own entry 3, which was never committed.
 func (n *Node) sendHeartbeat(slot int, out *Effects) {
 	p := &n.peers[slot]
 	m := n.send(Heartbeat, p.member, out)
@@ -79,9 +88,11 @@ func (n *Node) sendHeartbeat(slot int, out *Effects) {
 	p.commitSent = max(p.commitSent, m.Commit)
 }
 
-// receiveHeartbeat echoes the leader's round.
+// receiveHeartbeat restarts the election timer and echoes the leader's round. The reply also describes the end of the
+// follower's log, so that the leader can detect lost entries and lost acknowledgements.
 func (n *Node) receiveHeartbeat(in *Input, out *Effects) {
 	m := &in.Message
+	// The commit index is capped at what this node has acknowledged, so a shorter log means that it has lost entries.
 	if m.Commit > n.log.last {
 		n.stopDiverged(m.Commit, m.Term, out)
 		return
@@ -91,14 +102,14 @@ func (n *Node) receiveHeartbeat(in *Input, out *Effects) {
 	}
 	n.election.leaderHasLeases = m.Offset != 0 && !n.settings.LeaseReads
 	n.learnCommit(m.Commit)
-	// Repeat a ReadIndex request whose reply is overdue.
+	// If the reply to a ReadIndex request is overdue, the request or the reply may be lost, so ask again.
 	if n.reads.inFlight && n.since(n.reads.requestedAt) >= n.settings.Heartbeat {
 		n.reads.requestOwed = true
 	}
 	reply := n.send(HeartbeatReply, m.From, out)
 	reply.Round = m.Round
 	reply.Stamp = m.Stamp
-	reply.Reject = m.Offset > uint64(n.settings.stickiness()) // this node could vote before the lease ends
+	reply.Reject = m.Offset > uint64(n.settings.stickiness()) // This node might vote before the leader's lease ends.
 	reply.Index = n.intactUpTo(n.writes.durable, in)
 	reply.Last = n.log.last
 	reply.LogTerm = n.log.lastTerm()
@@ -117,7 +128,9 @@ func (n *Node) receiveHeartbeatReply(in *Input, out *Effects) {
 	if n.role != Leader || bit == 0 {
 		return
 	}
-	isPrefix := m.LogTerm == n.term // then the peer's log is a prefix of the leader's (§3.5, Log Matching)
+	// If the peer's last entry is from this leader's term, the peer's whole log is a prefix of the leader's log (Log
+	// Matching, §3.5).
+	isPrefix := m.LogTerm == n.term
 	if m.Round > n.heartbeat.round || m.Stamp > n.heartbeat.roundStart || (isPrefix && max(m.Index, m.Last) > n.log.last) {
 		n.stopDiverged(m.Last, m.Term, out)
 		return
@@ -139,28 +152,35 @@ func (n *Node) receiveHeartbeatReply(in *Input, out *Effects) {
 	if isPrefix {
 		n.advanceMatch(slot, m.Index, false, in, out)
 	}
+	// Only a heartbeat that was sent after the last Append or chunk, and did not overtake it, can reveal a loss.
 	if m.Round > p.sentInRound && !m.Probe {
 		n.retransmit(slot, m.Last, isPrefix)
 	}
 }
 
-// retransmit handles message loss: the peer has answered a heartbeat that was sent after
-// entries which it does not have. If its log is a prefix of the leader's, it only needs
-// the entries after last. Unacknowledged entries up to last are waiting for its disk.
+// retransmit recovers from lost messages. There is no retransmission timer: the peer has answered a heartbeat that was
+// sent after the leader's last Append or chunk, so whatever the peer still lacks is presumed lost. The peer's log ends
+// at last.
+//
+// If the peer's log is a prefix of the leader's, only the entries after last are sent again. Any unacknowledged entries
+// up to last have arrived, and are waiting for the peer's disk.
 func (n *Node) retransmit(slot int, last Index, isPrefix bool) {
 	p := &n.peers[slot]
 	switch {
 	case p.full && p.mode != sendingSnapshot:
-		return
+		return // The peer would only drop the entries again.
 	case isPrefix && p.mode != sendingSnapshot:
 		if p.mode == probing || last+1 < p.next || p.paused {
 			p.stream(last + 1)
 		}
 	case p.mode != streaming:
-		p.oneAtATime = p.oneAtATime || p.inflightBytes != 0 // a peer without space would drop all chunks again
+		// The probe or the chunks were lost. If the peer dropped chunks for lack of space, it would drop a whole window
+		// of chunks again, so it gets one chunk at a time.
+		p.oneAtATime = p.oneAtATime || p.inflightBytes != 0
 		p.paused = false
 		p.inflightBytes = 0
 	case p.match < n.log.last:
+		// The peer's log ends in an earlier term, so the leader has to find out where the two logs match.
 		p.probe(min(p.next, last+1))
 	}
 	if p.next <= n.log.last || p.mode != streaming {
@@ -171,8 +191,8 @@ func (n *Node) retransmit(slot int, last Index, isPrefix bool) {
 	}
 }
 
-// confirmRounds computes the highest round that a quorum of the current configuration has
-// echoed (§6.4).
+// confirmRounds updates the latest round that a quorum of the current configuration has echoed (§6.4). If that
+// completes the round in flight, and reads are waiting for another round, the next round begins at once.
 func (n *Node) confirmRounds() {
 	if n.selfSlot != 0 {
 		n.heartbeat.echoedRound[n.selfSlot.lowest()] = n.heartbeat.round
@@ -183,9 +203,11 @@ func (n *Node) confirmRounds() {
 	}
 }
 
-// leaseEnd returns the time before which no other leader can be elected (§6.4.1). By
-// echoing a round, a quorum of the current configuration promised not to vote for a while
-// after the round's start. It is 0 until a round of this term is confirmed.
+// leaseEnd returns the time before which no other leader can be elected (§6.4.1), or 0 if no quorum has supported a
+// lease in this term. A follower that echoes a round promises not to vote for a while after it received the heartbeat.
+//
+// The lease is counted from the start of the round, and not from the arrival of the replies. A reply may have been
+// delayed for any length of time, so the leader only knows that the promise was made after the round began.
 func (n *Node) leaseEnd() Instant {
 	if n.selfSlot != 0 {
 		n.heartbeat.echoedStart[n.selfSlot.lowest()] = uint64(n.now)

@@ -5,63 +5,64 @@ type Clock interface {
 	// Now is monotonic. A counter that wraps, such as a 32-bit one, must be extended to
 	// 64 bits: if time goes back, the node's timers stand still and its lease does not end.
 	Now() Instant
-	// Jitter returns a uniformly random duration below limit. It sets the next election
-	// timeout, and picks the peer to fetch a damaged entry from. It is the only
-	// randomness in Raft (§3.4), and must differ between nodes and between starts:
-	// servers with equal jitter start every election together, and none wins. And a
-	// node that restarts with the same jitter and time numbers its requests as before,
-	// so a delayed reply can make a linearizable read stale.
+	// Jitter returns a uniformly random duration below limit. It is the core's only source of randomness, and sets the
+	// next election timeout (§3.4), picks the peer to ask for a damaged entry, and seeds the numbers of ReadIndex
+	// requests.
+	//
+	// The values must differ between nodes, because servers with equal jitter start their elections together and split
+	// the vote. They must also differ between starts. A node that restarts with the same jitter and time reuses its
+	// request numbers, so a delayed reply could make a linearizable read stale.
 	Jitter(limit Duration) Duration
 	// CountsSuspendedTime reports whether Now advances while the machine is suspended, as
 	// CLOCK_BOOTTIME does. Leases need it.
 	CountsSuspendedTime() bool
 }
 
-// Transport carries messages to peers. It may lose, duplicate, reorder and
-// delay them, but not change them: the driver has no checksum, as package wire has.
+// Transport carries messages to peers. It may lose, duplicate, reorder and delay messages, but must not corrupt them,
+// because the driver checks no checksum. Package wire provides an encoding that has a checksum.
 type Transport interface {
-	// Send sends a message to the member in To. It must not keep either pointer after it returns, nor the
-	// payload's entries, bytes, configuration or snapshot: a queue copies them all. The only Driver method
-	// it may call is Receive, as when all servers are in one process; a queue between them keeps the stack short.
-	// After a Receive, read both arguments anew: the driver has loaded the payload again, or replaced an outdated message.
-	// On a board, and with the tag driftless_board, Send may call no Driver method: Receive panics.
+	// Send sends a message to the member in To. After Send returns, the driver reuses both arguments and everything
+	// that they point to, so a transport that queues messages must copy the entries, bytes, configuration and snapshot.
+	//
+	// The only Driver method that Send may call is Receive, as when all servers are in one process, although a queue
+	// between the servers keeps the stack shorter. After such a call, read both arguments again, because the driver has
+	// reloaded the payload, or has replaced a message that is out of date. On a microcontroller, and with the build tag
+	// driftless_board, Send may call no Driver method, and Receive panics if it does.
 	Send(*Message, *Payload)
 }
 
 // WriteKind is what a write changes.
 type WriteKind uint8
 
-// The kinds of writes, with the fields of Write each uses.
+// The kinds of writes. Each comment names the fields of [Write] that the kind uses.
 const (
-	// WriteIdentity assigns an empty store to a member: Identity, and Snapshot, which
-	// holds the initial configuration.
+	// WriteIdentity assigns an empty store to the member in Identity. Snapshot holds the initial configuration.
 	WriteIdentity WriteKind = iota + 1
-	// WriteHardState replaces the hard state: HardState.
+	// WriteHardState replaces the stored hard state with HardState.
 	WriteHardState
 	// WriteTruncate removes the entries from Index on.
 	WriteTruncate
-	// WriteEntries appends Entries right after the last one.
+	// WriteEntries appends Entries right after the last stored entry.
 	WriteEntries
-	// WriteSnapshot makes the snapshot that the application has taken the current one:
-	// Snapshot. The log is kept. The write is durable only when the snapshot's bytes are.
+	// WriteSnapshot makes Snapshot, which the application has taken, the current snapshot. The log is kept. The write
+	// is durable only once the snapshot's bytes are durable too.
 	WriteSnapshot
-	// WriteCompact removes the entries up to and including Index, of Term.
+	// WriteCompact removes the entries up to and including Index. Term is the term of the entry at Index.
 	WriteCompact
-	// WriteChunk stores a chunk of the leader's snapshot, separately from the current
-	// snapshot: Snapshot, Offset, Chunk. Offset 0 starts over.
+	// WriteChunk stores Chunk at Offset of Snapshot, which the leader is sending. The current snapshot is not affected.
+	// Offset 0 begins a new transfer.
 	WriteChunk
-	// WriteInstall makes the received snapshot the current one and removes the whole log:
-	// Snapshot.
+	// WriteInstall makes Snapshot, which has been received in chunks, the current snapshot, and removes the whole log.
 	WriteInstall
-	// WriteInstallKeepLog makes the received snapshot the current one: Snapshot. The log is kept.
+	// WriteInstallKeepLog makes Snapshot, which has been received in chunks, the current snapshot, and keeps the log.
 	WriteInstallKeepLog
-	// WriteRepair restores the data of a damaged entry, whose index and term the store
-	// still knows: Entries[0]. The store ignores data that differs from what it lost.
+	// WriteRepair restores the data of a damaged entry from Entries[0]. The store still knows the entry's index and
+	// term, and ignores data that differs from the data that it has lost.
 	WriteRepair
 )
 
-// Write is one numbered change of the store. After a crash the store holds a
-// prefix of the writes it was given, by number, and none of them in part.
+// Write is one numbered change of the store. Writes are atomic and ordered: after a crash, the store must hold all
+// writes up to some number, and no part of any later write.
 type Write struct {
 	Number    uint64
 	Kind      WriteKind
@@ -75,30 +76,34 @@ type Write struct {
 	Chunk     []byte
 }
 
-// Storage keeps the state that must survive a restart. A write can be read back
-// immediately; Durable reports when it is durable. Storage may be synchronous (every
-// write is durable when Write returns) or asynchronous. In that case the application
-// calls [Driver.Wake] when Durable advances, but not from inside a method of Storage: none may call the driver.
-// A store that can't read back a write must return nothing rather than what it held before.
+// Storage keeps the state that must survive a restart. A write can be read back immediately, and Durable reports when
+// the write is durable. A store that cannot read back a write must return nothing, and never the data that the write
+// replaced.
 //
-// What a store finds when it is opened may be only in the system's cache, if the last process
-// died before its sync. Sync it, and the directory, before Durable counts it. Refuse to open if
-// a durable write is missing or damaged, unless [Room.Damaged] can report it: a store that
-// silently continues with less can make the cluster lose committed entries.
+// A storage may be synchronous, so that every write is durable when Write returns, or asynchronous. With an
+// asynchronous storage, the application calls [Driver.Wake] whenever the result of Durable changes. No method of
+// Storage may call the driver.
+//
+// If the last process died before its sync, the data that a store finds when it is opened may be only in the operating
+// system's cache. Sync the data and its directory before Durable counts that data. Refuse to open if a durable write is
+// missing or damaged, unless [Room.Damaged] can report the damage, because a store that silently continues with less
+// data can make the cluster lose committed entries.
 type Storage interface {
 	// Stored fills in what the store holds, durable or not. An empty store
 	// fills in zeros.
 	Stored(*Stored)
-	// Header returns the term, kind and data size of the entry at an index, and
-	// false where there is none. The driver may take false for compaction, so after a read error Durable must report a failure.
+	// Header returns the term, kind and data size of the entry at an index, or false if there is no such entry. The
+	// driver may take false to mean that the entry is compacted, so after a read error, Durable must report a failure.
 	Header(Index) (Term, EntryKind, uint32, bool)
-	// Configuration fills in the ConfigurationChange at an index, and returns
-	// false where there is none.
+	// Configuration fills in the configuration of the ConfigurationChange entry at an index. It returns false if there
+	// is no such entry.
 	Configuration(Index, *Configuration) bool
-	// Entries reads entries from first up to last into the slice, as many as fit, and
-	// returns how many: 0 if it does not hold first. It stops after a ConfigurationChange. It stops before an entry
-	// that is from another term, is damaged, or would take the data over maxBytes. The
-	// first entry may exceed maxBytes. The data of all of them must stay valid until the next call of the store.
+	// Entries reads the entries from first to last, or as many as fit, into the slice, and returns their number. It
+	// returns 0 if the store does not hold the entry at first.
+	//
+	// It stops after a ConfigurationChange. It stops before an entry that is from another term, is damaged, or would
+	// take the total data over maxBytes, although the first entry alone may exceed maxBytes. The entries' data must
+	// stay valid until the next call of the store.
 	Entries(first, last Index, maxBytes uint32, into []Entry) int
 	// Chunk returns up to length bytes of the current snapshot at offset.
 	Chunk(offset uint64, length uint32) []byte
@@ -109,9 +114,11 @@ type Storage interface {
 	// Write starts a write. It must not keep the pointer, or anything it points to, after
 	// it returns.
 	Write(*Write)
-	// Durable returns the highest number such that this write and all earlier ones will
-	// survive a crash, and OK. From a failure on it returns another code, and the node
-	// stops: cached data cannot be trusted after a failed sync. Numbers continue from
-	// [Stored.Written]: if that begins anew when the store is opened, so must this one.
+	// Durable returns the highest number such that the write with that number and all earlier writes will survive a
+	// crash, and the code OK. Once a write or a sync has failed, it must always return another code. The node then
+	// stops, because cached data cannot be trusted after a failed sync.
+	//
+	// The numbers are on the same scale as [Stored.Written]. A store that restarts Written at zero when it is opened
+	// must restart the result of Durable at zero too.
 	Durable() (uint64, Code)
 }

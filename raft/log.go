@@ -1,18 +1,24 @@
 package raft
 
-// termRuns is all that the node knows about its log: its bounds and each entry's term. A
-// run is a sequence of entries with the same term. Terms never decrease along a log
-// (§3.5), so a first index and a term describe a run.
+// termRuns is all that the node knows about its log: where the log begins and ends, and the term of each entry. The
+// entries themselves are in the [Storage].
+//
+// A run is a sequence of consecutive entries with the same term. Terms change rarely, so a small table of runs
+// describes a log of any length. For example, this log has three runs, with first = [4 7 8] and term = [2 3 5]:
+//
+//	index  3 4 5 6 7 8 9
+//	term   1 2 2 2 3 5 5
+//	       ^ base      ^ last
 type termRuns struct {
-	base     Index // the last compacted entry: only its term is known
-	baseTerm Term
-	last     Index
-	count    uint32
-	first    [MaxTermRuns]Index
-	term     [MaxTermRuns]Term
+	base     Index              // the index just before the first run; the entries up to here are compacted or forgotten
+	baseTerm Term               // the term of the entry at base
+	last     Index              // the index of the last entry, or base if there are no runs
+	count    uint32             // the number of runs
+	first    [MaxTermRuns]Index // the first index of each run
+	term     [MaxTermRuns]Term  // the term of each run
 }
 
-// reset makes the log empty after base.
+// reset empties the log. The next entry will follow the entry with the given index and term.
 func (t *termRuns) reset(base Index, term Term) {
 	clear(t.first[:t.count])
 	clear(t.term[:t.count])
@@ -30,9 +36,9 @@ func (t *termRuns) lastTerm() Term {
 	return t.term[t.count-1]
 }
 
-// termRunOf is the number of the run that holds an index in (base, last].
+// termRunOf returns the position in the table of the run that holds an index, which must be in (base, last].
 func (t *termRuns) termRunOf(index Index) uint32 {
-	if t.first[t.count-1] <= index { // the common case
+	if t.first[t.count-1] <= index { // Most lookups are for the newest run, and need no binary search.
 		return t.count - 1
 	}
 	low := uint32(0)
@@ -47,7 +53,7 @@ func (t *termRuns) termRunOf(index Index) uint32 {
 	return low
 }
 
-// termAt returns the term of an entry, and false if it is not known.
+// termAt returns the term of the entry at an index. It returns false if the index is before base or after last.
 func (t *termRuns) termAt(index Index) (Term, bool) {
 	switch {
 	case index > t.last || index < t.base:
@@ -67,13 +73,14 @@ func (t *termRuns) runEnd(index Index) Index {
 	return t.first[run+1] - 1
 }
 
-// canAppendTerm reports whether entries of a term could be appended.
+// canAppendTerm reports whether the table can take entries of a term: it has a free place, or the entries continue the
+// last run, or the first run is committed and can be dropped.
 func (t *termRuns) canAppendTerm(term Term, commit Index) bool {
 	return t.count < MaxTermRuns || t.lastTerm() == term || t.runEnd(t.first[0]) <= commit
 }
 
-// extend appends entries from one term up to last. If the table is full it drops the
-// first run, which canAppendTerm has checked to be committed.
+// extend appends entries of one term, up to the index last. If they need a new run and the table is full, extend drops
+// the first run, which the caller must have checked with canAppendTerm.
 func (t *termRuns) extend(last Index, term Term) {
 	assert(last > t.last && term >= t.lastTerm(), "the log's terms would be out of order")
 	if t.count == 0 || t.term[t.count-1] != term {
@@ -87,7 +94,7 @@ func (t *termRuns) extend(last Index, term Term) {
 	t.last = last
 }
 
-// truncate removes the entries from an index above base on.
+// truncate removes the entries from an index on. The index must be above base.
 func (t *termRuns) truncate(from Index) {
 	for t.count > 0 && t.first[t.count-1] >= from {
 		t.count--
@@ -113,9 +120,9 @@ func (t *termRuns) compact(through Index) {
 	t.baseTerm = term
 }
 
-// lastPossibleMatch returns the last entry at or below index whose term is at most term,
-// or base if there is none. It lets a leader skip whole conflicting terms at once (§3.5,
-// p. 21).
+// lastPossibleMatch returns the index and term of the last entry that could match another log, given that the other log
+// has an entry with this index and term. Terms never decrease along a log, so the result is the last entry at or before
+// index whose term is at most term, or base if there is no such entry. Node.lowerNextIndex has an example.
 func (t *termRuns) lastPossibleMatch(index Index, term Term) (Index, Term) {
 	index = min(index, t.last)
 	for index > t.base {

@@ -1,16 +1,17 @@
 package raft
 
-// useConfiguration switches to a configuration as soon as it is in the log, committed or
-// not (§4.1).
+// useConfiguration switches to a configuration as soon as its entry is in the log, whether or not the entry is
+// committed (§4.1). The node remembers the previous configuration, in case the entry is truncated.
 func (n *Node) useConfiguration(c *Configuration, index Index) {
 	n.previousConfig = n.config
-	n.learnCommit(n.previousConfig.index) // a change is only proposed once the previous one is committed
+	// A leader appends a configuration only after the previous configuration is committed.
+	n.learnCommit(n.previousConfig.index)
 	n.config = configEntry{index, *c}
 	n.selfSlot = n.config.Find(n.self)
 }
 
-// rollBackConfiguration returns to the previous configuration if a truncation removes the
-// newest one (§4.1).
+// rollBackConfiguration returns to the previous configuration if a truncation removes the newest configuration (§4.1).
+// The previous configuration is committed, so the node never has to go back further.
 func (n *Node) rollBackConfiguration(from Index) {
 	if n.config.index >= from {
 		n.config = n.previousConfig
@@ -18,10 +19,11 @@ func (n *Node) rollBackConfiguration(from Index) {
 	}
 }
 
-// changeConfiguration starts a membership change (§4.3). Only one may be in progress, and
-// the leader must have committed an entry from its own term. Otherwise two leaders could
-// make conflicting changes without seeing each other's (Ongaro's July 2015 correction of
-// §4.1).
+// changeConfiguration starts a membership change (§4.3). Only one change may be in progress at a time.
+//
+// The leader must also have committed an entry from its own term. Until then, another server may hold an uncommitted
+// change of an earlier leader that this leader has never seen, and could still be elected with it. Each leader would
+// then have made a change without knowing of the other change (Ongaro's July 2015 correction of §4.1).
 func (n *Node) changeConfiguration(in *Input, out *Effects) {
 	code := OK
 	switch {
@@ -49,6 +51,7 @@ func (n *Node) changeConfiguration(in *Input, out *Effects) {
 		out.Refusal = refusal
 		return
 	}
+	// A configuration takes effect at once, so without a live quorum not even its reversal could be committed.
 	if !next.Quorum(n.responsive()) {
 		n.refuse(NoQuorum, out)
 		return
@@ -56,8 +59,8 @@ func (n *Node) changeConfiguration(in *Input, out *Effects) {
 	n.appendConfiguration(&next, out)
 }
 
-// responsive is inContact without the peers that have not yet replied in this term. A new
-// leader counts those as in contact so that it has time to reach them.
+// responsive returns the members that are known to be alive. It differs from inContact by leaving out the peers that
+// have not yet acknowledged anything in this term, which a new leader only presumes to be in contact.
 func (n *Node) responsive() MemberSet {
 	set := n.inContact()
 	for rest := set &^ n.selfSlot; rest != 0; rest &= rest - 1 {
@@ -68,9 +71,10 @@ func (n *Node) responsive() MemberSet {
 	return set
 }
 
-// assignSlots turns a copy of the current configuration into the next: members keep their
-// slots, and new ones take free slots. If the voters change it is joint, so that neither C_old nor C_new
-// can decide alone. A change of learners needs no joint phase (§4.3, §4.2.1).
+// assignSlots turns next, a copy of the current configuration, into a configuration with the wanted voters and
+// learners. Existing members keep their slots, and new members take free slots. If the voters change, the result is a
+// joint configuration, in which neither the old nor the new voters can decide alone (§4.3). Learners count for no
+// quorum, so a change of learners needs no joint phase (§4.2.1).
 func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 	current := &n.config.Configuration
 	next.Voters = 0
@@ -81,7 +85,7 @@ func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 		m := wanted.Members[slot]
 		bit := current.Find(m)
 		if bit == 0 {
-			bit = ^taken & (taken + 1) // the lowest free slot
+			bit = ^taken & (taken + 1) // Adding 1 carries into the lowest zero bit, which is the lowest free slot.
 			if bit == 0 || bit.lowest() >= MaxMembers {
 				return Refusal{Code: NoSlot, Node: m.ID}
 			}
@@ -103,8 +107,9 @@ func (n *Node) assignSlots(wanted, next *Configuration) Refusal {
 	return Refusal{}
 }
 
-// caughtUp reports whether a learner can become a voter without stalling the cluster
-// (§4.2.1): it has all committed entries or keeps up with the leader, and has replied within an election timeout.
+// caughtUp reports whether the member whose slot is in bit is a learner that can become a voter without stalling the
+// cluster (§4.2.1). The learner must have replied within an election timeout, and must either have all committed
+// entries or be keeping up with the leader.
 func (n *Node) caughtUp(bit MemberSet) bool {
 	p := &n.peers[bit.lowest()]
 	return n.config.Learners&bit != 0 && n.inContact()&bit != 0 && (p.match >= n.commit || (p.pace.keepsUp && !p.full))
@@ -121,18 +126,18 @@ func (n *Node) appendConfiguration(next *Configuration, out *Effects) {
 	n.leadership.entriesOwed |= n.peerSlots()
 }
 
-// configurationCommitted continues a membership change once the newest configuration is
-// committed. The leader leaves a joint configuration automatically (§4.3), and prepares
-// to step down if it is no longer a voter.
+// configurationCommitted continues a membership change once the newest configuration is committed. The leader leaves a
+// joint configuration automatically (§4.3). If the leader is no longer a voter after that, it starts a heartbeat round
+// that tells the others of the commit, and stepDownIfRemoved waits for that round.
 func (n *Node) configurationCommitted(out *Effects) {
 	if n.config.index > n.commit {
 		return
 	}
 	if n.config.Outgoing != 0 {
 		switch {
-		case n.logFull: // try again at the next heartbeat
+		case n.logFull: // handleHeartbeatTimeout tries again.
 			n.makeRoom(out)
-		case out.AppendFirst == 0:
+		case out.AppendFirst == 0: // A step can append only once.
 			n.leaveJoint(out)
 		}
 		return
@@ -144,7 +149,7 @@ func (n *Node) configurationCommitted(out *Effects) {
 	}
 }
 
-// leaveJoint appends C_new, which ends the joint configuration.
+// leaveJoint appends the new configuration on its own, C_new, and frees the slots of the members that have left.
 func (n *Node) leaveJoint(out *Effects) {
 	next := n.config.Configuration
 	next.Outgoing = 0
@@ -155,9 +160,9 @@ func (n *Node) leaveJoint(out *Effects) {
 	n.appendConfiguration(&next, out)
 }
 
-// stepDownIfRemoved makes a leader that removed itself step down, once a quorum of the
-// remaining voters knows that the removal is committed (§4.2.2). It sends TimeoutNow to
-// the voter with the highest match index.
+// stepDownIfRemoved makes a leader that has removed itself step down, once a quorum of the remaining voters has echoed
+// the heartbeat round that announces the commit (§4.2.2). The leader sends TimeoutNow to the voter with the highest
+// match index, so that the cluster need not wait for an election timeout.
 func (n *Node) stepDownIfRemoved(in *Input, out *Effects) {
 	l := &n.leadership
 	if !l.removed || n.heartbeat.confirmed < l.removalRound {

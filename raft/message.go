@@ -3,9 +3,9 @@ package raft
 // MessageKind is the type of a message.
 type MessageKind uint8
 
-// The kinds of messages. [Message] lists the fields that each uses. In the dissertation
-// Vote is RequestVote, Append and Heartbeat are AppendEntries, and SnapshotChunk is
-// InstallSnapshot. FetchEntry, which repairs a damaged entry, is not in it.
+// The kinds of messages. [Message] lists the fields that each kind uses. Vote is the dissertation's RequestVote, Append
+// and Heartbeat together are AppendEntries, and SnapshotChunk is InstallSnapshot. FetchEntry, which repairs a damaged
+// entry, is not in the dissertation.
 const (
 	PreVote MessageKind = iota + 1
 	PreVoteReply
@@ -24,48 +24,49 @@ const (
 	FetchEntryReply
 )
 
-// Message is one message between two members. Every kind uses Cluster, From, To and Term.
-// The other fields depend on the kind, and are zero if they are not listed for it:
+// Message is one message between two members. Every kind uses Cluster, From, To and Term. The other fields depend on
+// the kind, and are zero if they are not listed for that kind:
 //
 //	PreVote, Vote   Index, LogTerm   lastLogIndex, lastLogTerm
-//	                Force            Vote only: a leadership transfer
+//	                Force            Vote only: the election is part of a leadership transfer
 //	their replies   Reject           the vote is denied
 //	Append          Index, LogTerm   prevLogIndex, prevLogTerm
-//	                Last, EntryTerm  the last entry's index, and the term of all entries
+//	                Last, EntryTerm  the last entry's index, and the term that all the entries share
 //	                Commit           leaderCommit
-//	                Round            the attempt
-//	                Probe            reply even if there are no entries
+//	                Round            the number of the replication attempt
+//	                Probe            the follower must reply even if there are no entries
 //	                Bytes, Configured, Unmeasured: see the fields
 //	AppendReply     Index            the last matching index, or the rejected prevLogIndex
-//	                Reject           the previous entry does not match
+//	                Reject           the consistency check failed, or the request's term is stale
 //	                Last, LogTerm    with Reject: the last entry that may match
 //	                Full             the entries did not fit
-//	                Round            the attempt, echoed
+//	                Round            copied from the Append or the SnapshotChunk
 //	Heartbeat       Round, Stamp     the heartbeat round and its start time
 //	                Commit           leaderCommit, capped at the peer's match index
-//	                Offset           with leases: how long not to vote, in nanoseconds
-//	HeartbeatReply  Round, Stamp     echoed
-//	                Index            the last durable index
-//	                Last, LogTerm    the last entry
-//	                Full             the log has no room
-//	                Reject           the sender does not support a lease that long
-//	                Probe            set by the leader's transport: the heartbeat has overtaken entries or chunks
+//	                Offset           with leases: how long the follower must not vote, in nanoseconds
+//	HeartbeatReply  Round, Stamp     copied from the Heartbeat
+//	                Index            the follower's last durable index
+//	                Last, LogTerm    the follower's last entry, durable or not
+//	                Full             the follower's log has no room
+//	                Reject           the follower might vote sooner than Offset asks
+//	                Probe            the heartbeat overtook entries or chunks
 //	SnapshotChunk   Index, LogTerm   the snapshot's last entry
 //	                Offset, Bytes    the chunk's position and size
-//	                Round            the attempt
+//	                Round            the number of the replication attempt
 //	SnapshotReply   Index, LogTerm   the snapshot's last entry
 //	                Offset           the position of the next chunk to send
 //	ReadIndex       Round            the follower's number for the request
-//	ReadIndexReply  Round, Index     that number, and the read index
+//	ReadIndexReply  Round, Index     the request's number, and the read index
 //	                Reject           the sender is not this follower's leader
 //	FetchEntry      Index, LogTerm   the damaged entry
 //	                Probe            do not send a snapshot instead
 //	FetchEntryReply Index, LogTerm   the entry, whose size is Bytes
 //	                Reject           the entry is compacted
 //
-// All kinds share one flat struct, so that messages fit into fixed arrays without a heap.
-// They share fields because a board keeps many messages in little RAM. The padding is left
-// to the compiler: TinyGo copies a padded struct with memcpy, and any other field by field.
+// All kinds share one flat struct, so that messages fit into fixed arrays without a heap. Some fields have a different
+// meaning in each kind, because a microcontroller must keep many messages in little RAM. Don't fill the struct's gaps
+// with explicit padding: TinyGo copies a struct that has gaps with memcpy, but copies any other struct field by field,
+// which takes more code.
 type Message struct {
 	Kind MessageKind
 	// Reject marks a negative reply.
@@ -74,12 +75,21 @@ type Message struct {
 	Full bool
 	// Force overrides leader stickiness: the leader asked for this election (§3.10).
 	Force bool
-	// Probe changes how an Append, a FetchEntry or a HeartbeatReply is answered.
+	// Probe has a different meaning in each of three kinds of messages:
+	//
+	//   - In an Append, it asks the follower to reply even if there are no entries, because the leader is still
+	//     searching for the index at which the two logs match.
+	//   - In a HeartbeatReply, it says that the heartbeat overtook entries or snapshot chunks, as can happen when they
+	//     travel on separate connections. The leader must then not conclude that the data was lost. The leader's own
+	//     transport sets the flag when the reply arrives.
+	//   - In a FetchEntry, it tells a leader that has compacted the entry not to send its snapshot, because the sender
+	//     has already applied the entry and can take a snapshot itself.
 	Probe bool
 	// Configured marks an Append whose last entry is a ConfigurationChange.
 	Configured bool
-	// Unmeasured marks an Append whose entries' sizes the node does not know. The driver
-	// clears it, may send fewer entries, and reports how many with an EntriesSent input.
+	// Unmeasured marks an Append for which the node could not work out how many entries fit, as when a follower is
+	// catching up on old entries. The driver reads as many entries as fit, clears the flag before it sends the message,
+	// and tells the node what it has sent with an EntriesSent input.
 	Unmeasured bool
 
 	// Bytes is the size of the entries' data, or of the snapshot chunk.
@@ -88,29 +98,38 @@ type Message struct {
 	Cluster uint64
 	From    Member
 	To      Member
-	// Term is the sender's term. In a PreVote, and in a PreVoteReply that grants it, it
-	// is the term that the candidate would campaign in.
+	// Term is the sender's term. In a PreVote, and in a PreVoteReply that grants the pre-vote, it is instead the term
+	// in which the candidate would campaign.
 	Term      Term
 	Index     Index
 	LogTerm   Term
 	Last      Index
 	EntryTerm Term
 	Commit    Index
-	// Round matches a reply to its request. An attempt is counted each time the leader
-	// starts over with a peer. Late or duplicated replies to earlier attempts must not
-	// start new ones.
+	// Round is a number that a reply copies from its request, so that a late or duplicated reply can be recognized.
+	// There are three separate counters:
+	//
+	//   - In an Append or a SnapshotChunk, Round is the replication attempt, which the leader increments whenever it
+	//     starts over with that peer. A reply to an earlier attempt must not make the leader start over again.
+	//   - In a Heartbeat, Round is the heartbeat round. A reply proves that the follower still accepted the leader
+	//     after that round began, which is what a linearizable read needs to know.
+	//   - In a ReadIndex, Round numbers the follower's requests, because the reply to an earlier request may carry an
+	//     index that is too old for a later read.
 	Round uint64
-	// Stamp is a time on the leader's clock.
-	Stamp  Instant
+	// Stamp is the time at which a heartbeat round began, on the leader's clock. A lease is counted from that time.
+	Stamp Instant
+	// Offset is a byte position in a snapshot. In a Heartbeat, it is instead the time for which the leader's lease
+	// needs the follower not to vote, in nanoseconds, or 0 if the leader uses no leases.
 	Offset uint64
-	// After is the write that must be durable before the message leaves. It is not sent.
+	// After is the number of the [Write] that must be durable before the driver may send the message. The field is not
+	// transmitted.
 	After uint64
 }
 
 // Payload is the data that accompanies a message. It is valid until the call it is passed
 // to returns.
 type Payload struct {
-	Entries  []Entry   // of an Append or a FetchEntryReply
-	Snapshot *Snapshot // of a SnapshotChunk
-	Chunk    []byte    // of a SnapshotChunk
+	Entries  []Entry   // the entries of an Append or a FetchEntryReply
+	Snapshot *Snapshot // the snapshot to which a SnapshotChunk belongs
+	Chunk    []byte    // the bytes of a SnapshotChunk
 }

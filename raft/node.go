@@ -1,20 +1,20 @@
 package raft
 
-// Node is one server's Raft state, without the entries' data. It is flat and copied by
-// assignment. Set one up with [Driver.Start].
+// Node is one server's Raft state, without the entries' data. It contains no pointers, so an assignment copies it
+// completely. [Driver.Start] sets up a Node.
 //
-// The large tables come last, because a board needs less code for small field offsets.
+// The large tables come last, because a microcontroller needs less code to reach a field at a small offset.
 type Node struct {
 	role     Role
 	stopCode Code      // why the role is Stopped
-	logFull  bool      // the last input reported no room for another entry
-	selfSlot MemberSet // the node's own slot in config; empty if it is not a member
+	logFull  bool      // the storage had no room for another entry at the start of this step
+	selfSlot MemberSet // the set that holds only the node's own slot in config, or is empty if the node is not a member
 	now      Instant   // the time of the current step
 
 	term   Term   // currentTerm in Figure 3.1
 	vote   Member // votedFor
 	commit Index  // commitIndex
-	leader Member // in this term, if known
+	leader Member // the leader of the current term, or zero if it is unknown
 
 	cluster  uint64
 	self     Member
@@ -24,37 +24,38 @@ type Node struct {
 	reads    followerReads
 	writes   writeProgress
 
-	config         configEntry // the newest in the log, committed or not (§4.1)
-	previousConfig configEntry // always committed
+	config         configEntry // the newest configuration in the log, committed or not (§4.1)
+	previousConfig configEntry // the configuration before config, which is always committed
 
 	snapshot   Snapshot
 	compaction pendingCompaction
 	incoming   incomingSnapshot
 
 	leadership       leadership
-	transferDeadline Instant // when to abort a leadership transfer, or never
+	transferDeadline Instant // when to abort the leadership transfer; never, if there is no transfer
 	heartbeat        heartbeat
 
 	uncommitted uncommittedSizes
 	log         termRuns
-	peers       [MaxMembers]peer // by slot; used by the leader only
+	peers       [MaxMembers]peer // the leader's record of each other member, indexed by slot
 }
 
 // leadership is the leader's state for one term. It is zero in all other roles.
 type leadership struct {
-	termStart      Index  // the index of this term's no-op
-	transferTarget Member // set during a leadership transfer
+	termStart      Index  // the index of the no-op with which the leader begins its term
+	transferTarget Member // the voter to which leadership is being transferred, or zero
 
-	// The peers to which sendOwed still has to send each kind of message.
+	// Each of these sets holds the peers to which the leader owes one kind of message: the new commit index, entries or
+	// snapshot chunks, a Heartbeat, a ReadIndexReply, or TimeoutNow. See sendOwed.
 	commitOwed     MemberSet
 	entriesOwed    MemberSet
 	heartbeatOwed  MemberSet
 	readReplyOwed  MemberSet
 	timeoutNowOwed MemberSet
 
-	timeoutNowSent bool   // at any time in this term
-	readWaiting    bool   // a read needs another heartbeat round
-	fetching       bool   // the leader asked for a damaged entry in the last round
+	timeoutNowSent bool   // TimeoutNow may have been sent in this term, which rules out lease reads
+	readWaiting    bool   // a read waits for the next heartbeat round to begin
+	fetching       bool   // the leader already had a damaged entry at the last heartbeat timeout
 	removed        bool   // the leader's own removal is committed
 	removalRound   uint64 // the heartbeat round that announces the removal
 }
@@ -68,7 +69,7 @@ func (n *Node) Self() Member { return n.self }
 // Role is the node's current role.
 func (n *Node) Role() Role { return n.role }
 
-// Stopped is why the node has stopped, or OK.
+// Stopped returns the reason why the node has stopped, or OK if it is running.
 func (n *Node) Stopped() Code { return n.stopCode }
 
 // Term is the node's current term.
@@ -95,8 +96,8 @@ func (n *Node) Configuration() (*Configuration, Index) {
 	return &n.config.Configuration, n.config.index
 }
 
-// Match is the leader's matchIndex for a slot: up to there the member's log is durable
-// and matches the leader's. It is 0 if unknown, or if the node is not the leader.
+// Match returns the leader's matchIndex for the member in a slot: up to that index, the member's log is durable and
+// matches the leader's log. It returns 0 if nothing is known about the member's log, or if the node is not the leader.
 func (n *Node) Match(slot int) Index {
 	if n.role != Leader {
 		return 0
@@ -160,8 +161,8 @@ func (n *Node) tick(in *Input, out *Effects) {
 	}
 }
 
-// Deadline is when the node needs a Tick if no other input arrives. It is 0, meaning
-// immediately, if the node owes messages that did not fit into the last effects.
+// Deadline returns the time at which the node needs a Tick if no other input arrives. It returns 0, meaning
+// immediately, if the node still has messages to send that did not fit into the effects of the last step.
 func (n *Node) Deadline() Instant {
 	switch {
 	case n.role == Stopped:
@@ -182,17 +183,18 @@ func (n *Node) stop(code Code) {
 	n.stopCode = code
 }
 
-// stopDiverged refuses input that no correct peer can have sent, and stops the node.
-// Continuing could lose data, and an operator should investigate.
+// stopDiverged stops the node because of input that no correct peer can have sent, such as an entry that conflicts with
+// a committed entry. Some server has then lost or corrupted its state. Continuing could spread the damage, so the node
+// writes and sends nothing, and an operator should investigate.
 func (n *Node) stopDiverged(index Index, term Term, out *Effects) {
-	n.writes.issued = out.FirstWrite - 1 // cancel this step's writes, such as a higher term
+	n.writes.issued = out.FirstWrite - 1 // Cancel the writes of this step, such as that of a higher term.
 	out.reset(out.FirstWrite)
 	out.Refusal = Refusal{Code: Diverged, Node: n.self.ID, Index: index, Term: term}
 	n.stop(Diverged)
 }
 
-// after is the instant a duration from now.
+// after returns the time that is d later than the current step.
 func (n *Node) after(d Duration) Instant { return n.now + Instant(d) }
 
-// since is the time passed since an instant.
+// since returns how much time has passed between t and the current step.
 func (n *Node) since(t Instant) Duration { return Duration(n.now - t) }

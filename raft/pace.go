@@ -1,26 +1,30 @@
 package raft
 
-// A disk or a link may be slower than the election timeout, and still work. This file tells slow from stalled, by
-// comparing members with each other instead of with a timeout. Its rules apply if [Settings.StallTimeout] is set. They
-// only decide when something is tried, so safety does not depend on them.
+// This file holds the rules for slow disks, which are not in the dissertation. A write may take longer than an election
+// timeout on a disk that still works, and replacing the leader does not help if all disks are that slow. So the leader
+// compares its disk with those of its peers, instead of with a fixed timeout. The rules apply if
+// [Settings.StallTimeout] is set. They only decide when an election, a transfer or a promotion is tried, so safety does
+// not depend on them.
 
-// A pace measures a peer in rounds (§4.2.1). A round ends when the peer has durably stored all that the leader had when
-// the round began. Times are counted in heartbeats, which costs nothing for each entry.
+// A pace measures how fast a peer stores entries, in catch-up rounds (§4.2.1), which are unrelated to heartbeat rounds.
+// A round ends when the peer has durably stored all the entries that the leader had when the round began. Times are
+// counted in heartbeat intervals, so that measuring adds no work for each entry.
 type pace struct {
-	goal    Index  // that ends the present round
-	waited  uint16 // in the present round
-	took    uint16 // the last round, or half of what this was before, whichever is more
-	idle    bool   // the present round has no entries, so it measures nothing
-	keepsUp bool   // the last round was short, or about as long as those before
+	goal    Index  // the match index at which the current round ends
+	waited  uint16 // how long the current round has lasted
+	took    uint16 // how long recent rounds took; after a faster round, the value falls by at most half
+	idle    bool   // the current round has no new entries, so it says nothing about the peer's speed
+	keepsUp bool   // the last round was shorter than an election timeout, or about as long as the rounds before
 }
 
-// fitterBy is how many times faster a voter must be for a leader to yield to it. On equal disks, a write that waits for
-// a snapshot takes several times as long as others.
+// fitterBy is how many times faster a voter's disk must be before the leader hands over to that voter. The factor is
+// high because, even on equal disks, a write that queues behind a snapshot takes several times as long as other writes.
 const fitterBy = 8
 
+// toleratesSlowness reports whether the rules for slow disks are enabled.
 func (n *Node) toleratesSlowness() bool { return n.settings.StallTimeout != 0 }
 
-// measurePeers is called at each heartbeat.
+// measurePeers updates the pace of every peer. The leader calls it once in each heartbeat interval.
 func (n *Node) measurePeers() {
 	for rest := n.peerSlots(); rest != 0; rest &= rest - 1 {
 		p := &n.peers[rest.lowest()]
@@ -28,6 +32,8 @@ func (n *Node) measurePeers() {
 	}
 }
 
+// update accounts for one more heartbeat interval, given the peer's match index and the leader's last index. If the
+// peer has reached the goal, the next round begins.
 func (p *pace) update(match, last Index, s *Settings) {
 	waited := Duration(p.waited) * s.Heartbeat
 	short := waited < s.ElectionTimeout
@@ -39,9 +45,12 @@ func (p *pace) update(match, last Index, s *Settings) {
 		}
 		return
 	}
-	if stalled { // an outage says nothing about the peer's pace
+	if stalled {
+		// A round that lasted this long was an outage, which says nothing about the peer's usual speed.
 		p.took = 0
 	} else if !p.idle && p.goal != 0 {
+		// While the rounds get much shorter, the peer is still catching up. If they get much longer, it is falling
+		// behind.
 		p.keepsUp = short || (p.waited > p.took/2 && p.waited-p.waited/4 <= p.took)
 		p.took = max(p.waited, p.took/2)
 	}
@@ -50,8 +59,9 @@ func (p *pace) update(match, last Index, s *Settings) {
 	p.waited = 0
 }
 
-// Lag is about how long the peer in a slot takes to store what the leader has, in whole heartbeats and up to
-// [Settings.StallTimeout]. It is 0 without that setting, for the leader itself, and if the node is not the leader.
+// Lag estimates how long the peer in a slot takes to store the leader's entries. The result is a whole number of
+// heartbeat intervals, and stops growing at about [Settings.StallTimeout]. It is 0 without that setting, for the
+// leader's own slot, and if the node is not the leader.
 func (n *Node) Lag(slot int) Duration {
 	if n.role != Leader {
 		return 0
@@ -60,7 +70,7 @@ func (n *Node) Lag(slot int) Duration {
 	return Duration(max(p.waited, p.took)) * n.settings.Heartbeat
 }
 
-// diskWait is for how long the node has waited for its next write to complete.
+// diskWait returns how long the node has been waiting for its next write to complete, or 0 if no write is pending.
 func (n *Node) diskWait() Duration {
 	if n.writes.issued == n.writes.persisted {
 		return 0
@@ -71,8 +81,9 @@ func (n *Node) diskWait() Duration {
 // diskSlow reports whether a write has been pending for an election timeout.
 func (n *Node) diskSlow() bool { return n.diskWait() >= n.settings.ElectionTimeout }
 
-// fitterVoters is the set of slots that would lead better, as far as disks go: none while the leader's own is fast, and
-// all once it has stalled.
+// fitterVoters returns the voters whose disks are so much faster than the leader's disk that they should lead instead.
+// The set is empty while the leader has waited for its disk for less than an election timeout, and holds every slot
+// once the leader's disk has stalled.
 func (n *Node) fitterVoters() MemberSet {
 	wait := n.diskWait()
 	switch {
@@ -90,20 +101,23 @@ func (n *Node) fitterVoters() MemberSet {
 	return set
 }
 
-// storingVote reports whether the node should stay out of pre-votes, because its term or vote is not durable yet. An
-// election is under way then, and what the node said now would start the next one just as this one ends.
+// storingVote reports whether the node should neither start nor answer a pre-vote, because its term or vote is not
+// durable yet. An election is then under way. The node's messages would wait for the same write as its vote, so they
+// would start the next election just as the current election ends.
 func (n *Node) storingVote() bool {
 	return n.toleratesSlowness() && n.writes.persisted < n.writes.hardState
 }
 
-// allowForSlowVotes restarts the election timer once the node's term and vote are durable. The other voters may need as
-// long for theirs, and may have to finish an earlier write first.
+// allowForSlowVotes restarts the election timer once the node's term and vote are durable, unless a leader is known. It
+// adds twice the time that the write took, because the other voters may need as long to store their votes, and may have
+// to finish an earlier write first.
 func (n *Node) allowForSlowVotes() {
 	if n.leader != (Member{}) {
 		return
 	}
 	due := n.after(n.election.timeout)
-	if n.election.succession == takingTurn { // Followers had their hints together, so the vote may well be split.
+	if n.election.succession == takingTurn {
+		// The followers got their hints at the same time, so a split vote is likely, and is retried sooner.
 		due = n.secondTurn()
 	}
 	n.election.deadline = due + Instant(2*min(n.diskWait(), n.settings.StallTimeout))

@@ -4,53 +4,56 @@ package raft
 type sendMode uint8
 
 const (
-	probing         sendMode = iota // one Append at a time, until one matches
-	streaming                       // many Appends in flight (§10.2.1)
-	sendingSnapshot                 // the entries that the peer needs are compacted
+	probing         sendMode = iota // the leader sends one Append at a time, to find where the logs match
+	streaming                       // the logs match, so the leader sends Appends without waiting for replies (§10.2.2)
+	sendingSnapshot                 // the leader sends its snapshot, because the entries that the peer needs are compacted
 )
 
 // peer is the leader's record of one other member's progress (§3.5).
 type peer struct {
 	member         Member
-	match          Index   // matchIndex: up to here the peer's log is durable and matches
+	match          Index   // matchIndex: up to here, the peer's log is durable and matches the leader's
 	next           Index   // nextIndex: the next entry to send
-	commitSent     Index   // the commit index last sent
-	snapshotOffset uint64  // the offset of the first chunk that is not acknowledged
+	commitSent     Index   // the highest commit index that the leader has sent to the peer
+	snapshotOffset uint64  // the offset of the first snapshot chunk that the peer has not acknowledged
 	lastContact    Instant // when the peer last replied
-	sentInRound    uint64  // the heartbeat round during the last Append or chunk
+	sentInRound    uint64  // the latest heartbeat round at the time when the last Append or chunk was sent
 
 	pace pace
 
 	readRequest uint64 // the number of the peer's latest ReadIndex request
-	readRound   uint64 // the heartbeat round that it waits for, or 0
+	readRound   uint64 // the heartbeat round that must be confirmed before that request is answered, or 0
 
-	// The flow control is the same in every mode. It counts messages, whether they carry entries or a snapshot chunk.
+	// These fields decide what the leader may send next.
 	mode       sendMode
-	paused     bool   // send no more until a reply arrives, even to a heartbeat
-	full       bool   // the peer's log has no room
-	oneAtATime bool   // The peer may have dropped data for lack of room, so it gets the least data until it takes some.
-	attempt    uint16 // how often the leader has started over with this peer, modulo 2¹⁶
+	paused     bool   // send no entries or chunks until a reply, or the driver's EntriesSent, ends the pause
+	full       bool   // the peer has reported that its log has no room
+	oneAtATime bool   // the peer may have dropped data for lack of room, so send single entries or chunks until it stores some
+	attempt    uint16 // how often the leader has started over with this peer, modulo 2¹⁶; sent as Message.Round
 
-	count         uint8  // of the Appends in flight, which size and last describe, the oldest first
-	inflightBytes uint32 // is the data that the leader has sent ahead, and that the peer has not acknowledged yet.
-	size          [maxInflight]uint32
-	last          [maxInflight]Index
+	// These fields track unacknowledged data, for flow control. While the leader streams, size and last are a queue of
+	// the Appends in flight. Snapshot chunks are not in that queue: they count only towards inflightBytes, and only if
+	// Settings.ChunksInFlight is above 1.
+	count         uint8               // the number of Appends in flight
+	inflightBytes uint32              // the total size of the entries or chunks in flight
+	size          [maxInflight]uint32 // the size of each Append's entries, oldest Append first
+	last          [maxInflight]Index  // the index of each Append's last entry
 }
 
-// resetPeer clears a slot's progress, for a new term or a new member. The peer counts as
-// in contact, so that a new leader has time to reach it.
+// resetPeer clears the progress of the member in a slot, for a new term or a new member. The peer starts out as being
+// in contact, so that a new leader has an election timeout to reach it before CheckQuorum makes the leader step down.
 func (n *Node) resetPeer(slot int) {
 	member := n.config.Members[slot]
 	if n.config.AllMembers()>>slot&1 == 0 {
-		member = n.previousConfig.Members[slot]
+		member = n.previousConfig.Members[slot] // The member is being removed.
 	}
 	n.peers[slot] = peer{member: member, next: n.log.last + 1, lastContact: n.now}
 	n.heartbeat.echoedRound[slot] = 0
 	n.heartbeat.echoedStart[slot] = 0
 }
 
-// peerSlots is the set of slots that a leader sends to: all other members. It includes
-// removed members until their removal is committed, so that they learn of it.
+// peerSlots returns the slots to which a leader sends messages: those of all other members. Removed members are
+// included until their removal is committed, so that they learn of the removal.
 func (n *Node) peerSlots() MemberSet {
 	all := n.config.AllMembers()
 	if n.config.index > n.commit {
@@ -59,8 +62,8 @@ func (n *Node) peerSlots() MemberSet {
 	return all &^ n.selfSlot
 }
 
-// findPeer returns the set that holds only the peer's slot. It is empty if m is not in
-// peerSlots, as for an earlier incarnation.
+// findPeer returns the set that holds only the slot of m. The set is empty if m is not one of the leader's peers, for
+// example because m is an earlier incarnation of a member.
 func (n *Node) findPeer(m Member) MemberSet {
 	for rest := n.peerSlots(); rest != 0; rest &= rest - 1 {
 		if slot := rest.lowest(); n.peers[slot].member == m {
@@ -70,7 +73,7 @@ func (n *Node) findPeer(m Member) MemberSet {
 	return 0
 }
 
-// match is the match index of a slot. The leader's own is its durable index.
+// match returns the match index of the member in a slot. For the leader itself, that is the end of its durable log.
 func (n *Node) match(slot int) Index {
 	if n.selfSlot>>slot&1 != 0 {
 		return n.writes.durable
@@ -78,12 +81,12 @@ func (n *Node) match(slot int) Index {
 	return n.peers[slot].match
 }
 
-// canSend reports whether another Append may be put in flight.
+// canSend reports whether flow control allows another Append to this peer.
 func (p *peer) canSend(maxBytes uint32) bool {
 	return p.count < maxInflight && p.inflightBytes < maxBytes
 }
 
-// addInflight notes that entries up to last are in flight.
+// addInflight records an Append that ends at the index last, and advances nextIndex without waiting for the reply.
 func (p *peer) addInflight(last Index, bytes uint32) {
 	p.last[p.count] = last
 	p.size[p.count] = bytes
@@ -92,7 +95,7 @@ func (p *peer) addInflight(last Index, bytes uint32) {
 	p.next = last + 1
 }
 
-// freeInflight notes that entries up to an index have been acknowledged.
+// freeInflight removes the Appends that the peer has acknowledged, which are those that end at or before an index.
 func (p *peer) freeInflight(index Index) {
 	done := uint8(0)
 	for done < p.count && p.last[done] <= index {
@@ -109,7 +112,8 @@ func (p *peer) dropInflight(count uint8) {
 	p.count -= count
 }
 
-// probe starts a new attempt at next, with one Append at a time.
+// probe starts a new attempt, in which the leader sends one Append at a time, beginning at the index next. Whatever was
+// in flight is presumed lost.
 func (p *peer) probe(next Index) {
 	p.attempt++
 	p.mode = probing
@@ -120,11 +124,13 @@ func (p *peer) probe(next Index) {
 	p.dropInflight(p.count)
 }
 
-// stream starts a new attempt at next, with many Appends in flight.
+// stream starts a new attempt, in which the leader sends the entries from the index next on without waiting for
+// replies.
 func (p *peer) stream(next Index) {
 	p.probe(next)
 	p.mode = streaming
 }
 
-// isCurrentAttempt reports whether a reply belongs to the current attempt.
+// isCurrentAttempt reports whether a reply belongs to the current attempt. If a reply to an earlier attempt could start
+// a new attempt, duplicated replies would make the leader start over faster than any attempt can finish.
 func (p *peer) isCurrentAttempt(m *Message) bool { return m.Round == uint64(p.attempt) }

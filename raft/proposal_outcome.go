@@ -3,24 +3,26 @@ package raft
 // Fate is the outcome of a proposal.
 type Fate uint8
 
-// The fates. Committed and Superseded are final; Unknown does not become known
-// by waiting. Unless it was Superseded, a command that is proposed again may be applied twice.
+// The outcomes of a proposal. Only Pending can turn into Committed or Superseded, so waiting does not resolve Unknown.
+// Proposing a command again is safe after Superseded. After any other outcome, the command may be applied twice.
 const (
-	// Pending: the outcome is still open. It stays open if the proposer stops waiting:
-	// the entry may commit later, under another leader.
+	// Pending: the entry's index is not yet known to be committed. Even if the proposer stops waiting, the entry may
+	// still be committed later, possibly under another leader.
 	Pending Fate = iota
 	// Committed: the entry is committed.
 	Committed
-	// Superseded: an entry from another term is committed at its index. Removal from this
-	// node's log is not enough: another node may still commit the entry.
+	// Superseded: an entry from another term is committed at the proposal's index. An entry that has merely been
+	// removed from this node's log is still Pending, because another server that has the entry may become leader and
+	// commit it.
 	Superseded
-	// Unknown: the index was compacted or replaced by a snapshot, so its term is no
-	// longer known. Or the term is 0, in which nothing is proposed.
+	// Unknown: the index has been compacted or replaced by a snapshot, so the node no longer knows which entry was
+	// committed there. A term of 0, in which nothing can be proposed, also gives Unknown.
 	Unknown
 )
 
-// Fate returns the outcome of the one entry that an accepted proposal has put at an index in a term.
-// For other arguments it means nothing. The results of a refused proposal, and zero values, are never Committed.
+// Fate returns the outcome of a proposed entry, given the index and the term that [Driver.Propose] assigned to the
+// entry. For other arguments the result means nothing, except that it is never Committed for zero values or for the
+// results of a refused proposal.
 func (n *Node) Fate(index Index, term Term) Fate {
 	if index > n.commit {
 		return Pending

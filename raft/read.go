@@ -1,32 +1,35 @@
 package raft
 
-// ReadMode is how fresh a read must be.
+// ReadMode is the consistency that a read requires.
 type ReadMode uint8
 
 // The modes of reads.
 const (
-	// Linearizable: the read sees everything acknowledged before it began. The leader
-	// confirms its leadership with a round of heartbeats that starts after the read
-	// arrived (§6.4, ReadIndex). A follower asks the leader to do so.
+	// A Linearizable read sees every write that was acknowledged before the read began. The leader confirms that it
+	// still leads with a round of heartbeats that starts after the read arrived (ReadIndex, §6.4). A follower asks the
+	// leader to do so.
 	Linearizable ReadMode = iota
-	// Lease: linearizable without the round, provided that no clock in the cluster drifts
-	// by more than Settings.MaxClockErrorPPM (§6.4.1), and the rules of [Settings.LeaseReads] are kept.
+	// A Lease read is served by the leader without a round of heartbeats (§6.4.1). It is linearizable provided that no
+	// clock in the cluster drifts by more than Settings.MaxClockErrorPPM, and that the conditions of
+	// [Settings.LeaseReads] hold.
 	Lease
-	// Stale: whatever this node has applied.
+	// A Stale read involves no other server. It sees what this node knows to be committed, which may be out of date.
 	Stale
 )
 
-// ReadPoint is the condition that one read waits for. It is valid only for the node that
-// returned it, until that is started again. The caller may drop it at any time: the node keeps no state per read.
+// ReadPoint is the condition that one read waits for. It is valid only for the node that returned it, and only until
+// that node is restarted. The caller may drop a ReadPoint at any time, because the node keeps no state for single
+// reads.
 type ReadPoint struct {
 	Mode ReadMode
-	// Asked: a follower has asked, or will ask, the leader.
+	// Asked says that the read began at a follower, which asks the leader for the read index.
 	Asked bool
-	Term  Term
-	// Round is the heartbeat round that must be confirmed or, if Asked, the ReadIndex
-	// request that must be answered.
+	// Term is the node's term when the read began.
+	Term Term
+	// Round is the number of the heartbeat round that must be confirmed. If Asked is set, it is instead the number of
+	// the ReadIndex request that must be answered.
 	Round uint64
-	// Index must be applied.
+	// Index is the lowest index that the state machine must have applied before it serves the read.
 	Index Index
 }
 
@@ -35,29 +38,30 @@ type ReadOutcome uint8
 
 // The outcomes of reads.
 const (
-	// ReadPending: the read must still wait.
+	// ReadPending means that the read must still wait.
 	ReadPending ReadOutcome = iota
-	// ReadReady: it may be served.
+	// ReadReady means that the read may be served.
 	ReadReady
-	// ReadLost: leadership has changed; start the read again.
+	// ReadLost means that the read can no longer complete, usually because the leader has changed. Start it again.
 	ReadLost
 )
 
-// followerReads tracks a follower's ReadIndex requests to the leader. One is in flight at
-// a time, and it serves all reads that arrived before it (§6.4).
+// followerReads tracks a follower's ReadIndex requests to the leader (§6.4). Only one request is in flight at a time,
+// and it serves all the reads that arrived before it was started. Later reads wait for the next request.
 type followerReads struct {
-	inFlight    bool   // the latest request has no reply yet
-	requestOwed bool   // it must be sent, or sent again
-	queued      bool   // reads are waiting for the next request
-	request     uint64 // the number of the latest request
-	requestedAt Instant
+	inFlight    bool    // the latest request has no reply yet
+	requestOwed bool    // the latest request must be sent, or sent again
+	queued      bool    // reads are waiting for the next request
+	request     uint64  // the number of the latest request
+	requestedAt Instant // when the latest request was started
 
-	answered uint64  // the number of the latest request with a reply
-	freshAt  Instant // when that request started
-	index    Index   // the read index in that reply
+	answered uint64  // the number of the latest request that the leader has answered
+	freshAt  Instant // when the answered request was started
+	index    Index   // the read index in the leader's answer
 }
 
-// cancel drops the request when the leader changes or rejects it.
+// cancel gives up the request in flight, because the node has lost its leader or the leader has rejected the request.
+// Resolve then reports the waiting reads as lost.
 func (r *followerReads) cancel() {
 	r.inFlight = false
 	r.requestOwed = false
@@ -86,20 +90,26 @@ func (n *Node) read(in *Input, out *Effects) {
 	}
 }
 
-// readIndex is the index that a read must see: everything committed. A new leader knows
-// the commit index only once an entry from its own term is committed (§6.4), so until
-// then reads wait for that entry.
+// readIndex returns the index that a read at the leader must see, which covers every committed entry.
+//
+// A new leader has all committed entries in its log, but its commit index may be too low. For example, the old leader
+// commits entry 7, answers its client, and crashes before the followers learn of the commit. A read at the new leader's
+// commit index, 6, would miss that write. So until the leader's no-op is committed, reads wait for the no-op (§6.4).
 func (n *Node) readIndex() Index { return max(n.commit, n.leadership.termStart) }
 
-// readAtLeader makes a read wait for a heartbeat round that starts after it arrived. All
-// reads that arrive during one round share the next.
+// readAtLeader makes a read wait for a heartbeat round that starts after the read arrived (§6.4), because the leader
+// may have been deposed without knowing it.
+//
+// The round that is already in flight is not enough. The followers may have echoed that round, then elected another
+// leader and committed a write, all before the read arrived and while their replies were delayed. So the reads that
+// arrive during one round share the next round.
 func (n *Node) readAtLeader(out *Effects) {
 	out.Point.Index = n.readIndex()
 	out.Point.Round = n.nextRound()
 }
 
-// nextRound starts a round, or schedules one after the round in flight, and returns its
-// number.
+// nextRound returns the number of the first heartbeat round that starts from now on. It starts that round at once,
+// unless another round is still in flight.
 func (n *Node) nextRound() uint64 {
 	if n.heartbeat.confirmed == n.heartbeat.round {
 		n.beginRound()
@@ -109,8 +119,11 @@ func (n *Node) nextRound() uint64 {
 	return n.heartbeat.round + 1
 }
 
-// readByLease allows a read without a round while no other server can be leader. A
-// leadership transfer ends that guarantee (§6.4.1).
+// readByLease allows a read without a heartbeat round, as long as no other server can be the leader (§6.4.1). Otherwise
+// it refuses the read.
+//
+// A leadership transfer voids the lease, because voters don't protect the leader against the transfer's target. That
+// remains true after the transfer is aborted, since a delayed TimeoutNow can still start the election.
 func (n *Node) readByLease(out *Effects) {
 	l := &n.leadership
 	if !n.settings.LeaseReads || n.commit < l.termStart || l.timeoutNowSent || l.transferTarget != (Member{}) || n.now >= n.leaseEnd() {
@@ -153,8 +166,8 @@ func (n *Node) sendReadRequest(out *Effects) {
 	n.send(ReadIndex, n.leader, out).Round = n.reads.request
 }
 
-// receiveReadIndex records a follower's request. The leader replies once a round that
-// starts after the request is confirmed.
+// receiveReadIndex records a follower's request for a read index. As for its own reads, the leader replies only once a
+// heartbeat round that started after the request is confirmed.
 func (n *Node) receiveReadIndex(in *Input, out *Effects) {
 	m := &in.Message
 	bit := n.findPeer(m.From)
@@ -165,19 +178,23 @@ func (n *Node) receiveReadIndex(in *Input, out *Effects) {
 		return
 	}
 	slot := bit.lowest()
-	if m.Round == n.peers[slot].readRequest { // a retry: the request is still waiting, or the reply was lost
+	// The follower has repeated its request. If the request's round is already confirmed, the reply may have been lost,
+	// and is sent again. Otherwise the request simply goes on waiting.
+	if m.Round == n.peers[slot].readRequest {
 		if n.peers[slot].readRound == 0 {
-			n.leadership.readReplyOwed |= bit // its round is already confirmed
+			n.leadership.readReplyOwed |= bit
 		}
 		return
 	}
-	n.leadership.readReplyOwed &^= bit // a reply that is still owed belongs to the previous request
+	// A reply that is still owed was confirmed for the previous request, and must not answer the new request.
+	n.leadership.readReplyOwed &^= bit
 	n.peers[slot].readRequest = m.Round
 	n.peers[slot].readRound = n.nextRound()
 	n.confirmReadRequests()
 }
 
-// confirmReadRequests schedules replies to the requests whose round is confirmed.
+// confirmReadRequests marks a reply as owed to each follower whose request has waited for a round that is now
+// confirmed.
 func (n *Node) confirmReadRequests() {
 	for rest := n.peerSlots(); rest != 0; rest &= rest - 1 {
 		slot := rest.lowest()
@@ -188,6 +205,7 @@ func (n *Node) confirmReadRequests() {
 	}
 }
 
+// sendReadIndexReply answers the latest ReadIndex request of the peer in a slot.
 func (n *Node) sendReadIndexReply(slot int, out *Effects) {
 	m := n.send(ReadIndexReply, n.peers[slot].member, out)
 	m.Round = n.peers[slot].readRequest
@@ -200,7 +218,7 @@ func (n *Node) receiveReadIndexReply(in *Input) {
 	if n.role != Follower || m.From != n.leader || !n.reads.inFlight || m.Round != n.reads.request {
 		return
 	}
-	if m.Reject { // the sender is not the leader, or does not have this node as a member
+	if m.Reject { // The sender is no longer the leader, or does not have this node as a member.
 		n.reads.cancel()
 		return
 	}
@@ -213,8 +231,8 @@ func (n *Node) receiveReadIndexReply(in *Input) {
 	}
 }
 
-// Resolve returns the state of a read and, if it is ready, the index that the state
-// machine must apply before serving it.
+// Resolve returns the state of a read. If the read is ready, Resolve also returns the index that the state machine must
+// have applied before it serves the read.
 func (n *Node) Resolve(p *ReadPoint) (Index, ReadOutcome) {
 	switch {
 	case n.role == Stopped:
@@ -224,6 +242,7 @@ func (n *Node) Resolve(p *ReadPoint) (Index, ReadOutcome) {
 	case p.Asked && n.reads.answered >= p.Round:
 		return max(p.Index, n.reads.index), ReadReady
 	case n.term != p.Term || p.Asked != (n.role != Leader) || (p.Asked && !n.reads.inFlight):
+		// The term has ended, or the node has gained or lost leadership, or the follower's request was cancelled.
 		return 0, ReadLost
 	case !p.Asked && n.heartbeat.confirmed >= p.Round && n.commit >= n.leadership.termStart:
 		return p.Index, ReadReady
@@ -231,7 +250,7 @@ func (n *Node) Resolve(p *ReadPoint) (Index, ReadOutcome) {
 	return 0, ReadPending
 }
 
-// Fresh returns a time on the node's clock, and an index that covers everything the
-// cluster had committed by that time. Once the index is applied, a stale read is at most
-// as old as that time.
+// Fresh bounds the age of stale reads at a follower, from its last answered ReadIndex request. It returns a time on the
+// node's clock, and an index that covers everything that the cluster had committed by that time. Once that index is
+// applied, a stale read misses no write from before that time.
 func (n *Node) Fresh() (Instant, Index) { return n.reads.freshAt, n.reads.index }

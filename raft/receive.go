@@ -1,9 +1,11 @@
 package raft
 
-// receive checks a message's address and term (§3.3), then dispatches it by kind. A
-// message for another cluster or incarnation is refused before its term has any effect.
-// The sender need not be a member: this node's configuration may be outdated, or name an
-// earlier incarnation (§4.1). Replies count only if they come from members.
+// receive checks a message's address and term (§3.3), and then passes the message to the handler for its kind. A
+// message for another cluster or incarnation is refused before its term can have any effect.
+//
+// The sender need not be a member, because this node's configuration may be out of date (§4.1). For example, a server
+// that has been down may not know that its present leader was ever added. Only the votes and acknowledgements of
+// members count towards a quorum.
 func (n *Node) receive(in *Input, out *Effects) {
 	m := &in.Message
 	switch {
@@ -17,13 +19,15 @@ func (n *Node) receive(in *Input, out *Effects) {
 		n.stopDiverged(m.Index, m.Term, out)
 		return
 	}
-	if m.Kind == FetchEntry || m.Kind == FetchEntryReply { // repair does not depend on terms
+	// A damaged entry can be repaired by any server that has the entry, whatever that server's term is.
+	if m.Kind == FetchEntry || m.Kind == FetchEntryReply {
 		n.dispatch(in, out)
 		return
 	}
 	if m.Term > n.term && !n.raiseTerm(in, out) {
 		return
 	}
+	// receivePreVote answers a stale pre-vote itself, with a denial that carries the current term.
 	if m.Term < n.term && m.Kind != PreVote {
 		n.rejectStaleTerm(m, out)
 		return
@@ -34,17 +38,17 @@ func (n *Node) receive(in *Input, out *Effects) {
 // wellFormed reports whether a correct peer could have sent the message, regardless of
 // this node's state.
 func (m *Message) wellFormed() bool {
-	const limit = 1 << 62 // far beyond any real index or term, and safe from overflow
+	const limit = 1 << 62 // This is far beyond any real index or term, and leaves room to add without overflow.
 	if m.Term > limit || max(m.Index, m.Last, m.Commit) > limit || m.Offset > limit {
 		return false
 	}
-	if m.Term == 0 { // before its first election a node can only reject a pre-vote
+	if m.Term == 0 { // Term 0 has no candidate and no leader, so only the denial of a pre-vote can carry it.
 		return m.Kind == PreVoteReply
 	}
 	switch m.Kind {
-	case PreVote, Vote: // a candidate's entries are all from earlier terms
+	case PreVote, Vote: // A candidate's entries are all from earlier terms.
 		return m.LogTerm < m.Term
-	case Append: // terms never decrease: previous entry, new entries, sender
+	case Append: // Terms never decrease from the preceding entry to the new entries to the sender.
 		ordered := m.EntryTerm > 0 && m.LogTerm <= m.EntryTerm && m.EntryTerm <= m.Term
 		return (m.Last > m.Index && ordered) || (m.Last == m.Index && m.LogTerm <= m.Term)
 	case SnapshotChunk:
@@ -56,23 +60,24 @@ func (m *Message) wellFormed() bool {
 	return false
 }
 
-// raiseTerm adopts a message's higher term, unless pre-vote or leader stickiness forbids
-// it. It reports whether the message should be handled.
+// raiseTerm handles a message with a higher term than the node's. Normally the node adopts that term and becomes a
+// follower (§3.3); pre-votes and leader stickiness are the exceptions. It reports whether the message should be handled
+// further.
 func (n *Node) raiseTerm(in *Input, out *Effects) bool {
 	m := &in.Message
 	leader := Member{}
 	switch m.Kind {
-	case PreVote: // its term has not started yet (§9.6)
+	case PreVote: // The term is only proposed, and has not begun (§9.6).
 		return true
 	case PreVoteReply:
-		if !m.Reject {
+		if !m.Reject { // A granted pre-vote carries the term that this node has proposed.
 			return n.asksForPreVotes() && m.Term == n.term+1
 		}
 	case Vote:
 		if n.protectsLeader(m) {
-			return false // the leader is alive: no server may depose it (§4.2.3)
+			return false // The leader may be alive, so the request is ignored along with its term (§4.2.3).
 		}
-	case Append, Heartbeat, SnapshotChunk, TimeoutNow:
+	case Append, Heartbeat, SnapshotChunk, TimeoutNow: // Only the leader of a term sends these kinds.
 		leader = m.From
 	}
 	if leader.ID != 0 || m.Force {
@@ -82,9 +87,8 @@ func (n *Node) raiseTerm(in *Input, out *Effects) bool {
 	return true
 }
 
-// rejectStaleTerm answers a request from an older term with the current term. A deposed
-// leader might otherwise never learn that it must step down. Other stale messages are
-// dropped.
+// rejectStaleTerm answers a request from an older term with a rejection that carries the current term, from which a
+// deposed leader learns that it must step down. Other stale messages are dropped.
 func (n *Node) rejectStaleTerm(m *Message, out *Effects) {
 	var kind MessageKind
 	switch m.Kind {
@@ -100,6 +104,7 @@ func (n *Node) rejectStaleTerm(m *Message, out *Effects) {
 	n.send(kind, m.From, out).Reject = true
 }
 
+// dispatch calls the handler for the message's kind.
 func (n *Node) dispatch(in *Input, out *Effects) {
 	switch in.Message.Kind {
 	case PreVote:
@@ -133,9 +138,9 @@ func (n *Node) dispatch(in *Input, out *Effects) {
 	}
 }
 
-// acceptLeader records the sender as this term's leader and restarts the election timer.
-// If the term already has another leader, it stops the node and returns false (§3.6.3,
-// Election Safety).
+// acceptLeader records the sender as this term's leader, and restarts the election timer. A term has at most one leader
+// (Election Safety, Figure 3.2), so if the node already knows another leader, acceptLeader stops the node and returns
+// false.
 func (n *Node) acceptLeader(in *Input, out *Effects) bool {
 	m := &in.Message
 	if n.role == Leader || (n.leader != (Member{}) && n.leader != m.From) {
@@ -152,7 +157,8 @@ func (n *Node) acceptLeader(in *Input, out *Effects) bool {
 	return true
 }
 
-// becomeFollower makes the node a follower in its current term or a higher one.
+// becomeFollower makes the node a follower in its current term or a higher term. The leader is zero if it is unknown.
+// The vote is cleared only if the term rises, because the node could otherwise vote twice in one term.
 func (n *Node) becomeFollower(term Term, leader Member, in *Input, out *Effects) {
 	if term > n.term {
 		n.term = term

@@ -3,7 +3,7 @@ package raft
 // Code is the reason for a refusal. OK means success.
 type Code uint8
 
-// The codes.
+// The codes. In their comments, Node, Index and Term are the fields of the [Refusal].
 const (
 	OK Code = iota
 	// NotLeader: only the leader can do this. Node is the leader, if known.
@@ -15,7 +15,8 @@ const (
 	// TooMuchUncommitted: the limit on uncommitted bytes (MaxUncommittedBytes) or batches
 	// is reached. Try again when entries have committed.
 	TooMuchUncommitted
-	// TooLarge: the proposal is over MaxBatch entries or MaxMessageBytes.
+	// TooLarge: the proposal has more than MaxBatch entries or more than MaxMessageBytes of data, or a received Append
+	// has more than MaxBatch entries. A proposal without any entries gets this code too.
 	TooLarge
 	// Transferring: leadership is being transferred to Node.
 	Transferring
@@ -24,8 +25,7 @@ const (
 	ChangePending
 	// TermNotCommitted: the leader has not yet committed an entry of its term.
 	TermNotCommitted
-	// NotCaughtUp: Node may become a voter only as a learner that has caught
-	// up.
+	// NotCaughtUp: Node cannot become a voter yet. It must first be a learner, and catch up with the leader.
 	NotCaughtUp
 	// NoSlot: MaxMembers slots are taken; remove a member first.
 	NoSlot
@@ -33,8 +33,9 @@ const (
 	BadConfiguration
 	// NotVoter: Node is not a voter of the configuration.
 	NotVoter
-	// SnapshotOutOfRange: Index is above the commit index or the durable log,
-	// or not above the last snapshot, or below what the core still knows.
+	// SnapshotOutOfRange: no snapshot can be taken at Index. The index is not both committed and durable, or is not
+	// above the last snapshot, or is so old that the node has forgotten its term or its configuration. A request to
+	// compact the log beyond the snapshot gets this code too.
 	SnapshotOutOfRange
 	// SnapshotPinned: the current snapshot is being sent to Node.
 	SnapshotPinned
@@ -48,27 +49,29 @@ const (
 	BadSettings
 	// WrongCluster: the message is from another cluster.
 	WrongCluster
-	// WrongMember: the message is for another member or another incarnation.
+	// WrongMember: the message is for another member or incarnation, or comes from another incarnation of this server.
 	WrongMember
 	// EmptyStore: the store was neither bootstrapped nor joined.
 	EmptyStore
 	// NotEmpty: the store already belongs to Node.
 	NotEmpty
-	// CommitBeyondLog: the recorded commit index exceeds the log's last, Index.
+	// CommitBeyondLog: the stored commit index is beyond Index, which is the log's last index.
 	CommitBeyondLog
 	// LogGap: the entry at Index is missing.
 	LogGap
-	// TermBelowLog: the recorded term is below Term, of the entry at Index.
+	// TermBelowLog: the stored current term is below Term, which is the term of the log's last entry, at Index.
 	TermBelowLog
-	// TermsOutOfOrder: the entry at Index has a lower term than the one before.
+	// TermsOutOfOrder: the entry at Index has a lower term than the entry before it, or its term contradicts the
+	// snapshot.
 	TermsOutOfOrder
-	// TooManyTermRuns: the log needs more term runs than MaxTermRuns; a snapshot at
-	// Index or above was lost.
+	// TooManyTermRuns: at Index, the stored log needs more than MaxTermRuns term runs, and the oldest run cannot be
+	// dropped because it is not known to be committed.
 	TooManyTermRuns
 	// StorageFailed: a write or sync failed; what the store holds is known only
 	// after a restart.
 	StorageFailed
-	// Diverged: input that no correct peer can have sent, at Index and Term.
+	// Diverged: the node has stopped because of input that no correct peer can have sent. Index and Term say which
+	// entry or message was at fault.
 	Diverged
 	// HasStopped: the node stopped earlier; [Node.Stopped] returns the reason.
 	HasStopped
@@ -120,8 +123,9 @@ func (c Code) String() string {
 	return "unknown code"
 }
 
-// Refusal is the reason why a call was refused, with details. Fields that the code's
-// comment does not mention are zero.
+// Refusal is the reason why a call was refused, with details. The comment of each [Code] says which fields describe
+// that refusal. Other fields may be set too: for example, most refusals of a request carry the node's current term in
+// Term, and its leader in Node.
 type Refusal struct {
 	Code  Code
 	Node  ID

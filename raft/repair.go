@@ -1,14 +1,14 @@
 package raft
 
-// A damaged entry is one whose data the storage has lost, while its index and term are
-// still known. Any peer with the same index and term has the same entry (Log Matching,
-// §3.5), so repair works in every term and role.
+// This file repairs damaged entries, which the dissertation does not cover. An entry is damaged if the storage has lost
+// its data, while its index and term are still known. Any peer that has an entry with the same index and term has the
+// same data (Log Matching, §3.5), so a repair works in every term and role.
 
 // fetchDamaged asks a random member for the first damaged entry. It runs at every
 // heartbeat and election timeout, so it retries until the entry is repaired.
 func (n *Node) fetchDamaged(in *Input, out *Effects) {
 	if in.Room.Damaged != 0 && in.Room.Damaged <= n.snapshot.Index && n.compaction.write == 0 {
-		n.compact(n.snapshot.Index, out) // the snapshot covers the entry
+		n.compact(n.snapshot.Index, out) // The node's own snapshot covers the entry, so the entry is no longer needed.
 		return
 	}
 	others := n.config.AllMembers() &^ n.selfSlot
@@ -16,6 +16,7 @@ func (n *Node) fetchDamaged(in *Input, out *Effects) {
 	if in.Room.Damaged <= n.log.base || !known || others == 0 || int(out.Count) == len(out.Messages) {
 		return
 	}
+	// Choose a random member, by removing a random number of the lowest slots from the set.
 	for skip := uint64(in.Jitter) % uint64(others.count()); skip > 0; skip-- {
 		others &= others - 1
 	}
@@ -25,9 +26,10 @@ func (n *Node) fetchDamaged(in *Input, out *Effects) {
 	m.LogTerm = term
 }
 
-// intactUpTo caps index at the last entry that the node can vouch for: the one before the
-// first damaged entry, or the commit index. Later entries may be damaged too, and this
-// may be the last copy of an uncommitted one.
+// intactUpTo limits an index that the node is about to acknowledge, or to count for itself, to the entries before the
+// first damaged entry. A damaged copy must not count towards a commit, because the entry might then be committed
+// without being readable on a quorum. The storage reports only the first damaged entry, so all later entries are
+// suspect too. Entries that are already committed are exempt.
 func (n *Node) intactUpTo(index Index, in *Input) Index {
 	if damaged := in.Room.Damaged; damaged != 0 {
 		return min(index, max(n.commit, damaged-1))
@@ -35,9 +37,9 @@ func (n *Node) intactUpTo(index Index, in *Input) Index {
 	return index
 }
 
-// receiveFetch sends the requested entry if the log has it. If it is compacted, a leader
-// sends its snapshot instead, unless the peer is about to take its own. Other nodes reply
-// that the entry is compacted, and therefore committed.
+// receiveFetch sends a peer the entry that it asks for, if the log has that entry. If the entry is compacted, a leader
+// sends its snapshot instead, unless the peer has set Probe to say that it will take a snapshot itself. Any other node
+// only replies that the entry is compacted.
 func (n *Node) receiveFetch(in *Input, out *Effects) {
 	m := &in.Message
 	if m.Index <= n.log.base {
@@ -58,11 +60,12 @@ func (n *Node) receiveFetch(in *Input, out *Effects) {
 	}
 }
 
-// receiveFetchReply repairs the entry if it is still the first damaged one.
+// receiveFetchReply repairs the entry in the reply, if that entry is still the first damaged entry.
 //
-// If the peer has compacted the entry, the node campaigns despite the damage: only a
-// leader sends snapshots, and if this log is the longest, no other server can win. It
-// transfers leadership once a peer has caught up (§3.10), and then receives the snapshot.
+// If the peer has compacted the entry, only a snapshot can repair it, and only a leader sends snapshots. But if this
+// node has the most up-to-date log, there may be no other server that can win an election. So a node without a leader
+// campaigns despite the damage. As leader, it brings a peer up to date, transfers leadership to that peer (§3.10), and
+// then receives the peer's snapshot.
 func (n *Node) receiveFetchReply(in *Input, out *Effects) {
 	m := &in.Message
 	term, known := n.log.termAt(m.Index)

@@ -1,6 +1,7 @@
 package raft
 
-// propose appends commands to the leader's log (§3.5).
+// propose appends commands to the leader's log (§3.5). It sends nothing itself, but records that every peer is owed
+// entries. At the end of the same step, sendOwed calls sendToPeers, which builds the Append messages in sendEntries.
 func (n *Node) propose(in *Input, out *Effects) {
 	code := OK
 	switch {
@@ -23,8 +24,9 @@ func (n *Node) propose(in *Input, out *Effects) {
 	n.leadership.entriesOwed |= n.peerSlots()
 }
 
-// refuse fills in a refusal, with the leader as a hint. For NoRoom it also tries to free
-// space. Inlining would cost 224 bytes of a board's flash.
+// refuse records in the effects that the input was refused. The refusal carries the current term, and names the leader
+// so that a client knows where to retry. For NoRoom, refuse also tries to free space. Inlining would cost 224 bytes of
+// a microcontroller's flash.
 //
 //go:noinline
 func (n *Node) refuse(code Code, out *Effects) {
@@ -46,14 +48,14 @@ func (n *Node) hasRoom(in *Input, entries, bytes uint32) bool {
 	return in.Room.Entries >= reserve && in.Room.Entries-reserve >= entries && in.Room.Bytes >= bytes && n.hasSpareRuns()
 }
 
-// hasSpareRuns reports whether the table of term runs can take a new term without using
-// its reserve.
+// hasSpareRuns reports whether the table of term runs is above its reserve, or can make room by dropping its oldest run
+// because that run is committed.
 func (n *Node) hasSpareRuns() bool {
 	return n.log.count+n.settings.Reserve <= MaxTermRuns || n.log.runEnd(n.log.first[0]) <= n.commit
 }
 
-// sendToPeers sends each peer one message that the leader owes it. Short, urgent messages
-// go first, so that they never queue behind entries or snapshot chunks.
+// sendToPeers sends each peer at most one of the messages that the leader owes it. Short, urgent messages go first, so
+// that they never queue behind entries or snapshot chunks.
 func (n *Node) sendToPeers(out *Effects) {
 	l := &n.leadership
 	owed := l.heartbeatOwed | l.entriesOwed | l.commitOwed | l.readReplyOwed | l.timeoutNowOwed
@@ -79,8 +81,9 @@ func (n *Node) sendToPeers(out *Effects) {
 	}
 }
 
-// sendEntries sends a peer its next entries, or a snapshot chunk if they are compacted,
-// or else just the commit index.
+// sendEntries sends a peer an Append with the entries from its nextIndex on (§3.5). If those entries have been
+// compacted, it sends a snapshot chunk instead. If there are no entries to send, or flow control holds them back, an
+// empty Append still goes out to probe the peer's log or to announce a new commit index.
 func (n *Node) sendEntries(slot int, out *Effects) {
 	p := &n.peers[slot]
 	bit := MemberSet(1) << slot
@@ -116,6 +119,7 @@ func (n *Node) sendEntries(slot int, out *Effects) {
 	if entries {
 		n.fillAppend(m, slot)
 	}
+	// After a probe the leader waits for the peer's reply, and after an Unmeasured Append for the driver's report.
 	p.paused = probe || m.Unmeasured
 	p.sentInRound = n.heartbeat.round
 	if !p.paused && p.next <= n.log.last && p.canSend(n.settings.MaxInflightBytes) {
@@ -123,9 +127,9 @@ func (n *Node) sendEntries(slot int, out *Effects) {
 	}
 }
 
-// fillAppend chooses the entries for an Append. They are from one term, and only the last
-// may be a configuration, so that the message alone describes them to the follower's
-// node.
+// fillAppend chooses the entries for an Append. All the entries are from one term, and only the last entry may be a
+// configuration. The follower's node can therefore update its log from the message's fields, without seeing the
+// entries.
 func (n *Node) fillAppend(m *Message, slot int) {
 	p := &n.peers[slot]
 	last := min(n.log.runEnd(p.next), m.Index+MaxBatch)
@@ -137,6 +141,8 @@ func (n *Node) fillAppend(m *Message, slot int) {
 	}
 	m.EntryTerm, _ = n.log.termAt(p.next)
 	fits, bytes, known := n.uncommitted.fit(m.Index, last, n.settings.MaxMessageBytes)
+	// The node knows only the sizes of uncommitted batches, and the indexes of its two newest configurations. For other
+	// entries, the driver has to find out from the storage where the message must end.
 	if !known || m.Index < n.previousConfig.index {
 		m.Last = last
 		m.Unmeasured = true
@@ -150,7 +156,8 @@ func (n *Node) fillAppend(m *Message, slot int) {
 	}
 }
 
-// handleEntriesSent records how much of an Unmeasured Append the driver has sent.
+// handleEntriesSent records which entries the driver has put into an Unmeasured Append, so that streaming can continue
+// after them.
 func (n *Node) handleEntriesSent(in *Input) {
 	bit := n.findPeer(in.Peer)
 	if n.role != Leader || bit == 0 {
@@ -165,8 +172,9 @@ func (n *Node) handleEntriesSent(in *Input) {
 	n.leadership.entriesOwed |= bit
 }
 
-// receiveAppend handles AppendEntries: it checks the previous entry, then makes the log
-// match the leader's (§3.5). This is the consistency check; a conflict truncates the log.
+// receiveAppend handles AppendEntries (§3.5). The consistency check comes first: the follower accepts the entries only
+// if its log has the entry that precedes them, with the same term. By induction, the two logs then agree up to that
+// entry. The follower skips the entries that it already has, replaces any that conflict, and appends the rest.
 func (n *Node) receiveAppend(in *Input, out *Effects) {
 	m := &in.Message
 	if !n.acceptLeader(in, out) {
@@ -178,7 +186,9 @@ func (n *Node) receiveAppend(in *Input, out *Effects) {
 	}
 	prev := m.Index
 	prevTerm := m.LogTerm
-	if prev < n.log.base { // compacted entries are committed, so they match
+	// The preceding entry is compacted, so it is committed and must match. Check from the log's base instead, which is
+	// among the message's entries.
+	if prev < n.log.base {
 		prev = n.log.base
 		prevTerm = n.log.baseTerm
 		if m.EntryTerm != prevTerm {
@@ -192,6 +202,7 @@ func (n *Node) receiveAppend(in *Input, out *Effects) {
 		return
 	}
 	agreed := n.lastMatching(prev, m)
+	// A leader has all committed entries, so its entries cannot conflict with the committed part of this log.
 	if agreed < m.Last && agreed < n.commit {
 		n.stopDiverged(agreed+1, m.EntryTerm, out)
 		return
@@ -203,14 +214,17 @@ func (n *Node) receiveAppend(in *Input, out *Effects) {
 	if !full {
 		agreed = m.Last
 	}
+	// Entries after agreed have not been compared with the leader's log. They may be left over from a deposed leader,
+	// so they must not be committed even if the leader's commit index is higher.
 	n.learnCommit(min(m.Commit, agreed))
 	if m.Last > m.Index || m.Probe {
 		n.acknowledge(m.From, n.intactUpTo(agreed, in), m.Round, out).Full = full
 	}
 }
 
-// acknowledge replies that the log matches the leader's up to an index. The reply waits
-// until those entries are durable.
+// acknowledge replies that the log matches the leader's log up to an index. The reply waits until those entries are
+// durable, because the leader counts it towards a commit. If the follower could still lose the entries in a crash, a
+// committed entry might be left on a minority, and a server without the entry could be elected.
 func (n *Node) acknowledge(leader Member, index Index, attempt uint64, out *Effects) *Message {
 	reply := n.send(AppendReply, leader, out)
 	reply.Index = index
@@ -219,7 +233,9 @@ func (n *Node) acknowledge(leader Member, index Index, attempt uint64, out *Effe
 	return reply
 }
 
-// answerCommittedAppend answers a late Append, whose entries are all committed here.
+// answerCommittedAppend handles an Append that ends at or below the node's commit index, such as a delayed duplicate.
+// There is nothing to append, so the node only checks that the message agrees with the committed log, and acknowledges
+// its commit index if the leader expects a reply.
 func (n *Node) answerCommittedAppend(m *Message, out *Effects) {
 	if term, known := n.log.termAt(m.Last); known && m.Last > m.Index && term != m.EntryTerm {
 		n.stopDiverged(m.Last, m.EntryTerm, out)
@@ -234,8 +250,8 @@ func (n *Node) answerCommittedAppend(m *Message, out *Effects) {
 	}
 }
 
-// rejectAppend replies that the consistency check failed, with a hint where the logs
-// might match.
+// rejectAppend replies that the consistency check failed. The reply names the last entry at which the two logs might
+// match, which lowerNextIndex uses.
 func (n *Node) rejectAppend(m *Message, out *Effects) {
 	if m.Index <= n.commit {
 		n.stopDiverged(m.Index, m.LogTerm, out)
@@ -248,8 +264,9 @@ func (n *Node) rejectAppend(m *Message, out *Effects) {
 	reply.Last, reply.LogTerm = n.log.lastPossibleMatch(m.Index, m.LogTerm)
 }
 
-// lastMatching returns the last of the message's entries that the log already holds, or
-// prev if there is none. Equal index and term mean equal entries (§3.5, Log Matching).
+// lastMatching returns the index of the last of the message's entries that the log already holds, or prev if the log
+// holds none of them. Comparing terms is enough, because entries with the same index and term are the same entry (Log
+// Matching, §3.5).
 func (n *Node) lastMatching(prev Index, m *Message) Index {
 	if prev == n.log.last || n.log.term[n.log.termRunOf(prev+1)] != m.EntryTerm {
 		return prev
@@ -257,9 +274,18 @@ func (n *Node) lastMatching(prev Index, m *Message) Index {
 	return min(n.log.runEnd(prev+1), m.Last)
 }
 
-// appendFrom appends a message's entries from an index on, and returns false if they do
-// not fit. The log is truncated only at a conflict: entries that merely follow a
-// message's last one may be newer than the message (§3.5).
+// appendFrom appends a message's entries from an index on, and returns false if they do not fit. Any entries that the
+// log has from that index on conflict with the leader's entries, and are removed first.
+//
+// A conflict is the only reason to truncate the log (§3.5), because messages can be delayed or duplicated. In this
+// example, each number is the term of an entry:
+//
+//	index        1 2 3 4
+//	follower     1 2 2 2   has acknowledged entry 4
+//	late Append    2 2
+//
+// If the follower cut its log off at the end of the late Append, it would lose entry 4, which the leader may have
+// committed on the strength of that acknowledgement.
 func (n *Node) appendFrom(from Index, in *Input, out *Effects) bool {
 	m := &in.Message
 	if m.Configured && !in.Configuration.wellFormed() {
@@ -281,22 +307,23 @@ func (n *Node) appendFrom(from Index, in *Input, out *Effects) bool {
 	return true
 }
 
-// entriesFit reports whether the follower has room for a message's new entries. Commands
-// must leave half of the reserve free. Otherwise a leader could fill its followers' logs
-// and fail before they learn the commit index, and none could append a no-op. The other
-// half allows for stores in which the same entries take more space than in the leader's.
-// A single entry that starts a term is a no-op.
+// entriesFit reports whether the follower has room for a message's new entries.
+//
+// Commands must leave half of the reserve free. Otherwise a leader could fill its followers' logs and fail before they
+// learn the commit index. No follower could then compact its log, or append the no-op that it needs as leader. The
+// other half of the reserve allows for stores in which the same entries take more space than in the leader's store.
 func (n *Node) entriesFit(in *Input) bool {
 	m := &in.Message
 	need := uint64(m.Last - n.log.last)
+	// A single entry may use the whole reserve if it is a configuration, or if it begins a term and so is a no-op.
 	if need > 1 || (!m.Configured && n.log.lastTerm() == m.EntryTerm) {
 		need += uint64(n.settings.Reserve / 2)
 	}
 	return uint64(in.Room.Entries) >= need && in.Room.Bytes >= m.Bytes && n.canAppendTerm(m.EntryTerm)
 }
 
-// truncate removes the entries from an index on, and the configuration if it was
-// among them (§4.1).
+// truncate removes the entries from an index on. If the newest configuration is among those entries, the node returns
+// to the previous configuration (§4.1).
 func (n *Node) truncate(from Index, out *Effects) {
 	assert(from > n.commit, "a committed entry was about to be removed")
 	n.nextWrite()
@@ -328,6 +355,7 @@ func (n *Node) receiveAppendReply(in *Input, out *Effects) {
 		current := p.isCurrentAttempt(m)
 		n.advanceMatch(slot, m.Index, current, in, out)
 		if current && m.Full && n.role == Leader {
+			// The peer's log is full. Send no more entries until the peer reports that it has room.
 			p.probe(p.match + 1)
 			p.full = true
 			p.paused = true
@@ -336,8 +364,17 @@ func (n *Node) receiveAppendReply(in *Input, out *Effects) {
 	}
 }
 
-// lowerNextIndex lowers nextIndex to where the peer's log may match, skipping whole conflicting
-// terms (§3.5, p. 21). It ignores late replies to earlier attempts.
+// lowerNextIndex handles a failed consistency check by lowering the peer's nextIndex. It ignores late replies to
+// earlier attempts. Instead of going back one entry at a time, both sides skip the entries that cannot match (§3.5, p.
+// 21). In these logs, each number is the term of an entry:
+//
+//	index     1 2 3 4 5 6 7
+//	leader    1 1 2 2 5 5 5
+//	follower  1 1 3 3 3 4
+//
+// The follower rejects an Append that follows entry 7, and names its entry 6, of term 4. The follower has no later term
+// up to there, so the leader skips its own entries of term 5, and tries entry 4, of term 2. Now the follower skips its
+// entries of term 3, and names entry 2, where the logs match. That takes two rejections instead of five.
 func (n *Node) lowerNextIndex(slot int, m *Message) {
 	p := &n.peers[slot]
 	if p.mode == sendingSnapshot || m.Index <= p.match || !p.isCurrentAttempt(m) {
@@ -352,8 +389,9 @@ func (n *Node) lowerNextIndex(slot int, m *Message) {
 	n.leadership.entriesOwed |= 1 << slot
 }
 
-// advanceMatch records that a peer's durable log matches up to an index. Only a reply to
-// the current attempt shows that messages get through, and switches to streaming.
+// advanceMatch records that a peer's durable log matches up to an index, which may commit entries or let a leadership
+// transfer proceed. The argument current says whether the news came in a reply to the current attempt. Only such a
+// reply switches the peer to streaming, because only it shows that the leader's latest messages get through.
 func (n *Node) advanceMatch(slot int, index Index, current bool, in *Input, out *Effects) {
 	p := &n.peers[slot]
 	bit := MemberSet(1) << slot

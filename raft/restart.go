@@ -55,9 +55,10 @@ func (n *Node) restoreEntry(index Index, term Term, kind EntryKind, bytes uint32
 	return Refusal{}
 }
 
-// start completes a restart: the node is a follower with no known leader. It may have
-// supported a leader's lease before it went down, so it grants no vote for one election
-// timeout (§6.4.1).
+// start completes a restart, after which the node is a follower with no known leader.
+//
+// The node grants no vote for one election timeout, because it may have echoed a heartbeat just before it went down.
+// The leader's lease would then still rely on a promise that the node has forgotten (§6.4.1).
 func (n *Node) start(now Instant, jitter Duration, commit Index) Refusal {
 	switch {
 	case commit > n.log.last:
@@ -65,16 +66,17 @@ func (n *Node) start(now Instant, jitter Duration, commit Index) Refusal {
 	case n.term < n.log.lastTerm():
 		return Refusal{Code: TermBelowLog, Index: n.log.last, Term: n.log.lastTerm()}
 	}
-	// A configuration is proposed only when the one before it is committed.
+	// A leader appends a configuration only after the previous configuration is committed.
 	n.commit = max(n.commit, commit, n.previousConfig.index)
 	n.uncommitted.release(n.commit)
 	n.writes.durable = n.log.last
 	if n.writes.persisted < n.writes.issued {
+		// Some stored entries may not be durable yet, so the uncommitted entries wait for the last pending write.
 		n.writes.durable = n.commit
 		n.writes.record(n.writes.issued, n.log.last)
 	}
-	// Number ReadIndex requests from a random start: replies to requests from before the
-	// restart may still be in flight.
+	// Number the ReadIndex requests from a random start, because replies to requests from before the restart may still
+	// be in flight. The multiplier, 2⁶⁴ divided by the golden ratio, spreads the jitter over all bits.
 	n.reads.request = (uint64(jitter)*0x9e3779b97f4a7c15 + uint64(now)) >> 1
 	n.reads.answered = n.reads.request
 	n.now = now

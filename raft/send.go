@@ -1,8 +1,10 @@
 package raft
 
-// send adds a message to the effects and returns it for the caller to fill in. Like every
-// message, it leaves only once the term and the vote are durable (§3.8): the driver holds it
-// until the write that After names is complete, in sendWhenDurable.
+// send adds a message to the effects, and returns the message for the caller to fill in.
+//
+// Every message waits until the node's term and vote are durable (§3.8). Otherwise a server could grant its vote to S1,
+// crash before the vote is on disk, and after the restart grant its vote to S2 in the same term, so that both might
+// win. The After field names the write to wait for, and Driver.sendWhenDurable holds the message until then.
 func (n *Node) send(kind MessageKind, to Member, out *Effects) *Message {
 	m := &out.Messages[out.Count]
 	out.Count++
@@ -16,9 +18,13 @@ func (n *Node) send(kind MessageKind, to Member, out *Effects) *Message {
 	return m
 }
 
-// sendOwed ends every step. Effects hold one message per peer, so most rules only mark a
-// message as owed. sendOwed sends those that fit, and Deadline asks for another step for
-// the rest.
+// sendOwed runs at the end of every step, and sends the messages that the node owes.
+//
+// The effects of a step have a fixed size, with room for about one message to each peer. A handler can always reply to
+// the sender of a message, but one event may call for more messages than fit, such as a heartbeat and several Appends
+// to every follower. So instead of sending, a handler records that a message is owed, by adding the peer to a set such
+// as leadership.entriesOwed. sendOwed builds as many of these messages as fit, from the node's current state. If any
+// remain, Deadline returns 0, and the driver steps the node again at once.
 func (n *Node) sendOwed(out *Effects) {
 	switch n.role {
 	case Leader:
@@ -30,7 +36,7 @@ func (n *Node) sendOwed(out *Effects) {
 	}
 }
 
-// owesMessages reports whether sendOwed has more to send.
+// owesMessages reports whether any message is still owed, so that the node needs another step.
 func (n *Node) owesMessages() bool {
 	switch n.role {
 	case Leader:

@@ -15,14 +15,15 @@ func (s *Settings) check() Code {
 	return OK
 }
 
-// stickiness is how long a voter denies votes after it has heard from a leader (§4.2.3).
-// It is one heartbeat less than the minimum election timeout. Otherwise the first
-// candidate after a leader's failure would meet voters that still protect that leader.
+// stickiness returns how long a voter denies votes after it has heard from a leader (§4.2.3). That time is one
+// heartbeat interval less than the shortest election timeout, because the voters may have heard from the leader a
+// little later than the first candidate did. With a whole timeout, they would still protect the failed leader when that
+// candidate asks.
 func (s *Settings) stickiness() Duration { return s.ElectionTimeout - s.Heartbeat }
 
-// lease is how long a leader may serve reads after the start of a confirmed round
-// (§6.4.1). It assumes the worst drift: a slow clock at the leader and fast clocks at the
-// voters.
+// lease returns how long a leader may serve reads after the start of a confirmed round (§6.4.1). The lease must end
+// before the voters' stickiness does, even if the leader's clock is as slow, and the voters' clocks are as fast, as
+// MaxClockErrorPPM allows.
 func (s *Settings) lease() Duration {
 	const million = 1_000_000
 	return s.stickiness() / (million + Duration(s.MaxClockErrorPPM)) * (million - Duration(s.MaxClockErrorPPM))

@@ -2,23 +2,23 @@ package raft
 
 // pendingCompaction is a compaction that waits for its snapshot to be durable.
 type pendingCompaction struct {
-	write   uint64 // the write that saves the snapshot; 0 if none is pending
-	through Index
+	write   uint64 // the number of the write that saves the snapshot, or 0 if no compaction is pending
+	through Index  // the last index to discard
 }
 
-// incomingSnapshot is a snapshot being received. A chunk of another snapshot, or from
-// another sender, starts over.
+// incomingSnapshot is the state of a snapshot that the node is receiving. A chunk of another snapshot, or from another
+// sender, begins a new transfer.
 type incomingSnapshot struct {
 	snapshot Snapshot
 	from     Member
-	offset   uint64 // received so far
-	active   bool
-	checking bool // complete, waiting to be checked
-	attempt  uint16
+	offset   uint64 // the number of bytes received so far
+	active   bool   // a transfer is in progress
+	checking bool   // all bytes have arrived, and the driver has yet to check the digest
+	attempt  uint16 // the Round of the latest chunk, which the final acknowledgement echoes
 }
 
-// takeSnapshot records a snapshot of the local state machine (§5.1). The log is compacted
-// only once the snapshot is durable.
+// takeSnapshot records a snapshot that the application has taken of its state machine (§5.1). The log is compacted only
+// once the snapshot is durable, because a crash in between would otherwise lose both the entries and the snapshot.
 func (n *Node) takeSnapshot(in *Input, out *Effects) {
 	index := in.Snapshot.Index
 	term, known := n.log.termAt(index)
@@ -27,7 +27,8 @@ func (n *Node) takeSnapshot(in *Input, out *Effects) {
 		configuration = &n.previousConfig
 	}
 	if configuration.index > index || configuration.Voters == 0 {
-		known = false // the configuration at that index is forgotten, or a joining node never had it
+		// The node has forgotten the configuration at that index, or has joined later and never knew it.
+		known = false
 	}
 	switch pinned := n.snapshotReceivers(in); {
 	case !known, index <= n.snapshot.Index, index > min(n.commit, n.writes.durable), in.Index > index:
@@ -51,9 +52,10 @@ func (n *Node) takeSnapshot(in *Input, out *Effects) {
 	}
 }
 
-// snapshotReceivers is the set of peers that pin the current snapshot because they are
-// receiving it. If newer snapshots kept replacing it, they might never catch up. The pin
-// ends when a peer is silent for an election timeout, or the log runs out of room.
+// snapshotReceivers returns the peers that are receiving the current snapshot. While there are any, the leader refuses
+// to replace that snapshot, because each replacement restarts the transfer, and a slow peer might never catch up. A
+// peer that has been silent for an election timeout does not count, and no peer counts once the log is running out of
+// room.
 func (n *Node) snapshotReceivers(in *Input) MemberSet {
 	if n.role != Leader || !n.hasRoom(in, 1, n.settings.MaxMessageBytes) {
 		return 0
@@ -98,8 +100,8 @@ func (n *Node) compact(through Index, out *Effects) {
 	}
 }
 
-// makeRoom discards the entries that the snapshot already covers. If there are none it
-// asks for a newer snapshot.
+// makeRoom frees space in the log by discarding the entries that the snapshot already covers. If there are no such
+// entries, or a compaction is pending, it asks the application for a newer snapshot.
 func (n *Node) makeRoom(out *Effects) {
 	if n.compaction.write == 0 && n.log.base < n.snapshot.Index {
 		n.compact(n.snapshot.Index, out)
@@ -108,8 +110,9 @@ func (n *Node) makeRoom(out *Effects) {
 	out.WantSnapshot = true
 }
 
-// sendSnapshot starts sending the snapshot to a peer that needs compacted entries. If the
-// node has dropped term runs beyond the snapshot, it asks for a newer one first.
+// sendSnapshot starts to send the snapshot to a peer that needs compacted entries. The snapshot is of no use if it ends
+// before the log's base, as it does after a full table of term runs has dropped a run. In that case, or if there is no
+// snapshot yet, the leader asks the application for a new snapshot instead.
 func (n *Node) sendSnapshot(slot int, out *Effects) {
 	p := &n.peers[slot]
 	bit := MemberSet(1) << slot
@@ -149,10 +152,12 @@ func (n *Node) sendChunk(slot int, out *Effects) {
 	}
 }
 
-// nextChunk is the offset after the chunks in flight.
+// nextChunk returns the offset of the next snapshot chunk to send, which follows the chunks in flight.
 func (p *peer) nextChunk() uint64 { return p.snapshotOffset + uint64(p.inflightBytes) }
 
-// receiveChunk handles InstallSnapshot (§5, Figure 5.3).
+// receiveChunk handles InstallSnapshot (§5, Figure 5.3). A follower whose log already has the snapshot's last entry
+// only acknowledges that entry, unless the snapshot would repair a damaged entry. Replacing such a log would discard
+// the entries after the snapshot, which the follower may have acknowledged.
 func (n *Node) receiveChunk(in *Input, out *Effects) {
 	m := &in.Message
 	if !validChunk(m, &in.Snapshot) || n.contradictsCommitted(m.Index, m.LogTerm) {
@@ -178,21 +183,23 @@ func validChunk(m *Message, s *Snapshot) bool {
 	return within && s.Index == m.Index && s.Term == m.LogTerm && s.ConfigurationIndex <= s.Index && s.Configuration.wellFormed()
 }
 
-// contradictsCommitted reports whether a snapshot's last entry differs from the committed
-// entry at its index, or follows the committed log with a lower term.
+// contradictsCommitted reports whether a snapshot that ends at an index and a term is incompatible with the committed
+// log. Either the committed entry at that index has another term, or the snapshot ends beyond the commit index with a
+// lower term than the last committed entry.
 func (n *Node) contradictsCommitted(index Index, term Term) bool {
 	committed, known := n.log.termAt(min(index, n.commit))
 	return known && (term < committed || (index <= n.commit && term != committed))
 }
 
-// alreadyHas reports whether the node has all entries up to a snapshot's last one.
+// alreadyHas reports whether the node has all the entries that a snapshot covers, given the index and the term of the
+// snapshot's last entry.
 func (n *Node) alreadyHas(index Index, term Term) bool {
 	mine, known := n.log.termAt(index)
 	return index <= n.commit || (known && mine == term)
 }
 
-// storeChunk stores a chunk if it is the next one, and requests the one after it. After
-// the last chunk it asks the driver to check the digest.
+// storeChunk stores a chunk if it begins where the received bytes end, and tells the leader which offset the node needs
+// next. After the last chunk, it asks the driver to check the snapshot's digest instead.
 func (n *Node) storeChunk(m *Message, s *Snapshot, out *Effects) {
 	if !n.incoming.continues(m.From, s) {
 		n.incoming = incomingSnapshot{snapshot: *s, from: m.From, active: true}
@@ -242,7 +249,7 @@ func (n *Node) handleSnapshotChecked(in *Input, out *Effects) {
 		i.offset = 0
 		n.requestChunk(i.from, out)
 		return
-	case n.alreadyHas(i.snapshot.Index, i.snapshot.Term): // a repair, or the entries arrived meanwhile
+	case n.alreadyHas(i.snapshot.Index, i.snapshot.Term): // The snapshot is a repair, or its entries have arrived meanwhile.
 		n.learnCommit(i.snapshot.Index)
 		n.installSnapshotKeepLog(out)
 	default:
@@ -298,8 +305,8 @@ func (n *Node) receiveSnapshotReply(in *Input, out *Effects) {
 		p.paused = false
 		n.leadership.entriesOwed |= bit
 	}
-	// If the offset has not advanced, the chunk was lost or the reply is late. The next
-	// heartbeat reply triggers the retransmission: answering every late reply with a
-	// chunk would multiply duplicates.
+	// If the offset has not advanced, either a chunk was lost or this reply is late. The leader leaves the
+	// retransmission to the next heartbeat reply, because answering every late reply with a chunk would multiply
+	// duplicates.
 	p.snapshotOffset = m.Offset
 }

@@ -1,10 +1,10 @@
 package raft
 
-// Visitor reads or writes a node's state, one number at a time. To save a state it
-// returns each value unchanged. To load one it returns the saved value.
+// Visitor reads or writes a node's state, one number at a time. A visitor that saves a state returns each value
+// unchanged, and a visitor that loads a state returns the saved value instead.
 type Visitor interface {
-	// Visit receives the value of a field, or of one of its elements, and returns the new
-	// value. Field numbers never change their meaning.
+	// Visit receives the value of a field, and returns the field's new value. For a field that is an array, element
+	// says which element is meant. The number of a field keeps its meaning in all releases.
 	Visit(field, element int, value uint64) uint64
 }
 
@@ -109,12 +109,15 @@ type number interface {
 	~uint8 | ~uint16 | ~uint32 | ~uint64
 }
 
+// visit passes fields to the visitor, numbered consecutively from first, and stores the values that the visitor
+// returns.
 func visit[T number](v Visitor, first, element int, fields []*T) {
 	for i, at := range fields {
 		*at = T(v.Visit(first+i, element, uint64(*at)))
 	}
 }
 
+// visitFlags visits each flag as 0 or 1.
 func visitFlags(v Visitor, first, element int, flags []*bool) {
 	for i, at := range flags {
 		bit := uint64(0)
@@ -125,7 +128,8 @@ func visitFlags(v Visitor, first, element int, flags []*bool) {
 	}
 }
 
-// visitMembers visits each member as one number.
+// visitMembers visits each member as one number, with the ID in the low 32 bits and the incarnation in the high 32
+// bits.
 func visitMembers(v Visitor, first, element int, members []*Member) {
 	for i, at := range members {
 		both := v.Visit(first+i, element, uint64(at.ID)|uint64(at.Incarnation)<<32)

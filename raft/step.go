@@ -1,41 +1,41 @@
 package raft
 
-// InputKind is what happened to a node.
+// InputKind says which event an [Input] describes.
 type InputKind uint8
 
-// The kinds of inputs, with the fields of Input each uses.
+// The kinds of inputs. Each comment names the fields of [Input] that the kind uses.
 const (
-	// Tick: time has passed; nothing else.
+	// Tick lets the node fire the timers that are due, and send messages that it still owes.
 	Tick InputKind = iota
-	// Receive: Message has arrived. A Configured Append comes with its last entry's
-	// Configuration, a SnapshotChunk with Snapshot.
+	// Receive delivers Message. If the message is an Append that ends with a configuration, Configuration holds that
+	// configuration. If it is a SnapshotChunk, Snapshot describes the snapshot.
 	Receive
-	// Propose: append Count commands with a total size of Bytes.
+	// Propose asks the leader to append Count commands with a total size of Bytes.
 	Propose
-	// Change: change the membership to Configuration's Voters and Learners. Their slots
-	// do not matter.
+	// Change asks the leader to change the membership to the Voters and Learners of Configuration. The slots that they
+	// have in Configuration do not matter, because the node assigns slots itself.
 	Change
-	// Transfer: transfer leadership to Peer. The zero Member aborts a transfer.
+	// Transfer asks the leader to transfer leadership to Peer. The zero Member aborts a transfer.
 	Transfer
-	// Read: compute the read point for a read in Mode.
+	// Read starts a read in Mode. The node answers with the [ReadPoint] that the read must wait for.
 	Read
-	// Failed: the storage has failed with Code.
+	// Failed reports that the storage has failed with Code.
 	Failed
-	// Persisted: all writes up to Number are durable.
+	// Persisted reports that all writes up to Number are durable.
 	Persisted
-	// EntriesSent: an Unmeasured Append to Peer carried the entries up to Index, with a total
-	// size of Bytes.
+	// EntriesSent reports what the driver has put into an Unmeasured Append to Peer: the entries up to Index, with a
+	// total size of Bytes.
 	EntriesSent
-	// Compact: the application has taken Snapshot (only Index, Digest and Size are used).
-	// Once it is durable, discard the log up to Index.
+	// Compact reports that the application has taken Snapshot, of which only Index, Digest and Size are used. Once the
+	// snapshot is durable, the node discards the log up to the input's Index.
 	Compact
-	// SnapshotChecked: the received snapshot, Snapshot, is Intact or not.
+	// SnapshotChecked reports in Intact whether Snapshot, which the node has received completely, matches its digest.
 	SnapshotChecked
-	// PeerLost: Peer seems to be gone. It is only a hint.
+	// PeerLost reports that Peer seems to be gone. The report is only a hint, and may be wrong.
 	PeerLost
 )
 
-// Input is one thing that happened to a node.
+// Input is one event for [Node.Step], such as a message, a proposal or a completed write.
 type Input struct {
 	Kind   InputKind
 	Mode   ReadMode
@@ -43,8 +43,8 @@ type Input struct {
 	Code   Code
 	// Room is the storage's current free space. It is set for every kind.
 	Room Room
-	// Jitter, below Settings.ElectionTimeout, is used if this step draws a new election
-	// timeout. It is set for every kind.
+	// Jitter is a random duration below Settings.ElectionTimeout, which the node uses if this step needs randomness, as
+	// for a new election timeout. It is set for every kind.
 	Jitter Duration
 
 	Count         uint32
@@ -57,52 +57,56 @@ type Input struct {
 	Snapshot      Snapshot
 }
 
-// Effects is the output of a step. The caller first issues the writes, numbered
-// consecutively from FirstWrite, in this order: hard state, truncation, entries, chunk,
-// snapshot, repair, compaction. It then sends each message as soon as the write in its
-// After field is durable. The hard state, configuration and snapshot to write are in the
-// node.
+// Effects is the output of a step: what to write, and what to send.
+//
+// The caller first issues the writes, numbered consecutively from FirstWrite, in this order: hard state, truncation,
+// entries, chunk, snapshot, repair, compaction. It reads the hard state, the configuration and the snapshot to write
+// from the node. The caller then sends each message as soon as the write that the message's After field names is
+// durable.
 type Effects struct {
 	Refusal Refusal
 
 	FirstWrite uint64
-	// Truncate removes the entries from this index on, if it is not zero.
+	// Truncate, if it is not zero, asks to remove the entries from this index on.
 	Truncate Index
-	// AppendFirst to AppendLast, if not zero, are the entries to append. AppendKind is
-	// Command if they come from the input's payload, or the kind of an entry that the
-	// node created.
+	// AppendFirst and AppendLast, if they are not zero, are the first and the last index to append. AppendKind is
+	// Command if the entries come from the input's payload. Otherwise it is the kind of the single entry that the node
+	// has created.
 	AppendFirst Index
 	AppendLast  Index
-	// CompactIndex and CompactTerm, if not zero, are the last entry to discard.
+	// CompactIndex and CompactTerm, if they are not zero, ask to discard the log up to and including that entry.
 	CompactIndex Index
 	CompactTerm  Term
 
 	SaveHardState bool
 	AppendKind    EntryKind
-	// StoreChunk: store the chunk that came with the input at its offset.
+	// StoreChunk asks to store the snapshot chunk that came with the input.
 	StoreChunk bool
-	// Check: the received snapshot is complete; answer with SnapshotChecked.
+	// Check asks to verify the digest of a snapshot that has been received completely, and to report the result with a
+	// SnapshotChecked input.
 	Check bool
-	// SaveSnapshot, if not zero, is how the newest snapshot is to be written:
-	// WriteInstall, WriteInstallKeepLog or WriteSnapshot.
+	// SaveSnapshot, if it is not zero, asks to save the node's snapshot with this kind of write: WriteInstall,
+	// WriteInstallKeepLog or WriteSnapshot.
 	SaveSnapshot WriteKind
-	// Repair: restore a damaged entry from the input's payload.
+	// Repair asks to restore a damaged entry from the input's payload.
 	Repair bool
-	// WantSnapshot: the log or its table of runs is filling up; take one soon.
+	// WantSnapshot asks the application to take a snapshot soon, usually because the log is filling up.
 	WantSnapshot bool
-	// JitterUsed: Input.Jitter was used, draw another for the next input.
+	// JitterUsed says that the step has used Input.Jitter, so the next input needs a new random value.
 	JitterUsed bool
 
-	// Point answers a Read.
+	// Point is the result of a Read input.
 	Point ReadPoint
 
-	// Messages holds Count messages: at most one per peer, and one FetchEntry.
+	// The first Count elements of Messages are the messages to send. There is at most one message for each peer, apart
+	// from a FetchEntry.
 	Count    int32
 	_        int32
 	Messages [MaxMembers - 1]Message
 }
 
-// reset empties the effects; the messages beyond Count are not worth clearing.
+// reset empties the effects for a step whose first write will have the number next. It does not clear Messages, because
+// Node.send clears each message when it is used.
 func (out *Effects) reset(next uint64) {
 	out.Refusal = Refusal{}
 	out.FirstWrite = next
@@ -123,8 +127,7 @@ func (out *Effects) reset(next uint64) {
 	out.Count = 0
 }
 
-// canSendTo reports whether the effects have room for a message, and hold none to this
-// member yet.
+// canSendTo reports whether the effects have room for another message, and hold no message to this member yet.
 func (out *Effects) canSendTo(m Member) bool {
 	for i := int32(0); i < out.Count; i++ {
 		if out.Messages[i].To == m {

@@ -1,8 +1,8 @@
 package raft
 
-// transferTo transfers leadership to a voter (§3.10): the leader stops accepting
-// proposals, brings the target up to date and sends it TimeoutNow. A transfer is aborted
-// after an election timeout, and the time that a slow target needs to store its entries and its vote.
+// transferTo starts to transfer leadership to a voter (§3.10). The leader stops accepting proposals, brings the
+// target's log up to date, and sends TimeoutNow, which makes the target start an election. The zero Member aborts a
+// transfer.
 func (n *Node) transferTo(in *Input, out *Effects) {
 	l := &n.leadership
 	bit := n.config.Find(in.Peer)
@@ -20,6 +20,9 @@ func (n *Node) transferTo(in *Input, out *Effects) {
 	}
 }
 
+// beginTransfer starts a transfer to the peer in a slot. The transfer is aborted after an election timeout, so that a
+// dead target cannot block proposals for ever. A target that is slow but in contact gets extra time to store its
+// entries and its vote.
 func (n *Node) beginTransfer(slot int) {
 	n.leadership.transferTarget = n.peers[slot].member
 	n.transferDeadline = n.after(n.settings.ElectionTimeout)
@@ -30,17 +33,16 @@ func (n *Node) beginTransfer(slot int) {
 	n.advanceTransfer(slot)
 }
 
-// abortTransfer makes the leader accept proposals again. If TimeoutNow was sent, there
-// are no more lease reads in this term: the target may still campaign.
+// abortTransfer makes the leader accept proposals again. It leaves timeoutNowSent set, because a TimeoutNow that has
+// been sent may still arrive and start an election, so lease reads remain unsafe for the rest of the term.
 func (n *Node) abortTransfer() {
 	n.leadership.transferTarget = Member{}
 	n.leadership.timeoutNowOwed = 0
 	n.transferDeadline = never
 }
 
-// handleTransferTimeout aborts a transfer that has taken too long. A leader with a
-// much slower disk or a damaged entry also steps down: the other servers may make progress
-// without it.
+// handleTransferTimeout aborts a transfer that has taken too long. If the leader has a damaged entry, or a much slower
+// disk than another voter, it also steps down, because the other servers may make progress without it.
 func (n *Node) handleTransferTimeout(in *Input, out *Effects) {
 	n.abortTransfer()
 	if n.fitterVoters() != 0 || in.Room.Damaged != 0 {
@@ -48,7 +50,8 @@ func (n *Node) handleTransferTimeout(in *Input, out *Effects) {
 	}
 }
 
-// advanceTransfer schedules TimeoutNow once the transfer target has the whole log.
+// advanceTransfer marks TimeoutNow as owed if the peer in a slot is the transfer's target and has the whole log. With a
+// shorter log, the target could lose the election.
 func (n *Node) advanceTransfer(slot int) {
 	p := &n.peers[slot]
 	if n.leadership.transferTarget == (Member{}) || p.member != n.leadership.transferTarget || p.match != n.log.last {
@@ -58,8 +61,8 @@ func (n *Node) advanceTransfer(slot int) {
 	n.leadership.timeoutNowSent = true
 }
 
-// transferToBestVoter starts a transfer to the voter in contact with the highest match
-// index, if a set has one.
+// transferToBestVoter starts a transfer to the voter with the highest match index, among those in a set that are in
+// contact. It does nothing if there is no such voter, or if a transfer is already in progress.
 func (n *Node) transferToBestVoter(among MemberSet) {
 	if n.leadership.transferTarget != (Member{}) {
 		return
@@ -77,8 +80,8 @@ func (n *Node) transferToBestVoter(among MemberSet) {
 	}
 }
 
-// receiveTimeoutNow campaigns immediately. It skips the pre-vote because the leader asked
-// for this election.
+// receiveTimeoutNow starts an election immediately, if the node is a voter and is fit to lead. It skips the pre-vote,
+// because the leader has asked for this election.
 func (n *Node) receiveTimeoutNow(in *Input, out *Effects) {
 	if !n.acceptLeader(in, out) {
 		return

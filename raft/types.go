@@ -1,10 +1,9 @@
 package raft
 
-// Term is Raft's logical clock (§3.3). Zero is before the first election.
+// Term is Raft's logical clock (§3.3). Each election begins a new term, and the term is zero before the first election.
 type Term uint64
 
-// Index is a position in the log (§3.5). The first entry has index 1; zero is the empty
-// log.
+// Index is a position in the log (§3.5). The first entry has index 1, so the last index of an empty log is zero.
 type Index uint64
 
 // Instant is a reading of a node's own monotonic clock, in nanoseconds since an origin
@@ -18,9 +17,9 @@ type Duration uint64
 // ID identifies a server in its cluster. Zero means no server.
 type ID uint32
 
-// Member is one incarnation of a server: its ID, and a random number drawn when its store
-// was created. A server that lost its disk returns with a new incarnation, so that the
-// cluster does not rely on votes and entries it has forgotten.
+// Member identifies a server together with the disk that it runs on. The incarnation is a random number that is drawn
+// when the server's store is created. A server that has lost its disk returns with a new incarnation, and therefore as
+// a different member, so that the cluster does not rely on the votes and entries that the server has forgotten.
 type Member struct {
 	ID          ID
 	Incarnation uint32
@@ -55,7 +54,7 @@ func (r Role) String() string {
 	return "unknown role"
 }
 
-// EntryKind is what an entry of the log is for.
+// EntryKind says what a log entry contains.
 type EntryKind uint8
 
 // The kinds of entries.
@@ -65,8 +64,8 @@ const (
 	ConfigurationChange                  // a new cluster configuration (§4)
 )
 
-// Entry is a log entry as the driver passes it between the ports. The node never sees
-// one: it knows entries by index, term, kind and size.
+// Entry is a log entry, as the driver passes it between the storage, the transport and the application. The node never
+// sees an Entry, because Raft's rules need only an entry's index, term, kind and size.
 type Entry struct {
 	Index Index
 	Term  Term
@@ -79,9 +78,9 @@ type Entry struct {
 	Configuration *Configuration
 }
 
-// HardState is what a server must remember across restarts beside its log
-// (§3.2): currentTerm and votedFor. The commit index is kept with it so that a
-// restart applies sooner; it never exceeds the durable log.
+// HardState is what a server must remember across restarts, in addition to its log (§3.2): currentTerm and votedFor.
+// Raft does not require the commit index to be stored, but a restarted server that knows the index can apply entries
+// before it hears from a leader. The stored commit index never exceeds the durable log.
 type HardState struct {
 	Term   Term
 	Vote   Member
@@ -102,8 +101,8 @@ type Snapshot struct {
 	Term   Term
 	Digest uint64 // a hash of the bytes; the application chooses the function
 	Size   uint64 // in bytes
-	// Configuration is the one in force at Index, and ConfigurationIndex is the index of
-	// its entry.
+	// Configuration is the cluster's configuration as of Index, and ConfigurationIndex is the index of the log entry
+	// that introduced that configuration.
 	ConfigurationIndex Index
 	Configuration      Configuration
 }
@@ -112,14 +111,15 @@ type Snapshot struct {
 type Stored struct {
 	Identity  Identity
 	HardState HardState
-	// Snapshot is the newest one; at index 0 it holds nothing but the
-	// configuration given to [Driver.Bootstrap].
+	// Snapshot is the newest snapshot. Until the first real snapshot is saved, its Index is 0, and it holds only the
+	// configuration that was given to [Driver.Bootstrap].
 	Snapshot Snapshot
-	// The log holds the entries after Base, whose term is BaseTerm, up to Last.
+	// Base is the index of the last entry that compaction has discarded, and BaseTerm is that entry's term. The log
+	// holds the entries from Base+1 to Last.
 	Base     Index
 	BaseTerm Term
 	Last     Index
-	// Written is the number of the last write taken, durable or not.
+	// Written is the number of the last [Write] that the storage has accepted, whether or not that write is durable.
 	Written uint64
 }
 
@@ -128,53 +128,59 @@ type Room struct {
 	// Entries is how many more entries fit. Entries of kind NoOp and
 	// ConfigurationChange must fit as long as Entries is not zero.
 	Entries uint32
-	// Bytes is how much data of Commands fits in these entries, in bytes.
+	// Bytes is how many more bytes of command data fit.
 	Bytes uint32
-	// Damaged is the first stored entry whose data is lost, or 0. Its index and term are
-	// known, so the node still votes and follows. It neither campaigns nor applies past
-	// the entry until it has fetched the data from a peer.
+	// Damaged is the index of the first entry whose data the storage has lost, or 0 if there is no such entry. The
+	// entry's index and term are still known, so the node can vote and follow a leader. Until the node has fetched the
+	// data from a peer, it applies nothing from that entry on, and campaigns only as a last resort.
 	Damaged Index
 }
 
 // Settings are chosen when a node starts.
 type Settings struct {
-	// ElectionTimeout is T: elections start after a random time in [T, 2T)
-	// without a leader. At least three times Heartbeat.
+	// ElectionTimeout is the shortest time that a follower waits for its leader. With a value of T, an election starts
+	// after a random time in [T, 2T). It must be at least three times Heartbeat.
 	ElectionTimeout Duration
 	// Heartbeat is the time between a leader's heartbeats (§3.4).
 	Heartbeat Duration
-	// MaxMessageBytes bounds the data of one Append, and thereby of one
-	// proposal, in bytes.
+	// MaxMessageBytes limits the command data in one Append message, and therefore in one proposal.
 	MaxMessageBytes uint32
-	// MaxInflightBytes bounds the data sent to one peer and not acknowledged.
-	// At least MaxMessageBytes.
+	// MaxInflightBytes limits the data that the leader has sent to one peer without an acknowledgement. It must be at
+	// least MaxMessageBytes.
 	MaxInflightBytes uint32
-	// MaxUncommittedBytes bounds the data of a leader's uncommitted entries;
-	// beyond it proposals are refused. At least MaxMessageBytes and below 2³¹.
+	// MaxUncommittedBytes limits the data in a leader's uncommitted entries. A proposal that would exceed the limit is
+	// refused. It must be at least MaxMessageBytes, and below 2³¹.
 	MaxUncommittedBytes uint32
 	// ChunkBytes is the largest snapshot chunk in one message, in bytes. At least 1.
 	ChunkBytes uint32
-	// Reserve is how many entries, and how many term runs, are kept for no-ops and for
-	// leaving joint configurations, so that a cluster with full logs can still elect a
-	// leader. Followers reserve only half, because the same entries can take more space
-	// in their stores than in the leader's; they let any configuration change use it. Use
-	// 16 or more, except in tests that exhaust it. All servers need the same Reserve and
-	// log size.
+	// Reserve is the number of log entries that proposals may not use. A new leader must append a no-op before it can
+	// commit anything, so without a reserve, a cluster with full logs could never commit and compact them. The reserve
+	// is also used to leave a joint configuration, and the same number of term runs (see [MaxTermRuns]) is set aside.
+	//
+	// Followers hold back only half of the reserve, because the same entries can take more space in their stores than
+	// in the leader's store. Use 16 or more, except in tests that exhaust the reserve. All servers need the same
+	// Reserve and the same log size.
 	Reserve uint32
-	// LeaseReads allows reads by lease (§6.4.1). They need a clock that counts suspended
-	// time, and the same ElectionTimeout and Heartbeat on all servers. A server that could vote before
-	// the lease ends does not count for it. A restart forgets the leases that a server has counted for:
-	// before it starts with a shorter ElectionTimeout, keep it stopped for the old one.
+	// LeaseReads lets the leader serve reads under a lease, without contacting its followers (§6.4.1). Leases need a
+	// clock that counts suspended time, and the same ElectionTimeout and Heartbeat on all servers. A follower whose own
+	// settings would let it vote before the lease ends does not count towards the lease.
+	//
+	// A restarted server has forgotten which leases rely on it, and only waits for one ElectionTimeout before it votes.
+	// If you shorten ElectionTimeout, therefore, keep the server stopped for the old timeout, or call
+	// [Driver.HonorEarlierLease].
 	LeaseReads bool
 	// MaxClockErrorPPM bounds how much faster or slower than true time any
 	// clock in the cluster runs, in parts per million, below 1,000,000.
 	MaxClockErrorPPM uint32
-	// ChunksInFlight is how many chunks of a snapshot may be sent before the first is acknowledged; 0 stands for 1. More
-	// than 1 fills a long link, if the transport keeps the order of messages. Together they have less than 2³¹ bytes.
+	// ChunksInFlight is how many chunks of a snapshot the leader may send without waiting for an acknowledgement. Zero
+	// means 1. A higher value speeds up a transfer over a link with high latency, provided that the transport delivers
+	// messages in order. ChunksInFlight times ChunkBytes must be below 2³¹.
 	ChunksInFlight uint32
-	// StallTimeout is how long a write may take until a disk counts as stalled rather than slow. Elections and transfers
-	// then allow for slow disks, a leader yields only to a much faster voter, and a learner can be promoted while it
-	// trails. Use 20 times ElectionTimeout. It is at least ElectionTimeout, or 0: then all writes
-	// must be much shorter than ElectionTimeout.
+	// StallTimeout is how long a write may take before the disk counts as stalled rather than slow. Setting it enables
+	// the rules for slow disks: elections and leadership transfers wait for slow writes, a leader with a slow disk
+	// hands over only to a much faster voter, and a learner that trails by a steady distance can be promoted.
+	//
+	// Use 20 times ElectionTimeout. The value must be at least ElectionTimeout, or 0. With 0, all writes must take much
+	// less time than ElectionTimeout.
 	StallTimeout Duration
 }

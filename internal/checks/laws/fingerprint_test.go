@@ -112,9 +112,9 @@ func writeCore(t *testing.T, fingerprint string, parts []behaviourhash.Part) {
 	}
 	source := fmt.Sprintf(`package raft
 
-// Fingerprint stands for what the core does: every core with the same one has the same
-// effects. It changes with a rule, and not with a word; raft/CHANGES.md lists the
-// changes. It is written by `+"`go test ./internal/checks/laws -run Core -update`"+`.
+// Fingerprint is a hash of the core's behaviour on a fixed set of inputs. It changes when the behaviour changes, but
+// not when comments or private names do. raft/CHANGES.md lists the changes. The constant is written by
+// `+"`go test ./internal/checks/laws -run Core -update`"+`.
 const Fingerprint = %q
 `, fingerprint)
 	for name, text := range map[string]string{
