@@ -187,7 +187,7 @@ func TestAFullClusterIsWritableAgainWhenAQuorumIsBackAndASnapshotIsTaken(t *test
 
 // A leader knows first what is committed, and compacts it. What it has filled another
 // log with must not keep that server from leading when it is gone.
-func TestAFollowerKeepsHalfTheReserveForWhatBeginsATermAndForConfigurations(t *testing.T) {
+func TestAFollowerKeepsHalfTheReserveForNoOpsAndConfigurations(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
 		tc := emptyTestCluster(t)
 		tc.settings.Reserve = smallReserve
@@ -392,7 +392,7 @@ func TestALeaderRefusesProposalsAtTheReserveOfTermRunsAndIsStillElected(t *testi
 
 // A running node forgets committed runs of terms, and a restart must be able to: so
 // what is committed is recorded before, also where no term has to be.
-func TestARestartMayForgetTheTermRunsThatWereForgottenBefore(t *testing.T) {
+func TestARestartCanDropTheTermRunsThatTheRunningNodeDropped(t *testing.T) {
 	onBothStores(t, func(t *testing.T, fresh func(uint32) syncStore) {
 		s := withRuns(t, fresh, raft.MaxTermRuns, nothing)
 		const last, term = raft.MaxTermRuns, raft.MaxTermRuns + 1

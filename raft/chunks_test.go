@@ -101,7 +101,7 @@ func TestAChunkFromBeforeTheLogIsAcknowledgedAndOneBeyondItCommitsNothing(t *tes
 	tc.check(s.reply(raft.AppendReply).Index == 9, "the leader does not learn how far the log is committed")
 }
 
-func TestTheResultOfACheckCountsOnlyForTheSnapshotThatWaitsForIt(t *testing.T) {
+func TestTheResultOfADigestCheckAppliesOnlyToTheSnapshotBeingChecked(t *testing.T) {
 	p := wholeSnapshot()
 	for name, c := range map[string]struct {
 		meanwhile func(*bareNode, *raft.Snapshot)
@@ -146,7 +146,7 @@ func TestAServerDoesNotReceiveTheSnapshotThatItHasForADamagedEntry(t *testing.T)
 	s.reply(raft.AppendReply)
 }
 
-func TestAnEarlierWriteThatCompletesDoesNotCutTheLog(t *testing.T) {
+func TestTheCompletionOfAWriteBeforeTheSnapshotDoesNotCompactTheLog(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	leader.slow = true
@@ -198,7 +198,7 @@ func (b *bareNode) persist() {
 	b.step(raft.Input{Kind: raft.Persisted, Number: b.out.FirstWrite - 1})
 }
 
-func TestASnapshotWhoseEntriesArriveDuringItsCheckIsSavedOnlyIfItIsOfUse(t *testing.T) {
+func TestASnapshotWhoseEntriesArriveDuringItsCheckIsSavedOnlyIfItIsStillNeeded(t *testing.T) {
 	const term, receiving = 1000, 99 // a field
 	p := wholeSnapshot()
 	p.Term = term
@@ -275,7 +275,7 @@ func TestARestartedServerAsksForASnapshotOnceItHasLoadedItsOwn(t *testing.T) {
 	tc.check(s.driver.WantsSnapshot(), "it does not ask")
 }
 
-func TestATransferBeginsAgainInANewTerm(t *testing.T) {
+func TestASnapshotTransferRestartsInANewTerm(t *testing.T) {
 	for _, campaigns := range []bool{false, true} {
 		tc := newTestCluster(t, 3)
 		s, p := tc.server(3), validPackets()[raft.SnapshotChunk]
@@ -346,7 +346,7 @@ func TestASnapshotWithAWrongDigestIsRequestedAgainAtOnce(t *testing.T) {
 	tc.check(tc.server(3).reply(raft.SnapshotReply).Offset == 0, "not from its start")
 }
 
-func TestARejectedAppendDoesNotRestartATransfer(t *testing.T) {
+func TestARejectedAppendDoesNotRestartASnapshotTransfer(t *testing.T) {
 	_, leader := withLaggingFollower(t)
 	from(leader, raft.Message{Kind: raft.AppendReply, Term: 1, Round: leader.reply(raft.SnapshotChunk).Round, Index: 5, Reject: true})
 	leader.expectNone(raft.SnapshotChunk)
@@ -358,7 +358,7 @@ func TestARefusedSnapshotIsNamedByItsIndex(t *testing.T) {
 	s.tc.check(refusal.Code == raft.SnapshotOutOfRange && refusal.Index == 7, "got %+v", refusal)
 }
 
-func TestAPartOfASnapshotIsNotInstalledWhateverACheckSays(t *testing.T) {
+func TestAnIncompleteSnapshotIsNotInstalledEvenIfReportedIntact(t *testing.T) {
 	b, p := newTestCluster(t, 3).server(3).bare(), validPackets()[raft.SnapshotChunk]
 	b.receive(p.Message, *p.snapshot)
 	b.step(raft.Input{Kind: raft.SnapshotChecked, Snapshot: *p.snapshot, Intact: true})
@@ -395,7 +395,7 @@ func TestARestartDoesNotReadConfigurationsThatItsSnapshotCovers(t *testing.T) {
 	tc.check(field(leader.node(), previousConfiguration) == uint64(last), "it knows a configuration before entry %d", last)
 }
 
-func TestALeaderDoesNotSendASnapshotThatItsLogNoLongerContinues(t *testing.T) {
+func TestALeaderDoesNotSendASnapshotThatEndsBeforeItsLogBegins(t *testing.T) {
 	tc := newTestCluster(t, 3, func(tc *testCluster) { tc.entries = 1000 })
 	const terms = raft.MaxTermRuns + 2
 	s := tc.server(1)

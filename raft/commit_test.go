@@ -85,7 +85,7 @@ func TestAProposalIsSupersededOnlyWhenAnotherEntryIsCommittedInItsPlace(t *testi
 	tc.check(leader.node().Fate(index, 2) == raft.Committed, "and that one is")
 }
 
-func TestAProposalsFateIsUnknownWhenTheLogNoLongerTells(t *testing.T) {
+func TestAProposalsFateIsUnknownOnceItsIndexIsCompacted(t *testing.T) {
 	tc := newTestCluster(t, 1)
 	s := tc.server(1)
 	tc.run(timeout)

@@ -8,7 +8,7 @@ import (
 )
 
 // §3.8: nothing can be said of what a failed storage holds.
-func TestANodeWhoseStorageFailsSaysNothingMoreAndStops(t *testing.T) {
+func TestANodeWhoseStorageFailsSendsNothingMoreAndStops(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		act  func(*server)
@@ -78,7 +78,7 @@ func TestTheNewestAcknowledgementsAreHeldWhenTheDiskIsSlow(t *testing.T) {
 	tc.check(sent[len(sent)-1].Index == many, "the last should be of entry %d: %s", many, sent[len(sent)-1])
 }
 
-func TestAServerThatIsStartedAgainAfterAFailureSpeaksAtOnce(t *testing.T) {
+func TestAServerThatIsRestartedAfterAFailureSendsMessagesAtOnce(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
 	s.Fail(raft.StorageFailed)
@@ -228,7 +228,7 @@ func TestAHeldMessageIsSentOnceThroughATransportThatCallsThePeer(t *testing.T) {
 	}
 }
 
-func TestAFullQueueOfHeldMessagesLosesOnlySupersededAcknowledgementsAndNewcomers(t *testing.T) {
+func TestAFullQueueOfHeldMessagesDropsOnlySupersededAcknowledgementsAndNewMessages(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
 	s.slow = true

@@ -23,7 +23,7 @@ func TestAProposalAtEachLimitIsApplied(t *testing.T) {
 	}
 }
 
-func TestTheElectionTimeoutIsTheClocksAfterManyRestartsAndManyShortOutages(t *testing.T) {
+func TestRestartsAndShortOutagesAddNoOffsetToTheElectionTimeout(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
 	check := func() {
@@ -111,7 +111,7 @@ func TestATransferCanBeRequestedAgainAndSuspendsLeases(t *testing.T) {
 	tc.check(refusal.Code == raft.NoLease, "a lease read: %v", refusal)
 }
 
-func TestARemovedLeaderLeavesAfterTheRoundThatAnnouncesItHoweverSlowThatIs(t *testing.T) {
+func TestARemovedLeaderStepsDownOnlyAfterTheRoundThatAnnouncesItsRemoval(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	tc.advance(heartbeat)
@@ -138,7 +138,7 @@ func TestAVoterThatHasOnlyAnsweredHeartbeatsCountsAsResponsive(t *testing.T) {
 	leader.change(membersOf([]raft.ID{1, 3}))
 }
 
-func TestEntriesThatACompactionWasToKeepStay(t *testing.T) {
+func TestCompactionKeepsTheEntriesAfterTheRequestedIndex(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	index, _ := leader.propose("a")
@@ -199,7 +199,7 @@ func TestAChunkOfACommittedIndexIsAcknowledgedUnlessItsTermDiffers(t *testing.T)
 	}
 }
 
-func TestAReplyAboutAnEarlierSnapshotDoesNotMoveATransfer(t *testing.T) {
+func TestAReplyAboutAnEarlierSnapshotDoesNotAdvanceTheSnapshotTransfer(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	leader.propose("a long state")

@@ -42,7 +42,7 @@ func TestAStepKeepsNothingOfEarlierEffects(t *testing.T) {
 	tc.check(b.out == raft.Effects{FirstWrite: 2}, "an early tick has the effects %+v", b.out)
 }
 
-func TestALeaderAsksForNoStepInWhichItSendsNothing(t *testing.T) {
+func TestALeaderAsksForAnImmediateStepOnlyIfItHasAMessageToSend(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	for range 7 {

@@ -101,7 +101,7 @@ func TestAServerDeniesItsVoteToACandidateWithAnOlderLog(t *testing.T) {
 }
 
 // §9.6
-func TestACandidateAsksFirstAndRaisesNoTermByAsking(t *testing.T) {
+func TestAPreVoteComesBeforeAnElectionAndRaisesNoTerm(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(1)
 	tc.advance(timeout)
@@ -142,7 +142,7 @@ func TestAPreVoteThatWasGrantedForAnEarlierTermCountsForNothing(t *testing.T) {
 }
 
 // §9.6
-func TestARefusedPreVoteOfTermZeroIsNoReasonToStop(t *testing.T) {
+func TestADeniedPreVoteOfTermZeroDoesNotStopTheNode(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.advance(timeout - millisecond)
 	tc.server(2).restart() // begins its quiet time anew, and still is in term 0
@@ -262,7 +262,7 @@ func TestASecondLeaderInATermIsRefusedAndTheServerStops(t *testing.T) {
 }
 
 // The messages of another cluster mean nothing, whatever their term.
-func TestMessagesOfAnotherClusterOrIncarnationAreRefusedBeforeTheirTerm(t *testing.T) {
+func TestMessagesOfAnotherClusterOrIncarnationAreRefusedWithoutRaisingTheTerm(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
 	s := tc.server(3)
@@ -285,7 +285,7 @@ func TestMessagesOfAnotherClusterOrIncarnationAreRefusedBeforeTheirTerm(t *testi
 // A server whose configuration is old may know a member by an earlier life only.
 // It must follow the member's new life all the same, or it would never learn of
 // it (§4.1: requests are judged without consulting the configuration).
-func TestAMemberIsFollowedInALifeThatTheReceiverDoesNotKnow(t *testing.T) {
+func TestAServerFollowsALeaderWhoseIncarnationItDoesNotKnow(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
 	s := tc.server(3)

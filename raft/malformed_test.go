@@ -114,7 +114,7 @@ func TestAMessageWithoutItsPayloadStopsTheServer(t *testing.T) {
 	}
 }
 
-func TestAReplyAboutMoreThanALeaderHasSentStopsIt(t *testing.T) {
+func TestALeaderStopsAtAReplyToSomethingThatItNeverSent(t *testing.T) {
 	for name, change := range map[string]func(*packet){
 		"a later round":            func(p *packet) { p.Round++ },
 		"a later time":             func(p *packet) { p.Stamp++ },

@@ -68,7 +68,7 @@ func TestACandidateInAJointConfigurationNeedsBothMajorities(t *testing.T) {
 }
 
 // §4.2.1
-func TestALearnerIsCountedForNothing(t *testing.T) {
+func TestALearnerCountsForNoQuorum(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	tc.addLearners(leader, 4, 5)
@@ -110,7 +110,7 @@ func TestAConfigurationIsRolledBackWhenItsEntryIsRemoved(t *testing.T) {
 }
 
 // §4.3: the leader takes the second step automatically.
-func TestAJointConfigurationIsLeftByItself(t *testing.T) {
+func TestTheLeaderLeavesAJointConfigurationAutomatically(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	tc.addLearners(leader, 4)
@@ -151,7 +151,7 @@ func TestOnlyALearnerThatHasCaughtUpIsPromoted(t *testing.T) {
 }
 
 // §4.2.2
-func TestALeaderThatRemovesItselfLeavesWhenTheOthersKnow(t *testing.T) {
+func TestALeaderThatRemovesItselfStepsDownOnceAQuorumKnowsOfTheCommit(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	leader.change(membersOf([]raft.ID{2, 3}))
@@ -171,7 +171,7 @@ func TestALeaderThatRemovesItselfLeavesWhenTheOthersKnow(t *testing.T) {
 // §4.2.2: a server that is not part of its own latest configuration still starts
 // elections, as it may be needed until that configuration is committed: here only
 // server 1's log holds the leave. Found by the simulator (4 nodes, seed 48).
-func TestAServerThatIsLeavingCampaignsUntilItsLeaveIsCommitted(t *testing.T) {
+func TestARemovedServerMayCampaignUntilItsRemovalIsCommitted(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(1)
 	leave := membersOf([]raft.ID{1, 2, 3})

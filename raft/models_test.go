@@ -166,7 +166,7 @@ func TestUncommittedSizesCountAtLeastWhatIsUncommitted(t *testing.T) {
 
 // What a quorum has reached is the highest value that some quorum has, each of it
 // or more: of the old half and of the new one.
-func TestWhatAQuorumHasReachedIsTheHighestSuchValue(t *testing.T) {
+func TestQuorumValueIsTheHighestValueThatAQuorumHasReached(t *testing.T) {
 	slots := rapid.Uint16Range(0, 1<<min(MaxMembers, 16)-1)
 	rapid.Check(t, func(t *rapid.T) {
 		c := Configuration{Voters: MemberSet(slots.Draw(t, "voters")) | 1, Outgoing: MemberSet(slots.Draw(t, "outgoing"))}
@@ -194,7 +194,7 @@ func TestWhatAQuorumHasReachedIsTheHighestSuchValue(t *testing.T) {
 
 // §3.8, §10.2.1: an entry is durable when the write that appended it is, and all
 // below it are; an entry of the same index that was removed says nothing of it.
-func TestWritesKnowOfNoMoreThanIsDurable(t *testing.T) {
+func TestTheDurableIndexNeverExceedsWhatIsOnDisk(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var w writeProgress
 		number, persisted := uint64(0), uint64(0)

@@ -70,7 +70,7 @@ func TestASlowDiskIsNotAskedForASnapshot(t *testing.T) {
 	tc.check(!tc.server(2).driver.WantsSnapshot(), "it wants a snapshot")
 }
 
-func TestALearnerIsPromotedByItsRounds(t *testing.T) {
+func TestALearnerIsPromotedOnceItsCatchUpRoundsAreShortOrSteady(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		rounds []raft.Duration

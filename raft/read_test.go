@@ -47,7 +47,7 @@ func TestAReadWaitsForARoundBegunAfterItArrived(t *testing.T) {
 
 // §6.4: a question that a follower asked before it was restarted is no answer to
 // one it asks afterwards.
-func TestAnAnswerFromBeforeARestartIsNotTakenForAnAnswerToALaterQuestion(t *testing.T) {
+func TestAReadIndexReplyFromBeforeARestartDoesNotAnswerALaterRequest(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	s := tc.server(3)
@@ -71,7 +71,7 @@ func TestAnAnswerFromBeforeARestartIsNotTakenForAnAnswerToALaterQuestion(t *test
 }
 
 // §6.4
-func TestAFollowerMayAskAgainAfterARestart(t *testing.T) {
+func TestAFollowerServesLinearizableReadsAfterARestart(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
 	s := tc.server(3)
@@ -111,7 +111,7 @@ func TestALeaseCountsFromWhenTheRoundWasSent(t *testing.T) {
 }
 
 // §6.4.1
-func TestThereIsNoLeaseInATermOnceATimeoutNowHasLeft(t *testing.T) {
+func TestThereIsNoLeaseInATermOnceTimeoutNowHasBeenSent(t *testing.T) {
 	tc := newTestCluster(t, 3, leases)
 	leader := tc.elect(1)
 	leader.read(raft.Lease)
@@ -150,7 +150,7 @@ func TestLeasesAreRefusedWhereTheClockDoesNotCountSuspendedTime(t *testing.T) {
 
 // §6.4: the answer is the commit index at a round begun after the question came.
 // One that is owed, and not yet sent because a heartbeat came first, is older.
-func TestAQuestionNeverGetsTheAnswerToTheOneBefore(t *testing.T) {
+func TestAReadIndexRequestNeverGetsTheReplyOwedToThePreviousRequest(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1).bare()
 	round := func(question uint64) uint64 {
@@ -187,7 +187,7 @@ func TestAQuestionNeverGetsTheAnswerToTheOneBefore(t *testing.T) {
 }
 
 // §6.4: reads that come while a question is on its way share the next one.
-func TestReadsAtAFollowerShareAQuestionPutAfterTheyArrived(t *testing.T) {
+func TestReadsAtAFollowerShareAReadIndexRequestSentAfterTheyArrived(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	tc.elect(1)
 	s := tc.server(3)
@@ -214,7 +214,7 @@ func TestReadsAtAFollowerShareAQuestionPutAfterTheyArrived(t *testing.T) {
 }
 
 // §6.4
-func TestAReadAtAFollowerWaitsUntilTheAnswersIndexIsApplied(t *testing.T) {
+func TestAReadAtAFollowerWaitsUntilTheReadIndexIsApplied(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	index, _ := leader.propose("x")
@@ -229,7 +229,7 @@ func TestAReadAtAFollowerWaitsUntilTheAnswersIndexIsApplied(t *testing.T) {
 }
 
 // §6.4
-func TestAReadIsLostWhenTheLeaderIs(t *testing.T) {
+func TestAReadIsLostWhenTheLeaderChanges(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	s := tc.server(3)
@@ -254,7 +254,7 @@ func TestAReadIsLostWhenTheLeaderIs(t *testing.T) {
 
 // A stale read is served at once. By Fresh it is known how stale it can be: by the
 // time passed since the last answered question was put.
-func TestAStaleReadIsBoundedByWhenTheLastAnsweredQuestionWasPut(t *testing.T) {
+func TestAStaleReadIsNoOlderThanTheLastAnsweredReadIndexRequest(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	s := tc.server(3)
@@ -279,7 +279,7 @@ func TestAStaleReadIsBoundedByWhenTheLastAnsweredQuestionWasPut(t *testing.T) {
 }
 
 // §6.4.1
-func TestALeaseIsServedOnlyByALeaderThatIsAllowedTo(t *testing.T) {
+func TestALeaseReadNeedsTheSettingAndALeaderThatHasCommittedInItsTerm(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
 		tc := newTestCluster(t, 3, func(l *testCluster) { l.settings.LeaseReads = allowed })
 		leader := tc.winAmong(1, cutOff())
@@ -299,7 +299,7 @@ func TestALeaseIsServedOnlyByALeaderThatIsAllowedTo(t *testing.T) {
 
 // §6.4.1, §4.3: a new leader needs both halves, so either half's promise
 // will do for one of them only.
-func TestALeaseInAJointConfigurationNeedsBothHalves(t *testing.T) {
+func TestALeaseInAJointConfigurationNeedsBothMajorities(t *testing.T) {
 	tc := newTestCluster(t, 3, leases)
 	leader := tc.elect(1)
 	tc.addLearners(leader, 4, 5)
@@ -328,7 +328,7 @@ func TestALeaseInAJointConfigurationNeedsBothHalves(t *testing.T) {
 }
 
 // A question put again is answered again, without another round (§6.4).
-func TestAQuestionWhoseAnswerWasLostIsAnsweredAgainWithoutAnotherRound(t *testing.T) {
+func TestALostReadIndexReplyIsSentAgainWithoutAnotherRound(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	ask := raft.Message{Kind: raft.ReadIndex, From: memberOf(2), Term: leader.node().Term(), Round: 7}

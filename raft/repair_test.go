@@ -25,7 +25,7 @@ func damagedCluster(t *testing.T) (*testCluster, *server) {
 }
 
 // §3.5: entries of the same index and term are the same.
-func TestALostBodyIsFetchedFromAPeerAndOnlyThenApplied(t *testing.T) {
+func TestADamagedEntryIsFetchedFromAPeerAndOnlyThenApplied(t *testing.T) {
 	tc, s := damagedCluster(t)
 	applied := false
 	for range 20 {
@@ -41,7 +41,7 @@ func TestALostBodyIsFetchedFromAPeerAndOnlyThenApplied(t *testing.T) {
 }
 
 // In a large cluster the one that has the body must not be the one that is hardly asked.
-func TestWhoIsAskedForALostBodyIsDrawnAmongAllOthersAlike(t *testing.T) {
+func TestEveryPeerIsEquallyLikelyToBeAskedForADamagedEntry(t *testing.T) {
 	tc := newTestCluster(t, 5)
 	tc.elect(1).propose("a")
 	tc.run(3 * heartbeat)
@@ -64,7 +64,7 @@ func TestWhoIsAskedForALostBodyIsDrawnAmongAllOthersAlike(t *testing.T) {
 	}
 }
 
-func TestALostBodyIsFetchedWithoutALeader(t *testing.T) {
+func TestADamagedEntryIsFetchedWithoutALeader(t *testing.T) {
 	tc, s := damagedCluster(t)
 	tc.server(1).crash()
 	var asked []raft.ID
@@ -84,7 +84,7 @@ func TestALostBodyIsFetchedWithoutALeader(t *testing.T) {
 }
 
 // A server that has the entry at that index, but of another term, has another entry.
-func TestABodyOfAnotherTermIsNeitherSentNorPutBack(t *testing.T) {
+func TestAnEntryOfAnotherTermIsNeitherSentNorAcceptedAsARepair(t *testing.T) {
 	tc, s := damagedCluster(t)
 	tc.inFlight = nil
 	tc.server(2).receive(raft.Message{Kind: raft.FetchEntry, From: memberOf(3), Term: 1, Index: 3, LogTerm: 2})
@@ -99,7 +99,7 @@ func TestABodyOfAnotherTermIsNeitherSentNorPutBack(t *testing.T) {
 
 // The leader's snapshot replaces an entry that no server has. The log stays: what
 // follows may have been acknowledged.
-func TestALostBodyThatWasCompactedElsewhereIsMadeUpForByTheSnapshot(t *testing.T) {
+func TestASnapshotRepairsADamagedEntryThatThePeersHaveCompacted(t *testing.T) {
 	tc, s := damagedCluster(t)
 	for _, id := range []raft.ID{1, 2} {
 		tc.server(id).snapshotAt(4)
@@ -125,7 +125,7 @@ func TestALostBodyThatWasCompactedElsewhereIsMadeUpForByTheSnapshot(t *testing.T
 	tc.check(slices.Equal(s.machine, []string{"a,b,c", "d", "e"}), "later it applied %q", s.machine)
 }
 
-func TestALeaderThatLostABodyHandsOver(t *testing.T) {
+func TestALeaderThatCannotRepairADamagedEntryTransfersLeadership(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	leader.propose("a")
@@ -159,7 +159,7 @@ func TestASnapshotOfAnEarlierTermThanWhatIsCommittedStopsTheNode(t *testing.T) {
 }
 
 // An entry counts for a quorum only where its bytes are.
-func TestALostBodyIsNotCountedOnUntilItIsBack(t *testing.T) {
+func TestADamagedEntryDoesNotCountForACommitUntilItIsRepaired(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	tc.server(2).crash()
@@ -178,7 +178,7 @@ func TestALostBodyIsNotCountedOnUntilItIsBack(t *testing.T) {
 	tc.check(s.damaged == 0 && leader.node().Commit() == 3, "with the body back both entries should be committed")
 }
 
-func TestALostBodyBelowTheOwnSnapshotIsLetGo(t *testing.T) {
+func TestADamagedEntryThatTheServersOwnSnapshotCoversIsCompacted(t *testing.T) {
 	tc, s := damagedCluster(t)
 	for _, id := range []raft.ID{1, 2} {
 		tc.server(id).snapshotAt(4)
@@ -205,7 +205,7 @@ func TestALostBodyBelowTheOwnSnapshotIsLetGo(t *testing.T) {
 
 // What the leader sends again and is there already is not written again, but the
 // bytes may be gone meanwhile.
-func TestAnEntryThatIsThereIsNotAcknowledgedWithoutItsBody(t *testing.T) {
+func TestARepeatedAppendIsNotAcknowledgedBeyondADamagedEntry(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	leader.propose("a")
@@ -231,7 +231,7 @@ func TestAnEntryThatIsThereIsNotAcknowledgedWithoutItsBody(t *testing.T) {
 	tc.check(leader.node().Match(2) == 3, "with the body back it should: %d", leader.node().Match(2))
 }
 
-func TestALeaderDoesNotCountAnEntryWhoseBodyItHasLost(t *testing.T) {
+func TestALeaderDoesNotCountItsOwnDamagedEntryForACommit(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	leader.propose("a")
@@ -245,7 +245,7 @@ func TestALeaderDoesNotCountAnEntryWhoseBodyItHasLost(t *testing.T) {
 
 // A leader that can't send an entry that no other server has would hold up the cluster for
 // ever.
-func TestALeaderThatLacksABodyAndCannotBeRelievedStepsDown(t *testing.T) {
+func TestALeaderWithADamagedEntryStepsDownIfItsTransferFails(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	tc.run(heartbeat)
@@ -264,7 +264,7 @@ func TestALeaderThatLacksABodyAndCannotBeRelievedStepsDown(t *testing.T) {
 }
 
 // A body comes within a round trip, an election takes longer.
-func TestALeaderThatLostABodyStaysLeaderIfAPeerHasIt(t *testing.T) {
+func TestALeaderWithADamagedEntryStaysLeaderIfAPeerHasTheEntry(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	leader.propose("a")
@@ -278,7 +278,7 @@ func TestALeaderThatLostABodyStaysLeaderIfAPeerHasIt(t *testing.T) {
 
 // Server 3 is dead. Server 1 has the longest log and lacks a body that server 2 has
 // compacted. Only a leader sends snapshots, and only server 1 can win.
-func TestAServerWithTheLongestLogLeadsForAWhileThoughItLacksABodyThatIsCompactedElsewhere(t *testing.T) {
+func TestTheServerWithTheLongestLogLeadsDespiteADamagedEntryThatItsPeersHaveCompacted(t *testing.T) {
 	t.Run("known at the start", func(t *testing.T) { testLostBodyCompactedElsewhere(t, false) })
 	t.Run("found while it asks for pre-votes", func(t *testing.T) { testLostBodyCompactedElsewhere(t, true) })
 }
@@ -315,7 +315,7 @@ func testLostBodyCompactedElsewhere(t *testing.T, late bool) {
 
 // Server 3 is dead, so that every commit needs server 2, which lacks the body of an old entry
 // that the leader has compacted. A snapshot of its own stands for it: nothing need be sent.
-func TestAServerThatHasAppliedAnEntryTakesASnapshotForItsLostBody(t *testing.T) {
+func TestAServerReplacesADamagedEntryThatItHasAppliedWithItsOwnSnapshot(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	for range 10 {
@@ -343,7 +343,7 @@ func TestAServerThatHasAppliedAnEntryTakesASnapshotForItsLostBody(t *testing.T) 
 	tc.check(two.damaged == 0 && sent == 0, "%d chunks were sent, damaged is %d", sent, two.damaged)
 }
 
-func TestAServerVouchesForTheEntriesBeforeADamagedOneAndDoesNotCampaign(t *testing.T) {
+func TestAServerAcknowledgesTheEntriesBeforeADamagedEntryAndDoesNotCampaign(t *testing.T) {
 	s := inRole(t, raft.Follower)
 	s.receiveAppend(2, 5, 0, 0, 0, commands(1, 5, "a", "b", "c")...)
 	s.tc.inFlight, s.damaged = nil, 3

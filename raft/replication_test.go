@@ -37,7 +37,7 @@ func TestEntriesAreRemovedOnlyWhereTheyConflict(t *testing.T) {
 }
 
 // §3.5
-func TestAnAppendThatDoesNotFollowIsRejectedWithAHint(t *testing.T) {
+func TestAnAppendThatFailsTheConsistencyCheckIsRejectedWithAHint(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
 	s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "a", "b")...)
@@ -79,7 +79,7 @@ func TestALeaderBacksUpOverWholeConflictingTerms(t *testing.T) {
 
 // §3.5, p. 22: the match index comes from what the Append held, not from what
 // the follower has beside it.
-func TestAFollowerAcknowledgesWhatTheAppendHeldAndNoMore(t *testing.T) {
+func TestAFollowerAcknowledgesNoEntriesBeyondThoseOfTheAppend(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
 	s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "a", "b", "old", "old")...)
@@ -92,7 +92,7 @@ func TestAFollowerAcknowledgesWhatTheAppendHeldAndNoMore(t *testing.T) {
 }
 
 // §3.5: the same with the leader's eyes.
-func TestALeaderDoesNotCommitWhatAFollowerHasOfAnOlderLeader(t *testing.T) {
+func TestALeaderReplacesAFollowersEntriesFromAnOlderLeaderInsteadOfCommittingThem(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(3)
 	s.receiveAppend(2, 1, 0, 0, 0, commands(1, 1, "old", "old", "old", "old")...)
@@ -278,7 +278,7 @@ func TestALeaderWhoseDiskHangsHandsOver(t *testing.T) {
 
 // §3.5, Log Matching: who has an entry of the leader's term as its last has the
 // leader's log up to there, so the answer to a heartbeat can acknowledge.
-func TestAnAnswerToAHeartbeatAcknowledgesWhatIsDurableOfALogThatIsTheLeaders(t *testing.T) {
+func TestAHeartbeatReplyAcknowledgesDurableEntriesIfTheLogIsAPrefixOfTheLeaders(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	index, _ := leader.propose("x")
@@ -286,7 +286,7 @@ func TestAnAnswerToAHeartbeatAcknowledgesWhatIsDurableOfALogThatIsTheLeaders(t *
 	tc.check(leader.node().Commit() == index, "entry %d should be committed", index)
 }
 
-func TestAnAnswerToAHeartbeatAcknowledgesNothingOfALogThatMayNotBeTheLeaders(t *testing.T) {
+func TestAHeartbeatReplyAcknowledgesNothingIfTheLogMayDifferFromTheLeaders(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.winAmong(1, func(*packet) bool { return true })
 	tc.inFlight = nil
@@ -296,7 +296,7 @@ func TestAnAnswerToAHeartbeatAcknowledgesNothingOfALogThatMayNotBeTheLeaders(t *
 	tc.check(leader.node().Commit() == 0, "what is of another term proves nothing")
 }
 
-func TestWhatOnlyWaitsForAFollowersDiskIsNotSentAgain(t *testing.T) {
+func TestEntriesThatWaitForAFollowersDiskAreNotSentAgain(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.elect(1)
 	s := tc.server(3)
@@ -426,7 +426,7 @@ func TestInputThatNoCorrectPeerCanSendStopsTheServerWithNothingWritten(t *testin
 
 // What arrived there but was lost in a crash is sent again, although the follower
 // had told that it had it.
-func TestAFollowerThatLosesWhatItToldOfIsSentItAgain(t *testing.T) {
+func TestEntriesThatAFollowerReportedButLostInACrashAreSentAgain(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader := tc.winAmong(1, func(*packet) bool { return true })
 	tc.server(3).crash()

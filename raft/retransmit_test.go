@@ -40,7 +40,7 @@ func TestEntriesThatALeaderCouldNotReadAreSentOnceItCan(t *testing.T) {
 	tc.checkAllHaveApplied(index)
 }
 
-func TestAFullFollowerIsLeftAloneAndItsLateReplyPausesNothing(t *testing.T) {
+func TestAFullFollowerIsSentNoEntriesAndItsLateReplyPausesNothing(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader, s := tc.elect(1), tc.server(3)
 	s.full = true

@@ -128,7 +128,7 @@ func TestAFollowerWhoseLogHoldsTheSnapshotsLastEntryKeepsWhatFollows(t *testing.
 }
 
 // §5.1
-func TestTheLogIsCutOnlyWhenTheSnapshotIsDurable(t *testing.T) {
+func TestTheLogIsCompactedOnlyWhenTheSnapshotIsDurable(t *testing.T) {
 	tc := newTestCluster(t, 1)
 	s := tc.server(1)
 	tc.run(timeout)
@@ -188,7 +188,7 @@ func TestEntriesThatArriveWhileASnapshotIsCheckedStay(t *testing.T) {
 
 // A leader that can take no more proposals needs its room more than its peer needs
 // that very snapshot.
-func TestTheSnapshotThatIsBeingSentGivesWayWhenRoomIsNeeded(t *testing.T) {
+func TestTheSnapshotThatIsBeingSentCanBeReplacedWhenTheLogHasNoRoomForEntries(t *testing.T) {
 	tc, leader := withLaggingFollower(t)
 	leader.propose("x")
 	tc.deliverWhere(cutOff(3))
@@ -206,7 +206,7 @@ func TestTheSnapshotThatIsBeingSentGivesWayWhenRoomIsNeeded(t *testing.T) {
 
 // What a leader has room for is counted in bytes as well: with hardly any left it can
 // take no more proposals either.
-func TestTheSnapshotThatIsBeingSentGivesWayWhenBytesAreNeeded(t *testing.T) {
+func TestTheSnapshotThatIsBeingSentCanBeReplacedWhenTheLogHasNoRoomForBytes(t *testing.T) {
 	tc, leader := withLaggingFollower(t)
 	leader.propose("x")
 	tc.deliverWhere(cutOff(3))

@@ -157,7 +157,7 @@ func TestASettingOutOfItsRangeIsRefused(t *testing.T) {
 }
 
 // §6.4.1
-func TestAClockThatStopsWithTheMachineIsUnfitForLeasesOnly(t *testing.T) {
+func TestAClockThatIgnoresSuspendedTimeIsRefusedOnlyWithLeases(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.server(1)
 	s.clockStops = true

@@ -91,7 +91,7 @@ func TestNoChangeBeginsWhileACommittedJointConfigurationWaitsForRoom(t *testing.
 	tc.check(!b.out.WantSnapshot, "it asks again though nothing more is committed")
 }
 
-func TestAServerThatIsNoVoterCampaignsForNoReason(t *testing.T) {
+func TestAServerThatIsNotAVoterNeverCampaigns(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	s := tc.join(4)
 	s.receiveAppend(1, 1, 0, 0, 0, commands(1, 1, "a")...)
@@ -104,7 +104,7 @@ func TestAServerThatIsNoVoterCampaignsForNoReason(t *testing.T) {
 	tc.check(b.Role() == raft.Follower, "it campaigns for a compacted entry")
 }
 
-func TestAServerCampaignsUnlessAWriteHasWaitedATimeoutSinceItsStart(t *testing.T) {
+func TestARestartedServerCampaignsUnlessAWriteHasBeenPendingForAnElectionTimeout(t *testing.T) {
 	for wait, want := range map[raft.Instant]raft.Role{timeout - 1: raft.Candidate, timeout: raft.Follower} {
 		tc := newTestCluster(t, 3)
 		s := tc.server(1)

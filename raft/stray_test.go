@@ -104,7 +104,7 @@ func TestOnlyAFollowerThatCouldLeadCampaignsForACompactedEntry(t *testing.T) {
 	}
 }
 
-func TestRefusalsSayWhatIsInTheWay(t *testing.T) {
+func TestARefusalNamesTheServerIndexAndTermConcerned(t *testing.T) {
 	tc := newTestCluster(t, 3)
 	leader, joint, two := tc.elect(1), configurationOf(3), configurationOf(2)
 	joint.Outgoing = 1
@@ -194,7 +194,7 @@ func TestASoleVoterWithADamagedEntryAsksNoOneAndSendsAStrangerNoSnapshot(t *test
 	tc.check(len(tc.inFlight) == 0, "it sends %v", tc.inFlight)
 }
 
-func TestTheCodeAfterTheLastHasNoName(t *testing.T) {
+func TestAnUndefinedCodeIsPrintedAsUnknown(t *testing.T) {
 	if got := (raft.NoQuorum + 1).String(); got != "unknown code" {
 		t.Errorf("got %q", got)
 	}

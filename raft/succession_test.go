@@ -91,7 +91,7 @@ func TestABetterLogDoesNotWaitForItsTurn(t *testing.T) {
 	tc.expectSuccessor(3)
 }
 
-func TestTheFirstInTurnAsksAllAgainWhoseHintsWereLate(t *testing.T) {
+func TestTheFirstCandidateInTurnAsksAgainTheVotersWhoseHintsCameLate(t *testing.T) {
 	tc := newClusterLedBy(t, 5, 1)
 	tc.server(1).crash()
 	tc.hint(1, 2)

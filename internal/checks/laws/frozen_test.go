@@ -72,18 +72,18 @@ func testNames(t *testing.T) map[string]bool {
 	return names
 }
 
-// frozenCore is the fingerprint of the core that was frozen, and the changes since.
+// frozenCore returns the fingerprint of the first core that raft/CHANGES.md names, and the changes since.
 func frozenCore(t *testing.T) (fingerprint string, changes []coreChange) {
 	t.Helper()
-	frozen, err := os.ReadFile(filepath.Join("..", "..", "..", "raft", "FROZEN"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", "raft", "CHANGES.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.TrimSpace(string(frozen)), coreChanges(string(page))
+	first := regexp.MustCompile("Before the first change, the fingerprint was `([0-9a-f]{16})`").FindSubmatch(page)
+	if first == nil {
+		t.Fatal("raft/CHANGES.md does not name the fingerprint from before the first change")
+	}
+	return string(first[1]), coreChanges(string(page))
 }
 
 // What the core does changes for a finding only, and the evidence is gathered again.
