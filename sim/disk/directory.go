@@ -21,7 +21,7 @@ func (d directory) search(file wal.File) (int, bool) {
 	})
 }
 
-// find is the file of a name, or nil.
+// find returns the file with the given name, or nil.
 func (d directory) find(file wal.File) *inode {
 	if i, found := d.search(file); found {
 		return d[i].inode
@@ -29,18 +29,19 @@ func (d directory) find(file wal.File) *inode {
 	return nil
 }
 
-// put gives a file a name and returns the one that had it, or nil.
+// put gives a name to a file, and returns the file that had the name before, or nil.
 func (d *directory) put(file wal.File, node *inode) (before *inode) {
 	i, found := d.search(file)
 	if !found {
 		*d = slices.Insert(*d, i, directoryEntry{file, node})
 		return nil
 	}
-	before, (*d)[i].inode = (*d)[i].inode, node
+	before = (*d)[i].inode
+	(*d)[i].inode = node
 	return before
 }
 
-// drop takes a name away and returns the file that had it, or nil.
+// drop removes a name, and returns the file that had the name, or nil.
 func (d *directory) drop(file wal.File) *inode {
 	i, found := d.search(file)
 	if !found {

@@ -29,34 +29,34 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// Choices makes the decisions that a disk leaves open, such as a decision tape.
+// Choices is the source of all of a disk's random decisions. A simulator can record and replay the decisions.
 type Choices interface {
-	// Draw returns a decision below bound, which is not zero. Zero never causes a fault.
+	// Draw returns a number from 0 to bound-1. The bound is never zero, and a result of zero never causes a fault.
 	Draw(bound uint64) uint64
 }
 
 // A Fate is what a crash may do to a sector that was written and not synced.
 type Fate uint8
 
-// The fates, to be combined. A sector may always have become durable.
+// The fates can be combined with |. Whichever fates are allowed, a sector may also survive intact.
 const (
-	Lost    = Fate(powercut.Lost)    // it holds what it held when it was last durable
-	Torn    = Fate(powercut.Torn)    // a part of it, from the start, is new
-	Garbage = Fate(powercut.Garbage) // it holds anything
+	Lost    = Fate(powercut.Lost)    // the sector keeps its last durable contents
+	Torn    = Fate(powercut.Torn)    // only the beginning of the sector has the new contents
+	Garbage = Fate(powercut.Garbage) // the sector holds random bytes
 
 	AnyFate = Lost | Torn | Garbage
 )
 
 // Options set the geometry of a [Disk], and the faults that it may inject.
 type Options struct {
-	// SectorBytes is what the disk writes at once, by default 512.
+	// SectorBytes is the size of a sector, which is the unit that a crash keeps or damages. The default is 512.
 	SectorBytes int
-	// CapacityBytes is the space there is, by default no limit.
+	// CapacityBytes is the size of the disk. The default of 0 means no limit.
 	CapacityBytes uint64
-	// Fates are those of unsynced sectors in a crash and after a failed sync.
+	// Fates says what may happen to unsynced sectors in a crash or a failed sync.
 	Fates Fate
-	// FailedSyncs and MisdirectedWrites are how many in a million fail, or have one
-	// sector go to another place.
+	// FailedSyncs is how many syncs in a million fail. MisdirectedWrites is how many writes in a million put one of
+	// their sectors in the wrong place.
 	FailedSyncs       uint32
 	MisdirectedWrites uint32
 }
@@ -71,29 +71,29 @@ type Disk struct {
 	options         Options
 	choices         Choices
 	queue           []wal.Operation
-	names           directory
-	durable         directory // as of the last sync
-	changes         []change  // since then, in order
+	names           directory // the directory as the running process sees it
+	durable         directory // the directory as it is stored on the disk
+	changes         []change  // the directory changes that are not yet durable, in order
 	used            uint64
 	failing         wal.OperationKind // the next operation of this kind fails
-	spare           []*inode          // whose memory is used again
-	transientFile   *inode            // has a sector that is corrupt for one read
+	spare           []*inode          // deleted files, whose buffers are reused
+	transientFile   *inode            // the file in which ReadZerosOnce has corrupted a sector, or nil
 	transientSector int
 	losses          Losses
 }
 
-// Losses count the unsynced sectors that met each fate.
+// Losses counts the unsynced sectors that were lost, torn or filled with garbage.
 type Losses struct{ Lost, Torn, Garbage uint64 }
 
-// A change of the directory: a name given to a file, or taken away, and the name it
-// had before, in one step.
+// A change is an atomic change of the directory: it creates, removes or renames a file.
 type change struct {
-	name, before wal.File
-	file         *inode // nil if the name is taken away
-	renamed      bool
+	name    wal.File
+	before  wal.File // the old name, if renamed is true
+	file    *inode   // the file that gets the name, or nil if the name is removed
+	renamed bool
 }
 
-// New makes an empty disk.
+// New returns an empty disk.
 func New(o Options, c Choices) *Disk {
 	if o.SectorBytes == 0 {
 		o.SectorBytes = 512
@@ -101,7 +101,8 @@ func New(o Options, c Choices) *Disk {
 	return &Disk{options: o, choices: c}
 }
 
-// Reset makes the disk an empty one that nothing has happened to, with other options.
+// Reset returns the disk to the state of a new disk with the given options. It keeps the disk's Choices, and reuses its
+// memory.
 func (d *Disk) Reset(o Options) {
 	for len(d.changes) > 0 {
 		d.resolveChange(true)
@@ -114,10 +115,13 @@ func (d *Disk) Reset(o Options) {
 	if o.SectorBytes == 0 {
 		o.SectorBytes = 512
 	}
-	*d = Disk{options: o, choices: d.choices, queue: d.queue[:0], names: d.names[:0], durable: d.durable[:0], changes: d.changes[:0], spare: d.spare}
+	*d = Disk{
+		options: o, choices: d.choices, spare: d.spare,
+		queue: d.queue[:0], names: d.names[:0], durable: d.durable[:0], changes: d.changes[:0],
+	}
 }
 
-// Clone is a disk in the same state, with choices of its own.
+// Clone returns an independent copy of the disk, which takes its decisions from c.
 func (d *Disk) Clone(c Choices) *Disk {
 	copies := map[*inode]*inode{nil: nil}
 	of := func(node *inode) *inode {
@@ -127,8 +131,13 @@ func (d *Disk) Clone(c Choices) *Disk {
 		return copies[node]
 	}
 	e := *d
-	e.choices, e.queue, e.changes, e.spare = c, slices.Clone(d.queue), slices.Clone(d.changes), nil
-	e.names, e.durable, e.transientFile = slices.Clone(d.names), slices.Clone(d.durable), of(d.transientFile)
+	e.choices = c
+	e.queue = slices.Clone(d.queue)
+	e.changes = slices.Clone(d.changes)
+	e.spare = nil
+	e.names = slices.Clone(d.names)
+	e.durable = slices.Clone(d.durable)
+	e.transientFile = of(d.transientFile)
 	for _, names := range []directory{e.names, e.durable} {
 		for i := range names {
 			names[i].inode = of(names[i].inode)
@@ -140,15 +149,14 @@ func (d *Disk) Clone(c Choices) *Disk {
 	return &e
 }
 
-// Submit takes an operation, to be carried out by Perform.
+// Submit queues an operation, which has no effect until [Disk.Perform] executes it.
 func (d *Disk) Submit(o wal.Operation) { d.queue = append(d.queue, o) }
 
-// Waiting are the operations that wait, in the order of their numbers. The slice is
-// valid until the next call.
+// Waiting returns the queued operations in the order of their submission. The slice is valid until the queue changes.
 func (d *Disk) Waiting() []wal.Operation { return d.queue }
 
-// Perform carries out a waiting operation. Those before it on the same file must
-// have been: it is for the caller to keep the order.
+// Perform executes the queued operation with the given number, and returns that number and the operation's error. The
+// caller must perform the operations on each file in order. Perform panics if no such operation is queued.
 func (d *Disk) Perform(number uint64) (uint64, error) {
 	i := slices.IndexFunc(d.queue, func(o wal.Operation) bool { return o.Number == number })
 	if i < 0 {
@@ -159,17 +167,18 @@ func (d *Disk) Perform(number uint64) (uint64, error) {
 	return number, d.execute(&o)
 }
 
-// Fail makes the next operation of a kind fail; 0 cancels that. [wal.Sync] includes syncs of the
+// Fail makes the next operation of a kind fail, and Fail(0) cancels the failure. [wal.Sync] includes syncs of the
 // directory. A failed sync or write takes partial effect.
 func (d *Disk) Fail(kind wal.OperationKind) { d.failing = kind }
 
-// Limit sets the space there is, in bytes; 0 is no limit. What is used stays.
+// Limit sets the disk's capacity in bytes, where 0 means no limit. Existing files are kept even if they exceed the
+// capacity.
 func (d *Disk) Limit(bytes uint64) { d.options.CapacityBytes = bytes }
 
-// Used is the space that files take, in bytes.
+// Used returns the total size of all files, in bytes.
 func (d *Disk) Used() uint64 { return d.used }
 
-// Losses are the sectors that met each fate since the disk was new.
+// Losses returns how many sectors have been lost, torn or filled with garbage since the disk was created or reset.
 func (d *Disk) Losses() Losses { return d.losses }
 
 var errFailed = errors.New("disk: input/output error")
@@ -192,7 +201,8 @@ func (d *Disk) execute(o *wal.Operation) error {
 		d.changeDirectory(change{name: o.File, file: d.newInode()})
 	case wal.Allocate:
 		if limit := d.options.CapacityBytes; limit != 0 && d.used+o.Size+o.Spare > limit {
-			return fmt.Errorf("disk: %d bytes on a disk of %d with %d used, and %d to be left free: %w", o.Size, limit, d.used, o.Spare, wal.ErrNoSpace)
+			return fmt.Errorf("disk: %d bytes on a disk of %d with %d used, and %d to be left free: %w",
+				o.Size, limit, d.used, o.Spare, wal.ErrNoSpace)
 		}
 		return d.extend(f, o.Size)
 	case wal.Write:
@@ -212,7 +222,8 @@ func (d *Disk) execute(o *wal.Operation) error {
 	return nil
 }
 
-// failPartly fails an operation; of a write, a part was done.
+// failPartly fails an operation. If the operation is a write, a random prefix of its bytes is still written, provided
+// that the prefix fits in the file.
 func (d *Disk) failPartly(node *inode, o *wal.Operation) error {
 	if o.Kind == wal.Write {
 		if part := o.Bytes[:d.choices.Draw(uint64(len(o.Bytes))+1)]; o.Offset+uint64(len(part)) <= uint64(len(node.cache)) {
@@ -222,7 +233,7 @@ func (d *Disk) failPartly(node *inode, o *wal.Operation) error {
 	return errFailed
 }
 
-// newInode is an empty file without a name.
+// newInode returns an empty file without a name.
 func (d *Disk) newInode() *inode {
 	n := len(d.spare)
 	if n == 0 {
@@ -233,7 +244,7 @@ func (d *Disk) newInode() *inode {
 	return f
 }
 
-// recycle keeps the memory of a file that no name leads to, durable or not.
+// recycle keeps a file's buffers for reuse, unless either directory or a pending change still refers to the file.
 func (d *Disk) recycle(node *inode) {
 	if node == nil || d.names.references(node) || d.durable.references(node) {
 		return
@@ -247,14 +258,14 @@ func (d *Disk) recycle(node *inode) {
 	d.spare = append(d.spare, node)
 }
 
-// release gives back the space of a file that has lost its name.
+// release frees the disk space of a file that is about to be removed or replaced. The file may be nil.
 func (d *Disk) release(node *inode) {
 	if node != nil {
 		d.used -= uint64(len(node.cache))
 	}
 }
 
-// extend makes a file as long as it must be, if there is space.
+// extend grows a file to at least the given size, or fails if the disk is too full.
 func (d *Disk) extend(node *inode, size uint64) error {
 	more := size - min(size, uint64(len(node.cache)))
 	if d.options.CapacityBytes != 0 && d.used+more > d.options.CapacityBytes {
@@ -265,13 +276,13 @@ func (d *Disk) extend(node *inode, size uint64) error {
 	return nil
 }
 
-// changeDirectory makes a change of the directory, not yet durable.
+// changeDirectory applies a change to the visible directory, and remembers that the change is not yet durable.
 func (d *Disk) changeDirectory(c change) {
 	c.apply(&d.names)
 	d.changes = append(d.changes, c)
 }
 
-// apply makes the change and returns the file that has lost its name by it, or nil.
+// apply applies the change to a directory, and returns the file that the change removed or replaced, or nil.
 func (c *change) apply(to *directory) *inode {
 	if c.renamed {
 		to.drop(c.before)
@@ -293,14 +304,14 @@ func (d *Disk) syncDirectory() error {
 	return nil
 }
 
-// loseChanges makes some of the changes of the directory durable.
+// loseChanges decides at random, for each pending directory change, whether it becomes durable or is lost.
 func (d *Disk) loseChanges() {
 	for len(d.changes) > 0 {
 		d.resolveChange(powercut.KeepsName(d.choices))
 	}
 }
 
-// resolveChange makes the first change durable, or not.
+// resolveChange takes the oldest pending directory change, and either makes it durable or discards it.
 func (d *Disk) resolveChange(durable bool) {
 	c := d.changes[0]
 	d.changes = d.changes[:copy(d.changes, d.changes[1:])]
@@ -318,7 +329,8 @@ func (d *Disk) syncFails() bool {
 	return fails
 }
 
-// chance is true about ppm times in a million. What can't happen costs no decision.
+// chance returns true with a probability of ppm in a million. If ppm is zero it draws nothing, so a disabled fault does
+// not shift later decisions.
 func (d *Disk) chance(ppm uint32) bool {
 	const million = 1_000_000
 	return ppm != 0 && d.choices.Draw(million) >= million-uint64(min(ppm, million))
@@ -332,10 +344,11 @@ func (d *Disk) Crash() {
 	d.dropCache(d.syncPartly)
 }
 
-// CrashMidWrite simulates a power failure in the middle of a write. No waiting operation completes, and
-// half of each sector's unsynced changes is durable.
+// CrashMidWrite simulates a power failure in the middle of a write. No waiting operation completes, all directory
+// changes become durable, and so does the first half of each sector's unsynced changes.
 func (d *Disk) CrashMidWrite() {
-	d.failing, d.queue = 0, d.queue[:0]
+	d.failing = 0
+	d.queue = d.queue[:0]
 	for len(d.changes) > 0 {
 		d.resolveChange(true)
 	}
@@ -350,16 +363,16 @@ func (d *Disk) CrashProcess() {
 		o := &d.queue[i]
 		stopped := slices.ContainsFunc(d.queue[:i], func(before wal.Operation) bool { return before.Number == 0 && before.File == o.File })
 		if stopped || o.Kind == wal.SyncDirectory || d.choices.Draw(2) == 0 {
-			o.Number = 0 // and what follows on that file was not
+			o.Number = 0 // marks the operation as skipped, so that later operations on its file are skipped too
 			continue
 		}
-		_ = d.execute(o) // the process is gone
+		_ = d.execute(o) // no process is left to receive the error
 	}
 	d.queue = d.queue[:0]
 }
 
-// Settle implements [wal.Files]: it makes everything durable and forgets what is
-// only in the cache.
+// Settle implements [wal.Files]. It syncs the directory and all files, and then drops the page cache, so that reads
+// return only durable data.
 func (d *Disk) Settle() error {
 	if err := d.syncDirectory(); err != nil {
 		return err
@@ -380,7 +393,7 @@ func (d *Disk) dropCache(flush func(*inode)) {
 		flush(d.names[i].inode)
 	}
 	for i := range d.durable {
-		flush(d.durable[i].inode) // a second time does nothing: it has no unsynced sectors left
+		flush(d.durable[i].inode) // flushing a file twice is harmless, because no unsynced sectors are left
 	}
 	before := d.names
 	d.names = append(directory(nil), d.durable...)
@@ -392,7 +405,8 @@ func (d *Disk) dropCache(flush func(*inode)) {
 		f := d.names[i].inode
 		if f.diverged {
 			f.cache = append(f.cache[:0], f.stable...)
-			f.dirty = slices.Grow(f.dirty[:0], sectors(len(f.cache), d.options.SectorBytes))[:sectors(len(f.cache), d.options.SectorBytes)]
+			count := sectors(len(f.cache), d.options.SectorBytes)
+			f.dirty = slices.Grow(f.dirty[:0], count)[:count]
 			clear(f.dirty)
 			f.diverged = false
 		}
@@ -427,7 +441,8 @@ func (d *Disk) ReadAt(file wal.File, into []byte, offset uint64) (int, error) {
 	from := min(offset, uint64(len(f.cache)))
 	count := copy(into, f.cache[from:])
 	err := f.overlay(into[:count], int(from), d.options.SectorBytes)
-	if f == d.transientFile && int(from) <= d.transientSector*d.options.SectorBytes && d.transientSector*d.options.SectorBytes < int(from)+count {
+	transientOffset := d.transientSector * d.options.SectorBytes
+	if f == d.transientFile && int(from) <= transientOffset && transientOffset < int(from)+count {
 		d.clearTransient()
 	}
 	if err != nil {

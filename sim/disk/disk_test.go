@@ -11,7 +11,7 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// tape is a disk's choices from a list, and zeros when that has run out.
+// A tape returns choices from a list, and zeros after the end of the list.
 type tape struct{ choices []uint64 }
 
 func (t *tape) Draw(bound uint64) uint64 {
@@ -79,7 +79,7 @@ func write(file wal.File, offset uint64, text string) wal.Operation {
 	return wal.Operation{Kind: wal.Write, File: file, Offset: offset, Bytes: []byte(text)}
 }
 
-// text is a file's content, or why there is none.
+// text returns a file's contents, or "no file" or "unreadable".
 func (d *testDisk) text(file wal.File) string {
 	size, err := d.Size(file)
 	if err != nil {
@@ -101,14 +101,14 @@ func (d *testDisk) expect(file wal.File, want string) {
 
 func TestWhatWasSyncedSurvivesAnyCrash(t *testing.T) {
 	for seed := range random(200) {
-		b := newTestDisk(t, disk.Options{Fates: disk.AnyFate}, &seed)
-		b.do(create(one), write(one, 0, "abcdefgh"), sync(one), syncDirectory())
-		b.Crash()
-		b.expect(one, "abcdefgh")
+		d := newTestDisk(t, disk.Options{Fates: disk.AnyFate}, &seed)
+		d.do(create(one), write(one, 0, "abcdefgh"), sync(one), syncDirectory())
+		d.Crash()
+		d.expect(one, "abcdefgh")
 	}
 }
 
-func TestACrashLeavesOfEachUnsyncedSectorAnyOfItsFates(t *testing.T) {
+func TestACrashCanGiveAnUnsyncedSectorEachAllowedFate(t *testing.T) {
 	for fates, want := range map[disk.Fate][]string{
 		0:            {"ABCDEFGHij"},
 		disk.Lost:    {"ABCDEFGHij", "ABCDefghij", "abcdEFGHij", "abcdefghij"},
@@ -117,10 +117,10 @@ func TestACrashLeavesOfEachUnsyncedSectorAnyOfItsFates(t *testing.T) {
 	} {
 		seen := map[string]bool{}
 		for seed := range random(400) {
-			b := newTestDisk(t, disk.Options{Fates: fates}, &seed)
-			b.do(create(one), write(one, 0, "abcdefghij"), sync(one), syncDirectory(), write(one, 0, "ABCDEFGH"))
-			b.Crash()
-			text := b.text(one)
+			d := newTestDisk(t, disk.Options{Fates: fates}, &seed)
+			d.do(create(one), write(one, 0, "abcdefghij"), sync(one), syncDirectory(), write(one, 0, "ABCDEFGH"))
+			d.Crash()
+			text := d.text(one)
 			if text[8:] != "ij" {
 				t.Errorf("fates %d: the synced sector is %q", fates, text[8:])
 			}
@@ -137,103 +137,103 @@ func TestACrashLeavesOfEachUnsyncedSectorAnyOfItsFates(t *testing.T) {
 	}
 }
 
-func TestOfATornWriteHalfIsThere(t *testing.T) {
+func TestACrashMidWriteKeepsHalfOfEachSectorsChanges(t *testing.T) {
 	var seed random
-	b := newTestDisk(t, disk.Options{}, &seed)
-	b.do(create(one), write(one, 0, "abcdefghijkl"), sync(one), write(one, 2, "CDEFGH"))
-	b.Submit(wal.Operation{Kind: wal.Sync, File: one, Number: b.number + 1})
-	b.CrashMidWrite()
-	b.expect(one, "abCdEFghijkl")
+	d := newTestDisk(t, disk.Options{}, &seed)
+	d.do(create(one), write(one, 0, "abcdefghijkl"), sync(one), write(one, 2, "CDEFGH"))
+	d.Submit(wal.Operation{Kind: wal.Sync, File: one, Number: d.number + 1})
+	d.CrashMidWrite()
+	d.expect(one, "abCdEFghijkl")
 }
 
-func TestANameIsDurableOnlyWithItsDirectoryAndARenameIsOneStep(t *testing.T) {
+func TestAFileNameNeedsADirectorySyncAndARenameIsAtomic(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range random(200) {
-		b := newTestDisk(t, disk.Options{}, &seed)
-		b.do(create(one), write(one, 0, "new"), sync(one), create(two), write(two, 0, "old"), sync(two), syncDirectory())
-		b.do(wal.Operation{Kind: wal.Rename, File: one, Target: two})
-		b.expect(two, "new")
-		b.Crash()
-		seen[b.text(one)+", "+b.text(two)]++
+		d := newTestDisk(t, disk.Options{}, &seed)
+		d.do(create(one), write(one, 0, "new"), sync(one), create(two), write(two, 0, "old"), sync(two), syncDirectory())
+		d.do(wal.Operation{Kind: wal.Rename, File: one, Target: two})
+		d.expect(two, "new")
+		d.Crash()
+		seen[d.text(one)+", "+d.text(two)]++
 	}
 	if len(seen) != 2 || seen["new, old"] == 0 || seen["no file, new"] == 0 {
 		t.Errorf("got %v", seen)
 	}
 	for seed := range random(50) {
-		b := newTestDisk(t, disk.Options{}, &seed)
-		b.do(create(one), write(one, 0, "a"), sync(one))
-		b.Crash()
-		seen[b.text(one)]++
+		d := newTestDisk(t, disk.Options{}, &seed)
+		d.do(create(one), write(one, 0, "a"), sync(one))
+		d.Crash()
+		seen[d.text(one)]++
 	}
 	if seen["no file"] == 0 || seen["a"] == 0 {
 		t.Errorf("a file whose name was not synced: %v", seen)
 	}
 }
 
-// As Linux does: the pages are clean afterwards, and go on showing what is not there.
+// As on Linux, the pages are clean after a failed sync, and reads keep returning data that is not on the disk.
 func TestAFailedSyncLeavesTheCacheShowingWhatTheDiskMayNotHave(t *testing.T) {
-	b := newTestDisk(t, disk.Options{Fates: disk.Lost}, &tape{})
-	b.do(create(one), write(one, 0, "abcd"), sync(one), syncDirectory(), write(one, 0, "ABCD"))
-	b.Fail(wal.Sync)
-	b.Disk = b.Clone(&tape{[]uint64{1}})
-	if err := b.try(sync(one)); err == nil {
+	d := newTestDisk(t, disk.Options{Fates: disk.Lost}, &tape{})
+	d.do(create(one), write(one, 0, "abcd"), sync(one), syncDirectory(), write(one, 0, "ABCD"))
+	d.Fail(wal.Sync)
+	d.Disk = d.Clone(&tape{[]uint64{1}})
+	if err := d.try(sync(one)); err == nil {
 		t.Fatal("the sync should have failed")
 	}
-	b.expect(one, "ABCD")
-	b.do(sync(one)) // and has nothing to do
-	b.expect(one, "ABCD")
-	if err := b.Settle(); err != nil {
+	d.expect(one, "ABCD")
+	d.do(sync(one)) // succeeds without writing, because the sector is marked clean
+	d.expect(one, "ABCD")
+	if err := d.Settle(); err != nil {
 		t.Fatal(err)
 	}
-	b.expect(one, "abcd")
+	d.expect(one, "abcd")
 
-	b = newTestDisk(t, disk.Options{FailedSyncs: 1_000_000}, &tape{})
-	b.do(create(one))
-	if b.try(sync(one)) == nil || b.try(syncDirectory()) == nil {
+	d = newTestDisk(t, disk.Options{FailedSyncs: 1_000_000}, &tape{})
+	d.do(create(one))
+	if d.try(sync(one)) == nil || d.try(syncDirectory()) == nil {
 		t.Error("with a million in a million every sync should fail")
 	}
 }
 
 func TestAFullDiskSaysSoAndGivesSpaceBackForWhatIsRemoved(t *testing.T) {
-	b := newTestDisk(t, disk.Options{CapacityBytes: 10}, &tape{})
-	b.do(create(one), wal.Operation{Kind: wal.Allocate, File: one, Size: 6}, write(one, 0, "abcdef"), create(two))
+	d := newTestDisk(t, disk.Options{CapacityBytes: 10}, &tape{})
+	d.do(create(one), wal.Operation{Kind: wal.Allocate, File: one, Size: 6}, write(one, 0, "abcdef"), create(two))
 	for _, o := range []wal.Operation{write(two, 0, "abcde"), {Kind: wal.Allocate, File: two, Size: 5}} {
-		if err := b.try(o); !errors.Is(err, wal.ErrNoSpace) {
+		if err := d.try(o); !errors.Is(err, wal.ErrNoSpace) {
 			t.Errorf("%v: got %v", o.Kind, err)
 		}
 	}
-	b.do(write(two, 0, "abcd"), wal.Operation{Kind: wal.Remove, File: one}, write(two, 0, "abcdefghij"))
-	b.expect(two, "abcdefghij")
+	d.do(write(two, 0, "abcd"), wal.Operation{Kind: wal.Remove, File: one}, write(two, 0, "abcdefghij"))
+	d.expect(two, "abcdefghij")
 }
 
-func TestRotLiesOverTheTrueBytesUntilTheSectorIsWritten(t *testing.T) {
-	b := newTestDisk(t, disk.Options{}, &tape{})
-	b.do(create(one), write(one, 0, "abcdefgh"), sync(one), syncDirectory())
-	b.FlipBits(one, 1, 0x20)
-	b.expect(one, "aBcdefgh")
-	b.Crash()
-	b.expect(one, "aBcdefgh")
-	b.FailReads(one, 5)
-	b.expect(one, "unreadable")
+func TestCorruptionLastsUntilTheSectorIsWritten(t *testing.T) {
+	d := newTestDisk(t, disk.Options{}, &tape{})
+	d.do(create(one), write(one, 0, "abcdefgh"), sync(one), syncDirectory())
+	d.FlipBits(one, 1, 0x20)
+	d.expect(one, "aBcdefgh")
+	d.Crash()
+	d.expect(one, "aBcdefgh")
+	d.FailReads(one, 5)
+	d.expect(one, "unreadable")
 	into := make([]byte, 4)
-	if n, err := b.ReadAt(one, into, 0); n != 4 || err != nil {
+	if n, err := d.ReadAt(one, into, 0); n != 4 || err != nil {
 		t.Errorf("a good sector beside it: %d, %v", n, err)
 	}
-	b.do(write(one, 4, "EFGH"))
-	b.expect(one, "aBcdEFGH")
-	b.do(write(one, 0, "abcd"))
-	b.expect(one, "abcdEFGH")
+	d.do(write(one, 4, "EFGH"))
+	d.expect(one, "aBcdEFGH")
+	d.do(write(one, 0, "abcd"))
+	d.expect(one, "abcdEFGH")
 }
 
-func TestAMisdirectedWriteLeavesItsPlaceAsItWasAndSpoilsAnother(t *testing.T) {
-	b := newTestDisk(t, disk.Options{MisdirectedWrites: 500_000}, &tape{})
-	b.do(create(one), write(one, 0, "abcdefghijkl"))
-	b.Disk = b.Clone(&tape{[]uint64{999_999, 1, 0, 0}}) // its second sector goes to the first of the file
-	b.do(write(one, 4, "EFGHIJKL"))
-	b.expect(one, "IJKLEFGHijkl")
+func TestAMisdirectedWriteMissesItsSectorAndCorruptsAnother(t *testing.T) {
+	d := newTestDisk(t, disk.Options{MisdirectedWrites: 500_000}, &tape{})
+	d.do(create(one), write(one, 0, "abcdefghijkl"))
+	d.Disk = d.Clone(&tape{[]uint64{999_999, 1, 0, 0}}) // the write's second sector lands in the file's first sector
+	d.do(write(one, 4, "EFGHIJKL"))
+	d.expect(one, "IJKLEFGHijkl")
 }
 
-func TestASectorThatGoesAstrayIsOnAnotherPlaceOrNowhere(t *testing.T) {
+func TestMisdirectMovesASectorToTheGivenLocationOrLosesIt(t *testing.T) {
 	for _, c := range []struct {
 		to   *disk.Location
 		want string
@@ -241,68 +241,68 @@ func TestASectorThatGoesAstrayIsOnAnotherPlaceOrNowhere(t *testing.T) {
 		{nil, "ABCDefghIJKL"},
 		{&disk.Location{File: one, Offset: 1}, "EFGHefghIJKL"},
 	} {
-		b := newTestDisk(t, disk.Options{}, &tape{})
-		b.do(create(one), write(one, 0, "abcdefghijkl"))
-		b.Submit(wal.Operation{Number: 77, Kind: wal.Write, File: one, Bytes: []byte("ABCDEFGHIJKL")})
-		if number, err := b.Misdirect(77, 5, c.to); number != 77 || err != nil {
+		d := newTestDisk(t, disk.Options{}, &tape{})
+		d.do(create(one), write(one, 0, "abcdefghijkl"))
+		d.Submit(wal.Operation{Number: 77, Kind: wal.Write, File: one, Bytes: []byte("ABCDEFGHIJKL")})
+		if number, err := d.Misdirect(77, 5, c.to); number != 77 || err != nil {
 			t.Fatal(number, err)
 		}
-		b.expect(one, c.want)
-		if !b.IsCorrupt(one, 3, 2) || b.IsCorrupt(one, 8, 4) || b.IsCorrupt(two, 0, 1) {
+		d.expect(one, c.want)
+		if !d.IsCorrupt(one, 3, 2) || d.IsCorrupt(one, 8, 4) || d.IsCorrupt(two, 0, 1) {
 			t.Error("another sector is spoilt than the one that went astray")
 		}
-		b.ClearCorruption(one, 4)
-		b.expect(one, strings.Replace(c.want, "efgh", "EFGH", 1))
+		d.ClearCorruption(one, 4)
+		d.expect(one, strings.Replace(c.want, "efgh", "EFGH", 1))
 	}
 }
 
 func TestAStaleReadFindsZerosOnce(t *testing.T) {
-	b := newTestDisk(t, disk.Options{}, &tape{})
-	b.do(create(one), write(one, 0, "abcdefgh"))
-	b.ReadZerosOnce(one, 5)
+	d := newTestDisk(t, disk.Options{}, &tape{})
+	d.do(create(one), write(one, 0, "abcdefgh"))
+	d.ReadZerosOnce(one, 5)
 	into := make([]byte, 4)
-	for _, want := range []string{"abcd", "abcd"} { // which is beside it
-		if _, err := b.ReadAt(one, into, 0); err != nil || string(into) != want {
+	for _, want := range []string{"abcd", "abcd"} { // reads of the neighbouring sector do not use up the fault
+		if _, err := d.ReadAt(one, into, 0); err != nil || string(into) != want {
 			t.Errorf("got %q, %v", into, err)
 		}
 	}
-	b.expect(one, "abcd\x00\x00\x00\x00")
-	b.expect(one, "abcdefgh")
-	b.FailReads(one, 5)
-	b.ReadZerosOnce(one, 5)
-	b.FlipBits(one, 5, 1) // of what can't be read anyway
-	b.expect(one, "unreadable")
+	d.expect(one, "abcd\x00\x00\x00\x00")
+	d.expect(one, "abcdefgh")
+	d.FailReads(one, 5)
+	d.ReadZerosOnce(one, 5)
+	d.FlipBits(one, 5, 1) // has no effect on an unreadable sector
+	d.expect(one, "unreadable")
 }
 
-func TestAFailedWriteHasDoneAPartOfIt(t *testing.T) {
-	b := newTestDisk(t, disk.Options{}, &tape{})
-	b.do(create(one), write(one, 0, "abcd"))
-	b.Disk = b.Clone(&tape{[]uint64{2}})
-	b.Fail(wal.Write)
-	if b.try(write(one, 0, "ABCD")) == nil {
+func TestAFailedWriteTakesPartialEffect(t *testing.T) {
+	d := newTestDisk(t, disk.Options{}, &tape{})
+	d.do(create(one), write(one, 0, "abcd"))
+	d.Disk = d.Clone(&tape{[]uint64{2}})
+	d.Fail(wal.Write)
+	if d.try(write(one, 0, "ABCD")) == nil {
 		t.Error("the write should have failed")
 	}
-	b.expect(one, "ABcd")
-	b.Fail(wal.Create)
-	b.do(write(one, 0, "ABCD")) // is of another kind
-	if b.try(create(two)) == nil || len(b.files()) != 1 {
+	d.expect(one, "ABcd")
+	d.Fail(wal.Create)
+	d.do(write(one, 0, "ABCD")) // succeeds, because only a Create is set to fail
+	if d.try(create(two)) == nil || len(d.files()) != 1 {
 		t.Error("nothing should have been created")
 	}
 }
 
-func TestTheEndOfAProcessLeavesTheCacheAndSomeOfWhatWaits(t *testing.T) {
+func TestAProcessCrashKeepsTheCacheAndCompletesSomeWaitingWrites(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range random(100) {
-		b := newTestDisk(t, disk.Options{Fates: disk.AnyFate}, &seed)
-		b.do(create(one), write(one, 0, "abcd"))
+		d := newTestDisk(t, disk.Options{Fates: disk.AnyFate}, &seed)
+		d.do(create(one), write(one, 0, "abcd"))
 		for i, text := range []string{"A", "B"} {
-			b.Submit(wal.Operation{Number: uint64(100 + i), Kind: wal.Write, File: one, Offset: uint64(i), Bytes: []byte(text)})
+			d.Submit(wal.Operation{Number: uint64(100 + i), Kind: wal.Write, File: one, Offset: uint64(i), Bytes: []byte(text)})
 		}
-		b.CrashProcess()
-		if len(b.Waiting()) != 0 {
+		d.CrashProcess()
+		if len(d.Waiting()) != 0 {
 			t.Fatal("operations still wait")
 		}
-		seen[b.text(one)]++
+		seen[d.text(one)]++
 	}
 	if len(seen) != 3 || seen["abcd"] == 0 || seen["Abcd"] == 0 || seen["ABcd"] == 0 {
 		t.Errorf("got %v", seen)
@@ -311,48 +311,48 @@ func TestTheEndOfAProcessLeavesTheCacheAndSomeOfWhatWaits(t *testing.T) {
 
 func TestADiskThatWasResetIsLikeANewOne(t *testing.T) {
 	seed := random(1)
-	b := newTestDisk(t, disk.Options{Fates: disk.AnyFate}, &seed)
-	b.do(create(one), write(one, 0, "abcdefgh"), sync(one), syncDirectory(), create(two), write(two, 0, "x"))
-	b.FailReads(one, 0)
-	b.Fail(wal.Sync)
+	d := newTestDisk(t, disk.Options{Fates: disk.AnyFate}, &seed)
+	d.do(create(one), write(one, 0, "abcdefgh"), sync(one), syncDirectory(), create(two), write(two, 0, "x"))
+	d.FailReads(one, 0)
+	d.Fail(wal.Sync)
 	before := seed
-	b.Reset(disk.Options{SectorBytes: sector, CapacityBytes: 8})
+	d.Reset(disk.Options{SectorBytes: sector, CapacityBytes: 8})
 	if seed != before {
 		t.Error("a decision was made")
 	}
-	if len(b.files()) != 0 || b.Used() != 0 || b.Losses() != (disk.Losses{}) {
-		t.Errorf("left over: %v, %d bytes, %v", b.files(), b.Used(), b.Losses())
+	if len(d.files()) != 0 || d.Used() != 0 || d.Losses() != (disk.Losses{}) {
+		t.Errorf("left over: %v, %d bytes, %v", d.files(), d.Used(), d.Losses())
 	}
-	b.do(create(one), write(one, 4, "abcd"), sync(one))
-	b.expect(one, "\x00\x00\x00\x00abcd")
-	b.Limit(9)
-	b.do(write(one, 8, "e"))
-	if err := b.try(write(one, 9, "f")); !errors.Is(err, wal.ErrNoSpace) {
+	d.do(create(one), write(one, 4, "abcd"), sync(one))
+	d.expect(one, "\x00\x00\x00\x00abcd")
+	d.Limit(9)
+	d.do(write(one, 8, "e"))
+	if err := d.try(write(one, 9, "f")); !errors.Is(err, wal.ErrNoSpace) {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestTheSameChoicesGiveTheSameDisk(t *testing.T) {
 	run := func(seed random) string {
-		b := newTestDisk(t, disk.Options{Fates: disk.AnyFate, FailedSyncs: 200_000, MisdirectedWrites: 200_000}, &seed)
+		d := newTestDisk(t, disk.Options{Fates: disk.AnyFate, FailedSyncs: 200_000, MisdirectedWrites: 200_000}, &seed)
 		for round := range 50 {
 			file := wal.File{Kind: wal.SnapshotFile, Number: seed.Draw(4)}
-			if !slices.Contains(b.files(), file) {
-				b.do(create(file))
+			if !slices.Contains(d.files(), file) {
+				d.do(create(file))
 			}
-			b.try(write(file, seed.Draw(20), strings.Repeat(string(rune('a'+round%26)), int(seed.Draw(9)))))
+			d.try(write(file, seed.Draw(20), strings.Repeat(string(rune('a'+round%26)), int(seed.Draw(9)))))
 			switch seed.Draw(5) {
 			case 0:
-				b.try(sync(file))
+				d.try(sync(file))
 			case 1:
-				b.try(syncDirectory())
+				d.try(syncDirectory())
 			case 2:
-				b.Crash()
+				d.Crash()
 			}
 		}
 		text := ""
-		for _, file := range b.files() {
-			text += fmt.Sprintf("%v %q\n", file, b.text(file))
+		for _, file := range d.files() {
+			text += fmt.Sprintf("%v %q\n", file, d.text(file))
 		}
 		return text
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/driftless-raft/driftless/storage/wal"
 )
 
-// An inode is a file, whatever its name.
+// An inode holds the contents of a file, independently of the file's name.
 type inode struct {
-	cache   []byte // as the cache has it
-	stable  []byte // as it is durable
-	dirty   []bool // the sectors that differ, or may
-	corrupt map[int]corruption
+	cache   []byte             // the contents in the page cache
+	stable  []byte             // the durable contents
+	dirty   []bool             // for each sector, whether it was written since the last sync
+	corrupt map[int]corruption // by sector number
 
-	diverged bool // the cache may show what is not durable and not dirty
+	diverged bool // a clean sector in the cache may differ from the durable contents, as after a failed sync
 }
 
 // A corruption is the bytes that a read returns instead of a sector's true bytes, or nil for a
@@ -28,7 +28,10 @@ func (node *inode) clone() *inode {
 	if node == nil {
 		return nil
 	}
-	c := &inode{cache: bytes.Clone(node.cache), stable: bytes.Clone(node.stable), dirty: slices.Clone(node.dirty), diverged: node.diverged}
+	c := &inode{
+		cache: bytes.Clone(node.cache), stable: bytes.Clone(node.stable),
+		dirty: slices.Clone(node.dirty), diverged: node.diverged,
+	}
 	for s, bytes := range node.corrupt {
 		c.corruptSector(s, slices.Clone(bytes))
 	}
@@ -37,9 +40,10 @@ func (node *inode) clone() *inode {
 
 var errBadSector = errors.New("a sector can't be read")
 
+// sectors returns how many sectors of the given size are needed to hold a number of bytes.
 func sectors(bytes, sector int) int { return (bytes + sector - 1) / sector }
 
-// grow makes the cache longer. What is new is zeros.
+// grow extends the cached contents with zeros to the given size.
 func (node *inode) grow(size, sector int) {
 	if size > cap(node.cache) {
 		longer := make([]byte, len(node.cache), size)
@@ -83,7 +87,8 @@ func (d *Disk) write(node *inode, offset uint64, bytes []byte) {
 		return
 	}
 	sector := d.options.SectorBytes
-	first, last := int(offset)/sector, (int(offset)+len(bytes)-1)/sector
+	first := int(offset) / sector
+	last := (int(offset) + len(bytes) - 1) / sector
 	misdirected := -1
 	if d.chance(d.options.MisdirectedWrites) {
 		misdirected = first + int(d.choices.Draw(uint64(last-first+1)))
@@ -102,7 +107,8 @@ func (d *Disk) write(node *inode, offset uint64, bytes []byte) {
 	}
 }
 
-// readSector is a copy of a sector as a reader finds it.
+// readSector returns the bytes that a read of sector s would see, or nil if the read would fail. For a corrupt sector
+// it returns the corruption itself, and otherwise a copy.
 func (node *inode) readSector(s, sector int) []byte {
 	if bytes, is := node.corrupt[s]; is {
 		return bytes
@@ -110,8 +116,8 @@ func (node *inode) readSector(s, sector int) []byte {
 	return append([]byte(nil), node.cache[s*sector:min((s+1)*sector, len(node.cache))]...)
 }
 
-// misdirect has a sector that was just written appear in another place, and its own
-// place as it was.
+// misdirect makes a sector that was just written read as its old contents, and makes the new contents appear in a
+// random sector of a random file.
 func (d *Disk) misdirect(node *inode, astray int, old []byte) {
 	sector := d.options.SectorBytes
 	gone := node.readSector(astray, sector)
@@ -130,7 +136,7 @@ func (node *inode) corruptSector(s int, bytes []byte) {
 	node.corrupt[s] = bytes
 }
 
-// sync makes a file durable, or some of it.
+// sync makes a file durable. If the sync fails, only a random part of the file becomes durable.
 func (d *Disk) sync(node *inode) error {
 	if d.syncFails() {
 		d.syncPartly(node)
@@ -147,7 +153,7 @@ func (d *Disk) sync(node *inode) error {
 	return nil
 }
 
-// resize makes the durable size that of the cache.
+// resize extends the durable contents with zeros to the size of the cached contents.
 func (node *inode) resize() {
 	before := len(node.stable)
 	if len(node.cache) <= before {
@@ -157,13 +163,13 @@ func (node *inode) resize() {
 	clear(node.stable[before:])
 }
 
-// syncPartly makes a random part of a file's size change and dirty sectors durable, as a crash or
-// a failed sync does. The cache still shows all of it.
+// syncPartly decides at random whether a file's new size and each of its dirty sectors become durable, as in a crash or
+// a failed sync. The cache keeps all written data.
 func (d *Disk) syncPartly(node *inode) {
 	node.diverged = node.diverged || len(node.stable) < len(node.cache) || slices.Contains(node.dirty, true)
 	if len(node.stable) < len(node.cache) {
 		if !powercut.KeepsSize(d.choices) {
-			clear(node.dirty) // it is as long as it was
+			clear(node.dirty) // the new size is lost, and with it all unsynced writes
 			return
 		}
 		node.resize()
@@ -176,7 +182,7 @@ func (d *Disk) syncPartly(node *inode) {
 	}
 }
 
-// drawFate draws what becomes of an unsynced sector.
+// drawFate decides at random whether an unsynced sector survives, is lost, is torn or becomes garbage.
 func (d *Disk) drawFate(node *inode, s int) {
 	sector := d.options.SectorBytes
 	to := node.stable[s*sector : min((s+1)*sector, len(node.stable))]
@@ -215,10 +221,11 @@ func (d *Disk) ReadZerosOnce(file wal.File, offset uint64) {
 	}
 	d.clearTransient()
 	f.corruptSector(s, make([]byte, len(f.readSector(s, d.options.SectorBytes))))
-	d.transientFile, d.transientSector = f, s
+	d.transientFile = f
+	d.transientSector = s
 }
 
-// clearTransient ends what ReadZerosOnce has begun.
+// clearTransient removes the corruption that ReadZerosOnce has added.
 func (d *Disk) clearTransient() {
 	if d.transientFile != nil {
 		delete(d.transientFile.corrupt, d.transientSector)
@@ -251,8 +258,8 @@ func (d *Disk) IsCorrupt(file wal.File, offset, bytes uint64) bool {
 	return false
 }
 
-// Misdirect performs a waiting write, but misdirects the sector at an offset: its place keeps the old
-// data, and the new data goes to another place, or is lost if that is nil.
+// Misdirect performs a waiting write, but misdirects the sector at the given offset. That sector keeps its old data,
+// and the new data appears in the sector at to, or is lost if to is nil.
 func (d *Disk) Misdirect(number, offset uint64, to *Location) (uint64, error) {
 	i := slices.IndexFunc(d.queue, func(o wal.Operation) bool { return o.Number == number })
 	f, s := d.sectorOf(d.queue[i].File, offset)
@@ -270,7 +277,7 @@ func (d *Disk) Misdirect(number, offset uint64, to *Location) (uint64, error) {
 	return number, nil
 }
 
-// A Location is a byte of a file.
+// A Location identifies a byte in a file.
 type Location struct {
 	File   wal.File
 	Offset uint64
@@ -284,7 +291,7 @@ func (d *Disk) sectorOf(file wal.File, offset uint64) (*inode, int) {
 	return f, int(offset) / d.options.SectorBytes
 }
 
-// persistHalfSectors makes durable the first half of what has changed in each sector.
+// persistHalfSectors tears every dirty sector: only the first half of the sector's changed range becomes durable.
 func (d *Disk) persistHalfSectors(node *inode) {
 	node.diverged = node.diverged || len(node.stable) < len(node.cache) || slices.Contains(node.dirty, true)
 	node.resize()
@@ -292,7 +299,8 @@ func (d *Disk) persistHalfSectors(node *inode) {
 		if !dirty {
 			continue
 		}
-		first, last := s*d.options.SectorBytes, min((s+1)*d.options.SectorBytes, len(node.stable))
+		first := s * d.options.SectorBytes
+		last := min((s+1)*d.options.SectorBytes, len(node.stable))
 		for first < last && node.stable[first] == node.cache[first] {
 			first++
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/driftless-raft/driftless/sim/explain"
 )
 
-// The first of ten seeds that breaks a rule becomes a page for a browser; here none does, and
-// the page tells of seed 1.
+// This example runs ten seeds, and writes an HTML page about the first seed that violates an invariant. Because no seed
+// does, the page describes seed 1.
 func Example() {
 	report := explain.Report{Shrink: 10 * time.Second}
 	report.Seeds(context.Background(), 1, 10)

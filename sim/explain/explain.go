@@ -21,23 +21,24 @@ import (
 type Report struct {
 	viewer.Report
 
-	Tool   string        // the version of the program that makes it
-	Replay string        // the command that makes it again; empty: that for the seed
-	Shrink time.Duration // how long a failure may be shrunk
-	Riddle bool          // omit the rule's sections of the dissertation, for use as an exercise
+	Tool   string        // the version of the binary that generates the report
+	Replay string        // the command that regenerates the report; by default "driftless explain --seed N"
+	Shrink time.Duration // the time limit for shrinking a failure
+	Riddle bool          // omit the references to the dissertation, so that the report can serve as an exercise
 
 	// Advance, if not nil, is called with the number of seeds run so far.
 	Advance func(seeds uint64)
 
-	// The results.
-	Seed    uint64
-	Rule    string   // that was broken, or empty
-	What    string   // has happened
-	Steps   int      // of the shortest failure, or 0
-	Missing []string // what could not be found out, and why
+	// Seeds and Tape set the following fields.
+	Seed    uint64   // the seed of the run that is explained
+	Rule    string   // the name of the violated invariant, or empty
+	What    string   // a description of the violation
+	Steps   int      // the number of steps in the shrunk failure, or 0
+	Missing []string // the parts that are missing from the report, each with the reason
 }
 
-// Seeds runs seeds, and explains the first that fails, or else the first of all.
+// Seeds runs the seeds from first to last, and explains the first seed that fails. If no seed fails, it explains seed
+// first.
 func (r *Report) Seeds(c context.Context, first, last uint64) {
 	run := sim.Result{Seed: first, Options: sim.OptionsFromSeed(first, 0)}
 	expand := func(seed uint64) sim.Options { return sim.OptionsFromSeed(seed, 0) }
@@ -61,21 +62,23 @@ func (r *Report) Seeds(c context.Context, first, last uint64) {
 	r.record("", h, func(tell func(*trace.Event)) sim.Result { return sim.Trace(run.Seed, run.Options, tell) })
 }
 
-// Tape explains a tape. An invalid tape is an error.
+// Tape explains a recorded run. It returns an error if the tape is invalid.
 func (r *Report) Tape(c context.Context, t *trace.Tape) error {
 	r.Seed = t.Seed
 	if len(t.Actions) > 0 {
 		if shrunk, err := sim.Reopen(t); err == nil {
 			return r.explainShrunk(c, shrunk)
 		}
-	} else if replayed, err := sim.Replay(t, sim.ReplayOptions{}); err == nil && replayed.Failure != nil && r.explainFailure(c, &replayed.Result) {
-		return nil
+	} else if replayed, err := sim.Replay(t, sim.ReplayOptions{}); err == nil && replayed.Failure != nil {
+		if r.explainFailure(c, &replayed.Result) {
+			return nil
+		}
 	}
 	_, err := r.replay("", "The recorded run", t)
 	return err
 }
 
-// command is the one that makes the report again.
+// command returns the command line that regenerates the report.
 func (r *Report) command() string {
 	if r.Replay != "" {
 		return r.Replay
@@ -83,7 +86,7 @@ func (r *Report) command() string {
 	return fmt.Sprintf("driftless explain --seed %d", r.Seed)
 }
 
-// sections are those that a rule's reason cites.
+// sections matches the references to the dissertation, such as " (§3.5)", in the explanation of an invariant.
 var sections = regexp.MustCompile(` \(§[^)]*\)`)
 
 // record adds a run's events and verdict to the report.
@@ -105,15 +108,18 @@ func (r *Report) record(role string, h trace.Heading, run func(tell func(*trace.
 	}
 	recording.Add(&trace.Event{Kind: trace.Checked, Checks: checks})
 	if f := result.Failure; f != nil && r.Rule == "" {
-		r.Rule, r.What = f.Rule, f.What
+		r.Rule = f.Rule
+		r.What = f.What
 	}
 	return recording
 }
 
-// replay records a tape's run.
+// replay replays a tape, and adds the run to the report.
 func (r *Report) replay(role, title string, t *trace.Tape) (*viewer.Recording, error) {
 	h := sim.Heading(t, r.Tool)
-	h.Title, h.Hash, h.Replay = title, fmt.Sprintf("%016x", t.Hash), r.command()
+	h.Title = title
+	h.Hash = fmt.Sprintf("%016x", t.Hash)
+	h.Replay = r.command()
 	var failure error
 	recording := r.record(role, h, func(tell func(*trace.Event)) sim.Result {
 		replayed, err := sim.Replay(t, sim.ReplayOptions{Tell: tell})
@@ -158,7 +164,8 @@ func shrunkTitle(count int) string {
 
 func (r *Report) addMissing(what string) { r.Missing = append(r.Missing, what) }
 
-// explainShrunk adds a shrunk failure with its counterfactuals and a regression test.
+// explainShrunk adds a shrunk failure to the report, with a regression test and its counterfactuals, which show what
+// happens when one step is left out or changed.
 func (r *Report) explainShrunk(c context.Context, s *sim.ShrunkFailure) error {
 	r.Steps = s.Steps
 	recording, err := r.replay("", shrunkTitle(s.Steps), s.Tape())
@@ -167,7 +174,9 @@ func (r *Report) explainShrunk(c context.Context, s *sim.ShrunkFailure) error {
 	}
 	all := s.Counterfactuals(c)
 	for i := range all {
-		recording.Add(&trace.Event{Kind: trace.Counterfactual, Step: all[i].Step, Text: all[i].What, Message: all[i].Message, Rule: all[i].Rule})
+		recording.Add(&trace.Event{
+			Kind: trace.Counterfactual, Step: all[i].Step, Text: all[i].What, Message: all[i].Message, Rule: all[i].Rule,
+		})
 	}
 	recording.Add(&trace.Event{Kind: trace.Regression, Text: s.Regression()})
 	if nearest := s.Nearest(all); nearest != nil {

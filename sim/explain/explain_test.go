@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestASeedThatHoldsIsExplainedToo(t *testing.T) {
+func TestAPassingSeedIsExplainedToo(t *testing.T) {
 	r := Report{Tool: "test"}
 	r.Seeds(t.Context(), 7, 9)
 	var page strings.Builder

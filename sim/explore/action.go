@@ -12,22 +12,23 @@ const (
 	deliverNext                      // the first packet of a link arrives
 	deliverDelayed                   // a delayed packet arrives
 	dropNext                         // the first packet of a link is lost
-	duplicateNext                    // a copy of it joins the delayed packets
-	delayNext                        // it joins the delayed packets, so that others can overtake it
+	duplicateNext                    // a copy of the first packet joins the delayed packets
+	delayNext                        // the first packet joins the delayed packets, so that later packets can overtake it
 )
 
 // An action leads from one state of the cluster to the next.
 type action struct {
 	kind     actionKind
-	call     call  // for a localStep
-	slowDisk bool  // the server's disk is slow from this step on
-	lossy    bool  // for a restart: packets in flight to the server are lost
-	server   uint8 // the server that steps, counted from 0
-	link     uint8 // the link's position in the state
-	input    uint32
+	call     call   // what happens to the server that steps
+	slowDisk bool   // the server's disk is slow from this step on
+	lossy    bool   // for a restart: packets in flight to the server are lost
+	server   uint8  // the server that steps, counted from 0
+	link     uint8  // the link's position in the state
+	input    uint32 // the ID of the packet, or the argument of the call
 }
 
-// pendingMax is how many writes a server may have pending and still take inputs.
+// pendingMax is the most writes that a server may have pending and still receive inputs. The bound keeps the versions
+// of a disk below versionsMax.
 const pendingMax = 6
 
 // actions appends all actions that are enabled in a state.
@@ -53,6 +54,7 @@ func (space *stateSpace) actions(s state, into []action) []action {
 			}
 		}
 	}
+	// The delayed packets are sorted, so copies of a packet are adjacent, and only the first copy needs an action.
 	for last, rest := uint32(0), queue(s[space.delayed]); rest != 0; rest = space.queues.of(rest).rest {
 		if first := space.queues.of(rest).first; first != last {
 			last = first
@@ -67,7 +69,7 @@ func (space *stateSpace) hasBudget(used budgetUse, r resource) bool {
 	return used.of(r) < space.budgets[r]
 }
 
-// add appends an action, and the same with a disk that is slow from then on.
+// add appends an action. If the budget allows, it also appends a variant in which the server's disk becomes slow.
 func (space *stateSpace) add(s state, a action, used budgetUse, into []action) []action {
 	into = append(into, a)
 	if space.hasBudget(used, slow) && space.summary(s, int(a.server)).pending == 0 {
@@ -80,7 +82,8 @@ func (space *stateSpace) add(s state, a action, used budgetUse, into []action) [
 // arrivals appends the actions that deliver a packet.
 func (space *stateSpace) arrivals(s state, a action, used budgetUse, into []action) []action {
 	route := space.packets.routeOf(a.input)
-	a.server, a.call = route.to, receive
+	a.server = route.to
+	a.call = receive
 	receiver := space.summary(s, int(route.to))
 	if receiver.pending > pendingMax {
 		return into
@@ -93,7 +96,7 @@ func (space *stateSpace) arrivals(s state, a action, used budgetUse, into []acti
 	return into
 }
 
-// timers appends the timers of a server that may fire.
+// timers appends an action for each of a server's timers that may fire.
 func (space *stateSpace) timers(s state, server int, used budgetUse, into []action) []action {
 	m := space.summary(s, server)
 	a := action{kind: localStep, server: uint8(server)}
@@ -114,7 +117,7 @@ func (space *stateSpace) timers(s state, server int, used budgetUse, into []acti
 	return into
 }
 
-// operations appends the requests and hints that a server may get.
+// operations appends the proposals, configuration changes, hints and snapshots that are possible on a server.
 func (space *stateSpace) operations(s state, server int, used budgetUse, into []action) []action {
 	m := space.summary(s, server)
 	a := action{kind: localStep, server: uint8(server)}
@@ -122,11 +125,13 @@ func (space *stateSpace) operations(s state, server int, used budgetUse, into []
 		return into
 	}
 	if m.role == raft.Leader && space.hasBudget(used, proposals) {
-		a.call, a.input = propose, uint32(used.of(proposals)+1)
+		a.call = propose
+		a.input = uint32(used.of(proposals) + 1)
 		into = space.add(s, a, used, into)
 	}
 	if m.role == raft.Leader && space.hasBudget(used, changes) {
 		a.call = change
+		// The input is a bit set of the new voters, and every non-empty set is tried.
 		for a.input = 1; a.input < 1<<space.nodes; a.input++ {
 			into = space.add(s, a, used, into)
 		}
@@ -135,7 +140,8 @@ func (space *stateSpace) operations(s state, server int, used budgetUse, into []
 		into = append(into, action{kind: localStep, call: hint, server: uint8(server)})
 	}
 	if space.hasBudget(used, snapshots) && space.prefixes.lastIndex(m.applied) > uint32(m.snapshot) {
-		a.call, a.input = compact, 0
+		a.call = compact
+		a.input = 0
 		into = space.add(s, a, used, into)
 	}
 	return into
@@ -150,6 +156,7 @@ func (space *stateSpace) diskActions(s state, server int, used budgetUse, into [
 	if !space.hasBudget(used, crashes) {
 		return into
 	}
+	// Any number of the oldest pending writes may survive the crash.
 	for kept := range pending + 1 {
 		a := action{kind: localStep, call: restart, server: uint8(server), input: kept}
 		into = append(into, a)
@@ -171,8 +178,8 @@ func (space *stateSpace) hasInbound(s state, server int) bool {
 	return false
 }
 
-// apply computes the successor of a state. It returns the violated rule, if any, and
-// false if the action is redundant because another has the same result.
+// apply writes the successor of state s to into. The failure describes the violated invariant, if any. The result
+// happened is false if the action is redundant, because another action has the same effect.
 func (space *stateSpace) apply(s state, a *action, into state) (failure string, happened bool) {
 	copy(into, s)
 	used := budgetUse(s.wide(space.spent))
@@ -234,8 +241,8 @@ func (space *stateSpace) chargeBudget(a *action, used budgetUse, into state) bud
 	return used
 }
 
-// makeStep steps the action's server, puts its messages on the links and checks the
-// result.
+// makeStep steps the action's server, puts the messages that it sends on the links, and checks the invariants. Its
+// results are those of apply.
 func (space *stateSpace) makeStep(s state, a *action, into state) (string, bool) {
 	server := int(a.server)
 	o := space.step(s[server], inputOf(a.call, a.input, a.slowDisk))
@@ -244,7 +251,7 @@ func (space *stateSpace) makeStep(s state, a *action, into state) (string, bool)
 	}
 	into[server] = o.next
 	if a.slowDisk && space.summary(into, server).pending == 0 {
-		return "", false // it had nothing to write
+		return "", false // the step wrote nothing, so a slow disk makes no difference
 	}
 	for i := range int(o.count) {
 		packet := *space.sent.at(int(o.first) + i)

@@ -21,7 +21,7 @@ func TestWebAssemblyCountsTheSameStates(t *testing.T) {
 	}
 }
 
-// build builds this package's tests with some files replaced by others.
+// build compiles this package's tests with a Go overlay file, which replaces some source files.
 func build(t *testing.T, overlay string) (file string) {
 	t.Helper()
 	if testing.Short() {
@@ -35,11 +35,11 @@ func build(t *testing.T, overlay string) (file string) {
 	return file
 }
 
-// broken is where the test below, built with a core in which a rule is broken,
-// writes what was found.
+// broken names an environment variable that is set when a test runs against a core with a seeded bug. Its value is the
+// file to which the test writes its findings.
 const broken = "DRIFTLESS_EXPLORE_BROKEN"
 
-func TestABrokenRuleIsFoundByAShortestWay(t *testing.T) {
+func TestEveryStrategyFindsASeededBugAndBreadthFirstByAShortestPath(t *testing.T) {
 	if file := os.Getenv(broken); file != "" {
 		explainBroken(t, file)
 		return
@@ -97,12 +97,12 @@ func runBroken(t *testing.T, pattern, instead string) string {
 	return found
 }
 
-// explainBroken looks for what the broken rule does, by every strategy.
+// explainBroken searches for the seeded bug with every strategy, and writes the violations to a file.
 func explainBroken(t *testing.T, file string) {
 	t.Helper()
 	found := map[string]*Violation{}
 	for name, o := range map[string]Options{
-		"names told apart": {Strategy: BreadthFirst}, "bfs": {Strategy: BreadthFirst, Symmetry: true},
+		"without symmetry": {Strategy: BreadthFirst}, "bfs": {Strategy: BreadthFirst, Symmetry: true},
 		"random": {Strategy: Random}, "swarm": {Strategy: Swarm}, "pct": {Strategy: Priorities}, "coverage": {Strategy: Coverage},
 	} {
 		o.Nodes, o.Elections, o.Proposals, o.StepsMax, o.Walks, o.Seed = 3, 2, 1, 200, 1_000_000, 1
@@ -117,9 +117,8 @@ func explainBroken(t *testing.T, file string) {
 	}
 }
 
-// checkFound checks what the strategies found. The way is as short as it can be: two
-// elections of five steps, one in which the winner's log is not looked at, and two to
-// commit.
+// checkFound checks the violations that the strategies found. Every strategy must find one, and the breadth-first
+// search must find a shortest path to a leader that lacks a committed entry.
 func checkFound(t *testing.T, file string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -135,7 +134,7 @@ func checkFound(t *testing.T, file string) {
 		switch {
 		case v == nil:
 			t.Errorf("%s: nothing is found", strategy)
-		case v.Rule != "leader-completeness" && (strategy == "bfs" || strategy == "names told apart"):
+		case v.Rule != "leader-completeness" && (strategy == "bfs" || strategy == "without symmetry"):
 			t.Errorf("%s: %s is broken, want leader-completeness", strategy, v.Rule)
 		case len(v.Path) < shortest, len(v.Path) > shortest && strategy == "bfs", len(v.Path) > 2*shortest:
 			t.Errorf("%s: %d steps, the shortest way has %d:\n%s", strategy, len(v.Path), shortest, strings.Join(v.Path, "\n"))

@@ -7,8 +7,8 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// check checks the rules that concern more than one server, after one has stepped, and
-// records leaders and commits. It returns the violated rule, or "".
+// check runs after a server has stepped. It checks the invariants that involve several servers, and records new leaders
+// and commits in s. It returns a description of the violation, or "".
 func (space *stateSpace) check(before state, server int, o *outcome, s state) string {
 	if o.won != 0 {
 		if failure := space.checkElection(server, o, s); failure != "" {
@@ -29,11 +29,12 @@ func (space *stateSpace) check(before state, server int, o *outcome, s state) st
 	return space.checkDurability(s)
 }
 
-// checkElection checks that a term has one leader (Election Safety, §3.4), and that it
-// has all entries committed in earlier terms (Leader Completeness, §3.6.3). Commits in
-// later terms do not count, because an election may be won late.
+// checkElection checks that a term has at most one leader (Election Safety, §3.4), and that the leader has all entries
+// committed in earlier terms (Leader Completeness, §3.6.3). Commits in later terms do not count, because delayed votes
+// can elect a leader after a later term has begun.
 func (space *stateSpace) checkElection(server int, o *outcome, s state) string {
 	leaders := s.wide(space.leaders)
+	// Each term has three bits, which hold the ID of its leader, or 0.
 	shift := 3 * (o.won - 1)
 	switch other := leaders >> shift & 7; other {
 	case 0:
@@ -53,21 +54,22 @@ func (space *stateSpace) checkElection(server int, o *outcome, s state) string {
 	return ""
 }
 
-// checkCommit checks that what a leader commits extends what was committed before and
-// is on the disks of a quorum (§3.5).
+// checkCommit checks that a leader's newly committed entries extend the committed log, and are durable on a quorum
+// (§3.5).
 func (space *stateSpace) checkCommit(server int, o *outcome, s state) string {
 	applied := space.summary(s, server).applied
 	tip := space.commitment(s[space.commits]).prefix
 	index := space.prefixes.lastIndex(applied)
 	if index <= space.prefixes.lastIndex(tip) {
-		return "" // checkLogs compares it
+		return "" // nothing new is committed, and checkLogs compares the applied entries
 	}
 	if !space.prefixes.holds(applied, tip) {
 		return fmt.Sprintf("commit-safety: server %d, leader of term %d, commits up to %d on another log than the one committed up to %d",
 			server+1, o.committed, index, space.prefixes.lastIndex(tip))
 	}
 	if !space.durableOnQuorum(s, o.quorum, applied) {
-		return fmt.Sprintf("durable-quorum: server %d, leader of term %d, commits %d, which is not on the disks of a quorum", server+1, o.committed, index)
+		return fmt.Sprintf("durable-quorum: server %d, leader of term %d, commits %d, which is not on the disks of a quorum",
+			server+1, o.committed, index)
 	}
 	for at := space.prefixes.lastIndex(tip) + 1; at <= index; at++ {
 		s[space.commits] = space.internCommit(s[space.commits], space.prefixes.upTo(applied, at), raft.Term(o.committed))
@@ -75,8 +77,8 @@ func (space *stateSpace) checkCommit(server int, o *outcome, s state) string {
 	return ""
 }
 
-// durableOnQuorum reports whether a prefix is on the disks of a majority of the voters and,
-// in a joint configuration, of the outgoing ones.
+// durableOnQuorum reports whether a log prefix is durable on a majority of the voters and, in a joint configuration,
+// also on a majority of the outgoing voters.
 func (space *stateSpace) durableOnQuorum(s state, c membership, log logPrefix) bool {
 	var set raft.MemberSet
 	for server := range space.nodes {
@@ -87,36 +89,38 @@ func (space *stateSpace) durableOnQuorum(s state, c membership, log logPrefix) b
 	return majority(set, c.voters) && (c.outgoing == 0 || majority(set, c.outgoing))
 }
 
-// majority reports whether a set holds more than half of some slots.
-func majority(set, of raft.MemberSet) bool {
-	return 2*bits.OnesCount16(uint16(set&of)) > bits.OnesCount16(uint16(of))
+// majority reports whether set contains more than half of the voters.
+func majority(set, voters raft.MemberSet) bool {
+	return 2*bits.OnesCount16(uint16(set&voters)) > bits.OnesCount16(uint16(voters))
 }
 
-// checkLogs checks that a server has applied what was committed and nothing else
-// (State Machine Safety, §3.6.3), and that its log matches all others (Log
-// Matching, §3.5).
+// checkLogs checks that a server has applied only committed entries (State Machine Safety, §3.6.3), and that its log is
+// consistent with every other log (Log Matching, §3.5).
 func (space *stateSpace) checkLogs(server int, s state) string {
 	m := space.summary(s, server)
 	if tip := space.commitment(s[space.commits]).prefix; !space.prefixes.holds(tip, m.applied) {
-		return fmt.Sprintf("state-machine-safety: server %d has applied %d entries, which are not the ones committed", server+1, space.prefixes.lastIndex(m.applied))
+		return fmt.Sprintf("state-machine-safety: server %d has applied %d entries, which are not the ones committed",
+			server+1, space.prefixes.lastIndex(m.applied))
 	}
 	for other := range space.nodes {
 		if !space.prefixes.match(m.log, space.summary(s, other).log) {
-			return fmt.Sprintf("log-matching: servers %d and %d have an entry of the same index and term, but other logs before it", server+1, other+1)
+			return fmt.Sprintf("log-matching: servers %d and %d have an entry of the same index and term, but other logs before it",
+				server+1, other+1)
 		}
 	}
 	return ""
 }
 
-// checkDurability checks that committed entries stay on the disks of a quorum. It is
-// skipped with membership changes, which change that quorum.
+// checkDurability checks that committed entries stay on the disks of a quorum. The check is skipped if configuration
+// changes are allowed, because the quorum is then no longer a majority of all servers.
 func (space *stateSpace) checkDurability(s state) string {
 	if space.budgets[changes] > 0 {
 		return ""
 	}
 	tip := space.commitment(s[space.commits]).prefix
 	if all := (membership{voters: 1<<space.nodes - 1}); !space.durableOnQuorum(s, all, tip) {
-		return fmt.Sprintf("commit-durability: what is committed up to %d is no longer on the disks of a quorum", space.prefixes.lastIndex(tip))
+		return fmt.Sprintf("commit-durability: what is committed up to %d is no longer on the disks of a quorum",
+			space.prefixes.lastIndex(tip))
 	}
 	return ""
 }

@@ -19,9 +19,11 @@ func newCounterexample(space *stateSpace, first state) *counterexample {
 	return &counterexample{stateSpace: space, at: append(state(nil), first...)}
 }
 
-// follow takes the first action whose canonical successor or violation is the wanted one.
+// follow extends the path by the first enabled action whose result satisfies wanted. The successor state is passed to
+// wanted in its canonical form, because the visited set holds only canonical states.
 func (c *counterexample) follow(wanted func(into state, failure string) bool) {
-	into, canonical := make(state, c.width), make(state, c.width)
+	into := make(state, c.width)
+	canonical := make(state, c.width)
 	for _, a := range c.actions(c.at, nil) {
 		failure, happened := c.apply(c.at, &a, into)
 		copy(canonical, into)
@@ -48,7 +50,7 @@ func (c *counterexample) take(a *action, into state, failure string) {
 	copy(c.at, into)
 }
 
-// makesStep reports whether a server makes a step in the action.
+// makesStep reports whether the action steps a server, as opposed to changing only the network.
 func (a *action) makesStep() bool {
 	return a.kind == localStep || a.kind == deliverNext || a.kind == deliverDelayed
 }

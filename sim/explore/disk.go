@@ -11,8 +11,8 @@ const versionsMax = 16
 type storedEntry struct {
 	term          raft.Term
 	kind          raft.EntryKind
-	value         uint8      // of a Command
-	configuration membership // of a ConfigurationChange
+	value         uint8      // the single byte of data of a Command
+	configuration membership // set only in a ConfigurationChange
 }
 
 // A membership is a configuration in compact form. Server i always has slot i-1, so the
@@ -23,7 +23,7 @@ func membershipOf(c *raft.Configuration) membership {
 	return membership{c.Voters, c.Outgoing, c.Learners}
 }
 
-// memberOf is the member in a slot.
+// memberOf returns the member that occupies a slot.
 func memberOf(slot int) raft.Member { return raft.Member{ID: raft.ID(slot + 1), Incarnation: 1} }
 
 // expand fills in the full configuration.
@@ -42,9 +42,9 @@ type storedSnapshot struct {
 	index, configurationIndex raft.Index
 	term                      raft.Term
 	state                     logPrefix
-	received                  uint32 // bytes of it
+	received                  uint32 // how many bytes of the data are stored
 	configuration             membership
-	_                         uint16
+	_                         uint16 // explicit padding, because states are compared as raw memory
 }
 
 const (
@@ -52,10 +52,12 @@ const (
 	chunkBytes    = 2 // so that every snapshot takes two messages
 )
 
-func (s *storedSnapshot) describe(into *raft.Snapshot) {
+// expand fills in the full description of the snapshot.
+func (s *storedSnapshot) expand(into *raft.Snapshot) {
 	*into = raft.Snapshot{Index: s.index, Term: s.term, ConfigurationIndex: s.configurationIndex}
 	if s.index > 0 {
-		into.Digest, into.Size = uint64(s.state), snapshotBytes
+		into.Digest = uint64(s.state)
+		into.Size = snapshotBytes
 	}
 	s.configuration.expand(&into.Configuration)
 }
@@ -78,18 +80,18 @@ type diskContents struct {
 	_          uint32
 	entries    [logMax]storedEntry
 	snapshot   storedSnapshot
-	staged     storedSnapshot // being received
+	staged     storedSnapshot // the snapshot that is being received from the leader
 }
 
-// A disk is the model checker's abstract store: entries, without files or sectors.
-// It keeps one version of its contents per pending write. The first is durable, reads
-// see the last, and a crash can leave any of them.
+// A disk is the model checker's abstract store, which holds entries and has no files or sectors. It keeps the durable
+// version of its contents, followed by one version for each pending write. Reads see the last version, and a crash can
+// leave any of the versions.
 type disk struct {
 	self     raft.Member
 	cluster  uint64
 	durable  uint64 // the number of the last durable write
-	pending  uint32 // writes that are not yet durable
-	slow     bool   // writes are not durable at once
+	pending  uint32 // how many writes are not yet durable
+	slow     bool   // new writes stay pending instead of becoming durable at once
 	_        [3]uint8
 	versions [versionsMax]diskContents
 }
@@ -104,7 +106,7 @@ func (d *disk) complete() {
 	d.durable++
 }
 
-// crash keeps the oldest pending writes and loses the rest.
+// crash makes the oldest keep pending writes durable, and loses the rest.
 func (d *disk) crash(keep uint32) {
 	d.versions[0] = d.versions[keep]
 	d.durable += uint64(keep)
@@ -122,12 +124,15 @@ type storage struct {
 // Stored implements [raft.Storage].
 func (s *storage) Stored(into *raft.Stored) {
 	c := s.latest()
-	into.HardState, into.Base, into.BaseTerm, into.Last = c.hard, c.base, c.baseTerm, c.last
+	into.HardState = c.hard
+	into.Base = c.base
+	into.BaseTerm = c.baseTerm
+	into.Last = c.last
 	into.Identity = raft.Identity{}
 	if s.cluster != 0 {
 		into.Identity = raft.Identity{Cluster: s.cluster, Self: s.self}
 	}
-	c.snapshot.describe(&into.Snapshot)
+	c.snapshot.expand(&into.Snapshot)
 	into.Written = s.durable + uint64(s.pending)
 }
 
@@ -147,7 +152,7 @@ func (s *storage) Header(index raft.Index) (raft.Term, raft.EntryKind, uint32, b
 	return r.term, r.kind, r.size(), true
 }
 
-// size is the bytes of data of an entry.
+// size returns the length of the entry's data in bytes.
 func (e *storedEntry) size() uint32 {
 	if e.kind == raft.Command {
 		return 1
@@ -167,7 +172,8 @@ func (s *storage) Configuration(index raft.Index, into *raft.Configuration) bool
 
 // Entries implements [raft.Storage].
 func (s *storage) Entries(first, last raft.Index, _ uint32, into []raft.Entry) int {
-	c, count := s.latest(), 0
+	c := s.latest()
+	count := 0
 	for index := first; index <= last && count < len(into); index++ {
 		r := c.at(index)
 		if r == nil || r.term != c.at(first).term {
@@ -182,7 +188,8 @@ func (s *storage) Entries(first, last raft.Index, _ uint32, into []raft.Entry) i
 	return count
 }
 
-// values are the data of all commands.
+// values holds every byte value at its own index, so that a command's one byte of data can be sliced from it without
+// allocation.
 var values = func() (v [256]byte) {
 	for i := range v {
 		v[i] = byte(i)
@@ -247,7 +254,8 @@ func (s *storage) Write(w *raft.Write) {
 		s.durable++
 	}
 	if w.Kind == raft.WriteIdentity {
-		s.cluster, s.self = w.Identity.Cluster, w.Identity.Self
+		s.cluster = w.Identity.Cluster
+		s.self = w.Identity.Self
 	}
 	s.latest().apply(w, s.prefixes)
 }
@@ -270,15 +278,21 @@ func (c *diskContents) apply(w *raft.Write, prefixes *logPrefixes) {
 	case raft.WriteCompact:
 		c.basePrefix = prefixes.upTo(c.prefix(prefixes), uint32(w.Index))
 		clear(c.entries[c.base:w.Index])
-		c.base, c.baseTerm = w.Index, w.Term
+		c.base = w.Index
+		c.baseTerm = w.Term
 	case raft.WriteChunk:
 		c.stage(w)
 	case raft.WriteInstall:
 		clear(c.entries[c.base:c.last])
-		c.snapshot, c.staged = storedSnapshotOf(w.Snapshot), storedSnapshot{}
-		c.base, c.last, c.baseTerm, c.basePrefix = w.Snapshot.Index, w.Snapshot.Index, w.Snapshot.Term, c.snapshot.state
+		c.snapshot = storedSnapshotOf(w.Snapshot)
+		c.staged = storedSnapshot{}
+		c.base = w.Snapshot.Index
+		c.last = w.Snapshot.Index
+		c.baseTerm = w.Snapshot.Term
+		c.basePrefix = c.snapshot.state
 	case raft.WriteInstallKeepLog:
-		c.snapshot, c.staged = storedSnapshotOf(w.Snapshot), storedSnapshot{}
+		c.snapshot = storedSnapshotOf(w.Snapshot)
+		c.staged = storedSnapshot{}
 	default:
 		panic("explore: a kind of write that the explorer's disk does not know")
 	}
@@ -288,7 +302,8 @@ func (c *diskContents) apply(w *raft.Write, prefixes *logPrefixes) {
 func (c *diskContents) stage(w *raft.Write) {
 	if w.Offset == 0 {
 		c.staged = storedSnapshotOf(w.Snapshot)
-		c.staged.state, c.staged.received = 0, 0
+		c.staged.state = 0
+		c.staged.received = 0
 	}
 	for i, b := range w.Chunk {
 		c.staged.state |= logPrefix(b) << (8 * (w.Offset + uint64(i)))
@@ -296,7 +311,7 @@ func (c *diskContents) stage(w *raft.Write) {
 	c.staged.received += uint32(len(w.Chunk))
 }
 
-// prefix is the ID of the whole log.
+// prefix returns the ID of the whole log, including the compacted part.
 func (c *diskContents) prefix(prefixes *logPrefixes) logPrefix {
 	at := c.basePrefix
 	for index := c.base; index < c.last; index++ {

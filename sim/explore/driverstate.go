@@ -6,12 +6,13 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A driverState holds the numbers that [raft.Driver.Fields] visits, each field at a fixed
-// position. The explorer compares and rewrites this form, never the driver's memory.
+// A driverState holds the values that [raft.Driver.Fields] visits, each field at a fixed position. The explorer
+// compares and rewrites this form, so it does not depend on the driver's memory layout.
 type driverState [driverStateWords]uint64
 
-// The numbers of the fields that are normalized. They come from raft/state_visitor.go and never
-// change. TestTheExplorerKnowsEveryFieldOfTheCore lists those that are compared as they are.
+// These are the numbers of the fields that the explorer reads or normalizes. The numbers are assigned in
+// raft/state_visitor.go and never change. TestTheExplorerKnowsEveryFieldOfTheCore lists the fields that are compared
+// unchanged.
 const (
 	fieldReleasedBytes = 6 // bytes counted before the first uncommitted entry
 	fieldTotalBytes    = 7
@@ -38,16 +39,16 @@ const (
 	fieldTimeout       = 82
 
 	fieldPreVotes   = 72
-	fieldSuccession = 95 // compared as it is; 0 without a hint
+	fieldSuccession = 95 // the follower's turn to campaign after a hint, or 0; not normalized
 	fieldForced     = 98
 	fieldRetrying   = 108
 
-	fieldUncommitted      = 163 // how many there are
+	fieldUncommitted      = 163 // the length of the queue of uncommitted batches
 	fieldUncommittedTotal = 165
-	fieldWrites           = 166
+	fieldWrites           = 166 // the length of the queue of pending writes
 	fieldWritesNumber     = 167
 
-	// A leader's fields for each slot.
+	// A leader keeps these fields for each member's slot.
 	fieldEchoedRound = 176
 	fieldSentInRound = 179
 	fieldEchoedStart = 180
@@ -55,16 +56,19 @@ const (
 	fieldPeers       = 192
 	fieldPeersLast   = 210
 
-	fieldDurable       = 225 // the driver's
+	// These fields belong to the driver, and not to its node.
+	fieldDurable       = 225
 	fieldWantsSnapshot = 228
 )
 
-// fieldsMember is the range of fields that hold a single member. fieldsSlots are the
-// ranges that hold sets of slots. Both ends are included.
+// Symmetry reduction must rename the servers in these fields. Each range includes both of its ends.
 var (
+	// fieldsMember is the range of the fields that hold a single member.
 	fieldsMember = [2]int{112, 116}
-	fieldsSlots  = [][2]int{{64, fieldPreVotes}, {128, 130}, {132, 134}, {141, 143}, {153, 155}}
-	// fieldsBySlot have an element for each slot, and the first five are members.
+	// fieldsSlots are the ranges of the fields that hold a set of slots.
+	fieldsSlots = [][2]int{{64, fieldPreVotes}, {128, 130}, {132, 134}, {141, 143}, {153, 155}}
+	// fieldsBySlot are the fields that have an element for each slot. In the first five fields, the elements are
+	// members.
 	fieldsBySlot = []int{
 		131, 135, 144, 156, fieldPeers, fieldEchoedRound, 177, 178, fieldSentInRound, fieldEchoedStart, fieldContact,
 		193, 194, 195, 196, 197, 198, 199, 200, 201, 202, 203, 204, 205, 206, 207, 208, 209, fieldPeersLast,
@@ -73,13 +77,15 @@ var (
 
 const (
 	fieldsMax        = 256
-	inflightMax      = 16 // Appends in flight to a peer
+	inflightMax      = 16 // the most Append messages in flight to one peer
 	driverStateWords = fieldsMax + 4*logMax + 2*versionsMax + 27*nodesMax + 2*nodesMax*inflightMax
 )
 
 // A fieldRange is the position of a field's elements in a driverState.
 type fieldRange struct{ from, count int }
 
+// fieldRanges holds the position of every field, by field number. Most fields have one element, the fields in
+// fieldsBySlot have one for each server, and queues have room for their greatest length.
 var fieldRanges = func() (all [fieldsMax]fieldRange) {
 	for field := range all {
 		all[field].count = 1
@@ -105,11 +111,12 @@ func (d *driverState) of(field int) []uint64 {
 	return d[p.from : p.from+p.count]
 }
 
-// at is a field's first element.
+// at returns the address of a field's first element.
 func (d *driverState) at(field int) *uint64 { return &d[fieldRanges[field].from] }
 
-// element returns the address of a field's element, or nil. Appends in flight are
-// numbered within their peer's slot.
+// element returns the address of a field's element, or nil if the state has no room for the element. For the queues of
+// Append messages in flight, the element's low byte is the position in the queue, and the higher bits are the peer's
+// slot.
 func (d *driverState) element(field, element int) *uint64 {
 	if element > 0xff {
 		element = element>>8*inflightMax + element&0xff

@@ -9,7 +9,7 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-func TestADecodedServerIsTheOneThatWasEncoded(t *testing.T) {
+func TestAServersStateSurvivesDecodingAndEncoding(t *testing.T) {
 	space := explored(t, &Options{Nodes: 3, Elections: 1, Proposals: 1, Crashes: 1, Slow: 1})
 	for id := uint32(1); int(id) <= space.servers.items.length; id++ {
 		space.server.decode(space.servers.of(id))
@@ -20,7 +20,7 @@ func TestADecodedServerIsTheOneThatWasEncoded(t *testing.T) {
 	}
 }
 
-// explored is the state space after all states have been visited.
+// explored returns the state space after a complete search.
 func explored(t *testing.T, o *Options) *stateSpace {
 	t.Helper()
 	o.Strategy = BreadthFirst
@@ -35,7 +35,7 @@ func explored(t *testing.T, o *Options) *stateSpace {
 	return space
 }
 
-func TestAFieldWithoutAPlaceIsNamed(t *testing.T) {
+func TestAFieldWithTooManyElementsPanicsWithItsNumber(t *testing.T) {
 	if last := fieldRanges[fieldsMax-1]; last.from+last.count > driverStateWords {
 		t.Fatalf("the fields take %d words of %d", last.from+last.count, driverStateWords)
 	}
@@ -55,7 +55,7 @@ func (c fieldCensus) Visit(field, _ int, _ uint64) uint64 {
 	return 1
 }
 
-// knownFields are the fields that the explorer renames, normalizes, or may compare as they are.
+// knownFields returns the fields that the explorer renames, normalizes, or may compare unchanged.
 func knownFields() []int {
 	normalized := []int{
 		fieldReleasedBytes, fieldTotalBytes, fieldCompactionWrite, fieldIssued, fieldPersisted, fieldHardStateWrite,
@@ -70,7 +70,7 @@ func knownFields() []int {
 		{32, 32}, {35, 35}, {92, 93}, {97, 97}, {99, 107}, // the cluster, the round of a removal, the role and flags
 		{95, 95}, {109, 109}, // the turn after a hint, and whether the leader has leases
 		{34, 34}, {94, 94}, {136, 140}, {148, 152}, // snapshots
-		{224, 224}, {226, 227}, {229, 230}, // the driver's
+		{224, 224}, {226, 227}, {229, 230}, // the fields of the driver
 	}
 	known := slices.Concat(normalized, fieldsBySlot)
 	for _, ends := range slices.Concat(asTheyAre, fieldsSlots, [][2]int{fieldsMember}) {

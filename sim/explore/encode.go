@@ -7,8 +7,9 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// encode serializes the server's normalized state: the numbers of pending writes and held
-// messages, then the position and value of each word that differs from the initial state.
+// encode serializes the server's normalized state. The first two bytes count the pending writes and the held messages.
+// They are followed by the position (2 bytes) and value (8 bytes) of each word that differs from the initial state. The
+// result is valid until the next call.
 func (s *server) encode() []byte {
 	out := append(s.encoded[:0], byte(s.disk.pending), byte(len(s.held)))
 	at := 0
@@ -33,17 +34,17 @@ func (s *server) encode() []byte {
 
 var noMessage raft.Message
 
-// firstVersion is what the disk of the first state holds.
+// firstVersion returns the contents of the disk in the initial state.
 func (s *server) firstVersion() []uint64 {
 	return s.template[len(s.template)-len(wordsOf(s.disk.persisted())):]
 }
 
-// wordsOf is any flat structure as 64-bit words.
+// wordsOf returns the memory of a struct as 64-bit words, without copying it. The struct must contain no pointers.
 func wordsOf[T any](t *T) []uint64 {
 	return unsafe.Slice((*uint64)(unsafe.Pointer(t)), int(unsafe.Sizeof(*t)/8))
 }
 
-// bytesOf is memory as bytes.
+// bytesOf returns the memory of words as bytes, without copying it.
 func bytesOf(words []uint64) []byte {
 	if len(words) == 0 {
 		return nil
@@ -51,8 +52,8 @@ func bytesOf(words []uint64) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(&words[0])), 8*len(words))
 }
 
-// appendDifference appends the words that differ from some others. Most don't, so
-// it looks at many at a time.
+// appendDifference appends the position and value of each word that differs from its counterpart in others. Positions
+// begin at at. Because most words are equal, whole blocks are compared first.
 func appendDifference(out []byte, at int, words, others []uint64) []byte {
 	const block = 16
 	for len(words) > 0 {
@@ -65,14 +66,17 @@ func appendDifference(out []byte, at int, words, others []uint64) []byte {
 				}
 			}
 		}
-		words, others, at = words[n:], others[n:], at+n
+		words = words[n:]
+		others = others[n:]
+		at += n
 	}
 	return out
 }
 
 // decode loads a state that encode has returned.
 func (s *server) decode(in []byte) {
-	pending, holds := int(in[0]), int(in[1])
+	pending := int(in[0])
+	holds := int(in[1])
 	at := 0
 	for _, part := range s.fixedMemory() {
 		at += copy(part, s.template[at:at+len(part)])
@@ -84,7 +88,8 @@ func (s *server) decode(in []byte) {
 	s.held = append(s.held[:0], make([]raft.Message, holds)...)
 	parts := s.fixedMemory()
 	for in = in[2:]; len(in) > 0; in = in[10:] {
-		at, word := int(binary.LittleEndian.Uint16(in)), binary.LittleEndian.Uint64(in[2:])
+		at := int(binary.LittleEndian.Uint16(in))
+		word := binary.LittleEndian.Uint64(in[2:])
 		switch past := at - len(s.template); {
 		case past < 0:
 			put(parts[:], at, word)
@@ -99,7 +104,7 @@ func (s *server) decode(in []byte) {
 	s.load()
 }
 
-// put sets a word of several parts.
+// put sets the word at a position that is counted across all parts, as if they were one slice.
 func put(parts [][]uint64, at int, word uint64) {
 	for _, part := range parts {
 		if at < len(part) {

@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/explore"
 )
 
-// Three servers go through every state that one election and one command can bring about.
+// This example visits every state that three servers can reach with one election and one proposal.
 func Example() {
 	result, err := explore.Run(context.Background(), &explore.Options{Nodes: 3, Elections: 1, Proposals: 1}, nil)
 	if err != nil {

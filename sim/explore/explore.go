@@ -9,31 +9,31 @@ import (
 
 // A Violation describes an invariant that does not hold, and the steps that lead to the violating state.
 type Violation struct {
-	Rule string
+	Rule string // the name of the invariant
 	What string // a description of the violation
-	// Path describes the steps that lead there. With BreadthFirst it is a shortest path.
+	// Path describes the steps that lead to the violation. With BreadthFirst it is a shortest path.
 	Path []string
 }
 
 // A Result summarizes an exploration.
 type Result struct {
-	Distinct  uint64 // states of the cluster
-	Generated uint64 // transitions, to new or known states
-	Depth     int    // steps from the first state to the farthest
-	Walks     uint64 // random walks made
-	Servers   uint64 // states of single servers
-	Bytes     uint64 // peak memory use
-	// Limit is what ended the exploration before all was seen: "time", "memory"
-	// or "interrupted"; empty if nothing did.
+	Distinct  uint64 // how many different states of the cluster were visited
+	Generated uint64 // how many transitions were taken, whether they led to new or to known states
+	Depth     int    // the number of steps from the initial state to the farthest state
+	Walks     uint64 // how many random walks were made
+	Servers   uint64 // how many different states of a single server were seen
+	Bytes     uint64 // the peak memory use
+	// Limit says why the exploration ended early: "time", "memory" or "interrupted". It is empty if no limit was
+	// reached.
 	Limit     string
-	Violation *Violation // the first one, or nil
+	Violation *Violation // the first violation found, or nil
 }
 
 // Progress is called periodically with the counts so far.
 type Progress func(distinct, generated uint64, depth int)
 
-// Run explores until all states are visited, a rule is violated, a limit is reached or
-// the context ends. It fails if the options are invalid.
+// Run explores until all states are visited, an invariant is violated, a limit is reached or the context ends. It
+// returns an error only if the options are invalid. The progress function may be nil.
 func Run(ctx context.Context, options *Options, progress Progress) (*Result, error) {
 	chosen := *options
 	o := &chosen
@@ -63,7 +63,7 @@ type limits struct {
 	progress Progress
 }
 
-// limitReached returns the limit that is reached, if one is.
+// limitReached reports progress, and returns the name of the limit that has been reached, or "".
 func (l *limits) limitReached(r *Result, bytes uint64) string {
 	r.Bytes = max(r.Bytes, bytes)
 	l.progress(r.Distinct, r.Generated, r.Depth)
@@ -72,13 +72,13 @@ func (l *limits) limitReached(r *Result, bytes uint64) string {
 		return "interrupted"
 	case l.options.Time > 0 && time.Since(l.start) >= l.options.Time:
 		return "time"
-	case l.options.Memory > 0 && bytes >= l.options.Memory/4*3: // the largest table takes half as much again to grow
+	case l.options.Memory > 0 && bytes >= l.options.Memory/4*3: // a quarter is kept free for the growth of the tables
 		return "memory"
 	}
 	return ""
 }
 
-// violation parses a failure, which starts with the rule's name.
+// violation converts a failure text of the form "invariant: description" to a Violation.
 func violation(failure string, path []string) *Violation {
 	rule, what, _ := strings.Cut(failure, ": ")
 	return &Violation{Rule: rule, What: what, Path: path}

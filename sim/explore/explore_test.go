@@ -19,8 +19,8 @@ func run(t *testing.T, o Options) *Result {
 	return r
 }
 
-// The counts are what the core makes them: one that changes with the core is no
-// mistake, but its author should know why.
+// known holds the expected size of some state spaces. The counts follow from the core's behaviour, so a change of the
+// core may legitimately change them, but its author should be able to explain why.
 var known = []struct {
 	name                string
 	options             Options
@@ -28,7 +28,7 @@ var known = []struct {
 	depth               int
 }{
 	{"an election", Options{Nodes: 3, Elections: 1, Symmetry: true}, 108, 235, 15},
-	{"an election, names told apart", Options{Nodes: 3, Elections: 1}, 613, 1341, 15},
+	{"an election, without symmetry", Options{Nodes: 3, Elections: 1}, 613, 1341, 15},
 	{"a proposal and a heartbeat", Options{Nodes: 3, Elections: 1, Proposals: 1, Heartbeats: 1, Symmetry: true}, 3108, 8416, 24},
 	{"a crash and a slow disk", Options{Nodes: 3, Elections: 1, Proposals: 1, Crashes: 1, Slow: 1, Symmetry: true}, 10358, 36572, 24},
 	{"a message lost", Options{Nodes: 3, Elections: 1, Proposals: 1, Drops: 1, Symmetry: true}, 1118, 2869, 22},
@@ -54,7 +54,7 @@ func TestAllStatesOfSmallClustersAreSafe(t *testing.T) {
 	}
 }
 
-func TestAWalkMeetsNothingThatASearchDoesNot(t *testing.T) {
+func TestRandomWalksAreDeterministicAndFindNoMoreStatesThanAFullSearch(t *testing.T) {
 	o := Options{Nodes: 3, Elections: 1, Proposals: 1, StepsMax: 100, Walks: 20000, Seed: 1}
 	all := run(t, o)
 	for _, strategy := range []Strategy{Random, Swarm, Priorities, Coverage} {
@@ -69,7 +69,7 @@ func TestAWalkMeetsNothingThatASearchDoesNot(t *testing.T) {
 	}
 }
 
-func TestEveryStrategyMeetsSlowDisks(t *testing.T) {
+func TestEveryStrategyReachesStatesWithSlowDisks(t *testing.T) {
 	o := Options{Nodes: 3, Elections: 1, StepsMax: 100, Walks: 5000, Seed: 1}
 	all := run(t, o).Distinct
 	o.Slow = 1
@@ -80,7 +80,7 @@ func TestEveryStrategyMeetsSlowDisks(t *testing.T) {
 	}
 }
 
-func TestALimitEndsTheSearchWithWhatWasReached(t *testing.T) {
+func TestALimitEndsTheSearchWithPartialCounts(t *testing.T) {
 	far := Options{Nodes: 3, Elections: 4, Proposals: 4, Drops: 2, Symmetry: true, StepsMax: 300}
 	for limit, o := range map[string]Options{"time": {Time: time.Millisecond}, "memory": {Memory: 1 << 24}} {
 		for _, strategy := range []Strategy{BreadthFirst, Swarm} {
@@ -99,7 +99,7 @@ func TestALimitEndsTheSearchWithWhatWasReached(t *testing.T) {
 	}
 }
 
-func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
+func TestInvalidOptionsAreRefused(t *testing.T) {
 	for want, o := range map[string]Options{
 		"nodes is 6":                           {Nodes: 6},
 		"proposals is -1":                      {Nodes: 3, Proposals: -1},
@@ -117,7 +117,7 @@ func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
 	}
 }
 
-func TestWalksOnWhichNothingCanHappenEndWhenTheyAreTold(t *testing.T) {
+func TestWalksWithoutEnabledActionsEndWhenTheContextIsCancelled(t *testing.T) {
 	c, stop := context.WithCancel(t.Context())
 	stop()
 	ended := make(chan string, 1)

@@ -6,13 +6,13 @@ import (
 	"unsafe"
 )
 
-// mix is one round of a hash: the two halves of a product.
+// mix hashes two words, as wyhash does: it multiplies them, and XORs the two halves of the 128-bit product.
 func mix(a, b uint64) uint64 {
 	high, low := bits.Mul64(a^0xa0761d6478bd642f, b^0xe7037ed1a0b428db)
 	return high ^ low
 }
 
-// hashBytes is a hash of bytes.
+// hashBytes returns a 64-bit hash of b.
 func hashBytes(b []byte) uint64 {
 	h := uint64(len(b))
 	for ; len(b) >= 8; b = b[8:] {
@@ -23,20 +23,23 @@ func hashBytes(b []byte) uint64 {
 	return mix(h, binary.LittleEndian.Uint64(tail[:]))
 }
 
-// fingerprint is a 96-bit hash of a cluster's state.
+// fingerprint returns a 96-bit hash of a cluster's state.
 func fingerprint(words []uint32) (low uint64, high uint32) {
-	a, b := uint64(0x8bb84b93962eacc9), uint64(0x2d358dccaa6c78a5)
+	a := uint64(0x8bb84b93962eacc9)
+	b := uint64(0x2d358dccaa6c78a5)
 	for ; len(words) >= 2; words = words[2:] {
 		w := uint64(words[0]) | uint64(words[1])<<32
-		a, b = mix(a, w), mix(b^w, 0x4d5a2da51de1aa47)
+		a = mix(a, w)
+		b = mix(b^w, 0x4d5a2da51de1aa47)
 	}
 	if len(words) == 1 {
-		a, b = mix(a, uint64(words[0])), mix(b^uint64(words[0]), 0x4d5a2da51de1aa47)
+		a = mix(a, uint64(words[0]))
+		b = mix(b^uint64(words[0]), 0x4d5a2da51de1aa47)
 	}
 	return mix(a, b), uint32(b>>32) ^ uint32(b)
 }
 
-// A slab is a slice that grows without being copied.
+// A slab is a list that grows in chunks, so that its elements are never copied and pointers to them stay valid.
 type slab[T any] struct {
 	chunks [][]T
 	length int
@@ -62,10 +65,10 @@ func (s *slab[T]) bytes() uint64 {
 // An interner assigns IDs to byte strings, from 1, in order of first use. The empty
 // string has ID 0.
 type interner struct {
-	table []uint32 // open addressing, by hash
+	table []uint32 // a hash table of IDs, with open addressing
 	items slab[item]
-	arena []byte // what is left of the last piece of memory
-	held  uint64 // bytes of memory for strings
+	arena []byte // the unused rest of the latest allocation
+	held  uint64 // the total size of all allocations for strings, in bytes
 }
 
 type item struct {
@@ -75,7 +78,7 @@ type item struct {
 
 const arenaPiece = 1 << 18
 
-// intern returns the number of b, and whether it is new.
+// intern returns the ID of b, and whether the ID is new. It keeps a copy of b.
 func (in *interner) intern(b []byte) (uint32, bool) {
 	if len(b) == 0 {
 		return 0, false
@@ -98,7 +101,7 @@ func (in *interner) intern(b []byte) (uint32, bool) {
 	}
 }
 
-// of returns the bytes of a number.
+// of returns the string that has the given ID.
 func (in *interner) of(id uint32) []byte {
 	if id == 0 {
 		return nil
@@ -106,6 +109,7 @@ func (in *interner) of(id uint32) []byte {
 	return in.items.at(int(id - 1)).bytes
 }
 
+// keep copies b into the arena, and returns the copy.
 func (in *interner) keep(b []byte) []byte {
 	if len(in.arena) < len(b) {
 		in.arena = make([]byte, max(arenaPiece, len(b)))
@@ -131,7 +135,8 @@ func (in *interner) grow() {
 
 func (in *interner) bytes() uint64 { return 4*uint64(len(in.table)) + in.items.bytes() + in.held }
 
-// An intMap maps words that are not zero to numbers that are not zero.
+// An intMap is a hash table with open addressing. Neither keys nor values may be zero, because zero marks an empty cell
+// and a missing key.
 type intMap struct {
 	keys   []uint64
 	values []uint32
@@ -157,7 +162,9 @@ func (m *intMap) put(key uint64, value uint32) {
 	if 3*m.count >= 2*len(m.keys) {
 		old := *m
 		size := max(1024, 2*len(m.keys))
-		m.keys, m.values, m.count = make([]uint64, size), make([]uint32, size), 0
+		m.keys = make([]uint64, size)
+		m.values = make([]uint32, size)
+		m.count = 0
 		for i, k := range old.keys {
 			if k != 0 {
 				m.put(k, old.values[i])
@@ -169,7 +176,8 @@ func (m *intMap) put(key uint64, value uint32) {
 	for m.keys[at] != 0 {
 		at = (at + 1) & mask
 	}
-	m.keys[at], m.values[at] = key, value
+	m.keys[at] = key
+	m.values[at] = value
 	m.count++
 }
 

@@ -9,15 +9,16 @@ type queue uint32
 type queues struct {
 	known   interner
 	cells   slab[queueCell]
-	appends intMap // of queue and packet
+	appends intMap // memoizes push, by queue and packet
 }
 
+// A queueCell is a cell of a linked list of packets.
 type queueCell struct {
-	first uint32 // a packet
+	first uint32 // the ID of the packet at the head
 	rest  queue
 }
 
-// cons is the queue with a packet before another.
+// cons returns the queue that has first at its head, followed by rest.
 func (q *queues) cons(first uint32, rest queue) queue {
 	var key [8]byte
 	binary.LittleEndian.PutUint32(key[0:], first)
@@ -31,7 +32,7 @@ func (q *queues) cons(first uint32, rest queue) queue {
 
 func (q *queues) of(a queue) *queueCell { return q.cells.at(int(a - 1)) }
 
-// push is the queue with a packet after all others.
+// push returns the queue that results from appending a packet to queue a.
 func (q *queues) push(a queue, packet uint32) queue {
 	if a == 0 {
 		return q.cons(packet, 0)
@@ -46,7 +47,8 @@ func (q *queues) push(a queue, packet uint32) queue {
 	return longer
 }
 
-// put is the bag, a queue in ascending order, with one more packet.
+// put returns the queue that results from inserting a packet into queue a, which must be sorted by packet ID. A sorted
+// queue represents a multiset, so that the order of insertion does not create different states.
 func (q *queues) put(a queue, packet uint32) queue {
 	if a == 0 || packet <= q.of(a).first {
 		return q.cons(packet, a)
@@ -55,7 +57,8 @@ func (q *queues) put(a queue, packet uint32) queue {
 	return q.cons(c.first, q.put(c.rest, packet))
 }
 
-// without is the bag or queue less one packet that is in it.
+// without returns the queue that results from removing one copy of a packet from queue a, which must contain the
+// packet.
 func (q *queues) without(a queue, packet uint32) queue {
 	c := *q.of(a)
 	if c.first == packet {

@@ -23,12 +23,13 @@ type prefixNode struct {
 	entry  storedEntry
 }
 
-// extend is the prefix with one more entry.
+// extend returns the prefix that results from appending an entry to the prefix before.
 func (l *logPrefixes) extend(before logPrefix, e *storedEntry) logPrefix {
 	var key [24]byte
 	binary.LittleEndian.PutUint32(key[0:], uint32(before))
 	binary.LittleEndian.PutUint64(key[4:], uint64(e.term))
-	key[12], key[13] = byte(e.kind)+1, e.value
+	key[12] = byte(e.kind) + 1
+	key[13] = e.value
 	binary.LittleEndian.PutUint16(key[14:], uint16(e.configuration.voters))
 	binary.LittleEndian.PutUint16(key[16:], uint16(e.configuration.outgoing))
 	binary.LittleEndian.PutUint16(key[18:], uint16(e.configuration.learners))
@@ -41,7 +42,7 @@ func (l *logPrefixes) extend(before logPrefix, e *storedEntry) logPrefix {
 
 func (l *logPrefixes) of(a logPrefix) *prefixNode { return l.nodes.at(int(a - 1)) }
 
-// lastIndex is the index of the prefix's last entry.
+// lastIndex returns the index of the prefix's last entry.
 func (l *logPrefixes) lastIndex(a logPrefix) uint32 {
 	if a == 0 {
 		return 0
@@ -49,7 +50,7 @@ func (l *logPrefixes) lastIndex(a logPrefix) uint32 {
 	return l.of(a).index
 }
 
-// term is the term of the prefix's last entry.
+// term returns the term of the prefix's last entry.
 func (l *logPrefixes) term(a logPrefix) raft.Term {
 	if a == 0 {
 		return 0
@@ -57,7 +58,7 @@ func (l *logPrefixes) term(a logPrefix) raft.Term {
 	return l.of(a).entry.term
 }
 
-// upTo is the prefix up to an index, which must not be beyond its last.
+// upTo returns the prefix of a that ends at the given index, or a itself if a is shorter.
 func (l *logPrefixes) upTo(a logPrefix, index uint32) logPrefix {
 	for l.lastIndex(a) > index {
 		a = l.of(a).parent
@@ -65,21 +66,23 @@ func (l *logPrefixes) upTo(a logPrefix, index uint32) logPrefix {
 	return a
 }
 
-// holds reports whether a log holds a prefix.
+// holds reports whether a log begins with prefix a.
 func (l *logPrefixes) holds(log, a logPrefix) bool {
 	return l.lastIndex(log) >= l.lastIndex(a) && l.upTo(log, l.lastIndex(a)) == a
 }
 
-// match reports whether two logs that have an entry of the same index and term
-// agree up to it (Log Matching, §3.5).
+// match reports whether two logs satisfy Log Matching (§3.5): if they have an entry with the same index and term, they
+// are identical up to that entry.
 func (l *logPrefixes) match(a, b logPrefix) bool {
 	index := min(l.lastIndex(a), l.lastIndex(b))
-	a, b = l.upTo(a, index), l.upTo(b, index)
+	a = l.upTo(a, index)
+	b = l.upTo(b, index)
 	for a != b {
 		if l.of(a).entry.term == l.of(b).entry.term {
 			return false
 		}
-		a, b = l.of(a).parent, l.of(b).parent
+		a = l.of(a).parent
+		b = l.of(b).parent
 	}
 	return true
 }

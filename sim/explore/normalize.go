@@ -18,7 +18,8 @@ func (s *server) normalize() {
 	s.normalizeWrites()
 	s.normalizeUncommitted()
 	if s.driver.Node().Role() != raft.Candidate {
-		*s.fields.at(fieldForced), *s.fields.at(fieldRetrying) = 0, 0
+		*s.fields.at(fieldForced) = 0
+		*s.fields.at(fieldRetrying) = 0
 	}
 	if *s.fields.at(fieldRetrying) == 0 {
 		*s.fields.at(fieldPreVotes) = 0
@@ -27,10 +28,11 @@ func (s *server) normalize() {
 	s.disk.slow = false
 }
 
-// normalizeInstants keeps of each instant only what a step can find out about it:
-// whether it is past, or recent enough.
+// normalizeInstants replaces each point in time by a fixed value. It preserves only what a step can observe, such as
+// whether a deadline has passed or a contact was recent.
 func (s *server) normalizeInstants(leads bool) {
-	f, now := &s.fields, s.instant(fieldNow)
+	f := &s.fields
+	now := s.instant(fieldNow)
 	recent := func(at uint64, within raft.Duration) uint64 {
 		if raft.Duration(now-raft.Instant(at)) < within {
 			return baseTime
@@ -43,10 +45,13 @@ func (s *server) normalizeInstants(leads bool) {
 	} else {
 		*f.at(fieldNoVoteBefore) = 0
 	}
-	*f.at(fieldElection), *f.at(fieldTimeout) = baseTime+timeout, timeout
+	*f.at(fieldElection) = baseTime + timeout
+	*f.at(fieldTimeout) = timeout
 	*f.at(fieldPendingSince) = baseTime // only the diskHangs call stalls a disk
-	*f.at(fieldRequestedAt), *f.at(fieldFreshAt) = 0, 0
-	*f.at(fieldRoundStart), *f.at(fieldHeartbeat) = 0, 0
+	*f.at(fieldRequestedAt) = 0
+	*f.at(fieldFreshAt) = 0
+	*f.at(fieldRoundStart) = 0
+	*f.at(fieldHeartbeat) = 0
 	if leads {
 		*f.at(fieldHeartbeat) = baseTime + heartbeat
 		*f.at(fieldRoundStart) = *f.at(fieldRound)
@@ -62,7 +67,7 @@ func (s *server) normalizeInstants(leads bool) {
 	*f.at(fieldNow) = baseTime
 }
 
-// peers are the slots of all members but the server itself.
+// peers returns the slots of all members but the server itself.
 func (s *server) peers() raft.MemberSet {
 	c, _ := s.driver.Node().Configuration()
 	return c.AllMembers() &^ c.Find(s.driver.Node().Self())
@@ -72,9 +77,11 @@ func (s *server) peers() raft.MemberSet {
 // terms. It also clears the peer state of non-leaders and of unused slots.
 func (s *server) normalizeRounds(leads bool) {
 	f := &s.fields
-	*f.at(fieldReadRequest), *f.at(fieldReadAnswered) = 0, 0
+	*f.at(fieldReadRequest) = 0
+	*f.at(fieldReadAnswered) = 0
 	if !leads {
-		*f.at(fieldRound), *f.at(fieldConfirmed) = 0, 0
+		*f.at(fieldRound) = 0
+		*f.at(fieldConfirmed) = 0
 	}
 	known := s.peers()
 	if !leads {
@@ -82,7 +89,7 @@ func (s *server) normalizeRounds(leads bool) {
 	}
 	for field := fieldEchoedRound; field <= fieldPeersLast; field++ {
 		elements := f.of(field)
-		if field > fieldContact && field < fieldPeers || len(elements) == 1 {
+		if (field > fieldContact && field < fieldPeers) || len(elements) == 1 {
 			continue
 		}
 		each := len(elements) / nodesMax
@@ -94,7 +101,7 @@ func (s *server) normalizeRounds(leads bool) {
 	}
 }
 
-// normalizeWrites counts writes from the last durable one.
+// normalizeWrites renumbers the writes, so that the last durable write is number 1.
 func (s *server) normalizeWrites() {
 	f := &s.fields
 	last := *f.at(fieldPersisted)
@@ -122,10 +129,11 @@ func (s *server) sortHeld() {
 	slices.SortStableFunc(s.held, func(a, b raft.Message) int { return cmp.Compare(a.To.ID, b.To.ID) })
 }
 
-// normalizeUncommitted counts bytes from the first that is uncommitted.
+// normalizeUncommitted shifts the running byte totals, so that they start from zero at the first uncommitted entry.
 func (s *server) normalizeUncommitted() {
 	f := &s.fields
-	floor, totals := *f.at(fieldReleasedBytes), f.of(fieldUncommittedTotal)
+	floor := *f.at(fieldReleasedBytes)
+	totals := f.of(fieldUncommittedTotal)
 	for i := range *f.at(fieldUncommitted) {
 		totals[i] = uint64(uint32(totals[i] - floor))
 	}

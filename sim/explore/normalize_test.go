@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-// rawServers make the same steps as the servers of a state space, but their states are
-// never normalized: clocks go on and numbers grow.
+// rawServers take the same steps as the servers of a state space, but are never normalized, so their clocks advance and
+// their counters grow.
 type rawServers struct {
 	*stateSpace
 	packets packets
 	servers []*server
-	links   [][]uint32 // by word of the state
+	links   [][]uint32 // the packets on each link, indexed by the link's position in a state
 	scratch *server
 }
 
@@ -35,7 +35,7 @@ func newRawServers(t *testing.T, space *stateSpace) *rawServers {
 	return r
 }
 
-// take has the raw servers do what an action does.
+// take applies an action to the raw servers.
 func (r *rawServers) take(a *action) {
 	var packet uint32
 	link := &r.links[a.link]
@@ -52,7 +52,7 @@ func (r *rawServers) take(a *action) {
 		return
 	case deliverNext:
 		packet, *link = (*link)[0], (*link)[1:]
-	case deliverDelayed: // there is one at most
+	case deliverDelayed: // the budgets of the test allow at most one delayed packet
 		packet, *link = (*link)[0], nil
 	case localStep:
 		packet = a.input
@@ -78,9 +78,8 @@ func (r *rawServers) take(a *action) {
 	}
 }
 
-// normal is the number that a twin's state gets when it is normalized after all. Its
-// rounds may have begun at another number than the other's, which forgot them when it
-// last followed: it is given that.
+// normal normalizes a copy of a raw server, and returns the ID of the resulting state. The normalized twin resets its
+// heartbeat round whenever it is a follower, so the copy's rounds are first shifted to match the twin's round.
 func (r *rawServers) normal(server int, round uint64) uint32 {
 	from, to := r.servers[server], r.scratch
 	to.disk, to.state = from.disk, from.state
@@ -99,8 +98,7 @@ func (r *rawServers) normal(server int, round uint64) uint32 {
 	return id
 }
 
-// What all abstraction relies on: that a state was made normal before a step makes
-// no difference after it.
+// The explorer is sound only if normalizing a state before a step does not change the normalized state after the step.
 func TestNormalizingMakesNoDifference(t *testing.T) {
 	if testing.Short() {
 		t.Skip("short runs are for the race detector, and here are no goroutines")

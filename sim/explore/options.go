@@ -9,36 +9,36 @@ import (
 // A Strategy is an order in which states are visited.
 type Strategy string
 
-// The strategies. All but BreadthFirst are random walks, which find deep bugs
-// where breadth first runs out of memory, and never end by themselves.
+// The strategies. All but BreadthFirst are random walks, which can find bugs that lie too deep for a breadth-first
+// search to reach within its memory. Random walks continue until they reach Options.Walks or a limit.
 const (
 	// BreadthFirst visits every state and finds shortest paths.
 	BreadthFirst Strategy = "bfs"
-	// Random takes any step with equal chance.
+	// Random chooses among the enabled steps with equal probability.
 	Random Strategy = "random"
-	// Swarm gives each walk its own random part of the budgets and its own
-	// weights for kinds of steps, servers and links.
+	// Swarm gives each walk a random share of the budgets, and random weights for the kinds of steps, the servers and
+	// the links (swarm testing).
 	Swarm Strategy = "swarm"
-	// Priorities gives links and timers random priorities and changes them at
-	// few random places (probabilistic concurrency testing).
+	// Priorities gives links and timers random priorities, and changes the priorities at a few random points of each
+	// walk (probabilistic concurrency testing).
 	Priorities Strategy = "pct"
-	// Coverage starts walks from states that were new when only roles, terms
-	// and logs are looked at.
+	// Coverage is coverage-guided: it starts walks from states in which an earlier walk saw a new combination of roles,
+	// terms and log lengths.
 	Coverage Strategy = "coverage"
 )
 
 // Options limit an exploration. Most fields are budgets, which say how often an event may happen in one history of the
 // whole cluster, not per server.
 type Options struct {
-	Nodes      int // servers, all of them voters: 2 to 5
+	Nodes      int // the number of servers, from 2 to 5; all begin as voters
 	Elections  int // election timers that fire
-	Proposals  int // commands taken to a leader
+	Proposals  int // commands proposed to a leader
 	Heartbeats int // heartbeat timers that fire
 	Crashes    int // crashes, each followed by a restart
-	Slow       int // steps after which a server's writes are not durable at once
+	Slow       int // times that a server's disk becomes slow, so that its writes stay pending
 	Drops      int // messages lost
-	Duplicates int // messages delivered twice, the second time at any time
-	Reorders   int // messages that others of their link overtake
+	Duplicates int // messages that are duplicated; the copy may arrive at any time
+	Reorders   int // messages that are delayed, so that later messages can overtake them
 	Changes    int // configuration changes
 	Snapshots  int // snapshots taken
 
@@ -47,27 +47,28 @@ type Options struct {
 	Symmetry bool
 
 	Strategy Strategy // by default BreadthFirst
-	Seed     uint64   // of random walks
-	StepsMax int      // in one random walk
-	Walks    uint64   // how many random walks; 0: until the time is up
+	Seed     uint64   // the seed of the random walks
+	StepsMax int      // the maximum length of a random walk
+	Walks    uint64   // the number of random walks; 0 means until a limit is reached
 
-	Time   time.Duration // the most to spend; 0: no limit
-	Memory uint64        // the most to use, in bytes; 0: no limit
+	Time   time.Duration // the time limit; 0 means no limit
+	Memory uint64        // the memory limit in bytes; 0 means no limit
 
-	// NoStallTimeout runs the core without the setting StallTimeout, which servers and boards have. A candidate then
-	// gives up its election when its timer fires, as it does in older recordings.
+	// NoStallTimeout runs the core without the setting StallTimeout, which servers and boards normally use. A candidate
+	// then abandons its election whenever its election timer fires.
 	NoStallTimeout bool
 
-	// Hints is the budget of hints to a follower that its leader is gone, whether or not that is true.
+	// Hints is how often a follower may be told that its leader is gone, whether or not that is true. See
+	// [raft.Driver.PeerLost].
 	Hints int
 }
 
 const (
 	nodesMax  = 5
-	logMax    = 24 // entries in a log
-	termsMax  = 20 // terms whose leader a state can record
+	logMax    = 24 // the most entries that a log can hold
+	termsMax  = 20 // a state records each term's leader in three bits of a 64-bit word
 	budgetMax = 60
-	hintsMax  = 15 // budgetUse has four bits left for them
+	hintsMax  = 15 // hints are counted in the top four bits of a budgetUse
 )
 
 // check validates the options.
@@ -81,7 +82,8 @@ func (o *Options) check() error {
 	case o.Nodes < 2 || o.Nodes > nodesMax:
 		return fmt.Errorf("nodes is %d, but must be from 2 to %d", o.Nodes, nodesMax)
 	case o.Elections+o.Heartbeats > termsMax:
-		return fmt.Errorf("elections and heartbeats are %d together, but may be %d: a term can come of each", o.Elections+o.Heartbeats, termsMax)
+		return fmt.Errorf("elections and heartbeats are %d together, but may be %d: a term can come of each",
+			o.Elections+o.Heartbeats, termsMax)
 	case o.Hints > hintsMax:
 		return fmt.Errorf("hints is %d, but must be from 0 to %d", o.Hints, hintsMax)
 	case o.Hints > 0 && (o.Elections+o.Heartbeats+o.Hints > termsMax || entries+o.Hints > logMax):
@@ -91,10 +93,12 @@ func (o *Options) check() error {
 	case o.StepsMax < 0:
 		return fmt.Errorf("the steps of a walk are %d, but can't be negative", o.StepsMax)
 	case entries > logMax:
-		return fmt.Errorf("elections, heartbeats, proposals and twice the changes are %d together, but a log holds %d entries", entries, logMax)
+		return fmt.Errorf("elections, heartbeats, proposals and twice the changes are %d together, but a log holds %d entries",
+			entries, logMax)
 	}
 	if o.Symmetry && !o.Symmetric() {
-		return errors.New("symmetry cannot be used with changes, or with slow disks and heartbeats together: among equal servers, leadership goes to the one in the lowest slot")
+		return errors.New("symmetry cannot be used with changes, or with slow disks and heartbeats together: " +
+			"among equal servers, leadership goes to the one in the lowest slot")
 	}
 	switch o.Strategy {
 	case BreadthFirst, Random, Swarm, Priorities, Coverage:
@@ -103,9 +107,9 @@ func (o *Options) check() error {
 	return fmt.Errorf("strategy %q is unknown: choose bfs, random, swarm, pct or coverage", o.Strategy)
 }
 
-// Symmetric reports whether, within the budgets, no server's behaviour depends on server IDs,
-// as Symmetry requires. The core's only such choices are the turns after a hint, and the transfer target of a leader
-// that has a stalled disk or has removed itself.
+// Symmetric reports whether the budgets allow Symmetry, which requires that no server's behaviour depends on server
+// IDs. The core depends on IDs in only two cases: followers campaign in the order of their IDs after a hint, and a
+// leader that has a stalled disk or has removed itself chooses among equally good successors by their slots.
 func (o *Options) Symmetric() bool {
 	return o.Changes == 0 && o.Hints == 0 && (o.Slow == 0 || o.Heartbeats == 0)
 }
@@ -114,6 +118,7 @@ func (o *Options) Symmetric() bool {
 type resource uint8
 
 const (
+	// The order of the resources determines their positions in a budgetUse.
 	elections resource = iota
 	proposals
 	heartbeats
@@ -125,15 +130,16 @@ const (
 	changes
 	snapshots
 	hints
-	resources
+	resources // the number of resources
 )
 
+// A budget points to the field of Options that limits a resource.
 type budget struct {
 	name  string
 	limit *int
 }
 
-// budgets are the budgets by resource.
+// budgets returns the budget of each resource.
 func (o *Options) budgets() [resources]budget {
 	return [resources]budget{
 		elections:  {"elections", &o.Elections},
@@ -150,7 +156,7 @@ func (o *Options) budgets() [resources]budget {
 	}
 }
 
-// budgetsOf are the sizes of the budgets.
+// budgetsOf returns the limit of each resource.
 func budgetsOf(o *Options) (most [resources]int) {
 	for r, b := range o.budgets() {
 		most[r] = *b.limit
@@ -158,7 +164,8 @@ func budgetsOf(o *Options) (most [resources]int) {
 	return most
 }
 
-// budgetUse counts the use of each budget, in six bits each.
+// A budgetUse counts how much of each budget a history has used. The counters are packed into one word, six bits each,
+// because they are part of every stored state.
 type budgetUse uint64
 
 func (b budgetUse) of(r resource) int         { return int(b >> (6 * r) & 63) }

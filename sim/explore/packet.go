@@ -10,7 +10,7 @@ import (
 // A packet is a message and its payload.
 type packet struct {
 	message  raft.Message
-	count    uint32 // of entries
+	count    uint32 // the number of entries
 	_        uint32
 	entries  [logMax]storedEntry
 	snapshot storedSnapshot
@@ -23,16 +23,17 @@ type packets struct {
 	known      interner
 	route      slab[packetSummary]
 	scratch    packet
-	keepStamps bool // do not normalize Message.Stamp
+	keepStamps bool // set by tests, to leave Message.Stamp unnormalized
 }
 
 // A packetSummary caches the frequently used properties of a packet.
 type packetSummary struct {
-	from, to uint8 // servers, from 0
-	sticky   bool  // leader stickiness affects the answer
+	from, to uint8 // the sender and the receiver, counted from 0
+	sticky   bool  // the packet asks for a vote that leader stickiness can refuse
 }
 
-// pack interns a message and its payload. Message.After is not sent.
+// pack interns a message and its payload, and returns the packet's ID. It clears Message.After, which matters only to
+// the sender.
 func (p *packets) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	s := &p.scratch
 	*s = packet{message: *m}
@@ -53,15 +54,15 @@ func (p *packets) pack(m *raft.Message, payload *raft.Payload) uint32 {
 	return p.add()
 }
 
-// normalizeStamp replaces a round's start time by the round's number, which has the same
-// order.
+// normalizeStamp replaces the start time of a heartbeat round by the round's number. Both increase together, so
+// comparisons of stamps keep their results.
 func normalizeStamp(m *raft.Message) {
 	if m.Stamp != 0 {
 		m.Stamp = raft.Instant(m.Round)
 	}
 }
 
-// add numbers the scratch packet.
+// add interns the packet in p.scratch, and returns its ID.
 func (p *packets) add() uint32 {
 	m := &p.scratch.message
 	words := wordsOf(&p.scratch)
@@ -72,13 +73,13 @@ func (p *packets) add() uint32 {
 	if fresh {
 		p.route.push(packetSummary{
 			from: uint8(m.From.ID - 1), to: uint8(m.To.ID - 1),
-			sticky: m.Kind == raft.PreVote || m.Kind == raft.Vote && !m.Force,
+			sticky: m.Kind == raft.PreVote || (m.Kind == raft.Vote && !m.Force),
 		})
 	}
 	return id
 }
 
-// load is the packet of a number, valid until the next call of the packets.
+// load returns the packet with the given ID. The result is overwritten by the next call of load or pack.
 func (p *packets) load(id uint32) *packet {
 	p.scratch = packet{}
 	copy(bytesOf(wordsOf(&p.scratch)), p.known.of(id))
@@ -107,7 +108,8 @@ func (p *packet) describe() string {
 	case raft.PreVoteReply, raft.VoteReply:
 		text += map[bool]string{true: ": no", false: ": yes"}[m.Reject]
 	case raft.Append:
-		text += fmt.Sprintf(", entries %s after %d of term %d, commit %d", describeEntries(p.entries[:p.count]), m.Index, m.LogTerm, m.Commit)
+		text += fmt.Sprintf(", entries %s after %d of term %d, commit %d",
+			describeEntries(p.entries[:p.count]), m.Index, m.LogTerm, m.Commit)
 	case raft.AppendReply:
 		if m.Reject {
 			text += fmt.Sprintf(": no at %d, try %d", m.Index, m.Last)
@@ -155,6 +157,7 @@ func (m membership) String() string {
 	return text
 }
 
+// names formats the server IDs in a set, each after a space.
 func names(set raft.MemberSet) string {
 	var text strings.Builder
 	for slot := range nodesMax {

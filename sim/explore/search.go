@@ -2,15 +2,15 @@ package explore
 
 import "slices"
 
-// A search visits states breadth first: level by level, each of the states that
-// are one step farther from the first.
+// A search visits states breadth first. Level n consists of the states whose shortest path from the initial state has n
+// steps.
 type search struct {
 	*stateSpace
 	*limits
 	visited visited
 	current stateList // the level being expanded
 	next    stateList
-	number  uint32 // of the state being expanded
+	number  uint32 // the number, in the visited set, of the state being expanded
 	actions []action
 	batch   batch
 	into    state
@@ -32,7 +32,7 @@ func newSearch(space *stateSpace, l *limits) *search {
 	return s
 }
 
-// run searches until there is nothing left to see.
+// run searches until all states are visited, an invariant is violated or a limit is reached.
 func (s *search) run(first state) *Result {
 	r := &s.result
 	start := append(state(nil), first...)
@@ -40,7 +40,9 @@ func (s *search) run(first state) *Result {
 	s.batch.put(start, 0)
 	s.flush()
 	for r.Limit == "" && r.Violation == nil && s.next.length > 0 {
-		s.current, s.next = s.next, stateList{width: s.width, spare: s.current.spare}
+		spare := s.current.spare
+		s.current = s.next
+		s.next = stateList{width: s.width, spare: spare}
 		for i := range s.current.length {
 			s.expand(s.current.at(i))
 			if r.Violation != nil {
@@ -71,10 +73,11 @@ func (s *search) run(first state) *Result {
 }
 
 func (s *search) count() {
-	s.result.Distinct, s.result.Servers = uint64(s.visited.states.length), uint64(s.servers.items.length)
+	s.result.Distinct = uint64(s.visited.states.length)
+	s.result.Servers = uint64(s.servers.items.length)
 }
 
-// expand visits all states that are one step from a state.
+// expand adds all successors of a state to the batch, and stops at the first violation.
 func (s *search) expand(from state) {
 	s.actions = s.stateSpace.actions(from, s.actions[:0])
 	for i := range s.actions {
@@ -113,30 +116,31 @@ func (space *stateSpace) canonical(s state) {
 	}
 }
 
-// pathToViolation reconstructs the path to the violation, which follows the state being expanded.
-// Servers keep their IDs from the initial state.
+// pathToViolation reconstructs the path to the violation, which occurred in a step from the state being expanded. The
+// visited set holds only hashes, so the path is replayed from the initial state, at each step choosing the action that
+// leads to the next hash. Servers keep their IDs throughout the path, even with symmetry reduction.
 func (s *search) pathToViolation(first state) *Violation {
-	var way []uint32
+	var numbers []uint32
 	for at := s.number; at != 0; at = s.visited.states.at(int(at)).from {
-		way = append(way, at)
+		numbers = append(numbers, at)
 	}
-	t := newCounterexample(s.stateSpace, first)
-	for _, number := range slices.Backward(way) {
+	example := newCounterexample(s.stateSpace, first)
+	for _, number := range slices.Backward(numbers) {
 		goal := s.visited.states.at(int(number))
-		t.follow(func(into state, failure string) bool {
+		example.follow(func(into state, failure string) bool {
 			low, high := fingerprint(into)
 			return failure == "" && low == goal.low && high == goal.high
 		})
 	}
-	t.follow(func(_ state, failure string) bool { return failure != "" })
-	return violation(t.failure, t.path)
+	example.follow(func(_ state, failure string) bool { return failure != "" })
+	return violation(example.failure, example.path)
 }
 
 func (s *search) bytes() uint64 {
 	return s.stateSpace.bytes() + s.visited.bytes() + s.current.bytes() + s.next.bytes()
 }
 
-// stateList is a list of states of equal width. Chunks that have been read are reused.
+// A stateList is a list of states of equal width, stored in chunks.
 type stateList struct {
 	width  int
 	chunks [][]uint32
@@ -154,7 +158,8 @@ func (l *stateList) at(i int) state {
 func (l *stateList) push(s state) {
 	if l.length == len(l.chunks)*stateListChunk {
 		if last := len(l.spare) - 1; last >= 0 {
-			l.chunks, l.spare = append(l.chunks, l.spare[last]), l.spare[:last]
+			l.chunks = append(l.chunks, l.spare[last])
+			l.spare = l.spare[:last]
 		} else {
 			l.chunks = append(l.chunks, make([]uint32, stateListChunk*l.width))
 		}
@@ -163,7 +168,8 @@ func (l *stateList) push(s state) {
 	copy(l.at(l.length-1), s)
 }
 
-// reuse takes over memory of another list whose states have been read up to a position.
+// reuse takes a chunk of the other list as spare memory, if the state at position read was the last state in that
+// chunk. The next level of the search thus grows into the memory of the current level.
 func (l *stateList) reuse(other *stateList, read int) {
 	if read%stateListChunk == stateListChunk-1 || read == other.length-1 {
 		l.spare = append(l.spare, other.chunks[read/stateListChunk])

@@ -11,26 +11,27 @@ const (
 	electionTimeout = 1000
 	heartbeat       = 100
 	stallTimeout    = 20 * electionTimeout
-	timeout         = electionTimeout * 3 / 2 // the one that every server draws
+	timeout         = electionTimeout * 3 / 2 // the randomized election timeout, which is the same for every server
 	baseTime        = 1_000_000               // what every clock shows between steps
 )
 
 const clusterNumber = 1
 
-// Settings of every node.
+// settings are the settings of every node.
 var settings = raft.Settings{
 	ElectionTimeout: electionTimeout, Heartbeat: heartbeat, StallTimeout: stallTimeout,
 	MaxMessageBytes: 64, MaxInflightBytes: 256, MaxUncommittedBytes: 256,
 	ChunkBytes: chunkBytes, Reserve: 16,
 }
 
-// A server runs steps. There is only one: each server's state is loaded into it in turn.
+// A server wraps a driver, and implements the driver's clock, transport and observer. An exploration has only one
+// server, into which the state of a cluster member is loaded before each step.
 type server struct {
 	settings raft.Settings
 	driver   raft.Driver
-	fresh    raft.Driver    // one that has just started, with these ports
+	fresh    raft.Driver    // a driver that has just started, and is connected to this server
 	fields   driverState    // the driver's state at the last save
-	held     []raft.Message // its held messages at the last save
+	held     []raft.Message // the driver's held messages at the last save
 	storage  storage
 	time     raft.Instant
 	prefixes *logPrefixes
@@ -38,14 +39,14 @@ type server struct {
 
 	state    machine
 	disk     disk
-	template []uint64 // the fixed part of the first state
+	template []uint64 // the fixedMemory of the initial state, against which states are encoded
 	encoded  []byte
 
-	sent  []uint32 // packets, in order
+	sent  []uint32 // the IDs of the packets that the current step has sent, in order
 	event event
 
 	arrived   arrival
-	committed [logMax]raft.Entry // to be applied
+	committed [logMax]raft.Entry // the buffer for entries that are about to be applied
 }
 
 // An arrival holds the buffers for a packet that is passed to the driver.
@@ -63,35 +64,36 @@ type machine struct {
 	_       uint32
 }
 
-// An event is what a step did that concerns the cluster as a whole.
+// An event holds the results of a step that the checks of the whole cluster need.
 type event struct {
-	before struct { // the node before its latest step; one input may cause several
+	before struct { // the node's state before its latest step; one input may cause several steps
 		role          raft.Role
 		term          raft.Term
 		vote          raft.Member
 		commit, last  raft.Index
 		configuration membership
 	}
-	won       raft.Term  // became leader of a term
-	committed raft.Term  // advanced the commit index as leader of a term
-	quorum    membership // whose quorum had to hold what was committed
-	failure   string     // the rule that the step broke, and how
+	won       raft.Term  // the term whose election the server won, or 0
+	committed raft.Term  // the term in which the server advanced the commit index as leader, or 0
+	quorum    membership // the configuration under which the server committed
+	failure   string     // the violated invariant and a description, or ""
 }
 
-// fail notes the first rule that was broken.
+// fail records a violation, unless the step has already caused one.
 func (e *event) fail(format string, arguments ...any) {
 	if e.failure == "" {
 		e.failure = fmt.Sprintf(format, arguments...)
 	}
 }
 
-// newServer makes the machine and returns the first states of some servers.
+// newServer returns a server, and the encoded initial state of each member of the cluster.
 func newServer(o *Options, prefixes *logPrefixes, packets *packets) (*server, [][]byte, error) {
 	s := &server{settings: settings, prefixes: prefixes, packets: packets}
 	if o.NoStallTimeout {
 		s.settings.StallTimeout = 0
 	}
-	s.storage.disk, s.storage.prefixes = &s.disk, prefixes
+	s.storage.disk = &s.disk
+	s.storage.prefixes = prefixes
 	var first [][]byte
 	for slot := range o.Nodes {
 		if refusal := s.bootstrap(slot, o.Nodes); refusal.Code != raft.OK {
@@ -112,7 +114,8 @@ func newServer(o *Options, prefixes *logPrefixes, packets *packets) (*server, []
 
 // bootstrap makes the server an initial member that has just started.
 func (s *server) bootstrap(slot, nodes int) raft.Refusal {
-	s.disk, s.state = disk{}, machine{}
+	s.disk = disk{}
+	s.state = machine{}
 	s.driver = raft.Driver{}
 	s.time = baseTime
 	configuration := new(raft.Configuration)
@@ -134,7 +137,7 @@ func (s *server) start() raft.Refusal {
 // Now implements [raft.Clock].
 func (s *server) Now() raft.Instant { return s.time }
 
-// Jitter implements [raft.Clock]: any timeout will do.
+// Jitter implements [raft.Clock]. It returns a constant, because the explorer decides when timers fire.
 func (s *server) Jitter(limit raft.Duration) raft.Duration { return limit / 2 }
 
 // CountsSuspendedTime implements [raft.Clock].
@@ -146,8 +149,8 @@ func (s *server) Send(m *raft.Message, payload *raft.Payload) {
 	s.sent = append(s.sent, s.packets.pack(m, payload))
 }
 
-// fixedMemory are the parts of memory that every state has: the driver's state, the state
-// machine, and the disk with one version of its contents.
+// fixedMemory returns the parts of a server's state that have a fixed size: the driver's fields, the state machine, and
+// the disk with only the durable version of its contents.
 func (s *server) fixedMemory() [3][]uint64 {
 	disk := wordsOf(&s.disk)
 	spare := len(wordsOf(&s.disk.versions)) - len(wordsOf(s.disk.persisted()))

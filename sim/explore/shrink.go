@@ -4,7 +4,7 @@ import "strings"
 
 // shrink removes the actions that the violation does not need, and describes the rest.
 func (w *walker) shrink(failure string) *Violation {
-	w.budgets = budgetsOf(w.options) // a walk may have had less
+	w.budgets = budgetsOf(w.options) // the swarm strategy may have lowered the budgets for this walk
 	rule, _, _ := strings.Cut(failure, ": ")
 	path := append([]action(nil), w.path...)
 	for size := len(path) / 2; size > 0; {
@@ -14,12 +14,13 @@ func (w *walker) shrink(failure string) *Violation {
 		}
 		path = shorter
 	}
-	t := newCounterexample(w.stateSpace, w.first)
-	w.replay(path, rule, t)
-	return violation(t.failure, t.path)
+	example := newCounterexample(w.stateSpace, w.first)
+	w.replay(path, rule, example)
+	return violation(example.failure, example.path)
 }
 
-// without leaves out pieces of some size wherever the rule is still broken.
+// without tries to remove each run of size consecutive actions from the path, and keeps every removal after which the
+// same invariant is still violated.
 func (w *walker) without(path []action, size int, rule string) []action {
 	for from := len(path) - size; from >= 0; from -= size {
 		shorter := append(append([]action(nil), path[:from]...), path[from+size:]...)
@@ -31,10 +32,11 @@ func (w *walker) without(path []action, size int, rule string) []action {
 	return path
 }
 
-// replay takes those actions of a path that are enabled, and records them in t unless it
-// is nil. It returns the actions taken, and whether the rule was violated.
+// replay takes the actions of a path, skipping any that are not enabled, and records them in c unless c is nil. It
+// returns the actions taken, and whether the named invariant was violated.
 func (w *walker) replay(path []action, rule string, c *counterexample) (taken []action, broken bool) {
-	at, into := append(state(nil), w.first...), make(state, w.width)
+	at := append(state(nil), w.first...)
+	into := make(state, w.width)
 	for i := range path {
 		a := w.matchingAction(at, &path[i])
 		if a == nil {
@@ -56,14 +58,16 @@ func (w *walker) replay(path []action, rule string, c *counterexample) (taken []
 	return taken, false
 }
 
-// matchingAction finds the enabled action that corresponds to one from another state. The
-// message's content may differ.
+// matchingAction returns the action enabled in s that corresponds to wanted, or nil. It ignores the contents of
+// packets, because they change when earlier actions are removed.
 func (w *walker) matchingAction(s state, wanted *action) *action {
 	w.actions = w.stateSpace.actions(s, w.actions[:0])
 	for i := range w.actions {
-		a, other := w.actions[i], *wanted
+		a := w.actions[i]
+		other := *wanted
 		if a.kind != localStep {
-			a.input, other.input = 0, 0
+			a.input = 0
+			other.input = 0
 		}
 		if a == other {
 			return &w.actions[i]

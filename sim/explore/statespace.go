@@ -6,24 +6,39 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// A state of the cluster is a row of words: each server's state; each link's packets; the
-// delayed packets, which may arrive at any time or never; the committed log; each term's
-// leader; the spent budgets. All but the last two are IDs of interned values.
+// A state is the state of the whole cluster as a row of words. In order, the words hold:
+//
+//   - each server's state,
+//   - the packets on each link,
+//   - the delayed packets, which may arrive at any time or never,
+//   - the latest commit,
+//   - the leader of each term, in three bits per term (two words),
+//   - the budgetUse (two words).
+//
+// All but the last two items are IDs of interned values.
 type state []uint32
 
-// stateLayout says where the words of a state are.
+// A stateLayout holds the position of each part of a state.
 type stateLayout struct {
-	nodes, delayed, commits, leaders, spent, width int
+	nodes   int // the number of servers, which is also the position of the first link
+	delayed int
+	commits int
+	leaders int
+	spent   int
+	width   int // the number of words in a state
 }
 
 func layoutOf(nodes int) stateLayout {
 	s := stateLayout{nodes: nodes}
 	s.delayed = nodes + nodes*(nodes-1)
-	s.commits, s.leaders, s.spent, s.width = s.delayed+1, s.delayed+2, s.delayed+4, s.delayed+6
+	s.commits = s.delayed + 1
+	s.leaders = s.delayed + 2
+	s.spent = s.delayed + 4
+	s.width = s.delayed + 6
 	return s
 }
 
-// link is the word of the link between two servers.
+// link returns the position in a state of the link from one server to another.
 func (s *stateLayout) link(from, to int) int {
 	if to > from {
 		to--
@@ -31,41 +46,47 @@ func (s *stateLayout) link(from, to int) int {
 	return s.nodes + from*(s.nodes-1) + to
 }
 
-func (s state) wide(at int) uint64       { return uint64(s[at]) | uint64(s[at+1])<<32 }
-func (s state) setWide(at int, w uint64) { s[at], s[at+1] = uint32(w), uint32(w>>32) }
+// wide reads a 64-bit value from two consecutive words.
+func (s state) wide(at int) uint64 { return uint64(s[at]) | uint64(s[at+1])<<32 }
+
+// setWide stores a 64-bit value in two consecutive words.
+func (s state) setWide(at int, w uint64) {
+	s[at] = uint32(w)
+	s[at+1] = uint32(w >> 32)
+}
 
 // A serverSummary caches the frequently used properties of a server's state.
 type serverSummary struct {
-	log, durableLog logPrefix // with and without pending writes
+	log, durableLog logPrefix // the log with and without the pending writes
 	applied         logPrefix
-	hash            uint32 // equal for servers that differ only by name
+	hash            uint32 // equal for servers that differ only in server IDs
 	role            raft.Role
-	protectsLeader  bool
-	takesHint       bool // it follows a leader that it trusts
-	pending         uint8
-	snapshot        uint8 // the index of the newest
+	protectsLeader  bool  // leader stickiness would make the server refuse a vote
+	takesHint       bool  // the server follows a leader, and is not acting on a hint already
+	pending         uint8 // the number of pending writes
+	snapshot        uint8 // the index of the latest snapshot
 	vote            uint8 // a server ID, or 0
 	leader          uint8 // a server ID, or 0
-	mayCampaign     bool  // its election timer may fire
+	mayCampaign     bool  // the server's election timer may fire
 }
 
-// A commit is a committed log prefix, with the term that committed it. Leader
-// Completeness needs that term.
+// A commit is a committed log prefix, with the term in which it was committed. The check of Leader Completeness needs
+// the term, because a leader must hold only what was committed in earlier terms.
 type commit struct {
-	before uint32
+	before uint32 // the ID of the commit of the previous entry
 	prefix logPrefix
 	term   raft.Term
 }
 
 // An outcome is the result of one server's step.
 type outcome struct {
-	next      uint32 // the server's state
-	first     uint32 // of the packets sent
-	count     uint16
-	won       uint8 // the term
-	committed uint8 // in the term
-	quorum    membership
-	failure   uint32 // its number, or 0
+	next      uint32     // the ID of the server's next state
+	first     uint32     // the position in stateSpace.sent of the first packet that the step sent
+	count     uint16     // the number of packets sent
+	won       uint8      // the term whose election the server won, or 0
+	committed uint8      // the term in which the server advanced the commit index as leader, or 0
+	quorum    membership // the configuration under which the server committed
+	failure   uint32     // the position in stateSpace.failures plus one, or 0 if no invariant was violated
 }
 
 // A stateSpace holds all server states, packets and link contents seen so far.
@@ -79,12 +100,12 @@ type stateSpace struct {
 	queues    queues
 	prefixes  logPrefixes
 
-	steps    intMap // server state and input → position in outcomes, plus one
+	steps    intMap // maps a server state and an input to a position in outcomes, plus one
 	outcomes slab[outcome]
-	sent     slab[uint32]
+	sent     slab[uint32] // the IDs of the packets that the outcomes sent
 	failures []string
 
-	successors  intMap // of a commitment, by prefix and term
+	successors  intMap // maps a commit, the next prefix and its term to the ID of the next commit
 	commitments slab[commit]
 
 	renaming *idPermutation // nil without symmetry reduction
@@ -120,7 +141,7 @@ func (space *stateSpace) internServer() uint32 {
 	return id
 }
 
-// summarize is the summary of the state that the server is in.
+// summarize returns the summary of the server's current state.
 func (s *server) summarize() serverSummary {
 	n := s.driver.Node()
 	c, _ := n.Configuration()
@@ -148,7 +169,7 @@ func (space *stateSpace) summary(s state, server int) *serverSummary {
 	return space.summaries.at(int(s[server] - 1))
 }
 
-// step returns the outcome of an input to a server in a state. Outcomes are memoized.
+// step returns the outcome of giving an input to the server whose state has the given ID. Outcomes are memoized.
 func (space *stateSpace) step(id uint32, in input) *outcome {
 	key := uint64(id)<<32 | uint64(in)
 	if known := space.steps.get(key); known != 0 {
@@ -175,7 +196,7 @@ func (space *stateSpace) step(id uint32, in input) *outcome {
 	return space.outcomes.at(space.outcomes.length - 1)
 }
 
-// internCommit returns the ID of a commit that follows another.
+// internCommit returns the ID of the commit that follows the commit before, and commits prefix c in the given term.
 func (space *stateSpace) internCommit(before uint32, c logPrefix, in raft.Term) uint32 {
 	key := uint64(before)<<40 | uint64(c)<<8 | uint64(in)
 	if known := space.successors.get(key); known != 0 {
@@ -189,7 +210,7 @@ func (space *stateSpace) internCommit(before uint32, c logPrefix, in raft.Term) 
 
 func (space *stateSpace) commitment(id uint32) *commit { return space.commitments.at(int(id)) }
 
-// bytes is the memory that the state space takes.
+// bytes returns the memory use of the state space.
 func (space *stateSpace) bytes() uint64 {
 	total := space.servers.bytes() + space.summaries.bytes() + space.packets.bytes() + space.queues.bytes() + space.prefixes.bytes() +
 		space.steps.bytes() + space.outcomes.bytes() + space.sent.bytes() + space.successors.bytes() + space.commitments.bytes()

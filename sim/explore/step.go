@@ -15,18 +15,19 @@ const (
 	receiveLate              // a packet arrives after leader stickiness has expired
 	electionDue              // the election timer fires
 	heartbeatDue             // the heartbeat timer fires
-	pauseEnds                // it fires after an election timeout without contact
-	diskHangs                // it fires while the disk is stalled
-	propose                  // a client's command, by number, arrives
+	pauseEnds                // the heartbeat timer fires after an election timeout without contact
+	diskHangs                // the heartbeat timer fires while the disk is stalled
+	propose                  // a client proposes the command with the given number
 	persist                  // the oldest pending write becomes durable
-	restart                  // it crashes, keeps the given number of pending writes, and restarts
-	change                   // it is asked to make some servers the voters
-	compact                  // it takes a snapshot of its state machine
-	hint                     // it gets the hint that its leader is gone
+	restart                  // the server crashes, keeps the given number of pending writes, and restarts
+	change                   // the server is asked to make the given set of servers the voters
+	compact                  // the server takes a snapshot of its state machine
+	hint                     // the server gets the hint that its leader is gone
 )
 
-// An input is a call with its argument, and whether the writes it causes are
-// delayed: what makes a step, together with the server's state.
+// An input, together with a server's state, determines a step. It is packed into one word because it is part of the key
+// under which steps are memoized: bits 28 to 31 hold the call, bits 1 to 27 its argument, and bit 0 says whether the
+// step's writes stay pending.
 type input uint32
 
 func inputOf(c call, argument uint32, slowDisk bool) input {
@@ -41,8 +42,8 @@ func (i input) call() call       { return call(i >> 28) }
 func (i input) argument() uint32 { return uint32(i) << 4 >> 5 }
 func (i input) slowDisk() bool   { return i&1 != 0 }
 
-// step makes a step on the state that was decoded, brings the state machine up to
-// date and normalizes the state. What happened is in s.sent and s.event.
+// step gives an input to the loaded server, applies the committed entries and normalizes the resulting state. It leaves
+// the step's results in s.sent and s.event.
 func (s *server) step(in input) {
 	s.execute(in)
 	if s.event.failure == "" {
@@ -52,7 +53,8 @@ func (s *server) step(in input) {
 
 // execute is step without the normalization.
 func (s *server) execute(in input) {
-	s.sent, s.event = s.sent[:0], event{}
+	s.sent = s.sent[:0]
+	s.event = event{}
 	s.disk.slow = in.slowDisk() || s.disk.pending > 0
 	s.recordBefore()
 	defer func() {
@@ -84,8 +86,8 @@ func (s *server) execute(in input) {
 	s.checkStep()
 }
 
-// setClock sets the time of a call: now, or when its timer is due. It reads the saved
-// state.
+// setClock sets the clock for a call. It advances the clock if the call needs a timer to be due or leader stickiness to
+// have expired. It reads the deadlines from s.fields, which must be up to date.
 func (s *server) setClock(c call) {
 	now := s.instant(fieldNow)
 	s.time = now
@@ -117,15 +119,16 @@ func (s *server) receive(id uint32) {
 	}
 	a.payload = raft.Payload{Entries: a.entries[:p.count]}
 	if p.message.Kind == raft.SnapshotChunk {
-		p.snapshot.describe(&a.snapshot)
-		a.payload.Snapshot, a.payload.Chunk = &a.snapshot, p.chunk[:p.message.Bytes]
+		p.snapshot.expand(&a.snapshot)
+		a.payload.Snapshot = &a.snapshot
+		a.payload.Chunk = p.chunk[:p.message.Bytes]
 	}
 	if refusal := s.driver.Receive(&p.message, &a.payload); refusal.Code != raft.OK {
 		s.event.fail("refusal: server %d refuses a message of server %d: %v", p.message.To.ID, p.message.From.ID, refusal.Code)
 	}
 }
 
-// checkProposal fails on a refusal that a correct cluster never gives.
+// checkProposal records a violation if a proposal was refused for a reason that cannot occur in a correct cluster.
 func (s *server) checkProposal(_ raft.Index, _ raft.Term, refusal raft.Refusal) {
 	switch refusal.Code {
 	case raft.OK, raft.NotLeader, raft.Transferring, raft.TooMuchUncommitted:
@@ -144,12 +147,12 @@ func (s *server) restart(keep uint32) {
 	}
 }
 
-// change asks for other voters; all others are to be learners.
+// change asks the server to make the given servers the voters, and all other members learners.
 func (s *server) change(voters raft.MemberSet) {
 	now, _ := s.driver.Node().Configuration()
 	wanted := new(raft.Configuration)
 	membership{voters: voters, learners: now.AllMembers() &^ voters}.expand(wanted)
-	s.driver.Change(wanted) // it may well be refused
+	s.driver.Change(wanted) // a refusal is legitimate, for example while another change is in progress
 }
 
 // compact takes a snapshot of the state machine.
@@ -158,7 +161,7 @@ func (s *server) compact() {
 	s.driver.Compact(&raft.Snapshot{Index: applied, Digest: uint64(s.state.applied), Size: snapshotBytes}, applied)
 }
 
-// apply hands the state machine all that is committed.
+// apply applies all committed entries and snapshots to the state machine.
 func (s *server) apply() {
 	if s.driver.Node().Role() == raft.Stopped {
 		return
@@ -190,15 +193,22 @@ func (s *server) apply() {
 
 // recordBefore saves the node's visible state before its next step.
 func (s *server) recordBefore() {
-	n, b := s.driver.Node(), &s.event.before
-	b.role, b.term, b.vote, b.commit, b.last = n.Role(), n.Term(), n.Vote(), n.Commit(), n.Last()
+	n := s.driver.Node()
+	b := &s.event.before
+	b.role = n.Role()
+	b.term = n.Term()
+	b.vote = n.Vote()
+	b.commit = n.Commit()
+	b.last = n.Last()
 	c, _ := n.Configuration()
 	b.configuration = membershipOf(c)
 }
 
 // Stepped implements [raft.Observer].
 func (s *server) Stepped(_ raft.Instant, _ *raft.Input, out *raft.Effects) {
-	n, e, b := s.driver.Node(), &s.event, &s.event.before
+	n := s.driver.Node()
+	e := &s.event
+	b := &s.event.before
 	id := n.Self().ID
 	switch {
 	case out.Refusal.Code == raft.Diverged:
@@ -219,7 +229,8 @@ func (s *server) Stepped(_ raft.Instant, _ *raft.Input, out *raft.Effects) {
 			e.fail("leader-append-only: server %d, leader of term %d, removes entries from its log", id, n.Term())
 		}
 		if n.Commit() > b.commit && led {
-			e.committed, e.quorum = n.Term(), b.configuration
+			e.committed = n.Term()
+			e.quorum = b.configuration
 		}
 	}
 	s.recordBefore()
@@ -237,14 +248,16 @@ func (s *server) checkSent(m *raft.Message) {
 	if m.Kind == raft.VoteReply {
 		vote = m.To
 	}
-	if votes := m.Kind == raft.Vote || m.Kind == raft.VoteReply && !m.Reject; votes && hard.Term == m.Term && hard.Vote != vote {
-		s.event.fail("persist-before-send: server %d sends its vote for server %d in term %d before it is durable", m.From.ID, vote.ID, m.Term)
+	if votes := m.Kind == raft.Vote || (m.Kind == raft.VoteReply && !m.Reject); votes && hard.Term == m.Term && hard.Vote != vote {
+		s.event.fail("persist-before-send: server %d sends its vote for server %d in term %d before it is durable",
+			m.From.ID, vote.ID, m.Term)
 	}
 }
 
-// checkStep checks the state that a step has led to against itself.
+// checkStep checks the invariants that involve only this server, after a step.
 func (s *server) checkStep() {
-	n, c := s.driver.Node(), s.disk.latest()
+	n := s.driver.Node()
+	c := s.disk.latest()
 	switch log := c.prefix(s.prefixes); {
 	case n.Role() == raft.Stopped:
 		s.event.fail("refusal: server %d stops: %v", n.Self().ID, n.Stopped())
@@ -260,7 +273,8 @@ func (s *server) checkStep() {
 
 // describe formats the server's state.
 func (s *server) describe() string {
-	n, c := s.driver.Node(), s.disk.latest()
+	n := s.driver.Node()
+	c := s.disk.latest()
 	text := fmt.Sprintf("%v, term %d", n.Role(), n.Term())
 	if vote := n.Vote(); vote.ID != 0 {
 		text += fmt.Sprintf(", vote %d", vote.ID)

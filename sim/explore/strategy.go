@@ -2,19 +2,19 @@ package explore
 
 import "slices"
 
-// uniform takes any action with equal chance.
+// uniform chooses among the enabled actions with equal probability.
 type uniform struct{}
 
 func (uniform) begin(*walker)        {}
 func (uniform) choose(w *walker) int { return w.random.below(len(w.actions)) }
 func (uniform) arrived(*walker)      {}
 
-// swarm gives each walk other weights: with all actions equally likely, some
-// histories, such as that one server is cut off for long, hardly ever come about.
+// swarm draws new budgets and weights for each walk. If all actions were equally likely, some histories would almost
+// never occur, such as one server being cut off for a long time.
 type swarm struct {
-	budgets [resources]int // the whole budgets
-	weights [256]uint32    // of kinds of actions, servers and links
-	sums    []uint32
+	budgets [resources]int // the full budgets, as the options give them
+	weights [256]uint32    // the weights of kinds of actions (from 0), servers (from 128) and links (from 160)
+	sums    []uint32       // the cumulative weights of the enabled actions
 }
 
 func (s *swarm) begin(w *walker) {
@@ -22,7 +22,8 @@ func (s *swarm) begin(w *walker) {
 		s.budgets = w.budgets
 	}
 	for r, most := range s.budgets {
-		if resource(r) != hints || most > 0 { // A seed without hints keeps the walks that it had in earlier releases.
+		// An empty budget of hints draws no number, so that it does not change the walks of a seed.
+		if resource(r) != hints || most > 0 {
 			w.budgets[r] = w.random.below(most + 1)
 		}
 	}
@@ -30,7 +31,7 @@ func (s *swarm) begin(w *walker) {
 	s.draw(&w.random)
 }
 
-// draw draws the weights: one of three that differ much.
+// draw sets each weight to 1, 8 or 64 at random.
 func (s *swarm) draw(r *random) {
 	for i := range s.weights {
 		s.weights[i] = [...]uint32{1, 8, 64}[r.below(3)]
@@ -54,30 +55,32 @@ func (s *swarm) choose(w *walker) int {
 
 func (s *swarm) arrived(*walker) {}
 
-// priorities lets the action with the highest priority happen whenever it can, and
-// lowers that priority at a few random places: a bug that needs its steps in d
-// places in a certain order is found with a chance that falls with the history's
-// length to the power of d-1, and not exponentially (Burckhardt and others, 2010).
+// priorities implements probabilistic concurrency testing (Burckhardt and others, 2010). It always takes the enabled
+// action with the highest priority, and lowers that priority at a few random points of the walk. If a bug needs d
+// ordering constraints, the probability of finding it falls only with the walk's length to the power of d-1, and not
+// exponentially.
 type priorities struct {
 	salt         uint64
 	changePoints [3]int
-	lowered      []uint64 // the last one lowest
+	lowered      []uint64 // the original priorities that have been lowered; later elements rank lower
 }
 
-// expectedSteps is how long a history is taken to be.
+// expectedSteps is the assumed length of a walk. The change points are drawn below it.
 const expectedSteps = 80
 
 func (p *priorities) begin(w *walker) {
-	p.salt, p.lowered = w.random.next(), p.lowered[:0]
+	p.salt = w.random.next()
+	p.lowered = p.lowered[:0]
 	for i := range p.changePoints {
 		p.changePoints[i] = w.random.below(expectedSteps)
 	}
 }
 
-// thread is what has one priority: a link, a timer, a kind of fault at a place. What
-// comes in variants (a disk that is slow from then on, what a crash leaves, which
-// voters are asked for) has a priority for each, or the first would always be taken.
-func (p *priorities) thread(a *action) uint64 {
+// priorityOf returns an action's original priority, which is a salted hash of its "thread": a link, a timer, or a kind
+// of fault at one place. Each variant of an action (a slow disk, the writes that survive a crash, the set of new
+// voters) has its own priority, because otherwise the first variant would always win. The top bit is set so that every
+// original priority outranks the lowered priorities.
+func (p *priorities) priorityOf(a *action) uint64 {
 	thread := uint64(a.kind)<<16 | uint64(a.call)<<8
 	if a.link != 0 {
 		thread |= uint64(a.link)
@@ -93,19 +96,21 @@ func (p *priorities) thread(a *action) uint64 {
 }
 
 func (p *priorities) choose(w *walker) int {
-	best, highest := 0, uint64(0)
+	best := 0
+	highest := uint64(0)
 	for i := range w.actions {
-		priority := p.thread(&w.actions[i])
+		priority := p.priorityOf(&w.actions[i])
 		if low := slices.Index(p.lowered, priority); low >= 0 {
 			priority = uint64(len(p.lowered) - low)
 		}
 		if priority > highest {
-			best, highest = i, priority
+			best = i
+			highest = priority
 		}
 	}
 	if slices.Contains(p.changePoints[:], len(w.path)) {
-		if thread := p.thread(&w.actions[best]); !slices.Contains(p.lowered, thread) {
-			p.lowered = append(p.lowered, thread)
+		if priority := p.priorityOf(&w.actions[best]); !slices.Contains(p.lowered, priority) {
+			p.lowered = append(p.lowered, priority)
 		}
 	}
 	return best
@@ -118,24 +123,24 @@ type coverage struct {
 	swarm
 	corpus []startState
 	seen   map[uint64]bool
-	end    int // where this walk ends unless there is something new
+	end    int // the path length at which this walk ends, unless it finds new coverage
 }
 
-// A startState is a state to start from, and the way there.
+// A startState is a state from which walks may start, with the path that leads to it.
 type startState struct {
 	state state
 	path  []action
-	walks int
+	walks int // how many walks have started here
 }
 
 const (
-	fruitlessStepsMax = 40 // the most steps without anything new
+	fruitlessStepsMax = 40 // a walk ends after this many steps without new coverage
 	corpusMax         = 1 << 17
 )
 
 func (c *coverage) begin(w *walker) {
 	best := &c.corpus[w.random.below(len(c.corpus))]
-	for range 3 { // prefer those that were seldom started from
+	for range 3 { // prefer states from which few walks have started
 		if o := &c.corpus[w.random.below(len(c.corpus))]; o.walks < best.walks {
 			best = o
 		}
@@ -158,7 +163,8 @@ func (c *coverage) arrived(w *walker) {
 	w.done = len(w.path) >= c.end
 }
 
-// coverageHash hashes a state without server IDs, command values and packets.
+// coverageHash hashes each server's role, last log term, number of pending writes, and last, durable and applied
+// indexes. The hashes are summed, so the order of the servers does not matter.
 func (space *stateSpace) coverageHash(s state) uint64 {
 	sum := uint64(0)
 	for server := range space.nodes {

@@ -6,15 +6,15 @@ import (
 	"github.com/driftless-raft/driftless/raft"
 )
 
-// An idPermutation permutes server IDs, for symmetry reduction. States that differ only in IDs
-// have successors that differ only in IDs, provided that no server's behaviour depends on
-// them. symmetry_test.go checks that step by step.
+// An idPermutation permutes server IDs, for symmetry reduction. If two states differ only in IDs, so do their
+// successors, provided that no server's behaviour depends on IDs. The tests in symmetry_test.go check this assumption
+// for every step.
 type idPermutation struct {
 	space     *stateSpace
-	orders    [][]uint8 // all permutations: the new name of each server, from 0
-	servers   []slab[uint32]
-	packets   []slab[uint32]
-	queues    []slab[uint32]
+	orders    [][]uint8      // all permutations; each maps a server's slot to its new slot
+	servers   []slab[uint32] // for each permutation, the memoized results of the method server
+	packets   []slab[uint32] // the same for the method packet
+	queues    []slab[uint32] // the same for the method queue
 	candidate state
 	best      state
 }
@@ -28,8 +28,8 @@ func newIDPermutation(space *stateSpace) *idPermutation {
 	return p
 }
 
-// permute lists all permutations that begin with some numbers; first the one that
-// changes nothing.
+// permute appends all permutations of 0 to n-1 that start with begin, in lexicographic order, so the identity comes
+// first.
 func permute(begin []uint8, n int, into *[][]uint8) {
 	if len(begin) == n {
 		*into = append(*into, slices.Clone(begin))
@@ -64,7 +64,7 @@ func (p *idPermutation) canonical(s state) {
 	copy(s, p.best)
 }
 
-// sortsHashes reports whether the hashes ascend when each goes to its new place.
+// sortsHashes reports whether a permutation puts the hashes in ascending order.
 func sortsHashes(order []uint8, hashes []uint32) bool {
 	var placed [nodesMax]uint32
 	for i, to := range order {
@@ -73,9 +73,10 @@ func sortsHashes(order []uint8, hashes []uint32) bool {
 	return slices.IsSorted(placed[:len(order)])
 }
 
-// rename writes a state with permuted IDs into another.
+// rename writes state s to into, with the IDs permuted by permutation number o.
 func (p *idPermutation) rename(s state, o int, into state) {
-	space, order := p.space, p.orders[o]
+	space := p.space
+	order := p.orders[o]
 	copy(into, s)
 	if o == 0 {
 		return
@@ -89,7 +90,8 @@ func (p *idPermutation) rename(s state, o int, into state) {
 		}
 	}
 	into[space.delayed] = uint32(p.queue(o, queue(s[space.delayed]), true))
-	leaders, renamed := s.wide(space.leaders), uint64(0)
+	leaders := s.wide(space.leaders)
+	renamed := uint64(0)
 	for shift := 0; leaders>>shift != 0; shift += 3 {
 		if leader := leaders >> shift & 7; leader != 0 {
 			renamed |= uint64(order[leader-1]+1) << shift
@@ -111,7 +113,7 @@ func memo(known *slab[uint32], id uint32, compute func() uint32) uint32 {
 	return is
 }
 
-// server is a server's state with permuted IDs.
+// server returns the ID of a server's state after permutation number o.
 func (p *idPermutation) server(o int, id uint32) uint32 {
 	return memo(&p.servers[o], id, func() uint32 {
 		s := p.space.server
@@ -121,12 +123,13 @@ func (p *idPermutation) server(o int, id uint32) uint32 {
 	})
 }
 
-// queue is a link's content with permuted IDs; a bag is sorted again.
-func (p *idPermutation) queue(o int, q queue, bag bool) queue {
+// queue returns the ID of a queue after permutation number o. If sorted is true, the queue is a multiset, which must be
+// sorted again because its packets get new IDs.
+func (p *idPermutation) queue(o int, q queue, sorted bool) queue {
 	if q == 0 {
 		return 0
 	}
-	if bag {
+	if sorted {
 		c := *p.space.queues.of(q)
 		return p.space.queues.put(p.queue(o, c.rest, true), p.packet(o, c.first))
 	}
@@ -136,12 +139,13 @@ func (p *idPermutation) queue(o int, q queue, bag bool) queue {
 	}))
 }
 
-// packet is a packet with permuted IDs.
+// packet returns the ID of a packet after permutation number o.
 func (p *idPermutation) packet(o int, id uint32) uint32 {
 	return memo(&p.packets[o], id, func() uint32 {
 		loaded := p.space.packets.load(id)
 		order := p.orders[o]
-		loaded.message.From, loaded.message.To = renamed(loaded.message.From, order), renamed(loaded.message.To, order)
+		loaded.message.From = renamed(loaded.message.From, order)
+		loaded.message.To = renamed(loaded.message.To, order)
 		for i := range loaded.entries[:loaded.count] {
 			loaded.entries[i].configuration.rename(order)
 		}
@@ -166,7 +170,9 @@ func renamedSlots(set raft.MemberSet, order []uint8) raft.MemberSet {
 }
 
 func (m *membership) rename(order []uint8) {
-	m.voters, m.outgoing, m.learners = renamedSlots(m.voters, order), renamedSlots(m.outgoing, order), renamedSlots(m.learners, order)
+	m.voters = renamedSlots(m.voters, order)
+	m.outgoing = renamedSlots(m.outgoing, order)
+	m.learners = renamedSlots(m.learners, order)
 }
 
 func (c *diskContents) rename(order []uint8) {
@@ -178,12 +184,13 @@ func (c *diskContents) rename(order []uint8) {
 	c.staged.configuration.rename(order)
 }
 
-// rename gives all servers that this one knows of, itself among them, other names.
+// rename permutes all server IDs in the server's state, including its own ID.
 func (s *server) rename(order []uint8) {
 	s.fields.rename(order)
 	for i := range s.held {
 		m := &s.held[i]
-		m.From, m.To = renamed(m.From, order), renamed(m.To, order)
+		m.From = renamed(m.From, order)
+		m.To = renamed(m.To, order)
 	}
 	s.sortHeld()
 	s.disk.self = renamed(s.disk.self, order)
@@ -193,7 +200,8 @@ func (s *server) rename(order []uint8) {
 	s.load()
 }
 
-// rename moves what belongs to slots, and gives members and sets of slots other names.
+// rename moves the elements of per-slot fields to their new slots, and permutes the IDs in all members and sets of
+// slots.
 func (d *driverState) rename(order []uint8) {
 	for i, field := range fieldsBySlot {
 		elements := d.of(field)
@@ -214,7 +222,8 @@ func (d *driverState) rename(order []uint8) {
 	}
 }
 
-// renameMembers renames members that are numbers, with the id in the lower half.
+// renameMembers permutes the IDs of members that are encoded as words, with the ID in the low 32 bits and the
+// incarnation in the high 32 bits.
 func renameMembers(members []uint64, order []uint8) {
 	for i, m := range members {
 		if id := uint32(m); id != 0 {

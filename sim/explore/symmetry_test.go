@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// What symmetry relies on: a server that is called otherwise, and so are all
-// others it knows of, makes the same step but for names.
-func TestEveryStepIsTheSameUnderOtherNames(t *testing.T) {
+// Symmetry reduction is sound only if permuting the IDs before a step has the same result as permuting them after the
+// step.
+func TestEveryStepIsTheSameWithPermutedServerIDs(t *testing.T) {
 	for name, o := range map[string]*Options{
 		"faults":     {Nodes: 3, Elections: 1, Proposals: 1, Drops: 1, Duplicates: 1},
 		"heartbeats": {Nodes: 3, Elections: 1, Proposals: 2, Heartbeats: 2},
@@ -65,9 +65,9 @@ func compareStep(t *testing.T, space *stateSpace, id uint32, in input, order int
 	}
 }
 
-// The gate: one run without symmetry. Its states, each under the names that stand
-// for all others, must be those of a run with it.
-func TestSymmetryOmitsNothingButNames(t *testing.T) {
+// A search with symmetry reduction must find exactly as many states as a search without it has distinct canonical
+// states.
+func TestSymmetryReductionMergesOnlyStatesThatDifferInServerIDs(t *testing.T) {
 	for _, o := range []Options{
 		{Nodes: 3, Elections: 2},
 		{Nodes: 3, Elections: 1, Proposals: 1, Duplicates: 1},
@@ -92,7 +92,7 @@ func TestSymmetryOmitsNothingButNames(t *testing.T) {
 	}
 }
 
-// visits are all states of a run.
+// visits holds all states that a search has found.
 type visits struct {
 	*stateSpace
 	all stateList

@@ -3,10 +3,11 @@ package explore
 // A visited set holds a 96-bit hash of each state. With 10⁹ states the chance of any
 // collision is 10⁻¹¹. It also keeps each state's predecessor, to reconstruct paths.
 type visited struct {
-	table  []uint32 // open addressing: the number of a state, plus one
+	table  []uint32 // a hash table with open addressing; each cell holds a state's number plus one
 	states slab[visitedState]
 }
 
+// A visitedState is the fingerprint of a state, and the number of the state from which it was first reached.
 type visitedState struct {
 	low  uint64
 	high uint32
@@ -35,7 +36,7 @@ func (v *visited) add(m visitedState) bool {
 
 func (v *visited) grow() {
 	size := max(1<<12, 2*len(v.table))
-	v.table = nil // its memory may go before there is another
+	v.table = nil // lets the garbage collector free the old table before the new table is allocated
 	v.table = make([]uint32, size)
 	mask := uint64(size - 1)
 	for id := range v.states.length {
@@ -49,15 +50,15 @@ func (v *visited) grow() {
 
 func (v *visited) bytes() uint64 { return 4*uint64(len(v.table)) + v.states.bytes() }
 
-// A batch is states waiting to be added. The set is far larger than the
-// processor's cache, so each look at it waits for memory; looking for many at once
-// has the waits overlap, which makes an exploration twice as fast.
+// A batch holds states that wait to be added to the visited set. The set is far larger than the CPU's cache, so each
+// lookup waits for main memory. Looking up many states at once overlaps these waits, which makes an exploration twice
+// as fast.
 type batch struct {
 	count  int
 	hashes [batchMax]visitedState
 	ids    [batchMax]uint32
 	states stateList
-	sink   uint64
+	sink   uint64 // keeps the compiler from removing the loads in prefetch
 }
 
 const batchMax = 512

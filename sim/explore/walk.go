@@ -1,7 +1,7 @@
 package explore
 
-// A walker takes random walks from the first state, each until nothing more can
-// happen or it has gone far enough.
+// A walker takes random walks through the state space. A walk ends when no action is enabled, after Options.StepsMax
+// steps, or when the strategy ends it.
 type walker struct {
 	*stateSpace
 	*limits
@@ -11,7 +11,7 @@ type walker struct {
 	visited  visited
 
 	at, into state
-	path     []action // of this walk
+	path     []action // the actions taken in the current walk
 	actions  []action
 	done     bool // the strategy has ended this walk
 	result   Result
@@ -19,11 +19,11 @@ type walker struct {
 
 // A walkStrategy chooses the actions of random walks.
 type walkStrategy interface {
-	// begin prepares a walk and puts the walker where it starts.
+	// begin prepares a walk. It may move the walker from the initial state to another starting state.
 	begin(w *walker)
-	// choose picks one of the walker's actions, by its place.
+	// choose returns the position in w.actions of the action to take.
 	choose(w *walker) int
-	// arrived looks at the state that the choice has led to.
+	// arrived is called after each step, with the new state in w.at.
 	arrived(w *walker)
 }
 
@@ -45,13 +45,14 @@ func newWalker(space *stateSpace, l *limits, first state) *walker {
 	return w
 }
 
-// run walks until a limit is reached or a rule is broken.
+// run takes walks until it has taken enough, a limit is reached or an invariant is violated.
 func (w *walker) run() *Result {
 	r := &w.result
 	for r.Limit == "" && r.Violation == nil && (w.options.Walks == 0 || r.Walks < w.options.Walks) {
 		w.walk()
 		r.Walks++
-		if r.Walks%limitCheckInterval == 0 && r.Limit == "" { // they may be of few steps, or none
+		// The limits are also checked here, because walks without any step never reach the check in moved.
+		if r.Walks%limitCheckInterval == 0 && r.Limit == "" {
 			r.Limit = w.limitReached(r, w.bytes())
 		}
 	}
@@ -62,7 +63,8 @@ func (w *walker) run() *Result {
 
 func (w *walker) walk() {
 	copy(w.at, w.first)
-	w.path, w.done = w.path[:0], false
+	w.path = w.path[:0]
+	w.done = false
 	w.strategy.begin(w)
 	for len(w.path) < w.options.StepsMax && !w.done && w.result.Limit == "" {
 		w.actions = w.stateSpace.actions(w.at, w.actions[:0])
@@ -76,8 +78,8 @@ func (w *walker) walk() {
 	}
 }
 
-// move takes the action that the strategy chooses. Redundant actions are removed from the
-// choice; if none is left, nothing happens.
+// move takes the action that the strategy chooses. If the action turns out to be redundant, move removes it from
+// w.actions and lets the strategy choose again, until no action is left.
 func (w *walker) move() (failure string) {
 	for len(w.actions) > 0 {
 		i := w.strategy.choose(w)
@@ -108,13 +110,13 @@ func (w *walker) moved() {
 }
 
 func (w *walker) count() {
-	w.result.Distinct, w.result.Servers = uint64(w.visited.states.length), uint64(w.servers.items.length)
+	w.result.Distinct = uint64(w.visited.states.length)
+	w.result.Servers = uint64(w.servers.items.length)
 }
 
 func (w *walker) bytes() uint64 { return w.stateSpace.bytes() + w.visited.bytes() }
 
-// random is a generator of numbers (SplitMix64): everything drawn comes from one
-// seed.
+// random is a SplitMix64 pseudo-random number generator, so a seed determines all walks.
 type random struct{ state uint64 }
 
 func (r *random) next() uint64 {
@@ -125,5 +127,5 @@ func (r *random) next() uint64 {
 	return z ^ z>>31
 }
 
-// below is a number below n.
+// below returns a random number from 0 to n-1.
 func (r *random) below(n int) int { return int(r.next() >> 1 % uint64(n)) }

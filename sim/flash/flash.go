@@ -24,30 +24,30 @@ import (
 	"slices"
 )
 
-// Choices makes the decisions that a device leaves open, such as a decision tape.
+// Choices is the source of all of a device's random decisions. A simulator can record and replay the decisions.
 type Choices interface {
-	// Draw returns a decision below bound, which is not zero. Zero never causes a fault.
+	// Draw returns a number from 0 to bound-1. The bound is never zero, and a result of zero never causes a fault.
 	Draw(bound uint64) uint64
 }
 
-// EraseSteps is how many steps an erase of a sector counts for.
+// EraseSteps is the number of steps that erasing one sector takes.
 const EraseSteps = 4
 
 // Options set the geometry and the endurance of a [Device].
 type Options struct {
 	Sectors     int64
 	SectorBytes int64
-	// BlockBytes is the least that can be programmed, a power of two.
+	// BlockBytes is the smallest unit that can be programmed. It must be a power of two.
 	BlockBytes int64
-	// PageBytes is how much a chip programs at once, 0 for a byte: of the page in which
-	// a power failure falls anything may have been programmed.
+	// PageBytes is how many bytes the chip programs at once, or 0 if it programs byte by byte. A power failure may
+	// leave the rest of the current page partly programmed.
 	PageBytes int64
-	// Endurance is the number of erases after which a sector begins to fail, 0 for
-	// never.
+	// Endurance is the number of erases after which a sector begins to develop stuck bits. With 0, sectors never wear
+	// out.
 	Endurance uint32
 }
 
-// ErrOff is what every call returns while there is no power.
+// ErrOff is the error of every read, write and erase while the power is off.
 var ErrOff = errors.New("flash: there is no power")
 
 // A Device is a simulated NOR flash chip with the methods of TinyGo's machine.BlockDevice. Create it with [New]. A
@@ -56,19 +56,19 @@ type Device struct {
 	options    Options
 	choices    Choices
 	cells      []byte
-	programmed []bool         // by block, since it was last erased
+	programmed []bool         // for each block, whether it needs an erase before it may be programmed
 	weak       map[int64]byte // bits that read at random, by offset
-	weakBytes  []int64        // the offsets that ever had such a bit, sorted, so that a read need not try each byte
-	low        map[int64]byte // bits that no erase sets
-	high       map[int64]byte // bits that no programming clears
-	erases     []uint32       // by sector
+	weakBytes  []int64        // the sorted offsets that ever had a weak bit, so that a read need not look up each byte
+	stuckLow   map[int64]byte // bits that are stuck at zero, by offset
+	stuckHigh  map[int64]byte // bits that programming cannot clear, by offset
+	erases     []uint32       // the number of erases of each sector
 	faults     []string
 	steps      uint64
-	cut        uint64 // at this step the power fails, 0 for never
+	cut        uint64 // the step during which the power fails, or 0 for never
 	off        bool
 }
 
-// New makes an erased device.
+// New returns a device on which all sectors are erased.
 func New(o Options, c Choices) *Device {
 	return &Device{
 		options: o, choices: c,
@@ -76,63 +76,74 @@ func New(o Options, c Choices) *Device {
 		programmed: make([]bool, o.Sectors*o.SectorBytes/o.BlockBytes),
 		erases:     make([]uint32, o.Sectors),
 		weak:       map[int64]byte{},
-		low:        map[int64]byte{},
-		high:       map[int64]byte{},
+		stuckLow:   map[int64]byte{},
+		stuckHigh:  map[int64]byte{},
 	}
 }
 
-// Clone returns a copy that draws from c.
+// Clone returns an independent copy of the device, which takes its decisions from c.
 func (d *Device) Clone(c Choices) *Device {
 	e := *d
 	e.choices = c
-	e.cells, e.programmed, e.erases = slices.Clone(d.cells), slices.Clone(d.programmed), slices.Clone(d.erases)
-	e.weak, e.low, e.high = maps.Clone(d.weak), maps.Clone(d.low), maps.Clone(d.high)
-	e.weakBytes, e.faults = slices.Clone(d.weakBytes), slices.Clone(d.faults)
+	e.cells = slices.Clone(d.cells)
+	e.programmed = slices.Clone(d.programmed)
+	e.erases = slices.Clone(d.erases)
+	e.weak = maps.Clone(d.weak)
+	e.stuckLow = maps.Clone(d.stuckLow)
+	e.stuckHigh = maps.Clone(d.stuckHigh)
+	e.weakBytes = slices.Clone(d.weakBytes)
+	e.faults = slices.Clone(d.faults)
 	return &e
 }
 
-// CutAfter makes the power fail during the next step after the given number of steps.
+// CutAfter lets the given number of steps complete, and makes the power fail during the following step.
 func (d *Device) CutAfter(steps uint64) { d.cut = d.steps + steps + 1 }
 
 // Off reports whether the power has failed.
 func (d *Device) Off() bool { return d.off }
 
-// PowerOn brings the power back, with no failure to come.
-func (d *Device) PowerOn() { d.off, d.cut = false, 0 }
+// PowerOn restores the power, and cancels any power failure that CutAfter has scheduled.
+func (d *Device) PowerOn() {
+	d.off = false
+	d.cut = 0
+}
 
-// Steps is the number of steps there were.
+// Steps returns the number of steps that the device has taken.
 func (d *Device) Steps() uint64 { return d.steps }
 
-// Faults are the calls that no correct program makes.
+// Faults describes each misuse of the device so far: an access that was out of range or misaligned, or a block that was
+// programmed twice.
 func (d *Device) Faults() []string { return d.faults }
 
-// Erases is how many times a sector was erased.
+// Erases returns how many times a sector has been erased.
 func (d *Device) Erases(sector int64) uint32 { return d.erases[sector] }
 
-// FlipBits flips bits.
+// FlipBits inverts the given bits of the byte at an offset.
 func (d *Device) FlipBits(offset int64, bits byte) { d.cells[offset] ^= bits }
 
-// Stick creates stuck bits at an offset: no erase sets those in zero, and no programming clears
-// those in unchanged.
+// Stick creates stuck bits in the byte at an offset. The bits in zero are cleared and no erase sets them again. The
+// bits in unchanged can no longer be cleared by programming.
 func (d *Device) Stick(offset int64, zero, unchanged byte) {
-	d.low[offset] |= zero
-	d.high[offset] |= unchanged
+	d.stuckLow[offset] |= zero
+	d.stuckHigh[offset] |= unchanged
 	d.cells[offset] &^= zero
 }
 
-// Fill stores raw bytes, for tests with garbage on the device.
+// Fill overwrites bytes directly, without the restrictions of programming, so that a test can put garbage on the
+// device.
 func (d *Device) Fill(offset int64, bytes []byte) { copy(d.cells[offset:], bytes) }
 
-// Size is the number of bytes.
+// Size returns the size of the device in bytes.
 func (d *Device) Size() int64 { return int64(len(d.cells)) }
 
-// WriteBlockSize is the least that can be programmed, in bytes.
+// WriteBlockSize returns the size in bytes of the smallest unit that can be programmed.
 func (d *Device) WriteBlockSize() int64 { return d.options.BlockBytes }
 
-// EraseBlockSize is the size of a sector in bytes.
+// EraseBlockSize returns the size of a sector in bytes.
 func (d *Device) EraseBlockSize() int64 { return d.options.SectorBytes }
 
-// ReadAt reads bytes. A weak bit reads at random.
+// ReadAt reads len(p) bytes at an offset. A weak bit, which an interrupted write or erase can leave behind, has a
+// random value in each read.
 func (d *Device) ReadAt(p []byte, off int64) (int, error) {
 	switch {
 	case d.off:
@@ -155,7 +166,8 @@ func (d *Device) ReadAt(p []byte, off int64) (int, error) {
 
 // WriteAt programs blocks: it clears the bits that are zero in p.
 func (d *Device) WriteAt(p []byte, off int64) (int, error) {
-	size, block := int64(len(p)), d.options.BlockBytes
+	size := int64(len(p))
+	block := d.options.BlockBytes
 	switch {
 	case d.off:
 		return 0, ErrOff
@@ -165,7 +177,7 @@ func (d *Device) WriteAt(p []byte, off int64) (int, error) {
 	if i := slices.Index(d.programmed[off/block:(off+size)/block], true); i >= 0 {
 		return 0, d.fault("the block at %d was programmed a second time", off+int64(i)*block)
 	}
-	whole := size // the bytes before the one in which the power fails
+	whole := size // how many bytes are programmed before the power fails
 	if d.cut > d.steps {
 		whole = int64(min(uint64(size), d.cut-d.steps-1))
 	}
@@ -180,13 +192,13 @@ func (d *Device) WriteAt(p []byte, off int64) (int, error) {
 	}
 	if sector := off / d.options.SectorBytes; d.worn(sector) && d.choices.Draw(64) == 63 {
 		at := off + int64(d.choices.Draw(uint64(size)))
-		d.high[at] |= 1 << d.choices.Draw(8)
-		d.cells[at] |= d.high[at]
+		d.stuckHigh[at] |= 1 << d.choices.Draw(8)
+		d.cells[at] |= d.stuckHigh[at]
 	}
 	return len(p), nil
 }
 
-// EraseBlocks erases sectors.
+// EraseBlocks erases count sectors, beginning with sector number start.
 func (d *Device) EraseBlocks(start, count int64) error {
 	switch {
 	case d.off:
@@ -219,18 +231,19 @@ func (d *Device) step() bool {
 	return d.off
 }
 
-// program clears a byte's bits for good.
+// program clears the bits of a cell that are zero in b, except for stuck bits. A cleared bit is no longer weak.
 func (d *Device) program(at int64, b byte) {
-	clears := ^b &^ d.high[at]
+	clears := ^b &^ d.stuckHigh[at]
 	d.cells[at] &^= clears
 	if weak, found := d.weak[at]; found {
 		d.weak[at] = weak &^ clears
 	}
 }
 
-// programAll programs consecutive bytes. Most devices have no flawed bit, and need no look-up for each byte.
+// programAll programs consecutive bytes. It has a fast path without map lookups, because most devices have no stuck or
+// weak bits.
 func (d *Device) programAll(off int64, p []byte) {
-	if len(d.high) == 0 && len(d.weak) == 0 {
+	if len(d.stuckHigh) == 0 && len(d.weak) == 0 {
 		cells := d.cells[off:][:len(p)]
 		for i, b := range p {
 			cells[i] &= b
@@ -242,14 +255,15 @@ func (d *Device) programAll(off int64, p []byte) {
 	}
 }
 
-// fill sets all elements to a value. Copying ever longer parts is many times quicker than setting each element.
+// fill sets all elements to a value. It doubles the filled part with each copy, which is much faster than setting each
+// element.
 func fill[T any](all []T, value T) {
 	for done := copy(all, []T{value}); done < len(all); done *= 2 {
 		copy(all[done:], all[:done])
 	}
 }
 
-// bounds are where a sector begins and ends.
+// bounds returns the offsets of a sector's first byte and of the byte after its last.
 func (d *Device) bounds(sector int64) (from, to int64) {
 	return sector * d.options.SectorBytes, (sector + 1) * d.options.SectorBytes
 }
@@ -261,9 +275,9 @@ func (d *Device) erase(sector int64) {
 	clear(d.programmed[from/d.options.BlockBytes : to/d.options.BlockBytes])
 	maps.DeleteFunc(d.weak, func(at int64, _ byte) bool { return from <= at && at < to })
 	if d.worn(sector) && d.choices.Draw(8) == 7 {
-		d.low[from+int64(d.choices.Draw(uint64(to-from)))] |= 1 << d.choices.Draw(8)
+		d.stuckLow[from+int64(d.choices.Draw(uint64(to-from)))] |= 1 << d.choices.Draw(8)
 	}
-	for at, bits := range d.low {
+	for at, bits := range d.stuckLow {
 		if from <= at && at < to {
 			d.cells[at] &^= bits
 		}
@@ -274,8 +288,8 @@ func (d *Device) worn(sector int64) bool {
 	return d.options.Endurance != 0 && d.erases[sector] > d.options.Endurance
 }
 
-// tear leaves what a power failure leaves of a byte that was being programmed, and
-// of the page it is in.
+// tear simulates a power failure while the byte at an offset is being programmed. That byte is partly programmed, and
+// so may be the following bytes of its page.
 func (d *Device) tear(at int64, rest []byte) {
 	d.tearByte(at, rest[0])
 	if page := d.options.PageBytes; page != 0 && d.choices.Draw(2) == 1 {
@@ -286,9 +300,10 @@ func (d *Device) tear(at int64, rest []byte) {
 	}
 }
 
-// tearByte clears some of the bits of a byte, and leaves others in between.
+// tearByte clears a random subset of the bits that programming b would clear, and may leave some of the remaining bits
+// weak.
 func (d *Device) tearByte(at int64, b byte) {
-	clears := d.cells[at] &^ b &^ d.high[at]
+	clears := d.cells[at] &^ b &^ d.stuckHigh[at]
 	d.program(at, ^(byte(d.choices.Draw(256)) & clears))
 	if d.choices.Draw(2) == 1 {
 		if weak := byte(d.choices.Draw(256)) & clears & d.cells[at]; weak != 0 {
@@ -297,7 +312,7 @@ func (d *Device) tearByte(at int64, b byte) {
 	}
 }
 
-// weaken has some bits of a byte read at random.
+// weaken marks bits of a byte as weak, so that they have a random value in each read.
 func (d *Device) weaken(at int64, bits byte) {
 	d.weak[at] |= bits
 	if i, found := slices.BinarySearch(d.weakBytes, at); !found {

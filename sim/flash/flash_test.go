@@ -7,7 +7,7 @@ import (
 	"github.com/driftless-raft/driftless/sim/flash"
 )
 
-// random is a device's choices made up from a seed (splitmix64).
+// random generates a device's choices from a seed, with SplitMix64.
 type random uint64
 
 func (r *random) Draw(bound uint64) uint64 {
@@ -62,7 +62,7 @@ func TestABlockProgrammedTwiceOrInPartIsAFault(t *testing.T) {
 	}
 }
 
-func TestACutLeavesWhatWasProgrammedBeforeAndNothingAfterTheByteAtTheCut(t *testing.T) {
+func TestAPowerCutKeepsEarlierBytesAndLeavesLaterBytesErased(t *testing.T) {
 	for seed := range random(100) {
 		d := device(seed)
 		d.CutAfter(5)
@@ -78,7 +78,7 @@ func TestACutLeavesWhatWasProgrammedBeforeAndNothingAfterTheByteAtTheCut(t *test
 	}
 }
 
-func TestACutEraseTouchesItsSectorOnlyAndTheNextOneIsWhole(t *testing.T) {
+func TestAnInterruptedEraseDamagesOnlyItsSectorAndCanBeRepeated(t *testing.T) {
 	for seed := range random(100) {
 		d := device(seed)
 		d.WriteAt([]byte{1, 2, 3, 4}, 256)
