@@ -112,7 +112,8 @@ func (r *databaseRun[M]) play() (err error) {
 		}
 		if len(r.log) == commitsInSnapshot {
 			state := hosting.ProgramOf(statemachine.Adapt(r.machine)).Freeze()
-			savedState, err = r.Read(r.machine), state.Write(&saved)
+			savedState = r.Read(r.machine)
+			err = state.Write(&saved)
 			state.Release()
 			if err != nil {
 				return err
@@ -146,7 +147,8 @@ func (r *databaseRun[M]) applySome(random *rand.Rand) (commands [][]byte, err er
 	}
 	for ; count > 0 && err == nil; count-- {
 		command := r.Command(random)
-		r.index, commands = r.index+1, append(commands, command)
+		r.index = r.index + 1
+		commands = append(commands, command)
 		r.machine.Apply(r.index, slices.Clone(command))
 		r.twin.Apply(r.index, slices.Clone(command))
 		if err = r.twin.Commit(recordKey, fmt.Append(nil, "command ", r.index)); err != nil {
@@ -156,7 +158,7 @@ func (r *databaseRun[M]) applySome(random *rand.Rand) (commands [][]byte, err er
 	return commands, err
 }
 
-var errShared = errors.New("one of them is not deterministic, or " + strings.TrimSuffix(sharedAdvice, "."))
+var errDependsOnTransaction = errors.New("one of them is not deterministic, or " + strings.TrimSuffix(sharedAdvice, "."))
 
 func (r *databaseRun[M]) commit(random *rand.Rand) error {
 	first := r.index + 1
@@ -173,15 +175,15 @@ func (r *databaseRun[M]) commit(random *rand.Rand) error {
 	r.log = append(r.log, transaction{first: first, commands: commands, record: record})
 	if got, want := r.states[record], r.Read(r.twin); got != want {
 		return fmt.Errorf("the commands %.200q leave other data in one transaction than in one each, %s: %w",
-			commands, difference([]byte(got), []byte(want)), errShared)
+			commands, difference([]byte(got), []byte(want)), errDependsOnTransaction)
 	}
 	after, err := r.cut("after the Commit of " + record)
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		mixed := maps.Clone(before)
 		mixed[name] = after[name]
-		// A database that writes its files in a fixed order may refuse to open this mixture, so only mismatched data
-		// counts.
-		if wrong := r.check(mixed, "during Commit, when only "+name+" is written"); errors.Is(wrong, errApart) {
+		// A database that writes its files in a fixed order never produces some of these mixtures, and may refuse to
+		// open them. So the only failure here is a record that does not match the data.
+		if wrong := r.check(mixed, "during Commit, when only "+name+" is written"); errors.Is(wrong, errRecordMismatch) {
 			return wrong
 		}
 	}
@@ -215,7 +217,8 @@ func (r *databaseRun[M]) cut(when string) (diskFiles, error) {
 }
 
 func readFiles(directory string) (diskFiles, error) {
-	files, live := diskFiles{}, os.DirFS(directory)
+	files := diskFiles{}
+	live := os.DirFS(directory)
 	err := fs.WalkDir(live, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			files[name] = &fstest.MapFile{}
@@ -231,7 +234,7 @@ func writeFiles(directory string, files diskFiles) error {
 	return cmp.Or(os.RemoveAll(directory), os.CopyFS(directory, files))
 }
 
-var errApart = errors.New("store the record and the data in one transaction")
+var errRecordMismatch = errors.New("store the record and the data in one transaction")
 
 func (r *databaseRun[M]) check(files diskFiles, when string) error {
 	directory := filepath.Join(r.root, "copy")
@@ -245,7 +248,7 @@ func (r *databaseRun[M]) check(files diskFiles, when string) error {
 	record, err := m.Record(recordKey)
 	if got, want := r.Read(m), r.states[string(record)]; err == nil && got != want {
 		err = fmt.Errorf("a power cut %s leaves the record %q, which belongs to %.200q, with the data %.200q: %w",
-			when, record, want, got, errApart)
+			when, record, want, got, errRecordMismatch)
 	}
 	return cmp.Or(err, m.Close())
 }

@@ -87,7 +87,8 @@ func (s *restartedServer[M]) start() (err error) {
 	if err != nil || s.committed >= s.inSnapshot {
 		return err
 	}
-	s.latest, s.committed = "Restore", s.inSnapshot
+	s.latest = "Restore"
+	s.committed = s.inSnapshot
 	if err := s.machine.Restore(bytes.NewReader(s.snapshot)); err != nil {
 		return fmt.Errorf("a snapshot can't be restored in another directory: %w", err)
 	}

@@ -23,7 +23,7 @@ type rowFile struct {
 	stored      struct {
 		Rows   map[int]string
 		Record string
-		Last   int // as of the last Close
+		Last   int // the last row's number when the file was last closed
 	}
 }
 

@@ -65,7 +65,7 @@ func (*fileCounter) Query([]byte) []byte            { return nil }
 func (*fileCounter) Close() error                   { return nil }
 
 func TestAPowerCutFindsAnIndexThatIsStoredApartFromItsData(t *testing.T) {
-	for fault, want := range map[string]error{"": nil, "apart": errApart, "early": errApart, "rolls back": errShared} {
+	for fault, want := range map[string]error{"": nil, "apart": errRecordMismatch, "early": errRecordMismatch, "rolls back": errDependsOnTransaction} {
 		run := databaseRun[*fileCounter]{root: t.TempDir(), states: map[string]string{}, Database: Database[*fileCounter]{
 			Open: func(directory string) (*fileCounter, error) {
 				c := &fileCounter{directory: directory, fault: fault}

@@ -55,7 +55,8 @@ func (m *diskMachine) close() {
 
 func (m *diskMachine) apply(index raft.Index, command []byte) []byte {
 	m.shared[m.applied] = m.uncommitted
-	m.applied, m.uncommitted = index, true
+	m.applied = index
+	m.uncommitted = true
 	response, lent := m.run.lend(fmt.Sprintf("%s, command %d", m.name, index), m.machine, index, command)
 	m.run.poison(lent)
 	return response
@@ -145,7 +146,8 @@ func (m *diskMachine) restore(index raft.Index, from io.Reader) (err error) {
 			err = cmp.Or(refusal, errors.New(damage.String()))
 		}
 	})
-	m.applied, m.uncommitted = index, true
+	m.applied = index
+	m.uncommitted = true
 	if err != nil {
 		return err
 	}

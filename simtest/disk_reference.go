@@ -24,7 +24,8 @@ type diskRun struct {
 	open           []*diskMachine
 	commands       int
 
-	// disputed is the index of the last command that only the old version considers too new.
+	// disputed is the index of the last command that needs the new version according to the old version's Needs method,
+	// but not according to the new version's.
 	disputed raft.Index
 	// unexplained is the index of the first command after which the two versions' snapshots differ.
 	unexplained raft.Index
@@ -81,7 +82,8 @@ func (r *subjectRun) latestQuestions() (questions [][]byte) {
 // advanceReference applies a new command to the reference, and records the outcome in the command's step.
 func (r *subjectRun) advanceReference(index raft.Index, s *step) {
 	m := r.disk.reference
-	before, advance := m.applied, func() {
+	before := m.applied
+	advance := func() {
 		s.response = m.apply(index, s.command)
 		r.noteResponse(s.server, true, s.command, s.response)
 		s.view = m.show(r.latestQuestions())

@@ -20,7 +20,8 @@ type diskReplica struct {
 	server      int
 	random      *rand.Rand
 	commitOneIn int
-	// transaction commits wherever a real server must. The random commits of commitOneIn stand in for a server's timer.
+	// transaction commits wherever a real server must. In addition, the replica commits after a command with a
+	// probability of one in commitOneIn, which simulates a server's commit timer.
 	transaction hosting.Transaction
 }
 
@@ -29,9 +30,10 @@ func (r *subjectRun) newDiskReplica(server int) *diskReplica {
 		before.close()
 	}
 	created := &diskReplica{server: server, random: rand.New(rand.NewPCG(r.host.Now()+r.seed, uint64(server)))}
-	created.diskMachine, created.commitOneIn = r.open(fmt.Sprint("server ", server)), 2<<created.random.IntN(4)
+	created.diskMachine = r.open(fmt.Sprint("server ", server))
+	created.commitOneIn = 2 << created.random.IntN(4)
 	created.transaction = hosting.Transaction{Program: created.program, Commit: func() error {
-		created.commitAndCompare() // It reports a failure itself.
+		created.commitAndCompare() // This call reports a failed commit to the run, so no error is returned.
 		return nil
 	}}
 	r.disk.replicas[server] = created
@@ -42,7 +44,8 @@ func (r *subjectRun) newDiskReplica(server int) *diskReplica {
 func (r *diskReplica) Apply(index raft.Index, command []byte) []byte {
 	run := r.run
 	if first := run.stepAt(index); first.server == 0 && !run.failed {
-		first.server, first.command = r.server, slices.Clone(command)
+		first.server = r.server
+		first.command = slices.Clone(command)
 		run.advanceReference(index, first)
 	}
 	var response []byte
@@ -86,7 +89,8 @@ func (r *diskReplica) Save(into []byte) int {
 // Load implements [statemachine.Machine]. As in a recovery, it restores an earlier snapshot of the reference, and then
 // applies the remaining commands.
 func (r *diskReplica) Load(from []byte) statemachine.Damage {
-	run, last := r.run, raft.Index(binary.LittleEndian.Uint64(from))
+	run := r.run
+	last := raft.Index(binary.LittleEndian.Uint64(from))
 	run.recent.add(run.host, r.server, loaded, nil)
 	r.commitAndCompare()
 	for index := last; index > 0 && !run.failed; index-- {

@@ -24,14 +24,16 @@ func subjectOnDisk(machine func() statemachine.Machine, commands ...string) Subj
 
 func newLedger() statemachine.Machine { return statemachine.Adapt(new(ledger.Ledger)) }
 
-// A lateLedger writes its state as it is then, and not as it was at Snapshot.
+// A lateLedger has a bug: its snapshot holds the state at the time of writing, instead of the state when Snapshot was
+// called.
 type lateLedger struct{ ledger.Ledger }
 
 func (l *lateLedger) Snapshot() (func(io.Writer) error, func(), error) {
 	return func(to io.Writer) error { _, err := to.Write(l.Query(nil)); return err }, nil, nil
 }
 
-// A stuckLedger keeps its data if it has a reader, as SQLite does when a file is renamed over it.
+// A stuckLedger has a bug: Restore keeps the old data while a snapshot is open, as SQLite does when a file is renamed
+// over its database.
 type stuckLedger struct {
 	ledger.Ledger
 

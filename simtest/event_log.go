@@ -37,10 +37,10 @@ const (
 )
 
 func (l *eventLog) add(host *sim.WorkloadRun, server int, kind eventKind, what *Operation) {
-	h := &l.events[l.count%eventsMax]
-	*h = event{at: host.Now(), server: server, kind: kind}
+	e := &l.events[l.count%eventsMax]
+	*e = event{at: host.Now(), server: server, kind: kind}
 	if what != nil {
-		h.what = *what
+		e.what = *what
 	}
 	l.count++
 }
@@ -59,17 +59,17 @@ func (l *eventLog) replaceWith(history []Operation) {
 func (r *subjectRun) formatEvents() string {
 	var b strings.Builder
 	for i := max(r.recent.count-eventsMax, 0); i < r.recent.count; i++ {
-		h := &r.recent.events[i%eventsMax]
-		fmt.Fprintf(&b, "  %10.3f ms  ", float64(h.at)/1e6)
-		switch h.kind {
+		e := &r.recent.events[i%eventsMax]
+		fmt.Fprintf(&b, "  %10.3f ms  ", float64(e.at)/1e6)
+		switch e.kind {
 		case started:
-			fmt.Fprintf(&b, "server %d starts with a new state machine\n", h.server)
+			fmt.Fprintf(&b, "server %d starts with a new state machine\n", e.server)
 		case loaded:
-			fmt.Fprintf(&b, "server %d loads a snapshot\n", h.server)
+			fmt.Fprintf(&b, "server %d loads a snapshot\n", e.server)
 		case applied:
-			fmt.Fprintf(&b, "server %d is the first to apply: client %d %s\n", h.server, h.what.Client, r.describe(&h.what))
+			fmt.Fprintf(&b, "server %d is the first to apply: client %d %s\n", e.server, e.what.Client, r.describe(&e.what))
 		case answered:
-			fmt.Fprintf(&b, "client %d %s\n", h.what.Client, r.describe(&h.what))
+			fmt.Fprintf(&b, "client %d %s\n", e.what.Client, r.describe(&e.what))
 		}
 	}
 	return b.String()

@@ -8,8 +8,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// Clients move marbles between two jars, on the servers of ten clusters with faults, and none
-// is lost. A test calls Run instead, with its testing.T.
+// Clients move marbles between two jars in ten simulated clusters with faults, and the test checks that no marble is
+// lost. In a real test, call Run with the testing.T instead of Check.
 func Example() {
 	err := simtest.Check(simtest.Subject{
 		New: func() statemachine.Machine { return &jars{5, 5} },
@@ -27,7 +27,8 @@ func Example() {
 	// Output: <nil>
 }
 
-// Jars hold marbles. A command is the number of the one from which a marble goes to the other.
+// jars is a state machine with two jars of marbles. A command names the jar from which one marble moves to the other
+// jar.
 type jars [2]byte
 
 func (j *jars) Apply(_ raft.Index, command []byte) []byte {

@@ -23,7 +23,8 @@ import (
 // functions and channels, and treats nil and empty containers as equal. No other goroutine may use the state machines
 // during the call.
 func DifferingFields(got, want any, twins ...any) []string {
-	have, wanted := leavesOf(got), leavesOf(want)
+	have := leavesOf(got)
+	wanted := leavesOf(want)
 	skipped := map[string]bool{}
 	for _, twin := range twins {
 		for _, path := range differingPaths(leavesOf(twin), wanted) {

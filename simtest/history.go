@@ -43,11 +43,14 @@ func (r *subjectRun) historyAt(returned int64) []Operation {
 	var history []Operation
 	for i := range r.history {
 		o := r.history[i]
+		pending := o.Returned > returned || o.Returned == neverReturned
 		switch {
-		case o.Invoked > returned, o.Returned > returned && o.Question != nil, o.Returned == neverReturned && o.Question != nil:
+		case o.Invoked > returned, pending && o.Question != nil:
 			continue
-		case o.Returned > returned, o.Returned == neverReturned:
-			o.Returned, o.Unknown, o.Response = neverReturned, true, nil
+		case pending:
+			o.Returned = neverReturned
+			o.Unknown = true
+			o.Response = nil
 		}
 		history = append(history, o)
 	}

@@ -12,7 +12,8 @@ import (
 // fieldsMax is the most fields that a failure report names.
 const fieldsMax = 3
 
-// replaysMax is enough replays of a log to see that one command ranges over a small map, which mostly has the same order.
+// replaysMax is how often the log is replayed to find a nondeterministic field. Many replays are needed because
+// iteration over a small map usually yields the same order.
 const replaysMax = 40
 
 // failNamingFields ends the run because two state machines differ, and adds the fields that may be the cause to the
@@ -29,12 +30,16 @@ func (r *subjectRun) failNamingFields(rule, what string) {
 func (r *subjectRun) suspectFields() (sentence string) {
 	// After a panic, the failure is reported without any fields.
 	defer func() { _ = recover() }()
-	original, twin, restored := r.replayLog(), r.replayLog(), r.subject.New()
+	original := r.replayLog()
+	twin := r.replayLog()
+	restored := r.subject.New()
 	state := make([]byte, original.SnapshotBytes())
 	restored.Load(state[:original.Save(state)])
-	start, fields := fmt.Sprintf(" After %s and %s, ", r.names.save, r.names.load), DifferingFields(restored, original, twin)
+	start := fmt.Sprintf(" After %s and %s, ", r.names.save, r.names.load)
+	fields := DifferingFields(restored, original, twin)
 	if len(fields) == 0 {
-		start, fields = " On a second machine with the same log, ", r.varyingFields(original)
+		start = " On a second machine with the same log, "
+		fields = r.varyingFields(original)
 	}
 	if len(fields) == 0 {
 		return ""
@@ -49,7 +54,8 @@ func (r *subjectRun) varyingFields(original statemachine.Machine) []string {
 			return fields
 		}
 	}
-	// All replays may have read the same time from a coarse clock. The shadow has applied the commands earlier.
+	// The replays may all agree because they read the same time from a coarse clock. The shadow applied the commands at
+	// an earlier time, so it can still differ.
 	return DifferingFields(r.shadow, original)
 }
 

@@ -5,8 +5,9 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// methodNames are what a report calls the steps of a snapshot. The test calls the methods of [statemachine.Machine], but
-// behind an adapter the user has written other methods, or none.
+// methodNames are the names that a failure report uses for the steps of saving and loading a snapshot. The test always
+// calls the methods of [statemachine.Machine], but a report should name the methods that the user has written, which
+// differ if the state machine is behind an adapter.
 type methodNames struct{ size, save, load, freeze, loadFrom string }
 
 var (

@@ -77,7 +77,7 @@ var queueAdapters = map[string]func(queue) statemachine.Machine{
 	},
 }
 
-// reportOf returns what the test says of a queue with a bug behind an adapter.
+// reportOf returns the failure report for a buggy queue behind an adapter.
 func reportOf(adapter, bug string) string {
 	return fmt.Sprint(simtest.Check(simtest.Subject{
 		New: func() statemachine.Machine {

@@ -12,8 +12,8 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// notes is a correct machine: texts by name. "a=text" writes one and is answered with
-// what was there before; the question "a" is answered with what there is.
+// notes is a correct state machine that stores texts by name. The command "a=text" writes a note and returns its
+// previous text, and the query "a" returns its current text.
 type notes struct{ texts map[string]string }
 
 func newNotes() *notes { return &notes{texts: map[string]string{}} }
@@ -72,7 +72,7 @@ func (n *notes) Load(from []byte) statemachine.Damage {
 	return statemachine.Intact
 }
 
-// subject is the correct machine with its users.
+// subject returns a Subject with the correct state machine and its clients.
 func subject() simtest.Subject {
 	return simtest.Subject{
 		New: func() statemachine.Machine { return newNotes() },
@@ -86,7 +86,7 @@ func subject() simtest.Subject {
 	}
 }
 
-// a broken machine is a correct one but for what is put in.
+// A broken state machine behaves like notes, except for the methods that a test overrides.
 type broken struct {
 	*notes
 	apply         func(n *notes, command []byte) []byte

@@ -18,7 +18,8 @@ func (r *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 	default:
 		return func() {}
 	}
-	state, digest := r.save(where, m), r.digest(where, m)
+	state := r.save(where, m)
+	digest := r.digest(where, m)
 	var frozen hosting.Frozen
 	r.catchPanic(where+": "+r.names.freeze, func() { frozen = hosting.ProgramOf(m).Freeze() })
 	r.streamed = r.receiver(r.streamed)
@@ -35,7 +36,9 @@ func (r *subjectRun) freeze(where string, m statemachine.Machine) (end func()) {
 				where, difference(state, loaded), r.names.freeze, r.names.loadFrom))
 		}
 		if loaded := r.digest(where, twin); !r.failed && loaded != digest {
-			r.fail(snapshotRule, fmt.Sprintf("%s: Digest is %x, and %x once the same state is saved and loaded, perhaps over an earlier one", where, digest, loaded))
+			r.fail(snapshotRule, fmt.Sprintf("%s: Digest is %x, and %x once the same state is saved and loaded, "+
+				"perhaps over an earlier one",
+				where, digest, loaded))
 		}
 	}
 }

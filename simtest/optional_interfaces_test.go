@@ -15,7 +15,7 @@ import (
 type frozenNotes struct {
 	*notes
 	mistake  string
-	commands uint64 // since the start, so no part of the state
+	commands uint64 // counted since the start of the process, so not part of the replicated state
 }
 
 func (n *frozenNotes) Apply(index raft.Index, command []byte) []byte {
@@ -31,7 +31,7 @@ func (n *frozenNotes) Freeze() statemachine.State {
 }
 
 func (n *frozenNotes) LoadFrom(from io.Reader) statemachine.Damage {
-	saved, _ := io.ReadAll(from) // Load refuses a part
+	saved, _ := io.ReadAll(from) // after a read error, Load rejects the truncated data
 	if n.mistake == "short read" {
 		saved = saved[1:]
 	}
@@ -75,7 +75,8 @@ func TestALoadThatKeepsPartsOfTheEarlierStateIsFound(t *testing.T) {
 	}
 }
 
-// mergingNotes keeps only the last note, so that earlier ones can return.
+// mergingNotes can merge a snapshot into its state instead of replacing the state. It keeps only the last note, so a
+// merge brings a deleted note back.
 type mergingNotes struct {
 	*notes
 	mistake string
@@ -91,7 +92,7 @@ func (n *mergingNotes) Load(from []byte) statemachine.Damage {
 }
 
 func (n *mergingNotes) LoadFrom(from io.Reader) statemachine.Damage {
-	saved, _ := io.ReadAll(from) // Load refuses a part
+	saved, _ := io.ReadAll(from) // after a read error, Load rejects the truncated data
 	return n.load(saved, n.mistake == "LoadFrom merges")
 }
 
@@ -105,7 +106,7 @@ func (n *mergingNotes) load(from []byte, merges bool) statemachine.Damage {
 	return damage
 }
 
-// cachingNotes forgets its answers at each command, but not when it loads.
+// cachingNotes has a bug: it clears its cache of query results at each command, but not when it loads a snapshot.
 type cachingNotes struct {
 	*notes
 	answers map[string][]byte

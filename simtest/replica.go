@@ -26,7 +26,8 @@ func (r *replica) Apply(index raft.Index, command []byte) []byte {
 		return nil
 	}
 	where := fmt.Sprintf("server %d, command %d", r.server, index)
-	step, isFirst := step{server: r.server}, run.stepAt(index).server == 0
+	step := step{server: r.server}
+	isFirst := run.stepAt(index).server == 0
 	if isFirst {
 		step.response, step.state = run.apply(where, r.machine, index, command)
 	} else {
@@ -100,14 +101,15 @@ func (r *subjectRun) apply(where string, m statemachine.Machine, index raft.Inde
 	after := r.stateOf(where, m)
 	if state != nil && !r.failed && !bytes.Equal(state, after) {
 		r.checkSaveIsStable(where, m)
-		r.fail(replicaRule, fmt.Sprintf("%s: Apply keeps bytes of the command that it was lent: %s. It must copy them.", where, difference(state, after)))
+		r.fail(replicaRule, fmt.Sprintf("%s: Apply keeps bytes of the command that it was lent: %s. It must copy them.",
+			where, difference(state, after)))
 	}
 	return response, after
 }
 
-// applyAgain applies a command on which the first server and the shadow have already agreed. It usually returns no
-// state, because saving takes far longer than applying. A difference that matters either lasts until the next
-// comparison or shows in a response.
+// applyAgain applies a command on which the first server and the shadow have already agreed. It returns the state only
+// at the indexes of the expensive checks, because saving takes far longer than applying. A difference that matters
+// either lasts until the next such check or shows in a response.
 func (r *replica) applyAgain(where string, index raft.Index, command []byte) (response, state []byte) {
 	run := r.run
 	response, borrowed := run.lend(where, r.machine, index, command)
@@ -134,11 +136,13 @@ func (r *subjectRun) lend(where string, m statemachine.Machine, index raft.Index
 func (r *subjectRun) noteResponse(server int, isFirst bool, command, response []byte) {
 	if isFirst {
 		o := r.operationOf(command)
-		o.Response, o.Unknown = response, r.failed
+		o.Response = response
+		o.Unknown = r.failed
 		r.recent.add(r.host, server, applied, &o)
 	}
 	if len(response) > r.subject.ResponseBytes {
-		r.fail(sizeRule, fmt.Sprintf("a response of %d bytes, but Subject.ResponseBytes is %d: raise it", len(response), r.subject.ResponseBytes))
+		r.fail(sizeRule, fmt.Sprintf("a response of %d bytes, but Subject.ResponseBytes is %d: raise it",
+			len(response), r.subject.ResponseBytes))
 	}
 }
 
@@ -170,7 +174,8 @@ func (r *subjectRun) poison(b []byte) {
 // save returns a snapshot of a state machine, and checks the snapshot's size.
 func (r *subjectRun) save(where string, m statemachine.Machine) []byte {
 	var state []byte
-	size, written := 0, 0
+	size := 0
+	written := 0
 	r.catchPanic(where+": "+r.names.save, func() {
 		size = m.SnapshotBytes()
 		state = make([]byte, max(size, 0))
@@ -181,12 +186,13 @@ func (r *subjectRun) save(where string, m statemachine.Machine) []byte {
 	case size != written:
 		r.fail(snapshotRule, where+": "+r.describeWrongSize(where, m, size, written))
 	case size > r.subject.SnapshotBytes:
-		r.fail(sizeRule, fmt.Sprintf("%s: a state of %d bytes, but Subject.SnapshotBytes is %d: raise it", where, size, r.subject.SnapshotBytes))
+		r.fail(sizeRule, fmt.Sprintf("%s: a state of %d bytes, but Subject.SnapshotBytes is %d: raise it",
+			where, size, r.subject.SnapshotBytes))
 	}
 	return state
 }
 
-// describeWrongSize says why a state machine has announced one size, and has written another.
+// describeWrongSize explains why the size that SnapshotBytes returned differs from the size that Save wrote.
 func (r *subjectRun) describeWrongSize(where string, m statemachine.Machine, size, written int) string {
 	switch reason := r.whyNotSaved(where, m); {
 	case r.names == machineNames:
@@ -197,8 +203,8 @@ func (r *subjectRun) describeWrongSize(where string, m statemachine.Machine, siz
 	return r.names.save + " wrote the same state with another length the second time. Does it write the time, or range over a map?"
 }
 
-// whyNotSaved returns the error with which a state machine's frozen state fails to be written, because Save can't
-// return an error.
+// whyNotSaved finds out why Save failed, which Save itself can't report. It writes the state again through Freeze, and
+// returns ": " and the error, or "" if there is no error.
 func (r *subjectRun) whyNotSaved(where string, m statemachine.Machine) (reason string) {
 	r.catchPanic(where+": "+r.names.freeze, func() {
 		if frozen, streams := statemachine.Freeze(m).(io.WriterTo); streams {
@@ -242,7 +248,8 @@ func (r *subjectRun) loadUnchecked(where string, m statemachine.Machine, saved [
 	}
 }
 
-// whyRefused returns the error of the user's Restore method if there is one, because an adapter calls every error damage.
+// whyRefused returns the error of the user's Restore method if there is one, and otherwise the damage. An adapter
+// reports every error of Restore as damage, which would hide the cause.
 func whyRefused(m statemachine.Machine, damage statemachine.Damage) any {
 	if _, err := hosting.ProgramOf(m).Explain(damage); err != nil {
 		return err

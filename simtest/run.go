@@ -89,8 +89,11 @@ type summary struct {
 	coverage sim.Coverage
 
 	// warnings are about the state machine's optional interfaces.
-	warnings                          []string
-	comparesStates, versionsMayDiffer bool
+	warnings []string
+	// comparesStates is false if the state machine has a database, and no seed had a query by which to compare it.
+	comparesStates bool
+	// versionsMayDiffer is true if the old and the new version of a database saved different snapshots in some seed.
+	versionsMayDiffer bool
 }
 
 // String formats the counts.
@@ -141,7 +144,8 @@ func sweep(s Subject, first, last uint64) summary {
 		sum.failure = s.simplifyFailure(seed)
 	case sum.commands == 0:
 		sum.failure = &RuleError{Seed: first, Rule: vacuityRule, What: "no command was ever applied, so that nothing was tested"}
-	case !sum.comparesStates: // The log of a test that passes is not shown, and Check has none.
+	case !sum.comparesStates:
+		// The warning goes to standard error, because go test hides the log of a passing test, and Check has no log.
 		fmt.Fprintln(os.Stderr, "simtest: warning: databases are compared by their query results, and Next "+
 			"has returned no query")
 	case sum.versionsMayDiffer:
@@ -153,7 +157,8 @@ func sweep(s Subject, first, last uint64) summary {
 func (s *summary) add(r *seedResult) {
 	s.commands += r.commands
 	s.answers += r.answers
-	s.warnings, s.comparesStates = r.warnings, s.comparesStates || r.comparesStates
+	s.warnings = r.warnings
+	s.comparesStates = s.comparesStates || r.comparesStates
 	s.versionsMayDiffer = s.versionsMayDiffer || r.versionsMayDiffer
 	for i, count := range r.Coverage {
 		s.coverage[i] += count
@@ -166,7 +171,7 @@ type seedResult struct {
 	// commands counts the commands that at least one server has applied.
 	commands int
 	answers  int
-	story    string
+	story    string // the formatted event log, set only after a failure
 
 	warnings                          []string
 	comparesStates, versionsMayDiffer bool
@@ -182,7 +187,8 @@ func (s *Subject) run(seed uint64, options *sim.Options) seedResult {
 			result.commands++
 		}
 	}
-	result.answers, result.warnings = run.answers, run.warnings
+	result.answers = run.answers
+	result.warnings = run.warnings
 	result.comparesStates = run.disk == nil || len(run.latestQuestions()) > 0
 	result.versionsMayDiffer = run.disk != nil && run.disk.versionsMayDiffer
 	if result.Failure != nil {
@@ -201,7 +207,8 @@ func (s *Subject) try(seed uint64) seedResult {
 	if again := s.run(seed, &options); again.Hash != r.Hash {
 		r.Failure = &sim.Failure{
 			Rule: repetitionRule,
-			What: "the same seed went another way the second time: does Next choose by anything but Client.Draw, or do runs share something?",
+			What: "the same seed went another way the second time: " +
+				"does Next choose by anything but Client.Draw, or do runs share something?",
 		}
 	}
 	return r

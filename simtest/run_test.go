@@ -46,7 +46,7 @@ func TestARuleOfRaftIsNotBlamedOnTheMachine(t *testing.T) {
 	}
 }
 
-// a counter counts its commands.
+// A counter counts its commands.
 type counter struct{ count byte }
 
 func (c *counter) Apply(raft.Index, []byte) []byte {
@@ -64,7 +64,7 @@ func (c *counter) Load(from []byte) statemachine.Damage {
 	return statemachine.Intact
 }
 
-func TestClientsMeetWhatClientsMeet(t *testing.T) {
+func TestTheSeedsCoverEveryFaultThatClientsCanObserve(t *testing.T) {
 	sum := sweep(Subject{
 		New: func() statemachine.Machine { return new(counter) },
 		Next: func(c *Client) Operation {

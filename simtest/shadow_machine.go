@@ -55,7 +55,7 @@ func (r *subjectRun) saveAgain(where string, m statemachine.Machine, before []by
 	}
 }
 
-// advice asks about the usual reasons for which state machines with the same log differ.
+// advice returns the part of a report that lists the usual causes of nondeterminism.
 func (r *subjectRun) advice() string {
 	return "does Apply use a clock, randomness, the order of a map or bytes that it was lent, or does " + r.names.save +
 		" leave something out?"
@@ -64,9 +64,12 @@ func (r *subjectRun) advice() string {
 // applyToShadow applies a new command to the shadow, and compares the outcome with the first server's. At the indexes
 // of the expensive checks, it then replaces the shadow with a state machine that has loaded the shadow's snapshot.
 func (r *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
-	rule, who, question := replicaRule, "by another state machine with the same log", r.advice()
+	rule := replicaRule
+	who := "by another state machine with the same log"
+	question := r.advice()
 	if r.loaded != 0 {
-		rule, question = snapshotRule, fmt.Sprintf("does %s leave something out, or %s?", r.names.save, r.names.load)
+		rule = snapshotRule
+		question = fmt.Sprintf("does %s leave something out, or %s?", r.names.save, r.names.load)
 		who = fmt.Sprintf("by a state machine that was saved and loaded after command %d", r.loaded)
 	}
 	endSnapshot := func() {}
@@ -76,20 +79,25 @@ func (r *subjectRun) applyToShadow(index raft.Index, command []byte, s *step) {
 	}
 	response, state := r.apply("another state machine", r.shadow, index, command)
 	if !r.failed && !bytes.Equal(response, s.response) {
-		r.failNamingFields(rule, fmt.Sprintf("command %d was answered %s by server %d, and %s %s: %s", index, quoteBytes(s.response), s.server, quoteBytes(response), who, question))
+		r.failNamingFields(rule, fmt.Sprintf("command %d was answered %s by server %d, and %s %s: %s",
+			index, quoteBytes(s.response), s.server, quoteBytes(response), who, question))
 	}
 	if !r.failed && !bytes.Equal(state, s.state) {
 		r.checkSaveIsStable(fmt.Sprintf("command %d", index), r.shadow)
-		r.failNamingFields(rule, fmt.Sprintf("the state after command %d is saved by server %d, and %s, as other bytes: %s: %s", index, s.server, who, difference(s.state, state), question))
+		r.failNamingFields(rule, fmt.Sprintf("the state after command %d is saved by server %d, and %s, as other bytes: %s: %s",
+			index, s.server, who, difference(s.state, state), question))
 	}
 	if !r.takesSnapshotAt(index) || r.failed {
 		endSnapshot()
 		return
 	}
-	where, next := fmt.Sprintf("after command %d", index), r.receiver(r.lagging)
+	where := fmt.Sprintf("after command %d", index)
+	next := r.receiver(r.lagging)
 	taken := r.snapshotOf(where, r.shadow, state)
 	r.loadInto(where, next, taken)
-	r.shadow, r.lagging, r.loaded = next, r.shadow, index
+	r.lagging = r.shadow
+	r.shadow = next
+	r.loaded = index
 	r.reloads++
 	endSnapshot()
 	if !r.failed {
@@ -111,8 +119,9 @@ func (r *subjectRun) receiver(lagging statemachine.Machine) (m statemachine.Mach
 // feedGarbage passes truncated and corrupted commands and snapshots to a state machine, which must not panic.
 func (r *subjectRun) feedGarbage(index raft.Index, command, state []byte) {
 	if r.comparesJSON {
-		// The previous shadow can be spoiled, because the next Load replaces its whole state. Corrupt snapshots are not
-		// tried, because the checksum of package typed keeps them away from the user's types.
+		// The previous shadow may receive invalid commands, because the next Load replaces its whole state. Corrupt
+		// snapshots are not tried, because package typed rejects them by their checksum before they reach the user's
+		// types.
 		r.feedInvalidCommands(r.lagging, index, command)
 		return
 	}

@@ -23,7 +23,7 @@ func TestAMachineThatKeepsItsPromisesPasses(t *testing.T) {
 	}
 }
 
-// model is one note.
+// model is the sequential specification of a single note.
 var model = linearizability.Specification[string, string, string]{
 	Step: func(before, input, output string) (string, bool) {
 		if text, writes := strings.CutPrefix(input, "="); writes {
@@ -42,8 +42,7 @@ func parse(o *simtest.Operation) (object, input, output string, ok bool) {
 	return string(o.Question), "", string(o.Response), true
 }
 
-// machines are broken ones, each with the rule that it breaks and a part of the
-// sentence that says so.
+// machines lists buggy state machines, each with the invariant that it violates and a part of the expected report.
 var machines = []struct {
 	name, rule, says string
 	machine          broken
@@ -203,7 +202,7 @@ func TestTheFieldThatDiffersIsNamed(t *testing.T) {
 	}
 }
 
-// expect expects a subject to break a rule.
+// expect checks that a subject violates the given invariant.
 func expect(t *testing.T, s simtest.Subject, rule, says string) {
 	t.Helper()
 	var f *simtest.RuleError
@@ -290,7 +289,7 @@ func TestACommandMayBeLargerThanASegmentOfALogUsuallyIs(t *testing.T) {
 	s := subject()
 	s.New = func() statemachine.Machine {
 		return &broken{notes: newNotes(), apply: func(n *notes, command []byte) []byte {
-			return n.Apply(0, command[:min(3, len(command))]) // the rest is ballast
+			return n.Apply(0, command[:min(3, len(command))]) // the rest of the command is padding
 		}}
 	}
 	s.Next = func(c *simtest.Client) simtest.Operation {

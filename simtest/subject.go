@@ -153,11 +153,12 @@ const (
 	// sessions is twice the number of clients, because a client opens a second session if the response for its first is
 	// lost.
 	sessions = 2 * clientsMax
-	// imageBytes and sessionBytes bound the rest of a snapshot: the simulator's own registers and frames, and each
-	// session.
+	// A snapshot holds more than the subject's state. imageBytes is the room for the simulator's own data and the
+	// framing, and sessionBytes is the room for each session, without its cached response.
 	imageBytes   = 1024
 	sessionBytes = 64
-	// chunksMax is the number of snapshot chunks that can be sent within a healed cluster's recovery deadline.
+	// chunksMax is the most chunks into which a snapshot is split, so that a healed cluster can transfer the snapshot
+	// within its recovery deadline.
 	chunksMax = 64
 )
 

@@ -61,9 +61,10 @@ type subjectRun struct {
 	// loaded is the index after which the shadow was last reloaded, and reloads counts those reloads.
 	loaded  raft.Index
 	reloads int
-	// lagging is the shadow from before the last reload.
+	// lagging is the previous shadow, which the last reload replaced. It stands in for a follower that has fallen
+	// behind.
 	lagging statemachine.Machine
-	// streamed is the state machine that last loaded a frozen state.
+	// streamed is the state machine that last loaded a snapshot from a stream, in [subjectRun.freeze].
 	streamed statemachine.Machine
 	// asked is the state machine that last loaded a snapshot in order to repeat a query.
 	asked statemachine.Machine
@@ -76,7 +77,7 @@ type subjectRun struct {
 	panicked bool
 	failed   bool
 	recent   eventLog
-	stamps   int64
+	stamps   int64 // the latest logical time
 	answers  int
 	// poisonByte is the value that poison wrote last.
 	poisonByte byte
@@ -104,7 +105,8 @@ func (r *subjectRun) stepAt(index raft.Index) *step {
 
 // takesSnapshotAt reports whether the expensive checks, which need several snapshots, follow the command at an index.
 func (r *subjectRun) takesSnapshotAt(index raft.Index) bool {
-	if r.comparesJSON { // The seed shifts the longer interval, so that no index is always left out.
+	if r.comparesJSON {
+		// Adding the seed makes different seeds check different indexes.
 		return (uint64(index)+r.seed)%typedSnapshotInterval == 0
 	}
 	return index%snapshotInterval == 0
@@ -168,11 +170,17 @@ func (r *subjectRun) Next(client int) (body []byte, question bool) {
 		r.fail(workloadRule, "Next must return an Operation with a Command or a Question, and one of them only")
 	}
 	if len(o.Command) > r.subject.CommandBytes {
-		r.fail(sizeRule, fmt.Sprintf("a command of %d bytes, but Subject.CommandBytes is %d: raise it", len(o.Command), r.subject.CommandBytes))
+		r.fail(sizeRule, fmt.Sprintf("a command of %d bytes, but Subject.CommandBytes is %d: raise it",
+			len(o.Command), r.subject.CommandBytes))
 	}
-	o.Client, o.Invoked, o.Returned = client, r.stamp(), neverReturned
-	o.Command, o.Question = slices.Clone(o.Command), slices.Clone(o.Question)
-	o.Response, o.Unknown, o.Stale = nil, false, false
+	o.Client = client
+	o.Invoked = r.stamp()
+	o.Returned = neverReturned
+	o.Command = slices.Clone(o.Command)
+	o.Question = slices.Clone(o.Question)
+	o.Response = nil
+	o.Unknown = false
+	o.Stale = false
 	c.current = len(r.history)
 	r.history = append(r.history, o)
 	if o.Question != nil {
@@ -204,8 +212,12 @@ func (r *subjectRun) stamp() int64 {
 func (r *subjectRun) Answered(client int, response []byte, fresh bool) {
 	c := &r.clients[client]
 	o := &r.history[c.current]
-	o.Response, o.Returned, o.Stale, o.at = slices.Clone(response), r.stamp(), !fresh, r.host.Now()
-	c.Last, c.current = *o, -1
+	o.Response = slices.Clone(response)
+	o.Returned = r.stamp()
+	o.Stale = !fresh
+	o.at = r.host.Now()
+	c.Last = *o
+	c.current = -1
 	r.answers++
 	if r.failed {
 		return
@@ -227,7 +239,8 @@ func (r *subjectRun) Lost(client int) {
 	o := &r.history[c.current]
 	o.Unknown = true
 	c.abandoned = append(c.abandoned, c.current)
-	c.Last, c.current = *o, -1
+	c.Last = *o
+	c.current = -1
 }
 
 // Over implements [sim.Workload].
@@ -274,7 +287,8 @@ func (r *subjectRun) catchPanic(what string, call func()) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			r.panicked = true
-			r.fail(panicRule, fmt.Sprintf("%s panicked: %v (%s)", what, cause, panics.Origin(string(debug.Stack()), 4, "simtest.(*subjectRun)")))
+			origin := panics.Origin(string(debug.Stack()), 4, "simtest.(*subjectRun)")
+			r.fail(panicRule, fmt.Sprintf("%s panicked: %v (%s)", what, cause, origin))
 		}
 	}()
 	call()

@@ -16,8 +16,8 @@ const (
 	// typedSnapshotInterval is longer than snapshotInterval, because a typed state machine's Save, Load and Freeze are
 	// not the user's code.
 	typedSnapshotInterval = 32
-	// typedSavedSeedsMax is the highest seed at which a typed state machine is treated like any other, so that a test
-	// with few seeds still saves it often enough.
+	// In seeds up to typedSavedSeedsMax, a typed state machine is saved after every command like any other state
+	// machine, so that even a test with few seeds exercises Save.
 	typedSavedSeedsMax = 4
 )
 

@@ -10,12 +10,12 @@ import (
 	"github.com/driftless-raft/driftless/statemachine"
 )
 
-// mixedOperations is the number of operations at the start of a run for which the cluster is taken to have both
-// versions.
+// mixedOperations is the number of operations at the start of a run during which the rolling upgrade is in progress, so
+// that clients avoid commands that the old version does not support.
 const mixedOperations = 60
 
-// isNew reports whether a command is too new for the old version, according to the Needs method of judge.
-func (r *subjectRun) isNew(judge statemachine.Machine, command []byte) bool {
+// needsNewVersion reports whether a command is too new for the old version, according to the Needs method of judge.
+func (r *subjectRun) needsNewVersion(judge statemachine.Machine, command []byte) bool {
 	return hosting.ProgramOf(judge).Needs(command) > hosting.ProgramOf(r.old).Version()
 }
 
@@ -23,7 +23,7 @@ func (r *subjectRun) isNew(judge statemachine.Machine, command []byte) bool {
 // too new.
 func (r *subjectRun) nextAllowed(c *Client) Operation {
 	o := r.subject.Next(c)
-	for tries := 0; r.old != nil && len(r.history) < mixedOperations && tries < 100 && r.isNew(r.shadow, o.Command); tries++ {
+	for tries := 0; r.old != nil && len(r.history) < mixedOperations && tries < 100 && r.needsNewVersion(r.shadow, o.Command); tries++ {
 		o = r.subject.Next(c)
 	}
 	return o
@@ -32,7 +32,7 @@ func (r *subjectRun) nextAllowed(c *Client) Operation {
 // applyToOld checks that the old version could be a member of the same cluster: it must return the same response and
 // digest, and each version must load the other version's snapshot.
 func (r *subjectRun) applyToOld(index raft.Index, command []byte, s *step) {
-	if !r.oldTakes(index, command) {
+	if !r.oldVersionApplies(index, command) {
 		return
 	}
 	fail := func(format string, values ...any) { r.failUpgrade(index, format, values...) }
@@ -63,14 +63,14 @@ func (r *subjectRun) failUpgrade(index raft.Index, format string, values ...any)
 	r.fail(upgradeRule, fmt.Sprintf("command %d, %s: ", index, quoteBytes(r.applied[index].command))+fmt.Sprintf(format, values...))
 }
 
-// oldTakes reports whether the old version is to apply a command. The first command that needs the new version
+// oldVersionApplies reports whether the old version is to apply a command. The first command that needs the new version
 // finalizes the upgrade, and the old version takes no further part.
-func (r *subjectRun) oldTakes(index raft.Index, command []byte) bool {
+func (r *subjectRun) oldVersionApplies(index raft.Index, command []byte) bool {
 	r.catchPanic("the old version", func() {
-		if r.old == nil || !r.isNew(r.shadow, command) {
+		if r.old == nil || !r.needsNewVersion(r.shadow, command) {
 			return
 		}
-		if !r.isNew(r.old, command) {
+		if !r.needsNewVersion(r.old, command) {
 			r.failUpgrade(index, "an old leader would accept it: its Needs must return more than its Version for what it does not know")
 		}
 		r.old = nil
@@ -81,11 +81,11 @@ func (r *subjectRun) oldTakes(index raft.Index, command []byte) bool {
 // applyToOldOnDisk does the work of [subjectRun.applyToOld] for a state machine with a database, except for the
 // snapshots.
 func (r *subjectRun) applyToOldOnDisk(index raft.Index, s *step) {
-	if !r.oldTakes(index, s.command) {
+	if !r.oldVersionApplies(index, s.command) {
 		return
 	}
 	r.catchPanic("the old version", func() {
-		if r.isNew(r.old, s.command) {
+		if r.needsNewVersion(r.old, s.command) {
 			r.disk.disputed = index
 		}
 	})
@@ -104,7 +104,8 @@ func (r *subjectRun) exchangeSnapshotsWithOld(index raft.Index) {
 	if r.old == nil || r.failed {
 		return
 	}
-	upgraded, s := r.open("the new version"), &r.applied[index]
+	upgraded := r.open("the new version")
+	s := &r.applied[index]
 	defer upgraded.close()
 	if err := upgraded.restore(index, bytes.NewReader(r.disk.old.snapshot(func() {}))); err != nil {
 		r.failUpgrade(index, "the new version refuses the old one's snapshot: %v", err)
@@ -119,9 +120,9 @@ func (r *subjectRun) exchangeSnapshotsWithOld(index raft.Index) {
 	}
 }
 
-// judgeDifferentSnapshots is called if the two versions save different bytes after a command. That alone proves
-// nothing, because equal databases may have different files. The run fails at once only if the snapshots are
-// reproducible and the two versions also disagree on whether a command is new.
+// judgeDifferentSnapshots is called if the two versions save different bytes after a command. Different bytes alone
+// prove nothing, because equal databases may have different files. The run fails at once only if the snapshots are
+// reproducible and the two versions also disagree on whether a command needs the new version.
 func (r *subjectRun) judgeDifferentSnapshots(index raft.Index) {
 	switch d := r.disk; {
 	case d.disputed != 0 && r.savesOnlyItsData(index):
@@ -146,7 +147,8 @@ func (r *subjectRun) endUpgradeOnDisk() {
 // savesOnlyItsData reports whether the snapshot after a command is reproducible: restoring, committing and saving it
 // again must always give the same bytes.
 func (r *subjectRun) savesOnlyItsData(index raft.Index) bool {
-	m, want := r.open("a restored state machine"), r.applied[index].state
+	m := r.open("a restored state machine")
+	want := r.applied[index].state
 	defer m.close()
 	for range repeatedSaves {
 		if m.restore(index, bytes.NewReader(want)) != nil || !bytes.Equal(m.snapshot(func() {}), want) {

@@ -42,7 +42,8 @@ func (c *resettingCounter) Needs(command []byte) uint32 {
 	return 1
 }
 
-// A resettingDatabase is the same on disk. If it has noise, that is in its snapshots beside the data, as in a real file.
+// A resettingDatabase is a resettingCounter with a database. It can add noise to its snapshots, because real database
+// files also contain more than their data.
 type resettingDatabase struct {
 	resettingCounter
 	records               map[string][]byte
@@ -77,7 +78,8 @@ func TestAnUpgradeFailsUnlessBothVersionsHoldTheNewCommandBack(t *testing.T) {
 			wanted[upgrade{form, needs}] = want
 		}
 	}
-	// Noise hides whether the states differ, and the versions may well dispute a command that both reject.
+	// With noise, different snapshots do not prove different states, and the versions may legitimately disagree about a
+	// command that both reject.
 	wanted[upgrade{"noisy database", [2]uint32{2, 1}}] = ""
 	for u, want := range wanted {
 		version := func(n uint32) func() statemachine.Machine {
