@@ -8,7 +8,7 @@ import (
 
 var auditedWalks = flag.Uint64("walks", 4, "the number of random walks on which the lemmas are evaluated")
 
-// The states of these walks satisfy all that the proof assumes, so that is not contradictory.
+// The states of these walks satisfy all assumptions of the proof, which shows that the assumptions are consistent.
 func TestEveryAxiomAndLemmaHoldsOnRandomWalks(t *testing.T) {
 	for seed := range *auditedWalks {
 		w := newWalk(seed, map[string]int{}, (*State).InitAudited)

@@ -1,7 +1,8 @@
 package spec
 
-// axioms are what the proof knows of log.go and set.go. They are evaluated, not proven. So are the two
-// assumptions of recordEntry; and the translator takes filter and firstTerm to do what their comments say.
+// axioms are all that the proof knows about log.go and set.go. They are not proven, but audits test them. The same is
+// true of the two assumptions in recordEntry. The prover also trusts filter and firstTerm to do what their comments
+// say.
 var axioms = []lemma{
 	{"reflexive", "A log begins with itself, and with the empty log.", func(s *State, a logID) bool {
 		on(s.termOf(a))
@@ -20,7 +21,7 @@ var axioms = []lemma{
 		on(s.in(a, c), s.in(b, c))
 		return implies(s.in(a, c) && s.in(b, c), s.in(a, b) || s.in(b, a))
 	}},
-	// For terms, this rests on the first precondition of recordEntry, which is proven before the entry exists.
+	// The part about terms relies on the first precondition of recordEntry, which is proven before the entry exists.
 	{"grows", "Along a log, indexes rise and terms do not fall.", func(s *State, a, b logID) bool {
 		on(s.in(a, b))
 		return implies(s.in(a, b), s.termOf(a) <= s.termOf(b) && (a == b || s.last(a) < s.last(b)))
@@ -33,7 +34,7 @@ var axioms = []lemma{
 		on(s.commonPrefix(a, b))
 		return s.in(s.commonPrefix(a, b), a) && s.in(s.commonPrefix(a, b), b)
 	}},
-	{"longest common prefix", "It holds every entry that is in both.", func(s *State, a, b, e logID) bool {
+	{"longest common prefix", "The common prefix of two logs holds every entry that is in both.", func(s *State, a, b, e logID) bool {
 		on(s.commonPrefix(a, b), s.in(e, a))
 		return implies(s.in(e, a) && s.in(e, b), s.in(e, s.commonPrefix(a, b)))
 	}},
@@ -41,7 +42,7 @@ var axioms = []lemma{
 		on(s.newest(a))
 		return s.in(s.newest(a), a) && s.newest(s.newest(a)) == s.newest(a)
 	}},
-	{"newest in force", "It is the last such entry.", func(s *State, a, c logID) bool {
+	{"newest in force", "A log's configuration is the last configuration entry in it.", func(s *State, a, c logID) bool {
 		on(s.in(c, a), s.newest(c), s.newest(a))
 		return implies(s.in(c, a) && s.newest(c) == c, s.in(c, s.newest(a)))
 	}},
@@ -50,7 +51,7 @@ var axioms = []lemma{
 		on(p)
 		return implies(s.newest(c) == c, s.in(p, c) && s.newest(p) == p && (c == empty || p != c))
 	}},
-	{"newest previous", "It is the last such entry.", func(s *State, a, c logID) bool {
+	{"newest previous", "No configuration entry lies between another and its predecessor.", func(s *State, a, c logID) bool {
 		on(s.in(a, c), s.newest(a), s.previous(c))
 		return implies(s.newest(c) == c && s.newest(a) == a && s.in(a, c) && a != c, s.in(a, s.previous(c)))
 	}},

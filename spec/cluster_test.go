@@ -2,8 +2,7 @@ package spec
 
 import "testing"
 
-// A cluster is a state with what tests do to it most often. Whatever they do must
-// be enabled.
+// A cluster is a State with helpers for common sequences of actions. The helpers fail the test if an action is refused.
 type cluster struct {
 	State
 	t *testing.T
@@ -96,8 +95,8 @@ func (c *cluster) send(i, to Server, m Append) {
 	}
 }
 
-// replicate brings a follower's log from an entry on to the leader's, one entry at
-// a time, and has the leader know.
+// replicate sends the leader's log to a follower one entry at a time, from a given entry on, and delivers the
+// acknowledgements.
 func (c *cluster) replicate(i, to Server, after Index) {
 	c.t.Helper()
 	for last := c.last(c.servers[i].log); after < last; after++ {
@@ -127,8 +126,8 @@ func withLeader(t *testing.T) *cluster {
 	return c
 }
 
-// withDeposedLeader has server 3 lead in term 2 instead, with what 1 had and entry 4 of its
-// own; 1 does not know yet, and has another entry 4.
+// withDeposedLeader makes server 3 the leader of term 2, with the committed entries and its own entry 4. Server 1 does
+// not know yet that it is deposed, and has a different entry 4.
 func withDeposedLeader(t *testing.T) *cluster {
 	t.Helper()
 	c := withLeader(t)

@@ -1,10 +1,11 @@
 package spec
 
-// AdvanceCommitIndex has a leader commit its log up to an entry of its own term that is durable
-// on a quorum of its configuration (§3.6.2).
+// AdvanceCommitIndex makes a leader commit its log up to an entry of its own term that is durable on a quorum of its
+// configuration (§3.6.2).
 func (s *State) AdvanceCommitIndex(i Server, index Index) *Refusal {
 	v := s.server(i)
-	c, e := s.configuration(s.newest(v.log)), s.prefix(v.log, index)
+	c := s.configuration(s.newest(v.log))
+	e := s.prefix(v.log, index)
 	switch {
 	case v.role != Leader || index <= s.last(v.commit) || index > s.last(v.log):
 		return refuse("AdvanceCommitIndex", i, "it is %v, or %d is not between its commit index, %d, and the end of its log, %d",
@@ -30,7 +31,8 @@ func (s *State) AdvanceCommitIndex(i Server, index Index) *Refusal {
 // Heartbeat sends the leader's commit index, capped at the receiver's match index, because the
 // message carries no consistency check.
 func (s *State) Heartbeat(i, to Server, t Term, commit Index) *Refusal {
-	v, x := s.server(i), s.exchange(t, to)
+	v := s.server(i)
+	x := s.exchange(t, to)
 	switch {
 	case v.role != Leader || v.term != t:
 		return refuse("Heartbeat", i, "it is %v of term %d, and the message of term %d", v.role, v.term, t)
@@ -43,7 +45,7 @@ func (s *State) Heartbeat(i, to Server, t Term, commit Index) *Refusal {
 	return nil
 }
 
-// HandleHeartbeat has a follower adopt the commit index.
+// HandleHeartbeat makes a follower adopt the commit index of a heartbeat.
 func (s *State) HandleHeartbeat(i, from Server, t Term, commit Index) *Refusal {
 	v := s.server(i)
 	switch {
@@ -57,8 +59,8 @@ func (s *State) HandleHeartbeat(i, from Server, t Term, commit Index) *Refusal {
 	return nil
 }
 
-// InferCommit has a server conclude from a configuration in its log that the one
-// before it is committed: it would not have been proposed otherwise (§4.1).
+// InferCommit lets a server conclude from the newest configuration entry in its log that the previous configuration
+// entry is committed, because a leader begins a change only after the previous change is committed (§4.1).
 func (s *State) InferCommit(i Server, index Index) *Refusal {
 	v := s.server(i)
 	if most := s.proven(v.log); v.role == Down || index > most {
@@ -68,10 +70,10 @@ func (s *State) InferCommit(i Server, index Index) *Refusal {
 	return nil
 }
 
-// proven is the index up to which a log shows by itself that it is committed.
+// proven is the index of a log's second newest configuration entry, which the log alone proves to be committed.
 func (s *State) proven(log logID) Index { return s.last(s.previous(s.newest(log))) }
 
-// raiseCommit raises a server's commit index to one that its log has.
+// raiseCommit raises a server's commit index, unless it is already as high. The index must be within the server's log.
 func (s *State) raiseCommit(v *server, index Index) {
 	if index > s.last(v.commit) {
 		v.commit = s.prefix(v.log, index)

@@ -1,17 +1,20 @@
 package spec
 
-// changed notes that the server's persistent state has changed. It becomes durable
-// later, in the order of the changes.
+// changed queues a write of the server's current term, vote and log. Writes become durable later, in order. The
+// argument casts says whether the server has just voted.
 func (s *State) changed(i Server, casts bool) {
 	v := s.server(i)
 	v.written++
 	w := s.write(i, v.written)
-	w.term, w.vote, w.log, w.casts = v.term, v.vote, v.log, casts
+	w.term = v.term
+	w.vote = v.vote
+	w.log = v.log
+	w.casts = casts
 }
 
-// Persist makes a server's state durable up to the change that brought the given
-// term, vote and log, the log by its last index and that entry's value (0 and 0 if
-// it is empty). Where that is durable already nothing changes.
+// Persist makes a server's pending writes durable, up to the first write that has the given term, vote and log. The log
+// is identified by its last index and the value of its last entry, which are both 0 for an empty log. If that write is
+// already the durable write, nothing changes.
 func (s *State) Persist(i Server, t Term, vote Server, last Index, value uint64) *Refusal {
 	v := s.server(i)
 	for n := v.synced; n <= v.written; n++ {
@@ -23,12 +26,12 @@ func (s *State) Persist(i Server, t Term, vote Server, last Index, value uint64)
 		}
 	}
 	d := s.durable(i)
-	return refuse("Persist", i, "it was not in term %d with a vote for %d and a log up to %d since term %d, a vote for %d and %d are durable",
+	return refuse("Persist", i, "it was not in term %d with a vote for %d and a log up to %d "+
+		"since term %d, a vote for %d and %d are durable",
 		t, vote, last, d.term, d.vote, s.last(d.log))
 }
 
-// syncWrite is the action that Persist repeats: the oldest pending write, if there is one, becomes
-// durable.
+// syncWrite makes the oldest pending write durable, if there is one. It is the action that Persist repeats.
 func (s *State) syncWrite(i Server) {
 	v := s.server(i)
 	if v.synced < v.written {
@@ -45,7 +48,7 @@ func (s *State) syncWrite(i Server) {
 	}
 }
 
-// Speak sends any message of a term. That term must be durable (§3.8).
+// Speak stands for sending any other message in term t. The term must be durable first (§3.8).
 func (s *State) Speak(i Server, t Term) *Refusal {
 	if s.durable(i).term < t {
 		return s.termNotDurable(i, t)
@@ -58,26 +61,33 @@ func (s *State) termNotDurable(i Server, t Term) *Refusal {
 	return refuse("Speak", i, "it sends a message of term %d, but only term %d is durable", t, s.durable(i).term)
 }
 
-// spoke notes that a server has sent a message of a term.
+// spoke records that a server has sent a message in term t, from which other servers can learn of that term.
 func (s *State) spoke(i Server, t Term) {
 	v := s.server(i)
 	v.sentTerm = max(v.sentTerm, t)
 }
 
-// Crash ends a server's process: what is not durable is lost. That includes commits that it
-// learned of in a term that is lost: a leader of its durable term may lack those entries.
+// Crash ends a server's process, which loses all state that is not durable. If the server falls back to an earlier
+// term, it also forgets the commits that it learned of in later terms, because the leader of the earlier term may lack
+// those entries.
 func (s *State) Crash(i Server) {
-	v, d := s.server(i), s.durable(i)
+	v := s.server(i)
+	d := s.durable(i)
 	if d.term < v.term {
 		v.commit = s.exchange(d.term, i).known
 	}
-	v.role, v.votes, v.matched = Down, 0, 0
-	v.term, v.vote, v.log, v.written = d.term, d.vote, d.log, v.synced
+	v.role = Down
+	v.votes = 0
+	v.matched = 0
+	v.term = d.term
+	v.vote = d.vote
+	v.log = d.log
+	v.written = v.synced
 	v.crashes++
 }
 
-// Restart begins a server's process with what is durable. Of what was committed it
-// may remember what its log still holds, or less.
+// Restart starts a server as a follower with its durable state. Its commit index may be lower than before the crash,
+// but must cover only entries of its log that it knew, or that its log proves, to be committed.
 func (s *State) Restart(i Server, commit Index) *Refusal {
 	v := s.server(i)
 	switch {
@@ -90,6 +100,7 @@ func (s *State) Restart(i Server, commit Index) *Refusal {
 	case commit > s.proven(v.log) && !s.in(s.prefix(v.log, commit), v.commit):
 		return refuse("Restart", i, "it takes %d to be committed, but knew only of %d, or of another log", commit, s.last(v.commit))
 	}
-	v.role, v.commit = Follower, s.prefix(v.log, commit)
+	v.role = Follower
+	v.commit = s.prefix(v.log, commit)
 	return nil
 }

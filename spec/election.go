@@ -1,7 +1,7 @@
 package spec
 
-// Timeout has a server begin an election (§3.4): by itself, or because the leader
-// told it to (§3.10).
+// Timeout makes a server begin an election, because its election timer has fired (§3.4) or because the leader is
+// transferring leadership to it (§3.10).
 func (s *State) Timeout(i Server) *Refusal {
 	v := s.server(i)
 	switch {
@@ -16,16 +16,16 @@ func (s *State) Timeout(i Server) *Refusal {
 	return nil
 }
 
-// mayCampaign reports whether a server is a voter, or was one until a change that
-// it does not know to be committed: then it may be needed (§4.2.2).
+// mayCampaign reports whether a server is a voter, or was a voter before a change that it does not know to be
+// committed. A server that is being removed may still be needed as leader to commit that change (§4.2.2).
 func (s *State) mayCampaign(v *server, i Server) bool {
 	c := s.newest(v.log)
 	return s.configuration(c).counted().has(i) ||
-		s.last(c) > s.last(v.commit) && s.configuration(s.previous(c)).counted().has(i)
+		(s.last(c) > s.last(v.commit) && s.configuration(s.previous(c)).counted().has(i))
 }
 
-// RequestVote sends a vote request of a term with what it says of the candidate's
-// log (§3.6.1).
+// RequestVote sends a candidate's vote request for term t, with the index and term of the candidate's last entry
+// (§3.6.1). The candidate's vote for itself must be durable.
 func (s *State) RequestVote(i, to Server, t Term, last Index, lastTerm Term) *Refusal {
 	log := s.ballot(t, i).log
 	switch {
@@ -40,9 +40,9 @@ func (s *State) RequestVote(i, to Server, t Term, last Index, lastTerm Term) *Re
 	return nil
 }
 
-// HandleRequestVote has a server vote for a candidate, once a term, and only for
-// one whose log is at least as up-to-date as its own (§3.6.1). Whether the
-// candidate is in its configuration does not matter (§4.1).
+// HandleRequestVote makes a server vote for a candidate. A server votes at most once per term, and only for a candidate
+// whose log is at least as up-to-date as its own (§3.6.1). The candidate need not be in the server's configuration
+// (§4.1).
 func (s *State) HandleRequestVote(i, candidate Server) *Refusal {
 	v := s.server(i)
 	log := s.ballot(v.term, candidate).log
@@ -65,11 +65,12 @@ func (s *State) HandleRequestVote(i, candidate Server) *Refusal {
 
 // upToDate reports whether a log is at least as up-to-date as another.
 func (s *State) upToDate(log, other logID) bool {
-	a, b := s.entry(log), s.entry(other)
-	return a.term > b.term || a.term == b.term && a.index >= b.index
+	a := s.entry(log)
+	b := s.entry(other)
+	return a.term > b.term || (a.term == b.term && a.index >= b.index)
 }
 
-// GrantVote sends a vote of a term.
+// GrantVote sends a server's vote in term t to the candidate. The vote must be durable.
 func (s *State) GrantVote(i, to Server, t Term) *Refusal {
 	if !s.voted(i, t, to) {
 		return refuse("GrantVote", i, "its vote for %d in term %d is not durable", to, t)
@@ -80,7 +81,7 @@ func (s *State) GrantVote(i, to Server, t Term) *Refusal {
 	return nil
 }
 
-// HandleGrantedVote has a candidate count a vote.
+// HandleGrantedVote makes a candidate count a vote that was sent to it.
 func (s *State) HandleGrantedVote(i, from Server) *Refusal {
 	v := s.server(i)
 	if v.role != Candidate || !s.exchange(v.term, i).granted.has(from) {
@@ -94,7 +95,8 @@ func (s *State) HandleGrantedVote(i, from Server) *Refusal {
 // is durable.
 func (s *State) BecomeLeader(i Server) *Refusal {
 	v := s.server(i)
-	c, votes := s.configuration(s.newest(v.log)), v.votes
+	c := s.configuration(s.newest(v.log))
+	votes := v.votes
 	if s.voted(i, v.term, i) {
 		votes = votes.with(i)
 	}
@@ -114,7 +116,7 @@ func (s *State) BecomeLeader(i Server) *Refusal {
 	return nil
 }
 
-// UpdateTerm has a server follow in a higher term that it has heard of (§3.3).
+// UpdateTerm makes a server a follower in a higher term, which it has learned of from another server's message (§3.3).
 func (s *State) UpdateTerm(i, from Server, t Term) *Refusal {
 	v := s.server(i)
 	switch {
@@ -127,21 +129,26 @@ func (s *State) UpdateTerm(i, from Server, t Term) *Refusal {
 	return nil
 }
 
-// StepDown has a candidate or a leader become a follower in the same term, because it heard from
-// the term's leader or lost contact with a quorum (§6.2).
+// StepDown makes a candidate or a leader a follower in the same term, because it heard from the term's leader or lost
+// contact with a quorum (§6.2).
 func (s *State) StepDown(i Server) *Refusal {
 	v := s.server(i)
 	if v.role == Down || v.role == Follower {
 		return refuse("StepDown", i, "its role is %v", v.role)
 	}
-	v.role, v.votes = Follower, 0
+	v.role = Follower
+	v.votes = 0
 	return nil
 }
 
-// enterTerm begins a term.
+// enterTerm begins a higher term on a server, with the given role and vote.
 func (s *State) enterTerm(i Server, t Term, role Role, vote Server) {
 	v := s.server(i)
 	s.exchange(v.term, i).known = v.commit
-	v.term, v.role, v.vote, v.votes, v.matched = t, role, vote, 0, 0
+	v.term = t
+	v.role = role
+	v.vote = vote
+	v.votes = 0
+	v.matched = 0
 	s.changed(i, vote != Nobody)
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/driftless-raft/driftless/spec"
 )
 
-// An election, step by step. The one step that breaks a rule is refused: a server sends a vote
-// that it would not remember after a crash.
+// This example runs an election step by step. One step is refused, because a server tries to send a vote that is not
+// yet durable, and that it would forget in a crash.
 func Example() {
 	var s spec.State
 	s.Init(spec.Configuration{Voters: spec.SetOf(1, 2, 3)})
@@ -16,7 +16,7 @@ func Example() {
 		s.Timeout(1), s.Persist(1, 1, 1, 0, 0), // term 1, a vote for server 1, and no log
 		s.RequestVote(1, 2, 1, 0, 0),
 		s.UpdateTerm(2, 1, 1), s.HandleRequestVote(2, 1),
-		s.GrantVote(2, 1, 1), // too early
+		s.GrantVote(2, 1, 1), // refused, because the vote is not yet durable
 		s.Persist(2, 1, 1, 0, 0),
 		s.GrantVote(2, 1, 1),
 		s.HandleGrantedVote(1, 2), s.BecomeLeader(1),

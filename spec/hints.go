@@ -2,26 +2,29 @@
 
 package spec
 
-// Hints lead the solvers to a proof. Only tools/prove reads them, and none is taken for granted.
+// A hint guides the solvers to a proof. Only tools/prove reads hints, and a wrong hint can't make a false goal
+// provable.
 //
-// A hint that returns a bool is a step: a formula about the state before the action, which is proven
-// first and then used. Other hints are for the goal of that name. A parameter is the action's variable
-// of that name, or the goal's if a 0 is appended. A step holds for all values of any other parameter.
+// A hint that returns a bool is a proof step: a formula about the state before the action, which is proven first and
+// then used as a fact. Any other hint applies to the goal with the same name. A hint's parameter refers to the action's
+// variable of the same name, or to the goal's variable if a 0 is appended to the name. A step must hold for all values
+// of its other parameters.
 type hint struct {
 	action, name string
 	text         any
 }
 
-// see makes a solver think of terms.
+// see introduces terms to the solver, so that the triggers of lemmas can match them.
 func see(...any) {}
 
-// cases splits a goal. What they leave out is one more case.
+// cases splits a goal into one case for each condition, and a last case in which none of the conditions holds.
 func cases(...bool) {}
 
 // using names the only facts that a goal is proven from, besides the action's guards and its steps without variables.
 func using(string) {}
 
 const (
+	// These are lists of facts that several hints pass to using.
 	order   = "reflexive; empty; transitive; tree; grows; "
 	chain   = order + "in force; newest in force; previous; newest previous; "
 	held    = chain + "made is closed; leaders won; what allowed a change; one term, one log; later entries hold what allowed it; "
@@ -30,14 +33,19 @@ const (
 	covered = order + "roles; leaders; leaders know their commits; commit indexes; leaders' logs; leaders won; " +
 		"later leaders hold the committed"
 
-	// forServers are the facts from which, with serverLemmas, the goals of actions are proven unless a hint names others.
-	forServers = order + "prefix; common prefix; longest common prefix; in force; previous; no members; with; decides; majorities overlap; " +
-		"made is closed; candidates' logs; votes are for candidates; leaders campaigned; leaders won; made by a leader; a leader has what it made; " +
-		"leaders' logs; stored is made; superseded by a leader; leaders hold; committed by a leader; committed is closed; a change proves a commit; " +
+	// forServers are the default facts, together with serverLemmas, for the goals of actions whose hints name no facts.
+	forServers = order + "prefix; common prefix; longest common prefix; in force; previous; no members; " +
+		"with; decides; majorities overlap; " +
+		"made is closed; candidates' logs; votes are for candidates; leaders campaigned; leaders won; " +
+		"made by a leader; a leader has what it made; " +
+		"leaders' logs; stored is made; superseded by a leader; leaders hold; committed by a leader; " +
+		"committed is closed; a change proves a commit; " +
 		"leaders hold the committed; "
 )
 
-// far reports whether a log m shows that a candidate's log is more than one configuration behind or aside.
+// far reports whether m is a log from before term t that is not older than a candidate's log, is not a prefix of it,
+// and has a configuration that is not adjacent to the candidate's. The step "near" proves that an elected candidate has
+// no such log m.
 func (s *State) far(t Term, log, m logID) bool {
 	return s.made(m) && s.termOf(m) < t && s.termOf(log) <= s.termOf(m) && !s.in(m, log) && !s.adjacent(s.newest(log), s.newest(m))
 }
@@ -63,7 +71,8 @@ var theoremHints = []hint{
 	{"Theorems", "what committed it stands", func(s *State, e0 logID) {
 		w := s.witness(e0)
 		see(w.commitQuorum.common(s.electors(s.supersededIn(w.commitEntry))))
-		using("quorums overlap; superseded by a leader; electors are near; superseded is not stored; leaders won; what committed it; its quorum stored it")
+		using("quorums overlap; superseded by a leader; electors are near; superseded is not stored; " +
+			"leaders won; what committed it; its quorum stored it")
 	}},
 	{"Theorems", "later leaders hold the committed", func(s *State, e0 logID) {
 		see(s.witness(e0).commitEntry)
@@ -101,7 +110,8 @@ var leaderHints = []hint{
 	{"recordLeader", "near quorums tell", func(s *State, t Term, log logID, q Set, c logID) bool {
 		on(s.allowedBy(c))
 		see(q.common(s.witness(c).allowedQuorum))
-		using("quorums overlap; what allowed a change; it was stored; in force where it was allowed; what allowed it stands; what electors stored")
+		using("quorums overlap; what allowed a change; it was stored; in force where it was allowed; " +
+			"what allowed it stands; what electors stored")
 		return implies(s.isChange(c) && s.termOf(c) < t && s.adjacent(s.newest(log), s.previous(c)), s.in(s.allowedBy(c), log))
 	}},
 	{"recordLeader", "not far ahead", func(s *State, t Term, log, m logID) bool {
@@ -134,7 +144,8 @@ var leaderHints = []hint{
 		return implies(s.isChange(c) && s.termOf(c) < t, s.in(s.allowedBy(c), log))
 	}},
 	{"recordLeader", "two leaders are near", func(s *State, t Term, log logID) bool {
-		c, d := s.newest(log), s.newest(s.base(t))
+		c := s.newest(log)
+		d := s.newest(s.base(t))
 		see(s.allowedBy(c), s.allowedBy(d))
 		cases(s.termOf(c) == s.termOf(d), s.termOf(c) < s.termOf(d))
 		using(held + "later leaders hold what allowed it; it holds what allowed a change")
@@ -145,7 +156,8 @@ var leaderHints = []hint{
 		on(s.in(x, log), all)
 		see(s.in(log, all), s.in(s.newest(log), all), s.in(s.newest(all), log))
 		using("transitive; grows; in force; newest in force; a leader has what it made")
-		return implies(s.in(x, log) && s.termOf(x) == s.termOf(log) && log != empty && s.in(s.newest(all), x), s.newest(log) == s.newest(all))
+		return implies(s.in(x, log) && s.termOf(x) == s.termOf(log) && log != empty && s.in(s.newest(all), x),
+			s.newest(log) == s.newest(all))
 	}},
 	{"recordLeader", "a term is won once", func(s *State, t Term, q Set) bool {
 		see(q.common(s.electors(t)))
@@ -162,7 +174,8 @@ var leaderHints = []hint{
 	{"recordLeader", "electors stay near", func(s *State, log, e0, x0 logID) {
 		see(s.in(x0, e0), s.leaderLog(s.termOf(e0)))
 		cases(s.superseded(e0), s.superseded(x0), s.termOf(e0) != s.termOf(log))
-		using("reflexive; empty; grows; superseded by a leader; electors stay near; made by a leader; stored is made; stored is closed; after the superseded; " +
+		using("reflexive; empty; grows; superseded by a leader; electors stay near; made by a leader; " +
+			"stored is made; stored is closed; after the superseded; " +
 			"one term, one log; later entries hold; what electors stored; its last leader had no other since")
 	}},
 }
@@ -176,8 +189,8 @@ var entryHints = []hint{
 		w := s.witness(commit)
 		see(s.newest(s.newest(log)), s.in(s.newest(w.commitLog), log))
 		using(chain + "made is closed; what committed it; a leader has what it made")
-		return implies(changes, w.committedIn > 0 && s.made(w.commitEntry) && s.termOf(w.commitEntry) == t && s.in(s.newest(log), w.commitEntry) &&
-			s.in(w.commitEntry, log) && s.decides(w.commitQuorum, s.newest(log)))
+		return implies(changes, w.committedIn > 0 && s.made(w.commitEntry) && s.termOf(w.commitEntry) == t &&
+			s.in(s.newest(log), w.commitEntry) && s.in(w.commitEntry, log) && s.decides(w.commitQuorum, s.newest(log)))
 	}},
 	{"recordEntry", "the next leader's log is older", func(s *State, t, later Term, log logID) bool {
 		base := s.base(later)
@@ -187,7 +200,8 @@ var entryHints = []hint{
 		return implies(later != 0, s.made(base) && s.termOf(base) <= t && (s.termOf(log) == t || s.termOf(base) < t))
 	}},
 	{"recordEntry", "two leaders are near", func(s *State, t, later Term, log logID) bool {
-		c, d := s.newest(log), s.newest(s.base(later))
+		c := s.newest(log)
+		d := s.newest(s.base(later))
 		see(s.allowedBy(c), s.allowedBy(d))
 		cases(s.termOf(c) == s.termOf(d), s.termOf(c) < s.termOf(d))
 		using(held + "later leaders hold what allowed it")
@@ -218,7 +232,8 @@ var entryHints = []hint{
 	{"recordEntry", "leaders' logs", func() { using(order) }},
 	{"recordEntry", "electors are near", func(s *State, t Term, log, e, e0, m0 logID) {
 		cases(e0 == e && m0 == e && s.termOf(log) == t, e0 == e && m0 == e, e0 == e, m0 == e)
-		using(order + "superseded by a leader; electors are near; made is closed; earlier electors are near; a change is made from their configuration")
+		using(order + "superseded by a leader; electors are near; made is closed; earlier electors are near; " +
+			"a change is made from their configuration")
 	}},
 	{"recordEntry", "electors stay near", func(s *State, t Term, changes bool, log, e, e0 logID) {
 		cases(s.termOf(e0) != t, changes, e0 != e, s.termOf(log) == t)
@@ -240,7 +255,8 @@ var actionHints = []hint{
 	{"HandleAppendEntries", "what it removes", func(s *State, m Append, v *server, kept logID, conflict bool, y logID) bool {
 		on(s.in(y, v.log))
 		see(s.leaderLog(s.termOf(y)))
-		using(order + "longest common prefix; memory is the last write; writes are of logs; made is closed; leaders' logs; leaders hold; a leader has what it made")
+		using(order + "longest common prefix; memory is the last write; writes are of logs; made is closed; " +
+			"leaders' logs; leaders hold; a leader has what it made")
 		return implies(conflict && s.in(y, v.log) && !s.in(y, kept), s.led(m.Term) && !s.in(y, s.leaderLog(m.Term)) && s.superseded(y))
 	}},
 	{"HandleAppendEntries", "only the superseded is removed", func() { using(removal + "only the superseded is removed") }},
@@ -253,7 +269,8 @@ var actionHints = []hint{
 	}},
 	{"SendAcknowledgement", "acknowledged stays", func(s *State, i Server, e0 logID) {
 		see(s.in(e0, s.durable(i).log))
-		using(order + "prefix; memory is the last write; writes go forward; the leader's entries stay; it acknowledges the leader's entries")
+		using(order + "prefix; memory is the last write; writes go forward; the leader's entries stay; " +
+			"it acknowledges the leader's entries")
 	}},
 	{"InstallSnapshot", "the snapshot is committed", func(s *State, i Server, v *server, index Index, snapshot logID) bool {
 		see(s.exchange(v.term, i).commit)
@@ -309,7 +326,8 @@ var readHints = []hint{
 		return implies(s.successor(r) != 0 && d != empty, s.isChange(d) && s.in(s.allowedBy(d), v.log))
 	}},
 	{"ConfirmRead", "a successor is near", func(s *State, v *server, r Read) bool {
-		c, d := s.newest(v.log), s.newest(s.base(s.successor(r)))
+		c := s.newest(v.log)
+		d := s.newest(s.base(s.successor(r)))
 		cases(s.termOf(c) == s.termOf(d), s.termOf(c) < s.termOf(d))
 		using(chain + "what allowed a change; one term, one log")
 		return implies(s.successor(r) != 0, s.adjacent(c, d))
@@ -354,7 +372,7 @@ var outcomeHints = []hint{
 	{"ReportOutcome", "both entries exist", func(s *State, v *server, index Index, t Term, proposal, e logID) bool {
 		using(order + "prefix; commit indexes; committed is closed; committed by a leader; leaders' logs; made is closed")
 		return s.made(proposal) && s.made(e) && s.committed(e, v.term) &&
-			(s.last(e) == index || s.last(e) < index && s.termOf(e) > t)
+			(s.last(e) == index || (s.last(e) < index && s.termOf(e) > t))
 	}},
 	{"ReportOutcome", "reported commits", func() { using(order + "one term, one log") }},
 	{"ReportOutcome", "reported losses", func(s *State, proposal logID) {

@@ -1,40 +1,41 @@
 package spec
 
-// The history is what has happened for good: durable votes, elections, entries, commits and reads. Only the
-// events of this file change it. The proof shows that each keeps historyLemmas if its
-// preconditions hold, and that they hold wherever an action calls it.
+// The history records what can never be undone: durable votes, elections, entries, commits and reads. Only the
+// functions of this file, which are called events, change the history. The proof shows that each event preserves
+// historyLemmas if its preconditions hold, and that the preconditions hold wherever an action calls the event.
 
-// An election is the outcome of a term.
+// An election records the leader of a term, if the term has one.
 type election struct {
 	leader Server
-	quorum Set   // that elected it
-	base   logID // its log then
-	log    logID // with all entries that it has made since
+	quorum Set   // the servers whose votes elected the leader
+	base   logID // the leader's log when it was elected
+	log    logID // base, followed by all entries that the leader has created
 }
 
 // A ballot is a server's durable vote in a term. A candidate's vote for itself is its candidacy.
 type ballot struct {
 	vote Server
-	log  logID // of the candidate
+	log  logID // the log with which the candidate campaigned
 }
 
-// A witness records why the lemmas hold of an entry. No guard or effect may read it.
+// A witness holds auxiliary ("ghost") variables about an entry, which only the lemmas use. No guard or effect of an
+// action may read a witness.
 type witness struct {
-	made         bool
-	supersededIn Term // the term of a later leader that was elected without it, or 0
+	made         bool // a leader has created the entry
+	supersededIn Term // the term of a later leader that was elected without the entry, or 0
 
-	committedIn  Term  // the lowest term in which it was committed, or 0
-	commitEntry  logID // the entry of that term with which it was committed
-	commitLog    logID // the leader's log then
-	commitQuorum Set   // that had stored commitEntry
+	committedIn  Term  // the lowest term in which the entry was committed, or 0
+	commitEntry  logID // the entry of term committedIn whose commitment also committed this entry
+	commitLog    logID // the leader's log when it committed commitEntry
+	commitQuorum Set   // the quorum that had stored commitEntry
 
-	allowedBy     logID // of a configuration entry: the commit that allowed it
-	allowedQuorum Set   // that had stored allowedBy
+	allowedBy     logID // for a configuration entry, the committed entry that allowed the change
+	allowedQuorum Set   // the quorum that had stored allowedBy
 
-	firstRead Read // the first that began after it was committed, or 0
+	firstRead Read // the first read that began after the entry was committed, or 0
 }
 
-// A holding is a witness about an entry and a server.
+// A holding is a witness that records whether a server has stored an entry. See State.stored.
 type holding struct{ stored bool }
 
 // A readWitness is a witness about a read.
@@ -42,14 +43,14 @@ type readWitness struct {
 	successor Term // when a leader accepted the read, the lowest later term that had a leader, or 0
 }
 
-// recordVote makes a server's vote durable, for a candidate with a log.
+// recordVote records that the vote of server i for candidate c in term t is durable. The log is the candidate's.
 func (s *State) recordVote(i Server, t Term, c Server, log logID) {
 	if s.audited {
 		s.require("it is the first vote of its term", func() bool {
 			return i != Nobody && c != Nobody && t > 0 && s.ballot(t, i).vote == Nobody
 		})
 		s.require("the vote is for a candidate", func() bool {
-			return s.made(log) && s.termOf(log) < t && (c == i || s.voted(c, t, c) && s.ballot(t, c).log == log)
+			return s.made(log) && s.termOf(log) < t && (c == i || (s.voted(c, t, c) && s.ballot(t, c).log == log))
 		})
 		s.require("the candidate has what the voter has stored", func(e logID) bool {
 			on(s.stored(i, e))
@@ -57,10 +58,11 @@ func (s *State) recordVote(i Server, t Term, c Server, log logID) {
 		})
 	}
 	b := s.ballot(t, i)
-	b.vote, b.log = c, log
+	b.vote = c
+	b.log = log
 }
 
-// recordStored notes that a log is durable on a server in a term.
+// recordStored records that a log is durable on a server whose durable term is t.
 func (s *State) recordStored(i Server, t Term, log logID) {
 	if s.audited {
 		s.require("the log exists", func() bool { return s.made(log) })
@@ -76,7 +78,7 @@ func (s *State) recordStored(i Server, t Term, log logID) {
 	}
 }
 
-// recordLeader notes that a quorum has elected a candidate with a log.
+// recordLeader records that quorum q has elected server i in term t, with the given log.
 func (s *State) recordLeader(i Server, t Term, log logID, q Set) {
 	if s.audited {
 		s.require("a quorum elects it once", func() bool { return s.decides(q, s.newest(log)) && s.election(t).leader != i })
@@ -92,11 +94,14 @@ func (s *State) recordLeader(i Server, t Term, log logID, q Set) {
 		}
 	}
 	won := s.election(t)
-	won.leader, won.quorum, won.base, won.log = i, q, log, log
+	won.leader = i
+	won.quorum = q
+	won.base = log
+	won.log = log
 }
 
-// recordEntry has the leader of a term make an entry: the configuration next, if it changes. The
-// leader knows commit to be committed.
+// recordEntry records that the leader of term t appends an entry. If changes is true, the entry is a configuration
+// entry that holds next. The argument commit is the prefix that the leader knows to be committed.
 func (s *State) recordEntry(t Term, value uint64, changes bool, next Configuration, commit logID) {
 	log := s.leaderLog(t)
 	if s.audited {
@@ -121,8 +126,10 @@ func (s *State) recordEntry(t Term, value uint64, changes bool, next Configurati
 			return implies(s.in(x, e), x == e || s.in(x, log))
 		})
 		w := s.witness(e)
-		w.made, w.allowedBy, w.allowedQuorum = true, s.witness(commit).commitEntry, s.witness(commit).commitQuorum
-		// What a deposed leader still makes is superseded from the start.
+		w.made = true
+		w.allowedBy = s.witness(commit).commitEntry
+		w.allowedQuorum = s.witness(commit).commitQuorum
+		// An entry that a deposed leader creates is superseded from the start.
 		later := s.firstTerm(func(u Term) bool { return u > t && s.led(u) })
 		if later != 0 && s.termOf(log) == t && s.superseded(log) {
 			w.supersededIn = s.supersededIn(log)
@@ -145,7 +152,10 @@ func (s *State) recordCommit(t Term, e logID, q Set) {
 		for x := range s.logs() {
 			if s.in(x, e) && !s.committed(x, t) {
 				w := s.witness(x)
-				w.committedIn, w.commitEntry, w.commitLog, w.commitQuorum = t, e, log, q
+				w.committedIn = t
+				w.commitEntry = e
+				w.commitLog = log
+				w.commitQuorum = q
 			}
 		}
 	}

@@ -1,12 +1,15 @@
 package spec
 
-// A lease (§6.4.1) needs no clock here, only an order of events. The one assumption about time is that the lease of a
-// round expires at the leader before any server's promise for that round ends. So a server that is bound by a promise
-// can't vote until Expire has happened. A hint or a restart has no action, because neither may change that order.
+// The specification models leases (§6.4.1) without clocks, by the order of events alone. Its only assumption about time
+// is that the leader's lease for a round expires before any server's promise for that round ends. A server that is
+// bound by a promise therefore can't vote until Expire has happened. Neither a restart nor a hint that the leader is
+// gone releases a promise.
 
-// Promise has a server support the lease of a round: until that expires, it votes in no later term.
+// Promise makes a server support the lease of a round. Until that lease expires, the server does not vote in a later
+// term.
 func (s *State) Promise(i Server, t Term, round uint64) *Refusal {
-	v, x := s.server(i), s.exchange(t, i)
+	v := s.server(i)
+	x := s.exchange(t, i)
 	if v.term != t {
 		return refuse("Promise", i, "it is in term %d, and the round of term %d", v.term, t)
 	}
@@ -20,8 +23,8 @@ func (s *State) Expire(t Term, round uint64) {
 	x.expired = max(x.expired, round)
 }
 
-// HandOver has a leader tell a server to campaign (§3.10). No promise binds in the election of the next term, so the
-// leader gives up its lease for the rest of its own.
+// HandOver makes a leader tell a server to campaign, in a leadership transfer (§3.10). Promises do not bind in the
+// election of the next term, so the leader may not use its lease for the rest of its term.
 func (s *State) HandOver(i Server) *Refusal {
 	v := s.server(i)
 	if v.role != Leader {
@@ -31,7 +34,7 @@ func (s *State) HandOver(i Server) *Refusal {
 	return nil
 }
 
-// binds reports whether a server's promise to the leader of a term t forbids it to vote in a term u.
+// binds reports whether a server's promise to the leader of term t forbids it to vote in term u.
 func (s *State) binds(i Server, t, u Term) bool {
 	return 0 < t && t < u && s.exchange(t, i).promised > s.rounds(t).expired && s.rounds(u).calledBy == 0
 }
@@ -44,7 +47,8 @@ func (s *State) isBound(i Server, u Term) bool {
 // AcceptLeaseRead is [State.AcceptRead] for a read that needs no new round. Any round whose lease has not expired
 // yet lets [State.ConfirmRead] confirm the read, if a quorum has promised to support that lease.
 func (s *State) AcceptLeaseRead(i Server, r Read) *Refusal {
-	v, x := s.server(i), s.read(r)
+	v := s.server(i)
+	x := s.read(r)
 	switch {
 	case v.role != Leader:
 		return refuse("AcceptLeaseRead", i, "its role is %v", v.role)
@@ -54,6 +58,9 @@ func (s *State) AcceptLeaseRead(i Server, r Read) *Refusal {
 		return refuse("AcceptLeaseRead", i, "read %d has not begun, or is accepted already", r)
 	}
 	s.recordAccepted(r, v.term)
-	x.term, x.index, x.after, x.leased = v.term, s.readIndex(v), s.rounds(v.term).expired, true
+	x.term = v.term
+	x.index = s.readIndex(v)
+	x.after = s.rounds(v.term).expired
+	x.leased = true
 	return nil
 }

@@ -1,12 +1,11 @@
 package spec
 
-// The proof knows the functions of this file by their axioms only.
+// The prover does not translate the functions of this file, and relies on the axioms in axioms.go instead.
 
 // Term is Raft's logical clock (§3.3). Zero is before the first election.
 type Term uint64
 
-// Index is a place in the log (§3.5). The first entry has index 1; zero is the
-// empty log.
+// Index is a position in the log (§3.5). The first entry has index 1, and zero stands for the empty log.
 type Index uint64
 
 // A logID identifies a log by its last entry, which links to its predecessors. Zero is the empty
@@ -16,20 +15,19 @@ type logID uint32
 // empty is the log without entries.
 const empty logID = 0
 
-// An entry is made once, by the leader of its term, and never changes.
+// An entry is created once, by the leader of its term, and never changes.
 type entry struct {
 	index  Index
 	term   Term
 	value  uint64 // a hash of its content
-	before logID
-	// jump leads further back, so that an earlier entry is found in a number of
-	// hops that grows with the logarithm of the distance (Myers, "An applicative
+	before logID  // the previous entry
+	// jump points to an earlier entry, as in a skip list, so that prefix takes logarithmic time (Myers, "An applicative
 	// random-access stack", 1983).
 	jump logID
-	// newest is the last configuration entry up to this one, and previous the one before that. The
-	// empty log stands for the founding configuration.
+	// newest is the last configuration entry up to and including this entry, and previous is the configuration entry
+	// before newest. The empty log stands for the initial configuration.
 	newest, previous logID
-	configuration    uint32 // the newest one's place in State.configurations
+	configuration    uint32 // the position of the newest configuration in State.configurations
 }
 
 func (s *State) entry(log logID) *entry { return &s.entries[log] }
@@ -39,10 +37,12 @@ func (s *State) configuration(log logID) *Configuration {
 	return &s.configurations[s.entries[log].configuration]
 }
 
-// decides is isQuorum under a name that the solvers need not look behind.
+// decides is isQuorum for the configuration of log c. It exists so that the solvers can reason about quorums without
+// expanding their definition.
 func (s *State) decides(set Set, c logID) bool { return s.configuration(c).isQuorum(set) }
 
-// extend makes the entry that follows a log: the configuration next, if it changes.
+// extend creates an entry after the end of a log, and returns the longer log. If changes is true, the entry is a
+// configuration entry that holds next.
 func (s *State) extend(log logID, term Term, value uint64, changes bool, next Configuration) logID {
 	id := logID(len(s.entries))
 	s.entries = append(s.entries, s.entries[log])
@@ -51,18 +51,24 @@ func (s *State) extend(log logID, term Term, value uint64, changes bool, next Co
 	if middle := &s.entries[e.jump]; e.index-middle.index == middle.index-s.entries[middle.jump].index {
 		jump = middle.jump
 	}
-	e.index, e.term, e.value, e.before, e.jump = e.index+1, term, value, log, jump
+	e.index++
+	e.term = term
+	e.value = value
+	e.before = log
+	e.jump = jump
 	if changes {
-		e.newest, e.previous, e.configuration = id, e.newest, uint32(len(s.configurations))
+		e.previous = e.newest
+		e.newest = id
+		e.configuration = uint32(len(s.configurations))
 		s.configurations = append(s.configurations, next)
 	}
 	return id
 }
 
-// logs returns the number of logs that there are, to range over them.
+// logs returns the number of logs created so far, so that a range loop can visit every logID.
 func (s *State) logs() logID { return logID(len(s.entries)) }
 
-// following returns the first configuration entry after one on the way to a later one.
+// following returns the configuration entry that directly follows c in the log of the later configuration entry.
 func (s *State) following(c, later logID) logID {
 	for later != empty && s.entries[later].previous != c {
 		later = s.entries[later].previous
@@ -70,7 +76,7 @@ func (s *State) following(c, later logID) logID {
 	return later
 }
 
-// prefix returns a log up to an index, or all of a shorter one.
+// prefix returns the prefix of a log that ends at an index, or the whole log if it is shorter.
 func (s *State) prefix(log logID, index Index) logID {
 	for s.entries[log].index > index {
 		if jump := s.entries[log].jump; s.entries[jump].index >= index {
@@ -89,9 +95,11 @@ func (s *State) hasPrefix(log, start logID) bool { return s.prefix(log, s.last(s
 // message has few new entries.
 func (s *State) commonPrefix(a, b logID) logID {
 	least := min(s.entries[a].index, s.entries[b].index)
-	a, b = s.prefix(a, least), s.prefix(b, least)
+	a = s.prefix(a, least)
+	b = s.prefix(b, least)
 	for a != b {
-		a, b = s.entries[a].before, s.entries[b].before
+		a = s.entries[a].before
+		b = s.entries[b].before
 	}
 	return a
 }

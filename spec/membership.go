@@ -1,6 +1,6 @@
 package spec
 
-// ChangeConfiguration has a leader append a configuration, which it uses from then on (§4.3).
+// ChangeConfiguration makes a leader append a configuration entry, which takes effect at once (§4.3).
 func (s *State) ChangeConfiguration(i Server, t Term, value uint64, next Configuration) *Refusal {
 	v := s.server(i)
 	now := s.newest(v.log)
@@ -9,7 +9,7 @@ func (s *State) ChangeConfiguration(i Server, t Term, value uint64, next Configu
 		return refuse("ChangeConfiguration", i, "it is %v of term %d, and the entry of term %d", v.role, v.term, t)
 	case s.last(now) > s.last(v.commit):
 		return refuse("ChangeConfiguration", i, "the configuration at %d is not committed, only %d is", s.last(now), s.last(v.commit))
-	case s.termOf(v.commit) != t: // Ongaro's correction of July 2015
+	case s.termOf(v.commit) != t: // Ongaro added this condition in July 2015, to fix a bug in membership changes.
 		return refuse("ChangeConfiguration", i, "it has committed nothing in term %d yet", t)
 	case !s.configuration(now).leadsTo(&next):
 		return refuse("ChangeConfiguration", i, "%+v may not follow %+v", next, *s.configuration(now))

@@ -1,12 +1,13 @@
 package spec
 
-// ReportOutcome has a server tell a client that a proposal is committed, or else that it is lost. The proposal is the
-// entry that the leader of a term has made at an index. The server may have dropped that entry, so it goes only by
-// the term of the entry that it knows to be committed at that index. Terms only rise along a log, so a committed entry
-// of a later term at a lower index also shows that the proposal is lost.
+// ReportOutcome makes a server tell a client that a proposal is committed, or that it is lost. The proposal is the
+// entry that the leader of term t has created at an index. The server may no longer have that entry, so it only
+// compares t with the term of the committed entry at that index. Terms never decrease along a log, so a committed entry
+// of a later term at a lower index also proves that the proposal is lost.
 func (s *State) ReportOutcome(i Server, index Index, t Term, committed bool) *Refusal {
 	v := s.server(i)
-	proposal, e := s.prefix(s.leaderLog(t), index), s.prefix(v.commit, index)
+	proposal := s.prefix(s.leaderLog(t), index)
+	e := s.prefix(v.commit, index)
 	x := s.outcome(proposal)
 	switch {
 	case s.last(proposal) != index || s.termOf(proposal) != t:
@@ -19,9 +20,11 @@ func (s *State) ReportOutcome(i Server, index Index, t Term, committed bool) *Re
 	case !committed && s.termOf(e) == t:
 		return refuse("ReportOutcome", i, "it reports entry %d of term %d as lost, but that is committed", index, t)
 	case !committed:
-		x.lost, x.instead = true, e
+		x.lost = true
+		x.instead = e
 	case !x.committed || v.term < x.term:
-		x.committed, x.term = true, v.term
+		x.committed = true
+		x.term = v.term
 	}
 	return nil
 }

@@ -1,16 +1,18 @@
 package spec
 
-// A linearizable read (§6.4) begins at any server. A leader accepts it, and confirms it once a quorum has echoed a
-// round of heartbeats that began after that. Then the server serves it.
+// A linearizable read (§6.4) may begin at any server. A leader accepts the read, and confirms it once a quorum has
+// answered ("echoed") a round of heartbeats that began after the read was accepted. The server at which the read began
+// can then serve it.
 
-// BeginRead has a read arrive at a server. A follower's request to its leader is a read as well.
+// BeginRead makes a read arrive at a server. A follower's ReadIndex request to its leader also counts as a read.
 func (s *State) BeginRead(i Server, r Read) *Refusal {
 	all := s.allReads()
 	if r != all.begun+1 {
 		return refuse("BeginRead", i, "the next read is %d, not %d", all.begun+1, r)
 	}
 	s.recordRead(r)
-	all.begun, s.read(r).server = r, i
+	all.begun = r
+	s.read(r).server = i
 	if s.audited {
 		s.require("all that is committed precedes it", func(e logID) bool {
 			return implies(s.committedIn(e) > 0, s.precedes(e, r))
@@ -19,9 +21,11 @@ func (s *State) BeginRead(i Server, r Read) *Refusal {
 	return nil
 }
 
-// AcceptRead has a leader note its read index and its latest round for a read, its own or another server's.
+// AcceptRead makes a leader record its current read index and its latest heartbeat round for a read. The read may have
+// begun at any server.
 func (s *State) AcceptRead(i Server, r Read) *Refusal {
-	v, x := s.server(i), s.read(r)
+	v := s.server(i)
+	x := s.read(r)
 	switch {
 	case v.role != Leader:
 		return refuse("AcceptRead", i, "its role is %v", v.role)
@@ -29,12 +33,15 @@ func (s *State) AcceptRead(i Server, r Read) *Refusal {
 		return refuse("AcceptRead", i, "read %d has not begun, or is accepted already", r)
 	}
 	s.recordAccepted(r, v.term)
-	x.term, x.index, x.after, x.leased = v.term, s.readIndex(v), s.rounds(v.term).latest, false
+	x.term = v.term
+	x.index = s.readIndex(v)
+	x.after = s.rounds(v.term).latest
+	x.leased = false
 	return nil
 }
 
-// readIndex covers everything that is committed up to a leader's term. The leader knows what that is only once an
-// entry of its own term is committed, so until then a read waits for the first of these.
+// readIndex returns an index that covers everything committed up to a leader's term. The leader's commit index does so
+// only after an entry of its own term is committed. Until then, the read index is the index of the term's first entry.
 func (s *State) readIndex(v *server) Index {
 	if s.termOf(v.commit) != v.term {
 		return s.last(s.base(v.term)) + 1
@@ -42,8 +49,8 @@ func (s *State) readIndex(v *server) Index {
 	return s.last(v.commit)
 }
 
-// SendRound has a leader send a round of heartbeats, which any server may receive. A round begins when its number
-// is first reached.
+// SendRound makes a leader send a round of heartbeats, which any server may receive. Sending a round also begins all
+// rounds with lower numbers.
 func (s *State) SendRound(i Server, round uint64) *Refusal {
 	v := s.server(i)
 	if v.role != Leader {
@@ -54,9 +61,10 @@ func (s *State) SendRound(i Server, round uint64) *Refusal {
 	return nil
 }
 
-// EchoRound has a server answer a heartbeat, which says that it is still in the leader's term.
+// EchoRound makes a server answer a heartbeat. The answer shows that the server is still in the leader's term.
 func (s *State) EchoRound(i Server, t Term, round uint64) *Refusal {
-	v, x := s.server(i), s.exchange(t, i)
+	v := s.server(i)
+	x := s.exchange(t, i)
 	switch {
 	case v.role != Follower || v.term != t:
 		return refuse("EchoRound", i, "it is %v of term %d, and the round of term %d", v.role, v.term, t)
@@ -67,7 +75,7 @@ func (s *State) EchoRound(i Server, t Term, round uint64) *Refusal {
 	return nil
 }
 
-// HandleEcho has a leader note that a server has echoed a round.
+// HandleEcho makes a leader record that a server has echoed a round.
 func (s *State) HandleEcho(i, from Server, round uint64) *Refusal {
 	v := s.server(i)
 	x := s.exchange(v.term, from)
@@ -78,11 +86,13 @@ func (s *State) HandleEcho(i, from Server, round uint64) *Refusal {
 	return nil
 }
 
-// ConfirmRead has a leader release the index of a read that it has accepted. A quorum of the configuration that it
-// has now must have echoed a later round, or for a lease read have promised to support a lease that had not expired.
-// The leader counts itself, if it is a voter.
+// ConfirmRead makes a leader confirm a read that it has accepted, so that the read can be served. A quorum of the
+// leader's current configuration must have echoed a round that began after the read was accepted. For a lease read, a
+// quorum must instead have echoed and promised to support a round whose lease had not expired by then. The leader
+// counts itself if it is a voter.
 func (s *State) ConfirmRead(i Server, r Read) *Refusal {
-	v, x := s.server(i), s.read(r)
+	v := s.server(i)
+	x := s.read(r)
 	c := s.configuration(s.newest(v.log))
 	echoed := c.counted().filter(func(j Server) bool { return j == i || s.confirms(j, v.term, x) })
 	switch {
@@ -97,16 +107,18 @@ func (s *State) ConfirmRead(i Server, r Read) *Refusal {
 	return nil
 }
 
-// confirms reports whether what the leader of a term has received from a server counts for a read.
+// confirms reports whether server j counts towards the quorum that confirms a read in term t.
 func (s *State) confirms(j Server, t Term, x *read) bool {
 	y := s.exchange(t, j)
 	return y.echo > x.after && (!x.leased || y.promised > x.after)
 }
 
-// ServeRead has a server answer a read from its committed entries up to an index. It relies on the confirmation of
-// that read or of a later one of its own, so that one request to the leader serves many reads.
+// ServeRead makes a server answer read r from its committed entries up to index applied. The server relies on the
+// confirmation of read by, which is either r or a later read at the same server, so that one request to the leader can
+// serve many reads.
 func (s *State) ServeRead(i Server, r, by Read, applied Index) *Refusal {
-	v, x := s.server(i), s.read(by)
+	v := s.server(i)
+	x := s.read(by)
 	switch {
 	case s.read(r).server != i || x.server != i || by < r:
 		return refuse("ServeRead", i, "reads %d and %d did not begin there in this order", r, by)
@@ -124,13 +136,14 @@ func (s *State) ServeRead(i Server, r, by Read, applied Index) *Refusal {
 	return nil
 }
 
-// ReadIndex has a leader say what a read that arrives now must see. A deposed leader can do so too: that there is no
-// later one takes [State.ConfirmRead].
+// ReadIndex makes a leader name the index that a read arriving now must wait for. A deposed leader can take this action
+// too. Only [State.ConfirmRead] establishes that no later leader exists.
 func (s *State) ReadIndex(i Server, index Index) *Refusal {
 	v := s.server(i)
 	least := s.readIndex(v)
 	if v.role != Leader || index < least {
-		return refuse("ReadIndex", i, "it is %v, and a read in term %d must wait for entry %d, not only for %d", v.role, v.term, least, index)
+		return refuse("ReadIndex", i, "it is %v, and a read in term %d must wait for entry %d, not only for %d",
+			v.role, v.term, least, index)
 	}
 	if s.audited {
 		s.require("a read waits for all that was committed up to its term", func(e logID) bool {

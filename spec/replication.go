@@ -1,6 +1,6 @@
 package spec
 
-// ClientRequest has a leader append an entry of its term: a command, or its initial no-op.
+// ClientRequest makes a leader append an entry of its term: a command, or its initial no-op.
 func (s *State) ClientRequest(i Server, t Term, value uint64) *Refusal {
 	v := s.server(i)
 	if v.role != Leader || v.term != t {
@@ -12,23 +12,23 @@ func (s *State) ClientRequest(i Server, t Term, value uint64) *Refusal {
 	return nil
 }
 
-// An Append is what an AppendEntries message says (§3.5).
+// An Append holds the indexes and terms of an AppendEntries message (§3.5).
 type Append struct {
-	// Term is the leader's, PrevTerm that of the entry before the first, and
-	// EntryTerm that of all entries.
+	// Term is the leader's term, PrevTerm is the term of the entry at Prev, and EntryTerm is the term of all entries in
+	// the message.
 	Term, PrevTerm, EntryTerm Term
-	// Prev is the entry before the first, Last the last one or, where there are
-	// none, Prev; Commit is the leader's commit index.
+	// Prev is the index before the message's first entry. Last is the index of its last entry, or equals Prev if the
+	// message has no entries. Commit is the leader's commit index.
 	Prev, Last, Commit Index
 }
 
 // matches reports whether the message's indexes and terms match a log.
-func (m *Append) matches(s *State, log logID) bool {
-	return m.Prev <= m.Last && m.Last <= s.last(log) && s.termAt(log, m.Prev) == m.PrevTerm &&
-		(m.Prev == m.Last || s.termAt(log, m.Prev+1) == m.EntryTerm && s.termAt(log, m.Last) == m.EntryTerm)
+func (a *Append) matches(s *State, log logID) bool {
+	return a.Prev <= a.Last && a.Last <= s.last(log) && s.termAt(log, a.Prev) == a.PrevTerm &&
+		(a.Prev == a.Last || (s.termAt(log, a.Prev+1) == a.EntryTerm && s.termAt(log, a.Last) == a.EntryTerm))
 }
 
-// AppendEntries sends some of a leader's log, or none, to a server.
+// AppendEntries sends a range of a leader's log to a server. The range may be empty.
 func (s *State) AppendEntries(i, to Server, m Append) *Refusal {
 	v := s.server(i)
 	switch {
@@ -40,16 +40,18 @@ func (s *State) AppendEntries(i, to Server, m Append) *Refusal {
 		return refuse("AppendEntries", i, "it tells of commit index %d, but knows only of %d", m.Commit, s.last(v.commit))
 	}
 	x := s.exchange(m.Term, to)
-	x.entries, x.commit = max(x.entries, m.Last), max(x.commit, m.Commit)
+	x.entries = max(x.entries, m.Last)
+	x.commit = max(x.commit, m.Commit)
 	s.spoke(i, m.Term)
 	return nil
 }
 
-// HandleAppendEntries has a follower accept a message up to an index: all of it, unless its log
-// is full. Only conflicting entries are removed (§3.5).
+// HandleAppendEntries makes a follower accept a message's entries up to index upTo, which is below the message's last
+// index only if the follower's log is full. The follower removes existing entries only if they conflict (§3.5).
 func (s *State) HandleAppendEntries(i, from Server, m Append, upTo Index) *Refusal {
 	v := s.server(i)
-	e, x := s.election(m.Term), s.exchange(m.Term, i)
+	e := s.election(m.Term)
+	x := s.exchange(m.Term, i)
 	sent := s.prefix(e.log, m.Last)
 	kept := s.commonPrefix(v.log, sent)
 	conflict := s.last(kept) < m.Last && s.last(kept) < s.last(v.log)
@@ -79,10 +81,10 @@ func (s *State) HandleAppendEntries(i, from Server, m Append, upTo Index) *Refus
 	return nil
 }
 
-// Acknowledge has a follower conclude that its log matches the leader's up to an index. That
-// holds for the entries it last accepted; for committed entries, which the leader must have
-// (§3.6.3); and, if whole is set, for a whole log that ends with an entry of the leader's term
-// (§3.5, Log Matching).
+// Acknowledge lets a follower conclude that its log matches the leader's up to an index. The conclusion is valid for
+// the entries that it last accepted, and for committed entries, which the leader must have (§3.6.3). If whole is set,
+// it is also valid for the whole log, provided that the log ends with an entry of the leader's term (§3.5, Log
+// Matching).
 func (s *State) Acknowledge(i Server, index Index, whole bool) *Refusal {
 	v := s.server(i)
 	most := max(v.matched, s.last(v.commit))
@@ -94,15 +96,18 @@ func (s *State) Acknowledge(i Server, index Index, whole bool) *Refusal {
 			v.role, v.term, most, index)
 	}
 	if x := s.exchange(v.term, i); !s.remembers(i, v.term) || index > s.last(x.agreed) {
-		x.agreed, x.agreedAt, x.agreedUntil = s.prefix(v.log, index), v.written, v.crashes+1
+		x.agreed = s.prefix(v.log, index)
+		x.agreedAt = v.written
+		x.agreedUntil = v.crashes + 1
 	}
 	return nil
 }
 
-// SendAcknowledgement tells the leader of a term how far the follower's log agreed
-// with its own, and was durable (§3.8).
+// SendAcknowledgement tells the leader of term t that the follower's log matches up to an index. The follower must have
+// concluded that with [State.Acknowledge], and the entries must have become durable (§3.8).
 func (s *State) SendAcknowledgement(i, to Server, t Term, index Index) *Refusal {
-	x, d := s.exchange(t, i), s.durable(i)
+	x := s.exchange(t, i)
+	d := s.durable(i)
 	switch {
 	case !s.led(t) || s.election(t).leader != to || !s.remembers(i, t) || s.last(x.agreed) < index:
 		return refuse("SendAcknowledgement", i, "it has not found to agree with %d, the leader of term %d, up to %d", to, t, index)
@@ -116,8 +121,7 @@ func (s *State) SendAcknowledgement(i, to Server, t Term, index Index) *Refusal 
 	return nil
 }
 
-// HandleAcknowledgement has a leader note how far a follower's log agrees with its
-// own.
+// HandleAcknowledgement makes a leader raise its match index for a follower.
 func (s *State) HandleAcknowledgement(i, from Server, index Index) *Refusal {
 	v := s.server(i)
 	x := s.exchange(v.term, from)

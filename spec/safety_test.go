@@ -7,19 +7,18 @@ import (
 	"github.com/driftless-raft/driftless/internal/harness/slow"
 )
 
-// A walk takes actions at random, in about the order that a cluster would, with
-// any of them left out at any time, and remembers what must never be contradicted.
-// What is not enabled does not happen.
+// A walk takes random actions, in roughly the order of a real cluster, but may skip any of them. It records the commits
+// and reads against which the guarantees are checked. An action that is refused has no effect.
 type walk struct {
 	State
 	random  *rand.Rand
-	lazy    bool   // disks take their time
+	lazy    bool   // writes often stay pending
 	leases  bool   // servers make promises, and leaders read by their leases
-	unaware Server // hears of no later term, as a leader that is cut off
+	unaware Server // a server that learns of no later term, like a leader that is cut off
 	leaders map[Term]Server
-	latest  Term     // that has had a leader
-	commits []commit // in the order they were made
-	longest logID    // of them
+	latest  Term     // the latest term that has had a leader
+	commits []commit // all commits, in order
+	longest logID    // the longest committed log
 	floors  []logID  // the longest commit when each read began
 	deposed []Read   // the lease reads that were accepted when a later term had a leader
 	reports []report
@@ -52,10 +51,10 @@ func (w *walk) often() bool { return w.below(8) != 0 }
 
 func (w *walk) anyServer() Server { return Server(1 + w.below(walkers)) }
 
-// near is an index a little below another.
+// near returns a random index at or a little below the given index.
 func (w *walk) near(most Index) Index { return most - min(most, Index(w.below(4))) }
 
-// bold is near what should be the most, now and then near more.
+// bold usually returns an index near the highest legal index, and sometimes an index near a higher limit.
 func (w *walk) bold(most, more Index) Index {
 	if w.often() {
 		return w.near(most)
@@ -71,7 +70,7 @@ func (w *walk) did(name string, refusal *Refusal) bool {
 	return refusal == nil
 }
 
-// act lets something happen.
+// act takes a random group of actions.
 func (w *walk) act() {
 	i := w.anyServer()
 	switch choice := w.below(80); {
@@ -155,7 +154,7 @@ func (w *walk) requestVotes(i Server) {
 	}
 }
 
-// lead does a leader's work.
+// lead takes random actions of a leader.
 func (w *walk) lead(i Server) {
 	v := &w.servers[i]
 	j := w.anyServer()
@@ -193,7 +192,7 @@ func (w *walk) lead(i Server) {
 	}
 }
 
-// replicate has a leader send something, and perhaps hear of it.
+// replicate makes a leader send a message, and may deliver the reply.
 func (w *walk) replicate(i, j Server) {
 	v, u := &w.servers[i], &w.servers[j]
 	prev := w.near(min(w.last(v.log), w.last(w.commonPrefix(v.log, u.log))+1))
@@ -256,7 +255,7 @@ func (w *walk) serve(j Server, r Read) {
 	}
 }
 
-// recent is most often the latest read, and else one of the few before it.
+// recent usually returns the latest read, and otherwise one of the few reads before it.
 func (w *walk) recent(latest Read) Read {
 	if w.often() {
 		return latest

@@ -2,22 +2,22 @@ package spec
 
 import "math/bits"
 
-// The proof knows the functions of this file by their axioms only.
+// The prover does not translate the functions of this file, and relies on the axioms in axioms.go instead.
 
 // Server identifies one incarnation of a server, from 1 to ServersMax. A server that loses its
 // disk gets a new number. Zero means none.
 type Server uint8
 
-// Nobody is no server.
+// Nobody stands for no server, such as the vote of a server that has not voted.
 const Nobody Server = 0
 
-// ServersMax bounds the incarnations of servers in one cluster.
+// ServersMax is the maximum number of server incarnations in the lifetime of a cluster.
 const ServersMax = 63
 
 // A Set is a set of servers.
 type Set uint64
 
-// SetOf returns a set.
+// SetOf returns the set of the given servers.
 func SetOf(servers ...Server) Set {
 	var set Set
 	for _, i := range servers {
@@ -45,6 +45,7 @@ func (set Set) isMajorityOf(voters Set) bool { return 2*(set&voters).count() > v
 
 // filter returns the members that meet a condition.
 func (set Set) filter(meets func(Server) bool) (chosen Set) {
+	// Each iteration handles the lowest member of rest, and rest &= rest - 1 then clears that member's bit.
 	for rest := set; rest != 0; rest &= rest - 1 {
 		if i := rest.common(rest); meets(i) {
 			chosen = chosen.with(i)

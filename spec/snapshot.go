@@ -1,7 +1,6 @@
 package spec
 
-// SendSnapshot sends a server the prefix of a leader's log that ends at an index:
-// one that is committed (§5).
+// SendSnapshot sends a server a snapshot, which is a committed prefix of the leader's log that ends at an index (§5).
 func (s *State) SendSnapshot(i, to Server, t Term, index Index, indexTerm Term) *Refusal {
 	v := s.server(i)
 	switch {
@@ -18,8 +17,9 @@ func (s *State) SendSnapshot(i, to Server, t Term, index Index, indexTerm Term) 
 	return nil
 }
 
-// InstallSnapshot has a follower accept a prefix that the leader of its term has sent. A log that
-// has the prefix is kept; any other is replaced by it (Figure 5.3).
+// InstallSnapshot makes a follower accept a snapshot that the leader of its term has sent. The follower keeps its log
+// if the log begins with the snapshot's prefix, and otherwise replaces the log by that prefix (Figure 5.3). The
+// argument replace must say which case applies.
 func (s *State) InstallSnapshot(i Server, index Index, replace bool) *Refusal {
 	v := s.server(i)
 	snapshot := s.prefix(s.leaderLog(v.term), index)

@@ -16,7 +16,7 @@ const (
 // String returns the role's name.
 func (r Role) String() string { return [...]string{"down", "follower", "candidate", "leader"}[r&3] }
 
-// State is the state of a cluster. The zero State must be given Init.
+// State is the abstract state of a whole cluster. Call [State.Init] before using it.
 type State struct {
 	entries        []entry
 	configurations []Configuration
@@ -27,67 +27,73 @@ type State struct {
 	readCount      readCount
 	outcomes       table[outcome]
 
-	audited   bool // witnesses are kept, and preconditions evaluated
+	audited   bool // the state keeps witnesses, and evaluates the preconditions of events
 	witnesses table[witnessRows]
 	audit     audit
 }
 
-// A server is the state of one incarnation, in memory.
+// A server is the in-memory state of one incarnation of a server.
 type server struct {
 	term     Term
-	vote     Server // in this term
+	vote     Server // the candidate that the server has voted for in its current term, or Nobody
 	log      logID
 	role     Role
-	votes    Set   // that a candidate has received
+	votes    Set   // the votes that the server has received as a candidate
 	commit   logID // the part of the log known to be committed
-	matched  Index // how far a follower's log matches the leader's, by the latest message
-	sentTerm Term  // the highest term of which it has sent a message
+	matched  Index // the index up to which the latest message has shown a follower's log to match the leader's
+	sentTerm Term  // the highest term in which the server has sent a message
 	crashes  uint64
-	// synced is the last write that is durable. Those after it, up to written, are pending.
+	// synced is the last durable write, and written is the last write of all. The writes in between are pending.
 	synced, written serial
 }
 
 // A serial numbers the writes of a server. Write zero is the empty disk.
 type serial uint64
 
-// A write is the part of a server's state that a crash must not change once it is durable (§3.8).
+// A write is a version of a server's persistent state: its term, vote and log (§3.8). A crash resets the server to its
+// last durable write.
 type write struct {
 	term  Term
 	log   logID
 	vote  Server
-	casts bool // the vote is new
+	casts bool // this write casts the vote, instead of repeating the vote of an earlier write
 }
 
-// An exchange holds what one server has sent and was sent in one term. Messages are never taken out
-// of it.
+// An exchange summarizes the messages that one server has sent and been sent in one term. Receiving a message does not
+// remove it, so a message can be received at any later time, repeatedly, or never.
 type exchange struct {
-	asked   Set // the servers that it has asked for their votes
-	granted Set // the servers that have sent it their votes
+	asked   Set // the servers that this server has asked for their votes
+	granted Set // the servers that have sent their votes to this server
 
-	entries, commit     Index // the highest that the leader has sent it, one with the other
-	heartbeat, snapshot Index // the same of a commit index alone, and of a prefix of the log
-	matches             Index // the highest that it has acknowledged
-	match               Index // the highest of which the leader has received the acknowledgement
+	// These are the highest indexes that the leader has sent to this server.
+	entries   Index // the last entry of an AppendEntries message
+	commit    Index // the commit index of an AppendEntries message
+	heartbeat Index // the commit index of a heartbeat
+	snapshot  Index // the last index of a snapshot
 
-	echoes uint64 // the highest round of heartbeats that it has echoed
-	echo   uint64 // the highest of which the leader has received the echo
+	matches Index // the highest index that this server has acknowledged
+	match   Index // the highest acknowledged index that the leader has received (its matchIndex)
 
-	promised uint64 // the highest round whose lease it has promised to support
+	echoes uint64 // the highest heartbeat round that this server has answered, or "echoed"
+	echo   uint64 // the highest round whose echo the leader has received
 
-	// agreed is a prefix that it has found to share with the leader, in the state of the write
-	// agreedAt. It remembers that until its crash number agreedUntil.
+	promised uint64 // the highest round whose lease this server has promised to support
+
+	// agreed is a log prefix that this server has found to match the leader's log, and may acknowledge once the prefix
+	// is durable. agreedAt was the server's last write at that time. The server forgets the match in its next crash,
+	// whose number is agreedUntil.
 	agreed      logID
 	agreedAt    serial
 	agreedUntil uint64
 
-	known logID // its commit when it left the term
+	known logID // the committed prefix that this server knew when it left the term
 }
 
-// The rounds of a term are the heartbeats that its leader has sent.
+// rounds holds the heartbeat rounds of one term's leader, which are numbered in increasing order.
 type rounds struct {
-	latest   uint64
-	expired  uint64 // the highest whose lease has ended
-	calledBy Term   // the previous term, if its leader has told a server to campaign in this one
+	latest   uint64 // the highest round that has begun
+	expired  uint64 // the highest round whose lease has expired
+	calledBy Term   // the previous term if its leader began a leadership transfer, and otherwise 0
 }
 
 // A Read numbers the linearizable reads of a cluster in the order in which they begin, from 1.
@@ -98,10 +104,10 @@ type readCount struct{ begun Read }
 
 // A read is the progress of one linearizable read.
 type read struct {
-	server    Server // at which it began
-	term      Term   // of the leader that has accepted it, or 0
-	index     Index  // that leader's read index then
-	after     uint64 // that leader's latest round then, or for a lease read its latest expired one
+	server    Server // the server at which the read began
+	term      Term   // the term of the leader that has accepted the read, or 0
+	index     Index  // the leader's read index when it accepted the read
+	after     uint64 // only later rounds can confirm the read; see AcceptRead and AcceptLeaseRead
 	leased    bool
 	confirmed bool
 }
@@ -109,9 +115,9 @@ type read struct {
 // An outcome is what clients have been told about a proposal.
 type outcome struct {
 	committed bool
-	term      Term // the lowest in which a server has reported it as committed
+	term      Term // the lowest term in which a server has reported the proposal as committed
 	lost      bool
-	instead   logID // the committed entry that has shown it to be lost
+	instead   logID // the committed entry that proves the proposal to be lost
 }
 
 // Init resets the state to a new cluster: all servers are down and know only the initial
@@ -133,7 +139,8 @@ type View struct {
 	Term Term
 	Vote Server
 	Role Role
-	// Configuration is the index of the entry that brought the newest one.
+	// Commit is the commit index, and Last is the index of the last entry. Configuration is the index of the newest
+	// configuration entry, or 0 for the initial configuration.
 	Commit, Last, Configuration Index
 }
 
@@ -150,7 +157,8 @@ func (s *State) Entry(i Server, index Index) (Term, uint64, bool) {
 	return e.term, e.value, e.index == index
 }
 
-// A Refusal says that an action is not enabled: which, of what server, and why.
+// A Refusal says that an action is not enabled. It names the action, the server, and the part of the guard that does
+// not hold.
 type Refusal struct {
 	Action string
 	Server Server

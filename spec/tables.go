@@ -1,12 +1,13 @@
 package spec
 
-// For the proof, each method here that returns a pointer is a total function from its arguments to
-// a row. All rows begin as zero.
+// The prover treats each method of this file that returns a pointer as a total function from the method's arguments to
+// a row. All rows are initially zero.
 
 // A table has a row for every number. Rows never move, so a pointer to one stays valid.
 type table[Row any] []*Row
 
-// at is small enough to be inlined, which the checker's speed depends on.
+// at returns row n, and grows the table if necessary. It must stay small enough to be inlined, because the speed of the
+// refinement check depends on that.
 func (t *table[Row]) at(n uint64) *Row {
 	for n >= uint64(len(*t)) {
 		*t = append(*t, new(Row))
@@ -34,7 +35,7 @@ type readRows struct {
 	witness readWitness
 }
 
-// zeroTables prepares the tables of writes, reads, outcomes and terms for another run.
+// zeroTables clears the tables of writes, reads, outcomes and terms, so that another run can reuse their memory.
 func (s *State) zeroTables() {
 	for i := range s.writes {
 		s.writes[i].zero()
@@ -42,7 +43,8 @@ func (s *State) zeroTables() {
 	s.reads.zero()
 	s.outcomes.zero()
 	for _, rows := range s.terms {
-		rows.election, rows.rounds = election{}, rounds{}
+		rows.election = election{}
+		rows.rounds = rounds{}
 		rows.ballots.zero()
 		rows.exchanges.zero()
 	}
@@ -79,8 +81,8 @@ func (s *State) witness(e logID) *witness { return &s.witnesses.at(uint64(e)).wi
 
 func (s *State) holding(e logID, i Server) *holding { return &s.witnesses.at(uint64(e)).holdings[i] }
 
-// firstTerm returns the lowest term above zero that meets a condition, or zero. No term that has
-// never been used may meet it.
+// firstTerm returns the lowest term above zero that meets a condition, or zero if there is none. It tries only the
+// terms in the table, so the condition must be false for every term that has never been used.
 func (s *State) firstTerm(meets func(Term) bool) Term {
 	for t, end := Term(1), Term(len(s.terms)); t < end; t++ {
 		if meets(t) {

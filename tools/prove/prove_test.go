@@ -67,7 +67,7 @@ func TestWhatTheProofWouldNotSeeIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it translates the specification many times; run without -short")
 	}
-	const stepDown = "v.role, v.votes = Follower, 0"
+	const stepDown = "v.role = Follower"
 	for _, c := range []struct{ file, old, instead, want string }{
 		{"election.go", stepDown, "v.term--", "only an integer's increment"},
 		{"election.go", stepDown, "v.term = v.term - 1", "can't be translated"},
